@@ -139,13 +139,26 @@ impl Certificate {
         voters: &BTreeSet<DeviceId>,
         trusted: &BTreeSet<DeviceId>,
     ) -> Result<(), CertificateError> {
+        self.verify_except(voters, trusted, &[])
+    }
+
+    /// The same without the signatures that are `known` to be good for this position, because this
+    /// device made them or has checked them. They are nearly all of its time.
+    pub fn verify_except(
+        &self,
+        voters: &BTreeSet<DeviceId>,
+        trusted: &BTreeSet<DeviceId>,
+        known: &[(DeviceId, Signature)],
+    ) -> Result<(), CertificateError> {
         let mut signers = BTreeSet::new();
         for (device, sig) in self.acks.iter().take(CERTIFICATE_ACKS_MAX) {
             if !voters.contains(device) {
                 return Err(CertificateError::NoVoter { device: *device });
             }
-            verify(&device.0, SIGN_DOMAIN, &signed_bytes(&self.seen), sig)
-                .map_err(|_| CertificateError::Signature { device: *device })?;
+            if !known.contains(&(*device, *sig)) {
+                verify(&device.0, SIGN_DOMAIN, &signed_bytes(&self.seen), sig)
+                    .map_err(|_| CertificateError::Signature { device: *device })?;
+            }
             signers.insert(*device);
         }
         let needed = voters.len() / 2 + 1;

@@ -40,7 +40,7 @@ pub(crate) async fn keep(shared: Arc<Shared>, raft: Raft) {
                 }
             }
             () = keeper.shared.wake.notified() => {}
-            _ = tick.tick() => {}
+            _ = tick.tick() => keeper.note_commit(),
         }
         if keeper.shared.is_stopped() {
             return;
@@ -77,7 +77,6 @@ impl Keeper {
             let _ = self.raft.client_write_ff(batch).await;
         }
         let _ = flush(&self.shared, &self.raft).await;
-        self.note_commit();
         self.cut_snapshot().await;
         self.change_members();
     }
@@ -93,7 +92,8 @@ impl Keeper {
         }
     }
 
-    /// Writes down what is certified, for a quicker start. Nobody waits for it.
+    /// Writes down what is certified, for a quicker start. Nobody waits for it, but it takes the
+    /// disk from those who do: so once a heartbeat.
     fn note_commit(&mut self) {
         let certificate = self.shared.state().certificate.clone();
         let Some(certificate) = certificate.filter(|it| it.seen.i > self.noted) else { return };

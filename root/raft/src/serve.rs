@@ -86,15 +86,17 @@ impl Shared {
 
     /// Takes a certificate, if it tells us anything.
     fn learn(self: &Arc<Self>, certificate: Certificate) -> Result<(), GuardError> {
-        let voters = {
+        let (voters, own) = {
             let state = self.state();
             if !state.wants(&certificate.seen) {
                 return Ok(());
             }
-            Arc::clone(&state.voters)
+            (Arc::clone(&state.voters), state.own_ack(&certificate.seen))
         };
         // Outside the lock: it costs a tenth of a millisecond.
-        voters.check(&certificate).map_err(|source| GuardError::Certificate { source })?;
+        voters
+            .check(&certificate, own.as_ref())
+            .map_err(|source| GuardError::Certificate { source })?;
         let moved = self.state().accept(certificate)?;
         if moved {
             self.progress();

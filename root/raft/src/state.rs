@@ -224,8 +224,8 @@ impl State {
         if !self.raft_log.signable(&seen) {
             return None;
         }
-        if let Some(ack) = self.signed.get(&seen.i).filter(|ack| ack.seen == seen) {
-            return Some(ack.clone());
+        if let Some(ack) = self.own_ack(&seen) {
+            return Some(ack);
         }
         let ack = Ack::sign(&self.keys, seen);
         self.signed.insert(seen.i, ack.clone());
@@ -233,6 +233,11 @@ impl State {
             self.signed.pop_first();
         }
         Some(ack)
+    }
+
+    /// What this voter signed for a position a moment ago, if it did.
+    pub(crate) fn own_ack(&self, seen: &ChainPosition) -> Option<Ack> {
+        self.signed.get(&seen.i).filter(|ack| ack.seen == *seen).cloned()
     }
 
     /// Whether the last position is held but may not be signed.

@@ -7,7 +7,7 @@
 use crate::bounds::VOTER_SETS_MAX;
 use crate::{Members, NodeId};
 use rhizome_block::Cid;
-use rhizome_cluster::{Certificate, CertificateError, VoterSet};
+use rhizome_cluster::{Ack, Certificate, CertificateError, VoterSet};
 use rhizome_identity::{DeviceId, IdentityId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -136,11 +136,17 @@ impl Voters {
         found.unwrap_or_else(|| self.wanted())
     }
 
-    /// Whether a majority of a set that counts signed.
-    pub(crate) fn check(&self, certificate: &Certificate) -> Result<(), CertificateError> {
+    /// Whether a majority of a set that counts signed. `own` is what this voter signed, and needs
+    /// no checking.
+    pub(crate) fn check(
+        &self,
+        certificate: &Certificate,
+        own: Option<&Ack>,
+    ) -> Result<(), CertificateError> {
+        let own = own.filter(|own| own.seen == certificate.seen).map(|own| (own.device, own.sig));
         let mut last = Ok(());
         for set in self.counted().iter().rev() {
-            last = certificate.verify(&set.devices, &set.trusted);
+            last = certificate.verify_except(&set.devices, &set.trusted, own.as_slice());
             if last.is_ok() {
                 return last;
             }
@@ -162,7 +168,9 @@ impl Voters {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing;
     use rhizome_block::Codec;
+    use rhizome_log::ChainPosition;
 
     fn set(devices: &[u8]) -> VoterSet {
         let cid = Cid::of(Codec::DagCbor, b"admitted");
@@ -173,6 +181,22 @@ mod tests {
     fn voters(wanted: &[u8]) -> Voters {
         let identity = IdentityId(Cid::of(Codec::DagCbor, b"genesis"));
         Voters::new(identity, 1, &[], &set(wanted))
+    }
+
+    #[test]
+    fn an_own_signature_goes_unchecked_for_its_own_position_and_name_only() {
+        let voters = testing::voters(&[1, 2, 3]);
+        let seen = |i| ChainPosition { g: 1, i, c: [7; 32] };
+        let ack = |n, i| Ack::sign(&testing::signing_keys(n), seen(i));
+        let holds = |i, of_first: Ack, of_second: Ack| {
+            let acks =
+                vec![(testing::device(1), of_first.sig), (testing::device(2), of_second.sig)];
+            voters.check(&Certificate::new(seen(i), acks), Some(&ack(1, 5))).is_ok()
+        };
+        assert!(holds(5, ack(1, 5), ack(2, 5)));
+        assert!(!holds(6, ack(1, 5), ack(2, 6)), "moved to another position");
+        assert!(!holds(5, ack(1, 5), ack(1, 5)), "shown as another voter's");
+        assert!(!holds(5, ack(3, 5), ack(2, 5)), "forged in this voter's name");
     }
 
     #[test]

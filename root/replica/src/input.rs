@@ -47,7 +47,8 @@ pub enum OrderNews {
     Committed {
         /// The entries, in order.
         entries: Vec<Entry>,
-        /// Covers the last of them.
+        /// Covers the last of them. Whoever tells this has checked its signatures; whether they
+        /// are those of a majority is judged here again, by the control log.
         certificate: Certificate,
     },
     /// Whether this device leads now.

@@ -39,6 +39,7 @@ impl Replica {
                 voters: BTreeMap::new(),
                 base_of: row.bases.iter().copied().collect(),
                 control_at: row.applied.i,
+                checked: None,
                 closing: false,
                 proposed_control: 0,
             },

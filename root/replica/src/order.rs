@@ -132,6 +132,7 @@ impl Replica {
             }
             OrderNews::Committed { entries, certificate } => {
                 let me = self.device();
+                self.order.checked = Some(certificate.clone());
                 self.take_entries(access, me, &entries, certificate, effects)
             }
         }
@@ -237,8 +238,10 @@ impl Replica {
         let empty = Vec::new();
         let sets = self.order.voters.get(&certificate.seen.g).unwrap_or(&empty);
         let mut result = certificate.verify(&BTreeSet::new(), &BTreeSet::new());
+        let checked = self.order.checked.as_ref().filter(|one| one.seen == certificate.seen);
+        let checked = checked.map_or(&[][..], |one| &one.acks);
         for voters in sets.iter().rev() {
-            result = certificate.verify(voters, &self.trusted_of(voters));
+            result = certificate.verify_except(voters, &self.trusted_of(voters), checked);
             if result.is_ok() {
                 break;
             }

@@ -7,7 +7,7 @@ use crate::peers::Peer;
 use crate::rows::LogRow;
 use crate::stage::Staged;
 use rhizome_block::{Block, Cid};
-use rhizome_cluster::{Chain, EffectCursors};
+use rhizome_cluster::{Certificate, Chain, EffectCursors};
 use rhizome_identity::{ControlLog, DeviceId};
 use rhizome_log::{ChainPosition, Clock, Event, Knowledge, LogId, LogTag, OpenEvent};
 use std::collections::{BTreeMap, BTreeSet};
@@ -73,6 +73,8 @@ pub(crate) struct OrderState {
     pub closing: bool,
     /// Control records placed but not yet seen committed.
     pub proposed_control: u64,
+    /// What the voter on this device handed over last, having checked its signatures.
+    pub checked: Option<Certificate>,
 }
 
 /// One whole replica.

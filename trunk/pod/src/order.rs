@@ -2,7 +2,7 @@
 //!
 //! The replica says when this device is one of several voters; here the group is started, its
 //! records become blocks in the segments, its calls travel over the links, and what it commits goes
-//! back to the replica, which checks every certificate itself.
+//! back to the replica, which judges for itself whether a majority signed.
 //!
 //! In this folder:
 //!
