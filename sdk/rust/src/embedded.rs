@@ -109,9 +109,8 @@ impl Embedded {
     /// Writes one event, durably. `None`: the documents live on in another identity.
     async fn put(&self, batch: &Batch) -> Result<Option<WriteDone>, Error> {
         self.documents.admit(self.handle.index(), batch)?;
-        let body = batch.to_body()?;
         // A look at a few rows, mostly in memory: handing it to another thread would cost more.
-        self.documents.check(&Overlay::new(self.handle.index()), batch)?;
+        let body = self.documents.check(&Overlay::new(self.handle.index()), batch)?;
         match self.handle.write(self.documents.app(), None, body).await {
             Err(AskError::Moved) => Ok(None),
             written => Ok(Some(written?)),

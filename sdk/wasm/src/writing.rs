@@ -97,9 +97,8 @@ impl Replica {
         documents: &Documents,
         batch: &Batch,
     ) -> Result<WriteAnswer, ApiError> {
-        let body = batch.to_body().map_err(|error| api_error::write(&error.into()))?;
         let checked = documents.check(&Overlay::new(&self.index), batch);
-        checked.map_err(|error| api_error::write(&error))?;
+        let body = checked.map_err(|error| api_error::write(&error))?;
         self.tickets += 1;
         let ticket = Ticket(self.tickets);
         let app = documents.app().to_owned();

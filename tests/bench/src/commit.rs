@@ -9,14 +9,11 @@ use crate::{Outcome, Run};
 use rhizome_cluster::VoterPolicy;
 use rhizome_identity::DeviceKind;
 use rhizome_log::LogId;
-use rhizome_pod::Pod;
+use rhizome_pod::{Handle, Pod};
 use rhizome_replica::Command;
 use std::collections::BTreeSet;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
-use tokio::sync::watch;
 
 /// Writes that are not counted.
 const WARM_UP: u64 = 300;
@@ -118,64 +115,15 @@ impl Trio {
     }
 }
 
-/// Tells how far a log of this device is confirmed, looking once after every batch, so that many
-/// waiting writers cost the replica one look.
-fn follow(node: &Node, log: LogId) -> watch::Receiver<u64> {
-    let (tell, told) = watch::channel(0);
-    let handle = node.handle.clone();
-    tokio::spawn(async move {
-        let mut pulse = handle.pulse();
-        let mut last = 0;
-        loop {
-            // Marked before the look: what comes in between is news.
-            pulse.borrow_and_update();
-            let after = last + 1;
-            let reached = handle.look(move |replica, _| {
-                let mut reached = after;
-                while replica.is_committed(&log, reached) {
-                    reached += 1;
-                }
-                reached - 1
-            });
-            let Ok(reached) = reached.await else { return };
-            if reached > last {
-                last = reached;
-                tell.send_replace(reached);
-            }
-            if tell.is_closed() || pulse.changed().await.is_err() {
-                return;
-            }
-        }
-    });
-    told
-}
-
+/// Each writer waits for the place of its write as the SDK's `committed()` does.
 async fn drive(node: &Node, log: LogId, writers: u64, from: u64, to: u64) -> Outcome<Series> {
-    let told = follow(node, log);
-    let next = Arc::new(AtomicU64::new(from));
-    let begun = Instant::now();
-    let mut tasks = Vec::new();
-    for _ in 0..writers {
-        let (handle, next, mut told) = (node.handle.clone(), Arc::clone(&next), told.clone());
-        tasks.push(tokio::spawn(async move {
-            let mut each = Vec::new();
-            loop {
-                let n = next.fetch_add(1, Ordering::Relaxed);
-                if n >= to {
-                    return Outcome::Ok(each);
-                }
-                let started = Instant::now();
-                let done = handle.write(APP, None, documents::set(n)).await?;
-                told.wait_for(|reached| *reached >= done.seq).await?;
-                each.push(started.elapsed());
-            }
-        }));
-    }
-    let mut all = Vec::new();
-    for task in tasks {
-        all.append(&mut task.await??);
-    }
-    Ok(Series::new(all, begun.elapsed()))
+    let all = (0..writers).map(|_| node.handle.clone()).collect();
+    let one = move |handle: Handle, n| async move {
+        let done = handle.write(APP, None, documents::set(n)).await?;
+        documents::reach(&handle, log, done.seq).await?;
+        Ok(handle)
+    };
+    documents::by(all, from, to, one).await
 }
 
 /// Where a lone write spends its time: the way to each stage, from the start.

@@ -162,9 +162,9 @@ impl Documents {
     }
 
     /// Checks a batch that is about to be written: its form, and whether the documents as seen
-    /// here allow it. Nothing changes.
-    pub fn check(&self, overlay: &Overlay<'_>, batch: &Batch) -> Result<(), WriteError> {
-        batch.to_body()?;
+    /// here allow it. Returns the body of its event; nothing changes.
+    pub fn check(&self, overlay: &Overlay<'_>, batch: &Batch) -> Result<Vec<u8>, WriteError> {
+        let body = batch.to_body()?;
         let mut records = Records::new();
         for (path, _) in touched(batch) {
             let mut record = load(overlay, &self.keys.view(&path))?;
@@ -181,7 +181,8 @@ impl Documents {
         records.iter().try_for_each(|(path, record)| {
             let before = || load(overlay, &self.keys.view(path));
             limits::check(path, record, before)
-        })
+        })?;
+        Ok(body)
     }
 
     /// The document as seen here, pending changes included.

@@ -324,7 +324,7 @@ fn a_write_is_checked_against_what_is_seen_here() {
     replica.commit(&event(1, 2, 6, &[], body(&[delete("n/gone")])));
     let check = |op: Mutation| {
         let overlay = Overlay::new(&replica.index);
-        let checked = documents().check(&overlay, &Batch::new(vec![op]));
+        let checked = documents().check(&overlay, &Batch::new(vec![op])).map(drop);
         checked.map_or_else(|error| error.code().as_str(), |()| "ok")
     };
     assert_eq!(check(assign("n/a", "t", "1")), "ok");
@@ -348,7 +348,7 @@ fn two_that_fill_a_document_apart_lose_nothing_and_may_make_it_smaller() {
     assert_eq!(names, ["one", "two"]);
     let check = |field: &str, json: &str| {
         let batch = Batch::new(vec![assign("n/a", field, json)]);
-        documents().check(&Overlay::new(&replica.index), &batch)
+        documents().check(&Overlay::new(&replica.index), &batch).map(drop)
     };
     assert_eq!(check("three", "1").unwrap_err().code(), Code::ResourceExhausted);
     check("two", &format!("\"{}\"", "y".repeat(600_000))).unwrap();

@@ -10,6 +10,7 @@ use crate::identity::facts::Facts;
 use crate::identity::handle::WriteDone;
 use crate::identity::pins;
 use crate::local_api::pipelining;
+use futures_util::FutureExt;
 use rhizome_api::data::{Read, WriteAnswer};
 use rhizome_api::{ApiError, Durability, Problem};
 use rhizome_doc::{Batch, BatchError, Mutation, READS_MAX, Terms};
@@ -17,6 +18,7 @@ use rhizome_log::{LogId, Overlay};
 use rhizome_replica::{Access, Replica};
 use rhizome_schema::{BlobRef, DocPath};
 use std::collections::BTreeSet;
+use std::pin::pin;
 use std::time::{Duration, Instant};
 
 /// How long to wait for copies or a place in the order when the caller does not say.
@@ -146,9 +148,9 @@ pub async fn write_own(
     wait: Wait,
 ) -> Result<WriteAnswer, ApiError> {
     let documents = identity.handle.documents(app);
-    let body = batch.to_body().map_err(|error| api_error::write(&error.into()))?;
     let index = identity.handle.index();
-    documents.check(&Overlay::new(index), batch).map_err(|error| api_error::write(&error))?;
+    let body =
+        documents.check(&Overlay::new(index), batch).map_err(|error| api_error::write(&error))?;
     let done = identity.handle.write(app, None, body).await?;
     pipelining::pass();
     let place = (done.log, done.seq);
@@ -202,7 +204,11 @@ pub async fn travelled(
         }
         has_reached(wait.level, facts, facts.copies(&log, seq) > 0, certified)
     };
-    wait_until(identity, wait, far_enough).await
+    let is_near = move |replica: &Replica| match wait.level {
+        Durability::Local | Durability::Copied => replica.copies(&log, seq) > 0,
+        Durability::Committed | Durability::Pinned => replica.is_committed(&log, seq),
+    };
+    wait_until(identity, wait, is_near, far_enough).await
 }
 
 /// Whether events have travelled as far as `level`. `certified` is how far the order went when all
@@ -252,14 +258,19 @@ fn paths_of(batch: &Batch) -> Vec<String> {
 }
 
 /// Looks until `done` holds. What was written is saved, whatever comes of the waiting.
+///
+/// Facts take long to gather, so there are pauses between two looks. `is_near` ends one early: it
+/// says, from the replica alone, when a look is likely to be the last.
 pub async fn wait_until(
     identity: &Identity,
     wait: Wait,
+    is_near: impl Fn(&Replica) -> bool + Send + 'static,
     mut done: impl FnMut(&Facts) -> bool + Send,
 ) -> Result<Facts, ApiError> {
     pipelining::pass();
     let since = Instant::now();
     let mut pause = PAUSE_MIN;
+    let mut near = pin!(identity.handle.until(is_near).fuse());
     loop {
         let facts = Facts::of(identity).await.map_err(ApiError::saved)?;
         if done(&facts) {
@@ -269,7 +280,8 @@ pub async fn wait_until(
         if left.is_zero() || is_in_vain(&facts, wait.level) {
             return Err(not_confirmed(&facts, wait, since.elapsed()));
         }
-        tokio::time::sleep(pause.min(left)).await;
+        // That the identity was closed, the next look says.
+        let _ = tokio::time::timeout(pause.min(left), &mut near).await;
         pause = (pause * 2).min(PAUSE_MAX);
     }
 }

@@ -8,15 +8,18 @@
 //! - `ask`: what it can be asked
 //! - `reopen`: going on after the disk refused
 //! - `prune`: writing the segments anew, from a checkpoint on
+//! - `waiters`: who waits until something holds of the replica
 //! - `block_on`: waiting on its own thread
 
 mod ask;
 mod block_on;
 mod prune;
 mod reopen;
+mod waiters;
 
 pub use ask::Ask;
 pub use prune::PruneOutcome;
+pub use waiters::Waiter;
 
 use crate::clock::Ticks;
 use crate::error_chain::error_chain;
@@ -35,6 +38,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{Semaphore, broadcast, mpsc, oneshot, watch};
+use waiters::Waiters;
 
 /// Most asks that wait for the actor: beyond, callers wait, so a flood costs them and not memory.
 pub const QUEUE_MAX: usize = 4096;
@@ -90,6 +94,7 @@ struct Actor {
     writes: BTreeMap<Ticket, Reply<WriteDone>>,
     commands: BTreeMap<Ticket, Reply<Outcome>>,
     wanted: Vec<(BTreeSet<Cid>, oneshot::Sender<()>)>,
+    waiters: Waiters,
     /// Who waits for what a device shows to have.
     audits: BTreeMap<DeviceId, mpsc::Sender<usize>>,
     /// Where the segments are to begin, in place of what nobody sends any more.
@@ -119,7 +124,7 @@ impl ActiveActor {
     fn work(mut self) -> (Self, Option<Arc<str>>) {
         loop {
             let closing = self.batch.iter().any(|ask| matches!(ask, Ask::Close));
-            let moves = self.batch.iter().any(|ask| !matches!(ask, Ask::Look(_)));
+            let moves = self.batch.iter().any(|ask| !matches!(ask, Ask::Look(_) | Ask::Until(_)));
             if let Err(error) = self.actor.turn(std::mem::take(&mut self.batch)) {
                 tracing::error!(error = &error as &dyn std::error::Error, "identity stops");
                 let why = self.actor.fail(&error);
@@ -128,7 +133,9 @@ impl ActiveActor {
             // Looking changes nothing; whoever waits for a change must not be woken by looks.
             if moves {
                 self.actor.pulse.send_modify(|pulse| pulse.batches += 1);
+                self.actor.waiters.outdate();
             }
+            self.actor.waiters.wake(self.actor.engine.replica());
             if closing {
                 return (self, Some(CLOSING.into()));
             }
@@ -180,6 +187,7 @@ pub fn start(parts: Parts) -> (Handle, NoticeReceiver) {
         writes: BTreeMap::new(),
         commands: BTreeMap::new(),
         wanted: Vec::new(),
+        waiters: Waiters::default(),
         audits: BTreeMap::new(),
         journal_start: None,
         changes,
@@ -265,6 +273,7 @@ impl Actor {
                     refuse(reply, failed.as_ref());
                 }
                 Ask::Look(look) => looks.push(look),
+                Ask::Until(waiter) => self.waiters.add(waiter),
                 Ask::Prune(forget, reply) => prunes.push((forget, reply)),
                 Ask::Edit(edit) => work.push(Work::Edit(edit)),
                 Ask::Close => {}
@@ -366,7 +375,7 @@ impl Actor {
             }
             Ask::Order(news) => Some(Input::Order(news)),
             Ask::Graft(run) => Some(Input::Graft(run)),
-            Ask::Look(_) | Ask::Prune(..) | Ask::Edit(_) | Ask::Close => None,
+            Ask::Look(_) | Ask::Until(_) | Ask::Prune(..) | Ask::Edit(_) | Ask::Close => None,
         }
     }
 

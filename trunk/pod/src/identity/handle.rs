@@ -2,7 +2,7 @@
 
 use crate::documents::edit_lock::EditLock;
 use crate::documents::field_indexes::UnderWay;
-use crate::identity::actor::{Ask, PruneOutcome};
+use crate::identity::actor::{Ask, PruneOutcome, Waiter};
 use rhizome_block::{Block, Cid};
 use rhizome_cluster::Certificate;
 use rhizome_doc::{Change, DocumentError, Documents};
@@ -344,22 +344,14 @@ impl Handle {
         }
     }
 
-    /// Waits until `done` holds of the replica, looking again after every batch.
+    /// Waits until `done` holds of the replica; the actor asks it after every batch.
     pub async fn until(
         &self,
-        done: impl Fn(&Replica) -> bool + Send + Sync + Clone + 'static,
+        done: impl Fn(&Replica) -> bool + Send + 'static,
     ) -> Result<(), AskError> {
-        let mut pulse = self.pulse();
-        loop {
-            pulse.borrow_and_update();
-            let done = done.clone();
-            if self.look(move |replica, _| done(replica)).await? {
-                return Ok(());
-            }
-            if pulse.changed().await.is_err() {
-                return Err(self.closed());
-            }
-        }
+        let (reply, answer) = oneshot::channel();
+        self.send(Ask::Until(Waiter { condition: Box::new(done), reply })).await?;
+        answer.await.map_err(|_| self.closed())
     }
 
     async fn send(&self, ask: Ask) -> Result<(), AskError> {

@@ -1,6 +1,6 @@
 //! What an actor can be asked, and where the answer goes.
 
-use crate::identity::actor::PruneOutcome;
+use crate::identity::actor::{PruneOutcome, Waiter};
 use crate::identity::handle::{AskError, WriteDone};
 use rhizome_block::{Block, Cid};
 use rhizome_cluster::Certificate;
@@ -33,6 +33,8 @@ pub enum Ask {
     Audit(DeviceId, Vec<Cid>, mpsc::Sender<usize>),
     /// Look at the replica.
     Look(Look),
+    /// Say when something holds of the replica.
+    Until(Waiter),
     /// A peer connected.
     PeerUp {
         /// Which.

@@ -93,6 +93,7 @@ impl Actor {
             self.notify(Notice::Close(device, line.connection, reason, line.sender));
         }
         self.notify(Notice::Repeat);
+        self.waiters.outdate();
         // Nobody may be watching.
         let _ = self.changes.send(None);
     }

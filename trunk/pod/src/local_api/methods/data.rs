@@ -257,7 +257,7 @@ pub async fn settle(pod: &Pod, request: SettleRequest) -> Result<SettleAnswer, A
         let is_copied = logs().all(|log| facts.copies(&log.log, log.held) > 0);
         writes::has_reached(request.level, facts, is_copied, certified)
     };
-    let facts = writes::wait_until(&identity, wait, far_enough).await?;
+    let facts = writes::wait_until(&identity, wait, Replica::all_committed, far_enough).await?;
     Ok(SettleAnswer {
         level: request.level,
         events: facts.status.logs.iter().filter(is_meant).map(|log| log.held).sum(),
