@@ -342,22 +342,18 @@ impl Replica {
 
 /// What took effect in the batch it was opened in is delivered once.
 fn merge(fresh: Vec<OpenEvent>, ready: &[(Ready, Position)]) -> Vec<Delivery> {
-    let mut fresh: BTreeMap<(LogId, u64), (usize, OpenEvent)> = fresh
-        .into_iter()
-        .enumerate()
-        .map(|(n, event)| ((event.log, event.seq), (n, event)))
-        .collect();
-    let took_effect: Vec<Delivery> = ready
-        .iter()
-        .map(|(Ready { log, seq }, at)| match fresh.remove(&(*log, *seq)) {
-            Some((_, event)) => Delivery::Effective { event, at: *at },
-            None => Delivery::PendingTookEffect { log: *log, seq: *seq, at: *at },
-        })
-        .collect();
-    let mut pending: Vec<(usize, OpenEvent)> = fresh.into_values().collect();
-    pending.sort_by_key(|(n, _)| *n);
-    let pending = pending.into_iter().map(|(_, event)| Delivery::Pending(event));
-    took_effect.into_iter().chain(pending).collect()
+    let places: BTreeMap<(LogId, u64), usize> =
+        fresh.iter().enumerate().map(|(n, event)| ((event.log, event.seq), n)).collect();
+    let mut fresh: Vec<Option<OpenEvent>> = fresh.into_iter().map(Some).collect();
+    let mut deliveries = Vec::with_capacity(ready.len().max(fresh.len()));
+    for &(Ready { log, seq }, at) in ready {
+        deliveries.push(match places.get(&(log, seq)).and_then(|n| fresh[*n].take()) {
+            Some(event) => Delivery::Effective { event, at },
+            None => Delivery::PendingTookEffect { log, seq, at },
+        });
+    }
+    deliveries.extend(fresh.into_iter().flatten().map(Delivery::Pending));
+    deliveries
 }
 
 fn note_signature(access: &mut Access<'_, '_>, signature: &RunSignature, news: &mut News) {

@@ -82,7 +82,7 @@ impl Record {
         logs.extend(self.last.map(|(log, _)| log));
         logs.sort_unstable();
         logs.dedup();
-        let mut out = Vec::with_capacity(256);
+        let mut out = Vec::with_capacity(128 + self.value.as_deref().map_or(0, Value::fields_size));
         out.push(if self.shared.is_empty() { VERSION - 1 } else { VERSION });
         for number in [self.pending, self.changes, self.created_ms, self.updated_ms] {
             binary::put_number(&mut out, number);

@@ -173,8 +173,12 @@ impl<'a> Reader<'a> {
         if depth > READ_DEPTH_MAX {
             return Err(BinaryError { what: "depth" });
         }
-        let count = self.count()?;
-        (0..count).map(|_| Ok((self.text()?.to_owned(), self.value_at(depth + 1)?))).collect()
+        // Collecting them would gather and sort them first.
+        let mut fields = Fields::new();
+        for _ in 0..self.count()? {
+            fields.insert(self.text()?.to_owned(), self.value_at(depth + 1)?);
+        }
+        Ok(fields)
     }
 
     fn value_at(&mut self, depth: usize) -> Result<Value, BinaryError> {

@@ -8,6 +8,7 @@ use ::cid::serde::CID_SERDE_PRIVATE_IDENTIFIER;
 use serde::ser::{self, Impossible, Serialize};
 use std::cell::Cell;
 use std::fmt;
+use std::ops::Range;
 
 /// Major types of CBOR, in the upper three bits of the first byte.
 const UNSIGNED: u8 = 0x00;
@@ -72,7 +73,8 @@ struct Writer {
     out: Vec<u8>,
     /// Where the entries of the maps under way start, innermost last.
     starts: Vec<usize>,
-    /// Keeps its memory between two maps that need sorting.
+    /// Both keep their memory between two maps.
+    entries: Vec<Entry>,
     spare: Vec<u8>,
 }
 
@@ -106,13 +108,19 @@ impl Head {
 }
 
 impl Writer {
+    #[inline]
     fn head(&mut self, major: u8, argument: u64) {
         match u8::try_from(argument) {
             Ok(small @ 0..=23) => self.out.push(major | small),
-            _ => self.out.extend_from_slice(Head::new(major, argument).as_slice()),
+            _ => self.long_head(major, argument),
         }
     }
 
+    fn long_head(&mut self, major: u8, argument: u64) {
+        self.out.extend_from_slice(Head::new(major, argument).as_slice());
+    }
+
+    #[inline]
     fn text(&mut self, text: &str) {
         self.head(TEXT, text.len() as u64);
         self.out.extend_from_slice(text.as_bytes());
@@ -130,21 +138,38 @@ impl Writer {
     /// Brings the entries that start at `starts[first..]` into canonical order: that of their
     /// bytes, for a key begins with its length.
     fn sort(&mut self, first: usize) {
-        let end = self.out.len();
-        let starts = &self.starts[first..];
-        let entry = |n: usize| starts[n]..starts.get(n + 1).copied().unwrap_or(end);
-        let out = &self.out;
-        if (1..starts.len()).all(|n| out[entry(n - 1)] < out[entry(n)]) {
+        let Self { out, starts, entries, spare } = self;
+        let starts = &starts[first..];
+        let [begin, later @ ..] = starts else { return };
+        let ends = later.iter().copied().chain([out.len()]);
+        entries.clear();
+        entries.extend(starts.iter().zip(ends).map(|(start, end)| Entry::at(out, *start..end)));
+        let order = |a: &Entry, b: &Entry| {
+            a.rank.cmp(&b.rank).then_with(|| out[a.bytes.clone()].cmp(&out[b.bytes.clone()]))
+        };
+        if entries.is_sorted_by(|a, b| order(a, b).is_le()) {
             return;
         }
-        let mut order: Vec<usize> = (0..starts.len()).collect();
-        order.sort_unstable_by(|a, b| out[entry(*a)].cmp(&out[entry(*b)]));
-        self.spare.clear();
-        for n in order {
-            self.spare.extend_from_slice(&out[entry(n)]);
+        entries.sort_unstable_by(order);
+        spare.clear();
+        for entry in entries {
+            spare.extend_from_slice(&out[entry.bytes.clone()]);
         }
-        let begin = starts[0];
-        self.out[begin..].copy_from_slice(&self.spare);
+        out[*begin..].copy_from_slice(spare);
+    }
+}
+
+/// An entry of a map that is complete.
+struct Entry {
+    /// Its first two bytes: of a short key the length and the first letter, which mostly decide.
+    rank: u16,
+    bytes: Range<usize>,
+}
+
+impl Entry {
+    fn at(out: &[u8], bytes: Range<usize>) -> Self {
+        let rank = out[bytes.clone()].first_chunk().copied().map_or(0, u16::from_be_bytes);
+        Self { rank, bytes }
     }
 }
 
@@ -162,6 +187,7 @@ struct Collect<'a> {
 }
 
 impl Collect<'_> {
+    #[inline]
     fn entry(&mut self) {
         self.writer.starts.push(self.writer.out.len());
         self.count += 1;

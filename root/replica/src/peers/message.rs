@@ -164,10 +164,10 @@ pub enum Message {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Envelope {
+struct Envelope<M> {
     k: MessageKind,
     v: Version<VERSION>,
-    body: Message,
+    body: M,
 }
 
 /// Why bytes are no message.
@@ -197,7 +197,7 @@ pub enum MessageError {
 impl Message {
     /// The frame to send.
     pub fn to_bytes(&self) -> Result<Vec<u8>, MessageError> {
-        let envelope = Envelope { k: MessageKind, v: Version, body: self.clone() };
+        let envelope = Envelope { k: MessageKind, v: Version, body: self };
         let bytes = encode(&envelope).map_err(|source| MessageError::Malformed { source })?;
         if bytes.len() > MESSAGE_BYTES_MAX {
             return Err(MessageError::TooLong { bytes: bytes.len() });
@@ -210,7 +210,7 @@ impl Message {
         if bytes.len() > MESSAGE_BYTES_MAX {
             return Err(MessageError::TooLong { bytes: bytes.len() });
         }
-        let envelope: Envelope = decode(bytes).map_err(|source| match source {
+        let envelope: Envelope<Self> = decode(bytes).map_err(|source| match source {
             CborError::Version { version } => MessageError::Version { version },
             source => MessageError::Malformed { source },
         })?;

@@ -108,7 +108,8 @@ impl Replica {
         let Ok(parsed) = rhizome_log::read_header(&header) else { return Ok(None) };
         let body = Cid::from_digest(Codec::Raw, parsed.ct_hash);
         let Some(body) = read_or_report(access, row.body, &body)? else { return Ok(None) };
-        Ok(Event::read(header, body).ok())
+        // Both were checked against their names as they were read.
+        Ok(Some(Event { id: row.id, header: parsed, header_bytes: header, body }))
     }
 
     /// Entries after `from` up to the last certificate within bounds and within one generation.
