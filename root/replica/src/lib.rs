@@ -75,7 +75,7 @@ pub use removed::bring_back::{BringBack, QuarantinedRange, REWRITE_EVENTS_MAX};
 pub use removed::quarantine::Known;
 pub use replay::Replay;
 pub use replica::Replica;
-pub use rows::{RowError, numbered_rows, order_rows, space};
+pub use rows::{RowError, order_rows, space};
 pub use status::{LogStatus, PeerStatus, Status};
 
 #[cfg(test)]

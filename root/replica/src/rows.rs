@@ -74,18 +74,6 @@ pub mod order_rows {
     pub const UNREAD: u8 = 7;
 }
 
-/// How long the keys are that begin like this one, if they end in a number that counts up: rows
-/// that are written one after the other, of which a driver may keep many in one.
-#[must_use]
-pub fn numbered_rows(key: &[u8]) -> Option<usize> {
-    const NUMBER: usize = size_of::<u64>();
-    match *key.first()? {
-        space::EVENT | space::SIGNATURE => Some(1 + LogId::BYTES + NUMBER),
-        space::ENTRY | space::CERTIFICATE => Some(1 + NUMBER),
-        _ => None,
-    }
-}
-
 /// A row is not what we wrote: the index is damaged and must be rebuilt.
 #[derive(Debug, thiserror::Error)]
 #[error("row of the index is malformed; rebuild the index")]
@@ -158,6 +146,7 @@ impl LogRow {
 
 /// Where an event lies and what placing it needs.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize, Deserialize)]
+#[serde(from = "EventTuple", into = "EventTuple")]
 pub(crate) struct EventRow {
     /// The event.
     pub id: EventId,
@@ -170,11 +159,27 @@ pub(crate) struct EventRow {
     /// Its effective clock, once opened.
     pub clock: Clock,
     /// The secret that it is sealed under was not known: what it depends on is not known either.
-    #[serde(rename = "sealed", default, skip_serializing_if = "std::ops::Not::not")]
     pub lacks_secret: bool,
     /// Bytes of the log's events on this disk up to this one, so that nobody has to add them up.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upto: Option<u64>,
+}
+
+/// An [`EventRow`] as it is stored. Each event has one, and names of fields would double it.
+type EventTuple = (EventId, [(u32, u64, u32); 2], Vec<Dep>, Clock, bool, Option<u64>);
+
+impl From<EventRow> for EventTuple {
+    fn from(row: EventRow) -> Self {
+        let blocks = [row.header, row.body].map(|at| (at.segment, at.offset, at.bytes));
+        (row.id, blocks, row.deps, row.clock, row.lacks_secret, row.upto)
+    }
+}
+
+impl From<EventTuple> for EventRow {
+    fn from((id, blocks, deps, clock, lacks_secret, upto): EventTuple) -> Self {
+        let [header, body] =
+            blocks.map(|(segment, offset, bytes)| BlockLocation { segment, offset, bytes });
+        Self { id, header, body, deps, clock, lacks_secret, upto }
+    }
 }
 
 /// The last event of a log that a checkpoint stands for.

@@ -6,16 +6,25 @@
 mod buffered;
 mod intent;
 mod keys;
-mod packed;
+mod page;
+mod pages;
 mod prefix;
+mod rewrite;
 mod sled;
+mod unpaged;
 
 pub use self::sled::{SledConfig, SledIndex};
 pub use buffered::{BufferedIndex, PENDING_BYTES_MAX};
-pub use packed::{Numbered, PackedIndex};
 pub use prefix::PrefixIndex;
 
 use rhizome_log::{Index, IndexError, MemoryIndex, WriteBatch};
+use std::ops::Bound;
+
+/// A key and its new value; `None` removes it.
+type Change<'a> = (&'a [u8], Option<&'a [u8]>);
+
+/// The lowest and the highest key of a scan.
+type Range<'a> = (Bound<&'a [u8]>, Bound<&'a [u8]>);
 
 /// An [`Index`] that can be told to write down what it has taken so far.
 pub trait FlushIndex: Index {
@@ -23,10 +32,11 @@ pub trait FlushIndex: Index {
     /// nothing: the index may still lose its tail.
     fn flush(&self) -> Result<(), IndexError>;
 
-    /// Applies `batch` whole or not at all, after a crash too, like [`Index::write`]; but readers
-    /// may see it half done, because the caller hides all of its keys from them meanwhile.
-    fn write_hidden(&self, batch: WriteBatch) -> Result<(), IndexError> {
-        self.write(batch)
+    /// Applies ascending changes, one a key: all or none, after a crash too, like [`Index::write`].
+    /// But readers may see it half done, because the caller hides these keys from them meanwhile.
+    fn write_hidden(&self, changes: &[Change<'_>]) -> Result<(), IndexError> {
+        let owned = |(key, value): &Change<'_>| (key.to_vec(), value.map(<[u8]>::to_vec));
+        self.write(WriteBatch { changes: changes.iter().map(owned).collect() })
     }
 }
 

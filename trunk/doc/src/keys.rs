@@ -7,7 +7,7 @@ use rhizome_log::{Clock, LogId};
 use rhizome_schema::DocPath;
 
 /// Views: what reads and queries see. Committed records too, as long as nothing is pending on them.
-pub(crate) const VIEW: u8 = 0x10;
+pub const VIEW: u8 = 0x10;
 /// Committed records of documents with something pending.
 pub(crate) const COMMITTED: u8 = 0x11;
 /// Pending events, bodies included.
@@ -90,15 +90,6 @@ pub(crate) fn event_of(key: &[u8]) -> Option<(LogId, u64)> {
     let (rest, seq) = key.split_last_chunk::<8>()?;
     let (_, log) = rest.split_last_chunk::<{ LogId::BYTES }>()?;
     Some((LogId::from_bytes(log), u64::from_be_bytes(*seq)))
-}
-
-/// How long the keys are that begin like this one, if they end in the place of an event in its log:
-/// rows that are written one after the other, of which a driver may keep many in one.
-#[must_use]
-pub fn numbered_rows(key: &[u8]) -> Option<usize> {
-    let (PENDING | HISTORY | OUTCOME) = *key.first()? else { return None };
-    let app = key.iter().position(|byte| *byte == 0)?;
-    Some(app + 1 + LogId::BYTES + size_of::<u64>())
 }
 
 /// The stamp that ends a key of [`Keys::pending_of`].

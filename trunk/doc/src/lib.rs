@@ -60,7 +60,7 @@ pub use field_index::{FieldIndex, INDEXES_MAX, Part, PartKind};
 pub use filter::{Filter, Operator};
 pub use fold::{MERGED_BYTES_MAX, Refusal, find};
 pub use index_maintenance::{Building, UNUSED_DAYS_MAX};
-pub use keys::numbered_rows;
+pub use keys::VIEW as VIEW_SPACE;
 pub use list::{List, ListSplice};
 pub use listen::{DocChange, Kind, Listener, Snapshot, Target};
 pub use mutation::{

@@ -7,6 +7,7 @@
 
 use super::FlushIndex;
 use rhizome_log::{Index, IndexError, Visit, WriteBatch, is_empty_range};
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
 use std::iter::Peekable;
 use std::ops::{Bound, ControlFlow};
@@ -19,11 +20,11 @@ use std::time::{Duration, Instant};
 pub const PENDING_BYTES_MAX: usize = 16 << 20;
 
 /// From how many bytes on a layer is closed. A reader looks at each layer, so there should be few;
-/// one that is being written is copied once more.
-const LAYER_BYTES_MAX: usize = 512 << 10;
+/// and what comes and goes within one, such as a pending event, never reaches the index below.
+const LAYER_BYTES_MAX: usize = 1 << 20;
 
-/// From how many bytes on the thread writes without waiting for more.
-const DRAIN_BYTES_MIN: usize = 256 << 10;
+/// The largest layer that a writer copies because a scan holds on to it; a larger one is closed.
+const COPIED_BYTES_MAX: usize = 256 << 10;
 
 /// How long the thread waits for more: keys that are written again and again (heads, counters)
 /// then reach the index below once.
@@ -51,7 +52,7 @@ struct Shared {
     drained: Condvar,
 }
 
-/// A scan holds on to the layers it began with; a writer then copies the top one.
+/// A scan holds on to the layers it began with; a writer then copies or closes the top one.
 #[derive(Default)]
 struct Layers {
     top: Arc<Map>,
@@ -60,7 +61,24 @@ struct Layers {
 }
 
 impl Layers {
-    fn close(&mut self, bytes: usize) {
+    fn take(&mut self, batch: WriteBatch, control: &mut Control) {
+        let top = Arc::make_mut(&mut self.top);
+        let bytes = |value: &Option<Vec<u8>>| value.as_ref().map_or(0, Vec::len);
+        for (key, value) in batch.changes {
+            control.top_bytes += bytes(&value);
+            match top.entry(key) {
+                Entry::Occupied(mut known) => control.top_bytes -= bytes(&known.insert(value)),
+                Entry::Vacant(free) => {
+                    control.top_bytes += free.key().len() + CHANGE_BYTES;
+                    free.insert(value);
+                }
+            }
+        }
+    }
+
+    fn close(&mut self, control: &mut Control) {
+        let bytes = std::mem::take(&mut control.top_bytes);
+        control.closed_bytes += bytes;
         self.closed.push_back((std::mem::take(&mut self.top), bytes));
     }
 }
@@ -155,8 +173,7 @@ impl Shared {
             }
             control = self.wait_for_more(control);
             if control.closed_bytes == 0 {
-                control.closed_bytes = std::mem::take(&mut control.top_bytes);
-                self.layers_mut().close(control.closed_bytes);
+                self.layers_mut().close(&mut control);
             }
             drop(control);
             let written = self.write_oldest();
@@ -182,7 +199,7 @@ impl Shared {
         let started = Instant::now();
         loop {
             let rest = DRAIN_DELAY.saturating_sub(started.elapsed());
-            let enough = control.pending_bytes() >= DRAIN_BYTES_MIN || control.closed_bytes > 0;
+            let enough = control.closed_bytes > 0;
             if enough || control.flushing > 0 || control.closing || rest.is_zero() {
                 return control;
             }
@@ -205,8 +222,8 @@ impl Shared {
 
     fn write_below(&self, map: &Map) -> Result<(), IndexError> {
         let started = Instant::now();
-        let changes = map.iter().map(|(key, value)| (key.clone(), value.clone())).collect();
-        self.below.write_hidden(WriteBatch { changes })?;
+        let changes: Vec<_> = map.iter().map(|(key, value)| (&key[..], value.as_deref())).collect();
+        self.below.write_hidden(&changes)?;
         metrics::histogram!("rhizome_index_drain_seconds").record(started.elapsed());
         metrics::counter!("rhizome_index_drained_keys_total").increment(map.len() as u64);
         Ok(())
@@ -261,21 +278,17 @@ impl Index for BufferedIndex {
         if let Some(what) = &control.failed {
             return Err(IndexError { what: what.clone() });
         }
-        let before = control.pending_bytes();
+        let (was_empty, closed_before) = (control.pending_bytes() == 0, control.closed_bytes);
         let mut layers = shared.layers_mut();
-        let top = Arc::make_mut(&mut layers.top);
-        for (key, value) in batch.changes {
-            control.top_bytes += key.len() + value.as_ref().map_or(0, Vec::len) + CHANGE_BYTES;
-            top.insert(key, value);
+        if control.top_bytes > COPIED_BYTES_MAX && Arc::strong_count(&layers.top) > 1 {
+            layers.close(&mut control);
         }
+        layers.take(batch, &mut control);
         if control.top_bytes >= shared.layer_bytes_max {
-            let bytes = std::mem::take(&mut control.top_bytes);
-            layers.close(bytes);
-            control.closed_bytes += bytes;
+            layers.close(&mut control);
         }
         drop(layers);
-        let wake =
-            before == 0 || (before < DRAIN_BYTES_MIN && control.pending_bytes() >= DRAIN_BYTES_MIN);
+        let wake = was_empty || control.closed_bytes > closed_before;
         drop(control);
         if wake {
             shared.changed.notify_one();

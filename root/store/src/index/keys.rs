@@ -6,7 +6,6 @@
 //! followed by a zero here, always: the order of keys stays what it is.
 
 use std::borrow::Cow;
-use std::ops::Bound;
 
 /// So many highest bytes in a row are followed by a zero.
 const RUN: [u8; 3] = [0xff; 3];
@@ -19,19 +18,6 @@ pub(super) fn stored(key: &[u8]) -> Cow<'_, [u8]> {
 /// A key as it was before it was stored.
 pub(super) fn plain(stored: &[u8]) -> Cow<'_, [u8]> {
     rewritten(stored, false)
-}
-
-/// A key that is kept anyway, as it is stored.
-pub(super) fn into_stored(key: Vec<u8>) -> Vec<u8> {
-    match stored(&key) {
-        Cow::Owned(stored) => stored,
-        Cow::Borrowed(_) => key,
-    }
-}
-
-/// A bound of keys as they are stored.
-pub(super) fn stored_bound(bound: Bound<&[u8]>) -> Bound<Cow<'_, [u8]>> {
-    bound.map(stored)
 }
 
 /// Copies a key, and puts a zero behind each run, or leaves out the one that is there.

@@ -1,16 +1,20 @@
-//! The index in sled, as one tree of rows.
+//! The index in sled, as one tree: small rows in pages, large ones each by itself.
 //!
 //! sled orders its writes but does not make them durable (its flush is no fsync), which suits an
 //! index that may lose its tail. Being able to build it again is left to the segments.
 
-use super::FlushIndex;
 use super::intent::{INTENT_KEYS_MIN, INTENTS, Intents};
-use super::keys;
+use super::pages::Pages;
+use super::rewrite::Rewrite;
+use super::unpaged::{self, Unpaged};
+use super::{Change, FlushIndex};
 use rhizome_log::{Index, IndexError, Visit, WriteBatch, is_empty_range};
 use serde::{Deserialize, Serialize};
-use std::ops::Bound;
+use std::collections::BTreeMap;
+use std::ops::{Bound, ControlFlow};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 /// How long a folder may stay locked by a database of this process that was dropped: its threads
@@ -31,17 +35,20 @@ pub struct SledConfig {
     /// How often pages are written down, in milliseconds. Too low and an idle disk never sleeps;
     /// too high and more of the segments is read again after a crash.
     pub flush_every_ms: u64,
+    /// The first byte of the keys of large rows, which share no pages. It is part of the format:
+    /// with another one, rows that were written before are not found.
+    pub unpaged_space: Option<u8>,
 }
 
 impl Default for SledConfig {
     fn default() -> Self {
-        Self { cache_bytes: 64 << 20, flush_every_ms: 2_000 }
+        Self { cache_bytes: 64 << 20, flush_every_ms: 2_000, unpaged_space: None }
     }
 }
 
 /// The tree of the rows. Its name is their version: rows of another one are not seen, so the index
 /// is built again.
-const TREE: &[u8] = b"rows-4";
+const TREE: &[u8] = b"rows-5";
 
 /// How the name of a snapshot ends until sled has written it.
 const UNFINISHED: &str = ".generating";
@@ -49,8 +56,10 @@ const UNFINISHED: &str = ".generating";
 /// An [`Index`] in a folder, by sled.
 pub struct SledIndex {
     database: sled::Db,
-    rows: sled::Tree,
-    intents: Intents,
+    pages: Pages,
+    unpaged: Unpaged,
+    /// Locked while pages are read, changed and written.
+    intents: Mutex<Intents>,
 }
 
 impl SledIndex {
@@ -70,7 +79,7 @@ impl SledIndex {
             let opened = catch_unwind(AssertUnwindSafe(|| sled.open()));
             match opened {
                 Ok(Ok(database)) => {
-                    return Self::over(database);
+                    return Self::over(database, config);
                 }
                 Ok(Err(error)) if is_locked(&error) && since.elapsed() < LOCKED_WAIT => {
                     std::thread::sleep(LOCKED_PAUSE);
@@ -86,11 +95,31 @@ impl SledIndex {
         }
     }
 
-    fn over(database: sled::Db) -> Result<Self, IndexError> {
+    fn over(database: sled::Db, config: &SledConfig) -> Result<Self, IndexError> {
         forget_others(&database).map_err(|error| index_error(&error))?;
-        let rows = database.open_tree(TREE).map_err(|error| index_error(&error))?;
-        let intents = Intents::open(&database, &rows)?;
-        Ok(Self { database, rows, intents })
+        let tree = database.open_tree(TREE).map_err(|error| index_error(&error))?;
+        let unpaged = Unpaged::new(tree.clone(), config.unpaged_space);
+        let pages = Pages::new(tree);
+        let intents = Mutex::new(Intents::open(&database, &pages)?);
+        Ok(Self { database, pages, unpaged, intents })
+    }
+
+    /// What ascending changes come to in sled.
+    fn rewrite<'a>(&self, changes: &[Change<'a>]) -> Result<Rewrite<'a>, IndexError> {
+        let (alone, paged): (Vec<_>, Vec<_>) =
+            changes.iter().partition(|(key, _)| self.unpaged.holds(key));
+        let mut rewrite = Rewrite::of(&self.pages, &paged)?;
+        rewrite.physical.extend(alone.into_iter().map(unpaged::write_of));
+        Ok(rewrite)
+    }
+
+    #[cfg(test)]
+    pub(super) fn keys_in_sled(&self) -> usize {
+        self.database.open_tree(TREE).unwrap().len()
+    }
+
+    fn writing(&self) -> MutexGuard<'_, Intents> {
+        self.intents.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -130,8 +159,10 @@ pub(super) fn index_error(error: &sled::Error) -> IndexError {
 
 impl Index for SledIndex {
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, IndexError> {
-        let value = self.rows.get(keys::stored(key)).map_err(|error| index_error(&error))?;
-        Ok(value.map(|value| value.to_vec()))
+        if self.unpaged.holds(key) {
+            return self.unpaged.get(key);
+        }
+        Ok(self.pages.of(key)?.get(key).map(<[u8]>::to_vec))
     }
 
     fn scan(
@@ -141,31 +172,32 @@ impl Index for SledIndex {
         reverse: bool,
         visit: &mut Visit<'_>,
     ) -> Result<(), IndexError> {
-        if is_empty_range(from, to) {
-            return Ok(());
-        }
-        let (from, to) = (keys::stored_bound(from), keys::stored_bound(to));
-        let mut range = self.rows.range((from, to));
-        loop {
-            let next = if reverse { range.next_back() } else { range.next() };
-            let Some(next) = next else { return Ok(()) };
-            let (key, value) = next.map_err(|error| index_error(&error))?;
-            if visit(&keys::plain(&key), &value).is_break() {
-                return Ok(());
+        let [below, among, above] = self.unpaged.split((from, to));
+        let (first, last) = if reverse { (above, below) } else { (below, above) };
+        let mut flow = ControlFlow::Continue(());
+        for (range, is_paged) in [(first, true), (among, false), (last, true)] {
+            if flow.is_break() || is_empty_range(range.0, range.1) {
+                continue;
+            }
+            let visit = &mut |key: &[u8], value: &[u8]| {
+                flow = visit(key, value);
+                flow
+            };
+            match (is_paged, reverse) {
+                (true, false) => self.pages.ascend(range, visit)?,
+                (true, true) => self.pages.descend(range, visit)?,
+                (false, _) => self.unpaged.scan(range, reverse, visit)?,
             }
         }
+        Ok(())
     }
 
     fn write(&self, batch: WriteBatch) -> Result<(), IndexError> {
-        let mut changes = sled::Batch::default();
-        for (key, value) in batch.changes {
-            let key = keys::into_stored(key);
-            match value {
-                Some(value) => changes.insert(key, value),
-                None => changes.remove(key),
-            }
-        }
-        self.rows.apply_batch(changes).map_err(|error| index_error(&error))
+        let mut last = BTreeMap::new();
+        last.extend(batch.changes.iter().map(|(key, value)| (&key[..], value.as_deref())));
+        let changes: Vec<Change<'_>> = last.into_iter().collect();
+        let _writing = self.writing();
+        self.pages.write_at_once(self.rewrite(&changes)?.into_writes())
     }
 }
 
@@ -174,13 +206,12 @@ impl FlushIndex for SledIndex {
         self.database.flush().map(drop).map_err(|error| index_error(&error))
     }
 
-    fn write_hidden(&self, mut batch: WriteBatch) -> Result<(), IndexError> {
-        if batch.changes.len() < INTENT_KEYS_MIN {
-            return self.write(batch);
+    fn write_hidden(&self, changes: &[Change<'_>]) -> Result<(), IndexError> {
+        let intents = self.writing();
+        let rewrite = self.rewrite(changes)?;
+        if rewrite.len() < INTENT_KEYS_MIN {
+            return self.pages.write_at_once(rewrite.into_writes());
         }
-        for (key, _) in &mut batch.changes {
-            *key = keys::into_stored(std::mem::take(key));
-        }
-        self.intents.carry_out(&self.rows, batch)
+        intents.carry_out(&self.pages, rewrite)
     }
 }

@@ -108,7 +108,7 @@ fn many_highest_bytes_are_read_backwards(index: &dyn Index) {
     for first in 0..64_u8 {
         let mut batch = WriteBatch::default();
         for number in 0..97_u8 {
-            let key = [&[first][..], &[0xff; 9], &[number]].concat();
+            let key = [&[first % 4, first][..], &[0xff; 9], &[number]].concat();
             batch.put(key.clone(), [first; 40]);
             model.insert(key, vec![first; 40]);
         }

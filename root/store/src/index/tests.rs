@@ -31,8 +31,12 @@ impl<I: Index> Index for Kept<I> {
     }
 }
 
+/// Keys of the suite lie before this space, in it, and behind it.
+const UNPAGED: u8 = 2;
+
 fn sled_in(folder: &tempfile::TempDir) -> SledIndex {
-    SledIndex::open(&folder.path().join("index"), &SledConfig::default()).unwrap()
+    let config = SledConfig { unpaged_space: Some(UNPAGED), ..SledConfig::default() };
+    SledIndex::open(&folder.path().join("index"), &config).unwrap()
 }
 
 #[test]
@@ -67,20 +71,20 @@ fn a_buffer_before_sled_passes_the_suite() {
     });
 }
 
-/// Keys that begin with 1 go on with one byte and a number.
-fn numbered(key: &[u8]) -> Option<usize> {
-    (key.first() == Some(&1)).then_some(4)
-}
-
 #[test]
 fn pages_agree_with_an_index_without_pages() {
     let folder = tempfile::tempdir().unwrap();
-    let index = PackedIndex::new(sled_in(&folder), numbered);
+    let index = sled_in(&folder);
     let model = MemoryIndex::default();
     let mut random = Random(61);
     let key = |random: &mut Random| match random.below(4) {
         0 => random.bytes(2),
-        _ => vec![1, random.below(3) as u8, random.below(2) as u8, random.below(40) as u8],
+        _ => vec![
+            1 + random.below(3) as u8,
+            random.below(3) as u8,
+            random.below(2) as u8,
+            random.below(40) as u8,
+        ],
     };
     for round in 0..2_000 {
         let mut batch = WriteBatch::default();
@@ -89,11 +93,11 @@ fn pages_agree_with_an_index_without_pages() {
             if random.below(3) == 0 {
                 batch.remove(key);
             } else {
-                batch.put(key, round.to_string());
+                batch.put(key, round.to_string().repeat(random.below(200)));
             }
         }
         model.write(batch.clone()).unwrap();
-        if random.below(2) == 0 { index.write(batch) } else { index.write_hidden(batch) }.unwrap();
+        index.write(batch).unwrap();
         let (one, mut from, mut to) = (key(&mut random), key(&mut random), key(&mut random));
         assert_eq!(index.get(&one).unwrap(), model.get(&one).unwrap());
         from.truncate(1 + random.below(4));
@@ -113,18 +117,44 @@ fn pages_agree_with_an_index_without_pages() {
 }
 
 #[test]
-fn sixteen_rows_are_one_key_below() {
-    let below = MemoryIndex::default();
-    let index = PackedIndex::new(Flushed(&below), numbered);
-    let mut batch = WriteBatch::default();
-    (0..64_u8).for_each(|n| batch.put([1, 7, 0, n], [n]));
-    batch.put([2], [2]);
-    index.write(batch).unwrap();
-    assert_eq!(scan(&below, ALL, false, 99).len(), 5);
-    let mut batch = WriteBatch::default();
-    (16..32_u8).for_each(|n| batch.remove([1, 7, 0, n]));
-    index.write(batch).unwrap();
-    assert_eq!(scan(&below, ALL, false, 99).len(), 4);
+fn small_rows_share_keys_of_sled_and_give_them_back() {
+    let folder = tempfile::tempdir().unwrap();
+    let keys_after = |space: u8, value: Option<Vec<u8>>| {
+        let row = |n: u16| ([&[space], &n.to_be_bytes()[..]].concat(), value.clone());
+        let index = sled_in(&folder);
+        index.write(WriteBatch { changes: (0..1_000).map(row).collect() }).unwrap();
+        index.keys_in_sled()
+    };
+    assert_eq!(keys_after(1, Some(vec![7; 20])), 20);
+    assert_eq!(keys_after(1, None), 1);
+    assert_eq!(keys_after(UNPAGED, Some(vec![7; 20])), 1_001);
+}
+
+#[test]
+fn readers_find_every_row_while_the_pages_around_it_are_split_and_joined() {
+    let folder = tempfile::tempdir().unwrap();
+    let index = sled_in(&folder);
+    let keys: Vec<[u8; 4]> = (0..4_000_u32).map(u32::to_be_bytes).collect();
+    let (stay, go): (Vec<_>, Vec<_>) = keys.iter().map(|key| &key[..]).partition(|key| key[3] == 0);
+    stay.iter().for_each(|key| put(&index, &[(key, b"stays")]));
+    std::thread::scope(|scope| {
+        let writer = scope.spawn(|| {
+            for round in 0..40 {
+                let value = (round % 2 == 0).then_some(&[7; 100][round..]);
+                index
+                    .write_hidden(&go.iter().map(|key| (*key, value)).collect::<Vec<_>>())
+                    .unwrap();
+                assert_eq!(index.get(go[0]).unwrap().as_deref(), value, "no old page is kept");
+            }
+        });
+        while !writer.is_finished() {
+            assert!(stay.iter().all(|key| index.get(key).unwrap().is_some()));
+            for reverse in [false, true] {
+                let rows = scan(&index, ALL, reverse, usize::MAX);
+                assert_eq!(rows.iter().filter(|(_, value)| value == b"stays").count(), stay.len());
+            }
+        }
+    });
 }
 
 #[test]
@@ -226,33 +256,6 @@ impl Index for Slow {
     }
 }
 
-/// An index of which nothing needs to be written down.
-struct Flushed<'a>(&'a MemoryIndex);
-
-impl Index for Flushed<'_> {
-    fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, IndexError> {
-        self.0.get(key)
-    }
-    fn scan(
-        &self,
-        from: Bound<&[u8]>,
-        to: Bound<&[u8]>,
-        reverse: bool,
-        visit: &mut Visit<'_>,
-    ) -> Result<(), IndexError> {
-        self.0.scan(from, to, reverse, visit)
-    }
-    fn write(&self, batch: WriteBatch) -> Result<(), IndexError> {
-        self.0.write(batch)
-    }
-}
-
-impl FlushIndex for Flushed<'_> {
-    fn flush(&self) -> Result<(), IndexError> {
-        Ok(())
-    }
-}
-
 impl FlushIndex for Slow {
     fn flush(&self) -> Result<(), IndexError> {
         Ok(())
@@ -261,7 +264,7 @@ impl FlushIndex for Slow {
 
 const ALL: (Bound<&[u8]>, Bound<&[u8]>) = (Bound::Unbounded, Bound::Unbounded);
 
-/// A batch large enough to be written at once.
+/// A batch too large to be copied for a scan.
 fn large(name: &[u8]) -> WriteBatch {
     let mut batch = WriteBatch::default();
     batch.put(name, vec![1; 300 << 10]);

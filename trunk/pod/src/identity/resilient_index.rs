@@ -5,10 +5,9 @@
 //! segments hold beyond it, and shows it here; whoever reads meanwhile waits. While the disk has no
 //! room for an index, it lies in memory.
 
+use rhizome_doc::VIEW_SPACE;
 use rhizome_log::{Index, IndexError, MemoryIndex, Visit, WriteBatch};
-use rhizome_store::{
-    BufferedIndex, FlushIndex, Numbered, PackedIndex, SledConfig, SledIndex, is_short_of_room,
-};
+use rhizome_store::{BufferedIndex, FlushIndex, SledConfig, SledIndex, is_short_of_room};
 use std::io;
 use std::ops::{Bound, ControlFlow};
 use std::path::{Path, PathBuf};
@@ -23,14 +22,6 @@ const WAIT_MAX: Duration = Duration::from_secs(30);
 /// How long a database is given to close. One whose disk failed may never end: it waits for bytes
 /// that nobody writes any more.
 const CLOSED_WITHIN: Duration = Duration::from_secs(5);
-
-/// Bytes of an identity's prefix in an index that many share.
-pub const SHARED_PREFIX_BYTES: usize = 8;
-
-/// Which rows of an identity end in a number that counts up.
-fn numbered(key: &[u8]) -> Option<usize> {
-    rhizome_replica::numbered_rows(key).or_else(|| rhizome_doc::numbered_rows(key))
-}
 
 /// Closes an index if nobody else holds it, and waits for that, though not for ever. Says whether
 /// it is closed; otherwise its folder is not free, and whoever opens it again makes another.
@@ -52,7 +43,6 @@ pub fn let_go(index: Arc<dyn Index>) -> bool {
 #[derive(Debug)]
 pub struct Shelf {
     folder: PathBuf,
-    numbered: Numbered,
 }
 
 /// An index that was opened.
@@ -64,18 +54,10 @@ pub struct Opened {
 }
 
 impl Shelf {
-    /// The index of one identity in `folder`.
+    /// The index in `folder`.
     #[must_use]
     pub fn new(folder: &Path) -> Self {
-        Self { folder: folder.to_owned(), numbered }
-    }
-
-    /// The index in `folder` that many identities share, each behind its prefix.
-    #[must_use]
-    pub fn shared(folder: &Path) -> Self {
-        let numbered: Numbered =
-            |key| Some(SHARED_PREFIX_BYTES + numbered(key.get(SHARED_PREFIX_BYTES..)?)?);
-        Self { folder: folder.to_owned(), numbered }
+        Self { folder: folder.to_owned() }
     }
 
     /// Where it lies.
@@ -108,9 +90,9 @@ impl Shelf {
     }
 
     fn on_disk(&self) -> Result<Opened, IndexError> {
-        let sled = SledIndex::open(&self.folder, &SledConfig::default())?;
-        let packed = PackedIndex::new(sled, self.numbered);
-        let index = Arc::new(BufferedIndex::new(Arc::new(packed))?);
+        let config = SledConfig { unpaged_space: Some(VIEW_SPACE), ..SledConfig::default() };
+        let sled = SledIndex::open(&self.folder, &config)?;
+        let index = Arc::new(BufferedIndex::new(Arc::new(sled))?);
         Ok(Opened { index, in_memory: false })
     }
 
