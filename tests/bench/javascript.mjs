@@ -1,6 +1,6 @@
 // How fast the npm package is in Node, beside the floor of the same run: an append with fdatasync.
 //
-//   cargo verify nightly js                        builds the package as apps are given it
+//   cargo verify size                              builds the package
 //   node tests/bench/javascript.mjs [DOCUMENTS]    10,000 if none are said
 
 import { closeSync, fdatasyncSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';

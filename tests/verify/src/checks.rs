@@ -64,6 +64,7 @@ pub const CHECKS: &[Check] = &[
         daily: true,
         run: js::browsers,
     },
+    Check { name: "size", about: "what a page loads keeps its budget", daily: true, run: js::size },
     Check {
         name: "planted",
         about: "the simulator finds every bug that is planted",

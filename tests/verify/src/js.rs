@@ -40,14 +40,24 @@ pub fn run(root: &Path, options: Options) -> Outcome {
 
 /// Builds the package and tests it in a browser, and in what bundlers make of it.
 pub fn browsers(root: &Path, options: Options) -> Outcome {
-    if !root.join(FOLDER).join("node_modules").is_dir() {
-        let why = format!("no bundlers; `npm ci --prefix {FOLDER} --ignore-scripts` gets them");
-        return Outcome::Skipped { why };
+    if let Some(skipped) = without_bundlers(root) {
+        return skipped;
     }
     if !BROWSERS.iter().any(|browser| is_there(browser)) {
         return Outcome::Skipped { why: "no Chromium".to_owned() };
     }
     with_package(&[tests("test:browser", root)], root, options)
+}
+
+/// Builds the package and weighs what a page loads of it.
+pub fn size(root: &Path, options: Options) -> Outcome {
+    without_bundlers(root)
+        .unwrap_or_else(|| with_package(&[tests("size", root).measuring()], root, options))
+}
+
+fn without_bundlers(root: &Path) -> Option<Outcome> {
+    let why = format!("no bundlers; `npm ci --prefix {FOLDER} --ignore-scripts` gets them");
+    (!root.join(FOLDER).join("node_modules").is_dir()).then_some(Outcome::Skipped { why })
 }
 
 fn is_there(program: &str) -> bool {

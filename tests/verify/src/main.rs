@@ -130,6 +130,7 @@ fn run(checks: &[&Check], options: Options, root: &Path) -> ExitCode {
 fn line(outcome: &Outcome, seconds: f64) -> String {
     match outcome {
         Outcome::Passed => format!("passed  {seconds:7.1} s"),
+        Outcome::Measured { figures } => format!("passed  {seconds:7.1} s\n{}", figures.trim_end()),
         Outcome::Failed { .. } => format!("FAILED  {seconds:7.1} s"),
         Outcome::Skipped { why } => format!("skipped: {why}"),
     }
@@ -140,7 +141,7 @@ fn summary(outcomes: &[(&str, Outcome)]) -> String {
     let names = |wanted: fn(&Outcome) -> bool| -> Vec<&str> {
         outcomes.iter().filter(|(_, outcome)| wanted(outcome)).map(|(name, _)| *name).collect()
     };
-    let passed = names(|outcome| matches!(outcome, Outcome::Passed));
+    let passed = names(|outcome| matches!(outcome, Outcome::Passed | Outcome::Measured { .. }));
     let failed = names(|outcome| matches!(outcome, Outcome::Failed { .. }));
     let skipped = names(|outcome| matches!(outcome, Outcome::Skipped { .. }));
     let mut text = format!("{} passed, {} failed", passed.len(), failed.len());
@@ -184,6 +185,7 @@ mod tests {
             "web",
             "js",
             "browsers",
+            "size",
         ];
         assert_eq!(daily, every_day);
         assert_eq!(options, Options::default());

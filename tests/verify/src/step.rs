@@ -19,6 +19,11 @@ const OF_THIS_PACKAGE: &[&str] = &["CARGO_PKG_", "CARGO_MANIFEST_", "CARGO_BIN_"
 pub enum Outcome {
     /// As it should.
     Passed,
+    /// As it should, with something that is worth reading.
+    Measured {
+        /// What the command said.
+        figures: String,
+    },
     /// With an error.
     Failed {
         /// What the commands said.
@@ -37,7 +42,15 @@ pub struct Step {
     program: OsString,
     arguments: Vec<OsString>,
     variables: Vec<(&'static str, OsString)>,
-    is_silent: bool,
+    says: Says,
+}
+
+/// What a command says when all is well.
+#[derive(Clone, Copy, Debug)]
+enum Says {
+    Anything,
+    Nothing,
+    Figures,
 }
 
 impl Step {
@@ -52,7 +65,7 @@ impl Step {
     #[must_use]
     pub fn program(program: impl Into<OsString>) -> Self {
         let (arguments, variables) = (Vec::new(), Vec::new());
-        Self { program: program.into(), arguments, variables, is_silent: false }
+        Self { program: program.into(), arguments, variables, says: Says::Anything }
     }
 
     /// Adds arguments.
@@ -72,7 +85,14 @@ impl Step {
     /// Fails if it has anything to say.
     #[must_use]
     pub fn silent(mut self) -> Self {
-        self.is_silent = true;
+        self.says = Says::Nothing;
+        self
+    }
+
+    /// What it says is shown though it passes. It is the last step of its check.
+    #[must_use]
+    pub fn measuring(mut self) -> Self {
+        self.says = Says::Figures;
         self
     }
 
@@ -91,11 +111,13 @@ impl Step {
         match command.output() {
             Ok(done) => {
                 let said = [done.stdout, done.stderr].concat();
-                if done.status.success() && (said.is_empty() || !self.is_silent) {
-                    return Outcome::Passed;
-                }
                 let said = String::from_utf8_lossy(&said);
-                Outcome::Failed { output: format!("{self}: {}\n{said}", done.status) }
+                match (done.status.success(), self.says) {
+                    (true, Says::Anything) => Outcome::Passed,
+                    (true, Says::Nothing) if said.is_empty() => Outcome::Passed,
+                    (true, Says::Figures) => Outcome::Measured { figures: said.into_owned() },
+                    _ => Outcome::Failed { output: format!("{self}: {}\n{said}", done.status) },
+                }
             }
             Err(error) => Outcome::Failed { output: format!("{self}: {error}") },
         }

@@ -1,5 +1,5 @@
 //! Whether the pure crates build for the browser, with whatever toolchain for it is here, and with
-//! them the replica of the npm package.
+//! them the replica of the npm package, optimised as apps are given it.
 
 use crate::Options;
 use crate::step::{Outcome, Step};
@@ -39,16 +39,6 @@ const SYSTEM_RUSTC: &str = "/usr/bin/rustc";
 const SYSTEM_CARGO: &str = "/usr/bin/cargo";
 const SYSTEM_SOURCES: &str = "/usr/lib/rustlib/src/rust/library/std";
 
-/// What is only tried needs no optimising; the long variant builds what apps are given.
-const QUICK: &[&str] = &[
-    "--config",
-    "profile.web.opt-level=0",
-    "--config",
-    "profile.web.lto=\"off\"",
-    "--config",
-    "profile.web.codegen-units=4",
-];
-
 /// How to reach the browser from here.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 enum Toolchain {
@@ -62,18 +52,17 @@ enum Toolchain {
 pub fn run(root: &Path, options: Options) -> Outcome {
     let mut build = vec!["build", "--locked", "--quiet", "--profile", "web", "--target", TARGET];
     build.extend(["--target-dir", TARGET_DIR]);
-    build.extend(if options.long { &[][..] } else { QUICK });
     build.extend(PURE.iter().chain([&REPLICA]).flat_map(|name| ["-p", *name]));
     let step = match toolchain(root) {
         Some(Toolchain::Installed) => Step::cargo(&build),
-        Some(Toolchain::FromSources) => from_sources(&build, options.long),
+        Some(Toolchain::FromSources) => from_sources(&build),
         None => return Outcome::Skipped { why: "no wasm toolchain".to_owned() },
     };
     step.run(root, options.long)
 }
 
-fn from_sources(build: &[&str], long: bool) -> Step {
-    let step = Step::program(SYSTEM_CARGO)
+fn from_sources(build: &[&str]) -> Step {
+    Step::program(SYSTEM_CARGO)
         .with(build)
         .with(&["-Z", "build-std=std,panic_abort"])
         // Without what finds the lines of a panic, which takes longer to build than it helps.
@@ -82,12 +71,9 @@ fn from_sources(build: &[&str], long: bool) -> Step {
         // Clippy, if it stands in for the compiler, is of another version.
         .set("RUSTC_WORKSPACE_WRAPPER", "")
         .set("CARGO_TARGET_WASM32_UNKNOWN_UNKNOWN_LINKER", SYSTEM_LINKER)
-        .set("RUSTC_BOOTSTRAP", "1");
-    if !long {
-        return step;
-    }
-    // Nobody reads in a page what a panic says, and every visitor would load it.
-    step.set("RUSTFLAGS", "-Zunstable-options -Cpanic=immediate-abort")
+        .set("RUSTC_BOOTSTRAP", "1")
+        // Nobody reads in a page what a panic says, and every visitor would load it.
+        .set("RUSTFLAGS", "-Zunstable-options -Cpanic=immediate-abort")
 }
 
 /// The replica that [`run`] built.

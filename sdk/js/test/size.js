@@ -1,0 +1,34 @@
+// What a page loads of the package, as it is and compressed with gzip. Fails beyond a limit.
+
+import { build } from 'esbuild';
+import { readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { gzipSync } from 'node:zlib';
+
+const JAVASCRIPT_KB_MAX = 40;
+
+/** The replica misses its target (docs/decision/browsers.md); the limit keeps it from growing unseen. */
+const REPLICA_KB_TARGET = 450;
+const REPLICA_KB_MAX = 1_330;
+
+const here = (path) => fileURLToPath(new URL(path, import.meta.url));
+const kB = (bytes) => Math.ceil(bytes.length / 1_000);
+
+/** All of an entry, with what lies between it and the replica. */
+async function bundled(entry) {
+  const options = { bundle: true, minify: true, format: 'esm', write: false };
+  return (await build({ entryPoints: [here(entry)], ...options })).outputFiles[0].contents;
+}
+
+function weigh(name, bytes, limit, target = limit) {
+  const [raw, gzipped] = [bytes, gzipSync(bytes, { level: 9 })].map(kB);
+  const notes = [`limit ${limit}${gzipped > limit ? ' EXCEEDED' : ''}`];
+  if (gzipped > target) notes.push(`target ${target} missed`);
+  const column = (number) => `${number} kB`.padStart(8);
+  console.log(`  ${name.padEnd(23)}${column(raw)}, gzipped${column(gzipped)}  (${notes.join(', ')})`);
+  if (gzipped > limit) process.exitCode = 1;
+}
+
+weigh('replica.wasm', readFileSync(here('../wasm/rhizome_wasm_bg.wasm')), REPLICA_KB_MAX, REPLICA_KB_TARGET);
+weigh('@rhizome/sdk', await bundled('../src/index.js'), JAVASCRIPT_KB_MAX);
+weigh('@rhizome/sdk/firestore', await bundled('../src/firestore/index.js'), JAVASCRIPT_KB_MAX);

@@ -1,0 +1,69 @@
+//! The same module with its functions in another order.
+//!
+//! Generic code leaves thousands of functions that are nearly alike, and gzip sees only 32 KiB
+//! back: side by side they cost little. Which are alike is left to `similarity`.
+
+use crate::similarity;
+use std::convert::Infallible;
+use wasm_encoder::reencode::{Error, Reencode};
+use wasm_encoder::{CodeSection, FunctionSection, Module};
+use wasmparser::{CodeSectionReader, FunctionSectionReader, Parser, Payload};
+
+/// Reorders a module; what comes of it is validated.
+pub fn functions(module: &[u8]) -> Result<Vec<u8>, Error> {
+    let mut bodies = Vec::new();
+    for payload in Parser::new(0).parse_all(module) {
+        if let Payload::CodeSectionEntry(body) = payload? {
+            bodies.push(body.as_bytes());
+        }
+    }
+    let order = similarity::chain(&bodies);
+    // Imported functions are counted first, and stay where they are.
+    let mut indexes: Vec<u32> =
+        (0..wasmparser::validate(module)?.as_ref().function_count()).collect();
+    let imported = indexes.len() - bodies.len();
+    for (new, old) in order.iter().enumerate() {
+        indexes[imported + old] = (imported + new) as u32;
+    }
+    let mut reordered = Module::new();
+    Reordering { order, indexes }.parse_core_module(&mut reordered, Parser::new(0), module)?;
+    wasmparser::validate(reordered.as_slice())?;
+    Ok(reordered.finish())
+}
+
+struct Reordering {
+    /// Where each body stood, in the new order.
+    order: Vec<usize>,
+    /// The new index of each function.
+    indexes: Vec<u32>,
+}
+
+impl Reencode for Reordering {
+    type Error = Infallible;
+
+    fn function_index(&mut self, old: u32) -> Result<u32, Error> {
+        Ok(self.indexes[old as usize])
+    }
+
+    fn parse_function_section(
+        &mut self,
+        functions: &mut FunctionSection,
+        section: FunctionSectionReader<'_>,
+    ) -> Result<(), Error> {
+        let types = section.into_iter().collect::<Result<Vec<_>, _>>()?;
+        for old in &self.order {
+            functions.function(types[*old]);
+        }
+        Ok(())
+    }
+
+    fn parse_code_section(
+        &mut self,
+        code: &mut CodeSection,
+        section: CodeSectionReader<'_>,
+    ) -> Result<(), Error> {
+        let bodies = section.into_iter().collect::<Result<Vec<_>, _>>()?;
+        let mut order = self.order.clone().into_iter();
+        order.try_for_each(|old| self.parse_function_body(code, bodies[old].clone()))
+    }
+}
