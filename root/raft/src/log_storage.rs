@@ -195,11 +195,15 @@ fn note_spent(raft_log: &mut RaftLog, records: &[RaftRecord]) {
     }
 }
 
+/// Newest first, so that few need checking. Who signed was judged when they were written.
 fn restore_certificates(state: &mut State, records: &[RaftRecord]) {
-    for record in records {
-        if let RaftRecord::Commit(record) = record {
-            // Checked when it was written; what cannot be used is left aside.
-            let _ = state.accept(record.certificate.clone());
+    for record in records.iter().rev() {
+        let RaftRecord::Commit(record) = record else { continue };
+        let certificate = &record.certificate;
+        let signers = certificate.acks.iter().map(|(device, _)| *device).collect();
+        if state.wants(&certificate.seen) && certificate.verify(&signers, &signers).is_ok() {
+            // What cannot be used is left aside.
+            let _ = state.accept(certificate.clone());
         }
     }
 }

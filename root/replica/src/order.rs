@@ -238,7 +238,7 @@ impl Replica {
         let empty = Vec::new();
         let sets = self.order.voters.get(&certificate.seen.g).unwrap_or(&empty);
         let mut result = certificate.verify(&BTreeSet::new(), &BTreeSet::new());
-        let checked = self.order.checked.as_ref().filter(|one| one.seen == certificate.seen);
+        let checked = self.order.checked.as_ref().filter(|one| *one == certificate);
         let checked = checked.map_or(&[][..], |one| &one.acks);
         for voters in sets.iter().rev() {
             result = certificate.verify_except(voters, &self.trusted_of(voters), checked);

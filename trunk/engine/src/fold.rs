@@ -3,8 +3,8 @@
 use crate::checkpoint;
 use crate::engine::{Engine, EngineError, split};
 use crate::journal::Journal;
-use rhizome_block::peek_kind;
 use rhizome_block::planted::{Bug, planted};
+use rhizome_block::{Codec, peek_kind};
 use rhizome_log::{BlockLocation, Index, Overlay};
 use rhizome_replica::{Access, Base, Replay, Replica, Stored, space};
 
@@ -75,6 +75,10 @@ impl Engine {
         let mut access = Access { index: &mut overlay, blocks: journal };
         for (place, cid, bytes) in blocks.iter().skip(planted(Bug::FoldStartsLate).into()) {
             self.replica.replay(&mut access, &mut fold.replay, *place, *cid, bytes)?;
+            // Raw bytes are whatever another device chose, however much they look like a record.
+            if cid.codec() == Codec::Raw {
+                continue;
+            }
             if peek_kind(bytes) == Some("base") && self.replica.keys().can_read() {
                 take_base(&mut self.replica, &mut access, bytes);
             }

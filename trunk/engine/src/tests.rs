@@ -12,7 +12,7 @@ use rhizome_replica::{
     ReformPlan, ReplicaError, ReplicaKeys, RevokeReason, Tick, Ticket, Write, found, space,
 };
 use rhizome_schema::{DocPath, Fields, Value};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Bound, ControlFlow};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -342,4 +342,16 @@ fn a_rewind_without_end_is_an_error() {
     let error = device.engine.rewind_to_end(&device.index, again).unwrap_err();
     assert!(matches!(error, EngineError::Replica(ReplicaError::Open { .. })), "{error:?}");
     assert_eq!(folds, REWINDS_MAX);
+}
+
+#[test]
+fn raw_bytes_are_never_folded_as_a_record_of_the_voters() {
+    let device = Device::new();
+    let record = Block::encode(&BTreeMap::from([("k", "raft-commit")])).unwrap();
+    let places = device.shelf.append(&[Block::raw(record.bytes.clone()), record]).unwrap();
+    let (index, mut shown) = (MemoryIndex::default(), Vec::new());
+    let mut engine = open(&device.genesis, &device.keys, &index);
+    let blocks = device.shelf.all();
+    engine.fold_all(&index, &device.shelf, &blocks, 8, &mut |_, _, at, _| shown.push(at)).unwrap();
+    assert_eq!(shown, places[1..]);
 }

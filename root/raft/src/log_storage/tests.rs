@@ -49,7 +49,9 @@ fn a_log_comes_back_with_votes_cuts_and_what_is_certified() {
     let ballot = Ballot { term: 3, node: at(3, 0).node, granted: true };
     records.push(RaftRecord::vote(2, Ballot { term: 1, ..ballot }));
     records.push(RaftRecord::vote(2, ballot));
+    let forged = Certificate::new(raft_log.get(3).unwrap().end, certificate.acks.clone());
     records.push(RaftRecord::commit(2, certificate));
+    records.push(RaftRecord::commit(2, forged));
     records.push(RaftRecord::truncate(2, 4));
     let state = restored(&records);
     assert_eq!(state.ballot, ballot, "never vote twice");

@@ -265,7 +265,7 @@ impl Found {
     fn take(&mut self, place: BlockLocation, cid: Cid, bytes: &[u8]) {
         let of_event =
             self.blocks.last().is_some_and(|(_, _, header)| peek_kind(header) == Some("event"));
-        self.is_mended |= peek_kind(bytes) == Some("mend");
+        self.is_mended |= cid.codec() != Codec::Raw && peek_kind(bytes) == Some("mend");
         let is_read = cid.codec() != Codec::Raw || of_event || self.is_mended;
         self.blocks.push((place, cid, if is_read { bytes.to_vec() } else { Vec::new() }));
     }

@@ -6,7 +6,7 @@
 
 use super::Actor;
 use crate::order;
-use rhizome_block::Cid;
+use rhizome_block::{Cid, Codec};
 use rhizome_engine::EngineError;
 use rhizome_replica::{Input, JournalStart, PruneObstacle, Pruned};
 use rhizome_store::{CompactError, Compacted, Mended, Section};
@@ -78,8 +78,9 @@ impl Actor {
         let mut mended = mended.map_err(unread)?;
         let write = |mended: &Mended| {
             let mut keep = pruned.keep.clone();
-            let wants =
-                &mut |_, cid: &Cid, bytes: &[u8]| keep.wants(cid, bytes) && !needless(bytes);
+            let wants = &mut |_, cid: &Cid, bytes: &[u8]| {
+                keep.wants(cid, bytes) && (cid.codec() == Codec::Raw || !needless(bytes))
+            };
             self.journal.store().compact_mended(&first, mended, wants)
         };
         let compacted = write(&mended);
