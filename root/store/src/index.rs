@@ -13,7 +13,7 @@ mod rewrite;
 mod sled;
 mod unpaged;
 
-pub use self::sled::{SledConfig, SledIndex};
+pub use self::sled::{RowLayout, SledConfig, SledIndex};
 pub use buffered::{BufferedIndex, PENDING_BYTES_MAX};
 pub use prefix::PrefixIndex;
 

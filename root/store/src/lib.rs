@@ -34,7 +34,9 @@ pub use disk::{FileDisk, is_short_of_room};
 #[cfg(not(target_family = "wasm"))]
 pub use format::{FolderError, STORE_VERSION, StoreFolder};
 #[cfg(not(target_family = "wasm"))]
-pub use index::{BufferedIndex, FlushIndex, PENDING_BYTES_MAX, PrefixIndex, SledConfig, SledIndex};
+pub use index::{
+    BufferedIndex, FlushIndex, PENDING_BYTES_MAX, PrefixIndex, RowLayout, SledConfig, SledIndex,
+};
 #[cfg(not(target_family = "wasm"))]
 pub use platform::{LockError, sync_folder};
 #[cfg(not(target_family = "wasm"))]

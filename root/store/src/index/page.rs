@@ -39,11 +39,6 @@ impl Page {
         Ok(Self { name, bytes })
     }
 
-    /// The only page of an index that was never written.
-    pub(super) fn empty() -> Self {
-        Self { name: name_of(None).into(), bytes: encode(&[], &[]).into() }
-    }
-
     /// The lowest key of its range.
     pub(super) fn start(&self) -> &[u8] {
         Parts(&self.bytes).next().unwrap_or_default()

@@ -4,7 +4,7 @@
 //! of them is left to `rewrite`.
 
 use super::Range;
-use super::page::{Page, Row, name_of};
+use super::page::{Page, Row, name_of, paginate};
 use super::sled::index_error;
 use rhizome_log::{IndexError, Visit};
 use std::collections::VecDeque;
@@ -44,8 +44,14 @@ impl Recent {
 }
 
 impl Pages {
-    pub(super) fn new(tree: sled::Tree) -> Self {
-        Self { tree, recent: Mutex::default() }
+    /// Those of `tree`. An empty one gets its last page, which always stays.
+    pub(super) fn open(tree: sled::Tree) -> Result<Self, IndexError> {
+        let pages = Self { tree, recent: Mutex::default() };
+        if pages.tree.first().map_err(|error| index_error(&error))?.is_none() {
+            let last = paginate(&[], None, &[]).into_iter();
+            pages.write_in_turn(last.map(|(name, bytes)| (name, Some(bytes.into()))))?;
+        }
+        Ok(pages)
     }
 
     /// The page of a key.
@@ -76,10 +82,9 @@ impl Pages {
         };
         for _ in 0..SEEKS_MAX {
             let found = self.tree.range::<&Vec<u8>, _>((from.as_ref(), Unbounded)).next();
-            let page = match found.transpose().map_err(|error| index_error(&error))? {
-                Some((name, bytes)) => Page::read(name, bytes)?,
-                None => Page::empty(),
-            };
+            let Some(found) = found else { break };
+            let (name, bytes) = found.map_err(|error| index_error(&error))?;
+            let page = Page::read(name, bytes)?;
             if holds(&page, upper) {
                 return Ok(page);
             }

@@ -7,7 +7,7 @@ use super::intent::{INTENT_KEYS_MIN, INTENTS, Intents};
 use super::pages::Pages;
 use super::rewrite::Rewrite;
 use super::unpaged::{self, Unpaged};
-use super::{Change, FlushIndex};
+use super::{Change, FlushIndex, keys};
 use rhizome_log::{Index, IndexError, Visit, WriteBatch, is_empty_range};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -35,16 +35,27 @@ pub struct SledConfig {
     /// How often pages are written down, in milliseconds. Too low and an idle disk never sleeps;
     /// too high and more of the segments is read again after a crash.
     pub flush_every_ms: u64,
-    /// The first byte of the keys of large rows, which share no pages. It is part of the format:
-    /// with another one, rows that were written before are not found.
-    pub unpaged_space: Option<u8>,
 }
 
 impl Default for SledConfig {
     fn default() -> Self {
-        Self { cache_bytes: 64 << 20, flush_every_ms: 2_000, unpaged_space: None }
+        Self { cache_bytes: 64 << 20, flush_every_ms: 2_000 }
     }
 }
+
+/// What whoever writes the rows knows of them.
+#[derive(Clone, Copy, Debug)]
+pub struct RowLayout {
+    /// The first byte of the keys of large rows, which share no pages. It is part of the format:
+    /// with another one, rows that were written before are not found.
+    pub unpaged_space: Option<u8>,
+    /// The value with which a key and value of the version before is carried over, if it is: few
+    /// say what the segments do not.
+    pub carried: fn(&[u8], &[u8]) -> Option<Vec<u8>>,
+}
+
+/// The tree of the version before, in which rows that are carried over each have a key.
+const TREE_BEFORE: &[u8] = b"rows-4";
 
 /// The tree of the rows. Its name is their version: rows of another one are not seen, so the index
 /// is built again.
@@ -66,7 +77,7 @@ impl SledIndex {
     /// Opens the index in `folder`, or begins one. An index that cannot be opened is to be wiped
     /// and built again.
     #[tracing::instrument(level = "debug")]
-    pub fn open(folder: &Path, config: &SledConfig) -> Result<Self, IndexError> {
+    pub fn open(folder: &Path, config: &SledConfig, layout: RowLayout) -> Result<Self, IndexError> {
         let sled = sled::Config::default()
             .path(folder)
             .cache_capacity(config.cache_bytes)
@@ -79,7 +90,7 @@ impl SledIndex {
             let opened = catch_unwind(AssertUnwindSafe(|| sled.open()));
             match opened {
                 Ok(Ok(database)) => {
-                    return Self::over(database, config);
+                    return Self::over(database, layout);
                 }
                 Ok(Err(error)) if is_locked(&error) && since.elapsed() < LOCKED_WAIT => {
                     std::thread::sleep(LOCKED_PAUSE);
@@ -95,13 +106,18 @@ impl SledIndex {
         }
     }
 
-    fn over(database: sled::Db, config: &SledConfig) -> Result<Self, IndexError> {
-        forget_others(&database).map_err(|error| index_error(&error))?;
+    fn over(database: sled::Db, layout: RowLayout) -> Result<Self, IndexError> {
         let tree = database.open_tree(TREE).map_err(|error| index_error(&error))?;
-        let unpaged = Unpaged::new(tree.clone(), config.unpaged_space);
-        let pages = Pages::new(tree);
+        let unpaged = Unpaged::new(tree.clone(), layout.unpaged_space);
+        let pages = Pages::open(tree)?;
         let intents = Mutex::new(Intents::open(&database, &pages)?);
-        Ok(Self { database, pages, unpaged, intents })
+        let index = Self { database, pages, unpaged, intents };
+        let carried = carried(&index.database, layout).map_err(|error| index_error(&error))?;
+        if !carried.is_empty() {
+            index.write(carried)?;
+        }
+        forget_others(&index.database).map_err(|error| index_error(&error))?;
+        Ok(index)
     }
 
     /// What ascending changes come to in sled.
@@ -132,6 +148,21 @@ fn remove_unfinished_snapshots(folder: &Path) -> bool {
         name.to_string_lossy().starts_with("snap.") && name.to_string_lossy().ends_with(UNFINISHED)
     });
     unfinished.filter(|file| std::fs::remove_file(file.path()).is_ok()).count() > 0
+}
+
+/// What stays of the rows of the version before.
+fn carried(database: &sled::Db, layout: RowLayout) -> sled::Result<WriteBatch> {
+    let mut batch = WriteBatch::default();
+    if database.tree_names().iter().any(|name| name == TREE_BEFORE) {
+        for row in &database.open_tree(TREE_BEFORE)? {
+            let (key, value) = row?;
+            let key = keys::plain(&key);
+            if let Some(value) = (layout.carried)(&key, &value) {
+                batch.put(key, value);
+            }
+        }
+    }
+    Ok(batch)
 }
 
 /// Removes the rows of other versions.

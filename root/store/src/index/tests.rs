@@ -34,9 +34,13 @@ impl<I: Index> Index for Kept<I> {
 /// Keys of the suite lie before this space, in it, and behind it.
 const UNPAGED: u8 = 2;
 
+const LAYOUT: RowLayout = RowLayout {
+    unpaged_space: Some(UNPAGED),
+    carried: |key, value| (key == b"kept").then(|| value.to_vec()),
+};
+
 fn sled_in(folder: &tempfile::TempDir) -> SledIndex {
-    let config = SledConfig { unpaged_space: Some(UNPAGED), ..SledConfig::default() };
-    SledIndex::open(&folder.path().join("index"), &config).unwrap()
+    SledIndex::open(&folder.path().join("index"), &SledConfig::default(), LAYOUT).unwrap()
 }
 
 #[test]
@@ -171,6 +175,20 @@ fn rows_of_another_version_are_forgotten() {
     assert!(!database.tree_names().iter().any(|name| *name == *b"rows-1"));
     drop(database);
     assert!(scan(&sled_in(&folder), ALL, false, 9).is_empty());
+}
+
+#[test]
+fn rows_are_carried_over_from_the_version_before_once() {
+    let folder = tempfile::tempdir().unwrap();
+    let before = ::sled::open(folder.path().join("index")).unwrap().open_tree(b"rows-4").unwrap();
+    before.insert(b"kept", b"old").unwrap();
+    before.insert(b"other", b"old").unwrap();
+    drop(before);
+    let index = sled_in(&folder);
+    assert_eq!(scan(&index, ALL, false, 9), [(b"kept".to_vec(), b"old".to_vec())]);
+    put(&index, &[(b"kept", b"new")]);
+    drop(index);
+    assert_eq!(sled_in(&folder).get(b"kept").unwrap().unwrap(), b"new");
 }
 
 #[test]
@@ -448,7 +466,7 @@ fn a_sled_of_garbage_is_an_error_and_no_panic() {
     drop(sled_in(&folder));
     let path = folder.path().join("index");
     std::fs::write(path.join("conf"), [0xa5; 100]).unwrap();
-    assert!(SledIndex::open(&path, &SledConfig::default()).is_err());
+    assert!(SledIndex::open(&path, &SledConfig::default(), LAYOUT).is_err());
 }
 
 /// `RHIZOME_LONG=1 cargo test -p rhizome-store --release -- --nocapture measure` prints what sled

@@ -7,7 +7,10 @@
 
 use rhizome_doc::VIEW_SPACE;
 use rhizome_log::{Index, IndexError, MemoryIndex, Visit, WriteBatch};
-use rhizome_store::{BufferedIndex, FlushIndex, SledConfig, SledIndex, is_short_of_room};
+use rhizome_replica::{outlasts_rewind, space};
+use rhizome_store::{
+    BufferedIndex, FlushIndex, RowLayout, SledConfig, SledIndex, is_short_of_room,
+};
 use std::io;
 use std::ops::{Bound, ControlFlow};
 use std::path::{Path, PathBuf};
@@ -22,6 +25,18 @@ const WAIT_MAX: Duration = Duration::from_secs(30);
 /// How long a database is given to close. One whose disk failed may never end: it waits for bytes
 /// that nobody writes any more.
 const CLOSED_WITHIN: Duration = Duration::from_secs(5);
+
+/// Bytes of an identity's prefix in an index that many share.
+pub const SHARED_PREFIX_BYTES: usize = 8;
+
+/// An index of an earlier version is emptied as by a rewind. Without any mark it would count as
+/// lost, and this device would order nothing until it has met all others.
+fn carried(key: &[u8], value: &[u8]) -> Option<Vec<u8>> {
+    match key {
+        [space::MARK] => Some(Vec::new()),
+        key => outlasts_rewind(key).then(|| value.to_vec()),
+    }
+}
 
 /// Closes an index if nobody else holds it, and waits for that, though not for ever. Says whether
 /// it is closed; otherwise its folder is not free, and whoever opens it again makes another.
@@ -43,6 +58,7 @@ pub fn let_go(index: Arc<dyn Index>) -> bool {
 #[derive(Debug)]
 pub struct Shelf {
     folder: PathBuf,
+    layout: RowLayout,
 }
 
 /// An index that was opened.
@@ -54,10 +70,19 @@ pub struct Opened {
 }
 
 impl Shelf {
-    /// The index in `folder`.
+    /// The index of one identity in `folder`.
     #[must_use]
     pub fn new(folder: &Path) -> Self {
-        Self { folder: folder.to_owned() }
+        let layout = RowLayout { unpaged_space: Some(VIEW_SPACE), carried };
+        Self { folder: folder.to_owned(), layout }
+    }
+
+    /// The index in `folder` that many identities share, each behind its prefix. A host has no
+    /// documents.
+    #[must_use]
+    pub fn shared(folder: &Path) -> Self {
+        let carried = |key: &[u8], value: &[u8]| carried(key.get(SHARED_PREFIX_BYTES..)?, value);
+        Self { folder: folder.to_owned(), layout: RowLayout { unpaged_space: None, carried } }
     }
 
     /// Where it lies.
@@ -90,8 +115,7 @@ impl Shelf {
     }
 
     fn on_disk(&self) -> Result<Opened, IndexError> {
-        let config = SledConfig { unpaged_space: Some(VIEW_SPACE), ..SledConfig::default() };
-        let sled = SledIndex::open(&self.folder, &config)?;
+        let sled = SledIndex::open(&self.folder, &SledConfig::default(), self.layout)?;
         let index = Arc::new(BufferedIndex::new(Arc::new(sled))?);
         Ok(Opened { index, in_memory: false })
     }

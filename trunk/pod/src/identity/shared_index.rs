@@ -4,7 +4,7 @@
 //! Another one lies in a folder of its own beside the first, because whoever is open still uses
 //! that. What matters is in the segments, from which each identity fills what it is given.
 
-use crate::identity::resilient_index::Shelf;
+use crate::identity::resilient_index::{SHARED_PREFIX_BYTES, Shelf};
 use rhizome_engine::wipe;
 use rhizome_identity::IdentityId;
 use rhizome_log::IndexError;
@@ -12,9 +12,6 @@ use rhizome_store::{FlushIndex, PrefixIndex};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
-
-/// Bytes of an identity's name that stand before each of its keys.
-const PREFIX_BYTES: usize = 8;
 
 /// Where hosted identities keep their index. It is opened when the first of them is.
 pub struct SharedIndex {
@@ -55,7 +52,7 @@ impl SharedIndex {
     /// The rows of one identity.
     pub fn part(&self, identity: &IdentityId) -> Result<Part, IndexError> {
         let of = self.whole()?;
-        let prefix = identity.0.digest()[..PREFIX_BYTES].to_vec();
+        let prefix = identity.0.digest()[..SHARED_PREFIX_BYTES].to_vec();
         Ok(Part { index: Arc::new(PrefixIndex::new(Arc::clone(&of), prefix)), of })
     }
 
@@ -81,7 +78,7 @@ impl SharedIndex {
             return Ok(Arc::clone(&whole.index));
         }
         let folder = self.next_folder(&state);
-        let shelf = Shelf::new(&folder);
+        let shelf = Shelf::shared(&folder);
         // One that follows another is new: there is nothing in it to be opened in spite of a full
         // disk.
         let opened = shelf.open(state.opened.min(1))?;

@@ -51,7 +51,7 @@ fn held(pages: &Pages, except: &Rows) -> Rows {
 
 fn filled() -> (sled::Db, Pages, Intents) {
     let database = sled::Config::new().temporary(true).open().unwrap();
-    let pages = Pages::new((*database).clone());
+    let pages = Pages::open((*database).clone()).unwrap();
     let intents = Intents::open(&database, &pages).unwrap();
     intents.carry_out(&pages, rewrite(&pages, &before())).unwrap();
     (database, pages, intents)
@@ -99,5 +99,6 @@ fn an_intent_of_garbage_is_an_error_and_no_panic() {
 fn a_page_that_is_lost_is_an_error_and_no_absence_of_rows() {
     let (database, pages, _) = filled();
     database.pop_min().unwrap();
-    assert!(pages.of(&[0; 4]).is_err());
+    database.pop_max().unwrap();
+    assert!(pages.of(&[0; 4]).is_err() && pages.of(&[9; 4]).is_err());
 }
