@@ -175,7 +175,7 @@ pub fn arranged(blocks: Vec<Stored>, begin: Spot, known: bool) -> Vec<Stored> {
     let mut arranged = Vec::with_capacity(blocks.len());
     for (location, cid, bytes) in blocks {
         if let Some(order) = order(location.into()) {
-            arranged.push((order, (kept_location(location, order, &bytes), cid, bytes)));
+            arranged.push((order, (kept_location(location, order, &cid, &bytes), cid, bytes)));
         }
     }
     arranged.sort_by_key(|(order, _)| *order);
@@ -186,9 +186,12 @@ pub fn arranged(blocks: Vec<Stored>, begin: Spot, known: bool) -> Vec<Stored> {
 fn kept_location(
     location: BlockLocation,
     (spot, rank): (Spot, usize),
+    cid: &Cid,
     bytes: &[u8],
 ) -> BlockLocation {
-    let is_voters = rank > 0 && peek_kind(bytes).is_some_and(|kind| kind.starts_with("raft-"));
+    let is_voters = rank > 0
+        && cid.codec() == Codec::DagCbor
+        && peek_kind(bytes).is_some_and(|kind| kind.starts_with("raft-"));
     if is_voters {
         BlockLocation { segment: spot.segment, offset: spot.offset, ..location }
     } else {
