@@ -19,11 +19,19 @@ function byName([one], [other]) {
 export function difference(ours, theirs) {
   if (Boolean(ours.refused) !== Boolean(theirs.refused)) return 'refusal';
   if (ours.refused) return undefined;
+  if (ours.snapshots) return snapshotsDifference(ours.snapshots, theirs.snapshots);
   if (ours.numbers) return sameNumbers(ours.numbers, theirs.numbers) ? undefined : 'numbers';
   const [mine, other] = [ours, theirs].map(({ documents }) => documents.map(canonical));
   if (canonical(mine) === canonical(other)) return undefined;
   if (canonical([...mine].sort()) === canonical([...other].sort())) return 'order';
   return 'documents';
+}
+
+function snapshotsDifference(ours, theirs) {
+  if (ours.length !== theirs.length) return 'number of snapshots';
+  const differs = (part) => ours.some((one, at) => canonical(one[part]) !== canonical(theirs[at][part]));
+  const part = ['documents', 'changes'].find(differs);
+  return part && `${part} of a snapshot`;
 }
 
 function sameNumbers(ours, theirs) {

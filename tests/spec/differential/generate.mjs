@@ -9,7 +9,7 @@ const EVERYTHING = ['notes', 'lists'].map((collection) => ({
   query: { collection, group: true, where: [], order: [] },
 }));
 
-/** The case of a seed: steps, each of which writes or asks. */
+/** The case of a seed: steps, each of which writes, asks, or begins to listen. */
 export function generate(seed) {
   return new Generator(new Random(seed)).case();
 }
@@ -37,7 +37,20 @@ class Generator {
       steps.push(...structuredClone([...EVERYTHING, ...questions]));
     }
     // Where the indexes exist before the first write, writes must keep them right.
-    return { indexed: random.chance(0.5), steps };
+    const indexed = random.chance(0.5);
+    for (const listen of random.list(1, 3, () => this.target())) {
+      steps.splice(random.between(0, 2), 0, { listen });
+    }
+    return { indexed, steps };
+  }
+
+  /** What is listened to: a document, any query, or one in whose result much moves. */
+  target() {
+    const { random } = this;
+    if (random.chance(0.15)) return { path: random.pick(this.#paths) };
+    if (random.chance(0.5)) return this.selection();
+    const window = random.chance(0.6) && { limit: random.between(1, 4), last: random.chance(0.4) };
+    return { collection: this.home, group: false, where: [], order: [this.order()], ...window };
   }
 
   collection() {

@@ -81,7 +81,7 @@ async function one(seed, sides) {
     throw new Error(`seed ${seed} broke`, { cause: error });
   });
   if (!found) return;
-  const rule = known(found, test);
+  const rule = known(found);
   if (rule) return tally.know(rule);
   tally.differences += 1;
   await report(seed, test, found, sides);
@@ -91,7 +91,7 @@ async function report(seed, test, found, sides) {
   const quiet = { ...sides, tally: new Tally() };
   const fails = async (smaller) => {
     const again = await run(smaller, quiet).catch(() => undefined);
-    return again && reason(again) === reason(found) && !known(again, smaller);
+    return again && reason(again) === reason(found) && !known(again);
   };
   const smallest = await shrink(test, fails);
   const { at, kind, ours, theirs } = (await run(smallest, quiet)) ?? found;

@@ -59,6 +59,23 @@ export class Modular {
     return Object.fromEntries(Object.entries(data).map(([name, value]) => [name, this.json(value)]));
   }
 
+  /** A document that exists. */
+  document(snapshot) {
+    return { path: snapshot.ref.path, fields: this.fields(snapshot.data()) };
+  }
+
+  /** Listens to the document at a `path`, or to a query; returns what ends that. */
+  listen(target, hear, fail) {
+    const { doc, onSnapshot } = this.#module;
+    const ofDocument = (one) => hear({ documents: one.exists() ? [this.document(one)] : [] });
+    if (target.path) return onSnapshot(doc(this.#db, target.path), ofDocument, fail);
+    const change = ({ type, doc: one, oldIndex, newIndex }) => ({ type, oldIndex, newIndex, ...this.document(one) });
+    const ofQuery = (result) => {
+      hear({ documents: result.docs.map((one) => this.document(one)), changes: result.docChanges().map(change) });
+    };
+    return onSnapshot(this.query(target), ofQuery, fail);
+  }
+
   /** A path of a field, whose odd names stand in backticks. */
   #fieldPath(text) {
     if (text === '__name__') return this.#module.documentId();

@@ -26,6 +26,11 @@ export class Package {
     return this.#instances.get(app);
   }
 
+  /** Listens to the document at a `path`, or to a query; returns what ends that. */
+  listen(app, target, hear, fail) {
+    return this.#instance(app).words.listen(target, hear, fail);
+  }
+
   /** Does what a method of the local API would do, and answers as it does. */
   async call(method, { app, ops, numbers, ...selection }) {
     const { db, words } = this.#instance(app);
@@ -40,7 +45,7 @@ export class Package {
       return { values: Object.values(found.data()).map((value) => words.json(value)) };
     }
     const { docs } = await firestore.getDocs(query);
-    const documents = docs.map((doc) => ({ path: doc.ref.path, fields: words.fields(doc.data()) }));
+    const documents = docs.map((doc) => words.document(doc));
     return { documents, explain: {} };
   }
 }

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { Agent, request } from 'node:http';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { setTimeout as pause } from 'node:timers/promises';
 
 /** How long a pod may take until it answers. */
@@ -62,20 +63,37 @@ export class Pod {
     return answer.data;
   }
 
-  #post(path, body) {
+  /** Listens to the document at a `path`, or to a query; returns what ends that. */
+  listen(app, { path, collection, ...selection }, hear, fail) {
+    const documents = [];
+    const read = (line) => {
+      const event = JSON.parse(line);
+      if (event.error) return fail(new Refused(event.error));
+      const changes = event.changes.map((change) => apply(change, documents));
+      return hear({ documents: [...documents], changes: path ? undefined : changes });
+    };
+    const sent = this.#send('/v1/data.watch', JSON.stringify({ app, path: path ?? collection, ...selection }));
+    sent.on('response', (input) => createInterface({ input }).on('line', read).on('error', fail));
+    sent.on('error', fail);
+    return () => sent.destroy();
+  }
+
+  async #post(path, body) {
+    const [response] = await once(this.#send(path, body), 'response');
+    return Buffer.concat(await response.toArray()).toString();
+  }
+
+  #send(path, body) {
     const length = Buffer.byteLength(body);
     const headers = { 'content-type': 'application/json', 'content-length': length };
     const socketPath = join(this.#folder, 'run', 'rhizome.sock');
-    const options = { agent: this.#agent, headers, method: 'POST', path, socketPath };
-    return new Promise((resolve, reject) => {
-      const sent = request(options, (response) => {
-        const parts = [];
-        response.on('data', (part) => parts.push(part));
-        response.on('end', () => resolve(Buffer.concat(parts).toString()));
-        response.on('error', reject);
-      });
-      sent.on('error', reject);
-      sent.end(body);
-    });
+    return request({ agent: this.#agent, headers, method: 'POST', path, socketPath }).end(body);
   }
+}
+
+/** Applies a change to a result; returns it as `docChanges` has it. */
+function apply({ kind, path, fields, old_index: from, new_index: to }, documents) {
+  if (from !== null) documents.splice(from, 1);
+  if (to !== null) documents.splice(to, 0, { path, fields });
+  return { type: kind, oldIndex: from ?? -1, newIndex: to ?? -1, path, fields };
 }

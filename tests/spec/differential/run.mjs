@@ -2,7 +2,9 @@
 
 import { difference } from './compare.mjs';
 import { reword } from './conditions.mjs';
+import { Inbox } from './inbox.mjs';
 import { refusedQuery, refusedWrite } from './refusals.mjs';
+import { restatingRemovals } from './removals.mjs';
 import { number } from './values.mjs';
 
 let apps = 0;
@@ -11,23 +13,56 @@ let apps = 0;
 export async function run(test, { pod, client, tally }) {
   // Documents of one app are not seen by another: each case finds an empty pod.
   apps += 1;
-  const world = { app: `case-${apps}`, client, existing: new Set(), pod, tally };
+  const world = { app: `case-${apps}`, client, existing: new Set(), listeners: [], pod, tally };
   if (test.indexed) await buildIndexes(test, world);
   try {
     for (const [at, step] of test.steps.entries()) {
-      const [ours, theirs] = await (step.write ? write : ask)(step, world);
-      const kind = difference(ours, theirs);
-      if (kind) return { at, kind, ours, step, theirs };
+      for await (const [ours, theirs] of answers(step, world)) {
+        const kind = difference(ours, theirs);
+        if (kind) return { at, kind, ours, step, theirs };
+      }
     }
     return undefined;
   } finally {
+    for (const inbox of world.listeners.flat()) inbox.stop();
     client.forget();
   }
 }
 
+/** What both sides answer to a step, then what each listener heard since the step before. */
+async function* answers(step, world) {
+  if (step.listen) yield listen(step, world);
+  else yield (step.write ? write : ask)(step, world);
+  for (const [ours, theirs] of world.listeners) {
+    const expected = await theirs.take(false);
+    for (const { changes = [] } of expected.snapshots) {
+      world.tally.count('snapshots after writes');
+      for (const { type } of changes) world.tally.count(`documents heard as ${type}`);
+    }
+    yield [await ours.take(expected.snapshots.length > 0), expected];
+  }
+}
+
+/** Begins to listen on both sides, and answers with the first snapshots. */
+async function listen({ listen: target }, { app, client, listeners, pod, tally }) {
+  const inboxes = [];
+  const first = (begin) => {
+    inboxes.push(new Inbox(begin));
+    return inboxes.at(-1).take(true);
+  };
+  const ours = await answer(() => first((...told) => pod.listen(app, target, ...told)));
+  const asked = () => (target.path ? target : forClient(target, tally));
+  const restating = (hear) => (target.limit ? restatingRemovals(hear, (name) => tally.excuse(name)) : hear);
+  const theirs = await answer(() => first((hear, fail) => client.listen(asked(), restating(hear), fail)));
+  tally.count('listeners', theirs.refused);
+  if (ours.refused || theirs.refused) for (const inbox of inboxes) inbox.stop();
+  else listeners.push(inboxes);
+  return [ours, theirs];
+}
+
 /** Asking makes the pod build the indexes; of no documents they are complete at once. */
 async function buildIndexes({ steps }, { app, pod }) {
-  const questions = steps.filter((step) => !step.write);
+  const questions = steps.filter((step) => step.query ?? step.aggregate);
   await Promise.all(questions.map((step) => answer(() => askPod(step, { app, pod }))));
 }
 
@@ -63,13 +98,16 @@ async function askPod({ query, aggregate }, { app, pod }) {
 }
 
 async function askClient({ query, aggregate }, { client, tally }) {
-  const selection = query ?? aggregate;
+  const documents = await client.query(forClient(query ?? aggregate, tally));
+  return aggregate ? { numbers: numbersOf(documents, aggregate.numbers) } : { documents };
+}
+
+/** A query as the client must be asked it; throws if the service would refuse it. */
+function forClient(selection, tally) {
   const rule = refusedQuery(selection);
   if (rule) tally.excuse(rule);
-  if (rule) return { refused: rule };
-  const where = reword(selection.where, (name) => tally.excuse(name));
-  const documents = await client.query({ ...selection, where });
-  return aggregate ? { numbers: numbersOf(documents, aggregate.numbers) } : { documents };
+  if (rule) throw new Error(rule);
+  return { ...selection, where: reword(selection.where, (name) => tally.excuse(name)) };
 }
 
 /** What a side answers, or why it refuses. A side that breaks does neither. */

@@ -2,7 +2,7 @@
 
 /** Keys without which a request is no request. */
 const NEEDED = new Set(['steps', 'indexed', 'write', 'query', 'aggregate', 'op', 'path', 'fields']);
-for (const key of ['collection', 'field', 'value', 'values', 'where', 'order', 'numbers']) {
+for (const key of ['collection', 'field', 'value', 'values', 'where', 'order', 'numbers', 'listen']) {
   NEEDED.add(key);
 }
 

@@ -21,6 +21,15 @@ export function isPlain({ op, fields, merge }) {
 }
 
 /**
+ * Whether operations follow another write to their document. The service does one after the other;
+ * the cache does so only if each has a batch of its own.
+ */
+export function operatesAgain(batch) {
+  const isAgain = (path, at) => batch.findIndex((other) => other.path === path) < at;
+  return batch.some(({ path, fields }, at) => hasOperation(fields) && isAgain(path, at));
+}
+
+/**
  * Operations apply to the document as the write left it, without what it replaced. The cache adds
  * to what was there before, so that must go first.
  */
