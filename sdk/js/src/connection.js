@@ -184,6 +184,8 @@ export class Connection {
     const old = this.#socket;
     this.#socket = undefined;
     old?.close();
+    // A dead socket tells its end only after a long wait, and would count as connected until then.
+    old?.onclose();
     this.#open();
   };
 

@@ -1,0 +1,49 @@
+// A connection of a computer that sleeps.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Connection } from '../src/connection.js';
+
+/** An open connection whose sockets never end by themselves, nor answer when they are closed. */
+function stalled(t) {
+  const [sockets, heard, real] = [[], [], globalThis.WebSocket];
+  globalThis.WebSocket = class {
+    number = sockets.push(this);
+    close = t.mock.fn();
+  };
+  let now = 1;
+  t.mock.method(Date, 'now', () => now);
+  t.mock.timers.enable({ apis: ['setInterval', 'setTimeout'] });
+  const note = (what) => (socket) => heard.push(`${what} ${socket.number}`);
+  const connection = new Connection(['ws://127.0.0.1:1'], { opened: note('opened'), closed: note('closed') });
+  t.after(() => {
+    connection.close();
+    globalThis.WebSocket = real;
+  });
+  sockets[0].onopen();
+  const wait = (seconds) => {
+    for (let second = 0; second < seconds; second += 1) {
+      now += 1000;
+      t.mock.timers.tick(1000);
+    }
+  };
+  return { heard, sockets, wait, sleep: (seconds) => (now += seconds * 1000) };
+}
+
+test('a quiet connection is kept while the clock runs', (t) => {
+  const { heard, sockets, wait } = stalled(t);
+  wait(600);
+  assert.deepEqual([sockets.length, heard], [1, ['opened 1']]);
+});
+
+test('after a sleep the old socket counts as closed at once, and one new one is opened', (t) => {
+  const { heard, sleep, sockets, wait } = stalled(t);
+  sleep(600);
+  wait(5);
+  assert.equal(sockets[0].close.mock.callCount(), 1);
+  assert.deepEqual(heard, ['opened 1', 'closed 1']);
+  sockets[1].onopen();
+  sockets[0].onclose({ code: 1006 });
+  wait(600);
+  assert.deepEqual([sockets.length, heard], [2, ['opened 1', 'closed 1', 'opened 2']]);
+});
