@@ -31,6 +31,25 @@ function apart(name, documents) {
 
 const cell = (value) => (typeof value === 'number' ? Number(value.toPrecision(2)).toLocaleString('en') : (value ?? '–'));
 
+const row = (cells) => console.log(`| ${cells.join(' | ')} |`);
+
+function heading(title, columns) {
+  console.log(`${title}\n`);
+  row(['', ...columns.map((column) => COLUMNS[column])]);
+  row(Array(columns.length + 1).fill('---'));
+}
+
+/** The times of the others, divided by ours. A time below what the clock resolves gives no ratio. */
+function printRatios({ rhizome: ours, ...others }) {
+  if (!ours || Object.keys(others).length === 0) return;
+  const columns = Object.keys(COLUMNS).filter((column) => typeof ours[column] === 'number');
+  heading('\nTimes as long as rhizome; below 1 the other is faster', columns);
+  for (const [name, theirs] of Object.entries(others)) {
+    const ratio = (column) => (ours[column] > 0 && theirs[column] > 0 ? theirs[column] / ours[column] : undefined);
+    row([name, ...columns.map(ratio).map(cell)]);
+  }
+}
+
 const words = process.argv.slice(2);
 if (words[0] === '--one') {
   console.log(JSON.stringify(await one(words[1], Number(words[2]))));
@@ -39,9 +58,10 @@ if (words[0] === '--one') {
 const browser = words[0] === '--browser' && (await import('./browser.mjs'));
 const [first, ...named] = browser ? words.slice(1) : words;
 const documents = Number(first ?? 18_000);
-console.log(`${documents.toLocaleString('en')} documents; medians in milliseconds\n`);
-console.log(`| | ${Object.values(COLUMNS).join(' | ')} |\n|${' --- |'.repeat(Object.keys(COLUMNS).length + 1)}`);
+heading(`${documents.toLocaleString('en')} documents; medians in milliseconds`, Object.keys(COLUMNS));
+const measured = {};
 for (const name of named.length > 0 ? named : (browser || { STORES }).STORES) {
-  const figures = await (browser ? browser.measure : apart)(name, documents);
-  console.log(`| ${[name, ...Object.keys(COLUMNS).map((column) => cell(figures[column]))].join(' | ')} |`);
+  measured[name] = await (browser ? browser.measure : apart)(name, documents);
+  row([name, ...Object.keys(COLUMNS).map((column) => cell(measured[name][column]))]);
 }
+printRatios(measured);
