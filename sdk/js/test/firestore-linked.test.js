@@ -29,6 +29,9 @@ const {
 
 const LISTENER = fileURLToPath(new URL('listener.js', import.meta.url));
 
+/** For an app that goes on after a write that nobody can commit. */
+const LOCAL = { writeAck: 'local' };
+
 /** A pod with documents that its second device missed, and what opens that device for an app. */
 async function behind(t) {
   const pod = await NativePod.start(t);
@@ -40,9 +43,10 @@ async function behind(t) {
   await device.close();
   await put('notes/old', 2);
   await put('tasks/new', 1);
-  const open = (name = folder) => {
+  const open = (name = folder, settings = {}) => {
     const app = { name, options: { projectId: 'behind' } };
-    const db = firestore.initializeFirestore(app, { localCache: firestore.persistentLocalCache({ folder }) });
+    const localCache = firestore.persistentLocalCache({ folder });
+    const db = firestore.initializeFirestore(app, { localCache, ...settings });
     t.after(async () => {
       await firestore.terminate(db);
       rmSync(folder, { recursive: true, force: true });
@@ -119,7 +123,7 @@ test('a transaction waits for the others, too', { skip }, async (t) => {
 
 test('a transaction never begins with a state that is older than what was written here', { skip }, async (t) => {
   const { pod, open } = await behind(t);
-  const before = open();
+  const before = open('before a reload', LOCAL);
   assert.equal((await getDoc(doc(before, 'notes/old'))).get('n'), 2);
   await pod.stop();
   await firestore.updateDoc(doc(before, 'notes/old'), { n: 3 });
@@ -144,7 +148,7 @@ test('a transaction never begins with a state that is older than what was writte
 test('where nobody answers, a device says that it cannot know', { skip }, async (t) => {
   const { pod, open } = await behind(t);
   await pod.stop();
-  const db = open();
+  const db = open('app', LOCAL);
   const unavailable = { name: 'FirebaseError', code: 'unavailable' };
   const missing = doc(db, 'tasks/new');
   const begun = performance.now();
@@ -167,7 +171,7 @@ test('where nobody answers, a device says that it cannot know', { skip }, async 
 
 test('an instance without the network hears nothing and says nothing', { skip }, async (t) => {
   const { pod, put, open } = await behind(t);
-  const db = open();
+  const db = open('app', LOCAL);
   const [old, own] = [doc(db, 'notes/old'), doc(db, 'notes/own')];
   assert.equal((await getDoc(old)).get('n'), 2);
   const heard = [];
@@ -197,6 +201,63 @@ test('an instance without the network hears nothing and says nothing', { skip },
   assert.deepEqual(heard, [false, true, false], 'no state is told twice');
 });
 
+test('getDocsFromServer has what was committed just now, and is unavailable offline', { skip }, async (t) => {
+  const { open, put } = await behind(t);
+  const tasks = collection(open(), 'tasks');
+  for (const n of [2, 3]) {
+    await put('tasks/new', n);
+    const { docs, metadata } = await firestore.getDocsFromServer(tasks);
+    assert.deepEqual([docs.map((one) => one.get('n')), metadata.fromCache], [[n], false]);
+  }
+  await firestore.disableNetwork(tasks.firestore);
+  await assert.rejects(firestore.getDocsFromServer(tasks), { code: 'unavailable' });
+});
+
+test('a write resolves at commit, and does not fail if its instance ends before', { skip }, async (t) => {
+  const { pod, open } = await behind(t);
+  const db = open();
+  const own = doc(db, 'notes/own');
+  await firestore.disableNetwork(db);
+  const written = firestore.setDoc(own, { n: 1 });
+  assert.equal(await Promise.race([written, pause(300, 'waits')]), 'waits');
+  await firestore.enableNetwork(db);
+  await written;
+  const asked = { app: 'firestore/behind/(default)', path: own.path, level: 'committed' };
+  assert.deepEqual((await pod.ask('data.get', asked)).document.fields, { n: 1 });
+  await firestore.disableNetwork(db);
+  const deleted = firestore.deleteDoc(own);
+  await firestore.terminate(db);
+  assert.equal(await Promise.race([deleted, pause(100, 'waits')]), 'waits');
+});
+
+test('server timestamps are pending until commit, or until they are written over', { skip }, async (t) => {
+  const db = (await behind(t)).open('app', LOCAL);
+  const [old, now, given] = [doc(db, 'notes/old'), firestore.serverTimestamp(), new firestore.Timestamp(1, 0)];
+  await getDoc(old);
+  await firestore.disableNetwork(db);
+  let heard;
+  onSnapshot(old, (snapshot) => (heard = snapshot));
+  await firestore.writeBatch(db).set(old, { n: now, 'x.y': now, given: now }, { merge: true }).commit();
+  await firestore.updateDoc(old, { n: now, given });
+  for (const pending of [heard, await getDoc(old), (await getDocs(old.parent)).docs[0]]) {
+    assert.deepEqual(pending.data(), { n: null, 'x.y': null, given });
+    assert.equal(pending.get('n', { serverTimestamps: 'previous' }), 2);
+  }
+  const estimated = heard.data({ serverTimestamps: 'estimate' });
+  await firestore.enableNetwork(db);
+  await until('the commit is heard', () => !heard.metadata.hasPendingWrites);
+  assert.deepEqual(heard.data(), estimated);
+});
+
+test('a listener without metadata hears of no commit, but knows of it in its next snapshot', { skip }, async (t) => {
+  const fresh = collection((await behind(t)).open(), 'fresh');
+  const heard = [];
+  onSnapshot(fresh, ({ docs }) => heard.push(docs.map(({ metadata }) => metadata.hasPendingWrites)));
+  await until('it listens', () => heard.length > 0);
+  for (const id of ['a', 'b']) await firestore.setDoc(doc(fresh, id), {});
+  assert.deepEqual(heard, [[], [true], [false, true]]);
+});
+
 /** Runs a program on a device's folder; `says` waits for one of its lines. */
 function run(t, folder, ...what) {
   const options = ['--experimental-websocket', ...what];
@@ -221,7 +282,7 @@ test('a program that waits for a confirmation outlives the pod', { skip }, async
   await pod.stop();
   const module = new URL('../src/firestore/index.js', import.meta.url);
   const source = `import * as firestore from '${module}';
-    const settings = { localCache: firestore.persistentLocalCache({ folder: '${folder}' }) };
+    const settings = { localCache: firestore.persistentLocalCache({ folder: '${folder}' }), writeAck: 'local' };
     const db = firestore.initializeFirestore({ options: { projectId: 'behind' } }, settings);
     await firestore.setDoc(firestore.doc(db, 'notes/own'), {});
     console.log('written');

@@ -331,3 +331,53 @@ test('a folder keeps documents for the next program', async (t) => {
     await terminate(db);
   }
 });
+
+for (const includeMetadataChanges of [false, true]) {
+  test(`a server timestamp is heard as null, then as a time; with metadata: ${includeMetadataChanges}`, async (t) => {
+    const one = doc(instance(t), 'notes/one');
+    await setDoc(one, { deep: { at: 'never' } });
+    const heard = [];
+    onSnapshot(one.parent, { includeMetadataChanges }, (snapshot) => heard.push(snapshot));
+    await updateDoc(one, { 'deep.at': serverTimestamp(), fresh: serverTimestamp() });
+    const types = heard.map((snapshot) => snapshot.docChanges().map(({ type }) => type));
+    assert.deepEqual(types, [['added'], ['modified'], ['modified']]);
+    const [, pending, committed] = heard.map(({ docs }) => docs[0]);
+    assert.deepEqual([pending, committed].map(({ metadata }) => metadata.hasPendingWrites), [true, false]);
+    assert.deepEqual(pending.data(), { deep: { at: null }, fresh: null });
+    assert.deepEqual(pending.data({ serverTimestamps: 'previous' }), { deep: { at: 'never' }, fresh: null });
+    assert.deepEqual(pending.data({ serverTimestamps: 'estimate' }), committed.data());
+    assert.ok(committed.get('fresh', { serverTimestamps: 'previous' }) instanceof Timestamp);
+    assert.throws(() => query(one.parent, orderBy('fresh'), startAfter(pending)), refused('invalid-argument'));
+  });
+}
+
+test('a write with a server timestamp that is refused holds up nothing', async (t) => {
+  const one = doc(instance(t), 'notes/one');
+  await assert.rejects(updateDoc(one, { at: serverTimestamp() }), refused('not-found'));
+  assert.equal((await getDoc(one)).exists(), false);
+});
+
+test('writeAck takes no other words', (t) => {
+  assert.throws(() => instance(t, { writeAck: 'locally' }), refused('invalid-argument'));
+});
+
+test('neither garbage collector drops a document: there is no other copy', async (t) => {
+  for (const garbageCollector of [firestore.memoryEagerGarbageCollector(), firestore.memoryLruGarbageCollector()]) {
+    const one = doc(instance(t, { localCache: memoryLocalCache({ garbageCollector }) }), 'notes/one');
+    const stop = onSnapshot(one, () => {});
+    await setDoc(one, { n: 1 });
+    stop();
+    assert.equal((await firestore.getDocFromCache(one)).get('n'), 1);
+  }
+});
+
+test("an instance that was restarted is online, has no listeners, and is still its app's", async (t) => {
+  const db = instance(t);
+  const [one, heard] = [doc(db, 'notes/one'), []];
+  onSnapshot(one, (snapshot) => heard.push(snapshot.exists()));
+  await disableNetwork(db);
+  await db._restart();
+  await setDoc(one, { n: 1 });
+  assert.equal(firestore.getFirestore(db.app), db);
+  assert.deepEqual([(await getDocFromServer(one)).get('n'), heard], [1, [false]]);
+});

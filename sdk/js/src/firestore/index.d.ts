@@ -21,6 +21,8 @@ export class Firestore {
 export interface FirestoreSettings {
   localCache?: FirestoreLocalCache;
   ignoreUndefinedProperties?: boolean;
+  /** When promises of writes resolve: at commit, as Firestore's do, or once they are durable on this device. */
+  writeAck?: 'committed' | 'local';
   cacheSizeBytes?: number;
   host?: string;
   ssl?: boolean;

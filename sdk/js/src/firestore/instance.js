@@ -3,10 +3,12 @@
 import { opaque } from '../opaque.js';
 import { isNode } from '../platform.js';
 import { getApps } from './app.js';
+import { Commits } from './commits.js';
 import { shared } from './copies.js';
 import { endWithApp } from './deletion.js';
 import { FirestoreError, invalid, reworded } from './error.js';
 import { leave, reconsider, share } from './pods.js';
+import { ServerTimestamps, stampedFields } from './server-timestamps.js';
 import { Standing } from './standing.js';
 
 const DEFAULT_DATABASE = '(default)';
@@ -22,6 +24,8 @@ const STORAGE = 'rhizome-data';
  * memory, as it is for Firestore's client.
  */
 const usual = () => (isNode && globalThis.process.env.NODE_ENV === 'test' ? undefined : STORAGE);
+
+const WRITE_ACKS = [undefined, 'committed', 'local'];
 
 const instances = new Map();
 
@@ -43,11 +47,14 @@ export class Firestore {
   _read;
   /** How many writes are under way to each document. */
   #changing = new Map();
+  _serverTimestamps = new ServerTimestamps((path) => this._get(path));
   #pod;
+  #commits;
   #standing;
   #ended;
 
   constructor(app, databaseId, settings) {
+    if (!WRITE_ACKS.includes(settings.writeAck)) throw invalid("writeAck is 'committed' or 'local'.");
     this.app = app;
     this._databaseId = { projectId: app.options?.projectId ?? 'default', database: databaseId };
     this._settings = settings;
@@ -71,6 +78,7 @@ export class Firestore {
     if (!this._living.#pod) {
       this.#pod = share(this._storage, this).then((pod) => {
         this.#standing = new Standing(pod);
+        this.#commits = new Commits(this.#standing, async () => this._barrier());
         return pod;
       });
       this.#pod.catch(() => (this.#pod = undefined));
@@ -86,6 +94,21 @@ export class Firestore {
   /** Asks the pod for what lies in an application. */
   _askOf(app, method, members) {
     return this._living.#once((pod) => pod.ask(method, `{"app":${JSON.stringify(app)},${members}}`));
+  }
+
+  /** A document as the pod tells it, at a level: what is known here, or what is confirmed. */
+  async _get(path, level = 'local') {
+    try {
+      return (await this._ask('data.get', `"path":${JSON.stringify(path)},"level":"${level}"`)).document;
+    } catch (error) {
+      if (error.code === 'not-found') return undefined;
+      throw error;
+    }
+  }
+
+  /** Takes a place in the order, behind all that was written here or confirmed anywhere. */
+  _barrier() {
+    return this._ask('data.batch', '"ops":[],"reads":[]');
   }
 
   /** Whether nothing newer is known elsewhere, and whether that cannot be known now. */
@@ -113,17 +136,45 @@ export class Firestore {
     }
   }
 
-  /** Keeps a write to documents in mind until it is over. If it fails and nobody waits for it, the program hears. */
+  /** Writes documents, and resolves as `writeAck` says. If it fails and nobody waits for it, the program hears. */
   _write(method, members, paths) {
-    const write = this._ask(method, members).then(() => {});
+    const [stamped, ask] = [stampedFields(method, members), () => this._ask(method, members)];
+    const { written, release } =
+      stamped.size > 0 ? this._living._serverTimestamps.track(stamped, ask) : { written: ask() };
+    const durable = this.#durable(written, paths);
+    const isLocal = this._settings.writeAck === 'local';
+    if (isLocal && !release) return durable.then(() => {});
+    const committed = durable.then((answer) => this.#committed(answer));
+    const over = () => {
+      release();
+      this._tellMetadata();
+    };
+    if (release) committed.then(over, over);
+    return (isLocal ? durable : committed).then(() => {});
+  }
+
+  /** Keeps a write in mind until it is on the disk and listeners have heard of it. */
+  #durable(written, paths) {
+    const write = written.finally(() => this._serverTimestamps.known());
     this.#writes.add(write);
     this.#count(paths, 1);
-    const over = () => {
+    return write.finally(() => {
       this.#writes.delete(write);
       this.#count(paths, -1);
       this._tellMetadata();
-    };
-    return write.finally(over);
+    });
+  }
+
+  /** Waits until a write has its place in the order. */
+  async #committed({ durability }) {
+    if (durability === 'committed') return;
+    try {
+      await this.#once(() => this.#commits.wait());
+    } catch (error) {
+      if (!this.#ended && error.code !== 'cancelled') throw error;
+      // It has not failed: the next instance sends it. Firestore's client leaves the promise open, too.
+      await new Promise(() => {});
+    }
   }
 
   #count(paths, by) {
@@ -190,6 +241,8 @@ export class Firestore {
     await this._terminate();
     this.#ended = undefined;
     this.#pod = undefined;
+    this._isOnline = true;
+    keep(this);
   }
 
   toJSON() {

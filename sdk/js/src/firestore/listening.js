@@ -4,7 +4,9 @@ import { step } from '../results.js';
 import { reworded } from './error.js';
 import { selection } from './query.js';
 import { DocumentReference } from './references.js';
-import { DocumentSnapshot, QuerySnapshot, documentOf, isMetadata, isPending } from './snapshots.js';
+import { DocumentSnapshot, QuerySnapshot, documentOf, isMetadata, isPending, withStamps } from './snapshots.js';
+
+const hasStamps = ({ stamps }) => stamps?.length > 0;
 
 /** One listener of a document or a query. */
 class Listener {
@@ -18,6 +20,8 @@ class Listener {
   /** What was told last of the metadata, and of which documents that they were not saved. */
   #metadata;
   #pending = [];
+  /** Whether a document of the result has a pending server timestamp. */
+  #hasStamps = false;
   #end;
 
   constructor(target, options, observer) {
@@ -38,10 +42,14 @@ class Listener {
     const db = target.firestore;
     const path = JSON.stringify(target.path ?? target._path);
     const rest = target instanceof DocumentReference ? '' : `,${selection(target)}`;
-    const asked = `{"app":${JSON.stringify(db._namespace)},"path":${path},"metadata":${this.#all}${rest}}`;
+    // Always with metadata: a commit gives server timestamps their value, and later snapshots must know of it.
+    const asked = `{"app":${JSON.stringify(db._namespace)},"path":${path},"metadata":true${rest}}`;
     const fail = (error) => this.#fail(error);
+    // What an earlier watch of this listener left in the queue does not count.
+    const wasPatient = this.#isPatient;
+    const hear = (event) => db._serverTimestamps.whenKnown(() => wasPatient === this.#isPatient && this.#hear(event));
     db._open().then((pod) => {
-      if (this.#isOpen) this.#end = pod.watch(asked, (event) => this.#hear(event), fail);
+      if (this.#isOpen) this.#end = pod.watch(asked, hear, fail);
     }, fail);
   }
 
@@ -53,15 +61,17 @@ class Listener {
       this.#listenLater();
       return;
     }
-    const { docs, changes, before } = step(this.#docs ?? [], event);
+    const stamped = event.changes.map((change) => withStamps(db, change));
+    const { docs, changes, before } = step(this.#docs ?? [], { ...event, changes: stamped });
     const told = changes.map((change, at) => ({ ...change, before: before[at] }));
     this.#docs = docs;
+    this.#hasStamps ||= stamped.some(hasStamps);
     this.#fromCache = event.from_cache;
     // Another tab that leads tells everything again; and who cut the network knows that it is gone.
-    const isRepeated = event.again ? told.every(isMetadata) : told.length === 0;
+    const isRepeated = event.again || !this.#all ? told.every(isMetadata) : told.length === 0;
     if (isRepeated && !isFirst) this.metadataChanged();
     else this.#tell(told);
-    inSync(db);
+    if (this.#all || isFirst || !isRepeated) inSync(db);
   }
 
   /** Whoever hears that there is nothing often writes the first one, over another device's. */
@@ -73,30 +83,41 @@ class Listener {
     this.#listen();
   }
 
-  /** The network came or went, or a write is over: only those who asked for it hear that. */
+  /** The network came or went, or a write is over. */
   metadataChanged() {
-    if (this.#all && this.#docs) queueMicrotask(() => this.#tell());
+    if (this.#docs && (this.#all || this.#hasStamps)) queueMicrotask(() => this.#review());
   }
 
-  /** Tells the result; without `changes` only if its metadata are others than before. */
-  #tell(changes) {
-    const target = this.#target;
+  /** Everybody hears of server timestamps that got their value; of metadata, only those who asked. */
+  #review() {
+    const changes = this.#saved();
+    const isNews = !changes.every(isMetadata);
+    this.#hasStamps = this.#docs.some(hasStamps);
+    if (isNews || this.#all) this.#tell(changes, isNews);
+    if (isNews) inSync(this.#target.firestore);
+  }
+
+  /** Tells the result; unless it `isNews`, only if its metadata are others than before. */
+  #tell(changes, isNews = true) {
     if (!this.#isOpen) return;
-    const snapshot = this.#snapshot(changes ?? this.#saved());
+    const snapshot = this.#snapshot(changes);
     if (this.#all) {
       this.#pending = (snapshot.docs ?? []).map(({ metadata }) => metadata.hasPendingWrites);
       const metadata = JSON.stringify([snapshot, ...(snapshot.docs ?? [])].map((one) => one.metadata));
-      if (!changes && metadata === this.#metadata) return;
+      if (!isNews && metadata === this.#metadata) return;
       this.#metadata = metadata;
     }
     this.#observer.next?.(snapshot);
   }
 
-  /** As changes: documents that are as they were, but saved now, or not any more. */
+  /** Brings documents up to date that are saved now, or not any more, and returns them as changes. */
   #saved() {
-    return this.#docs.flatMap((doc, at) => {
-      if (isPending(this.#target.firestore, doc) === this.#pending[at]) return [];
-      return { ...doc, kind: 'modified', before: doc, old_index: at, new_index: at };
+    const db = this.#target.firestore;
+    return this.#docs.flatMap((before, at) => {
+      const doc = hasStamps(before) ? withStamps(db, before) : before;
+      if (doc === before && (!this.#all || isPending(db, doc) === this.#pending[at])) return [];
+      this.#docs[at] = doc;
+      return { ...doc, kind: 'modified', before, old_index: at, new_index: at };
     });
   }
 

@@ -6,6 +6,7 @@ import { written } from './data.js';
 import { invalid } from './error.js';
 import { fieldText, isDocumentId, readFieldText, valueAt } from './paths.js';
 import { DocumentReference, Query } from './references.js';
+import { isSameField } from './server-timestamps.js';
 import { DocumentSnapshot } from './snapshots.js';
 
 /** A part of a query: `_add` gives the parts with it. */
@@ -163,7 +164,11 @@ function atDocument(parts, query, { side, inclusive, doc }) {
   const order = wholeOrder(parts);
   const values = order.map(({ field }) => {
     if (isDocumentId(field)) return doc.ref.path;
-    const value = valueAt(doc._values(), readFieldText(field));
+    const path = readFieldText(field);
+    if (doc._told.stamps?.some(({ names }) => isSameField(names, path._names))) {
+      throw invalid(`Invalid query. The field '${field}' of the document is an uncommitted server timestamp.`);
+    }
+    const value = valueAt(doc._values(), path);
     if (value !== undefined) return value;
     throw invalid(`Invalid query. The document lacks the field '${field}', which the query orders by.`);
   });

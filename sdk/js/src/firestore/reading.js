@@ -4,27 +4,16 @@ import { read } from './data.js';
 import { FirestoreError, invalid } from './error.js';
 import { fieldText } from './paths.js';
 import { queryEqual, selection } from './query.js';
-import { DocumentSnapshot, QuerySnapshot, documentOf } from './snapshots.js';
-
-/** The document as the pod tells it, at a level: what is known here, or what is confirmed. */
-async function ask(ref, level = 'local') {
-  const asked = `"path":${JSON.stringify(ref.path)},"level":"${level}"`;
-  try {
-    return (await ref.firestore._ask('data.get', asked)).document;
-  } catch (error) {
-    if (error.code === 'not-found') return undefined;
-    throw error;
-  }
-}
+import { DocumentSnapshot, QuerySnapshot, documentOf, withStamps } from './snapshots.js';
 
 /** Reads a document that is confirmed. */
 export async function readConfirmed(ref) {
-  return new DocumentSnapshot(ref, await ask(ref, 'committed'));
+  return new DocumentSnapshot(ref, await ref.firestore._get(ref.path, 'committed'));
 }
 
 /** What `read` finds here, whether others may have newer, and whether they are out of reach. */
 async function look(db, read) {
-  const [{ isCurrent, isOffline }, found] = await Promise.all([db._standing(), read()]);
+  const [{ isCurrent, isOffline }, found] = await Promise.all([db._standing(), read(), db._serverTimestamps.known()]);
   return { found, fromCache: !isCurrent, isOffline };
 }
 
@@ -37,16 +26,16 @@ async function lookWhenCurrent(db, read) {
 }
 
 export async function getDoc(ref) {
-  const { found, fromCache } = await lookWhenCurrent(ref.firestore, () => ask(ref));
-  const snapshot = new DocumentSnapshot(ref, found, fromCache);
+  const { found, fromCache } = await lookWhenCurrent(ref.firestore, () => ref.firestore._get(ref.path));
+  const snapshot = new DocumentSnapshot(ref, withStamps(ref.firestore, found), fromCache);
   if (found || !snapshot.metadata.fromCache) return snapshot;
   // Whoever took it for missing would write the first one, over that of another device.
   throw new FirestoreError('unavailable', 'Failed to get document because the client is offline.');
 }
 
 export async function getDocFromCache(ref) {
-  const { found, fromCache } = await look(ref.firestore, () => ask(ref));
-  if (found || !fromCache) return new DocumentSnapshot(ref, found, fromCache);
+  const { found, fromCache } = await look(ref.firestore, () => ref.firestore._get(ref.path));
+  if (found || !fromCache) return new DocumentSnapshot(ref, withStamps(ref.firestore, found), fromCache);
   const message = 'Failed to get document from cache. (However, this document may exist on the server. Run again ' +
     "without setting 'source' in the GetOptions to attempt to retrieve the document from the server.)";
   throw new FirestoreError('unavailable', message);
@@ -61,7 +50,7 @@ export async function catchUp(db, what) {
   // Whoever asks at the same time waits for the same answer.
   db._catchingUp ??= Promise.resolve().then(() => {
     db._catchingUp = undefined;
-    return db._ask('data.batch', '"ops":[],"reads":[]');
+    return db._barrier();
   });
   try {
     await db._catchingUp;
@@ -84,9 +73,10 @@ async function find(query) {
 }
 
 function resultOf(query, { found, fromCache }) {
-  const docs = found.map((told) => documentOf(query, told, fromCache));
+  const stamped = found.map((told) => withStamps(query.firestore, told));
+  const docs = stamped.map((told) => documentOf(query, told, fromCache));
   const added = (told, at) => ({ ...told, kind: 'added', old_index: null, new_index: at });
-  return new QuerySnapshot(query, docs, found.map(added), fromCache);
+  return new QuerySnapshot(query, docs, stamped.map(added), fromCache);
 }
 
 export async function getDocs(query) {

@@ -2,6 +2,7 @@
 // of them sees all that they hold.
 
 import { opaque } from '../opaque.js';
+import { valueIn } from '../order.js';
 import { isMerelyKnown } from '../results.js';
 import { writeBundle } from './bundle.js';
 import { shared } from './copies.js';
@@ -27,6 +28,14 @@ export class SnapshotMetadata {
 export function isPending(db, told) {
   return told !== undefined && (['local', 'copied'].includes(told.durability) || db._isChanging(told.path));
 }
+
+/** A document with the server timestamps that are pending in it now, as `stamps`; itself if it says so already. */
+export function withStamps(db, told) {
+  const stamps = isPending(db, told) ? db._serverTimestamps.in(told) : [];
+  return stamps.length === stampCount(told) ? told : { ...told, stamps };
+}
+
+const stampCount = (told) => told?.stamps?.length ?? 0;
 
 /** A document, there or not. */
 export class DocumentSnapshot {
@@ -57,14 +66,25 @@ export class DocumentSnapshot {
   data(options = {}) {
     if (!this._told) return undefined;
     const { converter, firestore, path } = this.ref;
-    if (!converter) return this._values();
+    if (!converter) return this._shown(options);
     const plain = new QueryDocumentSnapshot(new DocumentReference(firestore, path), this._told);
     plain.metadata = this.metadata;
     return converter.fromFirestore(plain, options);
   }
 
-  get(field) {
-    return this._told && valueAt(this._values(), field);
+  get(field, options) {
+    return this._told && valueAt(this._shown(options), field);
+  }
+
+  /** The fields, with pending server timestamps as the options want them. */
+  _shown(options) {
+    const [values, behavior] = [this._values(), options?.serverTimestamps];
+    if (behavior === 'estimate') return values;
+    for (const { names, before } of this._told.stamps ?? []) {
+      const previous = behavior === 'previous' ? valueIn(this.ref.firestore._read(before), names) : null;
+      valueIn(values, names.slice(0, -1))[names.at(-1)] = previous ?? null;
+    }
+    return values;
   }
 
   /** The fields without a converter. */
@@ -156,7 +176,7 @@ export class QuerySnapshot {
 
 /** Whether a document is as it was, but for what is known of it. */
 export function isMetadata(change) {
-  return isMerelyKnown(change, change.before);
+  return isMerelyKnown(change, change.before) && stampCount(change) === stampCount(change.before);
 }
 
 /** A document of the result of a query. */
@@ -171,7 +191,7 @@ export function snapshotEqual(one, other) {
     return isAlike && one.docs.every((doc, at) => snapshotEqual(doc, other.docs[at]));
   }
   if (!(one instanceof DocumentSnapshot && other instanceof DocumentSnapshot)) return false;
-  const text = ({ ref, _told }) => JSON.stringify([ref.path, _told?.fields], exactly);
+  const text = ({ ref, _told }) => JSON.stringify([ref.path, _told?.fields, stampCount(_told)], exactly);
   return one.ref.firestore === other.ref.firestore && text(one) === text(other);
 }
 

@@ -15,6 +15,8 @@ export class Standing {
   /** When it had all that others confirmed. */
   #currentAt = -Infinity;
   #catchingUp;
+  /** Why nothing comes any more. */
+  #ended;
 
   constructor(pod) {
     this.#pod = pod;
@@ -41,7 +43,7 @@ export class Standing {
   caughtUp() {
     const isOver = (status) => status.current || isOffline(status);
     // Whoever asks at the same time waits for the same.
-    this.#catchingUp ??= this.#until(isOver, SILENCE_MS).finally(() => {
+    this.#catchingUp ??= this.until(isOver, SILENCE_MS).finally(() => {
       this.#catchingUp = undefined;
     });
     return this.#catchingUp;
@@ -50,7 +52,7 @@ export class Standing {
   /** Waits until others can be asked, or it is known that they cannot. */
   async connected() {
     const { isCurrent } = await this.look();
-    if (!isCurrent) await this.#until((status) => !status.connecting, SILENCE_MS);
+    if (!isCurrent) await this.until((status) => !status.connecting, SILENCE_MS);
   }
 
   /** Whether all that was written here is confirmed. */
@@ -60,27 +62,29 @@ export class Standing {
 
   /** Waits until that is so. */
   settled() {
-    return this.#until(({ settled }) => settled);
+    return this.until(({ settled }) => settled);
   }
 
-  /** Waits until it stands so, or as long as that may take. */
-  #until(isSo, withinMs) {
+  /** Resolves with the status once it is so, or with nothing once that took too long. */
+  until(isSo, withinMs) {
+    if (this.#ended) return Promise.reject(this.#ended);
     return new Promise((resolve, reject) => {
-      const end = (error) => {
+      const end = (error, status) => {
         stop();
         clearTimeout(timer);
         this.#waiting.delete(end);
         if (error) reject(error);
-        else resolve();
+        else resolve(status);
       };
       const timer = withinMs && setTimeout(end, withinMs);
-      const stop = this.#pod.watchStatus((status) => isSo(status) && end());
+      const stop = this.#pod.watchStatus((status) => isSo(status) && end(undefined, status));
       this.#waiting.add(end);
     });
   }
 
   /** Tells whoever waits that nothing comes any more. */
   end(error) {
+    this.#ended = error;
     for (const end of [...this.#waiting]) end(error);
   }
 }

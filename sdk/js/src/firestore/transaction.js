@@ -1,5 +1,6 @@
 // Transactions: what was read must still be so when the writes take effect.
 
+import { backoff } from '../backoff.js';
 import { opaque } from '../opaque.js';
 import { FirestoreError, invalid } from './error.js';
 import { catchUp, readConfirmed } from './reading.js';
@@ -9,15 +10,6 @@ const ATTEMPTS = 5;
 
 /** What another attempt may get past. */
 const PASSING = ['aborted', 'failed-precondition'];
-
-/**
- * The second attempt begins within so many milliseconds, and so many times as long as the first took; each later
- * one within so many times as long. With these, thirty transactions at once all succeed.
- */
-const PAUSE_MS = 60;
-const PAUSE_TIMES = 12;
-const PAUSE_GROWTH = 3;
-const PAUSE_MAX_MS = 5_000;
 
 /** Reads, then writes. */
 export class Transaction extends Writes {
@@ -77,12 +69,6 @@ async function run(db, update, maxAttempts) {
       const mayPass = error instanceof FirestoreError && PASSING.includes(error.code);
       if (attempt >= maxAttempts || !mayPass) throw error;
     }
-    await pause(attempt, performance.now() - begun);
+    await backoff(attempt, performance.now() - begun);
   }
-}
-
-/** Transactions that got in each other's way begin again at different times. */
-function pause(attempt, tookMs) {
-  const mostMs = (PAUSE_MS + PAUSE_TIMES * tookMs) * PAUSE_GROWTH ** (attempt - 1);
-  return new Promise((resolve) => setTimeout(resolve, Math.random() * Math.min(mostMs, PAUSE_MAX_MS)));
 }

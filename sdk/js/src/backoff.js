@@ -1,0 +1,16 @@
+// The pause between two attempts of a transaction.
+
+/**
+ * The second attempt begins within so many milliseconds, and so many times as long as the first took; each later
+ * one within so many times as long. With these, thirty transactions at once all succeed.
+ */
+const PAUSE_MS = 60;
+const PAUSE_TIMES = 12;
+const PAUSE_GROWTH = 3;
+const PAUSE_MAX_MS = 5_000;
+
+/** Transactions that got in each other's way begin again at different times. */
+export function backoff(attempt, tookMs) {
+  const mostMs = (PAUSE_MS + PAUSE_TIMES * tookMs) * PAUSE_GROWTH ** (attempt - 1);
+  return new Promise((resolve) => setTimeout(resolve, Math.random() * Math.min(mostMs, PAUSE_MAX_MS)));
+}
