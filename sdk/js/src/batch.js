@@ -4,12 +4,8 @@ import { RhizomeError } from './error.js';
 import { opaque } from './opaque.js';
 import { encodeFields } from './values.js';
 
-/** Writes that are collected, then done as one. */
-export class Batch {
-  static {
-    opaque(this);
-  }
-
+/** Collects writes, for a batch or a transaction. */
+export class Writes {
   #db;
   #ops = [];
 
@@ -17,8 +13,18 @@ export class Batch {
     this.#db = db;
   }
 
-  #add(op, ref, rest = '') {
+  /** @private The writes, as JSON. */
+  get _ops() {
+    return this.#ops;
+  }
+
+  /** @private */
+  _checkOwn(ref) {
     if (!ref._isOf(this.#db)) throw RhizomeError.invalid(`\`${ref.path}\` is a document of another app`);
+  }
+
+  #add(op, ref, rest = '') {
+    this._checkOwn(ref);
     this.#ops.push(`{"op":"${op}","path":${JSON.stringify(ref.path)}${rest}}`);
     return this;
   }
@@ -37,9 +43,23 @@ export class Batch {
   delete(ref) {
     return this.#add('delete', ref);
   }
+}
+
+/** Writes that are collected, then done as one. */
+export class Batch extends Writes {
+  static {
+    opaque(this);
+  }
+
+  #db;
+
+  constructor(db) {
+    super(db);
+    this.#db = db;
+  }
 
   /** Does them all. Durable here when it resolves. */
   async commit() {
-    if (this.#ops.length > 0) await this.#db.ask('data.batch', `"ops":[${this.#ops.join()}]`);
+    if (this._ops.length > 0) await this.#db.ask('data.batch', `"ops":[${this._ops.join()}]`);
   }
 }

@@ -125,6 +125,13 @@ export class Query {
     return documents.map((told) => new Document(this.#db, told));
   }
 
+  /** Runs it and says how: by which `index`, if any, and how many entries were `scanned` and `matched`. */
+  async explain() {
+    const asked = `"collection":${JSON.stringify(this.path)},${this.selection()},"explain":true`;
+    const { index, scanned, matched } = (await this.#db.ask('data.query', asked)).explain;
+    return { index: index ?? undefined, scanned, matched };
+  }
+
   /** How many there are. */
   async count() {
     return this.#number('count');

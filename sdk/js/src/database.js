@@ -5,6 +5,7 @@ import { Collection } from './collection.js';
 import { Document, DocumentRef } from './document.js';
 import { opaque } from './opaque.js';
 import { isMerelyKnown, step } from './results.js';
+import { transact } from './transaction.js';
 
 /** The documents of one app. */
 export class Database {
@@ -38,6 +39,14 @@ export class Database {
   /** Writes that happen together or not at all. */
   batch() {
     return new Batch(this);
+  }
+
+  /**
+   * Calls `update` with a transaction, again if somebody changed what it read, `maxAttempts` times at
+   * most. Resolves with its result once the writes are committed.
+   */
+  transaction(update, options) {
+    return transact(this, update, options);
   }
 
   /** Asks the replica. `members` are those of the request, as JSON. */

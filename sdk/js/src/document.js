@@ -1,6 +1,7 @@
 // One document: where it is, and what it holds.
 
 import { changeOf, lostOf } from './history.js';
+import { List } from './list.js';
 import { opaque } from './opaque.js';
 import { Text } from './text.js';
 import { TAGS, TO_TEXT, decodeFields, encodeFields, tagged } from './values.js';
@@ -62,9 +63,15 @@ export class DocumentRef {
 
   /** Reads it; `undefined` if it does not exist. */
   async get() {
+    const told = await this._read('local');
+    return told && new Document(this.#db, told);
+  }
+
+  /** @private The document as the pod tells it, at a level. */
+  async _read(level) {
     const path = JSON.stringify(this.path);
     try {
-      return new Document(this.#db, (await this.#db.ask('data.get', `"path":${path}`)).document);
+      return (await this.#db.ask('data.get', `"path":${path},"level":"${level}"`)).document;
     } catch (error) {
       if (error.code === 'not-found') return undefined;
       throw error;
@@ -88,6 +95,13 @@ export class DocumentRef {
     const text = new Text(this.#db, this.path, field);
     await text.refresh();
     return text;
+  }
+
+  /** Opens a field as a list that several people change at once. The document must exist. */
+  async list(field) {
+    const list = new List(this.#db, this.path, field, tagsOf(this.#db));
+    await list.refresh();
+    return list;
   }
 
   /** Removes it. */

@@ -129,6 +129,11 @@ export class Database {
   doc<T = Record<string, any>>(path: string): DocumentRef<T>;
   /** Writes that happen together or not at all. */
   batch(): Batch;
+  /**
+   * Calls `update`, and again if somebody changed what it read: `maxAttempts` times at most, or 5. Resolves with its
+   * result once the writes are committed; `unavailable` at once without the devices that decide.
+   */
+  transaction<R>(update: (transaction: Transaction) => R | Promise<R>, options?: { maxAttempts?: number }): Promise<R>;
 }
 
 export class Query<T = Record<string, any>> {
@@ -147,6 +152,8 @@ export class Query<T = Record<string, any>> {
   /** Whether another query asks for the same, of the same pod. */
   isEqual(other: unknown): boolean;
   get(): Promise<Document<T>[]>;
+  /** Runs it, and says how. */
+  explain(): Promise<Explanation>;
   count(): Promise<number>;
   /** The sum of a field's numbers. */
   sum(field: string): Promise<number | bigint>;
@@ -154,6 +161,15 @@ export class Query<T = Record<string, any>> {
   average(field: string): Promise<number | null>;
   /** Calls `listener` with the result now and after each change; returns what ends that. */
   watch(listener: (snapshot: Snapshot<T>) => void, fail?: (error: RhizomeError) => void): () => void;
+}
+
+/** How a query was answered. */
+export interface Explanation {
+  /** The index that was used; `undefined` for a scan of the collection. */
+  index?: string;
+  /** How many entries were looked at. */
+  scanned: number;
+  matched: number;
 }
 
 export class Collection<T = Record<string, any>> extends Query<T> {
@@ -194,6 +210,8 @@ export class DocumentRef<T = Record<string, any>> {
   resolve(lost?: Pick<Lost, 'id'>): Promise<void>;
   /** Opens a field as a text that several people write at once. The document must exist. */
   text(field: string): Promise<Text>;
+  /** Opens a field as a list that several people change at once. The document must exist. */
+  list<E = Value>(field: string): Promise<List<E>>;
 }
 
 /** A change of a document. */
@@ -225,16 +243,18 @@ export interface Lost {
   overwritten: boolean;
 }
 
-/** What somebody did to a text: `delete` characters left at a position, others came. */
-export interface Splice {
+/** What somebody did to a text or a list: `delete` characters or elements left at a position, others came. */
+export interface Splice<Inserted = string> {
   at: number;
   delete: number;
-  insert: string;
+  insert: Inserted;
 }
 
 /** A text as somebody sees it; positions are those of `selectionStart`. */
 export class Text {
   readonly value: string;
+  /** What was marked at the last `refresh`. */
+  readonly marks: readonly Mark[];
   /**
    * Brings in what others wrote since, and tells it, each after the one before. Edits are refused as `aborted` once
    * somebody put another text in its place, until this brought that in.
@@ -244,6 +264,28 @@ export class Text {
   splice(at: number, length: number, insert: string): Promise<void>;
   /** Makes the text into another one: where it differs is edited. */
   rewrite(text: string): Promise<void>;
+  /** Marks characters, with `true` if no value is given. Unless `grows` is false, so is what is typed at their end. */
+  mark(at: number, length: number, name: string, value?: Mark['value'], options?: { grows?: boolean }): Promise<void>;
+  /** Takes marks of a name away from characters. */
+  unmark(at: number, length: number, name: string): Promise<void>;
+}
+
+/** A part of a text that somebody marked: as bold, as a link, with a remark. */
+export interface Mark {
+  at: number;
+  length: number;
+  name: string;
+  value: boolean | number | string;
+}
+
+/** A list as somebody sees it. What others insert and remove meanwhile stays inserted and removed. */
+export class List<E = Value> {
+  readonly values: readonly E[];
+  /** Brings in what others did since, and tells it, as that of a text does. */
+  refresh(): Promise<Splice<E[]>[]>;
+  /** Replaces `length` elements at a position. */
+  splice(at: number, length: number, ...insert: E[]): Promise<void>;
+  push(...elements: E[]): Promise<void>;
 }
 
 export class Document<T = Record<string, any>> {
@@ -255,12 +297,22 @@ export class Document<T = Record<string, any>> {
   readonly conflicts: number;
 }
 
-export class Batch {
+/** What batches and transactions collect. */
+declare class Writes {
   set<T>(ref: DocumentRef<T>, fields: Written<T>, options?: { merge?: false }): this;
   set<T>(ref: DocumentRef<T>, fields: Merged<T>, options: { merge: true }): this;
   update<T>(ref: DocumentRef<T>, fields: Changed<T>): this;
   delete(ref: DocumentRef<any>): this;
+}
+
+export class Batch extends Writes {
   commit(): Promise<void>;
+}
+
+/** Reads, then writes. */
+export class Transaction extends Writes {
+  /** Reads a document as it is committed; `undefined` if it does not exist. */
+  get<T>(ref: DocumentRef<T>): Promise<Document<T> | undefined>;
 }
 
 /** A date that knows its microseconds. */
@@ -294,3 +346,6 @@ export function arrayUnion(...elements: Value[]): Operation;
 export function arrayRemove(...elements: Value[]): Operation;
 export function serverTime(): Operation;
 export function deleteField(): Operation;
+
+// Only what says `export` can be imported.
+export {};

@@ -6,6 +6,7 @@ export { Collection, Query } from './collection.js';
 export { Database } from './database.js';
 export { Document, DocumentRef } from './document.js';
 export { RhizomeError } from './error.js';
+export { List } from './list.js';
 export {
   arrayRemove,
   arrayUnion,
@@ -17,5 +18,6 @@ export {
 } from './operations.js';
 export { Rhizome } from './rhizome.js';
 export { Text } from './text.js';
+export { Transaction } from './transaction.js';
 export { GeoPoint, Timestamp, Vector } from './values.js';
 export { init } from './wasm.js';

@@ -5,6 +5,8 @@
 
 import { RhizomeError } from './error.js';
 import { opaque } from './opaque.js';
+import { Shared } from './shared.js';
+import { TAGS, decode, encode } from './values.js';
 
 /** A text as somebody sees it. What they do to it merges with what others write meanwhile. */
 export class Text {
@@ -12,20 +14,18 @@ export class Text {
     opaque(this);
   }
 
-  #db;
-  #place;
-  #version;
-  /** The text as it is shown, with edits that are under way. */
-  value = '';
-  /** The text without those, and the last of them. */
-  #kept = '';
-  #last = Promise.resolve();
-  #refreshed = Promise.resolve();
+  #shared;
+  /** What was marked at the last `refresh`: `{ at, length, name, value }`. */
+  marks = [];
 
   /** @private [`DocumentRef.text`] opens one. */
   constructor(db, path, field) {
-    this.#db = db;
-    this.#place = `"path":${JSON.stringify(path)},"field":${JSON.stringify(field)}`;
+    this.#shared = new Shared(db, { kind: 'text', path, field, empty: '' });
+  }
+
+  /** The text as it is shown, with edits that are under way. */
+  get value() {
+    return this.#shared.value;
   }
 
   /**
@@ -34,89 +34,60 @@ export class Text {
    * one change.
    */
   refresh() {
-    // One after the other: what one tells is not told by the next.
-    this.#refreshed = this.#refreshed.catch(() => {}).then(() => this.#refresh());
-    return this.#refreshed;
-  }
-
-  async #refresh() {
-    const read = await this.#read();
-    if (read.isAnother) {
-      const changes = difference(this.value, read.text);
-      this.#show(read);
-      return changes;
-    }
-    let shown = this.value;
-    const changes = read.changes.map((change) => {
-      const at = unitsOf(shown, 0, change.at);
-      const one = { at, delete: unitsOf(shown, at, change.delete), insert: change.insert };
-      shown = spliced(shown, one);
-      return one;
+    return this.#shared.refresh(({ text, marks, changes, isAnother }) => {
+      this.marks = marks.map((mark) => markOf(text, mark));
+      return { value: text, changes: isAnother ? difference(this.value, text) : inUnits(this.value, changes) };
     });
-    this.#show(read);
-    return changes;
-  }
-
-  /** What others wrote is for a text that nobody edits meanwhile: then it is read again. */
-  async #read() {
-    for (;;) {
-      const last = this.#last;
-      await last.catch(() => {});
-      const read = await this.#readSince(this.#version);
-      if (last === this.#last) return read;
-    }
-  }
-
-  async #readSince(version) {
-    const whole = () => this.#db.ask('text.read', this.#place);
-    if (!version) return whole();
-    try {
-      return await this.#db.ask('text.read', `${this.#place},"since":${JSON.stringify(version)}`);
-    } catch (error) {
-      if (error.code !== 'aborted') throw error;
-      return { ...(await whole()), isAnother: true };
-    }
-  }
-
-  #show({ text, version }) {
-    [this.value, this.#kept, this.#version] = [text, text, version];
   }
 
   /** Replaces `length` units at a position. */
   async splice(at, length, insert) {
-    const shown = this.value;
-    if (!isPlace(shown, at) || !isPlace(shown, at + length) || length < 0) {
-      const message = `the text has no ${length} units from ${at} on, or they begin or end within a character`;
-      throw RhizomeError.invalid(message);
-    }
-    const change = { at: pointsOf(shown, 0, at), delete: pointsOf(shown, at, at + length), insert };
-    const text = spliced(shown, { at, delete: length, insert });
-    await this.#edit(text, `"changes":[${JSON.stringify(change)}]`);
+    const [from, count] = inPoints(this.value, at, length);
+    const text = spliced(this.value, { at, delete: length, insert });
+    await this.#shared.edit(text, `"changes":[${JSON.stringify({ at: from, delete: count, insert })}]`);
   }
 
   /** Makes the text into another one: where it differs is edited. */
   async rewrite(text) {
-    await this.#edit(text, `"text":${JSON.stringify(text)}`);
+    await this.#shared.edit(text, `"text":${JSON.stringify(text)}`);
   }
 
-  /** Edits follow one another, each of the text that the one before left. */
-  #edit(text, edit) {
-    this.value = text;
-    const before = this.#last;
-    const mine = before.then(async () => {
-      const version = `"version":${JSON.stringify(this.#version)}`;
-      const edited = await this.#db.ask('text.edit', `${this.#place},${version},${edit}`);
-      [this.#kept, this.#version] = [text, edited.version];
-    });
-    this.#last = mine;
-    mine.catch(() => {
-      // What was built on it fails, too; then the text is what it was, and can be edited again.
-      if (this.#last !== mine) return;
-      this.value = this.#kept;
-      this.#last = Promise.resolve();
-    });
-    return mine;
+  /** Marks `length` units. The mark `grows` when somebody types at its end, as bold should and a link should not. */
+  async mark(at, length, name, value = true, { grows = true } = {}) {
+    const [from, count] = inPoints(this.value, at, length);
+    const mark = `{"at":${from},"length":${count},"name":${JSON.stringify(name)},"value":${encode(value, name)}}`;
+    await this.#shared.edit(this.value, `"marks":[${mark}],"marks_stay":${!grows}`);
   }
+
+  /** Takes marks of a name away from `length` units. */
+  unmark(at, length, name) {
+    return this.mark(at, length, name, null);
+  }
+}
+
+/** Where a range begins and how long it is, in code points. */
+function inPoints(text, at, length) {
+  if (!isPlace(text, at) || !isPlace(text, at + length) || length < 0) {
+    const message = `the text has no ${length} units from ${at} on, or they begin or end within a character`;
+    throw RhizomeError.invalid(message);
+  }
+  return [pointsOf(text, 0, at), pointsOf(text, at, at + length)];
+}
+
+/** Changes of a text as the pod tells them, in units. */
+function inUnits(text, changes) {
+  let shown = text;
+  return changes.map((change) => {
+    const at = unitsOf(shown, 0, change.at);
+    const one = { at, delete: unitsOf(shown, at, change.delete), insert: change.insert };
+    shown = spliced(shown, one);
+    return one;
+  });
+}
+
+function markOf(text, told) {
+  const at = unitsOf(text, 0, told.at);
+  return { at, length: unitsOf(text, at, told.length), name: told.name, value: decode(told.value, TAGS) };
 }
 
 /** Whether something may begin or end there: not outside, nor within a character of two units. */

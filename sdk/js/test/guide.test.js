@@ -16,7 +16,14 @@ const ENTRIES = {
 };
 
 /** What the programs print, one after the other. */
-const PRINTED = ['\nmilk\nmilk\n5 milk\n2 bread\n', '10\n', 'update by boat JavaScript\nby train\n', 'oat milk true committed\n'];
+const PRINTED = [
+  '\nmilk\nmilk\n5 milk\n2 bread\n',
+  '10\n',
+  'true false\n',
+  'update by boat JavaScript\nby train\n',
+  'bold 3 5\nmap, tent, stove\n',
+  'oat milk true committed\n',
+];
 
 test('the programs of the guide run and print what it says', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'rhizome-'));

@@ -20,6 +20,7 @@ import {
   minimum,
   serverTime,
 } from '../src/index.js';
+import { until } from './native.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'rhizome-'));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -285,4 +286,16 @@ test('who types on while the last letter is kept garbles nothing', async (t) => 
   await text.splice(5, 0, ',');
   await other.refresh();
   assert.equal(other.value, 'hello, world');
+});
+
+test('a query says which index answers it', async (t) => {
+  const rhizome = await Rhizome.open();
+  t.after(() => rhizome.close());
+  const notes = rhizome.connect('org.example.test').collection('notes');
+  for (const rank of [1, 2, 3]) await notes.add({ rank });
+  const second = notes.where('rank', '==', 2);
+  await until('the index is built', async () => (await second.explain()).index);
+  const { index, ...counts } = await second.explain();
+  assert.match(index, /rank/);
+  assert.deepEqual(counts, { scanned: 1, matched: 1 });
 });

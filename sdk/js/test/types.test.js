@@ -19,16 +19,16 @@ const FIREBASE = here('../../../tests/spec/differential/node_modules/@firebase')
 /** Names that only Firebase's own packages use. */
 const INNER = ['_AutoId', '_FieldPath', 'ensureFirestoreConfigured'];
 
-/** What the compiler says of the app, where `paths` says what its imports are. */
-function compiled(t, paths) {
+/** What the compiler says of an app that has the package under a `name`; `paths` leads its imports. */
+function compiled(t, paths, { file = 'app.ts', name = 'firebase' } = {}) {
   const folder = mkdtempSync(join(tmpdir(), 'rhizome-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
-  cpSync(here('types/app.ts'), join(folder, 'app.ts'));
+  cpSync(here(`types/${file}`), join(folder, 'app.ts'));
   for (const part of ['package.json', 'src']) {
-    cpSync(here(`../${part}`), join(folder, 'node_modules/firebase', part), { recursive: true });
+    cpSync(here(`../${part}`), join(folder, 'node_modules', name, part), { recursive: true });
   }
   const how = { module: 'esnext', moduleResolution: 'bundler', target: 'es2022', lib: ['es2022', 'dom'], types: [] };
-  const compilerOptions = { ...how, strict: true, noEmit: true, skipLibCheck: Boolean(paths), paths };
+  const compilerOptions = { ...how, strict: true, noEmit: true, skipLibCheck: Boolean(paths?.['firebase/app']), paths };
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['app.ts'] }));
   return spawnSync(process.execPath, [COMPILER, '-p', folder], { encoding: 'utf8' }).stdout;
 }
@@ -37,6 +37,11 @@ const skip = !existsSync(COMPILER) && 'TypeScript is not installed';
 
 test('an app that has only this package has its types', { skip }, (t) => {
   assert.equal(compiled(t), '');
+});
+
+test("the package's own API has types, and so has the alias of the guide", { skip }, (t) => {
+  const [, paths] = /`"paths": (.*?)`/.exec(readFileSync(here('../../../docs/guide/firestore.md'), 'utf8'));
+  assert.equal(compiled(t, JSON.parse(paths), { file: 'native.ts', name: '@rhizome/sdk' }), '');
 });
 
 const alone = !existsSync(FIREBASE) && 'Firebase is not installed';

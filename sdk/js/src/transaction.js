@@ -1,0 +1,59 @@
+// Transactions: what was read must still be so when the writes take effect.
+
+import { backoff } from './backoff.js';
+import { Writes } from './batch.js';
+import { Document } from './document.js';
+import { RhizomeError } from './error.js';
+import { opaque } from './opaque.js';
+
+const ATTEMPTS = 5;
+
+/** Reads, then writes. */
+export class Transaction extends Writes {
+  static {
+    opaque(this);
+  }
+
+  #db;
+  /** The version that was read first, by path; `null` if there was no such document. */
+  #reads = new Map();
+
+  /** @private [`Database.transaction`] makes one. */
+  constructor(db) {
+    super(db);
+    this.#db = db;
+  }
+
+  /** Reads a document as it is committed; `undefined` if it does not exist. */
+  async get(ref) {
+    this._checkOwn(ref);
+    if (this._ops.length > 0) throw RhizomeError.invalid('a transaction reads before it writes');
+    const told = await ref._read('committed');
+    if (!this.#reads.has(ref.path)) this.#reads.set(ref.path, told?.version ?? null);
+    return told && new Document(this.#db, told);
+  }
+
+  /** @private Does the writes, if all that was read is still so. */
+  async _commit() {
+    const reads = Array.from(this.#reads, ([path, version]) => ({ path, version }));
+    await this.#db.ask('data.batch', `"ops":[${this._ops.join()}],"reads":${JSON.stringify(reads)}`);
+  }
+}
+
+/** Calls `update` with a transaction until nobody was in between. */
+export async function transact(db, update, { maxAttempts = ATTEMPTS } = {}) {
+  if (!(maxAttempts >= 1)) throw RhizomeError.invalid(`maxAttempts is 1 or more, not ${maxAttempts}`);
+  // An empty one is a barrier: behind it, what was written here before can be read.
+  await new Transaction(db)._commit();
+  for (let attempt = 1; ; attempt += 1) {
+    const [transaction, begun] = [new Transaction(db), performance.now()];
+    const result = await update(transaction);
+    try {
+      await transaction._commit();
+      return result;
+    } catch (error) {
+      if (error.code !== 'aborted' || attempt >= maxAttempts) throw error;
+    }
+    await backoff(attempt, performance.now() - begun);
+  }
+}

@@ -1,0 +1,58 @@
+// Lists, and marks in texts, that two devices edit without knowing of each other.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Timestamp } from '../src/index.js';
+import { testCluster } from '../src/test/index.js';
+
+/** One document on two devices that are cut off from each other. */
+async function apart(t, fields) {
+  const { a, b, net, close } = await testCluster();
+  t.after(close);
+  await a.doc('notes/1').set(fields);
+  await net.settle();
+  net.partition([a], [b]);
+  return { here: a.doc('notes/1'), there: b.doc('notes/1'), net };
+}
+
+test('a list keeps what each device inserted and removed', async (t) => {
+  const { here, there, net } = await apart(t, { items: ['milk', 'tea'] });
+  const [mine, theirs] = [await here.list('items'), await there.list('items')];
+  const bread = { name: 'bread', until: new Timestamp(0) };
+  await Promise.all([mine.splice(0, 1), mine.splice(0, 0, 'oats', 2), theirs.push(bread)]);
+  await net.healAndSettle();
+  assert.deepEqual(await mine.refresh(), [{ at: 3, delete: 0, insert: [bread] }]);
+  await theirs.refresh();
+  for (const values of [mine.values, theirs.values, (await there.get()).data.items]) {
+    assert.deepEqual(values, ['oats', 2, 'tea', bread]);
+  }
+});
+
+test('a list stays as it was after a refusal, and takes on one that was put in its place', async (t) => {
+  const { here } = await apart(t, {});
+  const list = await here.list('items');
+  await list.push(1);
+  await assert.rejects(list.splice(1, 1), { code: 'invalid-argument' });
+  await assert.rejects(list.push(undefined), { code: 'invalid-argument' });
+  await here.set({ items: [7, 8] });
+  await assert.rejects(list.push(2), { code: 'aborted' });
+  assert.deepEqual(list.values, [1]);
+  assert.deepEqual(await list.refresh(), [{ at: 0, delete: 1, insert: [7, 8] }]);
+});
+
+test('marks stay with their characters, and grow unless they are told not to', async (t) => {
+  const { here, there, net } = await apart(t, { body: '🌱 a🌳 b' });
+  const [mine, theirs] = [await here.text('body'), await there.text('body')];
+  await mine.mark(3, 3, 'bold');
+  await mine.mark(7, 1, 'link', '/b', { grows: false });
+  await Promise.all([mine.splice(8, 0, '.'), mine.splice(6, 0, 's'), theirs.splice(0, 0, '🌍')]);
+  await net.healAndSettle();
+  const marked = async () => {
+    await theirs.refresh();
+    return theirs.marks.map(({ at, length, name, value }) => [theirs.value.slice(at, at + length), name, value]);
+  };
+  assert.deepEqual(await marked(), [['a🌳s', 'bold', true], ['b', 'link', '/b']]);
+  await theirs.unmark(0, theirs.value.length, 'bold');
+  assert.deepEqual(await marked(), [['b', 'link', '/b']]);
+  await assert.rejects(theirs.mark(1, 1, 'bold'), { code: 'invalid-argument' });
+});

@@ -1,0 +1,58 @@
+// Transactions of the package's own API, on two devices.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { increment } from '../src/index.js';
+import { testCluster } from '../src/test/index.js';
+
+async function cluster(t) {
+  const made = await testCluster();
+  t.after(made.close);
+  return made;
+}
+
+test('of two devices that claim a name at once, one gets it', async (t) => {
+  const { a, b, net } = await cluster(t);
+  const claim = (db, by) =>
+    db.transaction(async (transaction) => {
+      const taken = await transaction.get(db.doc('names/ana'));
+      if (!taken) transaction.set(db.doc('names/ana'), { by });
+      return taken?.data.by ?? by;
+    });
+  const owners = await Promise.all([claim(a, 'a'), claim(b, 'b')]);
+  await net.settle();
+  const { by } = (await b.doc('names/ana').get()).data;
+  assert.deepEqual(owners, [by, by]);
+});
+
+test('a transaction sees earlier writes, and begins again when what it only read was changed', async (t) => {
+  const { a, b } = await cluster(t);
+  await b.doc('counts/one').set({ n: 1 });
+  const seen = [];
+  await b.transaction(async (transaction) => {
+    const { n } = (await transaction.get(b.doc('counts/one'))).data;
+    if (seen.push(n) === 1) await a.doc('counts/one').update({ n: 10 });
+    transaction.set(b.doc('counts/copy'), { n });
+  });
+  const { data, durability } = await b.doc('counts/copy').get();
+  assert.deepEqual([seen, data, durability], [[1, 10], { n: 10 }, 'committed']);
+});
+
+test('a transaction that fails writes nothing, and says why', async (t) => {
+  const { a, b, net } = await cluster(t);
+  const one = a.doc('counts/one');
+  await one.set({ n: 0 });
+  const disturbed = async (transaction) => {
+    await transaction.get(one);
+    await one.update({ n: increment(1) });
+    transaction.delete(one);
+  };
+  await assert.rejects(a.transaction(disturbed, { maxAttempts: 2 }), { code: 'aborted' });
+  await assert.rejects(a.transaction((it) => it.delete(one).get(one)), { code: 'invalid-argument' });
+  await assert.rejects(a.transaction((it) => it.get(b.doc(one.path))), { code: 'invalid-argument' });
+  await assert.rejects(a.transaction((it) => it.delete(one) && Promise.reject(new RangeError())), RangeError);
+  net.partition([a], [b]);
+  await assert.rejects(b.transaction((it) => it.delete(b.doc(one.path))), { code: 'unavailable' });
+  await net.healAndSettle();
+  assert.deepEqual((await one.get()).data, { n: 2 });
+});
