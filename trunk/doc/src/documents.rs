@@ -174,15 +174,21 @@ impl Documents {
             }
             records.insert(path, record);
         }
-        let log = LogId { author: DeviceId([0xff; 32]), tag: LogTag([0; 16]), incarnation: 0 };
-        let stamp = Stamp { clock: Clock(u64::MAX), log, seq: u64::MAX };
-        let writer = Writer { stamp, knows: Knows::Everything, hlc: Clock(0) };
-        apply_batch(&mut records, batch, writer)?;
+        Self::preview(&mut records, batch, 0)?;
         records.iter().try_for_each(|(path, record)| {
             let before = || load(overlay, &self.keys.view(path));
             limits::check(path, record, before)
         })?;
         Ok(body)
+    }
+
+    /// Makes `records`, which must hold every document that a batch names, what they would be if it
+    /// were written at `now_ms`, behind everything else. After a refusal they are as they were.
+    pub fn preview(records: &mut Records, batch: &Batch, now_ms: u64) -> Result<(), Refusal> {
+        let log = LogId { author: DeviceId([0xff; 32]), tag: LogTag([0; 16]), incarnation: 0 };
+        let stamp = Stamp { clock: Clock(u64::MAX), log, seq: u64::MAX };
+        let writer = Writer { stamp, knows: Knows::Everything, hlc: Clock::at_ms(now_ms) };
+        apply_batch(records, batch, writer)
     }
 
     /// The document as seen here, pending changes included.
