@@ -26,8 +26,12 @@ pub struct List<E> {
 impl<T> DocumentRef<T> {
     /// Opens a field of the document, which must exist, as a list: an array, or nothing yet.
     ///
-    /// ```no_run
-    /// # async fn example(db: rhizome_sdk::Database) -> Result<(), rhizome_sdk::Error> {
+    /// ```
+    /// # #[tokio::main]
+    /// # async fn main() -> Result<(), rhizome_sdk::Error> {
+    /// # let folder = tempfile::tempdir().expect("a folder for the example");
+    /// # let rhizome = rhizome_sdk::Rhizome::open(&folder).await?;
+    /// # let db = rhizome.connect(rhizome_sdk::App::new("org.example.app"))?;
     /// # use serde::{Deserialize, Serialize};
     /// #[derive(Serialize, Deserialize)]
     /// struct Trip {
@@ -35,10 +39,12 @@ impl<T> DocumentRef<T> {
     /// }
     ///
     /// let trip = db.collection::<Trip>("trips")?.doc("summer")?;
+    /// trip.set(&Trip { stops: vec!["Vigo".into()] }).await?;
     /// let mut stops = trip.list::<String>("stops").await?;
     /// stops.push(&"Lisbon".to_owned()).await?;
     /// stops.splice(0, 1, &["Porto".to_owned()]).await?;
-    /// println!("{:?}", stops.values()?);
+    /// assert_eq!(stops.values()?, ["Porto", "Lisbon"]);
+    /// # rhizome.close().await;
     /// # Ok(())
     /// # }
     /// ```

@@ -80,9 +80,13 @@ impl Rhizome {
 
     /// The same, for a replica that the person's other devices reach by themselves.
     ///
-    /// ```no_run
-    /// # async fn example() -> Result<(), rhizome_sdk::Error> {
-    /// let rhizome = rhizome_sdk::Rhizome::options().lan().open("folder").await?;
+    /// ```
+    /// # #[tokio::main]
+    /// # async fn main() -> Result<(), rhizome_sdk::Error> {
+    /// # let folder = tempfile::tempdir().expect("a folder for the example");
+    /// # let address = ([127, 0, 0, 1], 0).into();
+    /// let rhizome = rhizome_sdk::Rhizome::options().listen(address).open(&folder).await?;
+    /// # rhizome.close().await;
     /// # Ok(())
     /// # }
     /// ```

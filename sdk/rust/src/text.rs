@@ -21,8 +21,12 @@ pub struct Text {
 impl<T> DocumentRef<T> {
     /// Opens a field of the document, which must exist, as a text: a string, or nothing yet.
     ///
-    /// ```no_run
-    /// # async fn example(db: rhizome_sdk::Database) -> Result<(), rhizome_sdk::Error> {
+    /// ```
+    /// # #[tokio::main]
+    /// # async fn main() -> Result<(), rhizome_sdk::Error> {
+    /// # let folder = tempfile::tempdir().expect("a folder for the example");
+    /// # let rhizome = rhizome_sdk::Rhizome::open(&folder).await?;
+    /// # let db = rhizome.connect(rhizome_sdk::App::new("org.example.app"))?;
     /// # use serde::{Deserialize, Serialize};
     /// #[derive(Serialize, Deserialize)]
     /// struct Note {
@@ -30,11 +34,14 @@ impl<T> DocumentRef<T> {
     /// }
     ///
     /// let note = db.collection::<Note>("notes")?.doc("shopping")?;
+    /// note.set(&Note { body: "eggs".into() }).await?;
     /// let mut body = note.text("body").await?;
     /// body.splice(0, 0, "oat milk, ").await?;
     /// for change in body.refresh().await? {
     ///     println!("somebody wrote {:?} at {}", change.insert, change.at);
     /// }
+    /// assert_eq!(body.as_str(), "oat milk, eggs");
+    /// # rhizome.close().await;
     /// # Ok(())
     /// # }
     /// ```
