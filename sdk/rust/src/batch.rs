@@ -6,7 +6,8 @@ use crate::error::Error;
 use crate::reference::DocumentRef;
 use crate::update::Update;
 use crate::written::Written;
-use rhizome_doc::Mutation;
+use rhizome_doc::{Mutation, Op};
+use rhizome_schema::Code;
 use serde::Serialize;
 
 /// Writes that apply together or not at all.
@@ -28,10 +29,26 @@ impl Batch {
         self.with(fields.map(|fields| Mutation::set(document.doc_path().clone(), fields)))
     }
 
+    /// Writes a document unless there is one: then the batch fails with `already-exists`.
+    pub fn create<T: Serialize>(self, document: &DocumentRef<T>, value: &T) -> Self {
+        let create = |fields| Mutation::set(document.doc_path().clone(), fields).if_exists(false);
+        self.with(fields_of(value).map(create))
+    }
+
     /// Writes fields of a document, leaving the others.
     pub fn merge<T>(self, document: &DocumentRef<T>, value: &impl Serialize) -> Self {
         let fields = fields_of(value);
         self.with(fields.map(|fields| Mutation::merge(document.doc_path().clone(), fields)))
+    }
+
+    /// Writes only these fields of a document, as [`DocumentRef::merge_fields`] does.
+    pub fn merge_fields<T>(
+        self,
+        document: &DocumentRef<T>,
+        value: &impl Serialize,
+        fields: &[&str],
+    ) -> Self {
+        self.with(document.merging_fields(value, fields))
     }
 
     /// Changes fields of a document, which must exist.
@@ -55,9 +72,15 @@ impl Batch {
 
     /// Writes all of it as one event; durable here once it resolves.
     pub async fn commit(self) -> Result<Written, Error> {
-        match self.wrong {
-            Some(error) => Err(error),
-            None => self.db.write(self.ops).await,
+        if let Some(error) = self.wrong {
+            return Err(error);
         }
+        let creates = self.ops.iter().any(|one| one.exists == Some(false));
+        let updates = self.ops.iter().any(|one| matches!(one.op, Op::Update(_)));
+        self.db.write(self.ops).await.map_err(|error| match error.code() {
+            // Somebody else created it in the same moment: no other condition can have failed.
+            Code::Aborted if creates && !updates => error.with_code(Code::AlreadyExists),
+            _ => error,
+        })
     }
 }

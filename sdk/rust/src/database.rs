@@ -7,6 +7,7 @@ use crate::error::Error;
 use crate::query::Query;
 use crate::source::Source;
 use crate::turns::Turns;
+use crate::watch::SyncBarrier;
 use crate::written::Written;
 use rhizome_doc::{Mutation, Scope};
 use rhizome_schema::{Code, CollectionPath};
@@ -22,16 +23,18 @@ struct Shared {
     source: Source,
     app: App,
     turns: Arc<Turns>,
+    sync_barrier: SyncBarrier,
 }
 
 impl Database {
     pub(crate) fn new(source: Source, app: App, turns: Arc<Turns>) -> Self {
-        Self { shared: Arc::new(Shared { source, app, turns }) }
+        let sync_barrier = SyncBarrier::default();
+        Self { shared: Arc::new(Shared { source, app, turns, sync_barrier }) }
     }
 
     /// The same, for steps that belong together ([`Source::staying`]).
     pub(crate) fn staying(&self) -> Result<Self, Error> {
-        let Shared { source, app, turns } = &*self.shared;
+        let Shared { source, app, turns, .. } = &*self.shared;
         Ok(Self::new(source.staying()?, app.clone(), Arc::clone(turns)))
     }
 
@@ -70,6 +73,10 @@ impl Database {
     /// Whose turn it is among the transactions of this program.
     pub(crate) fn turns(&self) -> &Turns {
         &self.shared.turns
+    }
+
+    pub(crate) fn sync_barrier(&self) -> &SyncBarrier {
+        &self.shared.sync_barrier
     }
 
     pub(crate) fn check(&self, collection: &CollectionPath, verb: Verb) -> Result<(), Error> {

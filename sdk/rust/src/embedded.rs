@@ -11,7 +11,8 @@ use crate::error::Error;
 use crate::rhizome::Opened;
 use crate::source::Reads;
 use crate::written::Written;
-use rhizome_api::ReadLevel;
+use rhizome_api::data::Explain;
+use rhizome_api::{ApiError, Durability, Problem, ReadLevel};
 use rhizome_doc::{Aggregate, Batch, Doc, Documents, Mutation, Query, Terms};
 use rhizome_log::Overlay;
 use rhizome_pod::{AskError, Handle, Identity, WriteDone, block_in_place};
@@ -71,6 +72,10 @@ impl Embedded {
         Ok(block_in_place(|| self.documents.query(self.handle.index(), query))?)
     }
 
+    pub(crate) async fn explain(&self, query: &Query) -> Result<Option<Explain>, Error> {
+        Ok(block_in_place(|| self.handle.query(&self.documents, query, true)).map_err(of_pod)?.1)
+    }
+
     pub(crate) async fn numbers(
         &self,
         query: &Query,
@@ -111,7 +116,8 @@ impl Embedded {
         self.documents.admit(self.handle.index(), batch)?;
         // A look at a few rows, mostly in memory: handing it to another thread would cost more.
         let body = self.documents.check(&Overlay::new(self.handle.index()), batch)?;
-        match self.handle.write(self.documents.app(), None, body).await {
+        let echo = self.handle.echo(&self.documents, batch);
+        match self.handle.write_echoed(self.documents.app(), None, body, echo).await {
             Err(AskError::Moved) => Ok(None),
             written => Ok(Some(written?)),
         }
@@ -159,9 +165,20 @@ impl Embedded {
         }
     }
 
-    /// Waits until a write has its place and took effect there.
-    pub(crate) async fn confirmed(&self, done: &WriteDone, timeout: Duration) -> Result<(), Error> {
-        self.placed(done, timeout).await?;
+    /// Waits until a write has travelled as far as `level`, and was not refused.
+    pub(crate) async fn reached(
+        &self,
+        done: &WriteDone,
+        level: Durability,
+        timeout: Duration,
+    ) -> Result<(), Error> {
+        match level {
+            Durability::Local => {}
+            Durability::Committed => self.placed(done, timeout).await?,
+            Durability::Copied | Durability::Pinned => {
+                self.identity()?.reached(done, level, timeout).await.map_err(of_pod)?;
+            }
+        }
         self.took_effect(done, Code::FailedPrecondition)
     }
 
@@ -175,4 +192,10 @@ impl Embedded {
             None => Ok(()),
         }
     }
+}
+
+/// What the pod says to somebody who only reads: if its disk gives no answer, it is `unavailable`.
+fn of_pod(error: ApiError) -> Error {
+    let code = if error.id == Problem::DISK.id { Code::Unavailable } else { error.code };
+    Error::from(error).with_code(code)
 }

@@ -53,7 +53,6 @@ mod reference;
 mod remote;
 mod rhizome;
 mod source;
-mod steps;
 mod text;
 mod transaction;
 mod turns;
@@ -74,14 +73,14 @@ pub use reference::{Document, DocumentRef};
 pub use rhizome::Rhizome;
 pub use rhizome_api::Durability;
 pub use rhizome_api::conflict::Lost;
-pub use rhizome_api::data::{HistoryEntry, Position};
+pub use rhizome_api::data::{Explain, HistoryEntry, Position};
 pub use rhizome_doc::{Aggregate, Direction, Kind, ListSplice, Mark, MarkEnd, Operator, Splice};
 pub use rhizome_log::EventId;
 pub use rhizome_schema::{Code, FieldPath, Timestamp, Value};
 pub use text::Text;
 pub use transaction::Transaction;
 pub use update::Update;
-pub use watch::{Change, DocumentWatch, Snapshot, Watch};
+pub use watch::{Change, Docs, DocumentWatch, Snapshot, Watch};
 pub use written::Written;
 
 /// The present moment, by the clock of this device.

@@ -6,8 +6,9 @@ use crate::database::Database;
 use crate::error::Error;
 use crate::reference::Document;
 use crate::watch::Watch;
+use rhizome_api::data::Explain;
 use rhizome_doc::{Aggregate, Cursor, Direction, Operator, Scope, Target};
-use rhizome_schema::Value;
+use rhizome_schema::{Code, Value};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::marker::PhantomData;
@@ -110,6 +111,14 @@ impl<T> Query<T> {
             *value = compared(&query.scope, field, std::mem::replace(value, Value::Null))?;
         }
         Ok((db, query))
+    }
+
+    /// Runs it, and says how it was answered: by which index or, until that is built, by a look at
+    /// every document.
+    pub async fn explain(self) -> Result<Explain, Error> {
+        let (db, query) = self.made()?;
+        let unsaid = || Error::new(Code::Internal, "pod does not say how it answered");
+        db.source().explain(&query).await?.ok_or_else(unsaid)
     }
 
     /// How many documents there are.

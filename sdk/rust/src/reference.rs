@@ -9,9 +9,10 @@ use crate::source::Place;
 use crate::update::Update;
 use crate::watch::DocumentWatch;
 use crate::written::Written;
-use rhizome_api::ReadLevel;
+use rhizome_api::{Durability, ReadLevel};
 use rhizome_doc::{Doc, Merge, Mutation, Op};
-use rhizome_schema::{Code, DocPath, FieldPath};
+use rhizome_pod::Entry;
+use rhizome_schema::{DocPath, FieldPath};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::marker::PhantomData;
@@ -27,6 +28,9 @@ pub struct Document<T> {
     pub data: T,
     /// Whether part of it has no place in the order yet (Firestore's `hasPendingWrites`).
     pub pending: bool,
+    /// How far its newest change has travelled at least; `None` for a local echo, which is on no
+    /// disk yet. Listeners tell all levels, reads only `Local` and `Committed`.
+    pub durability: Option<Durability>,
     /// When it came into being, by its writer's clock, in milliseconds.
     pub created_ms: u64,
     /// When it last changed, by its writer's clock, in milliseconds.
@@ -38,12 +42,18 @@ pub struct Document<T> {
 }
 
 impl<T: DeserializeOwned> Document<T> {
+    /// As a listener tells it.
+    pub(crate) fn of_entry(entry: &Entry) -> Result<Self, Error> {
+        Ok(Self { durability: entry.durability, ..Self::of(&entry.doc)? })
+    }
+
     pub(crate) fn of(doc: &Doc) -> Result<Self, Error> {
         Ok(Self {
             id: doc.path.id().to_owned(),
             path: doc.path.as_str().to_owned(),
             data: typed(&doc.path, &doc.fields)?,
             pending: doc.pending,
+            durability: Some(if doc.pending { Durability::Local } else { Durability::Committed }),
             created_ms: doc.created_ms,
             updated_ms: doc.updated_ms,
             conflicts: doc.conflicts,
@@ -114,10 +124,19 @@ impl<T> DocumentRef<T> {
         value: &impl Serialize,
         fields: &[&str],
     ) -> Result<Written, Error> {
+        self.db.write(vec![self.merging_fields(value, fields)?]).await
+    }
+
+    /// The mutation that does so.
+    pub(crate) fn merging_fields(
+        &self,
+        value: &impl Serialize,
+        fields: &[&str],
+    ) -> Result<Mutation, Error> {
         let paths = fields.iter().map(|field| FieldPath::parse(field));
         let merge = Merge::Fields(paths.collect::<Result<_, _>>()?);
         let op = Op::Set { value: fields_of(value)?, merge, ops: Vec::new() };
-        self.db.write(vec![Mutation::new(self.path.clone(), op)]).await
+        Ok(Mutation::new(self.path.clone(), op))
     }
 
     /// Changes fields of the document, which must exist.
@@ -141,12 +160,7 @@ impl<T: Serialize> DocumentRef<T> {
 
     /// Writes the document unless there is one: then `already-exists`.
     pub async fn create(&self, value: &T) -> Result<Written, Error> {
-        let mutation = Mutation::set(self.path.clone(), fields_of(value)?).if_exists(false);
-        self.db.write(vec![mutation]).await.map_err(|error| match error.code() {
-            // Somebody else created it in the same moment.
-            Code::Aborted => error.with_code(Code::AlreadyExists),
-            _ => error,
-        })
+        self.db.batch().create(self, value).commit().await
     }
 }
 

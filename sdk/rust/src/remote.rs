@@ -11,14 +11,14 @@ use crate::folder::Successor;
 use crate::source::Reads;
 use crate::written::Written;
 use rhizome_api::data::{
-    AggregateRequest, BatchRequest, GetRequest, Position, QueryRequest, Read, SettleRequest,
-    WaitRequest, Write, WriteAnswer,
+    AggregateRequest, BatchRequest, Explain, GetRequest, Position, QueryRequest, Read,
+    SettleRequest, WaitRequest, Write, WriteAnswer,
 };
 use rhizome_api::{
     ApiError, DataAggregate, DataBatch, DataGet, DataQuery, DataSettle, DataWait, Durability,
     Method, Problem, ReadLevel,
 };
-use rhizome_doc::{Aggregate, Doc, Mutation, Query, Target};
+use rhizome_doc::{Aggregate, Doc, Mutation, Query};
 use rhizome_pod::Client;
 use rhizome_schema::{Code, DocPath, Value, json};
 use std::sync::Arc;
@@ -80,9 +80,10 @@ impl Remote {
         values.iter().map(|value| Ok(json::from_tree(value)?)).collect()
     }
 
-    pub(crate) async fn follow(&self, target: Target) -> Result<Following, Error> {
-        self.successor.check()?;
-        Following::open(&self.client, &self.successor, self.app(), &target).await
+    pub(crate) async fn explain(&self, query: &Query) -> Result<Option<Explain>, Error> {
+        let (collection, selection) = shapes::selection(query);
+        let request = QueryRequest { app: self.app(), collection, selection, explain: true };
+        Ok(self.ask::<DataQuery>(&request).await?.explain)
     }
 
     pub(crate) async fn write(self: &Arc<Self>, ops: Vec<Mutation>) -> Result<Written, Error> {
@@ -158,12 +159,17 @@ impl Remote {
         Ok(())
     }
 
-    /// Waits until a write has its place and took effect there.
-    pub(crate) async fn confirmed(&self, receipt: &str, timeout: Duration) -> Result<(), Error> {
+    /// Waits until a write has travelled as far as `level`, and was not refused.
+    pub(crate) async fn reached(
+        &self,
+        receipt: &str,
+        level: Durability,
+        timeout: Duration,
+    ) -> Result<(), Error> {
         let request = WaitRequest {
             app: self.app(),
             receipt: receipt.to_owned(),
-            level: Durability::Committed,
+            level,
             timeout_ms: Some(ms(timeout)),
         };
         self.ask::<DataWait>(&request).await?;

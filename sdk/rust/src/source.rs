@@ -3,10 +3,11 @@
 
 use crate::embedded::{self, Chosen};
 use crate::error::Error;
-use crate::remote::Remote;
+use crate::remote::{self, Remote};
 use crate::watch::Following;
 use crate::written::Written;
 use rhizome_api::ReadLevel;
+use rhizome_api::data::Explain;
 use rhizome_doc::{
     Aggregate, Doc, ListSplice, Mark, MarkEnd, Mutation, Query, SharedVersion, Splice, Target,
 };
@@ -97,6 +98,10 @@ impl Source {
         ask!(self, source => source.query(query).await)
     }
 
+    pub(crate) async fn explain(&self, query: &Query) -> Result<Option<Explain>, Error> {
+        ask!(self, source => source.explain(query).await)
+    }
+
     pub(crate) async fn numbers(
         &self,
         query: &Query,
@@ -108,10 +113,13 @@ impl Source {
     pub(crate) async fn follow(&self, target: Target) -> Result<Following, Error> {
         Ok(match self {
             Self::Embedded(chosen) => {
-                let following = embedded::Following::open(Arc::clone(chosen), target)?;
+                let following = embedded::Following::open(Arc::clone(chosen), target).await?;
                 Following::Embedded(Box::new(following))
             }
-            Self::Remote(remote) => Following::Remote(Box::new(remote.follow(target).await?)),
+            Self::Remote(remote) => {
+                let following = remote::Following::open(Arc::clone(remote), target).await?;
+                Following::Remote(Box::new(following))
+            }
         })
     }
 

@@ -3,6 +3,7 @@
 mod alike;
 mod endings;
 mod joined;
+mod listeners;
 mod runtimes;
 
 use super::*;

@@ -69,8 +69,12 @@ impl Database {
     /// It needs the other devices that decide: without them it fails at once with `unavailable`.
     /// After `deadline-exceeded` it may still take effect, or not.
     ///
-    /// ```no_run
-    /// # async fn example(db: rhizome_sdk::Database) -> Result<(), rhizome_sdk::Error> {
+    /// ```
+    /// # #[tokio::main]
+    /// # async fn main() -> Result<(), rhizome_sdk::Error> {
+    /// # let folder = tempfile::tempdir().expect("a folder for the example");
+    /// # let rhizome = rhizome_sdk::Rhizome::open(&folder).await?;
+    /// # let db = rhizome.connect(rhizome_sdk::App::new("org.example.app"))?;
     /// # use serde::{Deserialize, Serialize};
     /// #[derive(Serialize, Deserialize)]
     /// struct Account {
@@ -86,6 +90,8 @@ impl Database {
     ///         Ok(balance - 10)
     ///     })
     ///     .await?;
+    /// assert_eq!(left, -10);
+    /// # rhizome.close().await;
     /// # Ok(())
     /// # }
     /// ```
@@ -187,9 +193,30 @@ impl Transaction {
         self.write(Mutation::set(document.doc_path().clone(), fields_of(value)?))
     }
 
+    /// Writes a document unless there is one: then the transaction fails with `already-exists`.
+    pub fn create<T: Serialize>(&self, document: &DocumentRef<T>, value: &T) -> Result<(), Error> {
+        let path = document.doc_path();
+        let set = Mutation::set(path.clone(), fields_of(value)?);
+        // What was read is verified anyway, and whoever is overtaken there tries again.
+        let is_missing = self.with(|steps| {
+            steps.reads.get(path) == Some(&None) && steps.ops.iter().all(|op| op.path != *path)
+        })?;
+        self.write(if is_missing { set } else { set.if_exists(false) })
+    }
+
     /// Writes fields of a document, leaving the others.
     pub fn merge<T>(&self, document: &DocumentRef<T>, value: &impl Serialize) -> Result<(), Error> {
         self.write(Mutation::merge(document.doc_path().clone(), fields_of(value)?))
+    }
+
+    /// Writes only these fields of a document, as [`DocumentRef::merge_fields`] does.
+    pub fn merge_fields<T>(
+        &self,
+        document: &DocumentRef<T>,
+        value: &impl Serialize,
+        fields: &[&str],
+    ) -> Result<(), Error> {
+        self.write(document.merging_fields(value, fields)?)
     }
 
     /// Changes fields of a document, which must exist.

@@ -1,16 +1,24 @@
 //! Following a query or a document.
 
+mod document;
+mod in_sync;
+mod listener;
+
+pub use document::DocumentWatch;
+pub(crate) use in_sync::SyncBarrier;
+pub(crate) use listener::Following;
+
 use crate::database::Database;
 use crate::error::Error;
 use crate::reference::Document;
-use crate::steps::between;
-use crate::{embedded, remote};
 use futures_util::Stream;
 use futures_util::stream::unfold;
-use rhizome_doc::{Doc, Kind, Target};
-use rhizome_schema::DocPath;
+use listener::Listener;
+use rhizome_doc::{DocChange, Kind, Target};
+use rhizome_pod::Entry;
 use serde::de::DeserializeOwned;
 use std::collections::HashMap;
+use std::ops::Deref;
 use std::sync::Arc;
 
 /// What happened to one document of a result.
@@ -31,7 +39,7 @@ pub struct Change<T> {
 pub struct Snapshot<T> {
     /// All documents, in order. Those that did not change are shared with the result before, and
     /// not read again.
-    pub docs: Vec<Arc<Document<T>>>,
+    pub docs: Docs<T>,
     /// The steps from the result before.
     pub changes: Vec<Change<T>>,
     /// Whether any document is pending.
@@ -41,81 +49,85 @@ pub struct Snapshot<T> {
     pub from_cache: bool,
 }
 
-/// Documents of a result in the form of their type, each read once.
-struct Typed<T>(HashMap<*const Doc, Arc<Document<T>>>);
+/// The documents of a result, as a slice. The watch changes it in place for the next snapshot, and
+/// copies it first only if this one is still held.
+#[derive(Debug, PartialEq)]
+pub struct Docs<T>(Arc<Vec<Arc<Document<T>>>>);
 
-impl<T: DeserializeOwned> Typed<T> {
-    /// Those of the last result.
-    fn of(told: &[Arc<Doc>], docs: &[Arc<Document<T>>]) -> Self {
-        Self(told.iter().map(Arc::as_ptr).zip(docs.iter().cloned()).collect())
-    }
-
-    fn read(&mut self, doc: &Arc<Doc>) -> Result<Arc<Document<T>>, Error> {
-        if let Some(typed) = self.0.get(&Arc::as_ptr(doc)) {
-            return Ok(Arc::clone(typed));
+impl<T> Docs<T> {
+    /// Takes one step; `now` is its document, unless that leaves.
+    fn step(&mut self, step: &DocChange, now: Option<Arc<Document<T>>>) -> Change<T> {
+        let DocChange { kind, old_index, new_index, .. } = *step;
+        let docs = Arc::make_mut(&mut self.0);
+        let was = old_index.map(|at| docs.remove(at));
+        let document = now.or(was).expect("a document that does not come was there");
+        if let Some(at) = new_index {
+            docs.insert(at, Arc::clone(&document));
         }
-        let typed = Arc::new(Document::of(doc)?);
-        self.0.insert(Arc::as_ptr(doc), Arc::clone(&typed));
-        Ok(typed)
-    }
-
-    fn snapshot(
-        &mut self,
-        snapshot: &rhizome_doc::Snapshot,
-        from_cache: bool,
-    ) -> Result<Snapshot<T>, Error> {
-        let docs = snapshot.docs.iter().map(|doc| self.read(doc)).collect::<Result<_, _>>()?;
-        let change = |change: &rhizome_doc::DocChange| {
-            Ok(Change {
-                kind: change.kind,
-                document: self.read(&change.doc)?,
-                old_index: change.old_index,
-                new_index: change.new_index,
-            })
-        };
-        let changes = snapshot.changes.iter().map(change).collect::<Result<_, Error>>()?;
-        let has_pending_writes = snapshot.has_pending_writes;
-        Ok(Snapshot { docs, changes, has_pending_writes, from_cache })
+        Change { kind, document, old_index, new_index }
     }
 }
 
-/// An open listener, here or there.
-pub(crate) enum Following {
-    Embedded(Box<embedded::Following>),
-    Remote(Box<remote::Following>),
+impl<T> Clone for Docs<T> {
+    fn clone(&self) -> Self {
+        Self(Arc::clone(&self.0))
+    }
 }
 
-impl Following {
-    async fn next(&mut self, metadata: bool) -> Result<(rhizome_doc::Snapshot, bool), Error> {
-        Ok(match self {
-            Self::Embedded(embedded) => (embedded.next(metadata).await?, embedded.is_from_cache()),
-            Self::Remote(remote) => (remote.next(metadata).await?, remote.is_from_cache()),
-        })
+impl<T> Deref for Docs<T> {
+    type Target = [Arc<Document<T>>];
+
+    fn deref(&self) -> &Self::Target {
+        &self.0
+    }
+}
+
+impl<T> IntoIterator for Docs<T> {
+    type Item = Arc<Document<T>>;
+    type IntoIter = std::vec::IntoIter<Self::Item>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        Arc::unwrap_or_clone(self.0).into_iter()
+    }
+}
+
+impl<'a, T> IntoIterator for &'a Docs<T> {
+    type Item = &'a Arc<Document<T>>;
+    type IntoIter = std::slice::Iter<'a, Arc<Document<T>>>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.iter()
     }
 }
 
 /// Follows the result of a query.
 pub struct Watch<T> {
-    following: Following,
-    metadata: bool,
-    /// The documents of the last result that had the form of their type, and in that form.
-    told: Arc<Vec<Arc<Doc>>>,
-    docs: Vec<Arc<Document<T>>>,
-    /// Whether a result after that one had not.
-    skipped: bool,
+    listener: Listener,
+    /// The last result whose documents all had the form of their type.
+    docs: Docs<T>,
 }
 
 impl<T: DeserializeOwned> Watch<T> {
     pub(crate) async fn open(db: &Database, target: Target) -> Result<Self, Error> {
-        let following = db.source().follow(target).await?;
-        let (told, docs) = (Arc::default(), Vec::new());
-        Ok(Self { following, metadata: false, told, docs, skipped: false })
+        Ok(Self { listener: Listener::open(db, target).await?, docs: Docs(Arc::default()) })
     }
 
-    /// Also tells changes of metadata alone: `pending` and `from_cache`.
+    /// Also tells changes of metadata alone: `pending`, `durability` and `from_cache`.
     #[must_use]
     pub fn include_metadata_changes(mut self) -> Self {
-        self.metadata = true;
+        self.listener.metadata = true;
+        self
+    }
+
+    /// Also tells writes of this program at once, before they are durable: `pending`, and without
+    /// a `durability`. One that fails, or whose future is dropped before it was sent, is taken
+    /// back; that one became durable is a change of metadata.
+    ///
+    /// Transactions, edits of texts and lists, and writes to the pod of another process have no
+    /// echo, and in a flood some others may not: they are told once they are durable.
+    #[must_use]
+    pub fn include_local_echo(mut self) -> Self {
+        self.listener.following.include_echo();
         self
     }
 
@@ -123,17 +135,19 @@ impl<T: DeserializeOwned> Watch<T> {
     /// loses nothing that a later call would not tell. After a document that has not the form of
     /// its type, which is an error, the steps lead on from the last result that was told.
     pub async fn next(&mut self) -> Result<Snapshot<T>, Error> {
-        let (mut snapshot, from_cache) = self.following.next(self.metadata).await?;
-        if self.skipped {
-            snapshot.changes = between(&self.told, &snapshot.docs);
-        }
-        let told = Typed::of(&self.told, &self.docs).snapshot(&snapshot, from_cache);
-        self.skipped = told.is_err();
-        if let Ok(told) = &told {
-            self.docs.clone_from(&told.docs);
-            self.told = snapshot.docs;
-        }
-        told
+        self.listener.due().await?;
+        let Listener { result, metadata, .. } = &mut self.listener;
+        let read = |one: &Entry| Ok((one.doc.path.clone(), Arc::new(Document::of_entry(one)?)));
+        let mut typed = result.staged().map(read).collect::<Result<HashMap<_, _>, Error>>()?;
+        let steps = result.advance().into_iter();
+        let changes = steps.map(|(step, _)| self.docs.step(&step, typed.remove(&step.doc.path)));
+        let changes = changes.filter(|one| *metadata || one.kind != Kind::Metadata).collect();
+        Ok(Snapshot {
+            docs: self.docs.clone(),
+            changes,
+            has_pending_writes: result.has_pending_writes(),
+            from_cache: result.is_from_cache(),
+        })
     }
 
     /// The same as a stream. It goes on after a document that has not the form of its type, which
@@ -142,27 +156,13 @@ impl<T: DeserializeOwned> Watch<T> {
         unfold(Some(self), |watch| async move {
             let mut watch = watch?;
             let told = watch.next().await;
-            let goes_on = told.as_ref().err().is_none_or(Error::is_of_form);
-            Some((told, goes_on.then_some(watch)))
+            let watch = goes_on(&told).then_some(watch);
+            Some((told, watch))
         })
     }
 }
 
-/// Follows one document.
-pub struct DocumentWatch<T> {
-    watch: Watch<T>,
-}
-
-impl<T: DeserializeOwned> DocumentWatch<T> {
-    pub(crate) async fn open(db: &Database, path: DocPath) -> Result<Self, Error> {
-        Ok(Self { watch: Watch::open(db, Target::Document(path)).await? })
-    }
-
-    /// The document as it is, the first time; then waits until it changes.
-    pub async fn next(&mut self) -> Result<Option<Document<T>>, Error> {
-        let mut docs = self.watch.next().await?.docs;
-        // The last one who has it gives it away.
-        self.watch.docs.clear();
-        Ok(docs.pop().and_then(Arc::into_inner))
-    }
+/// Whether a stream goes on after it has told this.
+fn goes_on<T>(told: &Result<T, Error>) -> bool {
+    told.as_ref().err().is_none_or(Error::is_of_form)
 }

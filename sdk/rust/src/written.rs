@@ -3,6 +3,7 @@
 use crate::embedded::Embedded;
 use crate::error::Error;
 use crate::remote::Remote;
+use rhizome_api::Durability;
 use rhizome_log::EventId;
 use rhizome_pod::WriteDone;
 use rhizome_schema::Code;
@@ -43,9 +44,15 @@ impl Written {
     /// Waits until the write has its place in the order that all devices share, and took effect
     /// there. `deadline-exceeded` takes nothing back: the write is saved and goes on travelling.
     pub async fn committed(&self, timeout: Duration) -> Result<(), Error> {
+        self.reached(Durability::Committed, timeout).await
+    }
+
+    /// The same for any level. `deadline-exceeded` comes at once where nobody could do it: `Copied`
+    /// needs another device, `Pinned` a host.
+    pub async fn reached(&self, level: Durability, timeout: Duration) -> Result<(), Error> {
         match &self.place {
-            Place::Embedded(embedded, done) => embedded.confirmed(done, timeout).await,
-            Place::Remote(remote, receipt) => remote.confirmed(receipt, timeout).await,
+            Place::Embedded(embedded, done) => embedded.reached(done, level, timeout).await,
+            Place::Remote(remote, receipt) => remote.reached(receipt, level, timeout).await,
         }
     }
 }

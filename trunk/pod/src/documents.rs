@@ -12,6 +12,7 @@
 //! - `attachments`: saving them as files
 //! - `import`: files of other programs become documents
 //! - `field_indexes`: indexes of fields, built when a query wants them
+//! - `explain`: answering a query, and saying how
 //! - `totals`: how many documents there are
 //!
 //! What a document is, and how changes merge, is `trunk/doc`'s.
@@ -19,6 +20,7 @@
 pub mod attachments;
 pub mod deleted;
 pub mod edit_lock;
+pub mod explain;
 pub mod field_indexes;
 pub mod history;
 pub mod import;

@@ -15,6 +15,7 @@
 //! - `order/`: the group of voters, and who votes
 //! - `hosting/`: being a cloud peer for others: invitations, tenants, quotas
 //! - `documents/`: writing, reading, history, import, attachments, quarantine
+//! - `listeners/`: shared views, who is woken by a change, local echo
 //! - `snapshot/`: checkpoints, backups in files, and how much history is kept
 //! - `recovery/`: the recovery kit, and bringing everything back with it
 //! - `local_api/`: the methods that programs of this computer call, and a client for them
@@ -40,6 +41,7 @@ mod home;
 mod hosting;
 mod identity;
 mod linking;
+mod listeners;
 mod local_api;
 mod order;
 mod peers;
@@ -54,7 +56,10 @@ pub use blocking::block_in_place;
 pub use clock::now_ms;
 pub use home::{Home, HomeError, IdentityHome, IdentityMeta, is_host};
 pub use identity::Identity;
-pub use identity::handle::{AskError, Changes, EditError, Handle, WriteDone};
+pub use identity::handle::{AskError, EditError, Handle, WriteDone};
+pub use listeners::echo::Echo;
+pub use listeners::result_set::{Delta, Entry, ResultSet};
+pub use listeners::subscription::Subscription;
 pub use local_api::client::{Client, Events, Next, Opener, ReachError};
 pub use platform::{is_let_go, usual_folder};
 pub use pod::{Pod, PodError, PodOptions, PodServer, run};

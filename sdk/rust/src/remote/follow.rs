@@ -5,24 +5,22 @@
 
 use crate::error::Error;
 use crate::folder::Successor;
-use crate::remote::shapes;
-use crate::steps::between;
+use crate::remote::{Remote, shapes};
 use rhizome_api::data::{Change, ChangeKind, WatchEvent, WatchRequest};
 use rhizome_api::{ApiError, DataWatch, Problem};
-use rhizome_doc::{Doc, DocChange, Kind, Snapshot, Target};
-use rhizome_pod::{Client, Events, Next};
-use rhizome_schema::Code;
+use rhizome_doc::Target;
+use rhizome_pod::{Delta, Entry, Events, Next};
+use rhizome_schema::{Code, DocPath};
+use std::collections::HashSet;
 use std::sync::{Arc, Mutex};
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
 
 /// One open listener.
 pub(crate) struct Following {
+    remote: Arc<Remote>,
+    target: Target,
     heard: Arc<Heard>,
-    /// The documents that were taken last.
-    docs: Arc<Vec<Arc<Doc>>>,
-    first: Option<Snapshot>,
-    from_cache: bool,
     /// Reads until this is dropped.
     _reader: JoinSet<()>,
 }
@@ -36,13 +34,11 @@ struct Heard {
 
 #[derive(Default)]
 struct News {
-    docs: Arc<Vec<Arc<Doc>>>,
-    /// The steps to them, if they came at once.
-    steps: Vec<DocChange>,
-    /// How many results came.
-    results: usize,
-    pending: bool,
-    from_cache: bool,
+    delta: Delta,
+    /// Documents of it that the reader has never had: if they leave, nothing is kept of them.
+    added: HashSet<DocPath>,
+    /// Whether a result came.
+    is_unread: bool,
     /// Why nothing more comes.
     ended: Option<Ended>,
 }
@@ -52,73 +48,41 @@ type Ended = Option<ApiError>;
 
 impl Following {
     /// Asks, and waits for the first result: what is wrong with a question is told there.
-    pub(super) async fn open(
-        client: &Client,
-        successor: &Arc<Successor>,
-        app: Option<String>,
-        target: &Target,
-    ) -> Result<Self, Error> {
-        let (path, selection) = match target {
+    pub(crate) async fn open(remote: Arc<Remote>, target: Target) -> Result<Self, Error> {
+        remote.successor.check()?;
+        let (path, selection) = match &target {
             Target::Document(path) => (path.as_str().to_owned(), Default::default()),
             Target::Query(query) => shapes::selection(query),
         };
         // Metadata is always told, so that what is shown with the next result is as it is.
-        let request = WatchRequest { app, path, selection, metadata: true };
-        let events = client.stream::<DataWatch>(&request).await?;
+        let request = WatchRequest { app: remote.app(), path, selection, metadata: true };
+        let events = remote.client.stream::<DataWatch>(&request).await?;
         let (heard, mut reader) = (Arc::<Heard>::default(), JoinSet::new());
-        reader.spawn(read(events, Arc::clone(&heard), Arc::clone(successor)));
-        let (docs, from_cache) = (Arc::default(), false);
-        let mut opened = Self { heard, docs, first: None, from_cache, _reader: reader };
-        opened.first = Some(opened.hear().await?);
+        heard.lock().delta.is_complete = true;
+        reader.spawn(read(events, Arc::clone(&heard), Arc::clone(&remote.successor)));
+        let opened = Self { remote, target, heard, _reader: reader };
+        opened.changed().await?;
         Ok(opened)
     }
 
-    /// Whether the last result may be older than what others know.
-    pub(crate) const fn is_from_cache(&self) -> bool {
-        self.from_cache
+    pub(crate) fn take(&mut self) -> Delta {
+        let mut news = self.heard.lock();
+        (news.added, news.is_unread) = (HashSet::new(), false);
+        let nothing = Delta { from_cache: news.delta.from_cache, ..Delta::default() };
+        std::mem::replace(&mut news.delta, nothing)
     }
 
-    /// The next result; one where only metadata changed if that is wanted.
-    pub(crate) async fn next(&mut self, metadata: bool) -> Result<Snapshot, Error> {
-        if let Some(first) = self.first.take() {
-            return Ok(first);
-        }
-        loop {
-            let before = self.from_cache;
-            let news = self.hear().await?;
-            let has_news = !news.changes.is_empty() || before != self.from_cache;
-            if !news.is_metadata_only() || metadata && has_news {
-                return Ok(news);
-            }
-        }
-    }
-
-    /// Waits until something came, and takes all of it as one step.
-    async fn hear(&mut self) -> Result<Snapshot, Error> {
-        loop {
-            if let Some(news) = self.take()? {
-                return Ok(news);
-            }
+    pub(crate) async fn changed(&self) -> Result<(), Error> {
+        while !self.heard.lock().has_come()? {
             self.heard.came.notified().await;
         }
+        Ok(())
     }
 
-    fn take(&mut self) -> Result<Option<Snapshot>, Error> {
-        let mut news = self.heard.lock();
-        let steps = std::mem::take(&mut news.steps);
-        let changes = match std::mem::take(&mut news.results) {
-            0 => {
-                let closed = || Error::new(Code::Unavailable, "the pod is closed");
-                let ended = news.ended.clone();
-                return ended.map_or(Ok(None), |why| Err(why.map_or_else(closed, Error::from)));
-            }
-            1 => steps,
-            _ => between(&self.docs, &news.docs),
-        };
-        self.docs = Arc::clone(&news.docs);
-        self.from_cache = news.from_cache;
-        let (docs, has_pending_writes) = (Arc::clone(&self.docs), news.pending);
-        Ok(Some(Snapshot { docs, changes, has_pending_writes }))
+    /// A stream does not say whether more is on its way, but a new one begins with everything.
+    pub(crate) async fn catch_up(&mut self) -> Result<(), Error> {
+        *self = Self::open(Arc::clone(&self.remote), self.target.clone()).await?;
+        Ok(())
     }
 }
 
@@ -150,37 +114,35 @@ async fn read(mut events: Events<DataWatch>, heard: Arc<Heard>, successor: Arc<S
 }
 
 impl News {
-    fn hear(&mut self, event: WatchEvent) -> Result<(), ApiError> {
-        let WatchEvent::Snapshot { changes, pending, from_cache } = event;
-        (self.pending, self.from_cache) = (pending, from_cache);
-        self.results += 1;
-        self.steps.clear();
-        for change in changes {
-            let step = self.step(change)?;
-            self.steps.extend(step);
+    /// Whether there is something to take; an error if there never will be.
+    fn has_come(&self) -> Result<bool, Error> {
+        let closed = || Error::new(Code::Unavailable, "the pod is closed");
+        match &self.ended {
+            Some(why) if !self.is_unread => Err(why.clone().map_or_else(closed, Error::from)),
+            _ => Ok(self.is_unread),
         }
+    }
+
+    fn hear(&mut self, event: WatchEvent) -> Result<(), ApiError> {
+        let WatchEvent::Snapshot { changes, from_cache, .. } = event;
+        let noted = changes.into_iter().try_for_each(|change| self.note(change));
+        noted.map_err(|error| ApiError::from_error(Problem::POD_NOT_UNDERSTOOD, &error))?;
+        (self.delta.from_cache, self.is_unread) = (from_cache, true);
         Ok(())
     }
 
-    /// Takes one step. `None`: nothing that this library shows is different.
-    fn step(&mut self, change: Change) -> Result<Option<DocChange>, ApiError> {
-        let place = |at: Option<u64>| at.and_then(|at| usize::try_from(at).ok());
-        let (old_index, new_index) = (place(change.old_index), place(change.new_index));
-        let kind = change.kind;
-        let wrong = |error: Error| ApiError::from_error(Problem::POD_NOT_UNDERSTOOD, &error);
-        let doc = Arc::new(shapes::told(change).map_err(wrong)?);
-        let docs = Arc::make_mut(&mut self.docs);
-        let old = old_index.filter(|at| *at < docs.len()).map(|at| docs.remove(at));
-        if let Some(new) = new_index {
-            docs.insert(new.min(docs.len()), Arc::clone(&doc));
+    fn note(&mut self, change: Change) -> Result<(), Error> {
+        let (kind, durability) = (change.kind, Some(change.durability));
+        let doc = Arc::new(shapes::told(change)?);
+        let (path, entries) = (doc.path.clone(), &mut self.delta.entries);
+        if kind == ChangeKind::Added && !entries.contains_key(&path) {
+            self.added.insert(path.clone());
         }
-        let kind = match (kind, old) {
-            (ChangeKind::Added, _) => Kind::Added,
-            (ChangeKind::Removed, _) => Kind::Removed,
-            (ChangeKind::Modified, Some(old)) if old == doc => return Ok(None),
-            (ChangeKind::Modified, Some(old)) if old.same_contents(&doc) => Kind::Metadata,
-            (ChangeKind::Modified, _) => Kind::Modified,
+        match kind {
+            ChangeKind::Removed if self.added.remove(&path) => entries.remove(&path),
+            ChangeKind::Removed => entries.insert(path, None),
+            _ => entries.insert(path, Some(Entry { doc, durability })),
         };
-        Ok(Some(DocChange { kind, doc, old_index, new_index }))
+        Ok(())
     }
 }

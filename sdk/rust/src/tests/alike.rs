@@ -107,3 +107,52 @@ async fn an_error_of_a_pod_brings_the_command_that_helps() {
     let error = Error::from(ApiError::new(Problem::ALONE, "too few").hint("rhizome status"));
     assert_eq!((error.hint(), error.to_string().as_str()), (Some("rhizome status"), "too few"));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_query_explains_that_it_scans_until_its_index_is_built() {
+    here_and_there(async |rhizome| {
+        let todos = rhizome.connect(app()).unwrap().collection::<Todo>("todos").unwrap();
+        for rank in 0..3 {
+            todos.add(&todo("milk", rank)).await.unwrap();
+        }
+        let query = || todos.query().filter("rank", Operator::Equal, 1);
+        let first = query().explain().await.unwrap();
+        assert_eq!((first.index, first.scanned, first.matched), (None, 3, 1));
+        let built = async { while query().explain().await.unwrap().index.is_none() {} };
+        tokio::time::timeout(TIMEOUT, built).await.unwrap();
+        assert_eq!(query().explain().await.unwrap().scanned, 1);
+        assert_eq!(query().limit(0).explain().await.unwrap_err().code(), Code::InvalidArgument);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn batches_and_transactions_create_and_merge_fields() {
+    here_and_there(async |rhizome| {
+        let db = rhizome.connect(app()).unwrap();
+        let todos = db.collection::<Todo>("todos").unwrap();
+        let (a, b) = (&todos.doc("a").unwrap(), &todos.doc("b").unwrap());
+        let batch = || db.batch().create(a, &todo("a", 1)).merge_fields(a, &todo("", 2), &["rank"]);
+        batch().commit().await.unwrap();
+        assert_eq!(batch().commit().await.err().unwrap().code(), Code::AlreadyExists);
+        let body = |transaction: Transaction| async move {
+            transaction.create(b, &todo("b", 1))?;
+            transaction.merge_fields(a, &todo("oat", 3), &["text"])
+        };
+        db.transaction(body).await.unwrap();
+        assert_eq!(db.transaction(body).await.unwrap_err().code(), Code::AlreadyExists);
+        assert_eq!(a.get().await.unwrap().unwrap().data, todo("oat", 2));
+
+        b.delete().await.unwrap();
+        let overtaken = db.transaction(|transaction| async move {
+            if transaction.get(b).await?.is_none() {
+                b.set(&todo("faster", 1)).await?;
+                transaction.create(b, &todo("slower", 1))?;
+            }
+            Ok(())
+        });
+        overtaken.await.expect("it is tried again");
+        assert_eq!(b.get().await.unwrap().unwrap().data.text, "faster");
+    })
+    .await;
+}

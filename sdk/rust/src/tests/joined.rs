@@ -194,3 +194,35 @@ async fn a_folder_that_nobody_closed_is_free_once_nobody_uses_it() {
     assert!(rhizome.pod().is_some(), "it is open in this process, for whoever asks");
     sees(&mut watch(&db).await, &["milk"]).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn listeners_and_writers_hear_how_far_a_write_has_travelled() {
+    let (laptop, phone) = (folder(), folder());
+    let (deciding, here, there) = (open(&laptop).await, open(&phone).await, open(&phone).await);
+    join(&phone, &laptop).await;
+    deciding.0.close().await;
+    drop(deciding);
+    let mut travelling = Vec::new();
+    for db in [&here.1, &there.1] {
+        let todos = db.collection::<Todo>("todos").unwrap();
+        let (doc, written) = todos.add(&todo("milk", 1)).await.unwrap();
+        let mut watch = doc.watch().await.unwrap().include_metadata_changes();
+        assert_eq!(watch.next().await.unwrap().unwrap().durability, Some(Durability::Local));
+        written.reached(Durability::Local, Duration::ZERO).await.unwrap();
+        let copied = written.reached(Durability::Copied, Duration::from_millis(5)).await;
+        assert_eq!(copied.unwrap_err().code(), Code::DeadlineExceeded);
+        travelling.push((watch, written));
+    }
+    let _deciding = open(&laptop).await;
+    for (mut watch, written) in travelling {
+        written.reached(Durability::Copied, TIMEOUT).await.unwrap();
+        let heard = async {
+            while watch.next().await.unwrap().unwrap().durability != Some(Durability::Committed)
+                || watch.from_cache()
+            {}
+        };
+        tokio::time::timeout(TIMEOUT, heard).await.unwrap();
+        let pinned = written.reached(Durability::Pinned, TIMEOUT).await.unwrap_err();
+        assert!(pinned.to_string().contains("no cloud peer"), "{pinned}");
+    }
+}

@@ -191,6 +191,19 @@ fn too_slow(problem: Problem, reason: &str) -> ApiError {
     ApiError::new(problem, format!("somebody else was faster: {reason}"))
 }
 
+impl Identity {
+    /// Waits until a write has travelled as far as `level`, for an hour at most.
+    pub async fn reached(
+        &self,
+        done: &WriteDone,
+        level: Durability,
+        limit: Duration,
+    ) -> Result<(), ApiError> {
+        let wait = Wait { level, limit: limit.min(WAIT_MAX) };
+        travelled(self, (done.log, done.seq), wait).await.map(drop)
+    }
+}
+
 /// Waits until a write has travelled far enough.
 pub async fn travelled(
     identity: &Identity,

@@ -23,21 +23,25 @@ pub use waiters::Waiter;
 
 use crate::clock::Ticks;
 use crate::error_chain::error_chain;
-use crate::identity::handle::{AskError, Changes, Handle, Pulse, WRITING_KIB_MAX, WriteDone};
+use crate::identity::handle::{AskError, Handle, Pulse, WRITING_KIB_MAX, WriteDone};
 use crate::identity::journal::Segments;
 use crate::identity::notices::{Notice, NoticeReceiver, NoticeSender, notices};
 use crate::identity::resilient_index::{Renewal, ResilientIndex, let_go};
+use crate::listeners::echo::Echo;
+use crate::listeners::registry::Publisher;
 use ask::Reply;
 use rhizome_block::Cid;
 use rhizome_engine::{Done, Engine, EngineError, Work};
 use rhizome_identity::{DeviceId, IdentityId};
 use rhizome_log::{Index, Overlay};
-use rhizome_replica::{Access, CloseReason, Effect, Input, JournalStart, Message, Outcome, Ticket};
+use rhizome_replica::{
+    Access, CloseReason, Effect, Input, JournalStart, Message, Outcome, Ticket, Write,
+};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc::error::TrySendError;
-use tokio::sync::{Semaphore, broadcast, mpsc, oneshot, watch};
+use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use waiters::Waiters;
 
 /// Most asks that wait for the actor: beyond, callers wait, so a flood costs them and not memory.
@@ -45,9 +49,6 @@ pub const QUEUE_MAX: usize = 4096;
 
 /// Most asks of one batch, so that a batch stays within the bounds of a run and of one write.
 const BATCH_MAX: usize = 1024;
-
-/// Batches of changes a slow watcher may fall behind before it must read again.
-const CHANGES_BEHIND_MAX: usize = 1024;
 
 /// How long an actor keeps its thread without work: longer than a caller takes to hear an answer
 /// and to ask again, so that one who writes and writes meets a thread that is awake.
@@ -99,7 +100,7 @@ struct Actor {
     audits: BTreeMap<DeviceId, mpsc::Sender<usize>>,
     /// Where the segments are to begin, in place of what nobody sends any more.
     journal_start: Option<Box<JournalStart>>,
-    changes: broadcast::Sender<Changes>,
+    listeners: Publisher,
     pulse: watch::Sender<Pulse>,
     notices: NoticeSender,
 }
@@ -157,7 +158,7 @@ async fn on_thread<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static)
 /// Starts an actor.
 pub fn start(parts: Parts) -> (Handle, NoticeReceiver) {
     let (ask, asks) = mpsc::channel(QUEUE_MAX);
-    let (changes, _) = broadcast::channel(CHANGES_BEHIND_MAX);
+    let listeners = Publisher::default();
     let (pulse, pulses) = watch::channel(Pulse::default());
     let (notices, heard) = notices();
     let shown = ResilientIndex::new(Arc::clone(&parts.index), parts.renewal.is_some());
@@ -168,7 +169,7 @@ pub fn start(parts: Parts) -> (Handle, NoticeReceiver) {
         ask,
         index: Arc::clone(&shown) as Arc<dyn Index>,
         store: parts.journal.store().clone(),
-        changes: changes.clone(),
+        listeners: listeners.registry(),
         pulse: pulses,
         indexing: crate::documents::field_indexes::UnderWay::default(),
         edit_lock: Arc::default(),
@@ -190,7 +191,7 @@ pub fn start(parts: Parts) -> (Handle, NoticeReceiver) {
         waiters: Waiters::default(),
         audits: BTreeMap::new(),
         journal_start: None,
-        changes,
+        listeners,
         pulse,
         notices,
     };
@@ -266,7 +267,7 @@ impl Actor {
         let failed = self.journal.store().failed();
         for ask in asks {
             match ask {
-                Ask::Write(_, reply) | Ask::BringBack(_, reply) if failed.is_some() => {
+                Ask::Write(_, _, reply) | Ask::BringBack(_, reply) if failed.is_some() => {
                     refuse(reply, failed.as_ref());
                 }
                 Ask::Command(_, reply) | Ask::Pin(_, reply) if failed.is_some() => {
@@ -310,11 +311,7 @@ impl Actor {
     /// Turns an ask into an input, and notes who waits for it.
     fn input(&mut self, ask: Ask) -> Option<Input> {
         match ask {
-            Ask::Write(mut write, reply) => {
-                write.ticket = self.ticket();
-                self.writes.insert(write.ticket, reply);
-                Some(Input::Write(write))
-            }
+            Ask::Write(write, echo, reply) => Some(self.write(write, echo, reply)),
             Ask::BringBack(mut wanted, reply) => {
                 wanted.ticket = self.ticket();
                 self.writes.insert(wanted.ticket, reply);
@@ -379,6 +376,13 @@ impl Actor {
         }
     }
 
+    fn write(&mut self, mut write: Write, echo: Option<Echo>, reply: Reply<WriteDone>) -> Input {
+        write.ticket = self.ticket();
+        self.writes.insert(write.ticket, reply);
+        self.listeners.hold(write.ticket, echo);
+        Input::Write(write)
+    }
+
     fn is_current(&self, device: &DeviceId, connection: u64) -> bool {
         self.peers.get(device).is_some_and(|line| line.connection == connection)
     }
@@ -393,10 +397,7 @@ impl Actor {
         let current = self.engine.replica().is_current();
         self.pulse
             .send_if_modified(|pulse| std::mem::replace(&mut pulse.current, current) != current);
-        if !done.changes.is_empty() {
-            // Nobody may be watching.
-            let _ = self.changes.send(Some(Arc::new(done.changes)));
-        }
+        self.listeners.publish(&*self.index, &done);
         for effect in done.effects {
             match effect {
                 Effect::Written { ticket, log, seq, id } => {

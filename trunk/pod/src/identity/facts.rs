@@ -128,16 +128,6 @@ impl FactsCache {
     }
 }
 
-/// How far something with a place in the order has travelled, where cloud peers hold all up to
-/// `pinned`.
-#[must_use]
-pub fn durability_of_placed(at: Position, pinned: Option<ChainPosition>) -> Durability {
-    match pinned {
-        Some(pinned) if pinned.i >= at.i => Durability::Pinned,
-        _ => Durability::Committed,
-    }
-}
-
 impl Facts {
     /// The voters that cannot be reached.
     pub fn voters_away(&self) -> impl Iterator<Item = &DeviceId> {
@@ -378,7 +368,10 @@ impl Facts {
     /// How far something with a place in the order has travelled.
     #[must_use]
     pub fn durability_at(&self, at: Position) -> Durability {
-        durability_of_placed(at, self.pinned)
+        match self.pinned {
+            Some(pinned) if pinned.i >= at.i => Durability::Pinned,
+            _ => Durability::Committed,
+        }
     }
 
     /// How far the newest change of a document has travelled.

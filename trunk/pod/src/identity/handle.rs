@@ -3,9 +3,11 @@
 use crate::documents::edit_lock::EditLock;
 use crate::documents::field_indexes::UnderWay;
 use crate::identity::actor::{Ask, PruneOutcome, Waiter};
+use crate::listeners::echo::Echo;
+use crate::listeners::registry::Registry;
 use rhizome_block::{Block, Cid};
 use rhizome_cluster::Certificate;
-use rhizome_doc::{Change, DocumentError, Documents};
+use rhizome_doc::{DocumentError, Documents};
 use rhizome_engine::Edited;
 use rhizome_identity::{DeviceId, IdentityId};
 use rhizome_log::{EventId, Index, LogId, Overlay, Run};
@@ -17,14 +19,10 @@ use rhizome_store::Store;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, broadcast, mpsc, oneshot, watch};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 
 /// Most KiB of writes that wait for the actor and the disk: beyond, callers wait.
 pub const WRITING_KIB_MAX: u32 = 32 << 10;
-
-/// Changes of one batch, shared by all who watch. `None`: what is there was read anew, and anything
-/// may be different.
-pub type Changes = Option<Arc<Vec<(Arc<str>, Change)>>>;
 
 /// A write that is durable here.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -92,7 +90,7 @@ pub struct Handle {
     pub(crate) ask: mpsc::Sender<Ask>,
     pub(crate) index: Arc<dyn Index>,
     pub(crate) store: Store,
-    pub(crate) changes: broadcast::Sender<Changes>,
+    pub(crate) listeners: Arc<Registry>,
     pub(crate) pulse: watch::Receiver<Pulse>,
     pub(crate) indexing: UnderWay,
     pub(crate) edit_lock: Arc<EditLock>,
@@ -127,12 +125,6 @@ impl Handle {
         Documents::new(app)
     }
 
-    /// Hears every change from now on. A watcher that falls behind is told so and reads again.
-    #[must_use]
-    pub fn changes(&self) -> broadcast::Receiver<Changes> {
-        self.changes.subscribe()
-    }
-
     /// Ticks after every batch.
     #[must_use]
     pub fn pulse(&self) -> watch::Receiver<Pulse> {
@@ -146,6 +138,18 @@ impl Handle {
         schema: Option<Cid>,
         body: Vec<u8>,
     ) -> Result<WriteDone, AskError> {
+        self.write_echoed(app, schema, body, None).await
+    }
+
+    /// The same for a write that has an echo. It lasts until the write is durable or has failed, or
+    /// until this future is dropped with the write unsent.
+    pub async fn write_echoed(
+        &self,
+        app: &str,
+        schema: Option<Cid>,
+        body: Vec<u8>,
+        echo: Option<Echo>,
+    ) -> Result<WriteDone, AskError> {
         let (reply, answer) = oneshot::channel();
         let ticket = rhizome_replica::Ticket(0);
         let kib = u32::try_from(body.len().div_ceil(1 << 10)).unwrap_or(u32::MAX);
@@ -155,7 +159,7 @@ impl Handle {
         if self.moved.load(Ordering::SeqCst) {
             return Err(AskError::Moved);
         }
-        self.send(Ask::Write(write, reply)).await?;
+        self.send(Ask::Write(write, echo, reply)).await?;
         crate::local_api::pipelining::queued();
         let done = answer.await.map_err(|_| self.closed())?;
         metrics::histogram!("rhizome_write_seconds").record(started.elapsed());

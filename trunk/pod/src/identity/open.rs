@@ -147,7 +147,7 @@ fn open_over(
     handle.refuse_writes(meta.adopted_by.is_some());
     let quota = Quota::of(&home, &meta);
     let is_damaged = report.damages_count > 0 || meta.checked_ms == Some(NEVER_WHOLE_MS);
-    let open = Identity {
+    let open = Arc::new(Identity {
         home,
         handle,
         hosted,
@@ -167,8 +167,9 @@ fn open_over(
         facts_cache: FactsCache::default(),
         latest: Latest::default(),
         folder,
-    };
-    Ok((Arc::new(open), notices))
+    });
+    crate::listeners::durability::start(&open);
+    Ok((open, notices))
 }
 
 /// Opens the engine again, over what is on the disk by then.

@@ -57,6 +57,7 @@ pub(super) async fn read_checkpoint(
                     })
                 };
                 identity.handle.edit(take_in).await.map_err(|error| api_error::internal(&error))?;
+                identity.handle.listeners.invalidate_all();
             }
             progress(RestoreProgress {
                 documents: came.records,

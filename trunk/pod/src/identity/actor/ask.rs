@@ -2,6 +2,7 @@
 
 use crate::identity::actor::{PruneOutcome, Waiter};
 use crate::identity::handle::{AskError, WriteDone};
+use crate::listeners::echo::Echo;
 use rhizome_block::{Block, Cid};
 use rhizome_cluster::Certificate;
 use rhizome_engine::Edit;
@@ -20,7 +21,7 @@ pub type Look = Box<dyn FnOnce(&Replica, &Access<'_, '_>) + Send>;
 /// What an actor can be asked.
 pub enum Ask {
     /// Write an event.
-    Write(Write, Reply<WriteDone>),
+    Write(Write, Option<Echo>, Reply<WriteDone>),
     /// Write events again that were set aside.
     BringBack(BringBack, Reply<WriteDone>),
     /// Change the identity.

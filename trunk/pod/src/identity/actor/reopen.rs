@@ -94,7 +94,6 @@ impl Actor {
         }
         self.notify(Notice::Repeat);
         self.waiters.outdate();
-        // Nobody may be watching.
-        let _ = self.changes.send(None);
+        self.listeners.reset(&*self.index);
     }
 }

@@ -9,7 +9,7 @@ use crate::identity::facts::Facts;
 use crate::pod::Pod;
 use rhizome_api::data::{
     AggregateAnswer, AggregateRequest, BatchRequest, DeleteRequest, DeletedAnswer, DeletedRequest,
-    Document, Explain, ExportAnswer, ExportEvent, ExportRequest, GetAnswer, GetRequest, HashAnswer,
+    Document, ExportAnswer, ExportEvent, ExportRequest, GetAnswer, GetRequest, HashAnswer,
     HistoryAnswer, HistoryRequest, LsAnswer, LsRequest, QueryAnswer, QueryRequest, RestoreRequest,
     SearchAnswer, SearchRequest, SetRequest, SettleAnswer, SettleRequest, UpdateRequest,
     WaitAnswer, WaitRequest, WriteAnswer,
@@ -18,7 +18,7 @@ use rhizome_api::{ApiError, Durability, Problem, ReadLevel};
 use rhizome_doc::{Batch, Doc, Record};
 use rhizome_replica::{Access, LogStatus, Replica};
 use rhizome_request::hash::{self, ExportHash, Held};
-use rhizome_request::walk::{self, Walk};
+use rhizome_request::walk::Walk;
 use rhizome_request::{aggregates_of, document_json, query_of, value_json};
 use rhizome_schema::DocPath;
 use std::sync::Arc;
@@ -63,7 +63,7 @@ fn shown(path: &DocPath, record: &Record, facts: &Facts) -> Option<Document> {
 }
 
 /// How far the newest change of a document of a result has travelled.
-pub fn durability_of(
+fn durability_of(
     identity: &Identity,
     app: &str,
     doc: &Doc,
@@ -138,29 +138,14 @@ pub async fn query(pod: &Pod, request: QueryRequest) -> Result<QueryAnswer, ApiE
     let query = query_of(&request.collection, &request.selection)?;
     let facts = Facts::of(&identity).await?;
     block_in_place(|| {
-        let since = Instant::now();
-        let (documents, index) = (identity.handle.documents(&app), identity.handle.index());
-        let plan = identity.handle.plan(&documents, &query);
-        let plan = plan.map_err(|error| api_error::query(&error))?;
-        let found = documents.query(index, &query).map_err(|error| api_error::query(&error))?;
-        let took = since.elapsed();
-        let explain = request.explain.then(|| {
-            let matched = found.len() as u64;
-            let ranged = plan.is_indexed();
-            let scanned = match ranged {
-                true => matched,
-                false => walk::count(index, &app, query.scope.collection())?,
-            };
-            let index = ranged.then(|| plan.explain());
-            let took_us = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
-            Ok::<_, ApiError>(Explain { index, scanned, matched, took_us })
-        });
+        let documents = identity.handle.documents(&app);
+        let (found, explain) = identity.handle.query(&documents, &query, request.explain)?;
         let one = |doc: &Arc<Doc>| {
             let durability = durability_of(&identity, &app, doc, &facts)?;
             Ok(document_json(doc, durability))
         };
         let documents = found.iter().map(one).collect::<Result<_, ApiError>>()?;
-        Ok(QueryAnswer { documents, explain: explain.transpose()? })
+        Ok(QueryAnswer { documents, explain })
     })
 }
 

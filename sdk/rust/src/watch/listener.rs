@@ -1,0 +1,92 @@
+//! One listener, whatever its source and the type of its documents: when a snapshot is due.
+
+use super::in_sync::Member;
+use crate::database::Database;
+use crate::error::Error;
+use crate::{embedded, remote};
+use rhizome_doc::Target;
+use rhizome_pod::{Delta, ResultSet};
+
+/// Stages what its source tells.
+pub(super) struct Listener {
+    pub(super) following: Following,
+    pub(super) result: ResultSet,
+    /// Whether changes of metadata alone are worth a snapshot.
+    pub(super) metadata: bool,
+    member: Member,
+    is_first: bool,
+}
+
+/// Where changes come from, here or there.
+pub(crate) enum Following {
+    Embedded(Box<embedded::Following>),
+    Remote(Box<remote::Following>),
+}
+
+impl Listener {
+    pub(super) async fn open(db: &Database, target: Target) -> Result<Self, Error> {
+        let member = db.sync_barrier().join();
+        let mut following = db.source().follow(target.clone()).await?;
+        let mut result = ResultSet::new(db.app(), &target)?;
+        result.stage(following.take()?, false);
+        Ok(Self { following, result, metadata: false, member, is_first: true })
+    }
+
+    /// Waits until what is staged is worth a snapshot. The future may be dropped.
+    pub(super) async fn due(&mut self) -> Result<(), Error> {
+        if std::mem::take(&mut self.is_first) {
+            return Ok(());
+        }
+        // Whoever asks again is done with the snapshot before.
+        self.member.arrive();
+        loop {
+            let round = self.member.open_round();
+            if round.is_some() {
+                self.following.catch_up().await?;
+            }
+            let is_due = self.result.stage(self.following.take()?, self.metadata);
+            self.member.caught_up(round);
+            if is_due {
+                return Ok(());
+            }
+            self.member.arrive();
+            tokio::select! {
+                changed = self.following.changed(self.metadata) => changed?,
+                () = self.member.called() => {}
+            }
+        }
+    }
+}
+
+impl Following {
+    /// Only a replica of this process has echoes.
+    pub(super) fn include_echo(&mut self) {
+        if let Self::Embedded(embedded) = self {
+            embedded.include_echo();
+        }
+    }
+
+    /// What changed since the last call, which may be nothing.
+    fn take(&mut self) -> Result<Delta, Error> {
+        match self {
+            Self::Embedded(embedded) => embedded.take(),
+            Self::Remote(remote) => Ok(remote.take()),
+        }
+    }
+
+    /// Waits until there may be something to take; an error once there never will be.
+    async fn changed(&mut self, metadata: bool) -> Result<(), Error> {
+        match self {
+            Self::Embedded(embedded) => embedded.changed(metadata).await,
+            Self::Remote(remote) => remote.changed().await,
+        }
+    }
+
+    /// Waits until all that this device has by now can be taken.
+    async fn catch_up(&mut self) -> Result<(), Error> {
+        match self {
+            Self::Embedded(embedded) => embedded.catch_up().await,
+            Self::Remote(remote) => remote.catch_up().await,
+        }
+    }
+}

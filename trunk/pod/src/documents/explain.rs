@@ -1,0 +1,36 @@
+//! Answering a query, and saying how it was answered.
+
+use crate::api_error;
+use crate::identity::handle::Handle;
+use rhizome_api::ApiError;
+use rhizome_api::data::Explain;
+use rhizome_doc::{Doc, Documents, Query};
+use rhizome_request::walk;
+use std::sync::Arc;
+use std::time::Instant;
+
+impl Handle {
+    /// The result of a query and, if `explain`, how it was found. It reads on the caller's thread,
+    /// which must be inside the runtime.
+    pub fn query(
+        &self,
+        documents: &Documents,
+        query: &Query,
+        explain: bool,
+    ) -> Result<(Vec<Arc<Doc>>, Option<Explain>), ApiError> {
+        let (since, index) = (Instant::now(), self.index());
+        let plan = self.plan(documents, query).map_err(|error| api_error::query(&error))?;
+        let found = documents.query(index, query).map_err(|error| api_error::query(&error))?;
+        if !explain {
+            return Ok((found, None));
+        }
+        let took_us = u64::try_from(since.elapsed().as_micros()).unwrap_or(u64::MAX);
+        let matched = found.len() as u64;
+        let scanned = match plan.is_indexed() {
+            true => matched,
+            false => walk::count(index, documents.app(), query.scope.collection())?,
+        };
+        let index = plan.is_indexed().then(|| plan.explain());
+        Ok((found, Some(Explain { index, scanned, matched, took_us })))
+    }
+}

@@ -1,0 +1,31 @@
+//! Listeners, for the local API and for a program that embeds a pod alike.
+//!
+//! The actor tests each change against the views that it may concern, notes its path there, and
+//! wakes their listeners and no others. The first of them that looks reads those documents, for
+//! all. Nothing is queued: a slow listener skips states, and always gets the newest.
+//!
+//! In this folder:
+//!
+//! - `registry`: the views of one identity, and the actor's side of them
+//! - `routes`: which views a document may belong to
+//! - `view`: the result of one target, shared by all who listen to it
+//! - `subscription`: one listener: what changed since it looked last
+//! - `result_set`: what a listener has told, and the steps that lead on from it
+//! - `echo`: writes that are shown before they are durable
+//! - `durability`: how far the documents of a result have travelled
+
+pub mod durability;
+pub mod echo;
+pub mod registry;
+pub mod result_set;
+mod routes;
+pub mod subscription;
+#[cfg(test)]
+mod tests;
+mod view;
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

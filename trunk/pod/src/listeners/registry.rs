@@ -1,0 +1,115 @@
+//! The views of one identity, and the actor's side of them.
+
+use super::echo::{Echo, Echoes};
+use super::lock;
+use super::routes::Routes;
+use super::view::View;
+use crate::identity::facts::Facts;
+use rhizome_doc::{Change, Doc};
+use rhizome_engine::Done;
+use rhizome_log::Index;
+use rhizome_replica::{Effect, Ticket};
+use rhizome_schema::DocPath;
+use std::collections::{BTreeMap, HashMap};
+use std::sync::atomic::AtomicUsize;
+use std::sync::{Arc, Mutex};
+use tokio::sync::{Notify, watch};
+
+/// What the listeners of one identity share.
+#[derive(Default)]
+pub struct Registry {
+    pub(super) routes: Mutex<Routes>,
+    pub(super) echoes: Mutex<Echoes>,
+    /// How many listeners asked for echoes.
+    pub(super) echo_listeners: AtomicUsize,
+    /// How far things had travelled a moment ago, while anybody listens.
+    pub(super) facts: watch::Sender<Option<Arc<Facts>>>,
+    /// Told of each new listener.
+    pub(super) subscribed: Notify,
+    closed: watch::Sender<bool>,
+}
+
+impl Registry {
+    /// Tells all views that documents changed of which no batch has told.
+    pub fn invalidate_all(&self) {
+        lock(&self.routes).all().for_each(View::invalidate_all);
+    }
+
+    /// Resolves once the actor has ended.
+    pub(super) async fn closed(&self) {
+        // The sender lives as long as `self`.
+        let _ = self.closed.subscribe().wait_for(|closed| *closed).await;
+    }
+
+    /// Tells each view which of its documents a batch changed.
+    fn invalidate(&self, changes: &[(Arc<str>, Change)]) {
+        let routes = lock(&self.routes);
+        if routes.is_empty() {
+            return;
+        }
+        let mut concerned: HashMap<*const View, (&View, Vec<&DocPath>)> = HashMap::new();
+        let mut last: Option<(&Arc<str>, &Doc)> = None;
+        for (app, change) in changes {
+            for doc in change.before.iter().chain(&change.after) {
+                // What only takes its place in the order belongs to the same views as before.
+                let before = last.replace((app, doc));
+                if before.is_some_and(|(its_app, was)| its_app == app && was.same_contents(doc)) {
+                    continue;
+                }
+                for view in routes.matching(app, doc) {
+                    concerned.entry(view).or_insert((view, Vec::new())).1.push(&doc.path);
+                }
+            }
+        }
+        concerned.values().for_each(|(view, paths)| view.invalidate(paths));
+    }
+}
+
+/// What the actor holds of a registry; dropping it ends the listeners.
+#[derive(Default)]
+pub struct Publisher {
+    registry: Arc<Registry>,
+    /// Echoes of the writes that the replica has taken and not answered.
+    echoes: BTreeMap<Ticket, Echo>,
+}
+
+impl Publisher {
+    /// The listeners' side.
+    pub fn registry(&self) -> Arc<Registry> {
+        Arc::clone(&self.registry)
+    }
+
+    /// Keeps the echo of a write until it is answered.
+    pub fn hold(&mut self, ticket: Ticket, echo: Option<Echo>) {
+        self.echoes.extend(echo.map(|echo| (ticket, echo)));
+    }
+
+    /// Tells what a batch did to `index`. Echoes go after the views know what takes their place.
+    pub fn publish(&mut self, index: &dyn Index, done: &Done) {
+        self.registry.invalidate(&done.changes);
+        let answered = done.effects.iter().filter_map(|effect| match effect {
+            Effect::Written { ticket, .. } | Effect::Rejected(ticket, _) => {
+                self.echoes.remove(ticket)
+            }
+            _ => None,
+        });
+        let answered: Vec<Echo> = answered.collect();
+        if !answered.is_empty() || !done.changes.is_empty() {
+            self.registry.rebase_echoes(index, &answered);
+        }
+    }
+
+    /// Tells that `index` was filled anew, and that anything may be different.
+    pub fn reset(&mut self, index: &dyn Index) {
+        self.registry.invalidate_all();
+        let taken: Vec<Echo> = std::mem::take(&mut self.echoes).into_values().collect();
+        self.registry.rebase_echoes(index, &taken);
+    }
+}
+
+impl Drop for Publisher {
+    fn drop(&mut self) {
+        self.echoes.clear();
+        self.registry.closed.send_replace(true);
+    }
+}
