@@ -351,3 +351,36 @@ async fn a_listener_hears_everything_at_first_and_each_change_after() {
     pod.stop().await;
     assert!(stream.all().await.is_err());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn listeners_hear_whole_batches_and_only_what_they_changed() {
+    const ROUNDS: u64 = 100;
+    let pod = TestPod::new().await;
+    pod.set("notes/same", json!({})).await;
+    let request = WatchRequest { path: "notes".into(), ..WatchRequest::default() };
+    let mut streams = Vec::new();
+    for _ in 0..6 {
+        let mut stream = pod.stream::<DataWatch>(&request).await;
+        stream.event().await;
+        streams.push(stream);
+    }
+    let set =
+        |path: &str, fields| Write::Set { path: path.into(), fields, merge: Merge::default() };
+    for n in 1..=ROUNDS {
+        let mut ops = vec![set("notes/same", json!({}))];
+        ops.extend(["notes/a", "notes/b"].map(|path| set(path, json!({"n": n}))));
+        pod.call::<DataBatch>(&BatchRequest { ops, ..BatchRequest::default() }).await.unwrap();
+        // Whoever hears this late must not find the next batch in it.
+        pod.set("notes/a", json!({"n": n})).await;
+    }
+    for mut stream in streams {
+        let mut last = 0;
+        while last < ROUNDS {
+            let WatchEvent::Snapshot { changes, .. } = stream.event().await;
+            let [a, b] = &changes[..] else { panic!("not one batch: {changes:?}") };
+            assert_eq!(a.fields, b.fields);
+            let n = a.fields["n"].as_u64().unwrap();
+            assert!(n > std::mem::replace(&mut last, n));
+        }
+    }
+}
