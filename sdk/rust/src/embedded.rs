@@ -61,10 +61,11 @@ impl Embedded {
             self.place(Reads::new(), Vec::new()).await?;
         }
         let index = self.handle.index();
-        Ok(block_in_place(|| match level {
+        // One row takes less time than handing this thread's other tasks on would.
+        Ok(match level {
             ReadLevel::Local => self.documents.get(index, path),
             ReadLevel::Committed | ReadLevel::Latest => self.documents.committed(index, path),
-        })?)
+        }?)
     }
 
     pub(crate) async fn query(&self, query: &Query) -> Result<Vec<Arc<Doc>>, Error> {

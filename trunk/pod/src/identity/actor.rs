@@ -283,11 +283,12 @@ impl Actor {
         }
         // Looking changes nothing, so there is nothing to make durable.
         if !work.is_empty() {
-            let index = Arc::clone(&self.index);
+            let index = self.listeners.begin(Arc::clone(&self.index));
             let mut ticks = Ticks::default();
             let tick = &mut || ticks.next();
-            let done = self.engine.batch(tick, &*index, &self.journal, work)?;
+            let done = self.engine.batch(tick, &index, &self.journal, work)?;
             self.perform(done);
+            drop(index);
             if self.engine.rewinds() {
                 self.rewind()?;
             }

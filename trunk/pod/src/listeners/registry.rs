@@ -1,15 +1,15 @@
 //! The views of one identity, and the actor's side of them.
 
+use super::barrier::{Barrier, Publishing};
 use super::echo::{Echo, Echoes};
 use super::lock;
 use super::routes::Routes;
 use super::view::View;
 use crate::identity::facts::Facts;
-use rhizome_doc::{Change, Doc};
+use rhizome_doc::Change;
 use rhizome_engine::Done;
 use rhizome_log::Index;
 use rhizome_replica::{Effect, Ticket};
-use rhizome_schema::DocPath;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, Mutex};
@@ -19,6 +19,7 @@ use tokio::sync::{Notify, watch};
 #[derive(Default)]
 pub struct Registry {
     pub(super) routes: Mutex<Routes>,
+    pub(super) barrier: Arc<Barrier>,
     pub(super) echoes: Mutex<Echoes>,
     /// How many listeners asked for echoes.
     pub(super) echo_listeners: AtomicUsize,
@@ -47,21 +48,17 @@ impl Registry {
         if routes.is_empty() {
             return;
         }
-        let mut concerned: HashMap<*const View, (&View, Vec<&DocPath>)> = HashMap::new();
-        let mut last: Option<(&Arc<str>, &Doc)> = None;
+        let mut concerned: HashMap<*const View, (&View, Vec<&Change>)> = HashMap::new();
         for (app, change) in changes {
-            for doc in change.before.iter().chain(&change.after) {
-                // What only takes its place in the order belongs to the same views as before.
-                let before = last.replace((app, doc));
-                if before.is_some_and(|(its_app, was)| its_app == app && was.same_contents(doc)) {
-                    continue;
-                }
-                for view in routes.matching(app, doc) {
-                    concerned.entry(view).or_insert((view, Vec::new())).1.push(&doc.path);
-                }
+            // What only takes its place in the order belongs to the same views as before.
+            let after = change.after.as_ref();
+            let before =
+                change.before.iter().filter(|was| after.is_none_or(|is| !was.same_contents(is)));
+            for view in before.chain(after).flat_map(|doc| routes.matching(app, doc)) {
+                concerned.entry(view).or_insert((view, Vec::new())).1.push(change);
             }
         }
-        concerned.values().for_each(|(view, paths)| view.invalidate(paths));
+        concerned.values().for_each(|(view, changes)| view.invalidate(changes));
     }
 }
 
@@ -77,6 +74,11 @@ impl Publisher {
     /// The listeners' side.
     pub fn registry(&self) -> Arc<Registry> {
         Arc::clone(&self.registry)
+    }
+
+    /// The index for a batch, to be held until that is published.
+    pub fn begin(&self, index: Arc<dyn Index>) -> Publishing {
+        Publishing { index, barrier: Arc::clone(&self.registry.barrier) }
     }
 
     /// Keeps the echo of a write until it is answered.

@@ -4,7 +4,7 @@
 //! is one. So a change is tested against few views, however many ask for other values.
 
 use super::view::View;
-use rhizome_doc::{Condition, Doc, Operator, Scope, Target, find};
+use rhizome_doc::{Condition, Doc, Documents, Operator, Scope, Target, find};
 use rhizome_schema::{FieldPath, order_bytes};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -30,15 +30,15 @@ impl Routes {
     }
 
     /// The view of a target, for one more listener.
-    pub(super) fn acquire(&mut self, app: &str, target: &Target) -> Arc<View> {
+    pub(super) fn acquire(&mut self, documents: Documents, target: &Target) -> Arc<View> {
         let (scope, key, value) = route(target);
-        let keys = self.0.entry((app.into(), scope)).or_default();
+        let keys = self.0.entry((documents.app().into(), scope)).or_default();
         let views = keys.entry(key).or_default().entry(value).or_default();
         if let Some((view, listeners)) = views.iter_mut().find(|(view, _)| view.target == *target) {
             *listeners += 1;
             return Arc::clone(view);
         }
-        let view = Arc::new(View::new(app, target.clone()));
+        let view = Arc::new(View::new(documents, target.clone()));
         views.push((Arc::clone(&view), 1));
         view
     }

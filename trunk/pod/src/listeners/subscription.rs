@@ -45,7 +45,7 @@ impl Subscription {
         handle.listeners.subscribed.notify_one();
         // Not from the cache: a program that stops polling this would keep it locked.
         let facts = Arc::new(Facts::of(identity).await?);
-        let view = lock(&handle.listeners.routes).acquire(app, target);
+        let view = lock(&handle.listeners.routes).acquire(handle.documents(app), target);
         Ok(Self {
             unseen: view.join(),
             changed: view.changed.subscribe(),
@@ -116,13 +116,14 @@ impl Subscription {
             true => self.handle.listeners.echoed(documents.app()),
             false => Echoed::new(),
         };
-        let (docs, is_complete) = self.view.read(index, |result| {
-            echoed.retain(|path, doc| {
-                doc.take_if(|doc| !self.view.matches(doc));
-                result.concerns(path)
-            });
-            self.docs(result, &echoed)
-        })??;
+        let (docs, is_complete) =
+            self.view.read(index, &self.handle.listeners.barrier, |result| {
+                echoed.retain(|path, doc| {
+                    doc.take_if(|doc| !self.view.matches(doc));
+                    result.concerns(path)
+                });
+                self.docs(result, &echoed)
+            })??;
         if is_complete {
             self.unsettled = Unsettled::default();
         }
@@ -154,9 +155,9 @@ impl Subscription {
         };
         let (mut docs, is_complete) = match unseen.take() {
             Dirty::All => (by_path(result.docs()), true),
-            Dirty::Paths(paths) => (paths.into_iter().map(now).collect(), false),
+            Dirty::Paths(paths) => (paths.into_keys().map(now).collect(), false),
         };
-        echoed.keys().for_each(|path| unseen.add(path));
+        echoed.keys().for_each(|path| unseen.add(path, ()));
         docs.extend(echoed.clone());
         Ok((docs, is_complete))
     }

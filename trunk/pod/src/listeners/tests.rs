@@ -160,3 +160,29 @@ async fn a_document_is_told_again_once_it_is_pinned() {
     })
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_first_result_that_is_read_while_batches_land_holds_whole_batches() {
+    with_identity(async |identity| {
+        let (handle, target) = (identity.handle.clone(), notes(Operator::Greater, Value::Int(0)));
+        write(identity, 0..200, 1).await;
+        let writer = tokio::spawn(async move {
+            for n in 2..200 {
+                handle.write("app", None, batch(0..200, n).to_body().unwrap()).await.unwrap();
+            }
+        });
+        while !writer.is_finished() {
+            let mut subscription = Subscription::open(identity, "app", &target).await.unwrap();
+            for _ in 0..20 {
+                subscription.view.invalidate_all();
+                let all: Vec<Entry> =
+                    subscription.take().unwrap().entries.into_values().flatten().collect();
+                assert_eq!(
+                    all.iter().filter(|one| one.doc.fields == all[0].doc.fields).count(),
+                    200
+                );
+            }
+        }
+    })
+    .await;
+}

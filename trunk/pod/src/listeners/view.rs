@@ -1,40 +1,43 @@
 //! The result of one target, shared by all who listen to it.
 //!
-//! It takes what the index holds now, never what a change said a moment ago: that may be older than
-//! what was read since.
+//! It takes documents from the changes, whole batches at a time: the index may hold a later batch
+//! already. Only its first result, and what moves up into a limited one, is read there.
 
+use super::barrier::Barrier;
 use super::lock;
 use crate::blocking::block_in_place;
 use rhizome_doc::{AnswerError, Change, Doc, Documents, Listener, Target};
 use rhizome_log::Index;
 use rhizome_schema::DocPath;
-use std::collections::HashSet;
+use std::collections::HashMap;
 use std::sync::{Arc, Mutex, Weak};
 use tokio::sync::watch;
 
 /// Most paths that are noted for somebody who does not look; beyond, everything is read again.
 pub(super) const DIRTY_MAX: usize = 4096;
 
-/// Which documents may have changed.
-pub(super) enum Dirty {
-    Paths(HashSet<DocPath>),
+/// How often the index is read for one look while batches that concern the result keep landing.
+/// The last time may show a part of one, which the next look makes whole.
+const READS_MAX: usize = 8;
+
+/// Which documents may have changed, and what is known of each.
+pub(super) enum Dirty<T = ()> {
+    Paths(HashMap<DocPath, T>),
     All,
 }
 
-impl Dirty {
-    pub(super) fn add(&mut self, path: &DocPath) {
+impl<T> Dirty<T> {
+    pub(super) fn add(&mut self, path: &DocPath, known: T) {
         match self {
-            Self::Paths(paths) if paths.len() < DIRTY_MAX => drop(paths.insert(path.clone())),
+            Self::Paths(paths) if paths.len() < DIRTY_MAX => {
+                drop(paths.insert(path.clone(), known))
+            }
             _ => *self = Self::All,
         }
     }
 
     pub(super) fn take(&mut self) -> Self {
-        std::mem::replace(self, Self::Paths(HashSet::new()))
-    }
-
-    fn is_empty(&self) -> bool {
-        matches!(self, Self::Paths(paths) if paths.is_empty())
+        std::mem::replace(self, Self::Paths(HashMap::new()))
     }
 }
 
@@ -46,8 +49,8 @@ pub(super) struct View {
     pub(super) changed: watch::Sender<()>,
     /// Ticks when an echo that concerns it comes or goes.
     pub(super) echoed: watch::Sender<()>,
-    /// What changed in the index since it was read.
-    dirty: Mutex<Dirty>,
+    /// Documents as the batches since the last look left them.
+    dirty: Mutex<Dirty<Option<Arc<Doc>>>>,
     /// Locked while the index is read, which may wait for the actor: so never by the actor.
     result: Mutex<Option<Listener>>,
     /// For each listener, what changed in the result since it looked.
@@ -55,9 +58,9 @@ pub(super) struct View {
 }
 
 impl View {
-    pub(super) fn new(app: &str, target: Target) -> Self {
+    pub(super) fn new(documents: Documents, target: Target) -> Self {
         Self {
-            documents: Documents::new(app),
+            documents,
             target,
             changed: watch::Sender::default(),
             echoed: watch::Sender::default(),
@@ -84,9 +87,9 @@ impl View {
     }
 
     /// Notes the documents of a batch, all at once, and wakes the listeners.
-    pub(super) fn invalidate(&self, paths: &[&DocPath]) {
+    pub(super) fn invalidate(&self, changes: &[&Change]) {
         let mut dirty = lock(&self.dirty);
-        paths.iter().for_each(|path| dirty.add(path));
+        changes.iter().for_each(|change| dirty.add(&change.path, change.after.clone()));
         drop(dirty);
         self.changed.send_replace(());
     }
@@ -101,20 +104,28 @@ impl View {
     pub(super) fn read<T>(
         &self,
         index: &dyn Index,
+        barrier: &Barrier,
         look: impl FnOnce(&Listener) -> T,
     ) -> Result<T, AnswerError> {
         let free = self.result.try_lock().ok();
         let mut result = free.unwrap_or_else(|| block_in_place(|| lock(&self.result)));
-        let dirty = lock(&self.dirty).take();
-        // After an error there is no result, and the next who looks reads everything.
-        let listener = match (result.take(), dirty) {
-            (Some(listener), dirty) if dirty.is_empty() => listener,
-            (Some(listener), Dirty::Paths(paths)) => {
-                block_in_place(|| self.update(index, listener, paths))?
-            }
-            _ => block_in_place(|| self.load(index))?,
-        };
-        Ok(look(result.insert(listener)))
+        let has_limit = matches!(&self.target, Target::Query(query) if query.limit.is_some());
+        for _ in 0..READS_MAX {
+            let dirty = lock(&self.dirty).take();
+            // After an error there is no result, and the next who looks reads everything.
+            let listener = match (result.take(), dirty) {
+                (Some(listener), Dirty::Paths(docs)) if docs.is_empty() || !has_limit => {
+                    *result = Some(self.update(index, listener, docs)?);
+                    break;
+                }
+                (Some(listener), Dirty::Paths(docs)) => block_in_place(|| {
+                    self.update(index, listener, docs).inspect(|_| barrier.wait())
+                }),
+                _ => block_in_place(|| self.load(index).inspect(|_| barrier.wait())),
+            };
+            *result = Some(listener?);
+        }
+        Ok(look(result.as_ref().expect("each round leaves one")))
     }
 
     fn load(&self, index: &dyn Index) -> Result<Listener, AnswerError> {
@@ -127,15 +138,14 @@ impl View {
         &self,
         index: &dyn Index,
         mut listener: Listener,
-        paths: HashSet<DocPath>,
+        docs: HashMap<DocPath, Option<Arc<Doc>>>,
     ) -> Result<Listener, AnswerError> {
-        let now = |path: DocPath| {
-            let after = self.documents.get(index, &path)?;
-            Ok(Change { path, before: None, after })
-        };
-        let changes = paths.into_iter().map(now).collect::<Result<Vec<_>, AnswerError>>()?;
+        let change = |(path, after)| Change { path, before: None, after };
+        let changes: Vec<Change> = docs.into_iter().map(change).collect();
         if let Some(snapshot) = listener.update(&self.documents, index, &changes)? {
-            self.note(|unseen| snapshot.changes.iter().for_each(|one| unseen.add(&one.doc.path)));
+            self.note(|unseen| {
+                snapshot.changes.iter().for_each(|one| unseen.add(&one.doc.path, ()))
+            });
         }
         Ok(listener)
     }

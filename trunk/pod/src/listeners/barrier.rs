@@ -1,0 +1,73 @@
+//! The moment between a batch's write to the index and its changes reaching the views.
+//!
+//! Who reads the index meanwhile may see any part of that batch. So it waits here afterwards, mostly
+//! for microseconds; then the changes that make the batch whole are there.
+
+use super::lock;
+use rhizome_log::{Index, IndexError, Visit, WriteBatch};
+use std::ops::Bound;
+use std::sync::{Arc, Condvar, Mutex};
+
+/// Shared by an actor and its listeners.
+#[derive(Default)]
+pub(super) struct Barrier {
+    writes: Mutex<Writes>,
+    published: Condvar,
+}
+
+#[derive(Default)]
+struct Writes {
+    begun: u64,
+    published: u64,
+    /// To wake nobody would cost every batch a call of the system.
+    is_awaited: bool,
+}
+
+impl Barrier {
+    /// Returns once the views know of everything that the index holds now.
+    pub(super) fn wait(&self) {
+        let writes = lock(&self.writes);
+        let begun = writes.begun;
+        drop(self.published.wait_while(writes, |writes| {
+            writes.is_awaited |= writes.published < begun;
+            writes.published < begun
+        }));
+    }
+}
+
+/// The index for one batch: what is written to it counts as unpublished until this is dropped.
+pub struct Publishing {
+    pub(super) index: Arc<dyn Index>,
+    pub(super) barrier: Arc<Barrier>,
+}
+
+impl Index for Publishing {
+    fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, IndexError> {
+        self.index.get(key)
+    }
+
+    fn scan(
+        &self,
+        from: Bound<&[u8]>,
+        to: Bound<&[u8]>,
+        reverse: bool,
+        visit: &mut Visit<'_>,
+    ) -> Result<(), IndexError> {
+        self.index.scan(from, to, reverse, visit)
+    }
+
+    fn write(&self, batch: WriteBatch) -> Result<(), IndexError> {
+        lock(&self.barrier.writes).begun += 1;
+        self.index.write(batch)
+    }
+}
+
+impl Drop for Publishing {
+    fn drop(&mut self) {
+        let mut writes = lock(&self.barrier.writes);
+        writes.published = writes.begun;
+        if std::mem::take(&mut writes.is_awaited) {
+            self.barrier.published.notify_all();
+        }
+    }
+}
