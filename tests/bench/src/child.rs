@@ -59,6 +59,7 @@ pub async fn play(role: &str, dir: &Path) -> Outcome<()> {
     match role {
         "host" => host(dir).await,
         "open" => open(dir).await,
+        "read" => read(dir).await,
         "serve" => serve(dir).await,
         role => Err(format!("no role `{role}`").into()),
     }
@@ -110,6 +111,15 @@ async fn open(dir: &Path) -> Outcome<()> {
     let us = [opened, read, queried].map(|duration| duration.as_micros().to_string());
     say(&format!("{} {memory} {there} {}", us.join(" "), found.len()))?;
     parent_is_gone().await?;
+    node.pod.stop().await;
+    Ok(())
+}
+
+/// Opens a pod, asks it all that `read` does, and says the memory.
+async fn read(dir: &Path) -> Outcome<()> {
+    let node = Node::open(dir).await?;
+    crate::read::questions(&node).await?;
+    say(&Process::own()?.rss.to_string())?;
     node.pod.stop().await;
     Ok(())
 }

@@ -15,6 +15,7 @@ mod history;
 mod idle;
 mod import;
 mod library;
+mod listen;
 mod measure;
 mod open;
 mod read;

@@ -13,14 +13,17 @@ use std::process::Command;
 use std::time::Duration;
 
 /// What a child said about opening.
-struct Opened {
+pub struct Opened {
     opened: Duration,
-    read: Duration,
+    /// Until the first document was read.
+    pub read: Duration,
     queried: Duration,
-    memory: f64,
+    /// Resident bytes.
+    pub memory: f64,
 }
 
-fn open(dir: &Path) -> Outcome<Opened> {
+/// Opens a pod in a new process.
+pub fn open(dir: &Path) -> Outcome<Opened> {
     let child = Child::start("open", dir)?;
     let words: Vec<&str> = child.said().split(' ').collect();
     let [opened, read, queried, memory, ..] = words.as_slice() else {

@@ -1,18 +1,19 @@
-//! Reading, at several sizes: a document, queries, counting, and listeners that hear of a write.
+//! Documents at several sizes: reading, queries, counting, writing, listeners, and what a pod takes.
 //!
 //! By the SDK, on a pod of its own for each size. Answers should take as long among a million
 //! documents as among a thousand.
 
-use crate::documents;
-use crate::measure::{Process, Series, count, size, time};
-use crate::table::Table;
+use crate::child::Child;
+use crate::measure::{Series, count, folder_bytes, size, time};
+use crate::table::{Table, Target};
 use crate::world::Node;
-use crate::{Outcome, Run};
+use crate::{Outcome, Run, documents, floor, listen, open};
 use rhizome_identity::DeviceKind;
-use rhizome_sdk::{App, Collection, Direction, Operator, Query, Rhizome, Watch};
+use rhizome_sdk::{App, Collection, Database, Direction, Operator, Query, Rhizome};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::hint::black_box;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 /// Documents of each pod.
@@ -22,107 +23,155 @@ const SIZES: [u64; 4] = [1_000, 10_000, 100_000, 1_000_000];
 const ASKED: u64 = 2_000;
 const COUNTED: u64 = 20;
 
-/// Listeners that are open besides the one that hears of a write.
-const LISTENERS: u64 = 999;
+/// How many documents are written one by one, how many batches, and how many documents each has.
+const SETS: u64 = 300;
+const BATCHES: u64 = 9;
+const BATCH_DOCUMENTS: u64 = 500;
 
-/// Writes that a listener hears of.
-const HEARD: u64 = 300;
+/// Pause between two looks whether an index is built: each reads every document.
+const BUILD_PAUSE: Duration = Duration::from_millis(200);
 
-type Notes = Collection<Value>;
+/// The collection that is asked.
+pub type Notes = Collection<Value>;
 
 /// Asks pods of every size.
 pub async fn run(run: &Run) -> Outcome<()> {
-    let columns = ["documents", "document", "by a field", "filter, order, 20", "count", "memory"];
-    let mut asked = Table::new("Reading, median of each", &columns);
-    let columns = ["documents", "durable write", "heard", "write, 1,000 listeners", "heard"];
-    let mut heard = Table::new("From a write to a listener's snapshot, median of each", &columns);
-    let sizes = if run.quick { &SIZES[..1] } else { &SIZES[..] };
-    for documents in sizes {
-        one_size(run, *documents, &mut asked, &mut heard).await?;
+    let table =
+        |title, columns: &[&'static str]| Table::new(title, &[&["documents"], columns].concat());
+    let mut tables = [
+        table(
+            "Reading, medians; targets 10, 50 and 100 µs",
+            &["by its name", "by a field", "filter, order, 20", "count"],
+        ),
+        table(
+            "In a new process",
+            &["first document", "memory then", "memory after reading", "disk per document"],
+        ),
+        table(
+            "From a write to a snapshot, medians; targets 0.1, 0.4 and 1 ms more",
+            &["local echo", "durable", "with 1,000 listeners"],
+        ),
+        table("Durable writes with random ids, medians", &["set", "batch of 500", "floor"]),
+    ];
+    for many in if run.quick { &SIZES[..1] } else { &SIZES[..] } {
+        for (table, cells) in tables.iter_mut().zip(one_size(run, *many).await?) {
+            table.row([vec![count(*many as f64)], cells].concat());
+        }
     }
-    asked.print();
-    heard.print();
-    floor();
+    tables.iter().for_each(Table::print);
+    floor_of_reading();
     Ok(())
 }
 
-async fn one_size(run: &Run, many: u64, asked: &mut Table, heard: &mut Table) -> Outcome<()> {
+/// A row of each table.
+async fn one_size(run: &Run, many: u64) -> Outcome<[Vec<String>; 4]> {
     let dir = run.folder()?;
     let node = Node::found(dir.path(), DeviceKind::Desktop).await?;
     documents::write(&node.handle, 256, 0, many, documents::set).await?;
-    let (log, _) = documents::effective(&node.handle).await?.ok_or("nothing was written")?;
-    documents::reach(&node.handle, log, many).await?;
-    let db = Rhizome::over(node.pod.clone())?.connect(App::new(documents::APP))?;
-    let notes: Notes = db.collection(documents::COLLECTION)?;
-    asked.row(questions(&notes, many).await?);
-    let mut cells = vec![count(many as f64)];
-    cells.extend(listened(&notes, many, 0).await?);
-    cells.extend(listened(&notes, many, LISTENERS).await?);
-    heard.row(cells);
+    let asked = questions(&node).await?;
     node.pod.stop().await;
-    Ok(())
+    drop(node);
+    let taken = taken(dir.path(), many)?;
+
+    let node = Node::open(dir.path()).await?;
+    let (db, notes) = connect(&node)?;
+    let [echo, alone, among] = listen::latencies(&notes).await?;
+    let heard =
+        vec![within(echo, 100), within(alone, 400), within(among, alone.as_micros() + 1_000)];
+    let mut written = writes(&db, &notes, many).await?;
+    written.push(time(floor::appends(&run.dir)?.percentile(0.5)));
+    node.pod.stop().await;
+    Ok([asked, taken, heard, written])
 }
 
-async fn questions(notes: &Notes, many: u64) -> Outcome<Vec<String>> {
+fn connect(node: &Node) -> Outcome<(Database, Notes)> {
+    let db = Rhizome::over(node.pod.clone())?.connect(App::new(documents::APP))?;
+    let notes = db.collection(documents::COLLECTION)?;
+    Ok((db, notes))
+}
+
+/// Asks a pod that has one document for each event.
+pub async fn questions(node: &Node) -> Outcome<Vec<String>> {
+    let (_, many) = documents::effective(&node.handle).await?.ok_or("nothing was written")?;
+    let notes = &connect(node)?.1;
+    // No document is asked for twice while there are others.
     let place = |n: u64| n.wrapping_mul(7_919) % many;
-    // The first of its kind builds the index.
-    by_rank(notes, 0).get().await?;
-    newest(notes).get().await?;
+    indexed(|| by_rank(notes, 0)).await?;
+    indexed(|| newest(notes)).await?;
+    indexed(|| done(notes).limit(1)).await?;
     let document = median(ASKED, |n| async move {
         let found = notes.doc(documents::path(place(n)).id())?.get().await?;
         found.map(|_| ()).ok_or_else(|| "a document is missing".into())
     });
-    let document = document.await?;
     let field = median(ASKED, |n| async move {
-        let found = by_rank(notes, place(n)).get().await?;
+        let found = by_rank(notes, place(ASKED + n)).get().await?;
         if found.len() == 1 { Ok(()) } else { Err("one has that rank".into()) }
     });
-    let field = field.await?;
     let ordered = median(ASKED, |_| async move {
         let found = newest(notes).get().await?;
         if found.len() == 20 { Ok(()) } else { Err("there are more than 20".into()) }
     });
-    let ordered = ordered.await?;
     let counted = median(COUNTED, |_| async move {
-        let found = notes.query().filter("done", Operator::Equal, true).count().await?;
+        let found = done(notes).count().await?;
         if found == many.div_ceil(3) { Ok(()) } else { Err("a third is done".into()) }
     });
-    let counted = counted.await?;
-    let memory = size(Process::own()?.rss as f64);
-    let times = [document, field, ordered, counted].map(time);
-    Ok([count(many as f64)].into_iter().chain(times).chain([memory]).collect())
+    Ok(vec![
+        within(document.await?, 10),
+        within(field.await?, 50),
+        within(ordered.await?, 100),
+        time(counted.await?),
+    ])
 }
 
-fn by_rank(notes: &Notes, rank: u64) -> Query<Value> {
+/// What a closed pod takes: time to open, memory then and after [`questions`], and disk.
+fn taken(dir: &Path, many: u64) -> Outcome<Vec<String>> {
+    let opened = open::open(dir)?;
+    let after_reading = Child::start("read", dir)?.said().parse()?;
+    let disk = folder_bytes(dir)? as f64 / many as f64;
+    Ok(vec![time(opened.read), size(opened.memory), size(after_reading), size(disk)])
+}
+
+/// New documents, of which every index that was built learns.
+async fn writes(db: &Database, notes: &Notes, many: u64) -> Outcome<Vec<String>> {
+    let all = (0..BATCH_DOCUMENTS).map(|n| serde_json::to_value(documents::note(many + n)));
+    let all = &all.collect::<Result<Vec<Value>, _>>()?;
+    let set = median(SETS, |n| async move {
+        notes.new_doc().set(&all[n as usize]).await?;
+        Ok(())
+    });
+    let batch = median(BATCHES, |_| async move {
+        all.iter()
+            .fold(db.batch(), |batch, note| batch.set(&notes.new_doc(), note))
+            .commit()
+            .await?;
+        Ok(())
+    });
+    Ok(vec![time(set.await?), time(batch.await?)])
+}
+
+/// Waits for the index of a query, which the first of its kind begins to build.
+pub async fn indexed(query: impl Fn() -> Query<Value>) -> Outcome<()> {
+    while query().explain().await?.index.is_none() {
+        tokio::time::sleep(BUILD_PAUSE).await;
+    }
+    Ok(())
+}
+
+fn within(took: Duration, us_max: u128) -> String {
+    Target::most(took.as_secs_f64() * 1e6, us_max as f64, &time(took)).cell()
+}
+
+fn done(notes: &Notes) -> Query<Value> {
+    notes.query().filter("done", Operator::Equal, true)
+}
+
+/// Finds one document.
+pub fn by_rank(notes: &Notes, rank: u64) -> Query<Value> {
     notes.query().filter("rank", Operator::Equal, rank)
 }
 
 fn newest(notes: &Notes) -> Query<Value> {
-    let done = notes.query().filter("done", Operator::Equal, true);
-    done.order_by("rank", Direction::Descending).limit(20)
-}
-
-/// How long a durable write takes, and until a listener has its snapshot, with others open besides.
-async fn listened(notes: &Notes, many: u64, others: u64) -> Outcome<[String; 2]> {
-    let mut open: Vec<Watch<Value>> = Vec::new();
-    for n in 0..others {
-        let mut watch = by_rank(notes, many + 1_000_000 + n).watch().await?;
-        watch.next().await?;
-        open.push(watch);
-    }
-    let mut watch = notes.query().filter("tag", Operator::Equal, "heard").watch().await?;
-    watch.next().await?;
-    let (mut written, mut heard) = (Vec::new(), Vec::new());
-    let note = notes.doc(&format!("heard-{others}"))?;
-    for n in 0..HEARD {
-        let begun = Instant::now();
-        note.set(&serde_json::json!({ "tag": "heard", "n": n })).await?;
-        written.push(begun.elapsed());
-        while watch.next().await?.docs.iter().all(|one| one.data["n"] != n) {}
-        heard.push(begun.elapsed());
-    }
-    drop(open);
-    Ok([written, heard].map(|each| time(middle(each))))
+    done(notes).order_by("rank", Direction::Descending).limit(20)
 }
 
 async fn median<F>(asked: u64, mut ask: impl FnMut(u64) -> F) -> Outcome<Duration>
@@ -138,12 +187,13 @@ where
     Ok(middle(each))
 }
 
-fn middle(each: Vec<Duration>) -> Duration {
+/// The median.
+pub fn middle(each: Vec<Duration>) -> Duration {
     Series::new(each, Duration::ZERO).percentile(0.5)
 }
 
 /// What reading and decoding one document takes in this process's memory.
-fn floor() {
+fn floor_of_reading() {
     let text = |n: u64| (n, serde_json::to_vec(&documents::note(n)).expect("notes are JSON"));
     let all: BTreeMap<u64, Vec<u8>> = (0..100_000).map(text).collect();
     let mut each = Vec::new();

@@ -3,7 +3,7 @@
 //! Automerge alone does the same in the same run, in memory and without a disk.
 
 use crate::documents::{self, APP};
-use crate::measure::{Process, Series, count, size, time};
+use crate::measure::{Process, Series, count, folder_bytes, size, time};
 use crate::table::{Table, Target};
 use crate::world::Node;
 use crate::{Outcome, Run};
@@ -45,9 +45,7 @@ pub async fn run(run: &Run) -> Outcome<()> {
         String::new(),
     ]);
 
-    let stored = stored_bytes(&writer)?;
-    let target = Target::most(stored, 130e3, "130 kB").cell();
-    table.row(vec!["stored".to_owned(), size(stored), size(plain.saved.len() as f64), target]);
+    stored(&writer, &plain, &mut table)?;
 
     let other = run.folder()?;
     let (merged, newcomer) = merge(&writer, other.path(), &text).await?;
@@ -93,11 +91,17 @@ async fn type_all(writer: &Node, edits: &[Splice]) -> Outcome<(Series, String)> 
     Ok((Series::new(each, begun.elapsed()), body.as_str().to_owned()))
 }
 
-fn stored_bytes(node: &Node) -> Outcome<f64> {
+/// What merges, with the newest edits behind it as they came; and the log, which has every edit.
+fn stored(node: &Node, plain: &Plain, table: &mut Table) -> Outcome<()> {
     let path = "papers/paper".parse()?;
     let record = node.handle.documents(APP).record(node.handle.index(), &path)?;
     let record = record.ok_or("the note is gone")?;
-    Ok(record.shared.values().map(|text| text.len()).sum::<usize>() as f64)
+    let stored = record.shared.values().map(|text| text.len()).sum::<usize>() as f64;
+    let target = Target::most(stored, 130e3, "130 kB").cell();
+    table.row(vec!["stored".to_owned(), size(stored), size(plain.saved.len() as f64), target]);
+    let log = folder_bytes(&node.pod.current()?.home.store_dir().join("segments"))?;
+    table.row(vec!["its log".to_owned(), size(log as f64), String::new(), String::new()]);
+    Ok(())
 }
 
 /// Links a newcomer, who gets every single edit.
