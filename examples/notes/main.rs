@@ -116,13 +116,10 @@ impl Editor {
         self.typed.push(splice);
     }
 
-    /// Changes what is shown; the cursor stays before the letter that it stood before.
+    /// Changes what is shown; the cursor keeps its place among the letters.
     fn take(&mut self, splice: &Splice) {
         splice.apply(&mut self.shown);
-        if splice.at < self.cursor {
-            let left = self.cursor.saturating_sub(splice.delete).max(splice.at);
-            self.cursor = left + splice.insert.chars().count();
-        }
+        self.cursor = splice.moves(self.cursor);
     }
 
     async fn save(&mut self) -> Result<(), Error> {

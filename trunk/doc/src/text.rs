@@ -35,7 +35,8 @@ impl Splice {
         text.replace_range(byte(self.at)..byte(self.at + self.delete), &self.insert);
     }
 
-    /// Where a cursor stands after this: before the letter that it stood before.
+    /// Where a cursor stands after this: behind the letter that it stood behind, or behind what
+    /// replaced that. What is inserted right at the cursor does not move it.
     #[must_use]
     pub fn moves(&self, cursor: usize) -> usize {
         if self.at >= cursor {
@@ -274,6 +275,27 @@ mod tests {
         let mut shown = "a-b".to_owned();
         text.since(&late.version).unwrap().iter().for_each(|one| one.apply(&mut shown));
         assert_eq!(shown, text.value(), "what its writer shows follows the others");
+    }
+
+    #[test]
+    fn a_cursor_keeps_its_place_while_another_device_edits() {
+        let cases = [
+            (vec![splice(0, 0, "süße 🥛 ")], "süße 🥛 milk, |eggs"),
+            (vec![splice(10, 0, "!")], "milk, |eggs!"),
+            (vec![splice(6, 0, "12 ")], "milk, |12 eggs"),
+            (vec![splice(0, 6, "")], "|eggs"),
+            (vec![splice(4, 4, "")], "milk|gs"),
+            (vec![splice(9, 1, ""), splice(0, 4, "tea")], "tea, |egg"),
+        ];
+        for (theirs, expected) in cases {
+            let mut text = Text::of("milk, eggs");
+            let seen = text.version();
+            text.merge(&edit(&mut Text::of("milk, eggs"), 2, &theirs)).unwrap();
+            let cursor = text.since(&seen).unwrap().iter().fold(6, |at, one| one.moves(at));
+            let mut shown = text.value();
+            splice(cursor, 0, "|").apply(&mut shown);
+            assert_eq!(shown, expected);
+        }
     }
 
     #[test]
