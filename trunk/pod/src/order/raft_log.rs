@@ -9,17 +9,11 @@ use rhizome_raft::{DiskError, PurgeRecord, RaftDisk, RaftRecord};
 use rhizome_replica::{Access, space};
 use rhizome_store::Section;
 use std::ops::ControlFlow;
-use std::sync::atomic::{AtomicU64, Ordering};
-
-/// After how many purges the rows of purged entries are removed: a scan of some thousand rows, so
-/// seldom enough not to be noticed and often enough to bound the index.
-const PURGES_PER_SWEEP: u64 = 1024;
 
 /// Keeps the group's records as blocks in the identity's segments, found by rows of the index.
 pub(super) struct Disk {
     handle: Handle,
     fence: Fence,
-    purges: AtomicU64,
 }
 
 fn row_key(generation: u64, place: BlockLocation) -> Vec<u8> {
@@ -36,9 +30,54 @@ fn generation_prefix(generation: u64) -> Vec<u8> {
     key
 }
 
-/// Whether a purge up to `upto` makes a record useless.
-fn is_purged(record: &RaftRecord, upto: u64) -> bool {
-    matches!(record, RaftRecord::Entry(record) if record.entry.at.index <= upto)
+/// Whether a purge makes a record useless.
+fn is_purged(record: &RaftRecord, purge: &PurgeRecord) -> bool {
+    match record {
+        RaftRecord::Entry(record) => record.entry.at.index <= purge.upto.index,
+        // The newest proof counts, and there is one of the purged end or later.
+        RaftRecord::Commit(commit) => commit.certificate.seen.i < purge.end.i,
+        _ => false,
+    }
+}
+
+/// Whether a record says where the log began before a purge.
+fn is_superseded(record: &RaftRecord, purge: &PurgeRecord) -> bool {
+    match record {
+        RaftRecord::Purge(earlier) => earlier.upto < purge.upto,
+        // A base that covers a purge is durable before it.
+        RaftRecord::Base(record) => record.base.last < purge.upto,
+        _ => false,
+    }
+}
+
+/// Removes the rows that no start needs after a purge; a repair does not miss their blocks either.
+/// It ends at the first entry that stays, so it reads little more than it removes.
+fn sweep(index: &dyn Index, purge: &PurgeRecord) -> Result<(), IndexError> {
+    let mut batch = WriteBatch::default();
+    scan_prefix(index, &generation_prefix(purge.generation), false, &mut |key, bytes| {
+        match RaftRecord::read(bytes) {
+            Ok(record) if is_purged(&record, purge) || is_superseded(&record, purge) => {
+                batch.remove(key.to_vec());
+            }
+            Ok(RaftRecord::Entry(_)) => return ControlFlow::Break(()),
+            _ => {}
+        }
+        ControlFlow::Continue(())
+    })?;
+    index.write(batch)
+}
+
+/// Writes the rows of records that are durable, and sweeps behind each purge among them.
+fn write_rows(
+    index: &dyn Index,
+    rows: WriteBatch,
+    records: &[RaftRecord],
+) -> Result<(), IndexError> {
+    index.write(rows)?;
+    records.iter().try_for_each(|record| match record {
+        RaftRecord::Purge(purge) => sweep(index, purge),
+        _ => Ok(()),
+    })
 }
 
 /// Which blocks nobody needs of the groups of voters that this device was in: those of generations
@@ -59,11 +98,7 @@ pub fn needless(
         let Some(record) = is_ours.then(|| RaftRecord::read(bytes).ok()).flatten() else {
             return false;
         };
-        let before = |purge: &PurgeRecord| match &record {
-            // The newest proof counts, and there is one of the purged end or later.
-            RaftRecord::Commit(commit) => commit.certificate.seen.i < purge.end.i,
-            record => is_purged(record, purge.upto.index),
-        };
+        let before = |purge| is_purged(&record, purge);
         record.generation() < generation || purged.as_ref().is_some_and(before)
     })
 }
@@ -71,7 +106,7 @@ pub fn needless(
 impl Disk {
     /// The log of this device; the index's mark stays behind what `fence` holds.
     pub(super) fn new(handle: Handle, fence: Fence) -> Self {
-        Self { handle, fence, purges: AtomicU64::new(0) }
+        Self { handle, fence }
     }
 
     fn append_now(&self, records: &[RaftRecord]) -> Result<(), DiskError> {
@@ -86,30 +121,7 @@ impl Disk {
         for ((record, block), place) in records.iter().zip(blocks).zip(places) {
             batch.put(row_key(record.generation(), place), block.bytes);
         }
-        self.handle.index.write(batch).map_err(|error| failed(Box::new(error)))?;
-        self.sweep(records).map_err(|error| failed(Box::new(error)))
-    }
-
-    /// Removes rows of purged entries now and then.
-    fn sweep(&self, records: &[RaftRecord]) -> Result<(), IndexError> {
-        for record in records {
-            let RaftRecord::Purge(purge) = record else { continue };
-            if !self.purges.fetch_add(1, Ordering::Relaxed).is_multiple_of(PURGES_PER_SWEEP) {
-                continue;
-            }
-            let mut batch = WriteBatch::default();
-            let prefix = generation_prefix(purge.generation);
-            scan_prefix(&*self.handle.index, &prefix, false, &mut |key, bytes| {
-                let old = RaftRecord::read(bytes)
-                    .is_ok_and(|record| is_purged(&record, purge.upto.index));
-                if old {
-                    batch.remove(key.to_vec());
-                }
-                ControlFlow::Continue(())
-            })?;
-            self.handle.index.write(batch)?;
-        }
-        Ok(())
+        write_rows(&*self.handle.index, batch, records).map_err(|error| failed(Box::new(error)))
     }
 }
 
@@ -148,3 +160,6 @@ pub fn replay(access: &mut Access<'_, '_>, place: BlockLocation, bytes: &[u8]) {
         access.index.put(row_key(record.generation(), place), bytes);
     }
 }
+
+#[cfg(test)]
+mod tests;
