@@ -1,6 +1,7 @@
 //! The library as an application uses it, over a real replica in a folder of its own.
 
 mod alike;
+mod damaged_index;
 mod endings;
 mod joined;
 mod listeners;

@@ -128,7 +128,7 @@ impl Replica {
         asked: &QueryRequest,
     ) -> Result<QueryAnswer, ApiError> {
         let since_ms = if asked.explain { clock().now_ms } else { 0 };
-        let documents = Documents::new(&rhizome_request::app(asked.app.clone())?);
+        let documents = self.indexing.documents(&rhizome_request::app(asked.app.clone())?);
         let query = query_of(&asked.collection, &asked.selection)?;
         let plan = self.plan(&documents, &query).map_err(|error| api_error::query(&error))?;
         let found =
@@ -162,7 +162,7 @@ impl Replica {
     }
 
     fn aggregate(&mut self, asked: &AggregateRequest) -> Result<AggregateAnswer, ApiError> {
-        let documents = Documents::new(&rhizome_request::app(asked.app.clone())?);
+        let documents = self.indexing.documents(&rhizome_request::app(asked.app.clone())?);
         let query = query_of(&asked.collection, &asked.selection)?;
         let numbers = aggregates_of(&asked.numbers)?;
         self.plan(&documents, &query).map_err(|error| api_error::query(&error))?;
@@ -175,13 +175,13 @@ impl Replica {
     /// [`Replica::news`].
     pub fn watch(&mut self, request: &str) -> Result<WatchId, ApiError> {
         let asked: WatchRequest = parsed(request)?;
+        let documents = self.indexing.documents(&rhizome_request::app(asked.app.clone())?);
         if let Target::Query(query) = target_of(&asked.path, &asked.selection)? {
-            let documents = Documents::new(&rhizome_request::app(asked.app.clone())?);
             let planned = self.plan(&documents, &query);
             planned.map_err(|error| api_error::query(&error))?;
         }
         let from_cache = !self.engine.replica().is_current();
-        self.watches.begin(&self.index, asked, from_cache)
+        self.watches.begin(&self.index, documents, &asked, from_cache)
     }
 
     /// Ends to listen.

@@ -1,14 +1,14 @@
 //! Indexes of fields: built behind the first query that needs them, a stretch at a time, whenever
-//! the host has nothing else to do.
+//! the host has nothing else to do. One that a query finds damaged is built again in the same way.
 
 use crate::replica::{Clock, Replica};
 use rhizome_api::ApiError;
-use rhizome_doc::{AnswerError, Building, Documents, Part, Plan, Query, Scope};
+use rhizome_doc::{AnswerError, Building, Documents, Plan, Query, WantedIndex};
 use rhizome_engine::Work;
 use rhizome_log::Overlay;
 use rhizome_request::api_error;
 use std::collections::VecDeque;
-use std::sync::mpsc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 
 /// Documents or entries looked at in one stretch: some milliseconds.
 const STRETCH_ROWS: usize = 1024;
@@ -18,28 +18,34 @@ const WAITING_MAX: usize = 8;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
-/// One index: its app, scope and fields.
-type Wanted = (String, Scope, Vec<Part>);
-
-/// Indexes that queries would rather read.
-#[derive(Default)]
+/// Indexes that queries would rather read. Clones share them.
+#[derive(Clone, Default)]
 pub struct Indexing {
-    waiting: VecDeque<Wanted>,
+    waiting: Arc<Mutex<VecDeque<WantedIndex>>>,
 }
 
 impl Indexing {
     /// Whether nothing waits.
     pub fn is_empty(&self) -> bool {
-        self.waiting.is_empty()
+        self.waiting().is_empty()
+    }
+
+    /// The documents of an app, whose queries note here which indexes they find damaged.
+    pub fn documents(&self, app: &str) -> Documents {
+        let indexing = self.clone();
+        Documents::new(app).on_damaged_index(move |wanted| indexing.note(wanted))
     }
 
     /// Notes what a query would need to be quick.
-    pub fn note(&mut self, documents: &Documents, query: &Query, plan: &Plan) {
-        let Plan::Scan { wanted } = plan else { return };
-        let wanted = (documents.app().to_owned(), query.scope.clone(), wanted.clone());
-        if self.waiting.len() < WAITING_MAX && !self.waiting.contains(&wanted) {
-            self.waiting.push_back(wanted);
+    fn note(&self, wanted: WantedIndex) {
+        let mut waiting = self.waiting();
+        if waiting.len() < WAITING_MAX && !waiting.contains(&wanted) {
+            waiting.push_back(wanted);
         }
+    }
+
+    fn waiting(&self) -> MutexGuard<'_, VecDeque<WantedIndex>> {
+        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -51,20 +57,21 @@ impl Replica {
         query: &Query,
     ) -> Result<Plan, AnswerError> {
         let plan = documents.plan(&self.index, query)?;
-        self.indexing.note(documents, query, &plan);
+        if let Plan::Scan { wanted } = &plan {
+            self.indexing.note(WantedIndex::new(documents, &query.scope, wanted));
+        }
         Ok(plan)
     }
 
     /// Does a little of what can wait; `true`: there is more.
     pub fn idle(&mut self, clock: &mut Clock<'_>) -> Result<bool, ApiError> {
-        let Some((app, scope, parts)) = self.indexing.waiting.front().cloned() else {
+        let Some(wanted) = self.indexing.waiting().front().cloned() else {
             return Ok(false);
         };
         let today = u32::try_from(clock().now_ms / DAY_MS).unwrap_or(u32::MAX);
         let (tell, told) = mpsc::channel();
         let stretch = Work::Edit(Box::new(move |overlay: &mut Overlay<'_>| {
-            let documents = Documents::new(&app);
-            let building = documents.keep_index(overlay, &scope, &parts, STRETCH_ROWS, today);
+            let building = wanted.keep(overlay, STRETCH_ROWS, today);
             // The receiver waits behind the batch.
             Box::new(move || drop(tell.send(building)))
         }));
@@ -72,11 +79,11 @@ impl Replica {
         match told.recv() {
             Ok(Ok(Building::More)) => {}
             Ok(Err(error)) => {
-                self.indexing.waiting.pop_front();
+                self.indexing.waiting().pop_front();
                 return Err(api_error::documents(&error));
             }
             Ok(Ok(Building::Complete | Building::Full)) | Err(_) => {
-                self.indexing.waiting.pop_front();
+                self.indexing.waiting().pop_front();
                 self.saved.lacks_fields = true;
             }
         }

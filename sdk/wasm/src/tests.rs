@@ -2,9 +2,11 @@
 
 use crate::{Clock, EarlierData, Founded, LinkId, Outgoing, Replica};
 use rhizome_identity::DeviceKind;
+use rhizome_log::{Index, WriteBatch, scan_prefix};
 use rhizome_replica::Tick;
 use rhizome_store::{Crash, Disk, FaultDisk, MemoryDisk};
 use serde_json::{Value as Json, json};
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
 struct Host {
@@ -146,6 +148,29 @@ fn an_index_that_a_query_lacks_is_built_when_there_is_time() {
     // It is saved once the host rests, also where next to nothing was written.
     let mut saved = |rests| replica.saved_index(rests).is_some();
     assert_eq!([saved(false), saved(true), saved(true)], [false, true, false]);
+}
+
+#[test]
+fn a_damaged_index_changes_no_answer_and_is_built_again_when_there_is_time() {
+    let mut host = Host::new();
+    let mut replica = host.open();
+    host.set(&mut replica, "notes/1", "one");
+    let filter = json!([{ "field": "title", "op": "==", "value": "one" }]);
+    let asked = json!({ "collection": "notes", "where": filter });
+    let before = host.ask(&mut replica, "data.query", &asked);
+    while replica.idle(&mut || tick(&mut host.ticks)).unwrap() {}
+    let mut damage = WriteBatch::default();
+    let mut spoil = |key: &[u8], _: &[u8]| {
+        damage.put(key.to_vec(), vec![0xff]);
+        ControlFlow::Continue(())
+    };
+    scan_prefix(&replica.index, &[rhizome_doc::ENTRY_SPACE], false, &mut spoil).unwrap();
+    replica.index.write(damage).unwrap();
+    for is_whole in [false, true] {
+        assert_eq!(host.ask(&mut replica, "data.query", &asked), before);
+        assert_eq!(replica.indexing.is_empty(), is_whole);
+        while replica.idle(&mut || tick(&mut host.ticks)).unwrap() {}
+    }
 }
 
 #[test]

@@ -68,11 +68,11 @@ impl Watches {
     pub fn begin(
         &mut self,
         index: &SavedIndex,
-        request: WatchRequest,
+        documents: Documents,
+        request: &WatchRequest,
         from_cache: bool,
     ) -> Result<WatchId, ApiError> {
         let target = target_of(&request.path, &request.selection)?;
-        let documents = Documents::new(&rhizome_request::app(request.app)?);
         let opened = Listener::open(&documents, index, target.clone());
         let (listener, first) = opened.map_err(|error| api_error::query(&error))?;
         self.last = self.last.checked_add(1).ok_or_else(|| {

@@ -19,6 +19,7 @@ use crate::change::{Change, Doc};
 use crate::event_rows::{HistoryEntry, Outcome, OutcomeKind, Past, Stored, touched};
 use crate::field_index::{self, FieldIndex};
 use crate::fold::{Records, Refusal, apply_batch};
+use crate::index_damage::DamageHandler;
 use crate::keys::{self, Keys};
 use crate::limits;
 use crate::mutation::{Batch, BatchError};
@@ -101,11 +102,12 @@ pub(crate) fn damaged(what: &'static str) -> impl FnOnce(BinaryError) -> Documen
 /// How often a history is read before something pending that is not there counts as damage.
 const HISTORY_LOOKS: usize = 3;
 
-/// The documents of one app. It holds no state besides the app's name.
+/// The documents of one app. All their state is in the index.
 #[derive(Clone, Debug)]
 pub struct Documents {
     app: Arc<str>,
     pub(crate) keys: Keys,
+    pub(crate) damage_handler: Option<DamageHandler>,
 }
 
 impl Documents {
@@ -113,7 +115,7 @@ impl Documents {
     #[must_use]
     pub fn new(app: &str) -> Self {
         assert!(!app.contains('\0'), "names of apps are checked before they get here");
-        Self { app: app.into(), keys: Keys::new(app) }
+        Self { app: app.into(), keys: Keys::new(app), damage_handler: None }
     }
 
     /// Name of the app.

@@ -95,6 +95,11 @@ pub(crate) fn read_registry(bytes: Option<&[u8]>) -> Result<Vec<FieldIndex>, Doc
     bytes.map_or(Ok(Vec::new()), |bytes| parse(bytes).map_err(damaged("list of indexes")))
 }
 
+/// The indexes on a list. A damaged list has none: they are built again when they are wanted.
+pub(crate) fn usable(bytes: Option<&[u8]>) -> Vec<FieldIndex> {
+    read_registry(bytes).unwrap_or_default()
+}
+
 fn parse(bytes: &[u8]) -> Result<Vec<FieldIndex>, BinaryError> {
     let mut reader = Reader::new(bytes);
     let version = reader.byte()?;

@@ -38,7 +38,7 @@ impl Documents {
     ) -> Result<Building, DocumentError> {
         let key = field_index::registry_key(&self.keys, scope);
         let before = overlay.get(&key)?;
-        let mut known = field_index::read_registry(before.as_deref())?;
+        let mut known = field_index::usable(before.as_deref());
         drop_unused(&mut known, parts, today);
         let building = if self.sweep(overlay, scope, &known, rows_max)? {
             Building::More
@@ -94,7 +94,7 @@ impl Documents {
     }
 
     /// Removes the next entries whose index is no more. `false`: there is none.
-    fn sweep(
+    pub(crate) fn sweep(
         &self,
         overlay: &mut Overlay<'_>,
         scope: &Scope,
@@ -138,21 +138,31 @@ fn until(enough: bool) -> ControlFlow<()> {
 fn drop_unused(known: &mut Vec<FieldIndex>, wanted: &[Part], today: u32) {
     // Those of a version that did not count begin to be counted.
     known.iter_mut().filter(|one| one.used_day == 0).for_each(|one| one.used_day = today);
+    // A second one of the same fields was damaged, and is replaced by the first.
+    let wanted = known.iter().find(|one| one.parts == wanted).map(|one| one.number);
     known.retain_mut(|one| {
-        if one.parts == wanted || today.saturating_sub(one.used_day) <= UNUSED_DAYS_MAX {
-            return true;
-        }
-        one.used_day = today - (UNUSED_DAYS_MAX - 1);
-        std::mem::take(&mut one.complete)
+        let is_used = today.saturating_sub(one.used_day) <= UNUSED_DAYS_MAX;
+        Some(one.number) == wanted || is_used || retire(one, today)
     });
+}
+
+/// Has queries stop reading an index, which counts as unused in two days. Says whether they did
+/// read it.
+pub(crate) fn retire(one: &mut FieldIndex, today: u32) -> bool {
+    one.used_day = today.saturating_sub(UNUSED_DAYS_MAX - 1);
+    std::mem::take(&mut one.complete)
+}
+
+/// An empty index with a number that none on the list has.
+pub(crate) fn next_index(known: &[FieldIndex], parts: &[Part]) -> FieldIndex {
+    let number = known.iter().map(|one| one.number + 1).max().unwrap_or(0);
+    FieldIndex { number, parts: parts.to_vec(), complete: false, used_day: 0, cursor: Vec::new() }
 }
 
 /// The index of these fields, put on the list if there is room.
 fn place<'k>(known: &'k mut Vec<FieldIndex>, parts: &[Part]) -> Option<&'k mut FieldIndex> {
     if known.len() < INDEXES_MAX && known.iter().all(|one| one.parts != parts) {
-        let number = known.iter().map(|one| one.number + 1).max().unwrap_or(0);
-        let parts = parts.to_vec();
-        known.push(FieldIndex { number, parts, complete: false, used_day: 0, cursor: Vec::new() });
+        known.push(next_index(known, parts));
     }
     known.iter_mut().find(|one| one.parts == parts)
 }

@@ -21,7 +21,7 @@ pub(crate) const OUTCOME: u8 = 0x15;
 /// Which field indexes a collection has.
 pub(crate) const FIELD_INDEX: u8 = 0x16;
 /// Entries of field indexes.
-pub(crate) const ENTRY: u8 = 0x17;
+pub const ENTRY: u8 = 0x17;
 
 /// Bytes of a stamp in a key.
 const STAMP_BYTES: usize = 68;

@@ -12,7 +12,7 @@
 //!   `refold` does it again; `stamp` says who was later; `resolve_conflict`; `earlier` versions
 //! - What people change together: `text`, `list`, `shared` (both, as automerge has them), `rewrite`
 //! - Queries: `query` and its `condition`, `filter` and `scope`; `plan` and `run_query` answer it,
-//!   `aggregate` counts; `field_index` and its `index_maintenance`; `listen`
+//!   `aggregate` counts; `field_index`, its `index_maintenance` and `index_damage`; `listen`
 //! - What lies in the index: `keys`, `record` (a document), `event_rows`; `state` and `export` are
 //!   the whole of it, `change` is what readers see
 
@@ -30,6 +30,7 @@ mod filter;
 #[cfg(test)]
 mod fixture;
 mod fold;
+mod index_damage;
 mod index_maintenance;
 mod keys;
 mod limits;
@@ -59,8 +60,9 @@ pub use event_rows::{HistoryEntry, Outcome, OutcomeKind, Summary};
 pub use field_index::{FieldIndex, INDEXES_MAX, Part, PartKind};
 pub use filter::{Filter, Operator};
 pub use fold::{MERGED_BYTES_MAX, Refusal, find};
+pub use index_damage::WantedIndex;
 pub use index_maintenance::{Building, UNUSED_DAYS_MAX};
-pub use keys::VIEW as VIEW_SPACE;
+pub use keys::{ENTRY as ENTRY_SPACE, VIEW as VIEW_SPACE};
 pub use list::{List, ListSplice};
 pub use listen::{DocChange, Kind, Listener, Snapshot, Target};
 pub use mutation::{

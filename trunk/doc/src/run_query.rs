@@ -14,6 +14,9 @@ use rhizome_schema::{Code, DocPath};
 use std::ops::{Bound, ControlFlow};
 use std::sync::Arc;
 
+/// What is said to be damaged where a field index is, and no document.
+const INDEX_ENTRY: &str = "index entry";
+
 /// Why a query has no answer.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -52,14 +55,14 @@ impl Documents {
         Ok(Plan::Read(steps))
     }
 
-    /// The indexes of a scope.
+    /// The indexes of a scope; none if their list is damaged.
     pub fn indexes(
         &self,
         index: &dyn Index,
         scope: &Scope,
     ) -> Result<Vec<FieldIndex>, DocumentError> {
         let key = field_index::registry_key(&self.keys, scope);
-        field_index::read_registry(index.get(&key)?.as_deref())
+        Ok(field_index::usable(index.get(&key)?.as_deref()))
     }
 
     pub(crate) fn read_view(
@@ -81,7 +84,8 @@ impl Documents {
         }
     }
 
-    /// The documents of the result, in order.
+    /// The documents of the result, in order. A damaged field index costs a scan, and is reported
+    /// ([`Documents::on_damaged_index`]).
     pub fn query(&self, index: &dyn Index, query: &Query) -> Result<Vec<Arc<Doc>>, AnswerError> {
         query.validate()?;
         if query.last {
@@ -89,20 +93,26 @@ impl Documents {
             docs.reverse();
             return Ok(docs);
         }
-        let steps = match self.plan(index, query)? {
-            Plan::Read(steps) => steps,
-            Plan::Scan { .. } => {
-                let views = self.views(&query.scope);
-                let keys = Keys { to: prefix_end(&views), from: views };
-                let docs = self.read_views(index, query, &keys, None)?;
-                return Ok(merged(query, docs));
-            }
-        };
+        let Plan::Read(steps) = self.plan(index, query)? else { return self.scan(index, query) };
         let (mut docs, many) = (Vec::new(), steps.len() > 1);
         for (branch, step) in query.branches().iter().zip(&steps) {
-            docs.append(&mut self.read(index, query, branch, step)?);
+            let read = self.read(index, query, branch, step);
+            if let Err(AnswerError::Document(DocumentError::Damaged { what, .. })) = &read
+                && let (INDEX_ENTRY, Step::Range { number, parts, .. }) = (*what, step)
+            {
+                self.report_damage(&query.scope, parts, *number);
+                return self.scan(index, query);
+            }
+            docs.append(&mut read?);
         }
         Ok(if many { merged(query, docs) } else { docs })
+    }
+
+    /// The result, by looking at every document.
+    fn scan(&self, index: &dyn Index, query: &Query) -> Result<Vec<Arc<Doc>>, AnswerError> {
+        let views = self.views(&query.scope);
+        let keys = Keys { to: prefix_end(&views), from: views };
+        Ok(merged(query, self.read_views(index, query, &keys, None)?))
     }
 
     /// The first documents of one branch.
@@ -149,9 +159,9 @@ impl Documents {
         query: &Query,
         keys: &Keys,
     ) -> Result<Vec<Arc<Doc>>, AnswerError> {
-        let wrong = || damaged("index entry")(rhizome_schema::binary::BinaryError { what: "id" });
-        let found = |_: &[u8], entry: &[u8]| {
-            let path = query.scope.document(entry).ok_or_else(wrong)?;
+        let wrong = || damaged(INDEX_ENTRY)(rhizome_schema::binary::BinaryError { what: "id" });
+        let found = |key: &[u8], entry: &[u8]| {
+            let path = query.scope.document(key, entry).ok_or_else(wrong)?;
             self.get(index, &path)
         };
         collect(index, query, keys, query.limit, &found)

@@ -73,11 +73,16 @@ impl Scope {
         }
     }
 
-    /// The document of an entry.
-    pub(crate) fn document(&self, entry: &[u8]) -> Option<DocPath> {
+    /// The document of an entry, unless that is damaged: its key names the document, too.
+    pub(crate) fn document(&self, key: &[u8], entry: &[u8]) -> Option<DocPath> {
         match self {
-            Self::Collection(collection) => DocPath::from_id_key(collection, entry),
-            Self::Group(_) => DocPath::parse(std::str::from_utf8(entry).ok()?).ok(),
+            Self::Collection(collection) => {
+                DocPath::from_id_key(collection, entry).filter(|_| key.ends_with(entry))
+            }
+            Self::Group(_) => {
+                let path = DocPath::parse(std::str::from_utf8(entry).ok()?).ok()?;
+                key.ends_with(&self.tail(&path)).then_some(path)
+            }
         }
     }
 }

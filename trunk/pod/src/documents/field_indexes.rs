@@ -4,11 +4,11 @@
 //! time, between its batches, so that no write waits long. The next query reads a range. What an
 //! index is and how far it has come is `trunk/doc`'s, kept in rows: after a crash it goes on where
 //! it stood, when a query wants it again. An index is noted as used once a day, and dropped when no
-//! query used it for a month.
+//! query used it for a month. One that a query finds damaged is built again in the same way.
 
 use crate::clock::now_ms;
 use crate::identity::handle::{EditError, Handle};
-use rhizome_doc::{AnswerError, Building, Documents, Part, Plan, Query, Scope, Step};
+use rhizome_doc::{AnswerError, Building, Documents, Plan, Query, Step, WantedIndex};
 use rhizome_log::Overlay;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -19,11 +19,8 @@ const STRETCH_ROWS: usize = 256;
 /// Most indexes that are built at once; a query beyond looks at every document, as it did before.
 const BUILDING_MAX: usize = 8;
 
-/// One index that is seen to: its app, scope and fields.
-type Wanted = (String, Scope, Vec<Part>);
-
 /// The indexes that are being seen to, so that none is built twice at once.
-pub type UnderWay = Arc<Mutex<BTreeSet<Wanted>>>;
+pub type UnderWay = Arc<Mutex<BTreeSet<WantedIndex>>>;
 
 impl Handle {
     /// How `query` is answered now. If it has to look at every document, the index it would rather
@@ -31,15 +28,16 @@ impl Handle {
     /// used today. Must be called inside the runtime.
     pub fn plan(&self, documents: &Documents, query: &Query) -> Result<Plan, AnswerError> {
         let plan = documents.plan(self.index(), query)?;
+        let keep = |parts| self.keep_index(WantedIndex::new(documents, &query.scope, parts));
         match &plan {
-            Plan::Scan { wanted } => self.keep_index(documents, query, wanted),
+            Plan::Scan { wanted } => keep(wanted),
             Plan::Read(steps) => {
                 let today = today();
                 for step in steps {
                     if let Step::Range { parts, used_day, .. } = step
                         && *used_day != today
                     {
-                        self.keep_index(documents, query, parts);
+                        keep(parts);
                     }
                 }
             }
@@ -47,11 +45,12 @@ impl Handle {
         Ok(plan)
     }
 
-    fn keep_index(&self, documents: &Documents, query: &Query, parts: &[Part]) {
-        let wanted = (documents.app().to_owned(), query.scope.clone(), parts.to_vec());
+    /// Builds or notes an index in the background; outside the runtime a later query does.
+    pub(crate) fn keep_index(&self, wanted: WantedIndex) {
+        let Ok(runtime) = tokio::runtime::Handle::try_current() else { return };
         let mut under_way = self.indexing.lock().unwrap_or_else(PoisonError::into_inner);
         if under_way.len() < BUILDING_MAX && under_way.insert(wanted.clone()) {
-            tokio::spawn(keep(self.clone(), wanted));
+            runtime.spawn(keep(self.clone(), wanted));
         }
     }
 }
@@ -62,19 +61,20 @@ fn today() -> u32 {
     u32::try_from(now_ms() / DAY_MS).unwrap_or(u32::MAX)
 }
 
-async fn keep(handle: Handle, wanted: Wanted) {
+async fn keep(handle: Handle, wanted: WantedIndex) {
+    if wanted.replaces.is_some() {
+        tracing::warn!("an index of fields is damaged, and is built again");
+    }
     if let Err(error) = stretches(&handle, &wanted).await {
         tracing::warn!(error = &error as &dyn std::error::Error, "an index cannot be seen to");
     }
     handle.indexing.lock().unwrap_or_else(PoisonError::into_inner).remove(&wanted);
 }
 
-async fn stretches(handle: &Handle, wanted: &Wanted) -> Result<(), EditError> {
+async fn stretches(handle: &Handle, wanted: &WantedIndex) -> Result<(), EditError> {
     loop {
-        let (app, scope, parts) = wanted.clone();
-        let stretch = move |overlay: &mut Overlay<'_>| {
-            Documents::new(&app).keep_index(overlay, &scope, &parts, STRETCH_ROWS, today())
-        };
+        let wanted = wanted.clone();
+        let stretch = move |overlay: &mut Overlay<'_>| wanted.keep(overlay, STRETCH_ROWS, today());
         match handle.edit(stretch).await? {
             Building::More => {}
             Building::Complete | Building::Full => return Ok(()),

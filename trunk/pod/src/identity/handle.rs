@@ -119,10 +119,11 @@ impl Handle {
         &*self.index
     }
 
-    /// The documents of an app.
+    /// The documents of an app. They hold this handle, to have damaged field indexes built again.
     #[must_use]
     pub fn documents(&self, app: &str) -> Documents {
-        Documents::new(app)
+        let handle = self.clone();
+        Documents::new(app).on_damaged_index(move |wanted| handle.keep_index(wanted))
     }
 
     /// Ticks after every batch.
