@@ -1,5 +1,8 @@
 //! One engine over a journal in memory that can refuse.
 
+mod convergence;
+mod random_writes;
+
 use crate::fold::Fold;
 use crate::rewind::REWINDS_MAX;
 use crate::{Cut, Engine, EngineError, Journal, JournalError, Opened, Work, forget};
@@ -84,7 +87,10 @@ impl Device {
         let kind = DeviceKind::Laptop;
         let name = "laptop";
         let founding = Founding { kit: &kit, keys: &keys, kind, name, entropy: [1; 32], now_ms: 1 };
-        let genesis = found(&founding).unwrap();
+        Self::of(found(&founding).unwrap(), keys)
+    }
+
+    fn of(genesis: Genesis, keys: DeviceKeys) -> Self {
         let index = MemoryIndex::default();
         let engine = open(&genesis, &keys, &index);
         let mut device = Self { genesis, keys, index, shelf: Shelf::default(), engine, steps: 0 };
