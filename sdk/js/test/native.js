@@ -106,15 +106,15 @@ export class NativePod {
   }
 
   /**
-   * Shows a code and lets in whoever uses it. `join` gets the options of `Rhizome.join`; it resolves
-   * with what it made. `typed` may change the digits that the person types.
+   * Shows a code and lets in whoever uses it. `join` gets the options of `Rhizome.join` and where other pods
+   * reach this one; it resolves with what it made. `typed` may change the digits that the person types.
    */
   async link(join, typed = (digits) => digits) {
     const shown = Promise.withResolvers?.() ?? resolvers();
     let joining;
-    for await (const { event, words, page, session, error } of this.lines('device.link', {})) {
+    for await (const { event, words, page, addresses, session, error } of this.lines('device.link', {})) {
       if (event === 'code') {
-        joining = join({ code: words, address: page, showDigits: shown.resolve });
+        joining = join({ code: words, address: page, showDigits: shown.resolve }, addresses);
         joining.catch(() => {});
       } else if (event === 'asking') {
         const digits = typed(await shown.promise);
