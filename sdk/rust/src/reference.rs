@@ -99,7 +99,7 @@ impl<T> DocumentRef<T> {
         &self.path
     }
 
-    /// Where a text or a list in it stands, if the app may read it.
+    /// Where a text, a list or a counter in it stands, if the app may read it.
     pub(crate) fn place(&self, field: &str) -> Result<Place, Error> {
         self.db.check(&self.path.collection(), Verb::Read)?;
         Ok(Place { path: self.path.clone(), field: FieldPath::parse(field)? })

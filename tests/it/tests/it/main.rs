@@ -12,6 +12,7 @@ mod attack;
 mod beside;
 mod canary;
 mod converge;
+mod counter;
 mod damage;
 mod demo;
 mod full;
