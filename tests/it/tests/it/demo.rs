@@ -1,13 +1,13 @@
 //! The demo: three real processes, an import, a cut, an outage, a recovery, and at the end the same
 //! export on every device, on notes of different kinds.
 
-use crate::support::{World, binary, export};
+use crate::support::{World, binary, export, shared};
 use serde_json::Value as Json;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
 /// A world with the notes of other programs, where there is one beside the repository.
-const SHARED: &str = "../shared/fixtures/import/obsidian-importer";
+const SHARED: &str = "import/obsidian-importer";
 
 fn top() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap().to_owned()
@@ -57,13 +57,9 @@ async fn the_demo_ends_with_one_export_on_every_device() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_demo_shows_notes_of_other_programs() {
-    let shared = top().join(SHARED);
     for (notes, kind) in [("bear/expected/markdown-samples", "markdown"), ("keep/notes", "keep")] {
-        let notes = shared.join(notes);
-        if notes.is_dir() {
+        if let Some(notes) = shared(&format!("{SHARED}/{notes}")) {
             shows(&notes, kind).await;
-        } else {
-            println!("skipped: there is no {}", notes.display());
         }
     }
 }

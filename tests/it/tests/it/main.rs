@@ -15,6 +15,7 @@ mod converge;
 mod counter;
 mod damage;
 mod demo;
+mod editing_traces;
 mod full;
 mod heard;
 mod index_lost;

@@ -16,6 +16,17 @@ pub use people::{
 pub use small_disk::SmallDisk;
 pub use world::{Node, PATIENCE, World, binary, is_long, until};
 
+/// A file or folder among the fixtures beside the repository. Says so if it is not there.
+pub fn shared(fixture: &str) -> Option<std::path::PathBuf> {
+    let top = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap();
+    let path = top.join("../shared/fixtures").join(fixture);
+    if !path.exists() {
+        println!("skipped: there is no {}", path.display());
+        return None;
+    }
+    Some(path)
+}
+
 /// Random bytes.
 pub fn random<const N: usize>() -> [u8; N] {
     let mut bytes = [0; N];
