@@ -11,6 +11,7 @@ use crate::record::Record;
 use crate::scope::Scope;
 use rhizome_log::{Index, prefix_end};
 use rhizome_schema::{Code, DocPath};
+use rustc_hash::{FxBuildHasher, FxHashSet};
 use std::ops::{Bound, ControlFlow};
 use std::sync::Arc;
 
@@ -164,7 +165,8 @@ impl Documents {
             let path = query.scope.document(key, entry).ok_or_else(wrong)?;
             self.get(index, &path)
         };
-        collect(index, query, keys, query.limit, &found)
+        // A document that is written meanwhile is newer than its entry, and may be met twice.
+        Ok(merged(query, collect(index, query, keys, query.limit, &found)?))
     }
 }
 
@@ -180,10 +182,11 @@ fn step(query: &Query, branch: &Branch, known: &[FieldIndex]) -> Result<Step, Ve
     }
 }
 
-/// Documents of several branches, each once, as one result.
+/// Documents that were found, each once, as one result.
 fn merged(query: &Query, mut docs: Vec<Arc<Doc>>) -> Vec<Arc<Doc>> {
+    let mut paths = FxHashSet::with_capacity_and_hasher(docs.len(), FxBuildHasher);
+    docs.retain(|doc| paths.insert(doc.path.clone()));
     docs.sort_by(|a, b| query.compare(a, b));
-    docs.dedup_by(|a, b| a.path == b.path);
     docs.truncate(query.limit.unwrap_or(usize::MAX));
     docs
 }

@@ -433,3 +433,17 @@ proptest! {
         prop_assert!(documents().check_indexes(&indexed.index).unwrap().is_right());
     }
 }
+
+#[test]
+fn a_document_that_is_written_while_its_index_is_read_comes_once_and_in_its_place() {
+    let replica = Replica::default();
+    write(&replica, 1, &[set("n/1", r#"{"a":1}"#), set("n/2", r#"{"a":2}"#)]);
+    let query = Query::of(collection()).order_by(name("a"), Direction::Ascending);
+    build(&replica, &query);
+    let entries = replica.dump().into_iter().filter(|(key, _)| key[0] == keys::ENTRY);
+    let changes = entries.map(|(key, value)| (key, Some(value))).collect();
+    write(&replica, 2, &[set("n/1", r#"{"a":3}"#)]);
+    // Such a reader meets the entry of before, and the new one.
+    replica.index.write(rhizome_log::WriteBatch { changes }).unwrap();
+    assert_eq!(ids(&documents().query(&replica.index, &query).unwrap()), ["2", "1"]);
+}

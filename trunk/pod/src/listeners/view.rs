@@ -124,6 +124,11 @@ impl View {
                 _ => block_in_place(|| self.load(index).inspect(|_| barrier.wait())),
             };
             *result = Some(listener?);
+            let mut dirty = lock(&self.dirty);
+            if has_limit && matches!(&*dirty, Dirty::Paths(docs) if !docs.is_empty()) {
+                // Documents that moved while they were read may have kept others out.
+                *dirty = Dirty::All;
+            }
         }
         Ok(look(result.as_ref().expect("each round leaves one")))
     }
