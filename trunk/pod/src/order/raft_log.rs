@@ -33,7 +33,10 @@ fn generation_prefix(generation: u64) -> Vec<u8> {
 /// Whether a purge makes a record useless.
 fn is_purged(record: &RaftRecord, purge: &PurgeRecord) -> bool {
     match record {
-        RaftRecord::Entry(record) => record.entry.at.index <= purge.upto.index,
+        // One that was cut off may reach further in the order, and says what was signed there.
+        RaftRecord::Entry(record) => {
+            record.entry.at.index <= purge.upto.index && record.end.i <= purge.end.i
+        }
         // The newest proof counts, and there is one of the purged end or later.
         RaftRecord::Commit(commit) => commit.certificate.seen.i < purge.end.i,
         _ => false,
@@ -51,7 +54,7 @@ fn is_superseded(record: &RaftRecord, purge: &PurgeRecord) -> bool {
 }
 
 /// Removes the rows that no start needs after a purge; a repair does not miss their blocks either.
-/// It ends at the first entry that stays, so it reads little more than it removes.
+/// It ends at the first entry behind the purge, so it reads little more than it removes.
 fn sweep(index: &dyn Index, purge: &PurgeRecord) -> Result<(), IndexError> {
     let mut batch = WriteBatch::default();
     scan_prefix(index, &generation_prefix(purge.generation), false, &mut |key, bytes| {
@@ -59,7 +62,9 @@ fn sweep(index: &dyn Index, purge: &PurgeRecord) -> Result<(), IndexError> {
             Ok(record) if is_purged(&record, purge) || is_superseded(&record, purge) => {
                 batch.remove(key.to_vec());
             }
-            Ok(RaftRecord::Entry(_)) => return ControlFlow::Break(()),
+            Ok(RaftRecord::Entry(record)) if record.entry.at.index > purge.upto.index => {
+                return ControlFlow::Break(());
+            }
             _ => {}
         }
         ControlFlow::Continue(())

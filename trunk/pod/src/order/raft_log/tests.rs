@@ -66,3 +66,13 @@ fn however_long_a_voter_runs_only_its_vote_and_what_follows_the_newest_purge_hav
         assert_eq!(left, vote().chain(proof_and_base).chain(later).collect::<Vec<_>>());
     }
 }
+
+#[test]
+fn an_entry_that_was_cut_off_stays_until_the_order_has_passed_what_it_signed() {
+    let RaftRecord::Entry(mut long) = written_at(1).remove(0) else { panic!("an entry is first") };
+    long.end.i = 100;
+    let long = RaftRecord::Entry(long);
+    let left = |last| left_of(std::iter::once(long.clone()).chain((1..=last).flat_map(written_at)));
+    assert!(left(30).contains(&long));
+    assert_eq!(left(30).len(), left(300).len() + 1);
+}
