@@ -6,6 +6,7 @@
 use super::barrier::Barrier;
 use super::lock;
 use crate::blocking::block_in_place;
+use crate::identity::resilient_index::Gone;
 use rhizome_doc::{AnswerError, Change, Doc, Documents, Listener, Target};
 use rhizome_log::Index;
 use rhizome_schema::DocPath;
@@ -18,7 +19,7 @@ pub(super) const DIRTY_MAX: usize = 4096;
 
 /// How often the index is read for one look while batches that concern the result keep landing.
 /// The last time may show a part of one, which the next look makes whole.
-const READS_MAX: usize = 8;
+const READS_MAX: usize = 4;
 
 /// Which documents may have changed, and what is known of each.
 pub(super) enum Dirty<T = ()> {
@@ -30,7 +31,7 @@ impl<T> Dirty<T> {
     pub(super) fn add(&mut self, path: &DocPath, known: T) {
         match self {
             Self::Paths(paths) if paths.len() < DIRTY_MAX => {
-                drop(paths.insert(path.clone(), known))
+                paths.insert(path.clone(), known);
             }
             _ => *self = Self::All,
         }
@@ -109,50 +110,45 @@ impl View {
     ) -> Result<T, AnswerError> {
         let free = self.result.try_lock().ok();
         let mut result = free.unwrap_or_else(|| block_in_place(|| lock(&self.result)));
-        let has_limit = matches!(&self.target, Target::Query(query) if query.limit.is_some());
         for _ in 0..READS_MAX {
             let dirty = lock(&self.dirty).take();
-            // After an error there is no result, and the next who looks reads everything.
-            let listener = match (result.take(), dirty) {
-                (Some(listener), Dirty::Paths(docs)) if docs.is_empty() || !has_limit => {
-                    *result = Some(self.update(index, listener, docs)?);
-                    break;
-                }
-                (Some(listener), Dirty::Paths(docs)) => block_in_place(|| {
-                    self.update(index, listener, docs).inspect(|_| barrier.wait())
-                }),
-                _ => block_in_place(|| self.load(index).inspect(|_| barrier.wait())),
-            };
-            *result = Some(listener?);
-            let mut dirty = lock(&self.dirty);
-            if has_limit && matches!(&*dirty, Dirty::Paths(docs) if !docs.is_empty()) {
-                // Documents that moved while they were read may have kept others out.
-                *dirty = Dirty::All;
+            if let (Some(listener), Dirty::Paths(docs)) = (&mut *result, dirty)
+                && self.update(listener, docs)
+            {
+                break;
             }
+            // After an error there is no result, and the next who looks reads everything.
+            *result = None;
+            *result = Some(block_in_place(|| self.load(index, barrier))?);
         }
         Ok(look(result.as_ref().expect("each round leaves one")))
     }
 
-    fn load(&self, index: &dyn Index) -> Result<Listener, AnswerError> {
+    /// Reads the result. What landed meanwhile is dirty by the time this returns.
+    fn load(&self, index: &dyn Index, barrier: &Barrier) -> Result<Listener, AnswerError> {
         let (listener, _) = Listener::open(&self.documents, index, self.target.clone())?;
         self.note(|unseen| *unseen = Dirty::All);
+        barrier.wait();
+        let has_limit = matches!(&self.target, Target::Query(query) if query.limit.is_some());
+        let mut dirty = lock(&self.dirty);
+        if has_limit && matches!(&*dirty, Dirty::Paths(docs) if !docs.is_empty()) {
+            // Documents that moved while they were read may have kept others out.
+            *dirty = Dirty::All;
+        }
         Ok(listener)
     }
 
-    fn update(
-        &self,
-        index: &dyn Index,
-        mut listener: Listener,
-        docs: HashMap<DocPath, Option<Arc<Doc>>>,
-    ) -> Result<Listener, AnswerError> {
+    /// Takes changed documents in. `false`: others may move up, which only the index knows.
+    fn update(&self, listener: &mut Listener, docs: HashMap<DocPath, Option<Arc<Doc>>>) -> bool {
         let change = |(path, after)| Change { path, before: None, after };
         let changes: Vec<Change> = docs.into_iter().map(change).collect();
-        if let Some(snapshot) = listener.update(&self.documents, index, &changes)? {
-            self.note(|unseen| {
-                snapshot.changes.iter().for_each(|one| unseen.add(&one.doc.path, ()))
-            });
+        let Ok(news) = listener.update(&self.documents, &Gone::default(), &changes) else {
+            return false;
+        };
+        if let Some(news) = news {
+            self.note(|unseen| news.changes.iter().for_each(|one| unseen.add(&one.doc.path, ())));
         }
-        Ok(listener)
+        true
     }
 
     fn note(&self, note: impl Fn(&mut Dirty)) {
