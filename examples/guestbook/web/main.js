@@ -2,7 +2,6 @@
 
 import { initializeApp } from 'firebase/app';
 import {
-  addDoc,
   collection,
   doc,
   getFirestore,
@@ -12,7 +11,7 @@ import {
   orderBy,
   query,
   serverTimestamp,
-  setDoc,
+  writeBatch,
 } from 'firebase/firestore';
 
 const db = getFirestore(initializeApp({ projectId: 'guestbook' }));
@@ -24,8 +23,10 @@ form.addEventListener('submit', async (event) => {
   event.preventDefault();
   const { name, text } = Object.fromEntries(new FormData(form));
   form.reset();
-  await addDoc(greetings, { name, text, at: serverTimestamp() });
-  await setDoc(totals, { count: increment(1) }, { merge: true });
+  await writeBatch(db)
+    .set(doc(greetings), { name, text, at: serverTimestamp() })
+    .set(totals, { count: increment(1) }, { merge: true })
+    .commit();
 });
 
 onSnapshot(totals, (snapshot) => {

@@ -140,7 +140,7 @@ export class Pod {
 
   /** A program that only listens goes on while nobody is reached: there is more to hear later. */
   get #isAwaited() {
-    return this.#listeners.size + this.#standings.size > 0;
+    return this.#listeners.size > 0 || [...this.#standings].some(({ keepsAlive }) => keepsAlive);
   }
 
   #awaitOthers() {
@@ -156,6 +156,7 @@ export class Pod {
     this.#replica = undefined;
     this.#listeners.clear();
     this.#standings.clear();
+    for (const answer of this.#awaits.values()) answer(NOT_CONFIRMED);
     for (const connection of this.#connections.values()) connection.close();
     replica?.free();
     if (replica) this.#disk.close();
@@ -195,8 +196,8 @@ export class Pod {
   }
 
   /** Calls `hear` with how this device stands, now and after each change; returns what ends it. */
-  watchStanding(hear) {
-    const listener = { hear, last: undefined };
+  watchStanding(hear, keepsAlive = true) {
+    const listener = { hear, keepsAlive, last: undefined };
     this.#standings.add(listener);
     this.#awaitOthers();
     this.#tellStandings();

@@ -66,6 +66,11 @@ export class Rhizome {
     return this.#seat.watchStanding(listener);
   }
 
+  /** @private The same for who may not want Node to go on running for it. */
+  _watchStatus(listener, keepsAlive) {
+    return this.#seat.watchStanding(listener, keepsAlive);
+  }
+
   /** @private Has connections to others, or none until it is told otherwise. */
   async _setOnline(isOnline) {
     await this.#seat.setOnline(isOnline);

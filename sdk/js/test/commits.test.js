@@ -12,7 +12,7 @@ function commitsAt(status, barrier) {
     queueMicrotask(() => hear(status));
     return () => {};
   };
-  return new Commits(new Standing({ watchStatus }), barrier);
+  return new Commits(new Standing({ _watchStatus: watchStatus }), barrier);
 }
 
 test('writes share a barrier that begins after them, and one that fails is tried again', async () => {

@@ -294,6 +294,16 @@ test('a program that waits for a confirmation outlives the pod', { skip }, async
   assert.deepEqual(await ended, [0, null]);
 });
 
+test('a program that waits for its disk alone ends though a server timestamp is pending', { skip }, async (t) => {
+  const { pod, folder } = await behind(t);
+  await pod.stop();
+  const source = `import * as firestore from '${new URL('../src/firestore/index.js', import.meta.url)}';
+    const settings = { localCache: firestore.persistentLocalCache({ folder: '${folder}' }), writeAck: 'local' };
+    const db = firestore.initializeFirestore({ options: { projectId: 'behind' } }, settings);
+    await firestore.setDoc(firestore.doc(db, 'notes/own'), { at: firestore.serverTimestamp() });`;
+  assert.deepEqual(await run(t, folder, '--input-type=module', '--eval', source).ended, [0, null]);
+});
+
 test('a program that only listens outlives the pod, not its last listener', { skip }, async (t) => {
   const { pod, folder, put } = await behind(t);
   await put('orders/1', 1);

@@ -5,16 +5,20 @@ import { FirestoreError } from './error.js';
 /** After so many milliseconds a device that never stops writing, and so never settles, asks with a barrier. */
 const BARRIER_AFTER_MS = 500;
 
+/** Each barrier is an event that stays. While they fail, the time doubles up to this. */
+const BARRIER_AFTER_MS_MAX = 3_600_000;
+
 /** Waits in rounds, each for all that was written before it began. */
 export class Commits {
   #standing;
   #barrier;
+  #keepsAlive;
   #current = Promise.resolve();
   #next;
 
-  /** `barrier()` resolves once all that was written before it is committed. */
-  constructor(standing, barrier) {
-    [this.#standing, this.#barrier] = [standing, barrier];
+  /** `barrier()` resolves once all that was written before it is committed. `keepsAlive`: Node does not end meanwhile. */
+  constructor(standing, barrier, keepsAlive = true) {
+    [this.#standing, this.#barrier, this.#keepsAlive] = [standing, barrier, keepsAlive];
   }
 
   /** Resolves once all that was written so far is committed. */
@@ -28,9 +32,10 @@ export class Commits {
 
   async #round() {
     const isOver = ({ settled, removed }) => settled || removed;
-    for (;;) {
-      await this.#standing.until((status) => status.connected || isOver(status));
-      const status = await this.#standing.until(isOver, BARRIER_AFTER_MS);
+    const until = (isSo, ms) => this.#standing.until(isSo, ms, this.#keepsAlive);
+    for (let ms = BARRIER_AFTER_MS; ; ms = Math.min(2 * ms, BARRIER_AFTER_MS_MAX)) {
+      await until((status) => status.connected || isOver(status));
+      const status = await until(isOver, ms);
       if (status?.removed) throw new FirestoreError('permission-denied', 'This device was removed.');
       if (status || (await this.#barrier().then(() => true, () => false))) return;
     }

@@ -78,7 +78,7 @@ export class Firestore {
     if (!this._living.#pod) {
       this.#pod = share(this._storage, this).then((pod) => {
         this.#standing = new Standing(pod);
-        this.#commits = new Commits(this.#standing, async () => this._barrier());
+        this.#commits = new Commits(this.#standing, async () => this._barrier(), this._settings.writeAck !== 'local');
         return pod;
       });
       this.#pod.catch(() => (this.#pod = undefined));

@@ -66,7 +66,7 @@ export class Standing {
   }
 
   /** Resolves with the status once it is so, or with nothing once that took too long. */
-  until(isSo, withinMs) {
+  until(isSo, withinMs, keepsAlive = true) {
     if (this.#ended) return Promise.reject(this.#ended);
     return new Promise((resolve, reject) => {
       const end = (error, status) => {
@@ -77,7 +77,8 @@ export class Standing {
         else resolve(status);
       };
       const timer = withinMs && setTimeout(end, withinMs);
-      const stop = this.#pod.watchStatus((status) => isSo(status) && end(undefined, status));
+      if (!keepsAlive) timer?.unref?.();
+      const stop = this.#pod._watchStatus((status) => isSo(status) && end(undefined, status), keepsAlive);
       this.#waiting.add(end);
     });
   }
