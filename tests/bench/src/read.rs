@@ -1,4 +1,4 @@
-//! Documents at several sizes: reading, queries, counting, writing, listeners, and what a pod takes.
+//! Documents at several sizes: reading, queries, counting, writing, listeners, memory and disk.
 //!
 //! By the SDK, on a pod of its own for each size. Answers should take as long among a million
 //! documents as among a thousand.

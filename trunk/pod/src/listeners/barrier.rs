@@ -1,6 +1,6 @@
 //! The moment between a batch's write to the index and its changes reaching the views.
 //!
-//! Who reads the index meanwhile may see any part of that batch. So it waits here afterwards, mostly
+//! Who reads the index meanwhile may see any part of that batch. It waits here afterwards, mostly
 //! for microseconds; then the changes that make the batch whole are there.
 
 use super::lock;
