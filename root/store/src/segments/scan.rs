@@ -290,6 +290,10 @@ impl One<'_, '_> {
             let mark = Mark { offset: end, ..self.start };
             let (bytes, kind) = (offset - end, DamageKind::Missing);
             self.report.add(Damage { mark, bytes, cid: None, kind });
+            // Nothing can be written behind a part of a header.
+            if (1..car::HEADER.len() as u64).contains(&end) {
+                return Ok(Tail::Bad { offset: 0, cid: None, searched: true });
+            }
             return Ok(Tail::Whole);
         }
         if offset == 0 && self.window.at(0, car::HEADER.len())?.starts_with(&car::HEADER) {

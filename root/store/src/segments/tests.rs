@@ -174,6 +174,20 @@ fn a_scan_from_a_mark_visits_what_came_after_it() {
 }
 
 #[test]
+fn a_segment_that_is_cut_inside_its_header_before_a_mark_is_reported_and_written_on() {
+    for cut in 0..=car::HEADER.len() as u64 {
+        let (disk, mut random) = (Arc::new(MemoryDisk::default()), Random(3));
+        let (mut segments, _, _) = open(disk.clone(), LARGE, None);
+        fill(&mut segments, &mut random, 5);
+        disk.truncate(&car::segment_name(1), cut).unwrap();
+        let (mut segments, report, _) = open(disk.clone(), LARGE, Some(segments.end()));
+        assert_eq!(report.damages_count, 1, "cut at {cut}");
+        let later = fill(&mut segments, &mut random, 5);
+        assert_eq!(open(disk, LARGE, None).2, later, "cut at {cut}");
+    }
+}
+
+#[test]
 fn a_mark_reads_back_with_its_generation() {
     for generation in [0, 1, u32::MAX] {
         let mark = Mark { generation, segment: 7, offset: 1 << 40 };
