@@ -17,6 +17,22 @@ pub struct IndexError {
     pub what: String,
 }
 
+impl IndexError {
+    const EXPIRED: &str = "too much was written while it was read; ask again";
+
+    /// The moment that somebody reads is not kept any more. Nothing is wrong with the index.
+    #[must_use]
+    pub fn expired() -> Self {
+        Self { what: Self::EXPIRED.to_owned() }
+    }
+
+    /// Whether it is [`IndexError::expired`].
+    #[must_use]
+    pub fn is_expired(&self) -> bool {
+        self.what == Self::EXPIRED
+    }
+}
+
 /// Changes that become visible together or not at all.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct WriteBatch {

@@ -1,20 +1,24 @@
-//! Indexes on disk: sled, pages of rows in it, a buffer in front of it, and many indexes in one.
+//! Indexes on disk: pages of rows in sled, a log of large values, a buffer, many indexes in one.
 //!
 //! All of them pass one suite with `rhizome_log::MemoryIndex`. What the keys mean is left to the
 //! crates above; building an index again from the segments, to the replica.
 
 mod buffered;
+mod earlier_version;
 mod intent;
-mod keys;
 mod page;
 mod pages;
+mod point_in_time;
 mod prefix;
 mod rewrite;
 mod sled;
-mod unpaged;
+mod value;
+mod value_log;
 
-pub use self::sled::{RowLayout, SledConfig, SledIndex};
+pub use self::sled::{SledConfig, SledIndex};
 pub use buffered::{BufferedIndex, PENDING_BYTES_MAX};
+pub use earlier_version::Carry;
+pub use point_in_time::{PointInTime, Readers, UNDO_BYTES_MAX};
 pub use prefix::PrefixIndex;
 
 use rhizome_log::{Index, IndexError, MemoryIndex, WriteBatch};

@@ -35,7 +35,8 @@ pub use disk::{FileDisk, is_short_of_room};
 pub use format::{FolderError, STORE_VERSION, StoreFolder};
 #[cfg(not(target_family = "wasm"))]
 pub use index::{
-    BufferedIndex, FlushIndex, PENDING_BYTES_MAX, PrefixIndex, RowLayout, SledConfig, SledIndex,
+    BufferedIndex, Carry, FlushIndex, PENDING_BYTES_MAX, PointInTime, PrefixIndex, Readers,
+    SledConfig, SledIndex, UNDO_BYTES_MAX,
 };
 #[cfg(not(target_family = "wasm"))]
 pub use platform::{LockError, sync_folder};

@@ -20,6 +20,10 @@ const RESERVE_BYTES: u64 = 2 * crate::PENDING_BYTES_MAX as u64;
 /// On a small disk the reserve is this part of it, or there would be nothing left to write.
 const RESERVE_PART: u64 = 16;
 
+/// The largest hole that is filled with zeros. A larger one is made for a large write, too few of
+/// which would fit behind it to pay for that.
+const FILLED_BYTES_MAX: u64 = 40 << 10;
+
 /// A [`Disk`] of real files in a real folder. It is full a little before the disk is.
 #[derive(Debug)]
 pub struct FileDisk {
@@ -65,6 +69,11 @@ impl FileDisk {
         Ok(Self { folder: folder.to_owned(), files: Mutex::default(), reserve_bytes })
     }
 
+    /// The same for files of the index, which may use the room that others leave for it.
+    pub(crate) fn open_for_index(folder: &Path) -> io::Result<Self> {
+        Ok(Self { reserve_bytes: 0, ..Self::open(folder)? })
+    }
+
     fn check_room(&self, bytes: usize) -> io::Result<()> {
         let free = platform::free_bytes(&self.folder)?;
         if free >= self.reserve_bytes.saturating_add(bytes as u64) {
@@ -73,6 +82,16 @@ impl FileDisk {
         let (free, kept) = (free >> 10, self.reserve_bytes >> 10);
         let what = format!("{free} KiB are free, and {kept} KiB are kept for the index");
         Err(io::Error::new(io::ErrorKind::StorageFull, what))
+    }
+
+    /// Gives a small hole its blocks. Otherwise it gets them as it is written, and every few syncs
+    /// have to note that as well: a fifth of their time on ext4.
+    fn fill_hole(&self, file: &File, offset: u64, bytes: u64) -> io::Result<()> {
+        if bytes > FILLED_BYTES_MAX {
+            return Ok(());
+        }
+        self.check_room(bytes as usize)?;
+        platform::write_at(file, offset, &vec![0; bytes as usize])
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -133,10 +152,13 @@ impl Disk for FileDisk {
     fn preallocate(&self, name: &str, len: u64) -> io::Result<()> {
         let opened = self.file(name)?;
         let end = opened.len()?;
-        if opened.file.metadata()?.len() < len {
+        let found = opened.file.metadata()?.len();
+        if found < len {
             opened.file.set_len(len)?;
         }
         self.ends_at(name, Some(end));
+        // Where this fails the hole stays, and reads the same.
+        let _ = self.fill_hole(&opened.file, found, len.saturating_sub(found));
         Ok(())
     }
 

@@ -2,8 +2,8 @@
 //!
 //! Recent changes lie in layers, which are ordered maps: the top one takes batches and is closed
 //! when it is large enough; a thread of its own writes the closed ones to the index below, oldest
-//! first, each as one batch. Reads look at the layers from the top down, then at the index. A layer
-//! is a union of whole batches, so that a crash loses a tail of whole batches.
+//! first, a few as one batch. Reads look at the layers from the top down, then at the index. A
+//! layer is a union of whole batches, so that a crash loses a tail of whole batches.
 
 use super::FlushIndex;
 use rhizome_log::{Index, IndexError, Visit, WriteBatch, is_empty_range};
@@ -22,6 +22,10 @@ pub const PENDING_BYTES_MAX: usize = 16 << 20;
 /// From how many bytes on a layer is closed. A reader looks at each layer, so there should be few;
 /// and what comes and goes within one, such as a pending event, never reaches the index below.
 const LAYER_BYTES_MAX: usize = 1 << 20;
+
+/// Most layers that are written as one batch when several wait: rows that lie all over the index
+/// then share more pages. More would keep writers waiting longer when the buffer is full.
+const LAYERS_AT_ONCE_MAX: usize = 4;
 
 /// The largest layer that a writer copies because a scan holds on to it; a larger one is closed.
 const COPIED_BYTES_MAX: usize = 256 << 10;
@@ -208,24 +212,26 @@ impl Shared {
         }
     }
 
-    /// Writes the oldest layer to the index below and drops it; returns its size.
+    /// Writes the oldest layers to the index below and drops them; returns their size.
     fn write_oldest(&self) -> Result<usize, IndexError> {
-        let oldest = {
+        let oldest: Vec<(Arc<Map>, usize)> = {
             let layers = self.layers.read().unwrap_or_else(PoisonError::into_inner);
-            layers.closed.front().map(|(map, bytes)| (Arc::clone(map), *bytes))
+            layers.closed.iter().take(LAYERS_AT_ONCE_MAX).cloned().collect()
         };
-        let (map, bytes) = oldest.expect("closed bytes lie in a closed layer");
-        self.write_below(&map)?;
-        self.layers_mut().closed.pop_front();
-        Ok(bytes)
+        let maps = oldest.iter().rev().map(|(map, _)| map.iter().peekable());
+        let mut ours = Ours { maps: maps.collect() };
+        self.write_below(
+            &std::iter::from_fn(|| ours.next_if(false, |_| true)).collect::<Vec<_>>(),
+        )?;
+        self.layers_mut().closed.drain(..oldest.len());
+        Ok(oldest.iter().map(|(_, bytes)| bytes).sum())
     }
 
-    fn write_below(&self, map: &Map) -> Result<(), IndexError> {
+    fn write_below(&self, changes: &[super::Change<'_>]) -> Result<(), IndexError> {
         let started = Instant::now();
-        let changes: Vec<_> = map.iter().map(|(key, value)| (&key[..], value.as_deref())).collect();
-        self.below.write_hidden(&changes)?;
+        self.below.write_hidden(changes)?;
         metrics::histogram!("rhizome_index_drain_seconds").record(started.elapsed());
-        metrics::counter!("rhizome_index_drained_keys_total").increment(map.len() as u64);
+        metrics::counter!("rhizome_index_drained_keys_total").increment(changes.len() as u64);
         Ok(())
     }
 }

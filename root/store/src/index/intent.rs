@@ -15,9 +15,6 @@ use rhizome_block::{decode_own, encode};
 use rhizome_log::IndexError;
 use serde_bytes::{ByteBuf, Bytes};
 
-/// Name of the tree that holds the chunks; it is of the version of the rows.
-pub(super) const INTENTS: &[u8] = b"intent-5";
-
 /// Bytes of a chunk. sled keeps some sixteen in a node, and gives nodes beyond 128 KiB files of
 /// their own.
 const CHUNK_BYTES: usize = 4 << 10;
@@ -37,9 +34,8 @@ pub(super) struct Intents {
 type Intent<B> = [Vec<(B, Option<B>)>; 2];
 
 impl Intents {
-    /// The intents of `database`. One that was not finished is applied to `pages` now.
-    pub(super) fn open(database: &sled::Db, pages: &Pages) -> Result<Self, IndexError> {
-        let tree = database.open_tree(INTENTS).map_err(|error| index_error(&error))?;
+    /// The intents in `tree`. One that was not finished is applied to `pages` now.
+    pub(super) fn open(tree: sled::Tree, pages: &Pages) -> Result<Self, IndexError> {
         let intents = Self { tree };
         if intents.tree.contains_key(FIRST).map_err(|error| index_error(&error))? {
             intents.finish(pages)?;
@@ -60,7 +56,7 @@ impl Intents {
         let physical = physical.iter().map(as_change);
         pages.write_in_turn(physical.map(|(key, value)| (key.to_vec(), value.map(Into::into))))?;
         let rows: Vec<_> = rows.iter().map(as_change).collect();
-        pages.write_in_turn(Rewrite::of(pages, &rows)?.into_writes())
+        pages.write_in_turn(Rewrite::of(pages, &rows, &mut |_| {})?.into_writes())
     }
 
     /// Writes pages: all or none, after a crash too, though readers see it half done meanwhile.

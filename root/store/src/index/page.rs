@@ -26,6 +26,8 @@ pub(super) type Row<'a> = (&'a [u8], &'a [u8]);
 pub(super) struct Page {
     name: IVec,
     bytes: IVec,
+    /// How many rows it has.
+    count: usize,
 }
 
 impl Page {
@@ -36,7 +38,7 @@ impl Page {
         if count == 0 || count % 2 == 1 || !parts.0.is_empty() {
             return Err(IndexError { what: "a page of rows is malformed".to_owned() });
         }
-        Ok(Self { name, bytes })
+        Ok(Self { name, bytes, count: count / 2 - 1 })
     }
 
     /// The lowest key of its range.
@@ -63,8 +65,9 @@ impl Page {
 
     /// Its rows, ascending. Their keys are put together in `keys`.
     pub(super) fn rows<'a>(&'a self, keys: &'a mut Vec<u8>) -> Vec<Row<'a>> {
-        let (prefix, rows) = self.packed();
-        let mut rows: Vec<Row<'a>> = rows.collect();
+        let (prefix, packed) = self.packed();
+        let mut rows: Vec<Row<'a>> = Vec::with_capacity(self.count);
+        rows.extend(packed);
         keys.clear();
         keys.reserve(rows.iter().map(|(suffix, _)| prefix.len() + suffix.len()).sum());
         for (suffix, _) in &rows {
@@ -129,11 +132,14 @@ fn encode(start: &[u8], rows: &[Row<'_>]) -> Vec<u8> {
     let rows = rows.iter().flat_map(|(key, value)| [&key[prefix.len()..], value]);
     let parts = [start, prefix].into_iter().chain(rows);
     let mut bytes = Vec::with_capacity(parts.clone().map(|part| part.len() + 2).sum());
-    for part in parts {
-        leb128::write::unsigned(&mut bytes, part.len() as u64).expect("memory takes bytes");
-        bytes.extend_from_slice(part);
-    }
+    parts.for_each(|part| put_part(&mut bytes, part));
     bytes
+}
+
+/// Adds a string of bytes behind its length.
+pub(super) fn put_part(bytes: &mut Vec<u8>, part: &[u8]) {
+    leb128::write::unsigned(bytes, part.len() as u64).expect("memory takes bytes");
+    bytes.extend_from_slice(part);
 }
 
 /// With how many bytes two keys begin alike.
@@ -142,15 +148,20 @@ fn shared(one: &[u8], other: &[u8]) -> usize {
 }
 
 /// Strings of bytes, each behind its length, as far as they are whole.
-struct Parts<'a>(&'a [u8]);
+pub(super) struct Parts<'a>(pub &'a [u8]);
 
 impl<'a> Iterator for Parts<'a> {
     type Item = &'a [u8];
 
     #[inline]
     fn next(&mut self) -> Option<&'a [u8]> {
-        let mut rest = self.0;
-        let length = usize::try_from(leb128::read::unsigned(&mut rest).ok()?).ok()?;
+        let (&first, mut rest) = self.0.split_first()?;
+        let mut length = usize::from(first);
+        // Nearly all lengths take one byte, and a page is gone through for every row that is read.
+        if first >= 0x80 {
+            rest = self.0;
+            length = usize::try_from(leb128::read::unsigned(&mut rest).ok()?).ok()?;
+        }
         let (part, rest) = rest.split_at_checked(length)?;
         self.0 = rest;
         Some(part)

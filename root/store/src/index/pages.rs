@@ -1,7 +1,7 @@
 //! The pages in a tree of sled: finding the one of a key, and walking from one to the next.
 //!
-//! Pages are only ever sought forwards, so their names need no care of `keys`. What a batch makes
-//! of them is left to `rewrite`.
+//! Pages are only ever sought forwards: sled 0.34 panics where it walks back over keys with four
+//! bytes 255 in a row. What a batch makes of them is left to `rewrite`.
 
 use super::Range;
 use super::page::{Page, Row, name_of, paginate};

@@ -22,8 +22,13 @@ pub(super) struct Rewrite<'a> {
 }
 
 impl<'a> Rewrite<'a> {
-    /// Of ascending changes, one a key. Nobody else may write until it is written.
-    pub(super) fn of(pages: &Pages, mut changes: &[Change<'a>]) -> Result<Self, IndexError> {
+    /// Of ascending changes, one a key; `dropped` hears each value that they replace or remove.
+    /// Nobody else may write until it is written.
+    pub(super) fn of(
+        pages: &Pages,
+        mut changes: &[Change<'a>],
+        dropped: &mut dyn FnMut(&[u8]),
+    ) -> Result<Self, IndexError> {
         let mut rewrite = Self::default();
         let (mut keys, mut emptied) = (Vec::new(), Vec::<Page>::new());
         loop {
@@ -36,7 +41,7 @@ impl<'a> Rewrite<'a> {
             let (here, rest) = changes.split_at(changes.iter().take_while(is_here).count());
             changes = rest;
             let before = page.rows(&mut keys);
-            let after = changed(&before, here);
+            let after = changed(&before, here, dropped);
             if after.is_empty() && page.end().is_some() {
                 emptied.push(page);
             } else if after != before || !emptied.is_empty() {
@@ -71,12 +76,18 @@ impl<'a> Rewrite<'a> {
     }
 }
 
-fn changed<'a>(rows: &[Row<'a>], changes: &[Change<'a>]) -> Vec<Row<'a>> {
+fn changed<'a>(
+    rows: &[Row<'a>],
+    changes: &[Change<'a>],
+    dropped: &mut dyn FnMut(&[u8]),
+) -> Vec<Row<'a>> {
     let mut after = Vec::with_capacity(rows.len() + changes.len());
     let mut rows = rows.iter().copied().peekable();
     for &(key, value) in changes {
         after.extend(std::iter::from_fn(|| rows.next_if(|(old, _)| *old < key)));
-        rows.next_if(|(old, _)| *old == key);
+        if let Some((_, old)) = rows.next_if(|(old, _)| *old == key) {
+            dropped(old);
+        }
         after.extend(value.map(|value| (key, value)));
     }
     after.extend(rows);

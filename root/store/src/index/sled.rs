@@ -1,20 +1,23 @@
-//! The index in sled, as one tree: small rows in pages, large ones each by itself.
+//! The index in sled: rows in pages, and their large values in a log beside it.
 //!
 //! sled orders its writes but does not make them durable (its flush is no fsync), which suits an
 //! index that may lose its tail. Being able to build it again is left to the segments.
 
-use super::intent::{INTENT_KEYS_MIN, INTENTS, Intents};
+use super::earlier_version::{self, Carry};
+use super::intent::{INTENT_KEYS_MIN, Intents};
 use super::pages::Pages;
 use super::rewrite::Rewrite;
-use super::unpaged::{self, Unpaged};
-use super::{Change, FlushIndex, keys};
+use super::value::{INLINE_BYTES_MAX, Pointer, Value};
+use super::value_log::{Manifest, ValueLog, refused};
+use super::{Change, FlushIndex};
+use crate::{Disk, FileDisk};
 use rhizome_log::{Index, IndexError, Visit, WriteBatch, is_empty_range};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::{Bound, ControlFlow};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 /// How long a folder may stay locked by a database of this process that was dropped: its threads
@@ -29,8 +32,9 @@ const LOCKED_PAUSE: Duration = Duration::from_millis(10);
 #[serde(default, deny_unknown_fields)]
 pub struct SledConfig {
     /// Most bytes of pages kept in memory; only what was read is there. Too low and every query
-    /// reads the disk, the nodes above the rows included: a million documents have some 50 MB of
-    /// them. Too high and a pod that was asked for everything takes what a phone has not got.
+    /// reads the disk: the names of a million documents take some 20 MB, and so does each index of
+    /// their fields. Too high and a pod that was asked for everything takes what a phone has not
+    /// got.
     pub cache_bytes: u64,
     /// How often pages are written down, in milliseconds. Too low and an idle disk never sleeps;
     /// too high and more of the segments is read again after a crash.
@@ -43,23 +47,16 @@ impl Default for SledConfig {
     }
 }
 
-/// What whoever writes the rows knows of them.
-#[derive(Clone, Copy, Debug)]
-pub struct RowLayout {
-    /// The first byte of the keys of large rows, which share no pages. It is part of the format:
-    /// with another one, rows that were written before are not found.
-    pub unpaged_space: Option<u8>,
-    /// The value with which a key and value of the version before is carried over, if it is: few
-    /// say what the segments do not.
-    pub carried: fn(&[u8], &[u8]) -> Option<Vec<u8>>,
-}
+/// The trees of rows and of intents. Their names are their version: rows of another one are not
+/// seen, so the index is built again.
+const TREE: &[u8] = b"rows-6";
+const INTENTS: &[u8] = b"intent-6";
 
-/// The tree of the version before, in which rows that are carried over each have a key.
-const TREE_BEFORE: &[u8] = b"rows-4";
+/// The key of the value log's manifest, before all pages.
+const MANIFEST: [u8; 1] = [0];
 
-/// The tree of the rows. Its name is their version: rows of another one are not seen, so the index
-/// is built again.
-const TREE: &[u8] = b"rows-5";
+/// The folder of the value log, within sled's.
+const VALUES_FOLDER: &str = "values";
 
 /// How the name of a snapshot ends until sled has written it.
 const UNFINISHED: &str = ".generating";
@@ -68,65 +65,135 @@ const UNFINISHED: &str = ".generating";
 pub struct SledIndex {
     database: sled::Db,
     pages: Pages,
-    unpaged: Unpaged,
+    values: ValueLog,
     /// Locked while pages are read, changed and written.
-    intents: Mutex<Intents>,
+    writer: Mutex<Writer>,
+}
+
+struct Writer {
+    intents: Intents,
+    manifest: Manifest,
+}
+
+/// Whether readers may find a write half done.
+#[derive(Clone, Copy, Eq, PartialEq)]
+enum Visibility {
+    Atomic,
+    Gradual,
 }
 
 impl SledIndex {
     /// Opens the index in `folder`, or begins one. An index that cannot be opened is to be wiped
     /// and built again.
-    #[tracing::instrument(level = "debug")]
-    pub fn open(folder: &Path, config: &SledConfig, layout: RowLayout) -> Result<Self, IndexError> {
-        let sled = sled::Config::default()
-            .path(folder)
-            .cache_capacity(config.cache_bytes)
-            .flush_every_ms(Some(config.flush_every_ms))
-            .mode(sled::Mode::HighThroughput);
-        let since = Instant::now();
-        let mut tidied = false;
-        loop {
-            // sled trusts what it reads more than a damaged disk deserves.
-            let opened = catch_unwind(AssertUnwindSafe(|| sled.open()));
-            match opened {
-                Ok(Ok(database)) => {
-                    return Self::over(database, layout);
-                }
-                Ok(Err(error)) if is_locked(&error) && since.elapsed() < LOCKED_WAIT => {
-                    std::thread::sleep(LOCKED_PAUSE);
-                }
-                Ok(Err(error)) if is_locked(&error) => return Err(index_error(&error)),
-                // Nobody else uses the folder. On a full disk the next snapshot ends as this did.
-                _ if !tidied && remove_unfinished_snapshots(folder) => tidied = true,
-                Ok(Err(error)) => return Err(index_error(&error)),
-                Err(_) => {
-                    return Err(IndexError { what: "sled panicked while opening it".to_owned() });
-                }
-            }
-        }
+    #[tracing::instrument(level = "debug", skip(carry))]
+    pub fn open(folder: &Path, config: &SledConfig, carry: Carry) -> Result<Self, IndexError> {
+        let database = open_database(folder, config)?;
+        let values = FileDisk::open_for_index(&folder.join(VALUES_FOLDER)).map_err(refused)?;
+        Self::over(database, Arc::new(values), carry)
     }
 
-    fn over(database: sled::Db, layout: RowLayout) -> Result<Self, IndexError> {
-        let tree = database.open_tree(TREE).map_err(|error| index_error(&error))?;
-        let unpaged = Unpaged::new(tree.clone(), layout.unpaged_space);
-        let pages = Pages::open(tree)?;
-        let intents = Mutex::new(Intents::open(&database, &pages)?);
-        let index = Self { database, pages, unpaged, intents };
-        let carried = carried(&index.database, layout).map_err(|error| index_error(&error))?;
+    pub(super) fn over(
+        database: sled::Db,
+        values: Arc<dyn Disk>,
+        carry: Carry,
+    ) -> Result<Self, IndexError> {
+        let tree = |name| database.open_tree(name).map_err(|error| index_error(&error));
+        let pages = Pages::open(tree(TREE)?)?;
+        let intents = Intents::open(tree(INTENTS)?, &pages)?;
+        let manifest = tree(TREE)?.get(MANIFEST).map_err(|error| index_error(&error))?;
+        let manifest = manifest.map_or(Ok(Manifest::default()), |bytes| Manifest::read(&bytes))?;
+        let values = ValueLog::open(values, &manifest)?;
+        let carried = earlier_version::carried(&database, carry)?;
+        let writer = Mutex::new(Writer { intents, manifest });
+        let index = Self { database, pages, values, writer };
         if !carried.is_empty() {
             index.write(carried)?;
         }
-        forget_others(&index.database).map_err(|error| index_error(&error))?;
+        earlier_version::forget(&index.database, [TREE, INTENTS])
+            .map_err(|error| index_error(&error))?;
         Ok(index)
     }
 
-    /// What ascending changes come to in sled.
-    fn rewrite<'a>(&self, changes: &[Change<'a>]) -> Result<Rewrite<'a>, IndexError> {
-        let (alone, paged): (Vec<_>, Vec<_>) =
-            changes.iter().partition(|(key, _)| self.unpaged.holds(key));
-        let mut rewrite = Rewrite::of(&self.pages, &paged)?;
-        rewrite.physical.extend(alone.into_iter().map(unpaged::write_of));
-        Ok(rewrite)
+    /// Applies ascending changes, then collects the garbage of one file if that pays.
+    fn change(&self, changes: &[Change<'_>], visibility: Visibility) -> Result<(), IndexError> {
+        let mut writer = self.writer();
+        self.apply(&mut writer, changes, visibility)?;
+        let Some(file) = writer.manifest.wasteful() else { return Ok(()) };
+        let mut buffer = Vec::new();
+        let mut records = self.values.records(file, &mut buffer)?;
+        records.sort_unstable_by_key(|(_, (key, _))| *key);
+        let mut live = Vec::new();
+        for (pointer, (key, value)) in records {
+            if self.pointer(key)? == Some(pointer) {
+                live.push((key, Some(value)));
+            }
+        }
+        metrics::counter!("rhizome_index_collections_total").increment(1);
+        self.apply(&mut writer, &live, Visibility::Gradual)
+    }
+
+    fn apply(
+        &self,
+        writer: &mut Writer,
+        changes: &[Change<'_>],
+        visibility: Visibility,
+    ) -> Result<(), IndexError> {
+        let mut manifest = writer.manifest.clone();
+        let values = self.separate(&mut manifest, changes)?;
+        let rows = changes.iter().zip(&values).map(|((key, _), value)| (*key, value.as_deref()));
+        let mut rewrite = Rewrite::of(&self.pages, &rows.collect::<Vec<_>>(), &mut |old| {
+            if let Ok(Value::Pointer(pointer)) = Value::read(old) {
+                manifest.release(pointer);
+            }
+        })?;
+        let empty = manifest.take_empty();
+        if manifest != writer.manifest {
+            rewrite.physical.push((MANIFEST.to_vec(), Some(manifest.to_bytes().into())));
+        }
+        if visibility == Visibility::Atomic || rewrite.len() < INTENT_KEYS_MIN {
+            self.pages.write_at_once(rewrite.into_writes())?;
+        } else {
+            writer.intents.carry_out(&self.pages, rewrite)?;
+        }
+        writer.manifest = manifest;
+        if !empty.is_empty() {
+            // Otherwise sled might come back from a crash with pages that point there.
+            self.flush()?;
+        }
+        empty.into_iter().try_for_each(|file| self.values.remove(file))
+    }
+
+    /// Appends the large values to the log; returns what pages are to hold for each change.
+    fn separate(
+        &self,
+        manifest: &mut Manifest,
+        changes: &[Change<'_>],
+    ) -> Result<Vec<Option<Vec<u8>>>, IndexError> {
+        let is_large = |value: &&[u8]| value.len() > INLINE_BYTES_MAX;
+        let large = changes.iter().filter_map(|(key, value)| Some((*key, value.filter(is_large)?)));
+        let mut pointers = self.values.append(manifest, &large.collect::<Vec<_>>())?.into_iter();
+        let mut paged = |value: &[u8]| match is_large(&value) {
+            true => Value::Pointer(pointers.next().expect("each was appended")).to_bytes(),
+            false => Value::Inline(value).to_bytes(),
+        };
+        Ok(changes.iter().map(|(_, value)| value.map(&mut paged)).collect())
+    }
+
+    /// Where the value of `key` lies in the log, if it does.
+    fn pointer(&self, key: &[u8]) -> Result<Option<Pointer>, IndexError> {
+        Ok(match self.pages.of(key)?.get(key).map(Value::read).transpose()? {
+            Some(Value::Pointer(pointer)) => Some(pointer),
+            _ => None,
+        })
+    }
+
+    /// The value of a row as a page had it a moment ago; `None` if it has gone since.
+    fn follow(&self, key: &[u8], pointer: Pointer) -> Result<Option<Vec<u8>>, IndexError> {
+        match self.values.read(key, pointer) {
+            // Its file may have been collected; then the page says something else by now.
+            Err(_) if self.pointer(key)? != Some(pointer) => self.get(key),
+            read => read.map(Some),
+        }
     }
 
     #[cfg(test)]
@@ -134,8 +201,32 @@ impl SledIndex {
         self.database.open_tree(TREE).unwrap().len()
     }
 
-    fn writing(&self) -> MutexGuard<'_, Intents> {
-        self.intents.lock().unwrap_or_else(PoisonError::into_inner)
+    fn writer(&self) -> MutexGuard<'_, Writer> {
+        self.writer.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn open_database(folder: &Path, config: &SledConfig) -> Result<sled::Db, IndexError> {
+    let sled = sled::Config::default()
+        .path(folder)
+        .cache_capacity(config.cache_bytes)
+        .flush_every_ms(Some(config.flush_every_ms))
+        .mode(sled::Mode::HighThroughput);
+    let since = Instant::now();
+    let mut tidied = false;
+    loop {
+        // sled trusts what it reads more than a damaged disk deserves.
+        match catch_unwind(AssertUnwindSafe(|| sled.open())) {
+            Ok(Ok(database)) => return Ok(database),
+            Ok(Err(error)) if is_locked(&error) && since.elapsed() < LOCKED_WAIT => {
+                std::thread::sleep(LOCKED_PAUSE);
+            }
+            Ok(Err(error)) if is_locked(&error) => return Err(index_error(&error)),
+            // Nobody else uses the folder. On a full disk the next snapshot ends as this did.
+            _ if !tidied && remove_unfinished_snapshots(folder) => tidied = true,
+            Ok(Err(error)) => return Err(index_error(&error)),
+            Err(_) => return Err(IndexError { what: "sled panicked while opening it".to_owned() }),
+        }
     }
 }
 
@@ -150,35 +241,6 @@ fn remove_unfinished_snapshots(folder: &Path) -> bool {
     unfinished.filter(|file| std::fs::remove_file(file.path()).is_ok()).count() > 0
 }
 
-/// What stays of the rows of the version before.
-fn carried(database: &sled::Db, layout: RowLayout) -> sled::Result<WriteBatch> {
-    let mut batch = WriteBatch::default();
-    if database.tree_names().iter().any(|name| name == TREE_BEFORE) {
-        for row in &database.open_tree(TREE_BEFORE)? {
-            let (key, value) = row?;
-            let key = keys::plain(&key);
-            if let Some(value) = (layout.carried)(&key, &value) {
-                batch.put(key, value);
-            }
-        }
-    }
-    Ok(batch)
-}
-
-/// Removes the rows of other versions.
-fn forget_others(database: &sled::Db) -> sled::Result<()> {
-    // The first version lay in the default tree, which cannot be dropped.
-    if !database.is_empty() {
-        database.clear()?;
-    }
-    for name in database.tree_names() {
-        if name != TREE && name != INTENTS && *name != *database.name() {
-            database.drop_tree(name)?;
-        }
-    }
-    Ok(())
-}
-
 /// sled says so in words alone. Another process is no reason: it would hold the lock of the folder.
 fn is_locked(error: &sled::Error) -> bool {
     matches!(error, sled::Error::Io(error) if error.to_string().contains("could not acquire lock"))
@@ -190,10 +252,11 @@ pub(super) fn index_error(error: &sled::Error) -> IndexError {
 
 impl Index for SledIndex {
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, IndexError> {
-        if self.unpaged.holds(key) {
-            return self.unpaged.get(key);
+        match self.pages.of(key)?.get(key).map(Value::read).transpose()? {
+            None => Ok(None),
+            Some(Value::Inline(value)) => Ok(Some(value.to_vec())),
+            Some(Value::Pointer(pointer)) => self.follow(key, pointer),
         }
-        Ok(self.pages.of(key)?.get(key).map(<[u8]>::to_vec))
     }
 
     fn scan(
@@ -203,32 +266,33 @@ impl Index for SledIndex {
         reverse: bool,
         visit: &mut Visit<'_>,
     ) -> Result<(), IndexError> {
-        let [below, among, above] = self.unpaged.split((from, to));
-        let (first, last) = if reverse { (above, below) } else { (below, above) };
-        let mut flow = ControlFlow::Continue(());
-        for (range, is_paged) in [(first, true), (among, false), (last, true)] {
-            if flow.is_break() || is_empty_range(range.0, range.1) {
-                continue;
-            }
-            let visit = &mut |key: &[u8], value: &[u8]| {
-                flow = visit(key, value);
-                flow
-            };
-            match (is_paged, reverse) {
-                (true, false) => self.pages.ascend(range, visit)?,
-                (true, true) => self.pages.descend(range, visit)?,
-                (false, _) => self.unpaged.scan(range, reverse, visit)?,
-            }
+        if is_empty_range(from, to) {
+            return Ok(());
         }
-        Ok(())
+        let mut show = |key: &[u8], paged: &[u8]| {
+            Ok(match Value::read(paged)? {
+                Value::Inline(value) => visit(key, value),
+                Value::Pointer(pointer) => match self.follow(key, pointer)? {
+                    Some(value) => visit(key, &value),
+                    None => ControlFlow::Continue(()),
+                },
+            })
+        };
+        let mut read = Ok(());
+        let walk = if reverse { Pages::descend } else { Pages::ascend };
+        walk(&self.pages, (from, to), &mut |key, paged| {
+            show(key, paged).unwrap_or_else(|error| {
+                read = Err(error);
+                ControlFlow::Break(())
+            })
+        })?;
+        read
     }
 
     fn write(&self, batch: WriteBatch) -> Result<(), IndexError> {
         let mut last = BTreeMap::new();
         last.extend(batch.changes.iter().map(|(key, value)| (&key[..], value.as_deref())));
-        let changes: Vec<Change<'_>> = last.into_iter().collect();
-        let _writing = self.writing();
-        self.pages.write_at_once(self.rewrite(&changes)?.into_writes())
+        self.change(&last.into_iter().collect::<Vec<_>>(), Visibility::Atomic)
     }
 }
 
@@ -238,11 +302,6 @@ impl FlushIndex for SledIndex {
     }
 
     fn write_hidden(&self, changes: &[Change<'_>]) -> Result<(), IndexError> {
-        let intents = self.writing();
-        let rewrite = self.rewrite(changes)?;
-        if rewrite.len() < INTENT_KEYS_MIN {
-            return self.pages.write_at_once(rewrite.into_writes());
-        }
-        intents.carry_out(&self.pages, rewrite)
+        self.change(changes, Visibility::Gradual)
     }
 }

@@ -31,16 +31,10 @@ impl<I: Index> Index for Kept<I> {
     }
 }
 
-/// Keys of the suite lie before this space, in it, and behind it.
-const UNPAGED: u8 = 2;
-
-const LAYOUT: RowLayout = RowLayout {
-    unpaged_space: Some(UNPAGED),
-    carried: |key, value| (key == b"kept").then(|| value.to_vec()),
-};
+const CARRY: Carry = |key, value| (key == b"kept").then(|| value.to_vec());
 
 fn sled_in(folder: &tempfile::TempDir) -> SledIndex {
-    SledIndex::open(&folder.path().join("index"), &SledConfig::default(), LAYOUT).unwrap()
+    SledIndex::open(&folder.path().join("index"), &SledConfig::default(), CARRY).unwrap()
 }
 
 #[test]
@@ -121,17 +115,17 @@ fn pages_agree_with_an_index_without_pages() {
 }
 
 #[test]
-fn small_rows_share_keys_of_sled_and_give_them_back() {
+fn rows_share_keys_of_sled_and_give_them_back() {
     let folder = tempfile::tempdir().unwrap();
-    let keys_after = |space: u8, value: Option<Vec<u8>>| {
-        let row = |n: u16| ([&[space], &n.to_be_bytes()[..]].concat(), value.clone());
+    let keys_after = |value: Option<Vec<u8>>| {
+        let row = |n: u16| ([&[1], &n.to_be_bytes()[..]].concat(), value.clone());
         let index = sled_in(&folder);
         index.write(WriteBatch { changes: (0..1_000).map(row).collect() }).unwrap();
         index.keys_in_sled()
     };
-    assert_eq!(keys_after(1, Some(vec![7; 20])), 20);
-    assert_eq!(keys_after(1, None), 1);
-    assert_eq!(keys_after(UNPAGED, Some(vec![7; 20])), 1_001);
+    assert_eq!(keys_after(Some(vec![7; 20])), 21);
+    assert_eq!(keys_after(None), 1);
+    assert_eq!(keys_after(Some(vec![7; 2_000])), 10, "pages of pointers, and the manifest");
 }
 
 #[test]
@@ -180,9 +174,9 @@ fn rows_of_another_version_are_forgotten() {
 #[test]
 fn rows_are_carried_over_from_the_version_before_once() {
     let folder = tempfile::tempdir().unwrap();
-    let before = ::sled::open(folder.path().join("index")).unwrap().open_tree(b"rows-4").unwrap();
-    before.insert(b"kept", b"old").unwrap();
-    before.insert(b"other", b"old").unwrap();
+    let before = ::sled::open(folder.path().join("index")).unwrap().open_tree(b"rows-5").unwrap();
+    before.insert(b"\0document", b"old").unwrap();
+    before.insert(b"\x02", &b"\0\0\x04kept\x03old\x05other\x03old"[..]).unwrap();
     drop(before);
     let index = sled_in(&folder);
     assert_eq!(scan(&index, ALL, false, 9), [(b"kept".to_vec(), b"old".to_vec())]);
@@ -466,7 +460,7 @@ fn a_sled_of_garbage_is_an_error_and_no_panic() {
     drop(sled_in(&folder));
     let path = folder.path().join("index");
     std::fs::write(path.join("conf"), [0xa5; 100]).unwrap();
-    assert!(SledIndex::open(&path, &SledConfig::default(), LAYOUT).is_err());
+    assert!(SledIndex::open(&path, &SledConfig::default(), CARRY).is_err());
 }
 
 /// `RHIZOME_LONG=1 cargo test -p rhizome-store --release -- --nocapture measure` prints what sled

@@ -5,12 +5,9 @@
 //! segments hold beyond it, and shows it here; whoever reads meanwhile waits. While the disk has no
 //! room for an index, it lies in memory.
 
-use rhizome_doc::VIEW_SPACE;
 use rhizome_log::{Index, IndexError, MemoryIndex, Visit, WriteBatch};
 use rhizome_replica::{outlasts_rewind, space};
-use rhizome_store::{
-    BufferedIndex, FlushIndex, RowLayout, SledConfig, SledIndex, is_short_of_room,
-};
+use rhizome_store::{BufferedIndex, Carry, FlushIndex, SledConfig, SledIndex, is_short_of_room};
 use std::io;
 use std::ops::{Bound, ControlFlow};
 use std::path::{Path, PathBuf};
@@ -21,6 +18,10 @@ use tokio::task::block_in_place;
 
 /// How long a reader waits for another index: to read a large identity's segments takes seconds.
 const WAIT_MAX: Duration = Duration::from_secs(30);
+
+/// For how many other indexes a reader waits: one with a damaged value is first opened again, and
+/// only then built anew.
+const RENEWALS_MAX: usize = 2;
 
 /// How long a database is given to close. One whose disk failed may never end: it waits for bytes
 /// that nobody writes any more.
@@ -58,7 +59,7 @@ pub fn let_go(index: Arc<dyn Index>) -> bool {
 #[derive(Debug)]
 pub struct Shelf {
     folder: PathBuf,
-    layout: RowLayout,
+    carry: Carry,
 }
 
 /// An index that was opened.
@@ -73,16 +74,14 @@ impl Shelf {
     /// The index of one identity in `folder`.
     #[must_use]
     pub fn new(folder: &Path) -> Self {
-        let layout = RowLayout { unpaged_space: Some(VIEW_SPACE), carried };
-        Self { folder: folder.to_owned(), layout }
+        Self { folder: folder.to_owned(), carry: carried }
     }
 
-    /// The index in `folder` that many identities share, each behind its prefix. A host has no
-    /// documents.
+    /// The index in `folder` that many identities share, each behind its prefix.
     #[must_use]
     pub fn shared(folder: &Path) -> Self {
-        let carried = |key: &[u8], value: &[u8]| carried(key.get(SHARED_PREFIX_BYTES..)?, value);
-        Self { folder: folder.to_owned(), layout: RowLayout { unpaged_space: None, carried } }
+        let carry = |key: &[u8], value: &[u8]| carried(key.get(SHARED_PREFIX_BYTES..)?, value);
+        Self { folder: folder.to_owned(), carry }
     }
 
     /// Where it lies.
@@ -115,7 +114,7 @@ impl Shelf {
     }
 
     fn on_disk(&self) -> Result<Opened, IndexError> {
-        let sled = SledIndex::open(&self.folder, &SledConfig::default(), self.layout)?;
+        let sled = SledIndex::open(&self.folder, &SledConfig::default(), self.carry)?;
         let index = Arc::new(BufferedIndex::new(Arc::new(sled))?);
         Ok(Opened { index, in_memory: false })
     }
@@ -269,18 +268,20 @@ impl ResilientIndex {
         self.turn.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Asks the index, and once more if another one takes its place.
+    /// Asks the index, and again if another one takes its place.
     fn ask<T>(
         &self,
         mut ask: impl FnMut(&dyn Index) -> Result<T, IndexError>,
     ) -> Result<T, IndexError> {
-        let Shown { number, index } = self.shown();
-        let answer = ask(&*index);
-        // Whoever waits holds on to nothing: the folder must become free.
-        drop(index);
-        match answer {
-            Err(_) if self.another(number) => ask(&*self.shown().index),
-            answer => answer,
+        let mut renewals = 0..RENEWALS_MAX;
+        loop {
+            let Shown { number, index } = self.shown();
+            let answer = ask(&*index);
+            // Whoever waits holds on to nothing: the folder must become free.
+            drop(index);
+            if answer.is_ok() || renewals.next().is_none() || !self.another(number) {
+                return answer;
+            }
         }
     }
 

@@ -30,7 +30,7 @@ fn after() -> Rows {
 
 fn rewrite<'a>(pages: &Pages, rows: &'a Rows) -> Rewrite<'a> {
     let changes: Vec<_> = rows.iter().map(|(key, value)| (&key[..], value.as_deref())).collect();
-    Rewrite::of(pages, &changes).unwrap()
+    Rewrite::of(pages, &changes, &mut |_| {}).unwrap()
 }
 
 /// All rows, each once, and the same from both ends.
@@ -49,10 +49,14 @@ fn held(pages: &Pages, except: &Rows) -> Rows {
     up
 }
 
+fn open(database: &sled::Db, pages: &Pages) -> Result<Intents, IndexError> {
+    Intents::open(database.open_tree("intents").unwrap(), pages)
+}
+
 fn filled() -> (sled::Db, Pages, Intents) {
     let database = sled::Config::new().temporary(true).open().unwrap();
     let pages = Pages::open((*database).clone()).unwrap();
-    let intents = Intents::open(&database, &pages).unwrap();
+    let intents = open(&database, &pages).unwrap();
     intents.carry_out(&pages, rewrite(&pages, &before())).unwrap();
     (database, pages, intents)
 }
@@ -73,7 +77,7 @@ fn a_batch_that_is_cut_short_anywhere_hides_no_other_row_and_is_whole_after_open
         for (key, value) in &untouched {
             assert_eq!(pages.of(key).unwrap().get(key), value.as_deref());
         }
-        assert!(Intents::open(&database, &pages).unwrap().tree.is_empty());
+        assert!(open(&database, &pages).unwrap().tree.is_empty());
         assert_eq!(held(&pages, &Rows::new()), after(), "after {written} writes");
     }
 }
@@ -84,7 +88,7 @@ fn an_intent_without_its_first_chunk_changes_nothing() {
     intents.remember(&rewrite(&pages, &batch())).unwrap();
     intents.tree.remove(FIRST).unwrap();
     assert!(!intents.tree.is_empty());
-    assert!(Intents::open(&database, &pages).unwrap().tree.is_empty());
+    assert!(open(&database, &pages).unwrap().tree.is_empty());
     assert_eq!(held(&pages, &Rows::new()), before());
 }
 
@@ -92,7 +96,7 @@ fn an_intent_without_its_first_chunk_changes_nothing() {
 fn an_intent_of_garbage_is_an_error_and_no_panic() {
     let (database, pages, intents) = filled();
     intents.tree.insert(FIRST, b"garbage").unwrap();
-    assert!(Intents::open(&database, &pages).is_err());
+    assert!(open(&database, &pages).is_err());
 }
 
 #[test]

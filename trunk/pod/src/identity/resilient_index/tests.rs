@@ -86,6 +86,20 @@ async fn whoever_reads_a_failing_index_is_answered_by_the_next() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn whoever_meets_damage_waits_until_the_index_is_opened_again_and_then_built_anew() {
+    let resilient = Arc::new(ResilientIndex::new(Failing::filled(1, 0), true));
+    let reader = Arc::clone(&resilient);
+    let mut reading = tokio::spawn(async move { reader.get(&[1, 0]) });
+    for answers in [0, 1] {
+        tokio::select! {
+            () = resilient.broken() => resilient.show(Failing::filled(1, answers)),
+            answer = &mut reading => panic!("it gave up: {answer:?}"),
+        }
+    }
+    assert_eq!(reading.await.unwrap().unwrap(), Some(vec![0]));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whoever_waits_for_the_next_index_holds_on_to_none() {
     let failing = Failing::filled(1, 0);
     let gone = Arc::downgrade(&failing);
