@@ -35,7 +35,7 @@ pub const KEY_BYTES_MAX: usize = 8 * 1024;
 pub const INLINE_BYTES_MAX: usize = 1024;
 
 /// Longest value: one document with the whole history of its collaborative values.
-pub const VALUE_BYTES_MAX: u64 = 64 << 20;
+pub const VALUE_BYTES_MAX: u64 = 128 << 20;
 
 /// Most levels above the entries. A node above them has at least two children (but for the last of
 /// a level), so not even 2^64 entries need more.

@@ -140,13 +140,18 @@ fn version_2(bytes: &[u8], nth: usize) -> Vec<u8> {
 }
 
 #[test]
-fn a_seal_of_version_1_reads_back_signed_and_no_changed_byte_does() {
-    let good = stored("seal-v1.cbor", &Seal::sign(&keys(), SEEN, [5; 32]).bytes);
+fn seals_of_both_versions_read_back_signed_and_no_changed_byte_does() {
+    let good = stored("seal-v2.cbor", &Seal::sign(&keys(), SEEN, [5; 32]).bytes);
     assert_eq!(peek_kind(&good), Some("seal"));
     let read = Seal::read(&good).unwrap();
     assert_eq!((read.seen, read.state, read.author), (SEEN, [5; 32], keys().device_id()));
-    let newer = Seal::read(&version_2(&good, 1)).unwrap_err();
-    assert!(matches!(newer, SealError::Version { version: 2 }), "{newer}");
+    let [first, third] = [1, 3].map(|v| Seal { v, ..read.clone() });
+    assert_eq!(
+        Seal::read(&stored("seal-v1.cbor", &first.clone().signed(&keys()).bytes)).unwrap(),
+        first
+    );
+    let newer = Seal::read(&third.signed(&keys()).bytes).unwrap_err();
+    assert!(matches!(newer, SealError::Version { version: 3 }), "{newer}");
     for at in 0..good.len() {
         let mut bytes = good.clone();
         bytes[at] ^= 1;

@@ -49,7 +49,7 @@ impl Saving {
 }
 
 /// Another release may keep other rows; the number counts their versions within one.
-const RELEASE: &[u8] = concat!("saved index 2 of ", env!("CARGO_PKG_VERSION")).as_bytes();
+const RELEASE: &[u8] = concat!("saved index 3 of ", env!("CARGO_PKG_VERSION")).as_bytes();
 
 /// All rows, behind what tells the log that they were made of from any other. The host seals them.
 pub fn pack(index: &SavedIndex, disk: &dyn Disk) -> Option<Vec<u8>> {

@@ -118,7 +118,7 @@ impl Watches {
                 let after = documents.get(index, &doc.path);
                 let after = after.map_err(|error| api_error::documents(&error))?;
                 let (path, before) = (doc.path.clone(), None);
-                changed.insert((Arc::clone(&app), path.clone()), Change { path, before, after });
+                changed.insert((Arc::clone(&app), path.clone()), Change::new(path, before, after));
             }
         }
         let changed: Vec<_> = changed.into_iter().map(|((app, _), change)| (app, change)).collect();

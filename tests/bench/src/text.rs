@@ -20,6 +20,9 @@ const EDITS: u64 = 259_778;
 /// Keystrokes that an editor gathers before it writes them.
 const TICK: usize = 100;
 
+/// How long the text is left alone before it is measured again.
+const REST: Duration = Duration::from_secs(5);
+
 /// Types the text, lets another device catch up, and opens it again.
 pub async fn run(run: &Run) -> Outcome<()> {
     let edits = match &run.trace {
@@ -45,7 +48,7 @@ pub async fn run(run: &Run) -> Outcome<()> {
         String::new(),
     ]);
 
-    stored(&writer, &plain, &mut table)?;
+    stored(&writer, &plain, &mut table).await?;
 
     let other = run.folder()?;
     let (merged, newcomer) = merge(&writer, other.path(), &text).await?;
@@ -91,14 +94,20 @@ async fn type_all(writer: &Node, edits: &[Splice]) -> Outcome<(Series, String)> 
     Ok((Series::new(each, begun.elapsed()), body.as_str().to_owned()))
 }
 
-/// What merges, with the newest edits behind it as they came; and the log, which has every edit.
-fn stored(node: &Node, plain: &Plain, table: &mut Table) -> Outcome<()> {
+/// What merges: with the newest edits behind it as they came, and once the pod has saved it in one
+/// piece. And the log, which has every edit.
+async fn stored(node: &Node, plain: &Plain, table: &mut Table) -> Outcome<()> {
     let path = "papers/paper".parse()?;
-    let record = node.handle.documents(APP).record(node.handle.index(), &path)?;
-    let record = record.ok_or("the note is gone")?;
-    let stored = record.shared.values().map(|text| text.len()).sum::<usize>() as f64;
+    let stored = || {
+        let record = node.handle.documents(APP).record(node.handle.index(), &path)?;
+        let texts = record.ok_or("the note is gone")?.shared;
+        Outcome::Ok(texts.values().map(|text| text.len()).sum::<usize>() as f64)
+    };
+    table.row(vec!["stored at once".to_owned(), size(stored()?), String::new(), String::new()]);
+    tokio::time::sleep(REST).await;
+    let (stored, plain) = (stored()?, size(plain.saved.len() as f64));
     let target = Target::most(stored, 130e3, "130 kB").cell();
-    table.row(vec!["stored".to_owned(), size(stored), size(plain.saved.len() as f64), target]);
+    table.row(vec![format!("stored after {}", time(REST)), size(stored), plain, target]);
     let log = folder_bytes(&node.pod.current()?.home.store_dir().join("segments"))?;
     table.row(vec!["its log".to_owned(), size(log as f64), String::new(), String::new()]);
     Ok(())

@@ -60,4 +60,14 @@ pub struct Change {
     pub before: Option<Arc<Doc>>,
     /// What it is, if it exists.
     pub after: Option<Arc<Doc>>,
+    /// Whether [`crate::Documents::compact`] would make it smaller now.
+    pub is_compactable: bool,
+}
+
+impl Change {
+    /// One that a reader puts together, who knows nothing of how the document is stored.
+    #[must_use]
+    pub const fn new(path: DocPath, before: Option<Arc<Doc>>, after: Option<Arc<Doc>>) -> Self {
+        Self { path, before, after, is_compactable: false }
+    }
 }

@@ -26,6 +26,7 @@ use crate::mutation::{Batch, BatchError};
 use crate::record::Record;
 use crate::refold::Stale;
 use crate::scope::Scope;
+use crate::shared;
 use crate::stamp::{Knows, Stamp, Writer};
 use crate::transaction::writer_of;
 use rhizome_block::planted::{Bug, planted};
@@ -62,6 +63,7 @@ impl DocumentError {
     #[must_use]
     pub fn code(&self) -> Code {
         match self {
+            Self::Index(error) if error.is_expired() => Code::Aborted,
             Self::Index(_) => Code::Unavailable,
             Self::Damaged { .. } => Code::DataLoss,
         }
@@ -698,6 +700,7 @@ impl<'a, 'b> Work<'a, 'b> {
             path: path.clone(),
             before: Doc::of(path, before),
             after: Doc::of(path, after),
+            is_compactable: after.shared.values().any(|stored| shared::is_loose(stored)),
         };
         if change.before != change.after {
             self.changes.push(change);

@@ -10,7 +10,8 @@
 //!   `attached` (references to attachments)
 //! - From events to documents: `documents` takes the news; `fold` says what a mutation does, and
 //!   `refold` does it again; `stamp` says who was later; `resolve_conflict`; `earlier` versions
-//! - What people change together: `text`, `list`, `shared` (both, as automerge has them), `rewrite`
+//! - What people change together: `text`, `list`, `shared` (both, as automerge has them),
+//!   `rewrite`, `compact`
 //! - Queries: `query` and its `condition`, `filter` and `scope`; `plan` and `run_query` answer it,
 //!   `aggregate` counts; `field_index`, its `index_maintenance` and `index_damage`; `listen`
 //! - What lies in the index: `keys`, `record` (a document), `event_rows`; `state` and `export` are
@@ -19,6 +20,7 @@
 mod aggregate;
 mod attached;
 mod change;
+mod compact;
 mod condition;
 mod data;
 mod documents;

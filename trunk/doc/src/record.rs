@@ -1,21 +1,26 @@
 //! A stored document: its fields, who assigned them when, what was lost on the way.
 //!
 //! The bytes are compact binary of our own (`docs/format/document.md`): equal documents have equal
-//! bytes, which is what state hashes and snapshots rest on. How events change a record is
-//! [`crate::fold`]'s.
+//! bytes, but for how their texts are saved, and that is what state hashes and snapshots rest on.
+//! How events change a record is [`crate::fold`]'s.
 
 use crate::event_rows::Stored;
-use crate::shared;
+use crate::shared::{self, Header};
 use crate::stamp::{Stamp, StampTree};
 use rhizome_log::{Clock, LogId, Position};
 use rhizome_schema::binary::{self, BinaryError, Reader};
 use rhizome_schema::{FIELD_DEPTH_MAX, Fields, Value};
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The version of records with shared. All others are written as version 2. Those of version 1,
-/// which do not name the last change, are read too.
-const VERSION: u8 = 3;
+/// The version of records in which something merges, and that of all others.
+const VERSION_SHARED: u8 = 4;
+const VERSION_PLAIN: u8 = 2;
+
+/// Versions that are read, and written as what they are now: the first does not name the last
+/// change, and the texts of the third have no [`Header`].
+pub(crate) const VERSIONS_EARLIER: [u8; 2] = [1, 3];
 
 /// Most conflicts a document keeps; the oldest go first. They stay in its history.
 pub const CONFLICTS_MAX: usize = 64;
@@ -83,7 +88,7 @@ impl Record {
         logs.sort_unstable();
         logs.dedup();
         let mut out = Vec::with_capacity(128 + self.value.as_deref().map_or(0, Value::fields_size));
-        out.push(if self.shared.is_empty() { VERSION - 1 } else { VERSION });
+        out.push(if self.shared.is_empty() { VERSION_PLAIN } else { VERSION_SHARED });
         for number in [self.pending, self.changes, self.created_ms, self.updated_ms] {
             binary::put_number(&mut out, number);
         }
@@ -138,7 +143,7 @@ impl Record {
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, BinaryError> {
         let mut reader = Reader::new(bytes);
         let version = reader.byte()?;
-        if !(1..=VERSION).contains(&version) {
+        if !(1..=VERSION_SHARED).contains(&version) {
             return Err(BinaryError { what: "version of a document" });
         }
         let mut record = Self {
@@ -166,11 +171,23 @@ impl Record {
             1 => Some(Arc::new(reader.fields()?)),
             _ => return Err(BinaryError { what: "document" }),
         };
-        if version == VERSION {
-            record.shared = take_shared(&mut reader)?;
+        if version > VERSION_PLAIN {
+            record.shared = take_shared(&mut reader, version)?;
         }
         reader.finish()?;
         Ok(record)
+    }
+
+    /// Of stored bytes, those that are the same on every device: of a text, its header alone.
+    pub(crate) fn canonical(bytes: &[u8]) -> Result<Cow<'_, [u8]>, BinaryError> {
+        if bytes.first() <= Some(&VERSION_PLAIN) {
+            return Ok(Cow::Borrowed(bytes));
+        }
+        let mut record = Self::from_bytes(bytes)?;
+        for stored in record.shared.values_mut() {
+            *stored = Header::of(stored).before(&[]).into();
+        }
+        Ok(Cow::Owned(record.to_bytes()))
     }
 
     /// The same after a committed event that was applied to it.
@@ -183,7 +200,7 @@ impl Record {
     /// How many edits marked something in its texts, which the fields do not show.
     #[must_use]
     pub fn marked(&self) -> u64 {
-        self.shared.values().map(|stored| u64::from(shared::marked(stored))).sum()
+        self.shared.values().map(|stored| u64::from(Header::of(stored).marked)).sum()
     }
 
     /// The same without what belongs to pending events alone.
@@ -282,12 +299,19 @@ fn take_path(reader: &mut Reader<'_>) -> Result<Vec<String>, BinaryError> {
     (0..names).map(|_| reader.text().map(str::to_owned)).collect()
 }
 
-fn take_shared(reader: &mut Reader<'_>) -> Result<BTreeMap<Vec<String>, Arc<[u8]>>, BinaryError> {
+fn take_shared(
+    reader: &mut Reader<'_>,
+    version: u8,
+) -> Result<BTreeMap<Vec<String>, Arc<[u8]>>, BinaryError> {
     let count = reader.count()?;
     if count == 0 {
         return Err(BinaryError { what: "shared" });
     }
-    (0..count).map(|_| Ok((take_path(reader)?, reader.bytes()?.into()))).collect()
+    let current = |stored: &[u8]| match version {
+        VERSION_SHARED => stored.into(),
+        _ => shared::upgrade(stored).into(),
+    };
+    (0..count).map(|_| Ok((take_path(reader)?, current(reader.bytes()?)))).collect()
 }
 
 fn take_conflict(reader: &mut Reader<'_>, stamps: &[Stamp]) -> Result<Conflict, BinaryError> {

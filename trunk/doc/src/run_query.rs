@@ -66,6 +66,19 @@ impl Documents {
         Ok(field_index::usable(index.get(&key)?.as_deref()))
     }
 
+    /// How the keys begin that queries of a scope read in `index`: whoever keeps these rows as they
+    /// are, keeps the answers. Indexes that are still being built are not among them.
+    pub fn footprint(
+        &self,
+        index: &dyn Index,
+        scope: &Scope,
+    ) -> Result<Vec<Vec<u8>>, DocumentError> {
+        let complete = self.indexes(index, scope)?.into_iter().filter(|one| one.complete);
+        let entries = complete.map(|one| field_index::entry_prefix(&self.keys, scope, one.number));
+        let list = field_index::registry_key(&self.keys, scope);
+        Ok(entries.chain([list, self.views(scope)]).collect())
+    }
+
     pub(crate) fn read_view(
         &self,
         key: &[u8],

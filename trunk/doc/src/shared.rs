@@ -20,13 +20,13 @@ use automerge::{
     TextEncoding, Value as Stored,
 };
 pub use edit::inserted_by;
-pub(crate) use recent::{Merged, merge};
+pub(crate) use recent::{Merged, compacted, merge};
 use rhizome_schema::{Code, FieldPath, Value};
 use std::collections::HashSet;
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::str::FromStr;
-pub(crate) use stored::marked;
+pub(crate) use stored::{Header, is_loose, upgrade};
 
 /// Most operations of one edit: a character is one, and an element of a list.
 pub const EDIT_OPS_MAX: usize = 250_000;
@@ -214,7 +214,8 @@ impl Shared {
         let change = hash.and_then(|hash| self.doc.get_change_by_hash(&hash));
         let Some(change) = change else { return Ok(None) };
         let (before, edit) = (self.stored.clone(), change.raw_bytes().to_vec());
-        stored::append(&mut self.stored, &edit, edit::marks(&change.decode().operations));
+        let marks = edit::marks(&change.decode().operations);
+        stored::append(&mut self.stored, &mut self.doc, &[(&edit, marks)]);
         recent::note(before, &edit, self);
         Ok(Some(SharedEdit { change: edit, version: SharedVersion(vec![change.hash()]) }))
     }
@@ -239,7 +240,7 @@ impl Shared {
                 return Err(SharedError::Replaced);
             }
             if !self.has(&change.hash()) && hashes.insert(change.hash()) {
-                changes.push((change, (edit, marks)));
+                changes.push((change, (*edit, marks)));
             }
         }
         let (changes, edits): (Vec<Change>, Vec<_>) = changes.into_iter().unzip();
@@ -249,12 +250,10 @@ impl Shared {
         guarded(|| self.doc.apply_changes(changes).ok()).ok_or(SharedError::Edit)?;
         // A mark that ends before it begins would merge, but nothing could read the text again once
         // it is saved.
-        if edits.iter().any(|(_, marks)| *marks)
-            && stored::load(&stored::begin(&mut self.doc)).is_none()
-        {
+        if edits.iter().any(|(_, marks)| *marks) && stored::in_one_piece(&mut self.doc).is_none() {
             return Err(SharedError::Edit);
         }
-        edits.iter().for_each(|(edit, marks)| stored::append(&mut self.stored, edit, *marks));
+        stored::append(&mut self.stored, &mut self.doc, &edits);
         Ok(())
     }
 

@@ -1,14 +1,14 @@
 //! The state as a whole: its hash, its way into and out of snapshots, and a check of its indexes.
 //!
 //! Two replicas with the same committed prefix and the same pending events have equal hashes. What
-//! a device decides for itself (which indexes it has) and what a snapshot does not carry (history,
-//! reasons why events changed nothing) is not hashed.
+//! a device decides for itself (which indexes it has, how its texts are saved) and what a snapshot
+//! does not carry (history, reasons why events changed nothing) is not hashed.
 
 use crate::change::Change;
 use crate::documents::{DocumentError, Documents, Work, damaged};
 use crate::field_index::{self, FieldIndex};
 use crate::keys;
-use crate::record::Record;
+use crate::record::{Record, VERSIONS_EARLIER};
 use crate::scope::Scope;
 use rhizome_log::{Index, Overlay, scan_prefix};
 use rhizome_schema::DocPath;
@@ -52,11 +52,12 @@ const GATHERED: usize = 64 * 1024;
 struct Hashing {
     hasher: blake3::Hasher,
     gathered: Vec<u8>,
+    damage: Option<BinaryError>,
 }
 
 impl Hashing {
     fn new(domain: &str) -> Self {
-        Self { hasher: blake3::Hasher::new_derive_key(domain), gathered: Vec::new() }
+        Self { hasher: blake3::Hasher::new_derive_key(domain), gathered: Vec::new(), damage: None }
     }
 
     /// Adds a piece with its length, so that no two sequences of pieces are the same bytes.
@@ -69,9 +70,17 @@ impl Hashing {
         }
     }
 
-    fn end(mut self) -> [u8; 32] {
+    /// Adds a stored record.
+    fn put_record(&mut self, bytes: &[u8]) {
+        match Record::canonical(bytes) {
+            Ok(bytes) => self.put(&bytes),
+            Err(error) => self.damage = Some(error),
+        }
+    }
+
+    fn end(mut self) -> Result<[u8; 32], DocumentError> {
         self.hasher.update(&self.gathered);
-        self.hasher.finalize().into()
+        self.damage.map_or(Ok(self.hasher.finalize().into()), Err).map_err(damaged("document"))
     }
 }
 
@@ -85,11 +94,14 @@ impl Documents {
             hashing.gathered.push(space);
             scan_prefix(index, &prefix, false, &mut |key, value| {
                 hashing.put(&key[prefix.len()..]);
-                hashing.put(value);
+                match space {
+                    keys::VIEW | keys::COMMITTED => hashing.put_record(value),
+                    _ => hashing.put(value),
+                }
                 ControlFlow::Continue(())
             })?;
         }
-        Ok(hashing.end())
+        hashing.end()
     }
 
     /// A hash over the committed records alone: a function of the committed prefix.
@@ -97,10 +109,10 @@ impl Documents {
         let mut hashing = Hashing::new(COMMITTED_DOMAIN);
         self.export_committed(index, &mut |path_key, bytes, _| {
             hashing.put(path_key);
-            hashing.put(bytes);
+            hashing.put_record(bytes);
             ControlFlow::Continue(())
         })?;
-        Ok(hashing.end())
+        hashing.end()
     }
 
     /// Visits every committed record, tombstones included, in the order of paths: key of the path,
@@ -157,8 +169,8 @@ impl Documents {
         let wrong = |what| damaged("snapshot entry")(BinaryError { what });
         let path = DocPath::from_key(path_key).ok_or_else(|| wrong("path"))?;
         let record = Record::from_bytes(bytes).map_err(damaged("snapshot entry"))?;
-        // Version 1 is read, and written as what it is now.
-        let same = bytes.first() == Some(&1) || record.to_bytes() == bytes;
+        let is_earlier = bytes.first().is_some_and(|version| VERSIONS_EARLIER.contains(version));
+        let same = is_earlier || record.to_bytes() == bytes;
         if record.pending != 0 || record.pending_last.is_some() || !same {
             return Err(wrong("record"));
         }

@@ -13,7 +13,7 @@ use crate::peers::message::Message;
 use crate::replica::Replica;
 use crate::rows::{self, space};
 use crate::stage::Staged;
-use rhizome_block::{Block, CborError, Version, decode, encode, kind};
+use rhizome_block::{Block, CborError, decode, encode, kind, peek_version};
 use rhizome_identity::{Device, DeviceId, Signature, SigningKeys, verify};
 use rhizome_log::ChainPosition;
 use serde::{Deserialize, Serialize};
@@ -27,7 +27,10 @@ const SEALS_OF_ONE_MAX: usize = 16;
 /// Most seals of one message: those of 64 devices, at some 250 bytes each.
 const SEALS_SENT_MAX: usize = 64 * SEALS_OF_ONE_MAX;
 
-const VERSION: u8 = 1;
+/// The version says how the state was derived: in the first, texts counted as their saved bytes.
+/// Both are read; states of two versions may differ without anybody being wrong.
+const VERSION: u8 = 2;
+
 const SIGN_DOMAIN: &str = "seal";
 
 kind! {
@@ -40,8 +43,8 @@ kind! {
 pub struct Seal {
     /// Kind.
     pub k: SealKind,
-    /// Version.
-    pub v: Version<VERSION>,
+    /// Version: 1 or 2.
+    pub v: u8,
     /// The place.
     pub seen: ChainPosition,
     /// Keyed hash over the state there.
@@ -54,7 +57,7 @@ pub struct Seal {
 #[derive(Serialize, Deserialize)]
 struct SignedSeal {
     k: SealKind,
-    v: Version<VERSION>,
+    v: u8,
     seal: Seal,
     sig: Signature,
 }
@@ -82,10 +85,13 @@ pub enum SealError {
 
 impl SignedSeal {
     fn read(bytes: &[u8]) -> Result<Self, SealError> {
-        decode(bytes).map_err(|source| match source {
-            CborError::Version { version } => SealError::Version { version },
-            source => SealError::Malformed { source },
-        })
+        let is_unknown = |version: &u64| !(1..=u64::from(VERSION)).contains(version);
+        if let Some(version) = peek_version(bytes).filter(is_unknown) {
+            return Err(SealError::Version { version });
+        }
+        let signed: Self = decode(bytes).map_err(|source| SealError::Malformed { source })?;
+        // Only the inner one is signed.
+        if signed.v == signed.seal.v { Ok(signed) } else { Err(SealError::Signature) }
     }
 }
 
@@ -93,10 +99,13 @@ impl Seal {
     /// A device's word for a state.
     #[must_use]
     pub fn sign(keys: &SigningKeys, seen: ChainPosition, state: [u8; 32]) -> Block {
-        let seal = Self { k: SealKind, v: Version, seen, state, author: keys.device_id() };
-        let bytes = encode(&seal).expect("a seal has a DAG-CBOR form");
+        Self { k: SealKind, v: VERSION, seen, state, author: keys.device_id() }.signed(keys)
+    }
+
+    pub(crate) fn signed(self, keys: &SigningKeys) -> Block {
+        let bytes = encode(&self).expect("a seal has a DAG-CBOR form");
         let sig = keys.sign(SIGN_DOMAIN, &bytes);
-        let signed = SignedSeal { k: SealKind, v: Version, seal, sig };
+        let signed = SignedSeal { k: SealKind, v: self.v, seal: self, sig };
         Block::encode(&signed).expect("a seal has a DAG-CBOR form")
     }
 
@@ -281,12 +290,12 @@ impl Replica {
         }
     }
 
-    /// Alarms where two devices came to two states at one place of one order.
+    /// Alarms where two devices came to two states at one place of one order, by one rule.
     pub(crate) fn compare_seals(&mut self, effects: &mut Vec<Effect>) {
-        let mut at: BTreeMap<(u64, [u8; 32]), &Seal> = BTreeMap::new();
+        let mut at: BTreeMap<(u64, [u8; 32], u8), &Seal> = BTreeMap::new();
         let mut found = Vec::new();
         for (seal, _) in self.seals.known.values().flat_map(BTreeMap::values) {
-            let first = at.entry((seal.seen.i, seal.seen.c)).or_insert(seal);
+            let first = at.entry((seal.seen.i, seal.seen.c, seal.v)).or_insert(seal);
             if first.state != seal.state {
                 found.push((seal.seen, first.author, seal.author));
             }

@@ -130,6 +130,19 @@ fn only_the_newest_seals_of_a_device_are_kept() {
 }
 
 #[test]
+fn a_state_that_an_earlier_version_derived_is_no_alarm() {
+    let (mut world, phone, cloud) = three();
+    world.command(LAPTOP, Command::Seal);
+    let (at, keys) = (world.nodes[LAPTOP].replica.applied(), world.nodes[phone].replica.keys());
+    let seal = crate::Seal::read(&crate::Seal::sign(keys.signing(), at, [1; 32]).bytes).unwrap();
+    let seals = vec![crate::Seal { v: 1, ..seal }.signed(keys.signing()).bytes.into()];
+    world.step(LAPTOP, Input::PeerSaid(id(&world, cloud), crate::Message::Seals { seals }));
+    world.step(LAPTOP, Input::Seal(at, [2; 32]));
+    assert!(status(&world, LAPTOP).missing.is_empty(), "both have said something");
+    assert!(alarms(&world, LAPTOP).is_empty());
+}
+
+#[test]
 fn bytes_that_are_no_seal_end_the_link_and_a_stranger_has_no_say() {
     let (mut world, phone, cloud) = three();
     let at = world.nodes[LAPTOP].replica.applied();

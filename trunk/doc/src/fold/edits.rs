@@ -4,7 +4,7 @@ use super::merged::{Merging, begin, value_at};
 use super::{Fold, Leaf, MERGED_BYTES_MAX, MERGED_LEVELS_MAX, stamps_size};
 use crate::mutation::{Batch, FieldOp, Op};
 use crate::record::Record;
-use crate::shared::{self, inserted_by};
+use crate::shared::{self, Header, inserted_by};
 use crate::stamp::Writer;
 use rhizome_schema::{DocPath, FieldPath, Fields, Value};
 use std::sync::Arc;
@@ -86,9 +86,10 @@ pub(crate) fn apply_edits(record: &mut Record, edits: &[(LoneEdit<'_>, Writer<'_
 
 /// What a document takes, as [`super::apply`] counts it.
 pub(super) fn bytes_of(record: &Record) -> usize {
-    let shared: usize = record.shared.values().map(|shared| shared.len()).sum();
+    let weights = record.shared.values().map(|stored| Header::of(stored).weight as usize);
+    let shared = weights.fold(0, usize::saturating_add);
     let fields = record.value.as_deref().map_or(0, Value::fields_size);
-    fields + shared + stamps_size(&record.stamps)
+    shared.saturating_add(fields + stamps_size(&record.stamps))
 }
 
 fn replace(fields: &mut Fields, names: &[String], new: Value) {

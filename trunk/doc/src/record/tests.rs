@@ -4,6 +4,7 @@ use super::*;
 use crate::fixture::*;
 use crate::{FieldOp, Splice, Text};
 use proptest::prelude::*;
+use rhizome_log::{Index, Overlay};
 
 /// A record with everything in it: made by folding, read back raw.
 fn everything() -> Vec<u8> {
@@ -26,22 +27,38 @@ fn version_2_is_read_from_its_fixture() {
     assert_eq!(Record::from_bytes(&stored).unwrap().to_bytes(), stored);
 }
 
+fn with_text() -> Vec<u8> {
+    let mut replica = Replica::default();
+    replica.commit(&event(1, 1, 10, &[], body(&[set("n/a", "{\"t\":\"milk\"}")])));
+    let splice = Splice { at: 0, delete: 0, insert: "oat ".to_owned() };
+    let edit = Text::of("milk").edit([2; 16], None, &[splice]).unwrap().unwrap().change;
+    let op = update("n/a", &[("t", FieldOp::Edit(edit))]);
+    replica.commit(&event(2, 1, 20, &[(1, 1)], body(&[op])));
+    documents().record(&replica.index, &path("n/a")).unwrap().unwrap().to_bytes()
+}
+
 #[test]
-fn version_3_has_texts_and_is_read_from_its_fixture() {
-    let with_text = || {
-        let mut replica = Replica::default();
-        replica.commit(&event(1, 1, 10, &[], body(&[set("n/a", "{\"t\":\"milk\"}")])));
-        let splice = Splice { at: 0, delete: 0, insert: "oat ".to_owned() };
-        let edit = Text::of("milk").edit([2; 16], None, &[splice]).unwrap().unwrap().change;
-        let op = update("n/a", &[("t", FieldOp::Edit(edit))]);
-        replica.commit(&event(2, 1, 20, &[(1, 1)], body(&[op])));
-        documents().record(&replica.index, &path("n/a")).unwrap().unwrap().to_bytes()
-    };
-    let at = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/document-v3.bin");
+fn version_4_has_texts_and_is_read_from_its_fixture() {
+    let at = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/document-v4.bin");
     let stored = stored(at, with_text);
-    assert_eq!(with_text(), stored);
+    assert_eq!(Record::canonical(&with_text()).unwrap(), Record::canonical(&stored).unwrap());
     let record = Record::from_bytes(&stored).unwrap();
-    assert_eq!((record.shared.len(), record.to_bytes()), (1, stored));
+    assert_eq!(record.text(&"t".parse().unwrap()).unwrap().value(), "oat milk");
+    assert_eq!(record.to_bytes(), stored);
+}
+
+#[test]
+fn version_3_in_a_snapshot_gives_the_state_that_its_events_give() {
+    let at = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/document-v3.bin");
+    let [earlier, now] = [stored(at, Vec::new), with_text()].map(|bytes| {
+        let (replica, mut key) = (Replica::default(), Vec::new());
+        path("n/a").push_key(&mut key);
+        let mut overlay = Overlay::new(&replica.index);
+        documents().import_committed(&mut overlay, &key, &bytes).unwrap();
+        replica.index.write(overlay.into_batch()).unwrap();
+        documents().state_hash(&replica.index).unwrap()
+    });
+    assert_eq!(earlier, now);
 }
 
 #[test]

@@ -12,6 +12,9 @@ use std::collections::HashMap;
 /// Byte 8 of a change, behind magic and checksum, if it is not compressed.
 const PLAIN_CHUNK: u8 = 1;
 
+/// An edit that was merged, and whether it marks anything.
+pub(super) type Taken<'a> = (&'a [u8], bool);
+
 /// Reads an edit of a text or of a list; says also whether it marks anything.
 pub(super) fn read(edit: &[u8], shape: Shape) -> Result<(Change, bool), SharedError> {
     let change = decode(edit).ok_or(SharedError::Edit)?;

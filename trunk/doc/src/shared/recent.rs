@@ -3,7 +3,7 @@
 //!
 //! Nothing but time depends on what is found here: it is what loading and merging would give.
 
-use super::{Shared, SharedError};
+use super::{Shared, SharedError, stored};
 use rhizome_schema::Value;
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -81,6 +81,15 @@ pub(crate) fn merge(stored: &[u8], edits: &[&[u8]]) -> Result<Merged, SharedErro
     let merged = Merged::from(&text);
     keep(text);
     Ok(merged)
+}
+
+/// A stored text in one piece, if that is worth it and the text can be read.
+pub(crate) fn compacted(loose: &[u8]) -> Option<Arc<[u8]>> {
+    let mut text = stored::is_loose(loose).then(|| open(loose).ok())??;
+    stored::save(&mut text.stored, &mut text.doc);
+    let saved = (text.as_bytes() != loose).then(|| text.as_bytes().into());
+    keep(text);
+    saved
 }
 
 impl Recent {

@@ -1,66 +1,150 @@
-//! What is stored of a text: how many edits marked something, and all changes there ever were.
+//! What is stored of a text: a header that says which text it is, and all changes there ever were.
 //!
-//! Listeners compare the number, because a text that was only marked has the string it had.
+//! The header follows from the set of changes alone, so it is what state hashes and limits go by.
+//! The bytes behind it are each device's own affair: they differ with the versions of automerge and
+//! of its compressor, and with when the text was saved.
 //!
 //! To save a text costs time in proportion to its whole history. So an edit is put behind what was
-//! saved last, as it came, and the text is saved again only once such edits are a quarter of it.
-//! The bytes follow from the edits and their order alone, on every device. Therefore a text is read
-//! from what is stored before it is saved: automerge saves changes in the order in which it took
-//! them, which is another one where many came at once.
+//! saved last, as it came, until such edits are a quarter of it or the text is left alone
+//! ([`crate::Documents::compact`]). Drawn in `docs/format/document.md`.
 
-use super::{ENCODING, guarded};
+use super::{ENCODING, edit, guarded};
 use automerge::{AutoCommit, LoadOptions};
 
-/// Edits behind a saved text that are never worth saving it again.
+/// Edits behind a saved text that are never worth saving it again while it is edited.
 const LOOSE_BYTES: usize = 4 * 1024;
 
-/// The number of edits with marks, big-endian, in front of the changes.
-const MARKED: usize = size_of::<u32>();
+/// The same where it is left alone: about two edits.
+const LOOSE_BYTES_AT_REST: usize = 256;
+
+/// Bytes of an edit that saving does away with: its checksum, the hash of the one before it, names
+/// of actors and of columns. A keystroke has little else.
+const EDIT_FRAME_BYTES: usize = 128;
+
+/// Of so many other bytes one counts: saving compresses them.
+const BYTES_PER_WEIGHT: usize = 4;
+
+/// The least that an edit weighs, so that their number is bounded: at a million in one document.
+const EDIT_WEIGHT_MIN: usize = 8;
+
+const HEADS_DOMAIN: &str = "rhizome 2026 shared heads v1";
+
+/// What is the same on every device that merged the same changes.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub(crate) struct Header {
+    /// How many edits marked something. Listeners compare it, because a text that was only marked
+    /// has the string it had.
+    pub marked: u32,
+    /// The bytes that it counts as within its document.
+    pub weight: u32,
+    /// A hash over the changes that nothing follows.
+    heads: [u8; 32],
+}
+
+impl Header {
+    const BYTES: usize = 40;
+
+    /// The one in front of stored bytes.
+    pub(crate) fn of(stored: &[u8]) -> Self {
+        let read = || {
+            let (marked, rest) = stored.split_first_chunk()?;
+            let (weight, rest) = rest.split_first_chunk()?;
+            let [marked, weight] = [*marked, *weight].map(u32::from_be_bytes);
+            Some(Self { marked, weight, heads: *rest.first_chunk()? })
+        };
+        read().unwrap_or_default()
+    }
+
+    /// Its bytes, with `changes` behind them.
+    pub(crate) fn before(self, changes: &[u8]) -> Vec<u8> {
+        let [marked, weight] = [self.marked, self.weight].map(u32::to_be_bytes);
+        [&marked[..], &weight, &self.heads, changes].concat()
+    }
+
+    /// That of all changes of `doc`, of which so many marked something.
+    fn count(doc: &mut AutoCommit, marked: u32) -> Self {
+        let weights = doc.get_changes(&[]).into_iter().map(|change| weigh(change.raw_bytes()));
+        Self { marked, weight: weights.fold(0, u32::saturating_add), heads: hash_heads(doc) }
+    }
+}
 
 /// What is stored of a new text.
 pub(super) fn begin(doc: &mut AutoCommit) -> Vec<u8> {
-    save(0, doc)
+    Header::count(doc, 0).before(&doc.save())
 }
 
 /// Reads stored bytes.
 pub(super) fn load(stored: &[u8]) -> Option<AutoCommit> {
+    load_changes(stored.get(Header::BYTES..)?)
+}
+
+/// `doc` in one piece, if that can be read again. automerge merges changes that it cannot put
+/// together from what it saves: marks that end before they begin, bytes in a form of their own.
+pub(super) fn in_one_piece(doc: &mut AutoCommit) -> Option<Vec<u8>> {
+    guarded(|| Some(doc.save())).filter(|saved| load_changes(saved).is_some())
+}
+
+/// Adds edits that `doc` has merged.
+pub(super) fn append(stored: &mut Vec<u8>, doc: &mut AutoCommit, edits: &[edit::Taken<'_>]) {
+    let mut header = Header { heads: hash_heads(doc), ..Header::of(stored) };
+    for (edit, marks) in edits {
+        header.marked = header.marked.saturating_add(u32::from(*marks));
+        header.weight = header.weight.saturating_add(weigh(edit));
+        stored.extend_from_slice(edit);
+    }
+    stored[..Header::BYTES].copy_from_slice(&header.before(&[]));
+    let (saved, loose) = parts(stored);
+    if loose > LOOSE_BYTES.max(saved / 4) {
+        save(stored, doc);
+    }
+}
+
+/// Whether saving is worth it for a text that is left alone.
+pub(crate) fn is_loose(stored: &[u8]) -> bool {
+    parts(stored).1 > LOOSE_BYTES_AT_REST
+}
+
+/// Puts `doc` in one piece in the place of its changes, or leaves them as they came: devices save
+/// at different times, and all must be able to read what they have merged.
+pub(super) fn save(stored: &mut Vec<u8>, doc: &mut AutoCommit) {
+    if let Some(saved) = in_one_piece(doc) {
+        *stored = Header::of(stored).before(&saved);
+    }
+}
+
+/// What a record of version 3 has stored, as it is stored now: there the number of edits with marks
+/// was all the header. What cannot be read is kept, too.
+pub(crate) fn upgrade(earlier: &[u8]) -> Vec<u8> {
+    let (marked, changes) = earlier.split_first_chunk().unwrap_or((&[0; 4], earlier));
+    let marked = u32::from_be_bytes(*marked);
+    let header = guarded(|| Some(Header::count(&mut load_changes(changes)?, marked)));
+    let unread = Header { marked, weight: weigh(changes), ..Header::default() };
+    header.unwrap_or(unread).before(changes)
+}
+
+fn load_changes(changes: &[u8]) -> Option<AutoCommit> {
     let options = LoadOptions::new().text_encoding(ENCODING);
-    let changes = stored.get(MARKED..)?;
     guarded(|| AutoCommit::load_with_options(changes, options).ok())
 }
 
-/// How many edits marked something.
-pub(crate) fn marked(stored: &[u8]) -> u32 {
-    stored.first_chunk().map_or(0, |number| u32::from_be_bytes(*number))
+fn weigh(edit: &[u8]) -> u32 {
+    let weight = edit.len().saturating_sub(EDIT_FRAME_BYTES) / BYTES_PER_WEIGHT;
+    u32::try_from(weight.max(EDIT_WEIGHT_MIN)).unwrap_or(u32::MAX)
 }
 
-/// Adds an edit that was merged.
-pub(super) fn append(stored: &mut Vec<u8>, edit: &[u8], marks: bool) {
-    stored.extend_from_slice(edit);
-    let marked = marked(stored).saturating_add(u32::from(marks));
-    stored[..MARKED].copy_from_slice(&marked.to_be_bytes());
-    let saved = first_chunk(&stored[MARKED..]);
-    if stored.len() - MARKED - saved > LOOSE_BYTES.max(saved / 4)
-        && let Some(mut doc) = load(stored)
-    {
-        *stored = save(marked, &mut doc);
-    }
+fn hash_heads(doc: &mut AutoCommit) -> [u8; 32] {
+    let mut heads: Vec<[u8; 32]> = doc.get_heads().into_iter().map(|head| head.0).collect();
+    heads.sort_unstable();
+    blake3::derive_key(HEADS_DOMAIN, heads.as_flattened())
 }
 
-fn save(marked: u32, doc: &mut AutoCommit) -> Vec<u8> {
-    [marked.to_be_bytes().as_slice(), &doc.save()].concat()
-}
-
-/// How many bytes automerge saved in one piece: magic and checksum (4 each), type (1), the length
-/// of the rest as LEB128, and the rest.
-fn first_chunk(changes: &[u8]) -> usize {
+/// How many bytes automerge saved in one piece, and how many follow. The piece has magic and
+/// checksum (4 each), a type (1), the length of its rest as LEB128, and that rest.
+fn parts(stored: &[u8]) -> (usize, usize) {
     const LENGTH_AT: usize = 9;
-    let mut rest = 0_usize;
-    for (n, byte) in changes.iter().skip(LENGTH_AT).take(5).enumerate() {
-        rest |= usize::from(byte & 0x7f) << (7 * n);
-        if byte & 0x80 == 0 {
-            return changes.len().min(LENGTH_AT + n + 1 + rest);
-        }
-    }
-    changes.len()
+    let changes = stored.get(Header::BYTES..).unwrap_or_default();
+    let mut rest = changes.get(LENGTH_AT..).unwrap_or_default();
+    let length = leb128::read::unsigned(&mut rest).ok().and_then(|n| usize::try_from(n).ok());
+    let loose = length.map_or(0, |length| rest.len().saturating_sub(length));
+    (changes.len() - loose, loose)
 }

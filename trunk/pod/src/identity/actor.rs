@@ -8,11 +8,13 @@
 //! - `ask`: what it can be asked
 //! - `reopen`: going on after the disk refused
 //! - `prune`: writing the segments anew, from a checkpoint on
+//! - `compaction`: saving texts that are left alone
 //! - `waiters`: who waits until something holds of the replica
 //! - `block_on`: waiting on its own thread
 
 mod ask;
 mod block_on;
+mod compaction;
 mod prune;
 mod reopen;
 mod waiters;
@@ -30,6 +32,7 @@ use crate::identity::resilient_index::{Renewal, ResilientIndex, let_go};
 use crate::listeners::echo::Echo;
 use crate::listeners::registry::Publisher;
 use ask::Reply;
+use compaction::Compaction;
 use rhizome_block::Cid;
 use rhizome_engine::{Done, Engine, EngineError, Work};
 use rhizome_identity::{DeviceId, IdentityId};
@@ -96,6 +99,7 @@ struct Actor {
     commands: BTreeMap<Ticket, Reply<Outcome>>,
     wanted: Vec<(BTreeSet<Cid>, oneshot::Sender<()>)>,
     waiters: Waiters,
+    compaction: Compaction,
     /// Who waits for what a device shows to have.
     audits: BTreeMap<DeviceId, mpsc::Sender<usize>>,
     /// Where the segments are to begin, in place of what nobody sends any more.
@@ -189,6 +193,7 @@ pub fn start(parts: Parts) -> (Handle, NoticeReceiver) {
         commands: BTreeMap::new(),
         wanted: Vec::new(),
         waiters: Waiters::default(),
+        compaction: Compaction::default(),
         audits: BTreeMap::new(),
         journal_start: None,
         listeners,
@@ -210,6 +215,10 @@ impl Actor {
             let asked = tokio::select! {
                 asked = active.asks.recv_many(&mut active.batch, BATCH_MAX) => asked,
                 () = active.actor.shown.broken() => usize::MAX,
+                ask = active.actor.compaction.next() => {
+                    active.batch.push(ask);
+                    1
+                }
             };
             if asked == 0 {
                 break CLOSING.into();
@@ -399,6 +408,7 @@ impl Actor {
         self.pulse
             .send_if_modified(|pulse| std::mem::replace(&mut pulse.current, current) != current);
         self.listeners.publish(&*self.index, &done);
+        self.compaction.note(&done.changes);
         for effect in done.effects {
             match effect {
                 Effect::Written { ticket, log, seq, id } => {

@@ -102,7 +102,7 @@ impl ResultSet {
             if self.told.get(&path).map(|was| &was.doc) == after.as_ref() {
                 travelled.extend(after);
             } else {
-                changes.push(Change { path: path.clone(), before: None, after });
+                changes.push(Change::new(path.clone(), None, after));
             }
             match now {
                 Some(now) => drop(self.told.insert(path, now)),
