@@ -245,7 +245,7 @@ impl CollectionPath {
         if id.contains('/') {
             return Err(PathError::Slash { name: id.to_owned() });
         }
-        DocPath::parse(&format!("{}/{id}", self.0))
+        DocPath::parse(&[&self.0, "/", id].concat())
     }
 
     /// The order-preserving bytes that begin the keys of exactly its own documents.

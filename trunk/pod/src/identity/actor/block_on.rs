@@ -6,6 +6,10 @@ use std::task::{Context, Poll, Wake, Waker};
 use std::thread::Thread;
 use std::time::{Duration, Instant};
 
+/// How long the thread stays awake before it is parked. A caller who writes one document after the
+/// other asks again within this time, and waking a thread would add a tenth to each write.
+const AWAKE: Duration = Duration::from_micros(150);
+
 /// Wakes a thread that is parked.
 struct Parked(Thread);
 
@@ -21,16 +25,16 @@ pub fn at_most<F: Future>(limit: Duration, future: F) -> Option<F::Output> {
     let mut future = pin!(future);
     let waker = Waker::from(Arc::new(Parked(std::thread::current())));
     let mut context = Context::from_waker(&waker);
-    let end = Instant::now() + limit;
+    let since = Instant::now();
     loop {
         if let Poll::Ready(output) = future.as_mut().poll(&mut context) {
             return Some(output);
         }
-        let rest = end.saturating_duration_since(Instant::now());
-        if rest.is_zero() {
-            return None;
+        match since.elapsed() {
+            waited if waited >= limit => return None,
+            waited if waited < AWAKE => std::thread::yield_now(),
+            waited => std::thread::park_timeout(limit - waited),
         }
-        std::thread::park_timeout(rest);
     }
 }
 
