@@ -137,7 +137,10 @@ async fn a_host_that_is_wrong_about_its_address_is_reached_where_it_was() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_host_that_was_set_up_anew_is_no_copy_and_can_be_replaced() {
     let (laptop, phone, mut cloud, _) = ana().await;
-    assert_eq!(status(&laptop).await.durability.full_copies, 2);
+    until("both have said that they hold everything", || async {
+        (status(&laptop).await.durability.full_copies == 2).then_some(())
+    })
+    .await;
     cloud.stop().await;
     cloud.dir = tempfile::tempdir().unwrap();
     cloud.start().await;
