@@ -13,8 +13,8 @@ use crate::source::Reads;
 use crate::written::Written;
 use rhizome_api::data::Explain;
 use rhizome_api::{ApiError, Durability, Problem, ReadLevel};
-use rhizome_doc::{Aggregate, Batch, Doc, Documents, Mutation, Query, Terms};
-use rhizome_log::Overlay;
+use rhizome_doc::{Aggregate, AnswerError, Batch, Doc, Documents, Mutation, Query, Terms};
+use rhizome_log::{Index, Overlay};
 use rhizome_pod::{AskError, Handle, Identity, WriteDone, block_in_place};
 use rhizome_replica::Replica;
 use rhizome_schema::{Code, DocPath, Value};
@@ -69,8 +69,7 @@ impl Embedded {
     }
 
     pub(crate) async fn query(&self, query: &Query) -> Result<Vec<Arc<Doc>>, Error> {
-        self.handle.plan(&self.documents, query)?;
-        Ok(block_in_place(|| self.documents.query(self.handle.index(), query))?)
+        Ok(block_in_place(|| self.documents.query(&self.index_for(query)?, query))?)
     }
 
     pub(crate) async fn explain(&self, query: &Query) -> Result<Option<Explain>, Error> {
@@ -82,8 +81,13 @@ impl Embedded {
         query: &Query,
         numbers: &[Aggregate],
     ) -> Result<Vec<Value>, Error> {
+        Ok(block_in_place(|| self.documents.aggregate(&self.index_for(query)?, query, numbers))?)
+    }
+
+    /// What a query reads, as it is now. An index that it lacks is built from here on.
+    fn index_for(&self, query: &Query) -> Result<impl Index, AnswerError> {
         self.handle.plan(&self.documents, query)?;
-        Ok(block_in_place(|| self.documents.aggregate(self.handle.index(), query, numbers))?)
+        self.handle.for_query(&self.documents, query)
     }
 
     async fn write(self: &Arc<Self>, ops: Vec<Mutation>) -> Result<Written, Error> {

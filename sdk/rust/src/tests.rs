@@ -1,10 +1,12 @@
 //! The library as an application uses it, over a real replica in a folder of its own.
 
 mod alike;
+mod compaction;
 mod damaged_index;
 mod endings;
 mod joined;
 mod listeners;
+mod point_in_time;
 mod runtimes;
 
 use super::*;

@@ -9,7 +9,7 @@
 //! - `registry`: the views of one identity, and the actor's side of them
 //! - `routes`: which views a document may belong to
 //! - `view`: the result of one target, shared by all who listen to it
-//! - `barrier`: keeps a view that read the index from showing a part of a batch
+//! - `barrier`: keeps readers from seeing a part of a batch
 //! - `subscription`: one listener: what changed since it looked last
 //! - `result_set`: what a listener has told, and the steps that lead on from it
 //! - `echo`: writes that are shown before they are durable

@@ -24,6 +24,7 @@ pub fn documents(error: &DocumentError) -> ApiError {
         DocumentError::Damaged { .. } => {
             ApiError::from_error(Problem::DAMAGED, error).hint(REBUILD)
         }
+        DocumentError::Index(error) if error.is_expired() => index(error),
         _ => ApiError::from_error(Problem::DISK, error),
     }
 }
@@ -62,7 +63,10 @@ pub fn write(error: &WriteError) -> ApiError {
 
 /// The index cannot be read.
 pub fn index(error: &rhizome_log::IndexError) -> ApiError {
-    ApiError::from_error(Problem::DISK, error).hint(REBUILD)
+    match error.is_expired() {
+        true => ApiError::from_error(Problem::ABORTED, error),
+        false => ApiError::from_error(Problem::DISK, error).hint(REBUILD),
+    }
 }
 
 /// A command about documents of an app, as a person types it.

@@ -18,9 +18,10 @@ impl Handle {
         query: &Query,
         explain: bool,
     ) -> Result<(Vec<Arc<Doc>>, Option<Explain>), ApiError> {
-        let (since, index) = (Instant::now(), self.index());
-        let plan = self.plan(documents, query).map_err(|error| api_error::query(&error))?;
-        let found = documents.query(index, query).map_err(|error| api_error::query(&error))?;
+        let (since, refused) = (Instant::now(), |error| api_error::query(&error));
+        let plan = self.plan(documents, query).map_err(refused)?;
+        let index = &self.for_query(documents, query).map_err(refused)?;
+        let found = documents.query(index, query).map_err(refused)?;
         if !explain {
             return Ok((found, None));
         }

@@ -7,7 +7,7 @@ use crate::listeners::echo::Echo;
 use crate::listeners::registry::Registry;
 use rhizome_block::{Block, Cid};
 use rhizome_cluster::Certificate;
-use rhizome_doc::{DocumentError, Documents};
+use rhizome_doc::{AnswerError, DocumentError, Documents, Query};
 use rhizome_engine::Edited;
 use rhizome_identity::{DeviceId, IdentityId};
 use rhizome_log::{EventId, Index, LogId, Overlay, Run};
@@ -15,7 +15,7 @@ use rhizome_replica::{
     Access, Base, BringBack, Command, CommandError, Message, OrderNews, Outcome, PinSet, Repair,
     Replica, Write,
 };
-use rhizome_store::Store;
+use rhizome_store::{PointInTime, Store};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -113,7 +113,23 @@ impl Handle {
         self.device
     }
 
-    /// The index, to read documents from.
+    /// The documents of all apps as they are now, whatever is written while they are read. Blocks
+    /// while a batch goes into the index: microseconds, unless more is written than the disk takes.
+    #[must_use]
+    pub fn all_documents(&self) -> PointInTime<'_> {
+        self.listeners.barrier.all_documents(&*self.index)
+    }
+
+    /// The same for one query, with the indexes of fields that it may read.
+    pub fn for_query(
+        &self,
+        documents: &Documents,
+        query: &Query,
+    ) -> Result<PointInTime<'_>, AnswerError> {
+        Ok(self.listeners.barrier.for_query(&*self.index, documents, query)?)
+    }
+
+    /// The index, to read documents from. Two reads may see a batch before and after it landed.
     #[must_use]
     pub fn index(&self) -> &dyn Index {
         &*self.index

@@ -1,16 +1,20 @@
-//! The moment between a batch's write to the index and its changes reaching the views.
+//! Keeps readers from seeing a part of a batch.
 //!
-//! Who reads the index meanwhile may see any part of that batch. It waits here afterwards, mostly
-//! for microseconds; then the changes that make the batch whole are there.
+//! They read the index at one point in time. That may be between a batch's write to the index and
+//! its changes reaching the views; so a view waits here afterwards, mostly for microseconds, and
+//! is then told nothing older than what it has read.
 
 use super::lock;
+use rhizome_doc::{DocumentError, Documents, Query, VIEW_SPACE};
 use rhizome_log::{Index, IndexError, Visit, WriteBatch};
+use rhizome_store::{PointInTime, Readers};
 use std::ops::Bound;
 use std::sync::{Arc, Condvar, Mutex};
 
 /// Shared by an actor and its listeners.
 #[derive(Default)]
-pub(super) struct Barrier {
+pub(crate) struct Barrier {
+    readers: Readers,
     writes: Mutex<Writes>,
     published: Condvar,
 }
@@ -24,6 +28,23 @@ struct Writes {
 }
 
 impl Barrier {
+    /// The documents of all apps in `index`, as the last whole batch left them.
+    pub(crate) fn all_documents<'a>(&self, index: &'a dyn Index) -> PointInTime<'a> {
+        self.readers.begin(index).narrowed(vec![vec![VIEW_SPACE]])
+    }
+
+    /// What `query` reads in `index`, likewise.
+    pub(crate) fn for_query<'a>(
+        &self,
+        index: &'a dyn Index,
+        documents: &Documents,
+        query: &Query,
+    ) -> Result<PointInTime<'a>, DocumentError> {
+        let now = self.readers.begin(index);
+        let footprint = documents.footprint(&now, &query.scope)?;
+        Ok(now.narrowed(footprint))
+    }
+
     /// Returns once the views know of everything that the index holds now.
     pub(super) fn wait(&self) {
         let writes = lock(&self.writes);
@@ -58,7 +79,7 @@ impl Index for Publishing {
 
     fn write(&self, batch: WriteBatch) -> Result<(), IndexError> {
         lock(&self.barrier.writes).begun += 1;
-        self.index.write(batch)
+        self.barrier.readers.write(&*self.index, batch)
     }
 }
 

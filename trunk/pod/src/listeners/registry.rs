@@ -19,7 +19,7 @@ use tokio::sync::{Notify, watch};
 #[derive(Default)]
 pub struct Registry {
     pub(super) routes: Mutex<Routes>,
-    pub(super) barrier: Arc<Barrier>,
+    pub(crate) barrier: Arc<Barrier>,
     pub(super) echoes: Mutex<Echoes>,
     /// How many listeners asked for echoes.
     pub(super) echo_listeners: AtomicUsize,

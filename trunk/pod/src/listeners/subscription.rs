@@ -173,7 +173,10 @@ impl Subscription {
         let mut docs = result.docs().to_vec();
         if docs.len() == limit && docs.iter().any(|doc| echoed.contains_key(&doc.path)) {
             let wider = Query { limit: Some(limit + echoed.len()), ..query.clone() };
-            docs = block_in_place(|| self.view.documents.query(self.handle.index(), &wider))?;
+            let documents = &self.view.documents;
+            docs = block_in_place(|| {
+                documents.query(&self.handle.for_query(documents, query)?, &wider)
+            })?;
         }
         docs.retain(|doc| !echoed.contains_key(&doc.path));
         docs.extend(echoed.values().flatten().cloned());

@@ -18,7 +18,7 @@ use tokio::sync::watch;
 pub(super) const DIRTY_MAX: usize = 4096;
 
 /// How often the index is read for one look while batches that concern the result keep landing.
-/// The last time may show a part of one, which the next look makes whole.
+/// The last time is shown as it was read, and the next look takes those in.
 const READS_MAX: usize = 4;
 
 /// Which documents may have changed, and what is known of each.
@@ -126,21 +126,19 @@ impl View {
 
     /// Reads the result. What landed meanwhile is dirty by the time this returns.
     fn load(&self, index: &dyn Index, barrier: &Barrier) -> Result<Listener, AnswerError> {
-        let (listener, _) = Listener::open(&self.documents, index, self.target.clone())?;
+        let open = |index: &dyn Index| Listener::open(&self.documents, index, self.target.clone());
+        let (listener, _) = match &self.target {
+            Target::Document(_) => open(index)?,
+            Target::Query(query) => open(&barrier.for_query(index, &self.documents, query)?)?,
+        };
         self.note(|unseen| *unseen = Dirty::All);
         barrier.wait();
-        let has_limit = matches!(&self.target, Target::Query(query) if query.limit.is_some());
-        let mut dirty = lock(&self.dirty);
-        if has_limit && matches!(&*dirty, Dirty::Paths(docs) if !docs.is_empty()) {
-            // Documents that moved while they were read may have kept others out.
-            *dirty = Dirty::All;
-        }
         Ok(listener)
     }
 
     /// Takes changed documents in. `false`: others may move up, which only the index knows.
     fn update(&self, listener: &mut Listener, docs: HashMap<DocPath, Option<Arc<Doc>>>) -> bool {
-        let change = |(path, after)| Change { path, before: None, after };
+        let change = |(path, after)| Change::new(path, None, after);
         let changes: Vec<Change> = docs.into_iter().map(change).collect();
         let Ok(news) = listener.update(&self.documents, &Gone::default(), &changes) else {
             return false;

@@ -34,7 +34,7 @@ pub async fn ls(pod: &Pod, request: LsRequest) -> Result<LsAnswer, ApiError> {
     let identity = pod.current()?;
     let facts = Facts::of(&identity).await?;
     let told = |path: &DocPath, record: &Record| shown(path, record, &facts);
-    block_in_place(|| rhizome_request::ls(identity.handle.index(), request, told))
+    block_in_place(|| rhizome_request::ls(&identity.handle.all_documents(), request, told))
 }
 
 /// Reads one document.
@@ -156,9 +156,10 @@ pub async fn aggregate(pod: &Pod, request: AggregateRequest) -> Result<Aggregate
     let query = query_of(&request.collection, &request.selection)?;
     let asked = aggregates_of(&request.numbers)?;
     block_in_place(|| {
-        let (documents, index) = (identity.handle.documents(&app), identity.handle.index());
+        let documents = identity.handle.documents(&app);
         identity.handle.plan(&documents, &query).map_err(|error| api_error::query(&error))?;
-        let values = documents.aggregate(index, &query, &asked);
+        let index = identity.handle.for_query(&documents, &query);
+        let values = index.and_then(|index| documents.aggregate(&index, &query, &asked));
         let values = values.map_err(|error| api_error::query(&error))?;
         Ok(AggregateAnswer { values: values.iter().map(value_json).collect() })
     })
@@ -179,7 +180,7 @@ pub async fn restore(pod: &Pod, request: RestoreRequest) -> Result<WriteAnswer, 
     pod.current()?.restore(request).await
 }
 
-/// Streams documents in canonical order.
+/// Streams documents in canonical order, all as they were when it began.
 pub async fn export(
     pod: &Pod,
     request: ExportRequest,
@@ -189,8 +190,9 @@ pub async fn export(
     let collection = request.collection.as_deref().map(rhizome_request::collection).transpose()?;
     let apps = apps(&identity, request.app).await?;
     let mut hash = ExportHash::default();
+    let index = block_in_place(|| identity.handle.all_documents());
     for app in apps {
-        let mut walk = Walk::new(identity.handle.index(), &app, collection.as_ref(), None);
+        let mut walk = Walk::new(&index, &app, collection.as_ref(), None);
         loop {
             let page = block_in_place(|| walk.page())?;
             if page.is_empty() {
@@ -210,7 +212,7 @@ pub async fn export(
 pub async fn search(pod: &Pod, request: SearchRequest) -> Result<SearchAnswer, ApiError> {
     let identity = pod.current()?;
     let apps = apps(&identity, request.app.clone()).await?;
-    block_in_place(|| rhizome_request::search(identity.handle.index(), &apps, &request))
+    block_in_place(|| rhizome_request::search(&identity.handle.all_documents(), &apps, &request))
 }
 
 /// The app that a request names, or all of them.
