@@ -6,8 +6,12 @@
 use super::{CHANGING, HomeError, IdentityMeta, META, Unread, write};
 use rhizome_identity::{DeviceId, Genesis, KeyFile, RecoveryKit};
 use std::path::{Path, PathBuf};
-use std::sync::PoisonError;
+use std::sync::{Mutex, PoisonError};
 use std::{fs, io};
+
+/// Held while a file and its copy are written, or one is mended from the other: a file that is
+/// being written for the first time looks like one that is gone.
+static WRITING: Mutex<()> = Mutex::new(());
 
 /// The folder of one identity.
 #[derive(Clone, Debug)]
@@ -165,12 +169,17 @@ impl IdentityHome {
         name: &str,
         parse: impl Fn(&[u8]) -> Result<T, Unread>,
     ) -> Result<T, HomeError> {
-        let unread = match self.read(name) {
-            Ok((path, bytes)) => match parse(&bytes) {
-                Ok(whole) => return Ok(whole),
-                // A newer program would have written a newer copy first: then that is refused, too.
-                Err(unread) => unread.of(path),
-            },
+        let read = || {
+            let (path, bytes) = self.read(name)?;
+            // A newer program would have written a newer copy first: then that is refused, too.
+            parse(&bytes).map_err(|unread| unread.of(path))
+        };
+        if let Ok(whole) = read() {
+            return Ok(whole);
+        }
+        let _writing = WRITING.lock().unwrap_or_else(PoisonError::into_inner);
+        let unread = match read() {
+            Ok(whole) => return Ok(whole),
             Err(unread) => unread,
         };
         let Ok((_, copy)) = self.read(&copy_of(name)) else { return Err(unread) };
@@ -185,6 +194,7 @@ impl IdentityHome {
     /// Writes a file behind its copy: what is removed from both, such as the seed of a kit, is not
     /// said to be gone while the copy still has it.
     pub(super) fn write_twice(&self, name: &str, bytes: &[u8]) -> Result<(), HomeError> {
+        let _writing = WRITING.lock().unwrap_or_else(PoisonError::into_inner);
         self.write(&copy_of(name), bytes)?;
         self.write(name, bytes)
     }
@@ -248,6 +258,22 @@ mod tests {
             }
         });
         assert_eq!(home.meta().unwrap().heard_ms.len(), 64);
+    }
+
+    #[test]
+    fn who_reads_a_file_that_has_only_its_copy_yet_does_not_disturb_who_writes_it() {
+        for _ in 0..20 {
+            let dir = tempfile::tempdir().unwrap();
+            let home = IdentityHome { dir: dir.path().to_owned() };
+            std::thread::scope(|scope| {
+                let writer = scope.spawn(|| home.write_meta(&IdentityMeta::default()));
+                while !writer.is_finished() {
+                    drop(home.meta());
+                }
+                writer.join().unwrap().unwrap();
+            });
+            home.read(META).unwrap();
+        }
     }
 
     /// An identity in a folder, its kit and its keys.
