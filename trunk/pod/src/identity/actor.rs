@@ -53,9 +53,13 @@ pub const QUEUE_MAX: usize = 4096;
 /// Most asks of one batch, so that a batch stays within the bounds of a run and of one write.
 const BATCH_MAX: usize = 1024;
 
-/// How long an actor keeps its thread without work: longer than a caller takes to hear an answer
-/// and to ask again, so that one who writes and writes meets a thread that is awake.
+/// How long an actor keeps its thread without work: longer than a caller or a peer takes to hear an
+/// answer and to ask again.
 const LINGER: Duration = Duration::from_millis(5);
+
+/// How long it does not even park that thread after a write of this device: who writes one document
+/// after the other asks again by then, and waking a thread would add a tenth to each.
+const AWAKE: Duration = Duration::from_micros(150);
 
 /// Why an actor ended that was asked to.
 const CLOSING: &str = "the pod is closing";
@@ -130,6 +134,7 @@ impl ActiveActor {
         loop {
             let closing = self.batch.iter().any(|ask| matches!(ask, Ask::Close));
             let moves = self.batch.iter().any(|ask| !matches!(ask, Ask::Look(_) | Ask::Until(_)));
+            let writes = self.batch.iter().any(|ask| matches!(ask, Ask::Write(..)));
             if let Err(error) = self.actor.turn(std::mem::take(&mut self.batch)) {
                 tracing::error!(error = &error as &dyn std::error::Error, "identity stops");
                 let why = self.actor.fail(&error);
@@ -144,7 +149,9 @@ impl ActiveActor {
             if closing {
                 return (self, Some(CLOSING.into()));
             }
-            match block_on::at_most(LINGER, self.asks.recv_many(&mut self.batch, BATCH_MAX)) {
+            let awake = if writes { AWAKE } else { Duration::ZERO };
+            match block_on::at_most(LINGER, awake, self.asks.recv_many(&mut self.batch, BATCH_MAX))
+            {
                 Some(0) => return (self, Some(CLOSING.into())),
                 Some(_) => {}
                 None => return (self, None),

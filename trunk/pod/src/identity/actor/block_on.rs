@@ -6,10 +6,6 @@ use std::task::{Context, Poll, Wake, Waker};
 use std::thread::Thread;
 use std::time::{Duration, Instant};
 
-/// How long the thread stays awake before it is parked. A caller who writes one document after the
-/// other asks again within this time, and waking a thread would add a tenth to each write.
-const AWAKE: Duration = Duration::from_micros(150);
-
 /// Wakes a thread that is parked.
 struct Parked(Thread);
 
@@ -20,8 +16,8 @@ impl Wake for Parked {
 }
 
 /// What `future` comes to, if it does so within `limit`. It needs no timer of the runtime, which
-/// would cost more than the wait.
-pub fn at_most<F: Future>(limit: Duration, future: F) -> Option<F::Output> {
+/// would cost more than the wait. The thread is parked only after `awake`.
+pub fn at_most<F: Future>(limit: Duration, awake: Duration, future: F) -> Option<F::Output> {
     let mut future = pin!(future);
     let waker = Waker::from(Arc::new(Parked(std::thread::current())));
     let mut context = Context::from_waker(&waker);
@@ -32,7 +28,7 @@ pub fn at_most<F: Future>(limit: Duration, future: F) -> Option<F::Output> {
         }
         match since.elapsed() {
             waited if waited >= limit => return None,
-            waited if waited < AWAKE => std::thread::yield_now(),
+            waited if waited < awake => std::thread::yield_now(),
             waited => std::thread::park_timeout(limit - waited),
         }
     }
@@ -40,6 +36,7 @@ pub fn at_most<F: Future>(limit: Duration, future: F) -> Option<F::Output> {
 
 #[cfg(test)]
 mod tests {
+    use super::super::AWAKE;
     use super::at_most;
     use std::time::Duration;
     use tokio::sync::mpsc;
@@ -51,7 +48,7 @@ mod tests {
             std::thread::sleep(Duration::from_millis(5));
             sender.blocking_send(7).unwrap();
         });
-        assert_eq!(at_most(Duration::from_secs(600), receiver.recv()), Some(Some(7)));
+        assert_eq!(at_most(Duration::from_secs(600), AWAKE, receiver.recv()), Some(Some(7)));
         far.join().unwrap();
     }
 
@@ -59,9 +56,12 @@ mod tests {
     fn nothing_that_arrives_late_is_lost() {
         let (sender, mut receiver) = mpsc::channel(1);
         let mut batch: Vec<u8> = Vec::new();
-        assert_eq!(at_most(Duration::from_millis(1), receiver.recv_many(&mut batch, 8)), None);
+        assert_eq!(
+            at_most(Duration::from_millis(1), AWAKE, receiver.recv_many(&mut batch, 8)),
+            None
+        );
         sender.blocking_send(7).unwrap();
-        assert_eq!(at_most(Duration::ZERO, receiver.recv_many(&mut batch, 8)), Some(1));
+        assert_eq!(at_most(Duration::ZERO, AWAKE, receiver.recv_many(&mut batch, 8)), Some(1));
         assert_eq!(batch, [7]);
     }
 }
