@@ -6,6 +6,7 @@ use crate::identity::Identity;
 use crate::identity::facts::Facts;
 use crate::identity::rebuild::rebuild_current;
 use crate::local_api::methods::log;
+use crate::local_api::methods::status::counted;
 use crate::pod::Pod;
 use crate::{disk_space, platform};
 use rhizome_api::log::VerifyAnswer;
@@ -56,8 +57,8 @@ fn segments(checked: Result<VerifyAnswer, ApiError>) -> Finding {
         Err(error) => bad(FindingLevel::Problem, WHAT, error.message, "check the disk"),
         Ok(answer) => match answer.damage.iter().filter(|one| !one.repaired).count() {
             0 => {
-                let (blocks, files) = (answer.blocks, answer.segments);
-                ok(WHAT, format!("{blocks} blocks in {files} files are what was written"))
+                let (blocks, files) = (answer.blocks, counted(answer.segments, "file"));
+                ok(WHAT, format!("{blocks} blocks in {files} are what was written"))
             }
             count => {
                 bad(FindingLevel::Problem, WHAT, format!("{count} places are damaged"), ACTION)

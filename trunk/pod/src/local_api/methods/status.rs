@@ -142,7 +142,7 @@ fn attachments(count: u64) -> String {
     counted(count, "attachment")
 }
 
-fn counted(count: u64, one: &str) -> String {
+pub(super) fn counted(count: u64, one: &str) -> String {
     format!("{count} {one}{}", if count == 1 { "" } else { "s" })
 }
 
