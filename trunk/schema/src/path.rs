@@ -136,11 +136,19 @@ fn check_path(path: &str) -> Result<usize, PathError> {
 
 /// Compares two paths segment by segment, from the first on that differs.
 fn compare_paths(a: &str, b: &str) -> Ordering {
-    let same = a.bytes().zip(b.bytes()).take_while(|(a, b)| a == b).count();
-    if same == a.len().max(b.len()) {
-        return Ordering::Equal;
+    let (one, other) = (a.as_bytes(), b.as_bytes());
+    let (mut same, mut begin) = (0, 0);
+    while same < one.len().min(other.len()) && one[same] == other[same] {
+        same += 1;
+        if one[same - 1] == b'/' {
+            begin = same;
+        }
     }
-    let begin = a.as_bytes()[..same].iter().rposition(|byte| *byte == b'/').map_or(0, |at| at + 1);
+    if one.get(begin) != Some(&b'_') && other.get(begin) != Some(&b'_') {
+        // Neither id is numeric, so the next bytes decide: an id that ends comes first.
+        let next = |path: &[u8]| path.get(same).map(|byte| (*byte != b'/', *byte));
+        return next(one).cmp(&next(other));
+    }
     let end = |path: &str| path[begin..].find('/').map_or(path.len(), |at| begin + at);
     // Where the ids are the same, one path has ended.
     let ids = order_of(&a[begin..end(a)]).cmp(&order_of(&b[begin..end(b)]));
