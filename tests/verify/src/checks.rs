@@ -66,6 +66,12 @@ pub const CHECKS: &[Check] = &[
     },
     Check { name: "size", about: "what a page loads keeps its budget", daily: true, run: js::size },
     Check {
+        name: "engines",
+        about: "the npm package works in Firefox and WebKit",
+        daily: false,
+        run: js::engines,
+    },
+    Check {
         name: "planted",
         about: "the simulator finds every bug that is planted",
         daily: false,

@@ -1,5 +1,5 @@
 //! The npm package: its replica is built and bound to JavaScript, then Node runs its tests, and
-//! those of them that need a browser in Chromium.
+//! those of them that need a browser in Chromium. Some run in Firefox and WebKit, too.
 
 use crate::Options;
 use crate::sim::target;
@@ -47,6 +47,15 @@ pub fn browsers(root: &Path, options: Options) -> Outcome {
         return Outcome::Skipped { why: "no Chromium".to_owned() };
     }
     with_package(&[tests("test:browser", root)], root, options)
+}
+
+/// Builds the package and tests it in the browsers that are not Chromium.
+pub fn engines(root: &Path, options: Options) -> Outcome {
+    let find = Command::new("node").arg(root.join(FOLDER).join("test/engines/missing.js")).output();
+    match find.map(|said| String::from_utf8_lossy(&said.stdout).trim().to_owned()) {
+        Ok(why) if !why.is_empty() => Outcome::Skipped { why },
+        _ => with_package(&[tests("test:engines", root)], root, options),
+    }
 }
 
 /// Builds the package and weighs what a page loads of it.
