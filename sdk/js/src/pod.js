@@ -2,6 +2,7 @@
 
 import { Connection, OPEN } from './connection.js';
 import { RhizomeError, told } from './error.js';
+import { GroupCommit } from './group-commit.js';
 import { parse } from './values.js';
 import { loadReplica } from './wasm.js';
 
@@ -41,6 +42,7 @@ const NOT_CONFIRMED = JSON.stringify({
 export class Pod {
   #disk;
   #replica;
+  #requests = new GroupCommit((group) => this.#answer(group));
   /** The index is being saved. */
   #saving;
   #listeners = new Map();
@@ -87,24 +89,24 @@ export class Pod {
    * Answers a request. Whatever it wrote is durable when this resolves; `answered` hears the answer
    * before that, and may have the disk keep it with the rest.
    */
-  async ask(method, request, answered) {
-    const answer = this.#measured((replica) => replica.ask(method, request));
-    const awaits = /^{"awaits":(\d+)}$/.exec(answer);
-    if (awaits) {
+  ask(method, request, answered) {
+    return this.#requests.ask({ method, request, answered });
+  }
+
+  /** A promise of its answer for each request. */
+  #answer(group) {
+    const [methods, requests] = ['method', 'request'].map((part) => group.map((asked) => asked[part]));
+    const answers = this.#measured((replica) => replica.ask(methods, requests));
+    const placed = answers.map((answer, at) => {
+      const awaits = /^{"awaits":(\d+)}$/.exec(answer);
       // Whoever asks again, because this page ended before the answer, must not do it twice.
-      answered?.(NOT_CONFIRMED);
-      return this.#await(Number(awaits[1]));
-    }
-    answered?.(answer);
+      group[at].answered?.(awaits ? NOT_CONFIRMED : answer);
+      return awaits && this.#await(Number(awaits[1]));
+    });
     this.#changed();
     this.#idle();
-    try {
-      await this.#disk.kept();
-    } catch (error) {
-      const { code, id, message, hint } = told(error);
-      return JSON.stringify({ ok: false, error: { code, id, message, hint } });
-    }
-    return answer;
+    const refused = this.#disk.kept().catch(refusal);
+    return answers.map((answer, at) => placed[at] ?? refused.then((refusal) => refusal ?? answer));
   }
 
   /**
@@ -149,6 +151,7 @@ export class Pod {
 
   /** Closes it once what is being written is on the disk. */
   async close() {
+    this.#requests.flush();
     await this.#disk?.settled();
     await this.#saveIndex(true);
     await this.#saving;
@@ -170,7 +173,9 @@ export class Pod {
     return isMore;
   }
 
+  /** The replica, with everything written that was asked for so far. */
   #open() {
+    this.#requests.flush();
     if (this.#replica) return this.#replica;
     throw RhizomeError.precondition('the pod was closed');
   }
@@ -197,6 +202,7 @@ export class Pod {
 
   /** Calls `hear` with how this device stands, now and after each change; returns what ends it. */
   watchStanding(hear, keepsAlive = true) {
+    this.#requests.flush();
     const listener = { hear, keepsAlive, last: undefined };
     this.#standings.add(listener);
     this.#awaitOthers();
@@ -333,8 +339,7 @@ export class Pod {
   }
 
   /** Resolves once a transaction has its place in the order, or after a while without one. */
-  async #await(ticket) {
-    this.#changed();
+  #await(ticket) {
     return new Promise((resolve) => {
       const timer = setTimeout(() => answer(this.#replica?.giveUp(ticket) ?? CLOSED), AWAIT_MS);
       const answer = (text) => {
@@ -424,6 +429,12 @@ export class Pod {
     }
     return false;
   }
+}
+
+/** The answer to whoever wrote what the disk did not keep. */
+function refusal(error) {
+  const { code, id, message, hint } = told(error);
+  return JSON.stringify({ ok: false, error: { code, id, message, hint } });
 }
 
 /** Soon, without keeping a program alive for it. */

@@ -223,6 +223,46 @@ test('a folder is open once, and holds nothing that can be read', async () => {
   }
 });
 
+test('writes that do not wait for each other share one wait for the disk', async (t) => {
+  const disk = new MemoryDisk();
+  const pod = await Pod.open(disk);
+  t.after(() => pod.close());
+  const db = new Rhizome(pod).connect('org.example.test');
+  const sync = t.mock.method(disk, 'sync');
+  const writer = async (_, who) => {
+    for (let n = 0; n < 5; n += 1) await db.doc(`notes/${who}`).set({ n });
+  };
+  await Promise.all(Array.from({ length: 64 }, writer));
+  assert.equal(sync.mock.callCount(), 5);
+  assert.equal(await db.collection('notes').where('n', '==', 4).count(), 64);
+});
+
+test('a write that nobody waits for is found by whatever comes next', async (t) => {
+  const disk = new MemoryDisk();
+  const rhizome = new Rhizome(await Pod.open(disk));
+  const note = rhizome.connect('org.example.test').doc('notes/1');
+  note.set({ n: 1 });
+  note.update({ n: increment(1) });
+  assert.equal((await note.get()).data.n, 2);
+  note.update({ n: 3 });
+  assert.equal((await new Promise((heard) => note.watch(heard))).data.n, 3);
+  note.update({ n: 4 });
+  await rhizome.close();
+  const again = new Rhizome(await Pod.open(disk));
+  t.after(() => again.close());
+  assert.equal((await again.connect('org.example.test').doc('notes/1').get()).data.n, 4);
+});
+
+test('no randomness is given twice', () => {
+  const disk = new MemoryDisk();
+  const drawn = [32, 2_000, ...Array(100).fill(32)].map((length) => {
+    const bytes = new Uint8Array(length);
+    disk.random(bytes);
+    return `${bytes.subarray(-16)}`;
+  });
+  assert.equal(new Set(drawn).size, drawn.length);
+});
+
 test('a device that decides alone knows the latest without writing', async () => {
   const rhizome = await Rhizome.open();
   const written = await rhizome.ask('data.batch', '{"app":"org.example.alone","ops":[],"reads":[]}');

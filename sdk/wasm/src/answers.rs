@@ -26,6 +26,11 @@ impl Replica {
     /// `docs/format/local-api.md`. A transaction that waits for other devices is answered with
     /// `{"awaits":N}`, and with its envelope by [`Replica::placed`].
     pub fn ask(&mut self, clock: &mut Clock<'_>, method: &str, request: &str) -> String {
+        self.ask_all(clock, &[(method.to_owned(), request.to_owned())]).remove(0)
+    }
+
+    /// Answers what shares no append with others.
+    pub(crate) fn answer(&mut self, clock: &mut Clock<'_>, method: &str, request: &str) -> String {
         let before = self.awaited.len();
         let answered = match method {
             api::DataGet::NAME => tell::<api::DataGet>(request, |asked| self.get(asked)),
@@ -56,10 +61,7 @@ impl Replica {
         if let Some(awaited) = self.awaited.get(before) {
             return format!("{{\"awaits\":{}}}", awaited.ticket);
         }
-        answered.unwrap_or_else(|error| {
-            let refusal: Envelope<Json> = Envelope::refusal(method, error);
-            serde_json::to_string(&refusal).expect("a refusal has a JSON form")
-        })
+        answered.unwrap_or_else(|error| refusal(method, error))
     }
 
     fn change(
@@ -69,22 +71,10 @@ impl Replica {
         request: &str,
     ) -> Result<String, ApiError> {
         match method {
-            api::DataSet::NAME => tell::<api::DataSet>(request, |asked| {
-                let set = rhizome_request::set(&asked.path, &asked.fields, &asked.merge)?;
-                self.write(clock, asked.app, None, vec![set])
-            }),
-            api::DataUpdate::NAME => tell::<api::DataUpdate>(request, |asked| {
-                let update = rhizome_request::update(&asked.path, &asked.fields)?;
-                self.write(clock, asked.app, None, vec![update])
-            }),
-            api::DataDelete::NAME => tell::<api::DataDelete>(request, |asked| {
-                let delete = rhizome_request::delete(&asked.path)?;
-                self.write(clock, asked.app, None, vec![delete])
-            }),
             api::DataBatch::NAME => tell::<api::DataBatch>(request, |asked| {
                 let ops = asked.ops.iter().map(rhizome_request::mutation);
                 let ops = ops.collect::<Result<_, _>>()?;
-                self.write(clock, asked.app, asked.reads.as_deref(), ops)
+                self.transact(clock, asked.app, &asked.reads.unwrap_or_default(), ops)
             }),
             api::DataRestore::NAME => {
                 tell::<api::DataRestore>(request, |asked| self.restore(clock, &asked))
@@ -195,7 +185,8 @@ impl Replica {
     }
 }
 
-fn parsed<T: serde::de::DeserializeOwned>(request: &str) -> Result<T, ApiError> {
+/// Reads a request.
+pub fn parsed<T: serde::de::DeserializeOwned>(request: &str) -> Result<T, ApiError> {
     serde_json::from_str(request).map_err(|error| api_error::invalid(&error))
 }
 
@@ -204,6 +195,20 @@ fn tell<M: Method>(
     request: &str,
     answer: impl FnOnce(M::Request) -> Result<M::Answer, ApiError>,
 ) -> Result<String, ApiError> {
-    let envelope = Envelope::answer::<M>(answer(parsed(request)?)?, Vec::new());
-    Ok(serde_json::to_string(&envelope).expect("an answer has a JSON form"))
+    Ok(envelope::<M>(answer(parsed(request)?)))
+}
+
+/// The text of the envelope of what came of a method.
+pub fn envelope<M: Method>(outcome: Result<M::Answer, ApiError>) -> String {
+    match outcome {
+        Ok(answer) => serde_json::to_string(&Envelope::answer::<M>(answer, Vec::new()))
+            .expect("an answer has a JSON form"),
+        Err(error) => refusal(M::NAME, error),
+    }
+}
+
+/// The text of the envelope of an error.
+pub fn refusal(method: &str, error: ApiError) -> String {
+    let refusal: Envelope<Json> = Envelope::refusal(method, error);
+    serde_json::to_string(&refusal).expect("a refusal has a JSON form")
 }

@@ -4,12 +4,14 @@
 //! one as `trunk/request` says. (A pod that administers carries whole logs over instead:
 //! `trunk/pod/src/linking/earlier_data.rs`.)
 
+use crate::group_commit::GROUP_BYTES_MAX;
 use crate::replica::{Clock, Replica};
 use rhizome_api::ApiError;
+use rhizome_doc::{Batch, Documents};
 use rhizome_request::earlier_data::{Move, every, plan_move, stays};
 use rhizome_schema::DocPath;
 
-/// Documents that are written at once, each by an event of its own.
+/// Most documents that are written with one append, each by an event of its own.
 const AT_ONCE: usize = 100;
 
 /// An earlier identity, and which of its documents are still to be written.
@@ -33,17 +35,30 @@ impl Replica {
         clock: &mut Clock<'_>,
         data: &mut EarlierData,
     ) -> Result<bool, ApiError> {
+        let (mut writes, mut bytes) = (Vec::new(), 0);
         for _ in 0..AT_ONCE {
-            let Some((app, path)) = data.rest.pop() else { return Ok(false) };
+            let Some((app, path)) = data.rest.pop_if(|_| bytes < GROUP_BYTES_MAX) else { break };
             let Move::Write(write) = plan_move(&data.earlier.index, &self.index, &app, &path)?
             else {
                 continue;
             };
-            match self.write_one(clock, &app, write) {
-                Err(error) if stays(&error) => {}
-                written => drop(written?),
+            let checked = self.check(Documents::new(&app), &Batch::new(vec![write]));
+            if let Some(checked) = unless_it_stays(checked)? {
+                bytes += checked.body.len();
+                writes.push(checked);
             }
         }
-        Ok(true)
+        for outcome in self.write_all(clock, writes) {
+            unless_it_stays(outcome)?;
+        }
+        Ok(!data.rest.is_empty())
+    }
+}
+
+/// A document that stays where it is keeps no other from coming along.
+fn unless_it_stays<T>(outcome: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
+    match outcome {
+        Err(error) if stays(&error) => Ok(None),
+        outcome => outcome.map(Some),
     }
 }

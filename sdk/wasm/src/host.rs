@@ -212,10 +212,11 @@ impl HostReplica {
         Ok(Self { host, replica })
     }
 
-    /// Answers a request with an envelope, both JSON.
-    pub fn ask(&mut self, method: &str, request: &str) -> String {
+    /// Answers each request, of the method at its place, with an envelope; both are JSON.
+    pub fn ask(&mut self, methods: Vec<String>, requests: Vec<String>) -> Vec<String> {
         let Self { host, replica } = self;
-        replica.ask(&mut || tick(host), method, request)
+        let asked: Vec<(String, String)> = methods.into_iter().zip(requests).collect();
+        replica.ask_all(&mut || tick(host), &asked)
     }
 
     /// The index, if it is time to save it; sooner if nobody asks for anything.

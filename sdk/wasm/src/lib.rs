@@ -8,6 +8,7 @@
 
 mod answers;
 mod earlier_data;
+mod group_commit;
 mod history;
 #[cfg(target_family = "wasm")]
 mod host;

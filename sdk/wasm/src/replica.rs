@@ -172,11 +172,20 @@ impl Replica {
 
     /// Does one piece of work, durable when this returns, and tells whoever listens.
     pub(crate) fn work(&mut self, clock: &mut Clock<'_>, work: Work) -> Result<Done, ApiError> {
+        self.work_all(clock, vec![work])
+    }
+
+    /// The same for several, as one batch.
+    pub(crate) fn work_all(
+        &mut self,
+        clock: &mut Clock<'_>,
+        work: Vec<Work>,
+    ) -> Result<Done, ApiError> {
         if self.is_doubtful {
             self.recover(clock)?;
         }
         let journal = StoreJournal(&self.store);
-        match self.engine.batch(clock, &self.index, &journal, vec![work]) {
+        match self.engine.batch(clock, &self.index, &journal, work) {
             Ok(done) => {
                 let is_alarm = |effect: &&Effect| matches!(effect, Effect::Alarm(_));
                 self.alarms += done.effects.iter().filter(is_alarm).count() as u64;

@@ -35,6 +35,13 @@ impl Host {
         serde_json::from_str(&told).unwrap()
     }
 
+    fn ask_all(&mut self, replica: &mut Replica, requests: &[(&str, Json)]) -> Vec<Json> {
+        let text = |(method, request): &(&str, Json)| ((*method).to_owned(), request.to_string());
+        let requests: Vec<_> = requests.iter().map(text).collect();
+        let told = replica.ask_all(&mut || tick(&mut self.ticks), &requests);
+        told.iter().map(|told| serde_json::from_str(told).unwrap()).collect()
+    }
+
     fn set(&mut self, replica: &mut Replica, path: &str, title: &str) -> Json {
         self.ask(replica, "data.set", &json!({ "path": path, "fields": { "title": title } }))
     }
@@ -66,6 +73,71 @@ fn what_was_answered_is_there_after_the_power_was_cut() {
     for n in 0..50 {
         assert_eq!(host.title(&mut replica, &format!("notes/{n}")), format!("text {n}"));
     }
+}
+
+fn setting(path: &str, title: &str) -> (&'static str, Json) {
+    ("data.set", json!({ "path": path, "fields": { "title": title } }))
+}
+
+#[test]
+fn writes_at_once_share_a_sync_and_are_there_after_the_power_was_cut() {
+    let mut host = Host::new();
+    let disk = Arc::new(FaultDisk::new(Arc::new(host.disk.clone())));
+    let mut replica = host.open_on(Arc::clone(&disk) as Arc<dyn Disk>);
+    let before = disk.faults().syncs;
+    let writes: Vec<_> = (0..1500).map(|n| setting(&format!("notes/{n}"), "text")).collect();
+    let told = host.ask_all(&mut replica, &writes);
+    assert_eq!(disk.faults().syncs - before, 2);
+    drop(replica);
+    host.disk.crash(Crash::Picked(&mut || false));
+    let mut replica = host.open();
+    for (n, told) in told.iter().enumerate() {
+        assert_eq!(told["data"]["paths"], json!([format!("notes/{n}")]));
+        assert_eq!(host.title(&mut replica, &format!("notes/{n}")), "text");
+    }
+}
+
+#[test]
+fn requests_at_once_are_answered_as_they_are_one_after_the_other() {
+    let rename = |path: &str| ("data.update", json!({ "path": path, "fields": { "title": "b" } }));
+    let requests = [
+        rename("notes/1"),
+        setting("notes/1", "a"),
+        setting("notes", "no document"),
+        setting("notes/2", "a"),
+        rename("notes/1"),
+        setting("notes/3", "a"),
+        ("data.query", json!({ "collection": "notes" })),
+        ("data.delete", json!({ "path": "notes/2" })),
+        rename("notes/2"),
+        setting("notes/4", "a"),
+        ("data.batch", json!({ "ops": [], "reads": [{ "path": "notes/4" }] })),
+    ];
+    let gist = |told: &Json| {
+        let found = told["data"]["documents"].as_array().into_iter().flatten();
+        let found: Vec<_> = found.map(|doc| &doc["fields"]).collect();
+        json!([told["error"]["code"], told["data"]["paths"], found])
+    };
+    let (mut one, mut other) = (Host::new(), Host::new());
+    let (mut together, mut apart) = (one.open(), other.open());
+    let at_once: Vec<_> = one.ask_all(&mut together, &requests).iter().map(gist).collect();
+    let in_turn = requests.map(|(method, asked)| gist(&other.ask(&mut apart, method, &asked)));
+    assert_eq!(at_once, in_turn);
+    let refused = at_once.iter().filter_map(|gist| gist[0].as_str());
+    assert!(refused.eq(["not-found", "invalid-argument", "not-found", "aborted"]), "{at_once:?}");
+}
+
+#[test]
+fn a_full_disk_refuses_every_write_of_an_append() {
+    let mut host = Host::new();
+    let disk = Arc::new(FaultDisk::new(Arc::new(host.disk.clone())));
+    let mut replica = host.open_on(Arc::clone(&disk) as Arc<dyn Disk>);
+    host.set(&mut replica, "notes/1", "kept");
+    disk.faults().space_bytes = Some(1000);
+    let writes: Vec<_> = (1..20).map(|n| setting(&format!("notes/{n}"), "refused")).collect();
+    assert!(host.ask_all(&mut replica, &writes).iter().all(|told| told["ok"] == json!(false)));
+    assert_eq!(host.title(&mut replica, "notes/1"), "kept");
+    assert_eq!(host.title(&mut replica, "notes/2"), Json::Null);
 }
 
 #[test]

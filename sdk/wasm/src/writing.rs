@@ -1,9 +1,10 @@
 //! Writes: checked against what is here, then one event each, durable when the answer comes.
 
+use crate::answers::envelope;
 use crate::replica::{Clock, Replica};
 use rhizome_api::data::{Read, WriteAnswer};
 use rhizome_api::text::EditAnswer;
-use rhizome_api::{ApiError, DataBatch, Durability, Envelope, Method, Problem};
+use rhizome_api::{ApiError, DataBatch, Durability, Problem};
 use rhizome_doc::{Batch, Documents, FieldOp, Mutation, Record, Terms};
 use rhizome_engine::Work;
 use rhizome_log::{EventId, LogId, Overlay, Position};
@@ -19,6 +20,16 @@ pub struct Awaited {
     log: LogId,
     seq: u64,
     answer: WriteAnswer,
+}
+
+/// A write that the documents allow, as they are now.
+pub struct Checked {
+    documents: Documents,
+    /// The body of its event.
+    pub body: Vec<u8>,
+    /// Its documents, each once.
+    pub paths: Vec<DocPath>,
+    is_transaction: bool,
 }
 
 /// A field that merges.
@@ -39,46 +50,26 @@ impl Field {
 }
 
 impl Replica {
-    /// Writes a batch; with `reads`, as a transaction.
-    pub(crate) fn write(
+    /// Writes a batch that takes effect only if what was read is still so.
+    pub(crate) fn transact(
         &mut self,
         clock: &mut Clock<'_>,
         app: Option<String>,
-        reads: Option<&[Read]>,
+        reads: &[Read],
         ops: Vec<Mutation>,
     ) -> Result<WriteAnswer, ApiError> {
-        let batch = match reads {
-            None => Batch::new(ops),
-            Some([]) if ops.is_empty() && self.engine().replica().decides_alone() => {
-                return Ok(WriteAnswer {
-                    durability: Durability::Committed,
-                    ..WriteAnswer::default()
-                });
-            }
-            Some(_) if !self.engine().replica().may_order() => {
-                let message = "a transaction needs the devices that decide, and none is connected";
-                return Err(ApiError::new(Problem::ALONE, message));
-            }
-            Some(reads) => {
-                let reads = reads.iter().map(read).collect::<Result<_, _>>()?;
-                let now = self.engine().replica().applied();
-                Batch::transaction(Terms::new(reads, now.into()), ops)
-            }
-        };
-        let documents = Documents::new(&rhizome_request::app(app)?);
-        self.write_asked(clock, &documents, &batch)
-    }
-
-    /// Writes what an app asked for, which names no attachments but those that are there.
-    fn write_asked(
-        &mut self,
-        clock: &mut Clock<'_>,
-        documents: &Documents,
-        batch: &Batch,
-    ) -> Result<WriteAnswer, ApiError> {
-        let admitted = documents.admit(&self.index, batch);
-        admitted.map_err(|error| api_error::write(&error))?;
-        self.write_batch(clock, documents, batch)
+        let replica = self.engine().replica();
+        if reads.is_empty() && ops.is_empty() && replica.decides_alone() {
+            return Ok(WriteAnswer { durability: Durability::Committed, ..WriteAnswer::default() });
+        }
+        if !replica.may_order() {
+            let message = "a transaction needs the devices that decide, and none is connected";
+            return Err(ApiError::new(Problem::ALONE, message));
+        }
+        let reads = reads.iter().map(read).collect::<Result<_, _>>()?;
+        let batch = Batch::transaction(Terms::new(reads, replica.applied().into()), ops);
+        let checked = self.check_asked(Documents::new(&rhizome_request::app(app)?), &batch)?;
+        self.write(clock, checked)
     }
 
     /// Writes what was made here of what the document held before, attachments included.
@@ -88,34 +79,75 @@ impl Replica {
         app: &str,
         write: Mutation,
     ) -> Result<WriteAnswer, ApiError> {
-        self.write_batch(clock, &Documents::new(app), &Batch::new(vec![write]))
+        let checked = self.check(Documents::new(app), &Batch::new(vec![write]))?;
+        self.write(clock, checked)
     }
 
-    fn write_batch(
+    /// Checks what an app asked for, which names no attachments but those that are there.
+    pub(crate) fn check_asked(
+        &self,
+        documents: Documents,
+        batch: &Batch,
+    ) -> Result<Checked, ApiError> {
+        documents.admit(&self.index, batch).map_err(|error| api_error::write(&error))?;
+        self.check(documents, batch)
+    }
+
+    /// Checks what was made here.
+    pub(crate) fn check(&self, documents: Documents, batch: &Batch) -> Result<Checked, ApiError> {
+        let body = documents.check(&Overlay::new(&self.index), batch);
+        let body = body.map_err(|error| api_error::write(&error))?;
+        let mut seen = BTreeSet::new();
+        let paths = batch.ops.iter().map(|mutation| &mutation.path);
+        let paths = paths.filter(|path| seen.insert(path.as_str())).cloned().collect();
+        Ok(Checked { documents, body, paths, is_transaction: batch.terms.is_some() })
+    }
+
+    fn write(&mut self, clock: &mut Clock<'_>, write: Checked) -> Result<WriteAnswer, ApiError> {
+        self.write_all(clock, vec![write]).remove(0)
+    }
+
+    /// Writes an event for each, all in one append, and tells what became of each.
+    pub(crate) fn write_all(
         &mut self,
         clock: &mut Clock<'_>,
-        documents: &Documents,
-        batch: &Batch,
+        mut writes: Vec<Checked>,
+    ) -> Vec<Result<WriteAnswer, ApiError>> {
+        if writes.is_empty() {
+            return Vec::new();
+        }
+        let tickets = self.tickets + 1..;
+        self.tickets += writes.len() as u64;
+        let input = |(write, ticket): (&mut Checked, u64)| {
+            let (app, body) = (write.documents.app().to_owned(), std::mem::take(&mut write.body));
+            Work::Input(Input::Write(Write { ticket: Ticket(ticket), app, schema: None, body }))
+        };
+        let work = writes.iter_mut().zip(tickets.clone()).map(input).collect();
+        let done = self.work_all(clock, work);
+        let answer = |(write, ticket): (&Checked, u64)| {
+            let done = done.as_ref().map_err(ApiError::clone)?;
+            self.answer_to(write, Ticket(ticket), &done.effects)
+        };
+        writes.iter().zip(tickets).map(answer).collect()
+    }
+
+    /// What its author is told of a write; a transaction is awaited unless it has its place.
+    fn answer_to(
+        &mut self,
+        write: &Checked,
+        ticket: Ticket,
+        effects: &[Effect],
     ) -> Result<WriteAnswer, ApiError> {
-        let checked = documents.check(&Overlay::new(&self.index), batch);
-        let body = checked.map_err(|error| api_error::write(&error))?;
-        self.tickets += 1;
-        let ticket = Ticket(self.tickets);
-        let app = documents.app().to_owned();
-        let write = Input::Write(Write { ticket, app, schema: None, body });
-        let done = self.work(clock, Work::Input(write))?;
-        let (log, seq, id) = written(&done.effects, ticket)?;
-        self.took_effect(documents, &log, seq)?;
+        let (log, seq, id) = written(effects, ticket)?;
+        self.took_effect(&write.documents, &log, seq)?;
         let is_committed = self.engine().replica().is_committed(&log, seq);
         let durability = if is_committed { Durability::Committed } else { Durability::Local };
-        let mut seen = BTreeSet::new();
-        let paths = batch.ops.iter().map(|mutation| mutation.path.as_str().to_owned());
-        let paths = paths.filter(|path| seen.insert(path.clone())).collect();
+        let paths = write.paths.iter().map(|path| path.as_str().to_owned()).collect();
         let event = id.to_string();
         let answer = WriteAnswer { paths, event, durability, ..WriteAnswer::default() };
-        if batch.terms.is_some() && !is_committed {
-            let (app, answer) = (documents.app().to_owned(), answer.clone());
-            self.awaited.push(Awaited { ticket: self.tickets, app, log, seq, answer });
+        if write.is_transaction && !is_committed {
+            let (app, answer) = (write.documents.app().to_owned(), answer.clone());
+            self.awaited.push(Awaited { ticket: ticket.0, app, log, seq, answer });
         }
         Ok(answer)
     }
@@ -125,7 +157,10 @@ impl Replica {
         let replica = self.engine.replica();
         let is_placed = |one: &mut Awaited| replica.is_committed(&one.log, one.seq);
         let placed: Vec<Awaited> = self.awaited.extract_if(.., is_placed).collect();
-        placed.into_iter().map(|one| (one.ticket, envelope(self.verdict(one)))).collect()
+        placed
+            .into_iter()
+            .map(|one| (one.ticket, envelope::<DataBatch>(self.verdict(one))))
+            .collect()
     }
 
     fn verdict(
@@ -140,7 +175,7 @@ impl Replica {
     pub fn give_up(&mut self, ticket: u64) -> String {
         self.awaited.retain(|one| one.ticket != ticket);
         let message = "not confirmed in time by the devices that decide; it may be later";
-        envelope(Err(ApiError::new(Problem::NOT_CONFIRMED, message).saved()))
+        envelope::<DataBatch>(Err(ApiError::new(Problem::NOT_CONFIRMED, message).saved()))
     }
 
     fn took_effect(&self, documents: &Documents, log: &LogId, seq: u64) -> Result<(), ApiError> {
@@ -175,18 +210,10 @@ impl Replica {
             return Ok(EditAnswer { version: seen.to_string(), written: None });
         };
         let op = Mutation::update(field.path, vec![(field.field, FieldOp::Edit(edit.change))]);
-        let written = self.write_asked(clock, &field.documents, &Batch::new(vec![op]))?;
+        let checked = self.check_asked(field.documents, &Batch::new(vec![op]))?;
+        let written = self.write(clock, checked)?;
         Ok(EditAnswer { version: edit.version.to_string(), written: Some(written) })
     }
-}
-
-/// The envelope of what came of a transaction.
-fn envelope(answer: Result<WriteAnswer, ApiError>) -> String {
-    let envelope = match answer {
-        Ok(answer) => Envelope::answer::<DataBatch>(answer, Vec::new()),
-        Err(error) => Envelope::refusal(DataBatch::NAME, error),
-    };
-    serde_json::to_string(&envelope).expect("an answer has a JSON form")
 }
 
 fn read(read: &Read) -> Result<(DocPath, Option<Position>), ApiError> {

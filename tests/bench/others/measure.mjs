@@ -2,6 +2,7 @@
 
 const BATCH = 500;
 const WRITES = 200;
+const WRITERS = 64;
 
 /** No measurement takes longer, however slow a store is; but for filling it. */
 const LIMIT_MS = 10_000;
@@ -10,6 +11,7 @@ const LIMIT_MS = 10_000;
 export const COLUMNS = {
   kept: 'a write is in',
   set: 'write',
+  many: `${WRITERS} writes at once`,
   batch: `batch of ${BATCH}`,
   find: 'one by a field',
   page: 'filter, order, 20',
@@ -46,6 +48,8 @@ export async function measure({ open, kept }, folder, documents) {
   // What a store does behind a large import is its own affair.
   await pause(500 + documents / 20);
   figures.set = await median(WRITES, (n) => store.set(`one${n}`, note(-1)));
+  const atOnce = (n) => Array.from({ length: WRITERS }, (_, who) => store.set(`many${n}-${who}`, note(-1)));
+  figures.many = await median(WRITES / 10, (n) => Promise.all(atOnce(n)));
   const find = async (n) => {
     const found = await store.find((n * 7) % documents);
     if (found !== 1) throw new Error(`found ${found} and not one`);

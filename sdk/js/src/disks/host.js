@@ -1,7 +1,12 @@
 // What every disk has in common: time, randomness, and errors in words that the replica knows.
 
+/** Randomness is fetched for some writes at once: asking the system costs more than the bytes. */
+const RANDOM_BYTES = 1_024;
+
 /** What the replica asks of JavaScript; `sdk/wasm/src/host.rs` lists it. */
 export class Host {
+  #random = new Uint8Array();
+
   /** Called when the disk gave back what it had taken, and has less than the replica knows. */
   lost = () => {};
 
@@ -32,8 +37,13 @@ export class Host {
 
   /** Fills `bytes` with fresh randomness. */
   random(bytes) {
-    // Bytes within WebAssembly's memory may be shared, which `crypto` refuses.
-    bytes.set(crypto.getRandomValues(new Uint8Array(bytes.length)));
+    const { length } = bytes;
+    if (this.#random.length < length) {
+      this.#random = crypto.getRandomValues(new Uint8Array(Math.max(length, RANDOM_BYTES)));
+    }
+    bytes.set(this.#random.subarray(0, length));
+    // Keys are made of it: what was given away is not kept.
+    this.#random = this.#random.fill(0, 0, length).subarray(length);
   }
 
   /** The kind of an error, a space, and what it says. */

@@ -1,0 +1,37 @@
+// Writes that a program asks for without waiting for each other go to the replica together, which keeps
+// them with one append. No timer is involved: a group ends as soon as the code that asked has ended.
+
+const WRITES = new Set(['data.set', 'data.update', 'data.delete', 'data.batch']);
+
+/** Requests on their way to a replica, which gets them in the order in which they were asked. */
+export class GroupCommit {
+  #answer;
+  #waiting = [];
+
+  /** `answer` takes requests, and returns what each resolves with. */
+  constructor(answer) {
+    this.#answer = answer;
+  }
+
+  /** A write waits for others; anything else is answered at once, behind them. */
+  ask(asked) {
+    const isWrite = WRITES.has(asked.method);
+    if (!isWrite) this.flush();
+    const answer = new Promise((resolve, reject) => this.#waiting.push({ asked, resolve, reject }));
+    if (!isWrite) this.flush();
+    else if (this.#waiting.length === 1) Promise.resolve().then(() => this.flush());
+    return answer;
+  }
+
+  /** Hands over what waits: whoever looks at the replica next must find it written. */
+  flush() {
+    if (this.#waiting.length === 0) return;
+    const group = this.#waiting.splice(0);
+    try {
+      const answers = this.#answer(group.map(({ asked }) => asked));
+      group.forEach(({ resolve }, at) => resolve(answers[at]));
+    } catch (error) {
+      for (const { reject } of group) reject(error);
+    }
+  }
+}

@@ -1,0 +1,130 @@
+//! Writes that are asked for at once share one append, its signatures, and one wait for the disk.
+//!
+//! Each stays an event of its own, which is checked and refused by itself. What a write is checked
+//! against must be what those before it left, so a group ends before a document comes again.
+
+use crate::answers::{envelope, parsed, refusal};
+use crate::replica::{Clock, Replica};
+use crate::writing::Checked;
+use rhizome_api::data::{BatchRequest, DeleteRequest, SetRequest, UpdateRequest, WriteAnswer};
+use rhizome_api::{self as api, ApiError, Method};
+use rhizome_doc::{Batch, Documents};
+use rhizome_schema::DocPath;
+use std::collections::BTreeSet;
+
+/// Most writes of a group: well within one run.
+const WRITES_MAX: usize = 1024;
+
+/// From how many bytes on a group takes no more: a disk that is nearly full refuses it whole.
+pub const GROUP_BYTES_MAX: usize = 512 << 10;
+
+/// Tells what became of a write, in the envelope of its method.
+type Tell = fn(Result<WriteAnswer, ApiError>) -> String;
+
+/// A request that only writes, and depends on nothing that was read.
+struct BlindWrite {
+    documents: Documents,
+    batch: Batch,
+    tell: Tell,
+}
+
+impl BlindWrite {
+    /// Nothing if the request is another.
+    fn of(method: &str, request: &str) -> Result<Option<Self>, ApiError> {
+        let (app, ops, tell): (_, _, Tell) = match method {
+            api::DataSet::NAME => {
+                let asked: SetRequest = parsed(request)?;
+                let set = rhizome_request::set(&asked.path, &asked.fields, &asked.merge)?;
+                (asked.app, vec![set], envelope::<api::DataSet>)
+            }
+            api::DataUpdate::NAME => {
+                let asked: UpdateRequest = parsed(request)?;
+                let update = rhizome_request::update(&asked.path, &asked.fields)?;
+                (asked.app, vec![update], envelope::<api::DataUpdate>)
+            }
+            api::DataDelete::NAME => {
+                let asked: DeleteRequest = parsed(request)?;
+                let delete = rhizome_request::delete(&asked.path)?;
+                (asked.app, vec![delete], envelope::<api::DataDelete>)
+            }
+            api::DataBatch::NAME => {
+                let asked: BatchRequest = parsed(request)?;
+                if asked.reads.is_some() {
+                    return Ok(None);
+                }
+                let ops = asked.ops.iter().map(rhizome_request::mutation);
+                (asked.app, ops.collect::<Result<_, _>>()?, envelope::<api::DataBatch>)
+            }
+            _ => return Ok(None),
+        };
+        let documents = Documents::new(&rhizome_request::app(app)?);
+        Ok(Some(Self { documents, batch: Batch::new(ops), tell }))
+    }
+
+    fn paths(&self) -> impl Iterator<Item = &DocPath> {
+        self.batch.ops.iter().map(|mutation| &mutation.path)
+    }
+}
+
+/// Writes that were checked and wait for their append.
+#[derive(Default)]
+struct Group {
+    writes: Vec<Checked>,
+    /// For each, which of the answers is its own, and how that is told.
+    askers: Vec<(usize, Tell)>,
+    /// Of whichever app: that two have a document of one name is too rare to tell them apart.
+    paths: BTreeSet<DocPath>,
+    bytes: usize,
+}
+
+impl Group {
+    fn takes(&self, write: &BlindWrite) -> bool {
+        let has_room = self.writes.len() < WRITES_MAX && self.bytes < GROUP_BYTES_MAX;
+        has_room && !write.paths().any(|path| self.paths.contains(path))
+    }
+
+    fn add(&mut self, write: Checked, asker: (usize, Tell)) {
+        self.paths.extend(write.paths.iter().cloned());
+        self.bytes += write.body.len();
+        self.writes.push(write);
+        self.askers.push(asker);
+    }
+}
+
+impl Replica {
+    /// Answers pairs of a method and its request as [`Replica::ask`] does one after the other, but
+    /// sooner. Listeners hear of writes that share an append at once, and a disk that refuses it
+    /// refuses them all.
+    pub fn ask_all(&mut self, clock: &mut Clock<'_>, requests: &[(String, String)]) -> Vec<String> {
+        let mut answers = vec![String::new(); requests.len()];
+        let mut group = Group::default();
+        for (at, (method, request)) in requests.iter().enumerate() {
+            match BlindWrite::of(method, request) {
+                Ok(Some(write)) => {
+                    if !group.takes(&write) {
+                        self.commit(clock, &mut group, &mut answers);
+                    }
+                    match self.check_asked(write.documents, &write.batch) {
+                        Ok(checked) => group.add(checked, (at, write.tell)),
+                        Err(error) => answers[at] = refusal(method, error),
+                    }
+                }
+                Ok(None) => {
+                    self.commit(clock, &mut group, &mut answers);
+                    answers[at] = self.answer(clock, method, request);
+                }
+                Err(error) => answers[at] = refusal(method, error),
+            }
+        }
+        self.commit(clock, &mut group, &mut answers);
+        answers
+    }
+
+    /// Writes a group, which is empty then.
+    fn commit(&mut self, clock: &mut Clock<'_>, group: &mut Group, answers: &mut [String]) {
+        let Group { writes, askers, .. } = std::mem::take(group);
+        for ((at, tell), outcome) in askers.into_iter().zip(self.write_all(clock, writes)) {
+            answers[at] = tell(outcome);
+        }
+    }
+}
