@@ -3,6 +3,22 @@
 
 const WRITES = new Set(['data.set', 'data.update', 'data.delete', 'data.batch']);
 
+/** Those in which writes wait. */
+const UNFLUSHED = new Set();
+
+let isExiting = false;
+
+/** Hands every write that waits to its replica. */
+export function flushAll() {
+  for (const one of UNFLUSHED) one.flush();
+}
+
+/** The program ends, and nothing runs that is left for later: from here on no write waits. */
+export function exit() {
+  isExiting = true;
+  flushAll();
+}
+
 /** Requests on their way to a replica, which gets them in the order in which they were asked. */
 export class GroupCommit {
   #answer;
@@ -15,17 +31,22 @@ export class GroupCommit {
 
   /** A write waits for others; anything else is answered at once, behind them. */
   ask(asked) {
-    const isWrite = WRITES.has(asked.method);
-    if (!isWrite) this.flush();
+    const waits = WRITES.has(asked.method) && typeof asked.request === 'string' && !isExiting;
+    if (!waits) this.flush();
     const answer = new Promise((resolve, reject) => this.#waiting.push({ asked, resolve, reject }));
-    if (!isWrite) this.flush();
-    else if (this.#waiting.length === 1) Promise.resolve().then(() => this.flush());
+    if (!waits) {
+      this.flush();
+    } else if (!UNFLUSHED.has(this)) {
+      UNFLUSHED.add(this);
+      Promise.resolve().then(() => this.flush());
+    }
     return answer;
   }
 
   /** Hands over what waits: whoever looks at the replica next must find it written. */
   flush() {
     if (this.#waiting.length === 0) return;
+    UNFLUSHED.delete(this);
     const group = this.#waiting.splice(0);
     try {
       const answers = this.#answer(group.map(({ asked }) => asked));

@@ -40,6 +40,16 @@ test('of two that write one field the later wins, whoever is heard first', async
   await cluster.close();
 });
 
+test('a write that nobody waits for has the time at which it was asked for', async () => {
+  const { a, net, time, close } = await testCluster();
+  const asked = time.now;
+  a.doc('notes/1').set({ n: 1 });
+  time.pass(1_000);
+  await net.settle();
+  assert.equal((await a.doc('notes/1').history())[0].at.getTime(), asked);
+  await close();
+});
+
 test('devices that count at once all count, and end alike', async () => {
   const told = [];
   for (const seed of [7, 7, 8]) {

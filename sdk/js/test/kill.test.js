@@ -1,7 +1,7 @@
 // Whatever was acknowledged is there after the program was killed.
 
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -39,4 +39,21 @@ test('no acknowledged write is lost when the program is killed', async (t) => {
   const found = new Set(notes.map((note) => note.data.n));
   for (let n = 0; n < next; n += 1) assert.ok(found.has(n), `write ${n} is lost`);
   await rhizome.close();
+});
+
+test('a program that exits without waiting keeps what it wrote', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'rhizome-'));
+  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const program = `
+    import { Rhizome } from '${new URL('../src/index.js', import.meta.url)}';
+    process.on('exit', () => notes.doc('first-handler').set({}));
+    const notes = (await Rhizome.open(process.argv[1])).connect('org.example.kill').collection('notes');
+    process.on('exit', () => notes.doc('last-handler').set({}));
+    notes.doc('before').set({});
+    process.exit();`;
+  execFileSync(process.execPath, ['--input-type=module', '--eval', program, folder]);
+  const rhizome = await Rhizome.open(folder);
+  const notes = await rhizome.connect('org.example.kill').collection('notes').get();
+  await rhizome.close();
+  assert.deepEqual(notes.map(({ id }) => id), ['before', 'first-handler', 'last-handler']);
 });

@@ -6,9 +6,11 @@ import { fileURLToPath } from 'node:url';
 import { openDisk } from '../disks/files.js';
 import { joinPod, latest, openPod } from '../earlier-data.js';
 import { RhizomeError } from '../error.js';
+import { exit } from '../group-commit.js';
 
 /** A pod in a folder, or in memory if none is named; `linking` makes it a device of an identity. */
 export async function openSeat(folder, linking) {
+  if (folder !== undefined && !process.listeners('exit').includes(exit)) process.on('exit', exit);
   const open = () => latest(openDisk(folder));
   return linking ? joinPod(open, linking) : openPod(await open());
 }

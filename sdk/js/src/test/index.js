@@ -2,6 +2,7 @@
 // that can be cut, and a clock that stands still until it is told to go on.
 
 import { MemoryDisk } from '../disks/memory.js';
+import { flushAll } from '../group-commit.js';
 import { Pod } from '../pod.js';
 import { Rhizome } from '../rhizome.js';
 import { Dice } from './dice.js';
@@ -18,6 +19,7 @@ class Time {
 
   /** Lets some milliseconds pass. */
   pass(ms) {
+    flushAll();
     this.now += ms;
   }
 }
