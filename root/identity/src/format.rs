@@ -6,11 +6,17 @@
 use rhizome_block::Version;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// The version of every format here so far.
+/// The version of most formats here.
 pub(crate) type V1 = Version<1>;
 
 /// Its one value.
 pub(crate) const V1: V1 = Version;
+
+/// The version of linking.
+pub(crate) type V2 = Version<2>;
+
+/// Its one value.
+pub(crate) const V2: V2 = Version;
 
 /// Algorithm 1: Ed25519 signatures, X25519 sealing keys, SHA2-256 names.
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]

@@ -174,7 +174,7 @@ fn answered() -> Newcomer {
 fn stages() -> &'static Stages {
     static STAGES: OnceLock<Stages> = OnceLock::new();
     STAGES.get_or_init(|| {
-        let code = Code::from_random(*b"example!");
+        let code = Code::from_random(*b"for example!");
         let invite = Invite {
             identity: IdentityId(Cid::of(Codec::DagCbor, b"an identity")),
             root: family::genesis().root(),

@@ -206,9 +206,10 @@ fn link() -> Vec<Seed> {
         acceptance: acceptance.sign(&keys.signing),
     };
     let introduction = encode(&introduction).expect("an introduction has a form");
+    let code = "7-atom-arrow-promote-mix-coach";
     vec![
         seed("link", "introduction.cbor", 1, introduction),
-        seed("link", "code.txt", 1, b"33-promote-mix-coach".to_vec()),
-        seed("link", "invitation.txt", 1, b"RZ1:192.0.2.7:7733#33-promote-mix-coach".to_vec()),
+        seed("link", "code.txt", 1, code.as_bytes().to_vec()),
+        seed("link", "invitation.txt", 1, format!("RZ1:192.0.2.7:7733#{code}").into_bytes()),
     ]
 }

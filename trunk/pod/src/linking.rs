@@ -30,7 +30,7 @@ use rhizome_block::{CborError, encode};
 use rhizome_channel::LINK_STREAM;
 use rhizome_identity::link::{
     ADMISSION_BYTES_MAX, Admission, Admitter, AdmitterEffect, AdmitterInput, AdmitterOutcome, Code,
-    Introduction, Invitation, Invite, Refusal,
+    Introduction, Invitation, Invite, Refusal, Route, route,
 };
 use rhizome_identity::{Acceptance, DeviceId};
 use rhizome_net::Incoming;
@@ -50,6 +50,11 @@ const RECORDS_BYTES_MAX: usize = ADMISSION_BYTES_MAX - (256 << 10);
 
 /// Most inputs that wait for a linking machine; people and one peer produce them.
 const INPUTS_MAX: usize = 32;
+
+/// How long nobody is heard after a message that did not find the code, whoever calls and over
+/// however many connections: 60,000 tries while a code lasts, among 415 million rendezvous. All
+/// wait in one line, so hundreds of strangers delay a newcomer by a second.
+const MISS_PAUSE: Duration = Duration::from_millis(2);
 
 /// How long a newcomer that was answered for the last time is given to hear it and hang up.
 const GOODBYE: Duration = Duration::from_secs(5);
@@ -234,7 +239,8 @@ impl Admitting {
     }
 
     async fn run(mut self, mut inputs: mpsc::Receiver<DeskInput>) -> Option<AdmitterOutcome> {
-        let mut peer: Option<Caller> = None;
+        // Who spoke last in the exchange that took the code, and whose message is being answered.
+        let (mut newcomer, mut speaker): (Option<Caller>, Option<Caller>) = (None, None);
         let mut input = AdmitterInput::Opened;
         let mut watched = true;
         let mut typed: Option<oneshot::Sender<Result<(), ApiError>>> = None;
@@ -257,16 +263,24 @@ impl Admitting {
                             let next = self.admit(&introduction).await;
                             more.extend(self.machine.step(clock::now_ms(), next));
                         }
-                        effect => self.perform(effect, peer.as_ref()).await,
+                        effect => {
+                            self.perform(effect, speaker.as_ref().or(newcomer.as_ref())).await;
+                        }
                     }
                 }
                 todo = more;
             }
             typed.take().map(|reply| reply.send(Ok(())));
+            if speaker.take().is_some() && self.machine.session().is_none() {
+                tokio::time::sleep(MISS_PAUSE).await;
+            }
             input = tokio::select! {
                 next = inputs.recv() => match next? {
                     DeskInput::Said(bytes, caller) => {
-                        peer = Some(caller);
+                        if self.is_of_exchange(&bytes) {
+                            newcomer = Some(caller.clone());
+                        }
+                        speaker = Some(caller);
                         AdmitterInput::Received(bytes)
                     }
                     DeskInput::Typed(digits, reply) => {
@@ -294,6 +308,11 @@ impl Admitting {
         }
     }
 
+    /// Whether a message names the exchange that took the code, which no stranger can.
+    fn is_of_exchange(&self, bytes: &[u8]) -> bool {
+        self.machine.session().is_some_and(|session| route(bytes) == Some(Route::Session(session)))
+    }
+
     async fn perform(&self, effect: AdmitterEffect, peer: Option<&Caller>) {
         match effect {
             AdmitterEffect::Persist(bytes) => {
@@ -304,7 +323,8 @@ impl Admitting {
             AdmitterEffect::ShowCode { code, expires_ms } => self.show(&code, expires_ms).await,
             AdmitterEffect::Send(bytes) => {
                 if let Some(peer) = peer {
-                    let _ = peer.answers.send(bytes).await;
+                    // Nobody waits for a caller that does not read: a newcomer asks again.
+                    let _ = peer.answers.try_send(bytes);
                 }
             }
             AdmitterEffect::AskPerson { name, kind } => {
@@ -444,4 +464,39 @@ fn refused(why: Refusal) -> ApiError {
         _ => Problem::LINK_REFUSED,
     };
     ApiError::from_error(problem, &why)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::PodOptions;
+    use rhizome_identity::link::{Newcomer, NewcomerEffect, NewcomerInput};
+    use rhizome_identity::{DeviceKeys, DeviceKind};
+    use std::net::Ipv4Addr;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_caller_that_reads_no_answers_keeps_nobody_waiting() {
+        let dir = tempfile::tempdir().unwrap();
+        let options = PodOptions { dir: dir.path().to_owned(), ..PodOptions::default() };
+        let pod = Pod::start(options).await.unwrap();
+        pod.create_identity("me", "laptop", DeviceKind::Laptop).unwrap();
+        let (events, mut shown) = mpsc::channel(1);
+        let (answers, _unread) = mpsc::channel(1);
+        let caller = Caller { address: Ipv4Addr::LOCALHOST.into(), answers };
+        let (code, keys) = (Code::from_random(clock::random()), DeviceKeys::from_bytes(&[1; 64]));
+        let stranger = Newcomer::new(0, code, &keys, "Eve", DeviceKind::Phone, &[2; 64]);
+        let hello = stranger.unwrap().step(0, NewcomerInput::Opened).pop();
+        let Some(NewcomerEffect::Send(hello)) = hello else { panic!("it greets") };
+        let others = async {
+            shown.recv().await.unwrap();
+            for _ in 0..3 {
+                assert!(said(&pod, &caller, hello.clone()).await);
+            }
+            cancel(&pod).await.unwrap();
+        };
+        let both = async { tokio::join!(start_link(&pod, events), others).0 };
+        let ended = tokio::time::timeout(Duration::from_secs(30), both).await;
+        assert_eq!(ended.expect("the person is heard").unwrap_err().id, Problem::LINK_REFUSED.id);
+        pod.stop().await;
+    }
 }

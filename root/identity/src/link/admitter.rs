@@ -12,7 +12,7 @@ use super::message::{
     Refusal, Reply, Sealed,
 };
 use super::session::{Keys, Pake, Side, commitment};
-use crate::format::V1;
+use crate::format::V2;
 use crate::{DeviceId, DeviceKind, IdentityId, SigningPublic};
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -127,7 +127,7 @@ rhizome_block::kind!(
 #[derive(Clone, Eq, PartialEq, Serialize, Deserialize)]
 pub struct Admitter {
     k: AdmitterKind,
-    v: V1,
+    v: V2,
     code: String,
     #[serde(with = "serde_bytes")]
     seed: [u8; 32],
@@ -164,7 +164,7 @@ impl Admitter {
         let (seed, nonce) = invite.random.split_at(32);
         Self {
             k: AdmitterKind,
-            v: V1,
+            v: V2,
             code: invite.code.to_string(),
             seed: seed.try_into().expect("half of 64 bytes"),
             nonce: nonce.try_into().expect("half of 64 bytes"),
@@ -252,10 +252,10 @@ impl Admitter {
         self.hello.as_ref().map(|hello| hello.commitment)
     }
 
-    /// Whether its code can still be used, for [`super::Route::Number`].
+    /// Whether its code can still be used, for [`super::Route::Rendezvous`].
     #[must_use]
-    pub fn is_showing(&self, number: u8) -> bool {
-        self.stage == Stage::Showing && self.code().number() == number
+    pub fn is_showing(&self, rendezvous: u32) -> bool {
+        self.stage == Stage::Showing && self.code().rendezvous() == rendezvous
     }
 
     fn open(&mut self) -> Vec<AdmitterEffect> {
@@ -285,9 +285,10 @@ impl Admitter {
         }
     }
 
-    /// The first Hello takes the code; the same one again is answered again.
+    /// The first Hello that names the rendezvous takes the code; the same one again is answered
+    /// again. Whoever names another hears what they would if no code were shown.
     fn greeted(&mut self, hello: Hello) -> Vec<AdmitterEffect> {
-        if self.stage != Stage::Showing || hello.rendezvous != self.code().number() {
+        if !self.is_showing(hello.rendezvous) {
             return vec![send_refusal(Refusal::NoSuchCode)];
         }
         match &self.hello {

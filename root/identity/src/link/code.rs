@@ -1,8 +1,11 @@
 //! The code that links a device, as words for people and as text for a QR code.
 //!
-//! `33-promote-mix-coach`: a number that finds the waiting device, which is public, and three words
-//! of 11 bits each. Whoever guesses has one try among 2^33, since one wrong guess ends the code;
-//! a dictionary is of no use, because SPAKE2 gives nothing to check guesses against.
+//! `7-atom-arrow-promote-mix-coach`: a number and five words of 11 bits each. The last three
+//! are the secret. Whoever guesses them has one try among 2^33, since one wrong guess ends the
+//! code; a dictionary is of no use, because SPAKE2 gives nothing to check guesses against.
+//!
+//! The number and the first two words are the rendezvous, which finds the waiting device and is
+//! sent as it is. Only whoever names it gets that one try, so there are too many to go through.
 
 use crate::words::{self, UnknownWord};
 use std::fmt;
@@ -11,8 +14,11 @@ use std::str::FromStr;
 /// The largest number in front of the words: two digits are quickly said.
 const NUMBER_MAX: u8 = 99;
 
-/// Words of a code.
-const CODE_WORDS: usize = 3;
+/// Words of the rendezvous: with the number, 415 million of them.
+const PUBLIC_WORDS: usize = 2;
+
+/// Words of a code: three of them are secret.
+const CODE_WORDS: usize = PUBLIC_WORDS + 3;
 
 /// Most addresses in a QR code, so that it stays small enough for a terminal.
 pub const ADDRESSES_MAX: usize = 8;
@@ -30,8 +36,8 @@ const PREFIX: &str = "RZ1:";
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[non_exhaustive]
 pub enum CodeError {
-    /// It is not a number and three words.
-    #[error("a code is a number and three words")]
+    /// It is not a number and five words.
+    #[error("a code is a number and five words")]
     Form,
     /// The number is not 1 to 99.
     #[error("the number of a code is 1 to {NUMBER_MAX}")]
@@ -60,19 +66,20 @@ pub struct Code {
 }
 
 impl Code {
-    /// The code of eight random bytes.
+    /// The code of twelve random bytes.
     #[must_use]
-    pub fn from_random(random: [u8; 8]) -> Self {
+    pub fn from_random(random: [u8; 12]) -> Self {
         let part = |at: usize| u16::from_le_bytes([random[at], random[at + 1]]);
         let number = (part(0) % u16::from(NUMBER_MAX)) as u8 + 1;
         // 2048 divides 2^16, so every word is equally likely.
-        Self { number, words: [part(2) % 2048, part(4) % 2048, part(6) % 2048] }
+        Self { number, words: std::array::from_fn(|at| part(2 + 2 * at) % 2048) }
     }
 
     /// The public part, by which the newcomer finds the waiting device.
     #[must_use]
-    pub const fn number(&self) -> u8 {
-        self.number
+    pub fn rendezvous(&self) -> u32 {
+        let words = self.words[..PUBLIC_WORDS].iter();
+        words.fold(u32::from(self.number), |before, word| before * 2048 + u32::from(*word))
     }
 }
 
@@ -180,15 +187,23 @@ mod tests {
 
     #[test]
     fn a_code_is_said_typed_and_scanned() {
-        let code = Code::from_random(*b"example!");
-        expect!["33-promote-mix-coach"].assert_eq(&code.to_string());
+        let code = Code::from_random(*b"for example!");
+        expect!["7-atom-arrow-promote-mix-coach"].assert_eq(&code.to_string());
         assert_eq!(code.to_string().to_uppercase().replace('-', "  ").parse(), Ok(code));
         let addresses = vec!["192.0.2.7:7733".to_owned(), "[2001:db8::1]:7733".to_owned()];
         let invitation = Invitation::new(addresses, code).unwrap();
-        expect!["RZ1:192.0.2.7:7733,[2001:db8::1]:7733#33-promote-mix-coach"]
+        expect!["RZ1:192.0.2.7:7733,[2001:db8::1]:7733#7-atom-arrow-promote-mix-coach"]
             .assert_eq(&invitation.to_string());
         assert_eq!(invitation.to_string().parse(), Ok(invitation));
         assert!(!format!("{code:?}").contains(&code.to_string()[2..]));
+    }
+
+    #[test]
+    fn the_rendezvous_is_the_number_and_two_words_and_tells_nothing_of_the_rest() {
+        let rendezvous = |text: &str| text.parse::<Code>().unwrap().rendezvous();
+        assert_eq!(rendezvous("7-ability-able-zoo-zoo-zoo"), (7 * 2048 + 1) * 2048 + 2);
+        assert_eq!(rendezvous("7-ability-able-able-able-able"), (7 * 2048 + 1) * 2048 + 2);
+        assert_eq!(rendezvous("99-zoo-zoo-able-able-able"), 100 * 2048 * 2048 - 1);
     }
 
     #[test]
@@ -197,24 +212,24 @@ mod tests {
         assert_eq!(error(""), CodeError::Form);
         assert_eq!(error("0-able-able-able"), CodeError::Number);
         assert_eq!(error("100-able-able-able"), CodeError::Number);
-        assert_eq!(error("7-able-able"), CodeError::Form);
-        assert_eq!(error("7-able-able-able-able"), CodeError::Form);
+        assert_eq!(error("7-able-able-able"), CodeError::Form);
+        assert_eq!(error("7-able-able-able-able-able-able"), CodeError::Form);
         match error("7-able-zebro-able") {
             CodeError::Word { position: 2, source } => assert_eq!(source.suggestion, "zebra"),
             other => panic!("{other:?}"),
         }
         let error = |text: &str| text.parse::<Invitation>().unwrap_err();
-        assert_eq!(error("https://example.org/#7-able-able-able"), CodeError::Prefix);
-        assert_eq!(error("RZ1:a b#7-able-able-able"), CodeError::Address);
-        assert_eq!(error("RZ1:a,,b#7-able-able-able"), CodeError::Address);
-        assert_eq!(error("RZ1:1,2,3,4,5,6,7,8,9#7-able-able-able"), CodeError::Address);
+        assert_eq!(error("https://example.org/#7-able-able-able-able-able"), CodeError::Prefix);
+        assert_eq!(error("RZ1:a b#7-able-able-able-able-able"), CodeError::Address);
+        assert_eq!(error("RZ1:a,,b#7-able-able-able-able-able"), CodeError::Address);
+        assert_eq!(error("RZ1:1,2,3,4,5,6,7,8,9#7-able-able-able-able-able"), CodeError::Address);
     }
 
     proptest! {
         #[test]
-        fn every_code_survives_being_typed(random: [u8; 8]) {
+        fn every_code_survives_being_typed(random: [u8; 12]) {
             let code = Code::from_random(random);
-            prop_assert!((1..=99).contains(&code.number()));
+            prop_assert!((1..=99).contains(&code.number));
             prop_assert_eq!(code.to_string().parse(), Ok(code));
             let nowhere = Invitation::new(Vec::new(), code).unwrap();
             prop_assert_eq!(nowhere.to_string().parse(), Ok(nowhere));

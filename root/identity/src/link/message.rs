@@ -1,10 +1,10 @@
 //! What the two devices say to each other while linking.
 //!
-//! Every message is one DAG-CBOR map `{k: "link", v: 1, body}`. The newcomer opens with Hello and
+//! Every message is one DAG-CBOR map `{k: "link", v: 2, body}`. The newcomer opens with Hello and
 //! names the exchange by its commitment in everything after that, so that it may go on over another
 //! connection.
 
-use crate::format::V1;
+use crate::format::V2;
 use crate::keys::Signature;
 use crate::{Acceptance, DeviceId, DeviceKind, IdentityId, SealingPublic, SigningPublic};
 use serde::{Deserialize, Serialize};
@@ -103,7 +103,7 @@ rhizome_block::kind!(
 #[derive(Clone, Debug, Eq, PartialEq, Serialize, Deserialize)]
 pub(super) struct LinkMessage {
     k: LinkKind,
-    v: V1,
+    v: V2,
     pub(super) body: LinkBody,
 }
 
@@ -123,7 +123,7 @@ pub(super) enum LinkBody {
 /// The newcomer opens: half of SPAKE2, and a commitment to its nonce and keys.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize, Deserialize)]
 pub(super) struct Hello {
-    pub(super) rendezvous: u8,
+    pub(super) rendezvous: u32,
     #[serde(with = "serde_bytes")]
     pub(super) pake: [u8; 33],
     #[serde(with = "serde_bytes")]
@@ -175,7 +175,7 @@ pub(super) struct Proof {
 
 impl LinkBody {
     pub(super) fn to_bytes(&self) -> Vec<u8> {
-        let message = LinkMessage { k: LinkKind, v: V1, body: self.clone() };
+        let message = LinkMessage { k: LinkKind, v: V2, body: self.clone() };
         rhizome_block::encode(&message).expect("a message has a DAG-CBOR form")
     }
 
@@ -190,8 +190,8 @@ impl LinkBody {
 /// Which machine a message is for, so that the caller can keep several.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Route {
-    /// The [`crate::link::Admitter`] whose code has this number.
-    Number(u8),
+    /// The [`crate::link::Admitter`] whose code has this rendezvous.
+    Rendezvous(u32),
     /// The [`crate::link::Admitter`] with this [`crate::link::Admitter::session`].
     Session([u8; 32]),
 }
@@ -200,7 +200,7 @@ pub enum Route {
 #[must_use]
 pub fn route(bytes: &[u8]) -> Option<Route> {
     match LinkBody::from_bytes(bytes)? {
-        LinkBody::Hello(hello) => Some(Route::Number(hello.rendezvous)),
+        LinkBody::Hello(hello) => Some(Route::Rendezvous(hello.rendezvous)),
         LinkBody::Confirm(confirm) => Some(Route::Session(confirm.session)),
         LinkBody::Resume(proof) | LinkBody::Received(proof) => Some(Route::Session(proof.session)),
         LinkBody::Reply(_) | LinkBody::Admission(_) | LinkBody::Refused(_) => None,

@@ -13,7 +13,7 @@ use super::message::{
     name_is_fit,
 };
 use super::session::{Keys, Pake, Side, commitment};
-use crate::format::V1;
+use crate::format::V2;
 use crate::{Acceptance, DeviceId, DeviceKeys, DeviceKind, IdentityId, SigningPublic};
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -135,7 +135,7 @@ struct Speech {
 #[derive(Clone, Eq, PartialEq, Serialize, Deserialize)]
 struct Saved {
     k: NewcomerKind,
-    v: V1,
+    v: V2,
     code: String,
     #[serde(with = "serde_bytes")]
     keys: [u8; 64],
@@ -184,7 +184,7 @@ impl Newcomer {
         let (seed, nonce) = random.split_at(32);
         let saved = Saved {
             k: NewcomerKind,
-            v: V1,
+            v: V2,
             code: code.to_string(),
             keys: *keys.to_bytes(),
             name: name.to_owned(),
@@ -375,7 +375,7 @@ impl Newcomer {
     fn hello(&self) -> Hello {
         let (code, keys) = (self.code(), self.keys());
         Hello {
-            rendezvous: code.number(),
+            rendezvous: code.rendezvous(),
             pake: Pake::start(Side::Newcomer, &code, &self.saved.seed).message,
             commitment: commitment(&self.saved.nonce, &keys.device_id(), &keys.sealing_public()),
         }

@@ -69,8 +69,8 @@ fn what_was_introduced_makes_a_certificate() {
 #[test]
 fn a_wrong_code_burns_the_code_with_its_first_guess() {
     let mut admitter = admitter();
-    let wrong = Code::from_random([0, 0, 1, 0, 2, 0, 3, 0]);
-    let wrong = format!("{}-{}", code().number(), &wrong.to_string()[2..]).parse().unwrap();
+    let wrong = Code::from_random(*b"for exAmple!");
+    assert!(wrong != code() && wrong.rendezvous() == code().rendezvous());
     let mut newcomer = newcomer_with(wrong);
     open(&mut admitter);
     let hello = sent(newcomer.step(START, NewcomerInput::Opened));
@@ -87,6 +87,19 @@ fn a_wrong_code_burns_the_code_with_its_first_guess() {
     let answer = sent(admitter.step(START, AdmitterInput::Received(hello[0].clone())));
     let effects = honest.step(START, NewcomerInput::Received(answer[0].clone()));
     assert_eq!(effects, [NewcomerEffect::Finish(NewcomerOutcome::Refused(Refusal::NoSuchCode))]);
+}
+
+#[test]
+fn whoever_misses_any_part_of_the_rendezvous_learns_nothing_and_changes_nothing() {
+    let mut admitter = admitter();
+    open(&mut admitter);
+    let before = admitter.clone();
+    for random in [b"For example!", b"foR example!", b"for Example!"] {
+        let hello = newcomer_with(Code::from_random(*random)).step(START, NewcomerInput::Opened);
+        let effects = admitter.step(START, AdmitterInput::Received(sent(hello).remove(0)));
+        assert_eq!(effects, [AdmitterEffect::Send(refusal(Refusal::NoSuchCode))]);
+        assert!(admitter == before);
+    }
 }
 
 #[test]
@@ -201,14 +214,15 @@ fn a_recorded_conversation_cannot_be_replayed() {
 }
 
 #[test]
-fn messages_find_their_machine_by_number_then_by_exchange() {
+fn messages_find_their_machine_by_rendezvous_then_by_exchange() {
     let mut admitter = admitter();
     open(&mut admitter);
-    assert!(admitter.is_showing(code().number()) && !admitter.is_showing(code().number() + 1));
+    let rendezvous = code().rendezvous();
+    assert!(admitter.is_showing(rendezvous) && !admitter.is_showing(rendezvous + 1));
     assert_eq!(admitter.session(), None);
     let mut newcomer = newcomer_with(code());
     let hello = sent(newcomer.step(START, NewcomerInput::Opened));
-    assert_eq!(route(&hello[0]), Some(Route::Number(code().number())));
+    assert_eq!(route(&hello[0]), Some(Route::Rendezvous(rendezvous)));
     let reply = sent(admitter.step(START, AdmitterInput::Received(hello[0].clone())));
     assert_eq!(route(&reply[0]), None);
     for message in sent(newcomer.step(START, NewcomerInput::Received(reply[0].clone()))) {
@@ -229,7 +243,7 @@ fn a_stray_confirmation_of_an_older_exchange_burns_nothing() {
     open(&mut new);
     let effects = new.step(START, AdmitterInput::Received(stray[0].clone()));
     assert_eq!(sent(effects), [refusal(Refusal::NoSuchCode)]);
-    assert!(new.is_showing(code().number()));
+    assert!(new.is_showing(code().rendezvous()));
 }
 
 #[test]

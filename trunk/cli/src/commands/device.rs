@@ -66,7 +66,7 @@ pub(crate) struct LinkArgs {
 #[command(before_help = "Examples:
   rhizome device join
   rhizome device join --at 192.0.2.7:7733
-  printf 46-fringe-eight-vague | rhizome device join --code-file - --name phone --kind phone
+  printf 46-oak-lion-fringe-eight-vague | rhizome device join --code-file - --name phone
 ")]
 pub(crate) struct JoinArgs {
     /// A file with the code, or - for standard input; asked for if not given.

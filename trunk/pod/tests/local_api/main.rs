@@ -17,4 +17,5 @@ mod places;
 mod process;
 mod rejoin;
 mod removal;
+mod strangers;
 mod tenants;

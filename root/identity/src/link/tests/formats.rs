@@ -1,4 +1,4 @@
-//! Bytes of messages and of stored machines: fixtures of version 1, hostile bytes.
+//! Bytes of messages and of stored machines: fixtures, hostile bytes.
 
 use super::world::*;
 use crate::link::message::LinkBody;
@@ -49,7 +49,7 @@ fn everything() -> Vec<(String, Vec<u8>)> {
     }
     found.push(("refused".to_owned(), refusal(Refusal::Busy)));
     for (at, one) in found.iter_mut().enumerate() {
-        one.0 = format!("link-{at:02}-{}.v1.cbor", one.0);
+        one.0 = format!("link-{at:02}-{}.v2.cbor", one.0);
     }
     found
 }
@@ -61,7 +61,7 @@ fn name(bytes: &[u8]) -> String {
 }
 
 #[test]
-fn version_1_of_every_message_and_stored_machine_still_reads() {
+fn version_2_of_every_message_and_stored_machine_still_reads() {
     let all = everything();
     assert_eq!(all.len(), 15, "{:?}", all.iter().map(|one| &one.0).collect::<Vec<_>>());
     for (file, bytes) in all {
@@ -82,10 +82,21 @@ fn version_1_of_every_message_and_stored_machine_still_reads() {
     }
 }
 
+#[test]
+fn version_1_is_refused() {
+    assert!(route(include_bytes!("../../../fixtures/link-02-hello.v1.cbor")).is_none());
+    let admitter = include_bytes!("../../../fixtures/link-00-admitter.v1.cbor");
+    let newcomer = include_bytes!("../../../fixtures/link-01-newcomer.v1.cbor");
+    for error in [Admitter::from_bytes(admitter).err(), Newcomer::from_bytes(newcomer).err()] {
+        let source = error.unwrap().source;
+        assert!(matches!(source, rhizome_block::CborError::Version { .. }), "{source:?}");
+    }
+}
+
 /// Found by the fuzzer: the fifth stored admitter with one byte of the Hello's point changed.
 #[test]
 fn an_admitter_past_the_guess_without_keys_is_not_restored() {
-    let good = include_bytes!("../../../fixtures/link-09-admitter.v1.cbor");
+    let good = include_bytes!("../../../fixtures/link-09-admitter.v2.cbor");
     let at = good.windows(5).position(|five| five == b"dpake").unwrap() + 8;
     let points = (0..=u8::MAX).map(|byte| {
         let mut bytes = good.to_vec();

@@ -9,7 +9,7 @@ pub(super) const START: u64 = 1_700_000_000_000;
 pub(super) const ADMISSION: &[u8] = b"certificate, heads and wrapped keys";
 
 pub(super) fn code() -> Code {
-    Code::from_random(*b"example!")
+    Code::from_random(*b"for example!")
 }
 
 pub(super) fn root() -> SigningPublic {
