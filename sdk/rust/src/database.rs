@@ -33,9 +33,9 @@ impl Database {
     }
 
     /// The same, for steps that belong together ([`Source::staying`]).
-    pub(crate) fn staying(&self) -> Result<Self, Error> {
+    pub(crate) async fn staying(&self) -> Result<Self, Error> {
         let Shared { source, app, turns, .. } = &*self.shared;
-        Ok(Self::new(source.staying()?, app.clone(), Arc::clone(turns)))
+        Ok(Self::new(source.staying().await?, app.clone(), Arc::clone(turns)))
     }
 
     /// A collection whose documents have the form of `T`.

@@ -16,7 +16,7 @@ use rhizome_api::data::{
 };
 use rhizome_api::{
     ApiError, DataAggregate, DataBatch, DataGet, DataQuery, DataSettle, DataWait, Durability,
-    Method, Problem, ReadLevel,
+    Empty, Method, PodPing, Problem, ReadLevel,
 };
 use rhizome_doc::{Aggregate, Doc, Mutation, Query};
 use rhizome_pod::Client;
@@ -37,6 +37,12 @@ pub(crate) struct Remote {
 impl Remote {
     pub(crate) fn new(client: Client, successor: Arc<Successor>, app: &str) -> Self {
         Self { client, successor, app: app.to_owned() }
+    }
+
+    /// Them where they are now, for what must not begin in one identity and end in another.
+    pub(crate) async fn staying(&self) -> Result<Self, Error> {
+        self.successor.check()?;
+        Ok(Self::new(self.client.staying().await?, Arc::clone(&self.successor), &self.app))
     }
 
     fn app(&self) -> Option<String> {
@@ -101,7 +107,11 @@ impl Remote {
         let ops = if ops.is_empty() { Vec::new() } else { shapes::writes(ops)? };
         match self.put(reads, ops).await {
             Ok(_) => Ok(true),
-            Err(error) if error.id == Problem::ABORTED.id => Ok(false),
+            Err(error) if error.id == Problem::ABORTED.id => {
+                // Others were faster, unless its identity was left: then this is refused, too.
+                self.ask::<PodPing>(&Empty {}).await?;
+                Ok(false)
+            }
             // It may have been written, and take effect later: nobody may do it again by itself.
             Err(error) if error.id == Problem::POD_UNREACHABLE.id => {
                 let message = "the pod ended while this was under way; it may still take effect";

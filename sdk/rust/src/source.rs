@@ -76,13 +76,12 @@ macro_rules! ask {
 }
 
 impl Source {
-    /// The same, for steps that belong together: in this process they are an error once a person
-    /// chose another identity. A pod of another one answers each out of the identity that is
-    /// chosen.
-    pub(crate) fn staying(&self) -> Result<Self, Error> {
+    /// The same, for steps that belong together: they are an error once a person chose another
+    /// identity.
+    pub(crate) async fn staying(&self) -> Result<Self, Error> {
         Ok(match self {
             Self::Embedded(chosen) => Self::Embedded(Arc::new(chosen.staying()?)),
-            Self::Remote(remote) => Self::Remote(Arc::clone(remote)),
+            Self::Remote(remote) => Self::Remote(Arc::new(remote.staying().await?)),
         })
     }
 

@@ -64,7 +64,8 @@ impl From<Failure> for Error {
 
 impl Database {
     /// Runs `body` until what it read was still so when its writes took effect, ten times at most,
-    /// then `aborted`. An error of `body` ends it and changes nothing.
+    /// then `aborted`. An error of `body` ends it and changes nothing. It is `aborted`, too, if
+    /// the person goes over to another identity meanwhile.
     ///
     /// It needs the other devices that decide: without them it fails at once with `unavailable`.
     /// After `deadline-exceeded` it may still take effect, or not.
@@ -108,7 +109,7 @@ impl Database {
     {
         for lost in 0..ATTEMPTS {
             let _turn = self.turns().after(lost).await;
-            let db = self.staying()?;
+            let db = self.staying().await?;
             // A transaction reads no pending writes, and should not miss those of its own device.
             db.source().prepare().await?;
             let steps = Arc::new(Mutex::new(Some(Steps::default())));

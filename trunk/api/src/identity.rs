@@ -54,6 +54,13 @@ pub struct ListAnswer {
     pub identities: Vec<Identity>,
 }
 
+/// The identity in use.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct CurrentAnswer {
+    /// The Cid of its genesis.
+    pub id: String,
+}
+
 /// Chooses an identity.
 #[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
 pub struct UseRequest {

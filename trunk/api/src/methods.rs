@@ -55,6 +55,8 @@ methods! {
     IdentityCreate = "identity.create": identity::CreateRequest => identity::CreateAnswer;
     /// Lists the identities of this installation.
     IdentityList = "identity.list": Empty => identity::ListAnswer;
+    /// Says which identity every other method speaks about.
+    IdentityCurrent = "identity.current": Empty => identity::CurrentAnswer;
     /// Chooses the identity that every other method speaks about.
     IdentityUse = "identity.use": identity::UseRequest => identity::UseAnswer;
     /// Gives the identity in use another name on this computer.

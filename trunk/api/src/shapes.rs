@@ -155,6 +155,10 @@ A request with a field that its method does not know is refused (`RZ-0002`): a m
 would find everything. A request has 8 MiB at most, a document 1 MiB and 20 levels, a name 1,500
 bytes.
 
+A person may choose another identity between two requests. Those that belong together, as the reads
+and the batch of a transaction do, carry the header `rhizome-identity` with the id that
+`identity.current` gave: they are answered by that identity, or refused as `aborted`.
+
 Apps that were [let in](../guide/apps.md) ask for their own documents in the same way over HTTP on
 loopback, with a token, and over a WebSocket there.
 

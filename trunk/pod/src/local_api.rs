@@ -53,6 +53,9 @@ pub const LINES_TYPE: HeaderValue = HeaderValue::from_static("application/x-ndjs
 
 const JSON_TYPE: HeaderValue = HeaderValue::from_static("application/json");
 
+/// The header that names the identity for which a request is meant.
+const IDENTITY_HEADER: &str = "rhizome-identity";
+
 #[derive(Clone)]
 struct Desk {
     pod: Pod,
@@ -97,12 +100,26 @@ async fn answer(State(desk): State<Desk>, request: Request) -> Response {
         return refuse(name, &error);
     }
     match read(body, REQUEST_BYTES_MAX).await {
-        Some(body) => methods::answer(desk.pod, name, body).await,
+        Some(body) => match meant(desk.pod, &parts.headers) {
+            Ok(pod) => methods::answer(pod, name, body).await,
+            Err(error) => refuse(name, &error),
+        },
         None => {
             let message = format!("request is cut off or larger than {REQUEST_BYTES_MAX} bytes");
             refuse(name, &ApiError::new(Problem::TOO_LARGE, message))
         }
     }
+}
+
+/// The pod for a request. For one that names an identity it speaks of no other, whatever the person
+/// chooses while it answers.
+fn meant(pod: Pod, headers: &HeaderMap) -> Result<Pod, ApiError> {
+    let Some(named) = headers.get(IDENTITY_HEADER) else { return Ok(pod) };
+    let identity = pod.current()?;
+    if *named != identity.id().to_string() {
+        return Err(ApiError::new(Problem::ABORTED, "another identity was chosen meanwhile"));
+    }
+    Ok(pod.speaking_of(identity))
 }
 
 /// Reads a body to its end and keeps it if it is whole and no longer than `bytes_max`.

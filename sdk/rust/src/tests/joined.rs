@@ -138,27 +138,70 @@ async fn an_app_writes_in_the_identity_that_a_person_chooses() {
     sees(&mut watch, &["mine"]).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_transaction_stays_in_the_identity_in_which_it_began() {
-    let dir = folder();
-    let (_open, db) = open(&dir).await;
-    write(&db, "mine").await;
+/// Makes the identity `Work` beside `me`, which stays the chosen one. Returns what chooses.
+async fn two_identities(dir: &TempDir) -> impl AsyncFn(&str) {
     let client = Client::new(dir.path());
     let work = CreateRequest { name: "Work".to_owned(), ..CreateRequest::default() };
     client.call::<IdentityCreate>(&work).await.unwrap();
-    client.call::<IdentityUse>(&UseRequest { id: "me".to_owned() }).await.unwrap();
-    let mine = &db.collection::<Todo>("todos").unwrap().doc("mine").unwrap();
-    let work = &UseRequest { id: "Work".to_owned() };
-    let moved = db.transaction(|transaction| {
-        let client = client.clone();
-        async move {
-            let read = transaction.get(mine).await?.unwrap();
-            client.call::<IdentityUse>(work).await.unwrap();
-            transaction.set(mine, &read.data)
-        }
-    });
-    assert_eq!(moved.await.unwrap_err().code(), Code::Aborted);
-    assert!(mine.get().await.unwrap().is_none(), "Work has no such document");
+    let choose = async move |id: &str| {
+        client.call::<IdentityUse>(&UseRequest { id: id.to_owned() }).await.unwrap();
+    };
+    choose("me").await;
+    choose
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_transaction_stays_in_the_identity_in_which_it_began() {
+    let dir = folder();
+    let ((_here, one), (_there, other)) = (open(&dir).await, open(&dir).await);
+    let choose = &two_identities(&dir).await;
+    for db in [one, other] {
+        choose("me").await;
+        let mine = &db.collection::<Todo>("todos").unwrap().doc("mine").unwrap();
+        let moved = db.transaction(|transaction| async move {
+            assert!(transaction.get(mine).await?.is_none());
+            choose("Work").await;
+            transaction.set(mine, &todo("mine", 1))
+        });
+        assert_eq!(moved.await.unwrap_err().code(), Code::Aborted);
+        assert!(mine.get().await.unwrap().is_none(), "Work has no such document");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_transaction_reads_nothing_of_an_identity_that_is_chosen_for_a_moment() {
+    let dir = folder();
+    let ((_here, one), (_there, other)) = (open(&dir).await, open(&dir).await);
+    let choose = &two_identities(&dir).await;
+    for db in [one, other] {
+        let mine = &db.collection::<Todo>("todos").unwrap().doc("mine").unwrap();
+        let moved = db.transaction(|transaction| async move {
+            choose("Work").await;
+            let read = transaction.get(mine).await;
+            choose("me").await;
+            read?;
+            transaction.set(mine, &todo("mine", 1))
+        });
+        assert_eq!(moved.await.unwrap_err().code(), Code::Aborted);
+        assert!(mine.get().await.unwrap().is_none());
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_transaction_ends_when_its_device_joins_another() {
+    for asks in [false, true] {
+        let (laptop, phone) = (&folder(), &folder());
+        let (_laptop, here, there) = (open(laptop).await, open(phone).await, open(phone).await);
+        let db = if asks { &there.1 } else { &here.1 };
+        let mine = &db.collection::<Todo>("todos").unwrap().doc("mine").unwrap();
+        let moved = db.transaction(|transaction| async move {
+            assert!(transaction.get(mine).await?.is_none());
+            join(phone, laptop).await;
+            transaction.set(mine, &todo("mine", 1))
+        });
+        assert_eq!(moved.await.unwrap_err().code(), Code::Aborted);
+        assert!(mine.get().await.unwrap().is_none());
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,15 +1,18 @@
 //! Asking a pod that another process runs, over its local API: one connection per call, an envelope
 //! or a stream of lines.
 
+use super::IDENTITY_HEADER;
 use crate::platform;
 use futures_util::future::BoxFuture;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::{Bytes, Incoming};
 use hyper::client::conn::http1;
+use hyper::header::HeaderValue;
 use hyper::{Request, Response, header};
 use hyper_util::rt::TokioIo;
 use rhizome_api::{
-    ApiError, Envelope, EnvelopeError, Method, Problem, StreamLine, path_of, socket_path,
+    ApiError, Empty, Envelope, EnvelopeError, IdentityCurrent, Method, Problem, StreamLine,
+    path_of, socket_path,
 };
 use std::collections::VecDeque;
 use std::fmt;
@@ -34,6 +37,8 @@ pub struct Client {
     dir: PathBuf,
     socket: PathBuf,
     opener: Option<Opener>,
+    /// The only one that it speaks about, if there is one.
+    identity: Option<HeaderValue>,
 }
 
 impl fmt::Debug for Client {
@@ -76,7 +81,7 @@ impl Client {
     /// A client of the pod whose folder is `dir`. Nothing is connected yet.
     pub fn new(dir: &Path) -> Self {
         let dir = platform::real_folder(dir);
-        Self { socket: socket_path(&dir), dir, opener: None }
+        Self { socket: socket_path(&dir), dir, opener: None, identity: None }
     }
 
     /// The same, which opens the pod again when nobody listens any more. What surely reached nobody
@@ -84,6 +89,14 @@ impl Client {
     #[must_use]
     pub fn reopening(self, opener: Opener) -> Self {
         Self { opener: Some(opener), ..self }
+    }
+
+    /// The same, for questions that belong together: they are answered by the identity that is in
+    /// use now, and are `aborted` while another one is.
+    pub async fn staying(&self) -> Result<Self, ApiError> {
+        let (current, _) = self.call::<IdentityCurrent>(&Empty {}).await?;
+        let identity = HeaderValue::try_from(current.id).map_err(misread)?;
+        Ok(Self { identity: Some(identity), ..self.clone() })
     }
 
     /// Asks once and takes the answer with its warnings.
@@ -141,11 +154,14 @@ impl Client {
         let (mut sender, connection) = handshake.map_err(|error| nobody(broken(error)))?;
         // It ends by itself once the answer is read or dropped.
         tokio::spawn(connection);
-        let request = Request::post(path_of::<M>())
+        let mut request = Request::post(path_of::<M>())
             .header(header::HOST, "rhizome")
             .header(header::CONTENT_TYPE, "application/json")
             .body(Full::new(text))
             .expect("path and headers are fixed and valid");
+        if let Some(identity) = &self.identity {
+            request.headers_mut().insert(IDENTITY_HEADER, identity.clone());
+        }
         sender.try_send_request(request).await.map_err(|mut error| {
             // A request that comes back was never written to the connection.
             let reached = error.take_message().is_none();

@@ -89,6 +89,7 @@ table! {
     bare PodStop => process::stop;
     plain IdentityCreate => identity::create;
     bare IdentityList => identity::list;
+    bare IdentityCurrent => identity::current;
     plain IdentityUse => identity::choose;
     plain IdentityRename => identity::rename;
     bare DeviceList => device::list;

@@ -6,8 +6,8 @@ use crate::identity::facts::Facts;
 use crate::pod::Pod;
 use crate::{device_kind, platform};
 use rhizome_api::identity::{
-    CreateAnswer, CreateRequest, Identity as ApiIdentity, ListAnswer, RenameAnswer, RenameRequest,
-    UseAnswer, UseRequest,
+    CreateAnswer, CreateRequest, CurrentAnswer, Identity as ApiIdentity, ListAnswer, RenameAnswer,
+    RenameRequest, UseAnswer, UseRequest,
 };
 use rhizome_api::{ApiError, Problem};
 use tokio::sync::Mutex;
@@ -50,6 +50,11 @@ pub async fn list(pod: &Pod) -> Result<ListAnswer, ApiError> {
         identities.push(describe(pod, &home).await?);
     }
     Ok(ListAnswer { identities })
+}
+
+/// Says which identity every other method speaks about.
+pub async fn current(pod: &Pod) -> Result<CurrentAnswer, ApiError> {
+    Ok(CurrentAnswer { id: pod.current()?.id().to_string() })
 }
 
 /// Chooses the identity that every other method speaks about.
