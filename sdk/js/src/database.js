@@ -49,6 +49,11 @@ export class Database {
     return transact(this, update, options);
   }
 
+  /** @private Which connection to another program's pod answers now; nothing with a replica of its own. */
+  get _connection() {
+    return this.#rhizome.connections;
+  }
+
   /** Asks the replica. `members` are those of the request, as JSON. */
   ask(method, members) {
     return this.#rhizome.ask(method, `{"app":${JSON.stringify(this.app)},${members}}`);

@@ -15,6 +15,7 @@ export class Transaction extends Writes {
   }
 
   #db;
+  #connection;
   /** The version that was read first, by path; `null` if there was no such document. */
   #reads = new Map();
 
@@ -22,6 +23,7 @@ export class Transaction extends Writes {
   constructor(db) {
     super(db);
     this.#db = db;
+    this.#connection = db._connection;
   }
 
   /** Reads a document as it is committed; `undefined` if it does not exist. */
@@ -35,6 +37,10 @@ export class Transaction extends Writes {
 
   /** @private Does the writes, if all that was read is still so. */
   async _commit() {
+    if (this.#connection !== this.#db._connection) {
+      const message = 'the pod was away meanwhile, and may have gone over to another identity';
+      throw new RhizomeError({ code: 'aborted', id: 'RZ-0109', message });
+    }
     const reads = Array.from(this.#reads, ([path, version]) => ({ path, version }));
     await this.#db.ask('data.batch', `"ops":[${this._ops.join()}],"reads":${JSON.stringify(reads)}`);
   }

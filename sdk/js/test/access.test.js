@@ -36,6 +36,43 @@ test('a program is let in once, and uses its token from then on', { skip }, asyn
   assert.equal((await failed).code, 'failed-precondition');
 });
 
+/** An app that is let in by a token. */
+async function granted(t) {
+  const pod = await NativePod.start(t);
+  const { address, token } = await pod.ask('app.grant', { app: APP });
+  const access = await requestAccess({ app: APP, address, token });
+  t.after(() => access.close());
+  return { pod, db: access.db };
+}
+
+test('a transaction writes nothing in an identity that was chosen meanwhile', { skip }, async (t) => {
+  const { pod, db } = await granted(t);
+  const moved = db.transaction(async (transaction) => {
+    await transaction.get(db.doc('todos/1'));
+    await pod.ask('identity.create', { name: 'Work' });
+    await pod.ask('identity.use', { id: 'Work' });
+    transaction.set(db.doc('todos/1'), {});
+  });
+  await assert.rejects(moved, { code: 'failed-precondition' });
+  await assert.rejects(pod.ask('data.get', { app: APP, path: 'todos/1' }), { code: 'not-found' });
+});
+
+test('a transaction begins again on a new connection, which may be to another identity', { skip }, async (t) => {
+  const { pod, db } = await granted(t);
+  const one = db.doc('todos/1');
+  let attempt = 0;
+  await db.transaction(async (transaction) => {
+    await transaction.get(one);
+    if ((attempt += 1) === 1) {
+      await pod.stop();
+      await pod.run();
+      await until('it is connected again', () => one.get().then(() => true, () => false));
+    }
+    transaction.set(one, { attempt });
+  });
+  assert.deepEqual((await one.get()).data, { attempt: 2 });
+});
+
 test('whoever asks in the name of an app does not know its code', { skip }, async (t) => {
   const { pod, ask } = await start(t);
   const impostor = ask({ write: ['diary'] }).catch(() => {});
