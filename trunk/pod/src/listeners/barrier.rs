@@ -5,11 +5,15 @@
 //! is then told nothing older than what it has read.
 
 use super::lock;
-use rhizome_doc::{DocumentError, Documents, Query, VIEW_SPACE};
+use rhizome_doc::{AnswerError, DocumentError, Documents, Query, VIEW_SPACE};
 use rhizome_log::{Index, IndexError, Visit, WriteBatch};
 use rhizome_store::{PointInTime, Readers};
 use std::ops::Bound;
 use std::sync::{Arc, Condvar, Mutex};
+
+/// How often a listener reads before it gives up. Each try that fails takes more writes than an
+/// undo log holds; where those never stop, an error is better than reading for ever.
+const TRIES_MAX: usize = 8;
 
 /// Shared by an actor and its listeners.
 #[derive(Default)]
@@ -43,6 +47,25 @@ impl Barrier {
         let now = self.readers.begin(index);
         let footprint = documents.footprint(&now, &query.scope)?;
         Ok(now.narrowed(footprint))
+    }
+
+    /// Reads for a listener, which nobody would ask again: at a later moment, if too much was
+    /// written to keep the first.
+    pub(super) fn read<T>(
+        &self,
+        index: &dyn Index,
+        documents: &Documents,
+        query: &Query,
+        read: impl Fn(&dyn Index) -> Result<T, AnswerError>,
+    ) -> Result<T, AnswerError> {
+        let once = || read(&self.for_query(index, documents, query)?);
+        for _ in 1..TRIES_MAX {
+            match once() {
+                Err(AnswerError::Document(DocumentError::Index(error))) if error.is_expired() => {}
+                done => return done,
+            }
+        }
+        once()
     }
 
     /// Returns once the views know of everything that the index holds now.

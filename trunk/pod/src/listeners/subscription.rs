@@ -173,9 +173,11 @@ impl Subscription {
         let mut docs = result.docs().to_vec();
         if docs.len() == limit && docs.iter().any(|doc| echoed.contains_key(&doc.path)) {
             let wider = Query { limit: Some(limit + echoed.len()), ..query.clone() };
-            let documents = &self.view.documents;
+            let (documents, barrier) = (&self.view.documents, &self.handle.listeners.barrier);
             docs = block_in_place(|| {
-                documents.query(&self.handle.for_query(documents, query)?, &wider)
+                barrier.read(self.handle.index(), documents, query, |index| {
+                    documents.query(index, &wider)
+                })
             })?;
         }
         docs.retain(|doc| !echoed.contains_key(&doc.path));

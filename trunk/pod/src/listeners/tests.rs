@@ -8,10 +8,11 @@ use futures_util::FutureExt;
 use rhizome_api::Durability;
 use rhizome_doc::{Batch, Kind, Mutation, Operator, Query, Scope, Target};
 use rhizome_identity::DeviceKind;
-use rhizome_log::MemoryIndex;
+use rhizome_log::{Index, IndexError, MemoryIndex, Visit, WriteBatch};
 use rhizome_schema::{CollectionPath, FieldPath, Fields, Value};
-use std::ops::Range;
-use std::sync::Arc;
+use rhizome_store::UNDO_BYTES_MAX;
+use std::ops::{Bound, Range};
+use std::sync::{Arc, Mutex};
 
 async fn with_identity(test: impl AsyncFnOnce(&Identity)) {
     let dir = tempfile::tempdir().unwrap();
@@ -183,6 +184,57 @@ async fn a_first_result_that_is_read_while_batches_land_holds_whole_batches() {
                 );
             }
         }
+    })
+    .await;
+}
+
+/// The index of an identity, for a reader whom a batch overtakes as it begins its first scan.
+struct Overtaken<'a> {
+    identity: &'a Identity,
+    batch: Mutex<Option<Batch>>,
+}
+
+impl Index for Overtaken<'_> {
+    fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, IndexError> {
+        self.identity.handle.index().get(key)
+    }
+
+    fn scan(
+        &self,
+        from: Bound<&[u8]>,
+        to: Bound<&[u8]>,
+        reverse: bool,
+        visit: &mut Visit<'_>,
+    ) -> Result<(), IndexError> {
+        if let Some(batch) = lock(&self.batch).take() {
+            let written = self.identity.handle.write("app", None, batch.to_body().unwrap());
+            let runtime = tokio::runtime::Handle::current();
+            tokio::task::block_in_place(|| runtime.block_on(written)).unwrap();
+        }
+        self.identity.handle.index().scan(from, to, reverse, visit)
+    }
+
+    fn write(&self, batch: WriteBatch) -> Result<(), IndexError> {
+        self.identity.handle.index().write(batch)
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_first_result_is_read_again_if_too_much_was_replaced_meanwhile() {
+    with_identity(async |identity| {
+        let large = Fields::from([("text".into(), Value::from("x".repeat(1_000_000)))]);
+        let paths = (0..=UNDO_BYTES_MAX / 1_000_000).map(|id| format!("notes/{id}"));
+        let paths = paths.map(|path| path.parse().unwrap());
+        for path in paths.clone() {
+            let body = Batch::new(vec![Mutation::set(path, large.clone())]).to_body().unwrap();
+            identity.handle.write("app", None, body).await.unwrap();
+        }
+        write(identity, 100..103, 1).await;
+        let target = Target::Query(Query::of(CollectionPath::parse("notes").unwrap()));
+        let subscription = Subscription::open(identity, "app", &target).await.unwrap();
+        let batch = Mutex::new(Some(Batch::new(paths.map(Mutation::delete).collect())));
+        let (index, barrier) = (Overtaken { identity, batch }, &identity.handle.listeners.barrier);
+        assert_eq!(subscription.view.read(&index, barrier, |all| all.docs().len()).unwrap(), 3);
     })
     .await;
 }

@@ -129,7 +129,7 @@ impl View {
         let open = |index: &dyn Index| Listener::open(&self.documents, index, self.target.clone());
         let (listener, _) = match &self.target {
             Target::Document(_) => open(index)?,
-            Target::Query(query) => open(&barrier.for_query(index, &self.documents, query)?)?,
+            Target::Query(query) => barrier.read(index, &self.documents, query, open)?,
         };
         self.note(|unseen| *unseen = Dirty::All);
         barrier.wait();
