@@ -13,6 +13,7 @@ mod find_again;
 mod household;
 mod imports;
 mod naming;
+mod one_moment;
 mod places;
 mod process;
 mod rejoin;
