@@ -35,9 +35,7 @@ impl<'a> Walk<'a> {
         collection: Option<&CollectionPath>,
         after: Option<&DocPath>,
     ) -> Self {
-        let mut prefix = key(VIEW, app, &[]);
-        let space = prefix.len();
-        prefix.extend(collection.map(CollectionPath::key).unwrap_or_default());
+        let (space, prefix) = (prefix(app, None).len(), prefix(app, collection));
         let end = prefix_end(&prefix);
         let from = after.map_or(prefix, |after| key(VIEW, app, &after.key()));
         Self { index, space, from, skip_first: after.is_some(), end, done: false }
@@ -89,6 +87,12 @@ impl<'a> Walk<'a> {
             }
         }
     }
+}
+
+/// How all keys begin that a walk over the documents of an app, or of one collection, reads.
+#[must_use]
+pub fn prefix(app: &str, collection: Option<&CollectionPath>) -> Vec<u8> {
+    key(VIEW, app, &collection.map(CollectionPath::key).unwrap_or_default())
 }
 
 fn key(space: u8, app: &str, rest: &[u8]) -> Vec<u8> {

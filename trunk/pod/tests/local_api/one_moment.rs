@@ -79,3 +79,16 @@ async fn an_export_shows_nothing_that_is_changed_added_or_deleted_while_it_is_re
     batch(&pod, APP, ops.concat()).await;
     ends_as_it_began(export).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_export_of_one_app_outlasts_whatever_is_replaced_in_another() {
+    let (pod, other) = (TestPod::new().await, "org.example.other");
+    let large = json!({ "text": "x".repeat(1_000_000) });
+    let count = rhizome_store::UNDO_BYTES_MAX / 1_000_000 + 1;
+    for id in 0..count {
+        batch(&pod, other, sets(id..id + 1, &large)).await;
+    }
+    let export = export_that_waits(&pod).await;
+    batch(&pod, other, deletes(0..count)).await;
+    ends_as_it_began(export).await;
+}

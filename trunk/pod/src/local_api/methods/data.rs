@@ -18,7 +18,7 @@ use rhizome_api::{ApiError, Durability, Problem, ReadLevel};
 use rhizome_doc::{Batch, Doc, Record};
 use rhizome_replica::{Access, LogStatus, Replica};
 use rhizome_request::hash::{self, ExportHash, Held};
-use rhizome_request::walk::Walk;
+use rhizome_request::walk::{self, Walk};
 use rhizome_request::{aggregates_of, document_json, query_of, value_json};
 use rhizome_schema::DocPath;
 use std::sync::Arc;
@@ -190,7 +190,9 @@ pub async fn export(
     let collection = request.collection.as_deref().map(rhizome_request::collection).transpose()?;
     let apps = apps(&identity, request.app).await?;
     let mut hash = ExportHash::default();
-    let index = block_in_place(|| identity.handle.all_documents());
+    // Its reader may be slow: what is replaced elsewhere meanwhile must not use up its undo log.
+    let read = apps.iter().map(|app| walk::prefix(app, collection.as_ref())).collect();
+    let index = block_in_place(|| identity.handle.all_documents()).narrowed(read);
     for app in apps {
         let mut walk = Walk::new(&index, &app, collection.as_ref(), None);
         loop {
