@@ -78,6 +78,8 @@ pub struct Identity {
     pub strangers: Semaphore,
     /// How much it may store here, if there is a limit.
     pub quota: Option<Quota>,
+    /// This device is being linked again, as another one, and catches up with its own removal.
+    pub is_replaced: AtomicBool,
     /// Wakes whoever dials.
     pub wake: Notify,
     /// The newest alarms that accuse nobody: what proves a lie is kept in the folder.

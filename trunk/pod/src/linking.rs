@@ -7,11 +7,13 @@
 //! In this folder:
 //!
 //! - `joining`: the other side, a device that is let in
+//! - `long_control`: it fetches the control records that its admission does not hold
 //! - `earlier_data`: what such a device had before comes along
 //! - `relink`: a device that was removed is linked again
 
 pub mod earlier_data;
 mod joining;
+mod long_control;
 pub mod relink;
 
 pub use joining::{first_sync, join};
@@ -32,7 +34,7 @@ use rhizome_identity::link::{
     ADMISSION_BYTES_MAX, Admission, Admitter, AdmitterEffect, AdmitterInput, AdmitterOutcome, Code,
     Introduction, Invitation, Invite, Refusal, Route, route,
 };
-use rhizome_identity::{Acceptance, DeviceId};
+use rhizome_identity::{Acceptance, CHAIN_MAX, DeviceId};
 use rhizome_net::Incoming;
 use rhizome_replica::{Command, Replica};
 use serde_bytes::ByteBuf;
@@ -122,6 +124,7 @@ pub async fn start_link(
 ) -> Result<LinkAnswer, ApiError> {
     let identity = pod.current()?;
     crate::identity::membership::only_admins(&identity).await?;
+    has_room_for_newcomer(&identity).await?;
     let inputs = pod.inner.link.open().ok_or_else(|| {
         let busy = ApiError::new(Problem::LINK_BUSY, "another linking is under way");
         busy.hint("rhizome device link --cancel")
@@ -152,6 +155,22 @@ pub async fn start_link(
         Some(AdmitterOutcome::Refused(why)) => Err(refused(why)),
         None => Err(ApiError::new(Problem::INTERRUPTED, "linking was interrupted")),
     }
+}
+
+/// A newcomer hears which records are final only once it has its keys, which come with the last of
+/// them; and no device takes more than [`CHAIN_MAX`] that are not.
+async fn has_room_for_newcomer(identity: &Identity) -> Result<(), ApiError> {
+    let height = identity.handle.look(|replica, _| replica.control().state().height()).await?;
+    if height < CHAIN_MAX as u64 {
+        return Ok(());
+    }
+    let message = format!(
+        "{height} decisions about devices were made in this identity, and a new device takes in \
+         {CHAIN_MAX} with its own"
+    );
+    let hint =
+        "the devices that are linked go on; rhizome export gives all data for a new identity";
+    Err(ApiError::new(Problem::PRECONDITION, message).hint(hint))
 }
 
 /// The person typed the digits that the newcomer shows.
@@ -403,7 +422,7 @@ impl Admitting {
 }
 
 /// How many records an admission brings along. After many years there may be more than it holds;
-/// the rest follows by synchronisation, as to any device.
+/// the newcomer asks for the rest.
 fn fitting(records: &[ByteBuf]) -> usize {
     let sizes = records.iter().scan(0, |bytes, record| {
         *bytes += record.len();

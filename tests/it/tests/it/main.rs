@@ -23,6 +23,7 @@ mod keys;
 mod kill9;
 mod lan;
 mod link_kill;
+mod long_control;
 mod pinned;
 mod pruned;
 mod put_back;

@@ -8,9 +8,15 @@ use crate::identity::handle::AskError;
 use rhizome_api::{ApiError, Problem};
 use rhizome_identity::{Capability, ControlError, DeviceId, RecoveryKit};
 use rhizome_replica::{Command, CommandError, ReformPlan, RevokeReason};
+use std::sync::atomic::Ordering;
 
 /// A device that others counted as away says that it is back.
 pub async fn come_back(identity: &Identity) {
+    if identity.is_replaced.load(Ordering::Relaxed) {
+        // That was before its removal. A record would begin a branch, beside which only so many fit
+        // of those that follow.
+        return;
+    }
     let device = identity.handle.device;
     let away = identity.handle.look(move |replica, _| {
         replica.control().state().device(&device).is_some_and(|one| one.is_live() && one.dormant)

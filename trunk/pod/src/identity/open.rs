@@ -145,9 +145,9 @@ fn open_over(
     let parts = Parts { identity, engine, index, renewal, journal, reopen };
     let (handle, notices) = actor::start(parts);
     handle.refuse_writes(meta.adopted_by.is_some());
-    let quota = Quota::of(&home, &meta);
     let is_damaged = report.damages_count > 0 || meta.checked_ms == Some(NEVER_WHOLE_MS);
     let open = Arc::new(Identity {
+        quota: Quota::of(&home, &meta),
         home,
         handle,
         hosted,
@@ -159,7 +159,7 @@ fn open_over(
         missed: Mutex::default(),
         full_hosts: Mutex::default(),
         strangers: Semaphore::new(STRANGERS_MAX),
-        quota,
+        is_replaced: AtomicBool::new(false),
         wake: Notify::new(),
         alarms: Mutex::default(),
         fence,

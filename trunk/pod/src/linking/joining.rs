@@ -1,5 +1,6 @@
 //! Becoming a device of an identity that exists: drives the newcomer's machine of `root/identity`.
 
+use super::long_control::whole_admission;
 use super::{INPUTS_MAX, refused, unreadable, until};
 use crate::api_error;
 use crate::clock;
@@ -11,7 +12,7 @@ use crate::identity::facts::Facts;
 use crate::linking::earlier_data::Earlier;
 use crate::local_api::methods::quarantine;
 use crate::order::voters::plan_voters;
-use crate::peers::conversation::{SavedJoining, misunderstood};
+use crate::peers::conversation::SavedJoining;
 use crate::platform;
 use crate::pod::Pod;
 use rhizome_api::device::{JoinAnswer, JoinEvent, JoinRequest};
@@ -373,8 +374,8 @@ impl JoiningTask<'_> {
         let damaged = |error: &(dyn std::error::Error + 'static)| {
             ApiError::from_error(Problem::DAMAGED, error)
         };
-        let admission: Admission =
-            decode(&joining.admission).map_err(|error| misunderstood(&error))?;
+        let admission =
+            whole_admission(self.pod, &joining, &self.machine.keys(), &self.plan.at).await?;
         let genesis = Genesis::from_bytes(&admission.genesis).map_err(|error| damaged(&error))?;
         genesis.verify().map_err(|error| damaged(&error))?;
         if genesis.identity_id() != joining.identity {
@@ -397,10 +398,11 @@ impl JoiningTask<'_> {
             let told = home.change_meta(|meta| meta.addresses.extend(admission.addresses.clone()));
             told?;
         }
-        home.write_note(ADMISSION_NOTE, &joining.admission)?;
+        let admission = encode(&admission).expect("bytes and text have a DAG-CBOR form");
+        home.write_note(ADMISSION_NOTE, &admission)?;
         self.pod.admit(&home)?;
         let identity = self.pod.open(&home)?;
-        take_admission(&identity, &joining.admission).await?;
+        take_admission(&identity, &admission).await?;
         // A kill before this has it all done again.
         let earlier = self.pod.identities().into_iter().find(|one| {
             one.id() != identity.id() && self.plan.brings == Some(one.id()) && !one.hosted

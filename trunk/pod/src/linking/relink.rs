@@ -24,6 +24,7 @@ use rhizome_identity::{
 use rhizome_replica::{Command, RevokeReason};
 use serde_bytes::ByteBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use tokio::task::block_in_place;
 
 /// Keys of the device that this one was before, until what that wrote is looked after.
@@ -66,6 +67,7 @@ pub async fn renew(
         let hint = "rhizome device link here, and rhizome device join on the other computer";
         return Err(ApiError::new(Problem::EXISTS, message).hint(hint));
     }
+    identity.is_replaced.store(true, Ordering::Relaxed);
     // It may have met nobody who told it that it was removed.
     if let Err(error) = crate::recovery::take(&identity, records).await {
         tracing::warn!(%error, "not all that the other device knows counts here");

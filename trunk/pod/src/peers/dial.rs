@@ -11,7 +11,7 @@ use crate::peers::last_seen::{Instead, Missed};
 use crate::peers::session;
 use crate::pod::Pod;
 use rhizome_channel::server_name;
-use rhizome_identity::DeviceId;
+use rhizome_identity::{DeviceId, DeviceKeys, IdentityId};
 use rhizome_net::{Expect, Link, PeerAddress};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -221,9 +221,20 @@ async fn dial(
     device: DeviceId,
     addresses: Vec<String>,
 ) -> Result<Link, Missed> {
+    let keys = identity.home.keys().map_err(|_| Missed::nowhere())?;
+    dial_as(pod, &identity.id(), &keys.device, device, addresses).await
+}
+
+/// The same as the device with these keys, whose identity need not be open here.
+pub async fn dial_as(
+    pod: &Pod,
+    identity: &IdentityId,
+    keys: &DeviceKeys,
+    device: DeviceId,
+    addresses: Vec<String>,
+) -> Result<Link, Missed> {
     let mut missed = Missed::nowhere();
-    let Ok(keys) = identity.home.keys() else { return Err(missed) };
-    let seed = *keys.device.signing.secret();
+    let seed = *keys.signing.secret();
     let mut sockets: Vec<SocketAddr> = Vec::new();
     for address in addresses {
         let Ok(address) = address.parse::<PeerAddress>() else { continue };
@@ -237,7 +248,7 @@ async fn dial(
             }
         }
     }
-    let name = server_name(&identity.id());
+    let name = server_name(identity);
     let mut tries = JoinSet::new();
     for (n, socket) in (0..).zip(sockets) {
         let (pod, name) = (pod.clone(), name.clone());
