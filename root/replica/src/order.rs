@@ -19,8 +19,8 @@ use crate::rows::{self, EntryRow, EventRow};
 use rhizome_block::planted::{Bug, planted};
 use rhizome_cluster::{Certificate, CertificateError, Chain, Entry, EntryBody, Ready, Sequencer};
 use rhizome_identity::{ControlBody, ControlRecord, DeviceId};
-use rhizome_log::{ChainPosition, Dep, Index, LogId, Position};
-use std::collections::BTreeSet;
+use rhizome_log::{ChainPosition, Dep, Head, Index, LogId, Position, RunSignature};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Most entries of one message and of one proposal: an entry is some 150 bytes, so this stays far
 /// below a frame, and a follower stores in bounded steps.
@@ -28,14 +28,19 @@ pub(crate) const ENTRIES_MAX: usize = 1024;
 
 impl Replica {
     /// Places what is staged or held and not placed yet, if this replica orders.
-    pub(crate) fn place_staged(&mut self, effects: &mut Vec<Effect>) {
+    pub(crate) fn place_staged(
+        &mut self,
+        access: &Access<'_, '_>,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), ReplicaError> {
         if self.is_rewinding() || self.lacks_base_record() {
-            return;
+            return Ok(());
         }
         match self.order.role {
             Role::Sequencer if !self.may_lack_placed_entries() => self.place_alone(),
             Role::Voter { leading: true } => {
-                let bodies = self.unplaced();
+                let at_hosts = self.held_by_needed_hosts(access)?;
+                let bodies = self.unplaced(at_hosts.as_ref());
                 if !bodies.is_empty() {
                     effects.push(Effect::Order(OrderCommand::Propose(bodies)));
                 }
@@ -43,10 +48,44 @@ impl Replica {
             // One voter that may have forgotten what it placed would place something else there.
             Role::Sequencer | Role::Voter { leading: false } | Role::Follower => {}
         }
+        Ok(())
+    }
+
+    /// How far the hosts hold each log without which there is no majority now. `None`: there is one
+    /// without them.
+    ///
+    /// A voter acknowledges only what it holds, and nothing behind what it lacks. Were more
+    /// proposed than a host has room for, it could not even vote for handing its vote over.
+    fn held_by_needed_hosts(
+        &self,
+        access: &Access<'_, '_>,
+    ) -> Result<Option<BTreeMap<LogId, Head>>, ReplicaError> {
+        let voters = self.control.committed_state().voters();
+        let others = voters.iter().filter(|voter| **voter != self.device());
+        let (hosts, own): (Vec<_>, Vec<_>) = others.partition(|voter| self.is_cloud_peer(voter));
+        let here = |voter: &&DeviceId| self.peers.get(*voter).filter(|peer| peer.greeted);
+        let needed = (voters.len() / 2).saturating_sub(own.iter().filter_map(here).count());
+        if hosts.is_empty() || needed == 0 {
+            return Ok(None);
+        }
+        let mut heads = BTreeMap::new();
+        for (log, state) in &self.logs {
+            let placed = state.row.placed.max(state.proposed);
+            let held = hosts.iter().filter_map(here).map(|peer| peer.session.theirs(log));
+            let mut held: Vec<u64> = held.map(|seq| seq.min(state.row.signed)).collect();
+            held.retain(|seq| *seq > placed);
+            held.sort_unstable();
+            let Some(seq) = held.into_iter().nth_back(needed - 1) else { continue };
+            // A stretch ends where its author signed, whatever a host says.
+            let signature: Option<RunSignature> =
+                rows::get(access.index, &rows::signature_key(log, seq))?;
+            heads.extend(signature.map(|signature| (*log, signature.head)));
+        }
+        Ok(Some(heads))
     }
 
     fn place_alone(&mut self) {
-        let bodies = self.unplaced();
+        let bodies = self.unplaced(None);
         if bodies.is_empty() {
             return;
         }
@@ -69,7 +108,8 @@ impl Replica {
     }
 
     /// What may be placed next: control records first, nothing after one that changes the voters.
-    fn unplaced(&mut self) -> Vec<EntryBody> {
+    /// Of events no more than `up_to` names, if that is given.
+    fn unplaced(&mut self, up_to: Option<&BTreeMap<LogId, Head>>) -> Vec<EntryBody> {
         let mut bodies = Vec::new();
         if self.order.closing {
             return bodies;
@@ -87,7 +127,8 @@ impl Replica {
         let known = self.control.state();
         for (log, state) in &mut self.logs {
             let from = state.row.placed.max(state.proposed) + 1;
-            let Some(head) = state.row.held.filter(|head| head.seq == state.row.signed) else {
+            let signed = state.row.held.filter(|head| head.seq == state.row.signed);
+            let Some(head) = up_to.map_or(signed, |heads| heads.get(log).copied()) else {
                 continue;
             };
             // Its author was let in on a branch that lost; it has its turn once that is mended.

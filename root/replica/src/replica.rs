@@ -226,7 +226,7 @@ impl Replica {
             Input::Seal(seen, state) => self.seal_state(seen, state),
             Input::Want(cids) => self.want(access, cids, &mut effects)?,
             Input::Audit(device, cids) => self.audit(device, cids, &mut effects),
-            Input::Flush => self.flush(tick, &mut effects),
+            Input::Flush => self.flush(tick, access, &mut effects)?,
             Input::Durable(places) => self.complete(access, &places, &mut effects)?,
         }
         Ok(effects)

@@ -212,16 +212,22 @@ impl Replica {
     }
 
     /// Signs what this device staged, places what may be placed, and hands out the append.
-    pub(crate) fn flush(&mut self, tick: Tick, effects: &mut Vec<Effect>) {
+    pub(crate) fn flush(
+        &mut self,
+        tick: Tick,
+        access: &Access<'_, '_>,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), ReplicaError> {
         self.reissue(tick, effects);
         self.settle_unauthorized_newcomers(tick, effects);
         let unsigned: Vec<LogId> = self.unsigned.keys().copied().collect();
         unsigned.into_iter().for_each(|log| self.sign(log));
-        self.place_staged(effects);
+        self.place_staged(access, effects)?;
         if !self.blocks.is_empty() {
             self.appending = true;
             effects.push(Effect::Append(std::mem::take(&mut self.blocks)));
         }
+        Ok(())
     }
 
     /// Signs a log of this device up to its head.

@@ -84,3 +84,57 @@ async fn a_host_that_is_needed_hands_its_vote_over_before_it_is_full() {
     let alarms = laptop.ask::<AlarmList>(&Empty {}).await.alarms;
     assert!(alarms.is_empty(), "{alarms:?}");
 }
+
+/// Far more than a host with a mebibyte takes.
+async fn write_much(node: &Node) {
+    for n in 0..20 {
+        node.set(&format!("notes/{n}"), json!({ "text": "x".repeat(NOTE_BYTES) })).await;
+    }
+}
+
+/// What a device writes is on its disk long before it is at the host.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_host_that_is_needed_hands_its_vote_over_however_much_waits_for_it() {
+    let world = World::new();
+    let (laptop, mut desk, mut cloud) = three_that_order(&world).await;
+    limit(&cloud, 1 << 20).await;
+    // Whoever lacks something is not elected: the laptop leads.
+    cloud.stop().await;
+    laptop.commit("notes/ahead", json!({ "n": 1 })).await;
+    desk.stop().await;
+    cloud.start().await;
+    laptop.commit("notes/led", json!({ "n": 2 })).await;
+
+    cloud.cable.cut();
+    write_much(&laptop).await;
+    cloud.cable.mend();
+    laptop.commit("notes/after", json!({ "n": 3 })).await;
+    laptop.ordered_by(&["laptop"]).await;
+}
+
+/// The host has no room for what was confirmed without it, and so cannot vote on what follows.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn where_a_full_host_cannot_hand_its_vote_over_the_status_says_whom_to_bring() {
+    let world = World::new();
+    let (laptop, mut desk, mut cloud) = three_that_order(&world).await;
+    limit(&cloud, 1 << 20).await;
+    cloud.stop().await;
+    write_much(&laptop).await;
+    laptop.settle(Durability::Committed).await;
+    desk.stop().await;
+    cloud.start().await;
+    laptop.set("notes/after", json!({ "n": 1 })).await;
+    let look = || async {
+        let status = laptop.status().await;
+        let is_told = status.state.reason.as_ref().is_some_and(|why| why.contains("no room"));
+        if is_told { Ok(status) } else { Err(format!("{:?}", status.state)) }
+    };
+    let status = until("the laptop hears that the host is full", PATIENCE, look).await;
+    let action = status.state.action.unwrap();
+    assert!(action.starts_with("bring \"desk\" online, or ask"), "{action}");
+    let mut of_host = status.order.waiting.iter().filter(|one| one.for_whom == "cloud");
+    assert!(of_host.all(|one| !one.action.starts_with("nothing")), "{:?}", status.order.waiting);
+
+    desk.start().await;
+    laptop.settle(Durability::Committed).await;
+}

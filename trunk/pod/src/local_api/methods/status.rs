@@ -166,6 +166,7 @@ fn waiting(facts: &Facts, started_ms: u64, now_ms: u64) -> Vec<Waiting> {
         for voter in facts.voters.iter().filter(|id| **id != facts.me) {
             let estranged = facts.estranged().filter(|(host, _)| host.id == *voter);
             let action = match facts.is_connected(voter) {
+                true if let Some(action) = wants_room(facts, voter) => action,
                 true => format!(
                     "nothing: it is connected. If this lasts: rhizome peer test {}",
                     word(&facts.name(voter))
@@ -191,7 +192,8 @@ fn waiting(facts: &Facts, started_ms: u64, now_ms: u64) -> Vec<Waiting> {
         }
     }
     for peer in facts.status.peers.iter().filter(|peer| peer.greeted && peer.lacking > 0) {
-        let action = "nothing: they are on their way".to_owned();
+        let action = wants_room(facts, &peer.device);
+        let action = action.unwrap_or_else(|| "nothing: they are on their way".to_owned());
         add(format!("copying {}", changes(peer.lacking)), &peer.device, action);
     }
     for member in facts.others().filter(|one| facts.fetches_attachments(one)) {
@@ -332,11 +334,35 @@ fn estranged(facts: &Facts) -> Option<State> {
 /// A device that should have a copy takes nothing new.
 fn full(facts: &Facts) -> Option<State> {
     let member = facts.others().find(|one| facts.is_full(one))?;
-    let action = match member.kind {
-        DeviceKind::CloudPeer => "ask whoever runs it for more room, or add another cloud peer",
-        _ => "make room on its disk",
-    };
-    Some(attention(format!("{} has no room for more", member.name), action))
+    let reason = format!("{} has no room for more", member.name);
+    let action = wants_room(facts, &member.id)?;
+    let is_host = member.kind == DeviceKind::CloudPeer;
+    Some(match away_in_its_place(facts, member) {
+        // Another cloud peer would have to be voted in first.
+        Some(away) => attention(
+            format!("{reason}, so changes wait for confirmation while {away} is away"),
+            &format!("bring \"{away}\" online, or {action}"),
+        ),
+        None if is_host => attention(reason, &format!("{action}, or add another cloud peer")),
+        None => attention(reason, &action),
+    })
+}
+
+/// What helps a device that has no room, if it is one.
+fn wants_room(facts: &Facts, device: &DeviceId) -> Option<String> {
+    let member = facts.members.get(device).filter(|one| facts.is_full(one))?;
+    Some(match member.kind {
+        DeviceKind::CloudPeer => format!("ask whoever runs {} for more room", member.name),
+        _ => "make room on its disk".to_owned(),
+    })
+}
+
+/// A voter that is away, if changes wait for a majority that needs either it or this full one.
+fn away_in_its_place(facts: &Facts, full: &Member) -> Option<String> {
+    let away: Vec<_> = facts.voters_away().filter(|voter| **voter != full.id).collect();
+    let able = facts.deciding.len().saturating_sub(away.len() + 1);
+    let is_needed = facts.deciding.contains(&full.id) && able == facts.deciding.len() / 2;
+    away.first().filter(|_| is_needed && facts.unplaced() > 0).map(|voter| facts.name(voter))
 }
 
 /// A host keeps nothing for this identity any more.
