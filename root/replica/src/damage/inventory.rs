@@ -15,6 +15,7 @@ use rhizome_block::{Block, Cid, Codec};
 use rhizome_cluster::Certificate;
 use rhizome_identity::ControlRecord;
 use rhizome_log::{BlockLocation, Index, LogId, RunSignature, Spot, scan_prefix};
+use rhizome_seal::{BODY_BYTES_MIN, body_bytes};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
@@ -94,8 +95,14 @@ impl Inventory {
     /// Reads what an index vouches for now.
     pub fn of(index: &dyn Index) -> Result<Self, ReplicaError> {
         let mut inventory = Self::default();
+        let mut bodies = BTreeMap::new();
         each(index, &mut |row| {
             match row {
+                Row::Part(Part::Block { cid }, [Some(location), _])
+                    if is_body_size(location.bytes as usize) =>
+                {
+                    bodies.insert(cid, placed(&location));
+                }
                 Row::Part(_, locations) => {
                     inventory.placed.extend(locations.iter().flatten().map(placed));
                 }
@@ -103,6 +110,7 @@ impl Inventory {
             }
             ControlFlow::Continue(())
         })?;
+        inventory.placed.extend(listed(index, bodies)?);
         inventory.placed.sort_unstable();
         inventory.named.sort_unstable();
         inventory.placed_found = vec![false; inventory.placed.len()];
@@ -163,6 +171,31 @@ impl Inventory {
         }
         Ok(lost)
     }
+}
+
+/// Those of these blocks that a set lists. The others are bodies of events whose header was in a
+/// hole: a fold takes them for blocks of a set, but nothing reads them, and where a power cut made
+/// the hole nobody else has them. An event that counts is vouched for by its own row.
+fn listed(
+    index: &dyn Index,
+    mut bodies: BTreeMap<Cid, Placed>,
+) -> Result<Vec<Placed>, ReplicaError> {
+    let mut found = Vec::new();
+    scan_prefix(index, &[space::PIN], false, &mut |_, bytes| {
+        if bodies.is_empty() {
+            return ControlFlow::Break(());
+        }
+        let blocks = Manifest::read(bytes).map(|list| list.blocks).unwrap_or_default();
+        found.extend(blocks.iter().filter_map(|cid| bodies.remove(cid)));
+        ControlFlow::Continue(())
+    })?;
+    Ok(found)
+}
+
+/// Whether the body of an event can have so many bytes. No sealed block has: both are padded alike,
+/// and framed differently.
+fn is_body_size(bytes: usize) -> bool {
+    bytes.checked_sub(BODY_BYTES_MIN).is_some_and(|more| body_bytes(more) == bytes)
 }
 
 /// What is missing of the checkpoint at which the journal begins, where an index that was built

@@ -247,3 +247,21 @@ fn an_event_that_is_damaged_before_it_opens_holds_the_order_up_until_it_is_whole
     assert_eq!(world.effective(tablet), ["one", "two", "three"]);
     assert_eq!(world.effective(tablet), world.effective(0));
 }
+
+/// Only a body without its header is missed by nobody.
+#[test]
+fn a_block_is_missed_if_a_set_lists_it_or_may_yet() {
+    let mut world = World::new(Laptop);
+    let listed = Block::raw(vec![1; rhizome_seal::body_bytes(100)]);
+    let (cids, blocks) = (vec![listed.cid], vec![listed]);
+    world.pin(0, PinSet { purpose: PinPurpose::Attachment, root: Vec::new(), cids, blocks });
+    let secret = rhizome_seal::EpochSecret::from_bytes([7; 32]);
+    let sealed = |n: u32| {
+        let plain = (0..n * n).flat_map(|at| *Block::raw(at.to_le_bytes().to_vec()).cid.digest());
+        Block::raw(rhizome_seal::seal_block(&secret, &plain.collect::<Vec<u8>>()).bytes)
+    };
+    world.step(0, Input::Keep(Ticket(1), (0..40).map(sealed).collect()));
+    let whole = world.nodes[0].shelf.whole();
+    world.nodes[0].shelf.damage(|block| whole[block].1.codec() == rhizome_block::Codec::Raw);
+    assert_eq!(lost(&world.nodes[0]).len(), 41);
+}

@@ -1,6 +1,6 @@
 //! What a disk damages comes back from a device that has it, and stays.
 
-use crate::support::folder::{ends_of_sections, segment};
+use crate::support::folder::{ends_of_sections, files, lay_out, segment};
 use crate::support::{
     Dice, Node, PATIENCE, World, add_peer, agree, binary, household, is_long, link, until,
 };
@@ -9,6 +9,7 @@ use rhizome_api::status::{DoctorRequest, StateWord};
 use rhizome_api::{
     DeviceKind, Doctor, Durability, Empty, LogVerify, SnapshotCreate, SnapshotPrune,
 };
+use rhizome_block::peek_kind;
 use serde_json::json;
 use std::process::{Command, Output};
 
@@ -170,6 +171,51 @@ async fn history_that_nobody_has_any_more_keeps_no_space_and_no_document() {
     assert_eq!(laptop.hash().await.unwrap(), before);
     laptop.commit("notes/after", json!({ "n": 1 })).await;
     assert_ne!(laptop.status().await.state.is, StateWord::NeedsAttention);
+}
+
+/// Has the power fail while a device writes an event: all but its header reaches the disk. Returns
+/// where its body ends.
+async fn cut_power_in_a_write(node: &mut Node) -> usize {
+    node.stop().await;
+    let (before, path) = (files(&node.dir), segment(node));
+    let end = std::fs::read(&path).unwrap().len();
+    node.start().await;
+    node.set("notes/cut", json!({ "text": "z".repeat(3 * PAGE_BYTES) })).await;
+    node.stop().await;
+    let mut bytes = std::fs::read(&path).unwrap();
+    let ends = ends_of_sections(&bytes);
+    // A length of two bytes and a name stand before it.
+    let is_header = |at: usize| at >= end && peek_kind(&bytes[at + 38..]) == Some("event");
+    let header = ends.iter().position(|at| is_header(*at)).unwrap();
+    bytes[ends[header]..ends[header + 1]].fill(0);
+    std::fs::remove_dir_all(node.dir.join("identities")).unwrap();
+    lay_out(&node.dir, &before);
+    std::fs::write(&path, bytes).unwrap();
+    ends[header + 2]
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nobody_misses_what_a_power_cut_left_of_an_event() {
+    let world = World::new();
+    let (mut laptop, ..) = household(&world).await;
+    laptop.commit("notes/before", json!({ "n": 1 })).await;
+    let body_end = cut_power_in_a_write(&mut laptop).await;
+    laptop.start().await;
+    assert!(laptop.repair().await.damage.iter().all(|one| one.repaired));
+    assert!(laptop.get("notes/cut").await.is_err());
+    laptop.commit("notes/after", json!({ "n": 2 })).await;
+    let before = laptop.hash().await.unwrap();
+
+    laptop.stop().await;
+    let mut bytes = std::fs::read(segment(&laptop)).unwrap();
+    bytes[body_end - PAGE_BYTES] ^= 1;
+    std::fs::write(segment(&laptop), bytes).unwrap();
+    laptop.start().await;
+    let found = laptop.repair().await;
+    assert!(found.damage.iter().all(|one| one.repaired), "{found:#?}");
+    assert!(laptop.repair().await.damage.is_empty());
+    assert_ne!(laptop.status().await.state.is, StateWord::NeedsAttention);
+    assert_eq!(laptop.hash().await.unwrap(), before);
 }
 
 /// Says that everything was checked last at another time.
