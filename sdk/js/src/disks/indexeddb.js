@@ -380,8 +380,10 @@ export class BrowserDisk extends Host {
     last.onsuccess = () => {
       if (last.result === undefined && this.#isSaid) refused = cleared();
       else if (![this.#writer, this.#before].includes(last.result)) refused = taken();
-      if (refused) transaction.abort();
-      else if (last.result !== this.#writer) stores.identity.put(this.#writer, 'writer');
+      if (refused) return transaction.abort();
+      if (last.result !== this.#writer) stores.identity.put(this.#writer, 'writer');
+      // By itself it would wait until the page has heard of each change.
+      transaction.commit();
     };
     write(stores);
     await ended(transaction).catch((error) => {

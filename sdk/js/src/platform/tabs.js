@@ -351,7 +351,7 @@ export class Tabs {
     };
     const ends = this.#serveUntilGone(tab);
     if (kind === 'ask') {
-      this.#answer(`${tab} ${n}`, method, request).then((answer) => say({ kind: 'answer', answer }));
+      this.#answer(tab, n, method, request).then((answer) => say({ kind: 'answer', answer }));
     } else if (kind === 'watch') {
       const hear = (event) => say({ kind: 'event', event });
       const fail = ({ code, id, message: what, hint }) => {
@@ -377,13 +377,16 @@ export class Tabs {
     this.#pod?.setOnline(isWanted || this.#offline.size === 0);
   }
 
-  async #answer(key, method, request) {
+  async #answer(tab, n, method, request) {
+    const key = `${tab} ${n}`;
     const known = this.#disk.answer(key);
     if (known !== undefined) return known;
     try {
       if (method === STANDING) return await this.#pod.standing();
       if (method === BEHIND) return await this.#tellBehind(request);
-      return await this.#pod.ask(method, request, (answer) => this.#disk.keepAnswer(key, answer));
+      // This tab asks nothing again: it hears its answers before it gives way, or it has died.
+      const keep = tab === this.#me ? undefined : (answer) => this.#disk.keepAnswer(key, answer);
+      return await this.#pod.ask(method, request, keep);
     } catch (error) {
       const { code, id, message, hint } = told(error);
       return JSON.stringify({ ok: false, error: { code: code ?? 'internal', id, message, hint } });
