@@ -90,12 +90,16 @@ impl Replica {
             return;
         }
         let mut sequencer = Sequencer::new(self.order.chain.end(), self.order.generation);
-        for body in bodies {
+        // A place that this device may have signed for a reform that lost is not signed again.
+        let signed = self.reforms.void_to(self.order.generation).unwrap_or(0);
+        for (before, body) in bodies.into_iter().enumerate() {
+            // Entries travel with their certificate, and one message has room for no more.
+            if before > 0 && before % ENTRIES_MAX == 0 && sequencer.end().i > signed {
+                self.stage_certificate(sequencer.certify(self.keys.signing()));
+            }
             let placed = sequencer.place(body);
             self.stage_entry(placed);
         }
-        // A place that this device may have signed for a reform that lost is not signed again.
-        let signed = self.reforms.void_to(self.order.generation).unwrap_or(0);
         while sequencer.end().i <= signed
             && let Some(filler) = self.filler(self.order.generation)
         {

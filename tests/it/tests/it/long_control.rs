@@ -85,9 +85,8 @@ async fn catches_up(node: &Node) {
 async fn after_years(world: &World) -> (Node, Node) {
     let (mut laptop, mut phone) = laptop_and_phone(world).await;
     phone.stop().await;
-    // No more are ordered at once than one message carries.
-    for _ in 0..if is_long() { 8 } else { 0 } {
-        decide(&mut laptop, |now| now + 1000, comes_and_goes).await;
+    if is_long() {
+        decide(&mut laptop, |now| now + 8000, comes_and_goes).await;
         catches_up(&laptop).await;
     }
     let beyond = |now| now + (ADMISSION_BYTES_MAX / ADOPT_KEYS_BYTES_MAX) as u64;
@@ -107,6 +106,17 @@ async fn a_device_that_was_removed_after_all_that_an_admission_holds_is_linked_a
     link(&laptop, &phone, DeviceKind::Phone).await;
     catches_up(&phone).await;
     phone.commit("notes/back", json!({ "n": 1 })).await;
+    agree(&[&laptop, &phone]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn more_records_than_a_message_has_entries_are_ordered_at_once_and_reach_the_others() {
+    let world = World::new();
+    let (mut laptop, mut phone) = laptop_and_phone(&world).await;
+    phone.stop().await;
+    decide(&mut laptop, |now| now + 1100, comes_and_goes).await;
+    laptop.commit("notes/decided", json!({ "n": 1 })).await;
+    phone.start().await;
     agree(&[&laptop, &phone]).await;
 }
 
