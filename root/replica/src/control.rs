@@ -177,8 +177,12 @@ impl Replica {
     /// Draws the consequences of a new control state.
     pub(crate) fn control_changed(&mut self, effects: &mut Vec<Effect>) {
         self.keys.learn(self.control.state());
-        self.order.voters = self.voter_history();
-        self.learn_reforms();
+        // These walk the whole chain, and a newcomer comes here for each record that it commits.
+        let revision = Some(self.control.revision());
+        if std::mem::replace(&mut self.reforms.read_at, revision) != revision {
+            self.order.voters = self.voter_history();
+            self.learn_reforms();
+        }
         self.close_removed(effects);
         self.choose_role(effects);
         effects.push(Effect::ControlChanged);

@@ -110,6 +110,8 @@ pub struct ControlLog {
     chain: Vec<Cid>,
     /// How many of `chain` are committed.
     committed: usize,
+    /// How many records were placed, and how many lost.
+    revision: u64,
 }
 
 impl ControlLog {
@@ -134,6 +136,7 @@ impl ControlLog {
             waiting_bytes: 0,
             chain: Vec::new(),
             committed: 0,
+            revision: 0,
         }
     }
 
@@ -196,6 +199,9 @@ impl ControlLog {
         if cid == self.root || self.chain[..self.committed].contains(&cid) {
             return Ok(Committed::default());
         }
+        if self.is_only_successor(cid) {
+            return Ok(self.commit_next(cid));
+        }
         let mut at = cid;
         let mut committed = Vec::new();
         while let Some(placed) = self.records.get(&at).filter(|_| at != self.committed_head()) {
@@ -217,6 +223,30 @@ impl ControlLog {
         let change = difference(&before, &self.chain);
         self.drop_waiting_below(self.committed as u64);
         Ok(Committed { committed, lost, change })
+    }
+
+    /// Whether a record follows the committed head on the chain, and no other follows that.
+    fn is_only_successor(&self, cid: Cid) -> bool {
+        self.chain.get(self.committed) == Some(&cid)
+            && self.children.get(&self.committed_head()).is_some_and(|next| next.len() == 1)
+    }
+
+    /// Commits such a record. Nothing loses to it, so nothing behind it is looked at: a newcomer
+    /// commits thousands one by one.
+    fn commit_next(&mut self, cid: Cid) -> Committed {
+        let before = self.committed_head();
+        self.states.remove(&before);
+        self.children.remove(&before);
+        self.committed += 1;
+        self.drop_waiting_below(self.committed as u64);
+        Committed { committed: vec![cid], ..Committed::default() }
+    }
+
+    /// A number that grows whenever a record is placed or loses. While it stays, the chain and the
+    /// records beside it are the same, though more of the chain may be committed.
+    #[must_use]
+    pub const fn revision(&self) -> u64 {
+        self.revision
     }
 
     /// The genesis.
@@ -387,6 +417,7 @@ impl ControlLog {
         self.states.insert(cid, state);
         self.children.entry(prev).or_default().insert(cid);
         self.records.insert(cid, placed);
+        self.revision += 1;
     }
 
     /// Places everything that waited for the records in `placed`, one after the other.
@@ -485,6 +516,7 @@ impl ControlLog {
         let lost = lost.iter().filter_map(|cid| self.records.remove(cid));
         let mut lost: Vec<ControlRecord> = lost.map(|placed| placed.record).collect();
         lost.sort_by_key(ControlRecord::height);
+        self.revision += lost.len() as u64;
         self.states.retain(|cid, _| kept.contains(cid));
         self.children.retain(|cid, _| kept.contains(cid));
         lost

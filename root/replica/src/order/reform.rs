@@ -73,6 +73,8 @@ pub(crate) struct Rival {
 pub(crate) struct Reforms {
     /// Each reform that counts: its generation, and where that begins.
     pub bases: BTreeMap<u64, ChainPosition>,
+    /// The revision of the control log from which those and the voters were read last.
+    pub read_at: Option<u64>,
     /// Generations that two reforms began: voters of both may sign other places honestly.
     contested: BTreeSet<u64>,
     /// Records that lost to what is committed here, or wait for such.
