@@ -327,9 +327,13 @@ impl Admitting {
         }
     }
 
-    /// Whether a message names the exchange that took the code, which no stranger can.
+    /// Whether a message takes the code, or names the exchange that did: no stranger can do either.
     fn is_of_exchange(&self, bytes: &[u8]) -> bool {
-        self.machine.session().is_some_and(|session| route(bytes) == Some(Route::Session(session)))
+        match (route(bytes), self.machine.session()) {
+            (Some(Route::Rendezvous(named)), None) => self.machine.is_showing(named),
+            (Some(Route::Session(named)), Some(session)) => named == session,
+            _ => false,
+        }
     }
 
     async fn perform(&self, effect: AdmitterEffect, peer: Option<&Caller>) {
