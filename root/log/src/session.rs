@@ -73,6 +73,8 @@ pub struct Session {
     shipped: BTreeMap<LogId, u64>,
     /// The runs of it that the peer has not said to hold.
     sent: Vec<Sent>,
+    /// Logs whose head the peer was not told, neither by an announcement nor by a run.
+    untold: BTreeSet<LogId>,
     /// Logs that the peer gets from somebody else.
     lazy: BTreeSet<LogId>,
     /// Logs of which the peer did not take what it was sent last. They wait for news, and take no
@@ -91,12 +93,12 @@ struct Sent {
 impl Session {
     /// Takes one input and returns what must happen because of it, in this order.
     pub fn step(&mut self, input: SessionInput) -> Vec<SessionEffect> {
-        let mut effects = Vec::new();
         match input {
             SessionInput::OursMoved(heads) => {
-                let news = self.announce(&heads);
-                if !news.is_empty() {
-                    effects.push(SessionEffect::Announce(news));
+                for (log, seq) in heads {
+                    self.refused.remove(&log);
+                    self.untold.insert(log);
+                    raise(&mut self.ours, log, seq);
                 }
             }
             SessionInput::TheirsMoved(heads) => {
@@ -106,6 +108,9 @@ impl Session {
                 }
             }
             SessionInput::Shipped { log, to, bytes } => {
+                if to >= seq_of(&self.ours, &log) {
+                    self.untold.remove(&log);
+                }
                 raise(&mut self.shipped, log, to);
                 self.sent.push(Sent { log, to, bytes });
             }
@@ -128,8 +133,7 @@ impl Session {
             !self.refused.contains(log)
                 && (seq_of(theirs, log) + 1..=seq_of(shipped, log)).contains(to)
         });
-        effects.extend(self.next_run());
-        effects
+        self.announcement().into_iter().chain(self.next_run()).collect()
     }
 
     /// Events the peer is known to lack.
@@ -149,20 +153,15 @@ impl Session {
         self.theirs.iter()
     }
 
-    /// Notes our heads; returns those that no run will tell the peer of.
-    fn announce(&mut self, heads: &[(LogId, u64)]) -> Vec<(LogId, u64)> {
-        for (log, _) in heads {
-            self.refused.remove(log);
-        }
-        heads
-            .iter()
-            .filter(|(log, seq)| {
-                raise(&mut self.ours, *log, *seq);
-                // What the peer sent us it must hear back as an acknowledgement.
-                seq_of(&self.theirs, log) >= *seq || self.lazy.contains(log)
-            })
-            .copied()
-            .collect()
+    /// The heads that no run will tell the peer of. It must hear them all the same: what it sent us
+    /// as an acknowledgement, and a leader proposes by them.
+    fn announcement(&mut self) -> Option<SessionEffect> {
+        let Self { ours, theirs, untold, lazy, .. } = self;
+        let has_no_run =
+            |log: &LogId| seq_of(theirs, log) >= seq_of(ours, log) || lazy.contains(log);
+        let heads = untold.extract_if(.., has_no_run).map(|log| (log, seq_of(ours, &log)));
+        let heads: Vec<_> = heads.collect();
+        (!heads.is_empty()).then_some(SessionEffect::Announce(heads))
     }
 
     /// The next run to ship, if the peer lacks one and little enough is under way.
@@ -251,6 +250,20 @@ mod tests {
         session.step(SessionInput::Shipped { log: log(1), to: 9, bytes: 9 });
         let next = session.step(SessionInput::OursMoved(vec![(log(1), 10)]));
         assert_eq!(next, [SessionEffect::Ship { log: log(1), after: 9 }]);
+    }
+
+    #[test]
+    fn a_head_whose_run_is_not_needed_any_more_is_announced() {
+        let far = 2 * EVENTS_UNDER_WAY_MAX;
+        let elsewhere = SessionInput::TheirsMoved(vec![(log(1), far)]);
+        for news in [SessionInput::Enough(log(1)), elsewhere] {
+            let mut session = Session::default();
+            session.step(SessionInput::OursMoved(vec![(log(1), far)]));
+            let full = SessionInput::Shipped { log: log(1), to: EVENTS_UNDER_WAY_MAX, bytes: 9 };
+            assert_eq!(session.step(full), []);
+            assert_eq!(session.step(news.clone()), [SessionEffect::Announce(vec![(log(1), far)])]);
+            assert_eq!(session.step(news), []);
+        }
     }
 
     #[test]
