@@ -177,7 +177,7 @@ pub struct HostIndex(SavedIndex);
 #[wasm_bindgen(js_class = Index)]
 impl HostIndex {
     /// Opens it, if it fits the host's disk, of which the end alone is read.
-    pub fn open(host: &Host, packed: Vec<u8>) -> Option<HostIndex> {
+    pub fn open(host: &Host, packed: &[u8]) -> Option<HostIndex> {
         Replica::index(packed, &HostDisk::new(host)).map(Self)
     }
 }

@@ -87,7 +87,7 @@ impl Replica {
 
     /// The index that [`Replica::saved_index`] gave, if it fits what lies on `disk`.
     #[must_use]
-    pub fn index(packed: Vec<u8>, disk: &dyn Disk) -> Option<SavedIndex> {
+    pub fn index(packed: &[u8], disk: &dyn Disk) -> Option<SavedIndex> {
         saved::open(packed, disk)
     }
 
@@ -223,7 +223,7 @@ impl Replica {
         if self.is_doubtful || !self.saved.is_due(end, rests) {
             return None;
         }
-        let packed = saved::pack(&self.index, &*self.disk)?;
+        let packed = saved::pack(&mut self.index, &*self.disk)?;
         self.saved = Saving { end, lacks_fields: false };
         Some(packed)
     }

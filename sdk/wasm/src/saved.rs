@@ -3,12 +3,11 @@
 //! It can always be built anew. So nothing that is wrong with it is an error: bytes that changed,
 //! another release that wrote it, a log that is not the one it was made of.
 
-use crate::index::{SavedIndex, after, part};
+use crate::index::{SavedIndex, put_part, take_part};
 use crate::opening::SEGMENT_BYTES_MAX;
 use rhizome_log::Index;
 use rhizome_replica::space;
 use rhizome_store::{Disk, Mark};
-use std::ops::{Bound, ControlFlow};
 
 /// The least that the log grows before the index is saved again.
 const GROWTH_BYTES_MIN: u64 = 256 << 10;
@@ -16,7 +15,7 @@ const GROWTH_BYTES_MIN: u64 = 256 << 10;
 /// By which part of itself the log grows before the index is saved again: while much is written,
 /// and once the host rests.
 const GROWTH_PART: u64 = 2;
-const GROWTH_PART_RESTING: u64 = 16;
+const GROWTH_PART_RESTING: u64 = 64;
 
 /// What was saved last.
 #[derive(Clone, Copy, Debug, Default)]
@@ -49,28 +48,22 @@ impl Saving {
 }
 
 /// Another release may keep other rows; the number counts their versions within one.
-const RELEASE: &[u8] = concat!("saved index 3 of ", env!("CARGO_PKG_VERSION")).as_bytes();
+const RELEASE: &[u8] = concat!("saved index 4 of ", env!("CARGO_PKG_VERSION")).as_bytes();
 
-/// All rows, behind what tells the log that they were made of from any other. The host seals them.
-pub fn pack(index: &SavedIndex, disk: &dyn Disk) -> Option<Vec<u8>> {
+/// Its pages, behind what tells the log that they were made of from any other. The host seals them.
+pub fn pack(index: &mut SavedIndex, disk: &dyn Disk) -> Option<Vec<u8>> {
     let mut packed = Vec::new();
-    put(&mut packed, RELEASE)?;
-    put(&mut packed, &trace(index, disk)?)?;
-    let mut is_whole = true;
-    let read = index.scan(Bound::Unbounded, Bound::Unbounded, false, &mut |key, value| {
-        is_whole = put(&mut packed, key).and_then(|()| put(&mut packed, value)).is_some();
-        if is_whole { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
-    });
-    read.ok().filter(|()| is_whole)?;
+    put_part(&mut packed, RELEASE);
+    put_part(&mut packed, &trace(index, disk)?);
+    index.save(&mut packed).ok()?;
     Some(packed)
 }
 
 /// Opens what [`pack`] made, if it fits the log on the disk, of which it reads the end alone.
-pub fn open(packed: Vec<u8>, disk: &dyn Disk) -> Option<SavedIndex> {
-    let end = after(&packed, 0).filter(|_| part(&packed, 0) == RELEASE)?;
-    let rows = after(&packed, end)?;
-    let made_of = part(&packed, end).to_vec();
-    let index = SavedIndex::read(packed, rows)?;
+pub fn open(mut packed: &[u8], disk: &dyn Disk) -> Option<SavedIndex> {
+    take_part(&mut packed).filter(|release| *release == RELEASE)?;
+    let made_of = take_part(&mut packed)?;
+    let index = SavedIndex::read(packed)?;
     (trace(&index, disk)? == made_of).then_some(index)
 }
 
@@ -78,12 +71,4 @@ pub fn open(packed: Vec<u8>, disk: &dyn Disk) -> Option<SavedIndex> {
 fn trace(index: &SavedIndex, disk: &dyn Disk) -> Option<Vec<u8>> {
     let mark = Mark::from_bytes(&index.get(&[space::MARK]).ok()??)?;
     mark.trace(disk).ok()?
-}
-
-/// Length, then bytes.
-fn put(plain: &mut Vec<u8>, bytes: &[u8]) -> Option<()> {
-    plain.extend(u32::try_from(bytes.len()).ok()?.to_le_bytes());
-    plain.extend(bytes);
-    // Rows are found by 32 bits.
-    u32::try_from(plain.len()).ok().map(drop)
 }

@@ -316,7 +316,7 @@ fn a_saved_index_stands_for_the_log_it_was_made_of_and_for_no_other() {
     let open = |host: &mut Host, saved: &[u8]| {
         let disk = Arc::new(host.disk.clone());
         let clock = &mut || tick(&mut host.ticks);
-        let index = Replica::index(saved.to_vec(), &*disk);
+        let index = Replica::index(saved, &*disk);
         let mut replica = Replica::open(&host.founded, disk, index, clock).unwrap();
         let due = replica.saved_index(false).is_some();
         (hash(host, &mut replica), due)

@@ -10,7 +10,6 @@
 import { RhizomeError } from '../error.js';
 import { Host } from './host.js';
 import { MemoryDisk } from './memory.js';
-import { pack, unpack } from './packed.js';
 import { seal, unseal } from './sealed.js';
 
 const VERSION = 1;
@@ -132,8 +131,7 @@ export class BrowserDisk extends Host {
 
   async #openIndex() {
     const sealed = await this.note('index');
-    const packed = sealed && this.#identity && (await unseal(this.#identity.key, sealed));
-    return packed && unpack(packed);
+    return sealed && this.#identity && unseal(this.#identity.key, sealed);
   }
 
   async identity() {
@@ -177,7 +175,7 @@ export class BrowserDisk extends Host {
 
   /** In a transaction of its own: where there is no room for it there may be some for what people write. */
   async saveIndex(bytes) {
-    const sealed = await seal(this.#identity.key, await pack(bytes));
+    const sealed = await seal(this.#identity.key, bytes);
     await this.#change(['identity'], 'default', (stores) => stores.identity.put(sealed, 'index'));
   }
 

@@ -189,10 +189,9 @@ test('an index comes back as it was saved, and a file of many parts becomes one'
       size: again.readAt('file', 0, bytes),
       isSame: bytes.subarray(0, 100).every((byte, n) => byte === n),
       isIndex: found.length === index.length && found.every((byte, n) => byte === index[n]),
-      isPacked: (await kept('identity', (store) => store.get('index'))).length < 10_000,
     };
   });
-  assert.deepEqual(told, { parts: [100, 1], size: 100, isSame: true, isIndex: true, isPacked: true });
+  assert.deepEqual(told, { parts: [100, 1], size: 100, isSame: true, isIndex: true });
 });
 
 test("whoever writes after the site's data was deleted hears that, and what helps", { skip }, async (t) => {
