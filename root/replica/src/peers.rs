@@ -202,8 +202,9 @@ impl Replica {
         certificate: Certificate,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
-        let read: Result<Vec<Entry>, _> =
-            entries.iter().take(ENTRIES_MAX).map(|bytes| Entry::read(bytes)).collect();
+        // One certificate may cover more than `ENTRIES_MAX`, where a voter passes places that it
+        // signed for a reform that lost. The frame bounds them.
+        let read: Result<Vec<Entry>, _> = entries.iter().map(|bytes| Entry::read(bytes)).collect();
         match read {
             Ok(entries) => {
                 let counts = !self.is_fenced(&certificate.seen);

@@ -3,6 +3,7 @@
 
 use super::world::World;
 use crate::control::command::{Command, CommandError, RevokeReason};
+use crate::order::ENTRIES_MAX;
 use crate::{Alarm, Effect};
 use rhizome_identity::DeviceKind::{CloudPeer, Laptop, Phone};
 use rhizome_identity::{Capability, ControlError};
@@ -246,6 +247,21 @@ fn a_voter_that_both_reforms_name_signs_no_place_twice() {
         let known = *signed.entry((seen.g, seen.i)).or_insert(seen.c);
         assert_eq!(known, seen.c, "{:?} was signed twice", (seen.g, seen.i));
     }
+}
+
+#[test]
+fn others_follow_a_voter_that_passes_more_void_places_than_a_message_usually_holds() {
+    let (mut world, phone, cloud) = three();
+    part(&mut world, &[LAPTOP, phone, cloud]);
+    world.reform(LAPTOP, LAPTOP, &[]);
+    for _ in 0..=ENTRIES_MAX {
+        world.write(LAPTOP, "notes", b"again");
+    }
+    world.reform(phone, LAPTOP, &[cloud]);
+    meet(&mut world, &[LAPTOP, phone]);
+    let mut all = vec!["again"; ENTRIES_MAX + 1];
+    all.push("begin");
+    agree(&world, &[LAPTOP, phone], &all);
 }
 
 #[test]
