@@ -49,9 +49,9 @@ export class Database {
     return transact(this, update, options);
   }
 
-  /** @private Which connection to another program's pod answers now; nothing with a replica of its own. */
-  get _connection() {
-    return this.#rhizome.connections;
+  /** @private Changes when the documents may be those of another identity than before. */
+  get _source() {
+    return this.#rhizome.source;
   }
 
   /** Asks the replica. `members` are those of the request, as JSON. */

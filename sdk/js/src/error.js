@@ -40,3 +40,9 @@ export function told(error) {
 function isStorage(error) {
   return typeof DOMException === 'function' && error instanceof DOMException;
 }
+
+/** What a transaction hears whose reads may be of another identity than its writes would be. */
+export function wentOver() {
+  const message = 'the pod was away meanwhile, and may have gone over to another identity';
+  return new RhizomeError({ code: 'aborted', id: 'RZ-0109', message });
+}

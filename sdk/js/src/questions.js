@@ -35,7 +35,7 @@ export class Questions {
     /** Called when that changes. */
     this.changed = () => {};
     /** How often it was let in. One connection speaks about one identity, the next may about another. */
-    this.connections = 0;
+    this.source = 0;
     /** Whether it is let in, once that is known. */
     this.ready = new Promise((resolve) => {
       const told = {
@@ -113,7 +113,7 @@ export class Questions {
   #begin(socket, granted) {
     if (this.#socket) this.#fail(unreachable());
     this.#socket = socket;
-    this.connections += 1;
+    this.source += 1;
     this.granted = granted;
     for (const [id, { request }] of this.#watched) this.#say(id, 'data.watch', request);
     this.changed();

@@ -71,6 +71,11 @@ export class Rhizome {
     return this.#seat.watchStanding(listener, keepsAlive);
   }
 
+  /** @private Another value once the pod went over to another identity, where versions mean something else. */
+  get source() {
+    return this.#seat.source;
+  }
+
   /** @private Has connections to others, or none until it is told otherwise. */
   async _setOnline(isOnline) {
     await this.#seat.setOnline(isOnline);

@@ -3,7 +3,7 @@
 import { backoff } from './backoff.js';
 import { Writes } from './batch.js';
 import { Document } from './document.js';
-import { RhizomeError } from './error.js';
+import { RhizomeError, wentOver } from './error.js';
 import { opaque } from './opaque.js';
 
 const ATTEMPTS = 5;
@@ -15,7 +15,7 @@ export class Transaction extends Writes {
   }
 
   #db;
-  #connection;
+  #source;
   /** The version that was read first, by path; `null` if there was no such document. */
   #reads = new Map();
 
@@ -23,7 +23,7 @@ export class Transaction extends Writes {
   constructor(db) {
     super(db);
     this.#db = db;
-    this.#connection = db._connection;
+    this.#source = db._source;
   }
 
   /** Reads a document as it is committed; `undefined` if it does not exist. */
@@ -37,10 +37,7 @@ export class Transaction extends Writes {
 
   /** @private Does the writes, if all that was read is still so. */
   async _commit() {
-    if (this.#connection !== this.#db._connection) {
-      const message = 'the pod was away meanwhile, and may have gone over to another identity';
-      throw new RhizomeError({ code: 'aborted', id: 'RZ-0109', message });
-    }
+    if (this.#source !== this.#db._source) throw wentOver();
     const reads = Array.from(this.#reads, ([path, version]) => ({ path, version }));
     await this.#db.ask('data.batch', `"ops":[${this._ops.join()}],"reads":${JSON.stringify(reads)}`);
   }

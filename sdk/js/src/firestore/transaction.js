@@ -1,8 +1,9 @@
 // Transactions: what was read must still be so when the writes take effect.
 
 import { backoff } from '../backoff.js';
+import { wentOver } from '../error.js';
 import { opaque } from '../opaque.js';
-import { FirestoreError, invalid } from './error.js';
+import { FirestoreError, invalid, reworded } from './error.js';
 import { catchUp, readConfirmed } from './reading.js';
 import { Writes } from './writing.js';
 
@@ -40,8 +41,9 @@ export class Transaction extends Writes {
     return super.update(ref, ...changes);
   }
 
-  /** Does the writes, if all that was read is still so. */
-  async _commit() {
+  /** Does the writes, if all that was read is still so; `source` was that of the pod before. */
+  async _commit(source) {
+    if (source !== (await this._firestore._open()).source) throw reworded(wentOver());
     const reads = Array.from(this.#reads, ([path, version]) => ({ path, version }));
     const members = `"ops":[${this._ops.join()}],"reads":${JSON.stringify(reads)}`;
     await this._firestore._write('data.batch', members, this._paths);
@@ -59,11 +61,11 @@ async function run(db, update, maxAttempts) {
   if (!(await db._hasSettled())) await catchUp(db, 'run a transaction');
   for (let attempt = 1; ; attempt += 1) {
     await db._needOthers('run a transaction');
-    const transaction = new Transaction(db);
+    const [transaction, { source }] = [new Transaction(db), await db._open()];
     const begun = performance.now();
     try {
       const result = await update(transaction);
-      await transaction._commit();
+      await transaction._commit(source);
       return result;
     } catch (error) {
       const mayPass = error instanceof FirestoreError && PASSING.includes(error.code);

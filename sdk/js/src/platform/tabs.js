@@ -6,7 +6,7 @@
 
 import { BrowserDisk } from '../disks/indexeddb.js';
 import { joinPod, latest, openPod, outOfReach, prepare } from '../earlier-data.js';
-import { RhizomeError, told } from '../error.js';
+import { RhizomeError, told, wentOver } from '../error.js';
 import { joinDevServer } from '../linking.js';
 import { devServer } from '../neighbours.js';
 import { loadReplica } from '../wasm.js';
@@ -38,6 +38,8 @@ export class Tabs {
   #found;
   /** How often that changed: a tab may lead again. */
   #term = 0;
+  /** Tells the identity that it serves from those before and after it. */
+  source;
   /** What makes the pod a device, until that is done. */
   #linking;
   /** If this tab leads: lets another one lead. */
@@ -78,7 +80,7 @@ export class Tabs {
   ask(method, request) {
     if (this.#isClosed) return Promise.reject(closed());
     const n = (this.#last += 1);
-    const asked = { method, request };
+    const asked = { method, request, source: this.source };
     asked.answer = new Promise((resolve, reject) => Object.assign(asked, { resolve, reject }));
     this.#asked.set(n, asked);
     this.#send({ kind: 'ask', n, method, request });
@@ -257,8 +259,8 @@ export class Tabs {
     devServer()?.serves(pod);
     const waited = this.#disk.answered().map((key) => key.split(' ')[0]);
     for (const tab of new Set(waited)) this.#serveUntilGone(tab);
-    this.#post({ kind: 'leads' });
-    this.#follow(this.#me);
+    this.#post({ kind: 'leads', source: this.#disk.behind });
+    this.#follow(this.#me, this.#disk.behind);
   }
 
   async #openOn(disk) {
@@ -276,15 +278,15 @@ export class Tabs {
   }
 
   /** Asks a new leader all that was not answered, in the order in which it was asked. */
-  #follow(leader) {
+  #follow(leader, source) {
     if (this.#leader === leader) return;
-    this.#leader = leader;
+    [this.#leader, this.source] = [leader, source];
     this.#term += 1;
     this.#found.resolve();
     if (!this.#isOnline) this.#send({ kind: 'network', isOnline: false });
     for (const [n, { request }] of this.#watched) this.#send({ kind: 'watch', n, request });
-    for (const [n, { method, request }] of this.#asked) {
-      this.#send({ kind: 'ask', n, method, request });
+    for (const [n, { method, request, source: before }] of this.#asked) {
+      this.#send({ kind: 'ask', n, method, request, isLate: before !== source });
     }
   }
 
@@ -309,11 +311,11 @@ export class Tabs {
     const { kind, from, to } = message;
     if (to !== undefined && to !== this.#me) return;
     if (kind === 'hello') {
-      if (this.#pod) this.#post({ kind: 'leads', to: from });
+      if (this.#pod) this.#post({ kind: 'leads', to: from, source: this.#disk.behind });
     } else if (kind === 'leads') {
       // Told to all, it is a new term, though the tab may have led before.
       if (to === undefined) this.#leader = undefined;
-      this.#follow(from);
+      this.#follow(from, message.source);
     } else if (kind === 'yield') {
       this.#yield();
     } else if (kind === 'answer' || kind === 'event' || kind === 'failure') {
@@ -344,14 +346,14 @@ export class Tabs {
 
   /** What a tab wants of the replica here. */
   #serve(tab, message) {
-    const { kind, n, method, request } = message;
+    const { kind, n, request } = message;
     const say = (answer) => {
       if (tab === this.#me) this.#take({ ...answer, n });
       else this.#post({ ...answer, n, to: tab });
     };
     const ends = this.#serveUntilGone(tab);
     if (kind === 'ask') {
-      this.#answer(tab, n, method, request).then((answer) => say({ kind: 'answer', answer }));
+      this.#answer(tab, message).then((answer) => say({ kind: 'answer', answer }));
     } else if (kind === 'watch') {
       const hear = (event) => say({ kind: 'event', event });
       const fail = ({ code, id, message: what, hint }) => {
@@ -377,13 +379,15 @@ export class Tabs {
     this.#pod?.setOnline(isWanted || this.#offline.size === 0);
   }
 
-  async #answer(tab, n, method, request) {
+  /** `isLate`: it was first asked of another identity. */
+  async #answer(tab, { n, method, request, isLate }) {
     const key = `${tab} ${n}`;
     const known = this.#disk.answer(key);
     if (known !== undefined) return known;
     try {
       if (method === STANDING) return await this.#pod.standing();
       if (method === BEHIND) return await this.#tellBehind(request);
+      if (isLate && method === 'data.batch' && JSON.parse(request).reads?.length > 0) throw wentOver();
       // This tab asks nothing again: it hears its answers before it gives way, or it has died.
       const keep = tab === this.#me ? undefined : (answer) => this.#disk.keepAnswer(key, answer);
       return await this.#pod.ask(method, request, keep);

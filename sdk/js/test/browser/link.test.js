@@ -211,3 +211,38 @@ test('a tab that has the pod again is connected, though it was offline before', 
   await pod.ask('data.set', { app: 'firestore/default/(default)', path: 'notes/3', fields: {} });
   await hears(first, '1,2,3');
 });
+
+test('transactions that read before the pod went over read again', { skip }, async (t) => {
+  const pod = await NativePod.start(t);
+  const browser = await Browser.start(t);
+  const page = await app(browser);
+  const [APP, path] = ['firestore/default/(default)', 'counts/one'];
+  const version = async (ask) => (await ask('data.get', { app: APP, path, level: 'committed' })).document.version;
+  await page.evaluate(() => open('rhizome-data'));
+  const here = (method, request) => page.evaluate(([m, r]) => rhizome.ask(m, JSON.stringify(r)), [method, request]);
+  // Two documents of one name, which changed at the same place of two orders.
+  await pod.ask('data.set', { app: APP, path, fields: { n: 100 } });
+  const theirs = await version((method, request) => pod.ask(method, request));
+  do await here('data.set', { app: APP, path, fields: { n: 1 } });
+  while ((await version(here)).i < theirs.i);
+  assert.deepEqual(await version(here), theirs);
+
+  await page.evaluate(async ([APP, path]) => {
+    const held = Promise.withResolvers();
+    globalThis.release = held.resolve;
+    const [ours, compatible] = [rhizome.connect(APP).doc(path), firestore.doc(instance, path)];
+    globalThis.reads = [[], []];
+    const read = (who, n) => reads[who].push(n) && held.promise;
+    globalThis.done = Promise.all([
+      rhizome.connect(APP).transaction(async (it) => read(0, (await it.get(ours)).data.n)),
+      firestore.runTransaction(instance, async (it) => read(1, (await it.get(compatible)).data().n)),
+    ]);
+  }, [APP, path]);
+  await until('both have read', () => page.evaluate(() => reads.flat().length === 2));
+  await pod.link(async ({ showDigits, ...options }) => {
+    await page.exposeFunction('showDigits', showDigits);
+    await join(page, options);
+  });
+  await page.evaluate(() => (release(), done));
+  assert.deepEqual(await page.evaluate(() => reads), [[1, 100], [1, 100]]);
+});
