@@ -3,6 +3,7 @@
 //! In this folder:
 //!
 //! - `inventory`: finds what the index vouches for and the segments do not hold whole
+//! - `unvouched`: whether anything is missing by damage that is older than the index
 //! - `repair`: gets good copies, from this disk or from peers
 //! - `mend`: the block that says where such copies belong
 //! - `behind_gap`: what lies whole behind damage and waits for it to be repaired
@@ -13,3 +14,4 @@ pub(crate) mod inventory;
 pub(crate) mod mend;
 pub(crate) mod missing_tail;
 pub(crate) mod repair;
+pub(crate) mod unvouched;

@@ -19,8 +19,8 @@ pub(crate) use layout::{Layout, remove};
 pub use read::ReadError;
 pub(crate) use read::read;
 use rhizome_block::planted::{Bug, planted};
-pub(crate) use scan::scan;
 pub use scan::{Damage, DamageKind, Report, SectionVisit, Torn};
+pub(crate) use scan::{is_hole, scan};
 
 use crate::disk::{is_full, is_write_protected};
 use crate::{BlockLocation, Disk};

@@ -158,6 +158,11 @@ impl Store {
         Ok((Mark { generation: self.generation, ..end }, scanned.report))
     }
 
+    /// Whether damage may be what a power cut left of an unfinished write: sectors of zeros.
+    pub fn is_hole(&self, damage: &crate::Damage) -> io::Result<bool> {
+        crate::segments::is_hole(&*self.shared.disk, damage)
+    }
+
     /// Rewrites everything that was appended so far: `first` in front, then the blocks for which
     /// `keep` says so, in their order; the others are gone. The disk must have room for what is
     /// kept. Others may append and read meanwhile, and `keep` may append, too.

@@ -91,6 +91,22 @@ pub struct Damage {
     /// Who had good copies; nobody where this device had them itself.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub from: Vec<String>,
+    /// Whether changes are not shown by it: the index was built from what was damaged already.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub hides_changes: bool,
+}
+
+/// What was salvaged.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct SalvageAnswer {
+    /// Damaged places of which nothing is waited for any more.
+    pub given_up: u64,
+    /// Changes behind them that were written again.
+    pub salvaged: u64,
+    /// Changes that are known to be lost: damaged, or to a document that is. There may be more.
+    pub lost: u64,
+    /// Changes of apps whose name was in the damage. They wait, and nothing is given up.
+    pub unnamed: u64,
 }
 
 /// How a repair goes on.

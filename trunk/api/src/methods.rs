@@ -145,6 +145,8 @@ methods! {
     LogVerify = "log.verify": Empty => log::VerifyAnswer;
     /// Does the same, and gets good copies of what is damaged from other devices.
     LogRepair = "log.repair": Empty => log::VerifyAnswer, log::RepairEvent;
+    /// Gives up changes of which nobody has a good copy, and writes those behind them again.
+    LogSalvage = "log.salvage": Empty => log::SalvageAnswer;
 
     /// Lists devices that were seen to lie.
     AlarmList = "alarm.list": Empty => alarm::ListAnswer;

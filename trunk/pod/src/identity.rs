@@ -12,6 +12,7 @@
 //! - `shared_index`: one index for all who are hosted here
 //! - `rebuild`: making the index anew from the segments
 //! - `repair`: reading all segments again, and getting good copies of what is damaged
+//! - `salvage`: going on without what nobody has a copy of
 //! - `facts`: what is known at one moment: who belongs, who holds what, how far the order is
 //! - `device`: what is known of one device
 //! - `membership`: changing who belongs and who orders, with or without the recovery kit
@@ -30,6 +31,7 @@ pub mod pins;
 pub mod rebuild;
 pub mod repair;
 pub mod resilient_index;
+pub mod salvage;
 pub mod shared_index;
 
 pub use open::{OpenIdentityError, open};

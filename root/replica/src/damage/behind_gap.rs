@@ -3,12 +3,14 @@
 //! Logs and the order are chains: if one link cannot be read, those behind it follow on nothing.
 //! They may be nowhere else, so they are not dropped: rows say where they lie. Once others have
 //! brought what is missing, they are taken from here as if a peer had sent them, and appended again
-//! behind it. A link that nobody has leaves them where they are.
+//! behind it. A link that nobody has leaves them where they are, until a person has them written
+//! again ([`Replica::behind_gaps`]).
 
 use crate::access::{Access, ReplicaError};
 use crate::input::Effect;
 use crate::order::ENTRIES_MAX;
 use crate::peers::transfer::read_or_report;
+use crate::removed::bring_back::QuarantinedRange;
 use crate::replica::Replica;
 use crate::rows::{self, EventRow, space};
 use crate::write::BATCH_EVENTS_MAX;
@@ -69,6 +71,32 @@ impl BehindGap {
 }
 
 impl Replica {
+    /// The logs of live devices that go on behind what is held, up to the last whole event. These
+    /// can be brought back as if they were set aside. An app is known by any log of it whose first
+    /// event is whole, or because it is `usual`.
+    pub fn behind_gaps(
+        &self,
+        access: &Access<'_, '_>,
+        usual: &str,
+    ) -> Result<Vec<QuarantinedRange>, ReplicaError> {
+        let mut found = Vec::new();
+        for log in &self.behind_gap.logs {
+            let (after, mut to) = (self.held(log), 0);
+            let [from, end] = [after + 1, u64::MAX].map(|seq| rows::event_behind_gap_key(log, seq));
+            access.index.scan(&from, Some(&end), &mut |key, _| {
+                to = key.last_chunk().copied().map_or(to, u64::from_be_bytes);
+                ControlFlow::Continue(())
+            })?;
+            let mut others = self.tags.get(&log.tag).into_iter().flatten();
+            let app = others.find_map(|other| self.logs.get(other)?.row.app.clone());
+            let app = app.or_else(|| (self.keys.log_tag(usual) == log.tag).then(|| usual.into()));
+            if after < to && self.control.state().is_live(&log.author) {
+                found.push(QuarantinedRange { log: *log, app, after, to });
+            }
+        }
+        Ok(found)
+    }
+
     /// Notes where events of a run lie that nothing leads to.
     pub(crate) fn note_events_behind_gap(
         &mut self,
@@ -245,6 +273,20 @@ impl Replica {
         }
         self.take_entries(access, self.device(), &entries[..count], certificate, effects)
     }
+}
+
+/// Where an event lies, be it held or behind a gap.
+pub(crate) fn find_event(
+    access: &Access<'_, '_>,
+    log: &LogId,
+    seq: u64,
+) -> Result<Option<EventRow>, ReplicaError> {
+    if let Some(row) = rows::get(access.index, &rows::event_key(log, seq))? {
+        return Ok(Some(row));
+    }
+    let row: Option<EventBehindGap> =
+        rows::get(access.index, &rows::event_behind_gap_key(log, seq))?;
+    Ok(row.map(|row| row.at()))
 }
 
 impl EventBehindGap {

@@ -127,7 +127,8 @@ impl Replica {
         };
         let mut open = Vec::new();
         for (lost, _) in repair.lost.iter().zip(&from).filter(|(_, from)| from.is_none()) {
-            if let Lost::Part { part, .. } = lost {
+            if let Lost::Part { part, spot } = lost {
+                open.push(*spot);
                 open.extend(spots(access, part)?);
             }
         }
@@ -412,7 +413,7 @@ fn copy_of(
         Part::Block { cid } => {
             let row: Option<BlockRow> = rows::get(access.index, &rows::block_key(&cid))?;
             let Some(row) = row else {
-                // Of the checkpoint at which the journal begins, in front of which nothing stands.
+                // It was damaged when the index was built. In front it comes before its list.
                 let bytes = given.get(&cid).cloned();
                 let block = bytes.map(|bytes| (Block { cid, bytes }, Some(Spot::default())));
                 return Ok(block.map(|one| Copied { blocks: vec![one], part: Some(part) }));

@@ -10,10 +10,10 @@
 
 use crate::access::{Access, ReplicaError};
 use crate::control::command::CommandError;
+use crate::damage::behind_gap::find_event;
 use crate::input::{Effect, Tick, Ticket};
 use crate::removed::quarantine::learn;
 use crate::replica::Replica;
-use crate::rows::{self, EventRow};
 use rhizome_block::Version;
 use rhizome_identity::DeviceId;
 use rhizome_log::{
@@ -96,8 +96,7 @@ impl Replica {
         log: &LogId,
         seq: u64,
     ) -> Result<Option<Payload>, ReplicaError> {
-        let row: Option<EventRow> = rows::get(access.index, &rows::event_key(log, seq))?;
-        let Some(row) = row else { return Ok(None) };
+        let Some(row) = find_event(access, log, seq)? else { return Ok(None) };
         let Some(event) = self.read_event(access, &row)? else { return Ok(None) };
         let secret = self.keys.secret_of(&event.header.epoch);
         let key = secret.map(|secret| EventKey::derive(secret, &log.tag.0));

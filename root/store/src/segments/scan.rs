@@ -27,6 +27,9 @@ const ZEROS_READ_BYTES: usize = 64 << 10;
 /// in them, and reading the whole segment then tells.
 const ZEROS_DOUBTFUL: u64 = 16;
 
+/// Half a sector: stretches of this length, one after the other, find every sector of zeros.
+const HOLE_BYTES_MIN: u64 = 256;
+
 /// What a scan found besides whole sections.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Report {
@@ -188,9 +191,28 @@ pub(crate) fn scan(
     Ok(scanned)
 }
 
+/// Whether damage may be sectors that were never written: it begins with a zero, as no section
+/// does, or has more of them in a row than sections do.
+pub(crate) fn is_hole(disk: &dyn Disk, damage: &Damage) -> io::Result<bool> {
+    let (name, from) = (car::segment_name(damage.mark.segment), damage.mark.offset);
+    if damage.kind == DamageKind::Missing {
+        return Ok(false);
+    }
+    if is_zeros(disk, &name, from, from + 1)? {
+        return Ok(true);
+    }
+    let last = (from + damage.bytes).saturating_sub(HOLE_BYTES_MIN);
+    for at in (from..=last).step_by(HOLE_BYTES_MIN as usize) {
+        if is_zeros(disk, &name, at, at + HOLE_BYTES_MIN)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 /// Whether a file holds nothing but zeros between two places.
 fn is_zeros(disk: &dyn Disk, name: &str, from: u64, to: u64) -> io::Result<bool> {
-    let mut bytes = vec![0; ZEROS_READ_BYTES];
+    let mut bytes = vec![0; (ZEROS_READ_BYTES as u64).min(to.saturating_sub(from)) as usize];
     let mut at = from;
     while at < to {
         let want = ZEROS_READ_BYTES.min(usize::try_from(to - at).unwrap_or(usize::MAX));

@@ -280,3 +280,23 @@ fn measure_appends_and_scans() {
     Store::open(disk, SegmentsConfig::default(), Some(end), &mut |_, _, _| {}).unwrap();
     println!("open at the end: {:?}", started.elapsed());
 }
+
+#[test]
+fn sectors_of_zeros_may_be_a_power_cut_and_other_damage_is_none() {
+    let is_hole = |change: fn(&mut [u8])| {
+        let disk = MemoryDisk::default();
+        let store = open(Arc::new(disk.clone()));
+        let [before, damaged, _] = [1, 2, 3].map(|n| append(&store, vec![n; 2_000]).unwrap());
+        let end = |one: &Found| one.location.offset as usize + one.bytes.len();
+        let name = disk.list().unwrap().into_iter().find(|name| name.ends_with(".car")).unwrap();
+        let mut bytes = disk.bytes(&name).unwrap();
+        change(&mut bytes[end(&before)..end(&damaged)]);
+        disk.put(&name, bytes);
+        let (_, report) = store.visit_from(Mark::default(), &mut |_, _, _| {}).unwrap();
+        store.is_hole(&report.damages[0]).unwrap()
+    };
+    assert!(is_hole(|section| section[..3].fill(0)), "the rest of a sector that was begun");
+    assert!(is_hole(|section| section[777..777 + 512].fill(0)));
+    assert!(!is_hole(|section| section[777] ^= 1));
+    assert!(!is_hole(|section| section[777..777 + 512].fill(0xff)));
+}

@@ -8,11 +8,10 @@
 //! then is what was there at some moment, and another device brings the rest back.
 
 use crate::beside::pair;
-use crate::support::folder::{ends_of_sections, files, lay_out, segment};
+use crate::support::folder::{ends_of_sections, files, lay_out, segment, store};
 use crate::support::{Dice, Node, PATIENCE, World, agree, is_long, until};
 use rhizome_api::log::VerifyAnswer;
-use rhizome_api::status::DoctorRequest;
-use rhizome_api::{DeviceKind, Doctor, Durability, Empty, LogVerify};
+use rhizome_api::{DeviceKind, Durability, Empty, LogVerify};
 use rhizome_doc::{Batch, Mutation};
 use rhizome_pod::{DEFAULT_APP, Handle, Pod, PodOptions};
 use rhizome_schema::{DocPath, Value};
@@ -309,7 +308,9 @@ async fn a_damaged_event_is_fetched_again_from_another_device() {
         let verified = laptop.ask::<LogVerify>(&Empty {}).await;
         assert_eq!(verified.damage.len(), copies, "{verified:?}");
         assert!(verified.damage.iter().any(|one| !one.repaired), "{verified:?}");
-        assert!(laptop.ask::<Doctor>(&DoctorRequest { rebuild: true }).await.rebuilt);
+        laptop.stop().await;
+        std::fs::remove_dir_all(store(&laptop.dir).join("index")).unwrap();
+        laptop.start().await;
         is_repaired(&laptop).await;
         laptop.settle(Durability::Committed).await;
         assert_eq!(agree(&[&laptop, &phone]).await.export_hash, before.export_hash);
@@ -321,7 +322,7 @@ async fn a_damaged_event_is_fetched_again_from_another_device() {
 async fn is_repaired(node: &Node) {
     let look = || async {
         let VerifyAnswer { damage, .. } = node.ask::<LogVerify>(&Empty {}).await;
-        if damage.iter().all(|one| one.repaired) { Ok(()) } else { Err(format!("{damage:?}")) }
+        if damage.is_empty() { Ok(()) } else { Err(format!("{damage:?}")) }
     };
     until("what is damaged is fetched again", PATIENCE, look).await;
 }

@@ -32,6 +32,7 @@ mod quota;
 mod recover;
 mod reform;
 mod repair;
+mod salvage;
 mod sealed;
 mod support;
 mod transact;

@@ -62,6 +62,7 @@ fn every_verb_asks_for_its_method() {
     method(&["data", "hash"], "data.hash");
     method(&["log", "tail", "-f"], "log.tail");
     method(&["log", "verify"], "log.repair");
+    method(&["log", "salvage"], "log.salvage");
     method(&["snapshot", "create"], "snapshot.create");
     method(&["snapshot", "list"], "snapshot.list");
     method(&["snapshot", "verify"], "snapshot.verify");

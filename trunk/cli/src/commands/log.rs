@@ -5,7 +5,7 @@ use crate::progress::Progress;
 use crate::render;
 use clap::{Args, Subcommand};
 use rhizome_api::log::{RepairEvent, TailEvent, TailRequest, VerifyAnswer};
-use rhizome_api::{ApiError, Empty, Exit, LogRepair, LogTail, Method};
+use rhizome_api::{ApiError, Empty, Exit, LogRepair, LogSalvage, LogTail, Method};
 use rhizome_pod::Next;
 
 /// Shown before the verbs.
@@ -22,6 +22,8 @@ pub(crate) enum LogCommand {
     Tail(TailArgs),
     /// Read everything again, check every hash and signature, and repair what is damaged.
     Verify,
+    /// Give up changes of which nobody has a good copy, and get back those that came after them.
+    Salvage,
 }
 
 /// Flags of `log tail`.
@@ -41,6 +43,7 @@ impl LogCommand {
         match self {
             Self::Tail(_) => LogTail::NAME,
             Self::Verify => LogRepair::NAME,
+            Self::Salvage => LogSalvage::NAME,
         }
     }
 }
@@ -71,6 +74,10 @@ pub(super) async fn perform(command: LogCommand, context: &Context) -> Result<Ex
                     ("rhizome admin tenant list", "see whose it is"),
                     ("rhizome admin tenant remove ID", "then invite them anew: they have it all"),
                 ]),
+                [] if answer.damage.iter().any(|damage| damage.hides_changes) => {
+                    let why = "give up the changes that are damaged, and get back all later ones";
+                    context.next_steps(&[("rhizome log salvage", why)]);
+                }
                 [] => context.next_steps(&[
                     ("rhizome data export", "save the documents as they are shown"),
                     ("rhizome snapshot create", "let a checkpoint stand for the history"),
@@ -82,6 +89,10 @@ pub(super) async fn perform(command: LogCommand, context: &Context) -> Result<Ex
                 }
             }
             Ok(Exit::Damaged)
+        }
+        LogCommand::Salvage => {
+            let answer = context.answer::<LogSalvage>(&Empty {}, render::log::salvaged).await?;
+            Ok(if answer.unnamed == 0 { Exit::Ok } else { Exit::Damaged })
         }
     }
 }

@@ -1,9 +1,9 @@
 //! Events and segments.
 
-use crate::format::{bytes, count, moment, span};
+use crate::format::{bytes, count, counted, moment, span};
 use crate::look::{Look, Tone, clean_line};
 use crate::render::{done, durability, short};
-use rhizome_api::log::{Entry, VerifyAnswer};
+use rhizome_api::log::{Entry, SalvageAnswer, VerifyAnswer};
 
 /// One event, on one line.
 pub(crate) fn entry(entry: &Entry, look: &Look) -> String {
@@ -48,11 +48,34 @@ pub(crate) fn verify(answer: &VerifyAnswer, look: &Look) -> String {
         let (sign, tone, end) = match (damage.repaired, from.as_slice()) {
             (true, []) => ("✔", Tone::Attention, "repaired from what is here".to_owned()),
             (true, from) => ("✔", Tone::Attention, format!("repaired from {}", from.join(" and "))),
+            (false, _) if damage.hides_changes => {
+                ("✘", Tone::Bad, "changes from there on are not shown".to_owned())
+            }
             (false, _) => ("✘", Tone::Bad, "nobody who can be reached has it".to_owned()),
         };
         let place = format!("{} at {}", clean_line(&damage.segment), damage.offset);
         let what = clean_line(&damage.what);
         out += &format!("{} {place}: {what} ({end})\n", look.paint(tone, sign));
+    }
+    out
+}
+
+/// The answer to `log salvage`.
+pub(crate) fn salvaged(answer: &SalvageAnswer, look: &Look) -> String {
+    if *answer == SalvageAnswer::default() {
+        return done("No change is hidden by damage.", look);
+    }
+    let changes = |number| counted(number, "change", "changes");
+    let mut out = done(&format!("{} brought back.", changes(answer.salvaged)), look);
+    if answer.given_up > 0 {
+        let places = counted(answer.given_up, "damaged place", "damaged places");
+        let lost = changes(answer.lost.max(1));
+        out += &format!("  Given up: {places}, and with that {lost} or more.\n");
+    }
+    if answer.unnamed > 0 {
+        let waiting = changes(answer.unnamed);
+        out += &format!("  Still waiting: {waiting} of an app whose name was in the damage.\n");
+        out += "  Write something with that app, then run this again.\n";
     }
     out
 }

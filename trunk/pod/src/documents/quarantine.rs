@@ -86,14 +86,20 @@ pub async fn entries(identity: &Identity) -> Result<Vec<Entry>, ApiError> {
         replica.quarantined().into_iter().map(|range| (how(&range), range)).collect::<Vec<_>>()
     });
     let found = look.await?;
+    found.into_iter().map(|(removed, range)| entry(identity, range, removed)).collect()
+}
+
+/// Some events, with what was decided about them.
+pub fn entry(
+    identity: &Identity,
+    range: QuarantinedRange,
+    removed: Option<Removed>,
+) -> Result<Entry, ApiError> {
     block_in_place(|| {
-        let entry = |(removed, range): (Option<Removed>, QuarantinedRange)| {
-            let id = id_of(&range.log);
-            let accepted = accepted(identity, &id, range.app.as_deref())?;
-            let hidden_to = hidden_to(identity, &id)?;
-            Ok(Entry { id, range, removed, accepted, hidden_to })
-        };
-        found.into_iter().map(entry).collect()
+        let id = id_of(&range.log);
+        let accepted = accepted(identity, &id, range.app.as_deref())?;
+        let hidden_to = hidden_to(identity, &id)?;
+        Ok(Entry { id, range, removed, accepted, hidden_to })
     })
 }
 

@@ -2,7 +2,7 @@
 
 use crate::home::IdentityHome;
 use crate::identity::close::close_and_wait;
-use crate::identity::{Identity, OpenIdentityError};
+use crate::identity::{Identity, OpenIdentityError, repair};
 use crate::pod::Pod;
 use rhizome_api::{ApiError, Problem};
 use rhizome_store::StoreFolder;
@@ -12,7 +12,10 @@ use tokio::task::block_in_place;
 /// Makes the index of the identity in use anew. What cannot be opened is made anew as well.
 pub async fn rebuild_current(pod: &Pod) -> Result<(), ApiError> {
     let error = match pod.current() {
-        Ok(identity) => return rebuild_index(pod, identity).await.map(drop),
+        Ok(identity) => {
+            repair_first(&identity).await?;
+            return rebuild_index(pod, identity).await.map(drop);
+        }
         Err(error) => error,
     };
     let home = unopened(pod).ok_or(error)?;
@@ -21,6 +24,21 @@ pub async fn rebuild_current(pod: &Pod) -> Result<(), ApiError> {
     block_in_place(|| folder.wipe_index()).map_err(|error| failed(&error))?;
     block_in_place(|| pod.open_again(&home, None))?;
     Ok(())
+}
+
+/// Where segments are damaged, the index may be all that is left of the documents: of those that
+/// the damage took, and of all that their device changed later. An index that fails is no loss.
+async fn repair_first(identity: &Identity) -> Result<(), ApiError> {
+    let needs_index = async || repair::read(identity, None).await.is_ok_and(|all| all.needs_index);
+    if !needs_index().await {
+        return Ok(());
+    }
+    repair::mend(identity, &mut *identity.checked.lock().await, None).await?;
+    if !needs_index().await {
+        return Ok(());
+    }
+    let message = "segments are damaged, and an index that is built from them would lack documents";
+    Err(ApiError::new(Problem::DAMAGED, message).hint("rhizome log verify"))
 }
 
 /// Empties the index of an identity and folds into it what the segments hold.

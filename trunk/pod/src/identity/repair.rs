@@ -13,7 +13,9 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Cid, Codec, peek_kind};
 use rhizome_identity::DeviceId;
 use rhizome_log::{BlockLocation, Gap, RunSignature, Spot, read_header};
-use rhizome_replica::{Inventory, LOST_MAX, Lost, Mend, Outcome, Repair, Source};
+use rhizome_replica::{
+    Inventory, LOST_MAX, Lost, Mend, Missing, Outcome, Part, Repair, Source, Traces,
+};
 use rhizome_store::{DamageKind, Mark};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -26,6 +28,9 @@ const LINK_WAIT: Duration = Duration::from_secs(5);
 
 /// How long a peer that is asked may say nothing before the next one is.
 const SILENCE_MAX: Duration = Duration::from_secs(30);
+
+/// How long nothing may arrive from devices that are there before they are taken to have no more.
+const ARRIVAL_WAIT: Duration = Duration::from_secs(1);
 
 /// How often it is looked how far a repair is.
 const LOOK_PAUSE: Duration = Duration::from_millis(100);
@@ -56,18 +61,29 @@ const TOLD_BYTES: u64 = 16 << 20;
 pub type Events = mpsc::Sender<RepairEvent>;
 
 /// What reading everything found.
-struct Reading {
+pub struct Reading {
     answer: VerifyAnswer,
     /// Damage that no repair accounted for, with what is said of it.
     gaps: Vec<(Gap, String)>,
+    /// What the index vouches for and is not whole, and what sets lack.
     lost: Vec<Lost>,
+    /// Damage that is older than the index, and took something that is not here again.
+    pub missing: Vec<Gap>,
+    /// Whether the index knows of something that the segments do not hold whole.
+    pub needs_index: bool,
     /// Blocks that are whole and wrong all the same.
     wrong: Vec<Damage>,
 }
 
-/// Reads every segment again on this thread and checks every hash and signature.
-pub fn check(identity: &Identity) -> Result<VerifyAnswer, ApiError> {
-    let mut reading = read(identity, None)?;
+impl Reading {
+    fn needs_others(&self) -> bool {
+        !self.missing.is_empty() || self.lost.iter().any(|lost| matches!(lost, Lost::Part { .. }))
+    }
+}
+
+/// Reads every segment again and checks every hash and signature.
+pub async fn check(identity: &Identity) -> Result<VerifyAnswer, ApiError> {
+    let mut reading = read(identity, None).await?;
     let found = vec![None; reading.lost.len()];
     reading.answer.damage = damage(&reading, &found, &|_| String::new());
     Ok(reading.answer)
@@ -114,6 +130,19 @@ pub fn heal(identity: &Arc<Identity>, pause: Duration) {
     tokio::spawn(async move { heal_now(&identity, pause).await });
 }
 
+/// The same for a device that connected. If it is too early, it is done later: the device may stay
+/// for days, and nothing else would have it asked.
+pub fn heal_on_link(identity: &Arc<Identity>) {
+    heal(identity, LINK_PAUSE);
+    let identity = Arc::downgrade(identity);
+    tokio::spawn(async move {
+        tokio::time::sleep(LINK_PAUSE + LINK_WAIT).await;
+        if let Some(identity) = identity.upgrade().filter(|identity| identity.is_damaged()) {
+            heal_now(&identity, LINK_PAUSE).await;
+        }
+    });
+}
+
 async fn heal_now(identity: &Identity, pause: Duration) {
     let Ok(mut checked) = identity.checked.try_lock() else { return };
     let pause = if identity.is_damaged() { pause } else { WHOLE_PAUSE };
@@ -142,25 +171,28 @@ pub async fn mend(
     let since = Instant::now();
     let mut repaired = Vec::new();
     let mut answer = loop {
-        let mut reading = read(identity, events)?;
-        let is_last = reading.lost.len() < LOST_MAX;
+        let mut reading = read(identity, events).await?;
         if reading.gaps.is_empty() && reading.lost.is_empty() {
             reading.answer.damage = reading.wrong;
             break reading.answer;
         }
-        let away = match reading.lost.iter().any(|lost| matches!(lost, Lost::Part { .. })) {
+        let away = match reading.needs_others() {
             true => wait_for_others(identity, events).await?,
             false => Vec::new(),
         };
-        let gaps = reading.gaps.iter().map(|(gap, _)| *gap).collect();
+        if !reading.missing.is_empty() && wait_for_arrivals(identity).await? {
+            reading = read(identity, events).await?;
+        }
+        let gaps = reading.gaps.iter().map(|(gap, _)| *gap);
+        let gaps = gaps.filter(|gap| !reading.missing.contains(gap)).collect();
         let wanted = Repair { lost: reading.lost.clone(), gaps };
         let from = ask(identity, wanted, events).await?;
         let facts = Facts::of(identity).await?;
         let found = damage(&reading, &from, &|device| facts.name(device));
         let is_stuck = from.iter().all(Option::is_none);
-        if is_last || is_stuck {
+        if reading.lost.len() < LOST_MAX || is_stuck {
             reading.answer.damage = found;
-            if from.contains(&None) {
+            if from.contains(&None) || !reading.missing.is_empty() {
                 reading.answer.away = away;
             }
             break reading.answer;
@@ -194,6 +226,24 @@ async fn wait_for_others(
             return Ok(away);
         }
         tell(events, RepairEvent::Waiting { devices: away });
+        tokio::time::sleep(LOOK_PAUSE).await;
+    }
+}
+
+/// Lets those who are there send what this device lacks. `false`: nobody is there.
+async fn wait_for_arrivals(identity: &Identity) -> Result<bool, ApiError> {
+    let mut last = (0, Instant::now());
+    loop {
+        let status = identity.handle.look(|replica, _| replica.status()).await?;
+        if !status.peers.iter().any(|peer| peer.greeted) {
+            return Ok(false);
+        }
+        let ahead: u64 = status.peers.iter().map(|peer| peer.ahead).sum();
+        if ahead != last.0 {
+            last = (ahead, Instant::now());
+        } else if last.1.elapsed() > if ahead == 0 { ARRIVAL_WAIT } else { SILENCE_MAX } {
+            return Ok(true);
+        }
         tokio::time::sleep(LOOK_PAUSE).await;
     }
 }
@@ -239,8 +289,49 @@ fn tell(events: Option<&Events>, event: RepairEvent) {
     let _ = events.map(|events| events.try_send(event));
 }
 
+/// Reads everything, and finds what is not whole.
+pub async fn read(identity: &Identity, events: Option<&Events>) -> Result<Reading, ApiError> {
+    let mut reading = read_segments(identity, events)?;
+    let is_vouched_for =
+        |gap: &Gap| reading.lost.iter().filter_map(Lost::spot).any(|spot| gap.held(spot));
+    let gaps = reading.gaps.iter().map(|(gap, _)| *gap);
+    let gaps: Vec<Gap> = gaps.filter(|gap| !is_vouched_for(gap)).collect();
+    if !gaps.is_empty() {
+        let Missing { gaps, mut blocks } = missing(identity, gaps).await?;
+        // Those of the checkpoint at which the journal begins are asked for already.
+        let part = |lost: &Lost| match lost {
+            Lost::Part { part: Part::Block { cid }, .. } => Some(*cid),
+            _ => None,
+        };
+        let asked: BTreeSet<Option<Cid>> = reading.lost.iter().map(part).collect();
+        blocks.retain(|block| !asked.contains(&part(block)));
+        reading.lost.extend(blocks);
+        reading.missing = gaps;
+    }
+    Ok(reading)
+}
+
+/// What is missing by damage of which the index knows nothing. That is rare, and has all segments
+/// read once more.
+async fn missing(identity: &Identity, gaps: Vec<Gap>) -> Result<Missing, ApiError> {
+    let (store, mut traces) = (&identity.handle.store, Traces::default());
+    let holes = block_in_place(|| {
+        let found = &mut |place, cid, bytes: &[u8]| traces.found(place, &cid, bytes);
+        let mut holes = Vec::new();
+        for damage in store.visit_from(Mark::default(), found)?.1.damages {
+            holes.extend(store.is_hole(&damage)?.then(|| damage.gap()));
+        }
+        Ok::<_, std::io::Error>(holes)
+    });
+    let holes = holes.map_err(|error| ApiError::from_error(Problem::DISK, &error))?;
+    let missing = identity
+        .handle
+        .look(move |replica, access| replica.missing(access, &traces, &gaps, &holes));
+    missing.await?.map_err(|error| crate::api_error::replica(&error))
+}
+
 /// Reads the index, then every segment.
-fn read(identity: &Identity, events: Option<&Events>) -> Result<Reading, ApiError> {
+fn read_segments(identity: &Identity, events: Option<&Events>) -> Result<Reading, ApiError> {
     let since = Instant::now();
     let index = identity.handle.index();
     let total = folder_bytes(&identity.home.store_dir().join("segments"));
@@ -273,7 +364,9 @@ fn read(identity: &Identity, events: Option<&Events>) -> Result<Reading, ApiErro
         answer.segments = segments.len() as u64;
         answer.mended = (report.damages.len() - gaps.len()) as u64;
         answer.took_ms = u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX);
-        Ok(Reading { answer, gaps, lost, wrong })
+        // What a checkpoint lacked when the index was built belongs nowhere in particular.
+        let needs_index = lost.iter().any(|lost| lost.spot() != Some(Spot::default()));
+        Ok(Reading { answer, gaps, lost, missing: Vec::new(), needs_index, wrong })
     })
 }
 
@@ -353,7 +446,9 @@ fn damage(
     for (gap, what) in &reading.gaps {
         let inside = |lost: &Lost| lost.spot().is_some_and(|spot| gap.held(spot));
         let mut inside = both().filter(|(lost, _)| inside(lost)).map(|(_, from)| from);
-        found.push(report(gap.at, what.clone(), &mut inside));
+        let damage = report(gap.at, what.clone(), &mut inside);
+        let hides_changes = reading.missing.contains(gap);
+        found.push(Damage { repaired: damage.repaired && !hides_changes, hides_changes, ..damage });
     }
     // What was cut off is followed by whole blocks, or by nothing: no bytes tell of it.
     let mut cut: BTreeMap<u32, Vec<(Spot, &Option<Source>)>> = BTreeMap::new();

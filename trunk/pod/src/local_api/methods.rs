@@ -131,6 +131,7 @@ table! {
     stream LogTail => log::tail;
     bare LogVerify => log::verify;
     events LogRepair => log::repair;
+    bare LogSalvage => log::salvage;
     bare AlarmList => alarm::list;
     plain AlarmExport => alarm::export;
     plain AlarmCheck => alarm::check;

@@ -209,7 +209,7 @@ async fn begin(
             tokio::spawn(async move { last_seen::note(&identity).await });
         }
         if identity.is_damaged() {
-            repair::heal(identity, repair::LINK_PAUSE);
+            repair::heal_on_link(identity);
         } else {
             repair::scrub(identity);
         }

@@ -10,7 +10,7 @@ use rhizome_api::data::{
 use rhizome_api::import::{
     ApplyAnswer, ImportKind, Item, Loss, PlanAnswer, SampleDocument, UndoAnswer,
 };
-use rhizome_api::log::{Damage, Entry, VerifyAnswer as LogVerifyAnswer};
+use rhizome_api::log::{Damage, Entry, SalvageAnswer, VerifyAnswer as LogVerifyAnswer};
 use rhizome_api::recovery::{KitAnswer, RestoreAnswer, TestAnswer as Rehearsal};
 use rhizome_api::snapshot::VerifyAnswer as SnapshotVerifyAnswer;
 use rhizome_api::snapshot::{Audit, CreateAnswer as Cut, ListAnswer as Snapshots};
@@ -190,9 +190,11 @@ fn logs_and_damage() {
         what: "hash differs".into(),
         repaired,
         from: from.iter().map(|name| (*name).to_owned()).collect(),
+        hides_changes: false,
     };
     answer.damage =
         vec![damage(true, &["cloud", "phone"]), damage(true, &[]), damage(false, &["cloud"])];
+    answer.damage.push(Damage { hides_changes: true, ..damage(false, &[]) });
     check(
         &render::log::verify(&answer, &LOOK),
         &expect![[r#"
@@ -200,6 +202,25 @@ fn logs_and_damage() {
         ✔ 0001.car at 4096: hash differs (repaired from cloud and phone)
         ✔ 0001.car at 4096: hash differs (repaired from what is here)
         ✘ 0001.car at 4096: hash differs (nobody who can be reached has it)
+        ✘ 0001.car at 4096: hash differs (changes from there on are not shown)
+    "#]],
+    );
+}
+
+#[test]
+fn salvages() {
+    let done = SalvageAnswer { given_up: 1, salvaged: 240, lost: 1, unnamed: 0 };
+    let waits = SalvageAnswer { unnamed: 3, ..SalvageAnswer::default() };
+    let all = [done, waits, SalvageAnswer::default()].map(|one| render::log::salvaged(&one, &LOOK));
+    check(
+        &all.concat(),
+        &expect![[r#"
+        ✔ 240 changes brought back.
+          Given up: 1 damaged place, and with that 1 change or more.
+        ✔ 0 changes brought back.
+          Still waiting: 3 changes of an app whose name was in the damage.
+          Write something with that app, then run this again.
+        ✔ No change is hidden by damage.
     "#]],
     );
 }

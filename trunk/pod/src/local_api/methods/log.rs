@@ -8,8 +8,9 @@ use crate::documents::quarantine;
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
 use crate::identity::repair::{self, check, mend};
+use crate::identity::salvage;
 use crate::pod::Pod;
-use rhizome_api::log::{Entry, TailEvent, TailRequest, VerifyAnswer};
+use rhizome_api::log::{Entry, SalvageAnswer, TailEvent, TailRequest, VerifyAnswer};
 use rhizome_api::{ApiError, Durability, Empty, Problem};
 use rhizome_block::{Codec, peek_kind};
 use rhizome_doc::{Merge, Mutation, Op};
@@ -50,7 +51,7 @@ pub async fn tail(
 
 /// Reads every segment again and checks every hash and signature.
 pub async fn verify(pod: &Pod) -> Result<VerifyAnswer, ApiError> {
-    each_identity::each(pod, async |identity| check(&identity)).await
+    each_identity::each(pod, async |identity| check(&identity).await).await
 }
 
 /// Checks everything and gets good copies of what is damaged.
@@ -60,6 +61,11 @@ pub async fn repair(pod: &Pod, events: repair::Events) -> Result<VerifyAnswer, A
         mend(&identity, &mut checked, Some(&events)).await
     };
     each_identity::each(pod, mend_one).await
+}
+
+/// Goes on without what nobody has a copy of.
+pub async fn salvage(pod: &Pod) -> Result<SalvageAnswer, ApiError> {
+    salvage::salvage(&*pod.current()?).await
 }
 
 /// Tells what follows, until nobody listens or the identity is closed.

@@ -1,0 +1,165 @@
+//! Damage for which no row vouches: whether anything is missing by it.
+//!
+//! An index that was built after the damage knows nothing of what lay there. It may have been the
+//! hole that a power cut left in a write nobody was promised, or a block that is not needed any
+//! more; or it was the only copy of an event. What is whole around it tells: a signature over
+//! events that are not held, a place of the order that names an unknown record, a set that lacks a
+//! block. Damage by which something is missing is never taken for mended.
+
+use crate::access::{Access, ReplicaError};
+use crate::damage::inventory::{LOST_MAX, Lost};
+use crate::peers::message::Part;
+use crate::pins::manifest::Manifest;
+use crate::replica::Replica;
+use crate::rows::{self, EntryRow, EventRow};
+use rhizome_block::{Cid, Codec, peek_kind};
+use rhizome_cluster::{Entry, EntryBody};
+use rhizome_log::{BlockLocation, Gap, LogId, RUN_BYTES_MAX, RunSignature, Spot, read_header};
+use std::collections::BTreeMap;
+
+/// What the whole blocks of the segments say about each log.
+#[derive(Clone, Debug, Default)]
+pub struct Traces {
+    logs: BTreeMap<LogId, Trace>,
+    /// The event whose header was the last block.
+    header: Option<(LogId, u64)>,
+}
+
+/// Each pair is the number of an event, and where that was said.
+#[derive(Clone, Debug, Default)]
+struct Trace {
+    /// The newest that is signed.
+    signed: (u64, Spot),
+    /// The newest that has a place in the order.
+    placed: (u64, Spot),
+    /// The last that lies whole, and where it ends.
+    written: (u64, Spot),
+    /// Whether its batch ended with that signature.
+    has_ended: bool,
+    /// The newest whose batch was followed by another. After a power cut no log goes on.
+    acknowledged: u64,
+}
+
+impl Traces {
+    /// A block is whole there.
+    pub fn found(&mut self, location: BlockLocation, cid: &Cid, bytes: &[u8]) {
+        let (header, spot) = (self.header.take(), Spot::from(location));
+        if cid.codec() == Codec::Raw {
+            if let Some((log, seq)) = header {
+                let end = Spot { offset: spot.offset + u64::from(location.bytes), ..spot };
+                self.logs.entry(log).or_default().written = (seq, end);
+            }
+            return;
+        }
+        match peek_kind(bytes) {
+            Some("event") => self.header = read_header(bytes).ok().map(|one| (one.log, one.seq)),
+            Some("run") => {
+                if let Ok(RunSignature { log, head, .. }) = RunSignature::read(bytes) {
+                    self.logs.entry(log).or_default().sign(head.seq, spot);
+                }
+            }
+            Some("entry") => {
+                let body = Entry::read(bytes).map(|entry| entry.body);
+                if let Ok(EntryBody::Range { log, head, .. }) = body {
+                    let trace = self.logs.entry(log).or_default();
+                    trace.placed = trace.placed.max((head.seq, spot));
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+impl Trace {
+    fn sign(&mut self, seq: u64, spot: Spot) {
+        let (last, before) = self.signed;
+        if seq <= last {
+            return;
+        }
+        if self.has_ended {
+            self.acknowledged = last;
+        }
+        // Within a batch a log is signed only once it has grown by half a run.
+        self.has_ended = spot.segment == before.segment
+            && spot.offset - before.offset < RUN_BYTES_MAX as u64 / 2;
+        self.signed = (seq, spot);
+    }
+
+    /// The newest event that must have been here, and where that shows. Events of others may have a
+    /// place before they arrive; an event without a signature counts only if that lay in a gap.
+    fn newest(&self, is_own: bool, gaps: &[Gap]) -> (u64, Spot) {
+        let placed = is_own.then_some(self.placed);
+        let written = gaps.iter().any(|gap| gap.at == self.written.1).then_some(self.written);
+        self.signed.max(placed.max(written).unwrap_or_default())
+    }
+}
+
+/// What is missing by damage for which no row vouches.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub struct Missing {
+    /// The damage in which events or control records may have lain. Others send those as they send
+    /// anything that a device lacks.
+    pub gaps: Vec<Gap>,
+    /// Blocks of sets, which are asked for.
+    pub blocks: Vec<Lost>,
+}
+
+impl Replica {
+    /// What is missing by `gaps`. `holes` is all damage that a power cut may have left, mended or
+    /// not: it has zeros in it.
+    pub fn missing(
+        &self,
+        access: &Access<'_, '_>,
+        traces: &Traces,
+        gaps: &[Gap],
+        holes: &[Gap],
+    ) -> Result<Missing, ReplicaError> {
+        let mut shows_at = self.awaited_record(access)?;
+        for (log, trace) in &traces.logs {
+            let held = self.held(log);
+            let (seq, spot) = trace.newest(log.author == self.device(), gaps);
+            if seq <= held {
+                continue;
+            }
+            let last: Option<EventRow> = rows::get(access.index, &rows::event_key(log, held))?;
+            let since = last.map_or_else(Spot::default, |row| row.body.into());
+            let is_cut = holes.iter().any(|hole| (since..=spot).contains(&hole.at));
+            if trace.acknowledged > held || !is_cut {
+                shows_at = shows_at.max(Some(spot));
+            }
+        }
+        let blocks = match gaps.iter().find(|gap| !holes.contains(gap)) {
+            Some(gap) => self.lacking_in_sets(access, gap.at)?,
+            None => Vec::new(),
+        };
+        let gaps = gaps.iter().filter(|gap| Some(gap.at) <= shows_at).copied().collect();
+        Ok(Missing { gaps, blocks })
+    }
+
+    /// Where the entry lies at which the order stands still, if that names an unknown record.
+    fn awaited_record(&self, access: &Access<'_, '_>) -> Result<Option<Spot>, ReplicaError> {
+        let next = rows::entry_key(self.order.applied.i + 1);
+        let next: Option<EntryRow> = rows::get(access.index, &next)?;
+        let is_unknown = |row: &EntryRow| {
+            matches!(row.body, EntryBody::Control { .. }) && !self.has_named(&row.body)
+        };
+        Ok(next.filter(is_unknown).map(|row| row.location.into()))
+    }
+
+    /// The list of a set is stored once all its blocks are.
+    fn lacking_in_sets(
+        &self,
+        access: &Access<'_, '_>,
+        spot: Spot,
+    ) -> Result<Vec<Lost>, ReplicaError> {
+        let mut lost = Vec::new();
+        for (_, list) in self.manifests(access)? {
+            for cid in Manifest::read(&list).map(|list| list.blocks).unwrap_or_default() {
+                if lost.len() < LOST_MAX && access.index.get(&rows::block_key(&cid))?.is_none() {
+                    lost.push(Lost::Part { part: Part::Block { cid }, spot });
+                }
+            }
+        }
+        Ok(lost)
+    }
+}

@@ -1,0 +1,174 @@
+//! Damage and a lost index together: what is missing by that is said, comes back from whoever has
+//! it, or is given up alone while all that came after it is salvaged.
+
+use crate::support::folder::{ends_of_sections, files, lay_out, segment, store};
+use crate::support::{Node, World, agree, household, laptop_and_phone};
+use rhizome_api::import::ApplyRequest;
+use rhizome_api::log::SalvageAnswer;
+use rhizome_api::status::{DoctorRequest, StateWord};
+use rhizome_api::{Doctor, Durability, Empty, ImportApply, LogSalvage, Problem};
+use rhizome_block::peek_kind;
+use serde_json::json;
+use std::ops::Range;
+
+const NOTES: usize = 4;
+
+/// Writes notes, each confirmed before the next, and stops.
+async fn write_notes(node: &mut Node) {
+    for n in 0..NOTES {
+        node.commit(&format!("notes/{n}"), json!({ "n": n, "text": "z".repeat(600) })).await;
+    }
+    node.stop().await;
+}
+
+/// Which of them are not shown.
+async fn absent(node: &Node) -> Vec<usize> {
+    let mut absent = Vec::new();
+    for n in 0..NOTES {
+        absent.extend(node.get(&format!("notes/{n}")).await.is_err().then_some(n));
+    }
+    absent
+}
+
+/// The sections of the segment of a stopped pod.
+fn sections(node: &Node) -> Vec<Range<usize>> {
+    let ends = ends_of_sections(&std::fs::read(segment(node)).unwrap());
+    ends.windows(2).map(|pair| pair[0]..pair[1]).collect()
+}
+
+/// The header of the event of a note.
+fn header(node: &Node, note: usize) -> Range<usize> {
+    let bytes = std::fs::read(segment(node)).unwrap();
+    // A length of two bytes and a name stand before it.
+    let is_header = |one: &Range<usize>| peek_kind(&bytes[one.start + 38..]) == Some("event");
+    sections(node).into_iter().filter(is_header).nth_back(NOTES - 1 - note).unwrap()
+}
+
+fn damage(node: &Node, section: Range<usize>, change: fn(&mut [u8])) {
+    let mut bytes = std::fs::read(segment(node)).unwrap();
+    change(&mut bytes[section]);
+    std::fs::write(segment(node), bytes).unwrap();
+}
+
+fn flip(section: &mut [u8]) {
+    section[section.len() - 10] ^= 1;
+}
+
+fn lose_index(node: &Node) {
+    std::fs::remove_dir_all(store(&node.dir).join("index")).unwrap();
+}
+
+async fn is_told_damaged(node: &Node) -> bool {
+    let is_damaged = node.repair().await.damage.iter().any(|one| !one.repaired);
+    assert_eq!(node.status().await.state.is == StateWord::NeedsAttention, is_damaged);
+    is_damaged
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn whichever_block_goes_bad_a_lone_device_says_what_is_missing_and_loses_one_change() {
+    let world = World::new();
+    let (mut laptop, ..) = household(&world).await;
+    write_notes(&mut laptop).await;
+    let (whole, all) = (files(&laptop.dir), sections(&laptop));
+    let mut told = 0;
+    // A last one that is bad looks like a write that was never finished.
+    for (at, section) in all[..all.len() - 1].iter().enumerate() {
+        let mut node = world.node(&format!("trial-{at}")).await;
+        lay_out(&node.dir, &whole);
+        damage(&node, section.clone(), flip);
+        lose_index(&node);
+        node.start_here().await;
+        let is_damaged = is_told_damaged(&node).await;
+        assert_eq!(!absent(&node).await.is_empty(), is_damaged, "section {at}");
+        told += usize::from(is_damaged);
+
+        node.ask::<LogSalvage>(&Empty {}).await;
+        assert!(absent(&node).await.len() <= usize::from(is_damaged), "section {at}");
+        assert!(!is_told_damaged(&node).await, "section {at}");
+        node.commit("notes/after", json!({})).await;
+        node.stop().await;
+    }
+    assert!(told >= 2 * NOTES, "the header and the body of each event");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn zeros_that_later_writes_follow_are_no_power_cut_and_newer_edits_outlast_a_salvage() {
+    let world = World::new();
+    let (mut laptop, ..) = household(&world).await;
+    write_notes(&mut laptop).await;
+    damage(&laptop, header(&laptop, 1), |section| section.fill(0));
+    lose_index(&laptop);
+    laptop.start().await;
+    assert!(is_told_damaged(&laptop).await);
+    assert_eq!(absent(&laptop).await, [1, 2, 3]);
+    laptop.set("notes/3", json!({ "n": "newer" })).await;
+
+    let salvaged = laptop.ask::<LogSalvage>(&Empty {}).await;
+    assert_eq!(salvaged, SalvageAnswer { given_up: 1, salvaged: 2, lost: 1, unnamed: 0 });
+    laptop.settle(Durability::Committed).await;
+    assert_eq!(absent(&laptop).await, [1]);
+    assert_eq!(laptop.get("notes/3").await.unwrap(), json!({ "n": "newer" }));
+
+    // It stays so, and is not done twice.
+    let before = laptop.hash().await.unwrap();
+    assert!(laptop.ask::<Doctor>(&DoctorRequest { rebuild: true }).await.rebuilt);
+    assert!(!is_told_damaged(&laptop).await);
+    assert_eq!(laptop.ask::<LogSalvage>(&Empty {}).await, SalvageAnswer::default());
+    assert_eq!(laptop.hash().await.unwrap(), before);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_index_is_not_built_anew_while_it_alone_has_documents() {
+    let world = World::new();
+    let (mut laptop, ..) = household(&world).await;
+    write_notes(&mut laptop).await;
+    damage(&laptop, header(&laptop, 1), flip);
+    laptop.start().await;
+    let refused = laptop.client.ask::<Doctor>(&DoctorRequest { rebuild: true }).await.unwrap_err();
+    assert_eq!(refused.id, Problem::DAMAGED.id);
+    assert_eq!(absent(&laptop).await, [0; 0]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nothing_is_given_up_that_a_device_may_have_which_is_away() {
+    let world = World::new();
+    let (mut laptop, mut phone) = laptop_and_phone(&world).await;
+    write_notes(&mut laptop).await;
+    laptop.start().await;
+    let before = agree(&[&laptop, &phone]).await;
+    laptop.stop().await;
+    phone.stop().await;
+    damage(&laptop, header(&laptop, 1), flip);
+    lose_index(&laptop);
+    laptop.start().await;
+    let refused = laptop.client.ask::<LogSalvage>(&Empty {}).await.unwrap_err();
+    assert_eq!(refused.message, "phone may have what is damaged here");
+
+    phone.start().await;
+    laptop.meets("phone").await;
+    assert!(!is_told_damaged(&laptop).await);
+    assert_eq!(agree(&[&laptop, &phone]).await.export_hash, before.export_hash);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_block_of_an_attachment_is_missed_and_comes_back() {
+    let world = World::new();
+    let (mut laptop, mut phone) = laptop_and_phone(&world).await;
+    let notes = world.dir().join("notes");
+    std::fs::create_dir(&notes).unwrap();
+    std::fs::write(notes.join("one.md"), "![](picture.png)").unwrap();
+    std::fs::write(notes.join("picture.png"), crate::support::random::<20_000>()).unwrap();
+    let request = ApplyRequest { path: notes.display().to_string(), ..ApplyRequest::default() };
+    laptop.stream::<ImportApply>(&request).await.finish(|_| {}).await.unwrap();
+    laptop.settle(Durability::Copied).await;
+    laptop.stop().await;
+    phone.stop().await;
+    damage(&laptop, sections(&laptop).into_iter().max_by_key(Range::len).unwrap(), flip);
+    lose_index(&laptop);
+    laptop.start().await;
+    assert!(is_told_damaged(&laptop).await);
+
+    phone.start().await;
+    laptop.meets("phone").await;
+    assert!(!is_told_damaged(&laptop).await);
+}
