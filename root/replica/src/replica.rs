@@ -262,6 +262,10 @@ impl Replica {
         self.logs.entry(log).or_insert_with(|| LogState::new(LogRow::empty()))
     }
 
+    pub(crate) fn opened_to(&self, log: &LogId) -> u64 {
+        self.logs.get(log).map_or(0, |state| state.row.opened)
+    }
+
     pub(crate) fn held(&self, log: &LogId) -> u64 {
         self.logs.get(log).map_or(0, |state| state.row.held_seq())
     }

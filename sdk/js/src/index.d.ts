@@ -68,6 +68,8 @@ export interface Status {
   removed: boolean;
   /** How many lies of other devices were caught. */
   alarms: number;
+  /** Changes are missing because the storage is damaged: given up at opening, or waited for from other devices. */
+  damaged: boolean;
 }
 
 export class Rhizome {

@@ -22,6 +22,8 @@ const AWAIT_MS = 30_000;
 /** So many addresses of one device are kept, the newest. */
 const ADDRESSES_MAX = 8;
 
+const DAMAGED = "Rhizome: this pod's storage is damaged, and a change or more is missing unless another device has it.";
+
 /** The answer to who waits while the pod is closed. */
 const CLOSED = JSON.stringify({
   ok: false,
@@ -77,6 +79,7 @@ export class Pod {
       pod.#replica = Replica.open(disk, founded.genesis, founded.keys, index);
       disk.lost = () => pod.#readAgain();
       await disk.kept();
+      if (JSON.parse(pod.#replica.standing()).damaged) console.error(DAMAGED);
       pod.#reach(JSON.parse((await disk.note('peers')) ?? '[]'));
       return pod;
     } catch (error) {

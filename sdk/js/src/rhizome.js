@@ -55,7 +55,7 @@ export class Rhizome {
   /**
    * How this device stands to the others of its identity: `connected` to those that decide,
    * `current` with all that they confirmed, `settled` if all that was written here is confirmed,
-   * `removed` by the person; `alarms` counts lies that were caught.
+   * `removed` by the person, `damaged` if its storage lost changes; `alarms` counts lies that were caught.
    */
   async status() {
     return JSON.parse(await this.#seat.standing());

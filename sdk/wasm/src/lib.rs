@@ -7,6 +7,7 @@
 //! and where the files lie are left to the package in `sdk/js`.
 
 mod answers;
+mod damage;
 mod earlier_data;
 mod group_commit;
 mod history;

@@ -1,12 +1,13 @@
 //! Opening what a disk holds: the log is read, verified and folded into documents.
 
+use crate::damage::Damage;
 use crate::index::SavedIndex;
 use crate::journal::StoreJournal;
 use rhizome_engine::{Engine, EngineError, forget};
 use rhizome_identity::{DeviceKeys, Genesis};
 use rhizome_log::{Index, Spot};
 use rhizome_replica::{ReplicaKeys, arranged, space};
-use rhizome_store::{Disk, Mark, SegmentsConfig, Store};
+use rhizome_store::{Disk, Mark, OpenError, SegmentsConfig, Store};
 use std::sync::Arc;
 
 /// Blocks folded between two writes of the index.
@@ -21,7 +22,7 @@ pub const SEGMENT_BYTES_MAX: u64 = 4 << 20;
 pub enum OpeningError {
     /// The host's disk refused.
     #[error(transparent)]
-    Disk(#[from] rhizome_store::OpenError),
+    Disk(#[from] OpenError),
     /// What the log says cannot be folded.
     #[error(transparent)]
     Engine(#[from] EngineError),
@@ -34,13 +35,14 @@ pub fn open(
     keys: &DeviceKeys,
     disk: &Arc<dyn Disk>,
     index: &SavedIndex,
-) -> Result<(Store, Engine), OpeningError> {
+) -> Result<(Store, Engine, Damage), OpeningError> {
     let mark = index.get(&[space::MARK]).map_err(EngineError::from)?;
     let mut since = mark.and_then(|mark| Mark::from_bytes(&mark));
     let mut blocks = Vec::new();
     let config = SegmentsConfig { segment_bytes_max: SEGMENT_BYTES_MAX };
     let mut visit = |place, cid, bytes: &[u8]| blocks.push((place, cid, bytes.to_vec()));
     let (store, report) = Store::open(Arc::clone(disk), config, since, &mut visit)?;
+    let damage = Damage::of(&store, &report, &blocks).map_err(OpenError::from)?;
     if report.restarted {
         // The places of the index are of before a compaction.
         forget(index).map_err(EngineError::from)?;
@@ -55,5 +57,5 @@ pub fn open(
     if report.torn.is_some() || report.damages_count > 0 {
         engine.start_new_incarnations();
     }
-    Ok((store, engine))
+    Ok((store, engine, damage))
 }

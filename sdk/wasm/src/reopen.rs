@@ -60,7 +60,7 @@ impl Replica {
         let Self { genesis, keys, disk, index, store, engine, .. } = self;
         let index = &*index;
         let mut open = || {
-            let (read, engine) = opening::open(genesis, keys, disk, index)?;
+            let (read, engine, _) = opening::open(genesis, keys, disk, index)?;
             *store = read;
             Ok::<_, OpeningError>(engine)
         };

@@ -1,5 +1,6 @@
 //! One device: its keys, its log, its documents, and who listens to them.
 
+use crate::damage::Damage;
 use crate::index::SavedIndex;
 use crate::indexing::Indexing;
 use crate::journal::StoreJournal;
@@ -43,6 +44,9 @@ pub struct Standing {
     pub removed: bool,
     /// How often somebody of the identity was caught lying, since this was opened.
     pub alarms: u64,
+    /// Whether changes are missing because the storage is damaged: given up when this was opened,
+    /// or waited for from other devices.
+    pub damaged: bool,
 }
 
 /// One device of an identity. Alone, it orders what it writes by itself.
@@ -54,6 +58,9 @@ pub struct Replica {
     pub(crate) engine: Engine,
     /// Whether the disk refused something, and what it holds was not read since.
     is_doubtful: bool,
+    /// What was found damaged when this was opened, and whether changes were given up for that.
+    pub(crate) damage: Damage,
+    pub(crate) has_given_up: bool,
     pub(crate) index: SavedIndex,
     /// What of it was saved last.
     pub(crate) saved: Saving,
@@ -107,7 +114,7 @@ impl Replica {
         let keys = file.device;
         let index = index.unwrap_or_default();
         let saved = Saving::since(&index);
-        let (store, engine) =
+        let (store, engine, damage) =
             opening::open(&genesis, &keys, &disk, &index).map_err(|error| refused(&error))?;
         let (watches, indexing) = (Watches::default(), Indexing::default());
         let (tickets, entropy) = (0, clock().entropy);
@@ -119,6 +126,8 @@ impl Replica {
             store,
             engine,
             is_doubtful: false,
+            damage,
+            has_given_up: false,
             index,
             saved,
             watches,
@@ -130,6 +139,8 @@ impl Replica {
             actor,
         };
         replica.work(clock, Work::Input(Input::Opened))?;
+        // Where that fails, what is there can be read, and the standing tells of the rest.
+        let _ = replica.salvage(clock);
         Ok(replica)
     }
 
@@ -157,6 +168,7 @@ impl Replica {
             settled: replica.has_settled(),
             removed: !replica.control().state().is_live(&replica.device()),
             alarms: self.alarms,
+            damaged: self.has_given_up || self.lacks_changes(),
         }
     }
 
@@ -220,7 +232,8 @@ impl Replica {
     /// replica.
     pub fn saved_index(&mut self, rests: bool) -> Option<Vec<u8>> {
         let end = self.store.end();
-        if self.is_doubtful || !self.saved.is_due(end, rests) {
+        // With an index that lacks changes, the next opening would not find the damage.
+        if self.is_doubtful || !self.saved.is_due(end, rests) || self.lacks_changes() {
             return None;
         }
         let packed = saved::pack(&mut self.index, &*self.disk)?;

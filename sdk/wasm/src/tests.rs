@@ -373,3 +373,61 @@ fn what_a_device_held_before_comes_along_and_replaces_nothing() {
         assert_eq!(host.title(&mut replica, path), Json::Null);
     }
 }
+
+/// Changes a bit in the header of the event that has so many behind it.
+fn damage_an_event(disk: &MemoryDisk, behind: usize) {
+    let name = disk.list().unwrap().into_iter().find(|name| name.ends_with(".car")).unwrap();
+    let mut bytes = disk.bytes(&name).unwrap();
+    let at = (0..bytes.len()).rev().filter(|at| bytes[*at..].starts_with(b"akeevent")).nth(behind);
+    bytes[at.unwrap() + 20] ^= 1;
+    disk.put(&name, bytes);
+}
+
+#[test]
+fn a_lone_device_gives_up_a_damaged_change_once_and_keeps_all_later_ones() {
+    let mut host = Host::new();
+    let mut replica = host.open();
+    let paths: Vec<String> = (0..300).map(|n| format!("notes/{n}")).collect();
+    paths.iter().for_each(|path| drop(host.set(&mut replica, path, "kept")));
+    assert!(!replica.standing().damaged);
+    damage_an_event(&host.disk, 298);
+    for is_first in [true, false] {
+        let mut replica = host.open();
+        let mut absent = paths.clone();
+        absent.retain(|path| host.title(&mut replica, path) != "kept");
+        assert_eq!(absent, ["notes/1"]);
+        host.set(&mut replica, "notes/after", "confirmed");
+        let standing = replica.standing();
+        assert_eq!((standing.damaged, standing.settled), (is_first, true));
+    }
+}
+
+#[test]
+fn a_device_that_has_others_waits_for_their_copy_of_a_damaged_change() {
+    let mut host = Host::new();
+    let mut one = host.open();
+    let joined = one.twin(&mut || tick(&mut host.ticks), "phone").unwrap();
+    let clock = &mut || tick(&mut host.ticks);
+    let disk = Arc::new(MemoryDisk::default());
+    let mut other = Replica::open(&joined.founded, disk, None, clock).unwrap();
+    other.admitted(clock, &joined.records).unwrap();
+    let meet = |host: &mut Host, mut one: Replica, mut other: Replica| {
+        let clock = &mut || tick(&mut host.ticks);
+        let (dialled, called) = (other.dial(clock, joined.device), one.called());
+        let mut pair = [(one, called), (other, dialled)];
+        talk(clock, &mut pair);
+        pair[1].0.hang_up(clock, dialled).unwrap();
+        pair.map(|(replica, _)| replica)
+    };
+    for path in ["notes/1", "notes/2"] {
+        host.set(&mut one, path, &"long ".repeat(40_000));
+    }
+    let [_, other] = meet(&mut host, one, other);
+    damage_an_event(&host.disk, 1);
+    let mut one = host.open();
+    assert!(one.standing().damaged && one.saved_index(true).is_none());
+    assert_eq!(host.title(&mut one, "notes/2"), Json::Null);
+    let [mut one, _] = meet(&mut host, one, other);
+    assert!(!one.standing().damaged && one.saved_index(true).is_some());
+    assert_ne!(host.title(&mut one, "notes/1"), Json::Null);
+}

@@ -222,7 +222,7 @@ fn read(read: &Read) -> Result<(DocPath, Option<Position>), ApiError> {
 }
 
 /// What became of a write.
-fn written(effects: &[Effect], ticket: Ticket) -> Result<(LogId, u64, EventId), ApiError> {
+pub fn written(effects: &[Effect], ticket: Ticket) -> Result<(LogId, u64, EventId), ApiError> {
     for effect in effects {
         match effect {
             Effect::Written { ticket: other, log, seq, id } if *other == ticket => {

@@ -9,7 +9,6 @@
 //! - `history`: who changed a document, what lost, and going back
 //! - `deleted`: documents that were deleted, as they were before
 //! - `quarantine`: changes of removed devices, about which people decide
-//! - `bring_back`: writing changes again that have no effect where they stand
 //! - `attachments`: saving them as files
 //! - `import`: files of other programs become documents
 //! - `field_indexes`: indexes of fields, built when a query wants them
@@ -19,7 +18,6 @@
 //! What a document is, and how changes merge, is `trunk/doc`'s.
 
 pub mod attachments;
-pub mod bring_back;
 pub mod deleted;
 pub mod edit_lock;
 pub mod explain;

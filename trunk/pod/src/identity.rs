@@ -67,6 +67,8 @@ pub struct Identity {
     pub hosted: bool,
     /// What was found when the segments were opened.
     pub report: Report,
+    /// Whether that was only what the index did not know yet.
+    pub had_index: bool,
     /// When it was opened here.
     pub opened_ms: u64,
     /// Live connections.

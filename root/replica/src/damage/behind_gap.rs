@@ -4,7 +4,7 @@
 //! They may be nowhere else, so they are not dropped: rows say where they lie. Once others have
 //! brought what is missing, they are taken from here as if a peer had sent them, and appended again
 //! behind it. A link that nobody has leaves them where they are, until a person has them written
-//! again ([`Replica::behind_gaps`]).
+//! again ([`Replica::stranded`]).
 
 use crate::access::{Access, ReplicaError};
 use crate::input::Effect;
@@ -12,11 +12,11 @@ use crate::order::ENTRIES_MAX;
 use crate::peers::transfer::read_or_report;
 use crate::removed::bring_back::QuarantinedRange;
 use crate::replica::Replica;
-use crate::rows::{self, EventRow, space};
+use crate::rows::{self, EntryRow, EventRow, space};
 use crate::write::BATCH_EVENTS_MAX;
 use rhizome_block::Cid;
-use rhizome_cluster::{Certificate, Entry};
-use rhizome_log::{BlockLocation, Clock, Event, EventId, LogId, RunSignature};
+use rhizome_cluster::{Certificate, Entry, EntryBody};
+use rhizome_log::{BlockLocation, Clock, Event, EventId, Knowledge, LogId, RunSignature};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
@@ -71,30 +71,45 @@ impl BehindGap {
 }
 
 impl Replica {
-    /// The logs of live devices that go on behind what is held, up to the last whole event. These
-    /// can be brought back as if they were set aside. An app is known by any log of it whose first
-    /// event is whole, or because it is `usual`.
-    pub fn behind_gaps(
-        &self,
-        access: &Access<'_, '_>,
-        usual: &str,
-    ) -> Result<Vec<QuarantinedRange>, ReplicaError> {
-        let mut found = Vec::new();
-        for log in &self.behind_gap.logs {
-            let (after, mut to) = (self.held(log), 0);
-            let [from, end] = [after + 1, u64::MAX].map(|seq| rows::event_behind_gap_key(log, seq));
+    /// The events that would count and cannot be opened, by log: those behind a gap, and those that
+    /// were built on what is not held. They can be brought back as if they were set aside.
+    pub fn stranded(&self, access: &Access<'_, '_>) -> Result<Vec<QuarantinedRange>, ReplicaError> {
+        let (mut found, placed) = (Vec::new(), self.placed_in_vain(access)?);
+        for log in self.behind_gap.logs.iter().chain(self.logs.keys()).collect::<BTreeSet<_>>() {
+            let (after, mut to) = (self.opened_to(log), self.held(log));
+            let [from, end] = [to + 1, u64::MAX].map(|seq| rows::event_behind_gap_key(log, seq));
             access.index.scan(&from, Some(&end), &mut |key, _| {
                 to = key.last_chunk().copied().map_or(to, u64::from_be_bytes);
                 ControlFlow::Continue(())
             })?;
-            let mut others = self.tags.get(&log.tag).into_iter().flatten();
-            let app = others.find_map(|other| self.logs.get(other)?.row.app.clone());
-            let app = app.or_else(|| (self.keys.log_tag(usual) == log.tag).then(|| usual.into()));
-            if after < to && self.control.state().is_live(&log.author) {
+            // A removal that was decided with the gap in sight ends there; what had a place counts.
+            let counting =
+                self.visible(log).map(|to| to.max(placed.get(log).copied().unwrap_or(0)));
+            let to = counting.map_or(to, |counting| counting.min(to));
+            let mut of_app = self.tags.get(&log.tag).into_iter().flatten();
+            let app = of_app.find_map(|other| self.logs.get(other)?.row.app.clone());
+            if after < to {
                 found.push(QuarantinedRange { log: *log, app, after, to });
             }
         }
         Ok(found)
+    }
+
+    /// How far each log has or had places that were not applied here.
+    fn placed_in_vain(&self, access: &Access<'_, '_>) -> Result<Knowledge, ReplicaError> {
+        let mut bodies: Vec<EntryBody> = self.reforms.void_bodies().cloned().collect();
+        for i in self.order.applied.i + 1..=self.order.end.i {
+            let row: Option<EntryRow> = rows::get(access.index, &rows::entry_key(i))?;
+            bodies.extend(row.map(|row| row.body));
+        }
+        let mut placed = Knowledge::new();
+        for body in bodies {
+            if let EntryBody::Range { log, head, .. } = body {
+                let to = placed.entry(log).or_default();
+                *to = head.seq.max(*to);
+            }
+        }
+        Ok(placed)
     }
 
     /// Notes where events of a run lie that nothing leads to.

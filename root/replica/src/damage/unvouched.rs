@@ -36,7 +36,8 @@ struct Trace {
     written: (u64, Spot),
     /// Whether its batch ended with that signature.
     has_ended: bool,
-    /// The newest whose batch was followed by another. After a power cut no log goes on.
+    /// The newest whose batch was followed by another, as signatures and places show. After a
+    /// power cut no log goes on.
     acknowledged: u64,
 }
 
@@ -60,9 +61,10 @@ impl Traces {
             }
             Some("entry") => {
                 let body = Entry::read(bytes).map(|entry| entry.body);
-                if let Ok(EntryBody::Range { log, head, .. }) = body {
+                if let Ok(EntryBody::Range { log, from, head }) = body {
                     let trace = self.logs.entry(log).or_default();
                     trace.placed = trace.placed.max((head.seq, spot));
+                    trace.acknowledged = trace.acknowledged.max(from.saturating_sub(1));
                 }
             }
             _ => {}
@@ -77,7 +79,7 @@ impl Trace {
             return;
         }
         if self.has_ended {
-            self.acknowledged = last;
+            self.acknowledged = self.acknowledged.max(last);
         }
         // Within a batch a log is signed only once it has grown by half a run.
         self.has_ended = spot.segment == before.segment
@@ -106,7 +108,7 @@ pub struct Missing {
 
 impl Replica {
     /// What is missing by `gaps`. `holes` is all damage that a power cut may have left, mended or
-    /// not: it has zeros in it.
+    /// not.
     pub fn missing(
         &self,
         access: &Access<'_, '_>,

@@ -120,6 +120,11 @@ impl Reforms {
         self.void_places.places.iter().any(|one| one.seen.i > i)
     }
 
+    /// What the places named that do not count any more.
+    pub(crate) fn void_bodies(&self) -> impl Iterator<Item = &EntryBody> {
+        self.void_places.places.iter().map(|one| &one.body)
+    }
+
     /// The last place of a generation that was void here and may have been signed.
     pub(crate) fn void_to(&self, generation: u64) -> Option<u64> {
         let of = self.void_places.places.iter().filter(|one| one.seen.g == generation);

@@ -116,7 +116,7 @@ impl Replica {
             effects.push(Effect::Rejected(*ticket, error));
             return Ok(());
         }
-        let counting = self.counting(from);
+        let counting = self.counting(from).min(self.opened_to(from));
         let rewrite = Rewrite { app, from: *from, counting, events, after: *after };
         let done = self.rewrite_events(tick, access, &rewrite, Some(*ticket))?;
         effects.extend(done.err().map(|error| Effect::Rejected(*ticket, error)));
@@ -220,7 +220,7 @@ impl Replica {
     ) -> Result<Vec<Dep>, ReplicaError> {
         let mut deps = Vec::new();
         for (log, seq) in heads.iter().filter(|(log, _)| Some(**log) != own) {
-            let opened = self.logs.get(log).map_or(0, |state| state.row.opened);
+            let opened = self.opened_to(log);
             let seq = opened.min(self.visible(log).unwrap_or(opened)).min(*seq);
             if seq <= knows.get(log).copied().unwrap_or(0) || deps.len() >= DEPS_MAX {
                 continue;

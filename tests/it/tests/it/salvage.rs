@@ -3,10 +3,14 @@
 
 use crate::support::folder::{ends_of_sections, files, lay_out, segment, store};
 use crate::support::{Node, World, agree, household, laptop_and_phone};
+use rhizome_api::data::UpdateRequest;
+use rhizome_api::device::{AwayRequest, LostRequest};
 use rhizome_api::import::ApplyRequest;
 use rhizome_api::log::SalvageAnswer;
 use rhizome_api::status::{DoctorRequest, StateWord};
-use rhizome_api::{Doctor, Durability, Empty, ImportApply, LogSalvage, Problem};
+use rhizome_api::{
+    DataUpdate, DeviceAway, DeviceLost, Doctor, Durability, Empty, ImportApply, LogSalvage, Problem,
+};
 use rhizome_block::peek_kind;
 use serde_json::json;
 use std::ops::Range;
@@ -130,14 +134,71 @@ async fn an_index_is_not_built_anew_while_it_alone_has_documents() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_index_is_not_built_anew_of_segments_that_cannot_be_read() {
+    let world = World::new();
+    let (mut laptop, ..) = household(&world).await;
+    write_notes(&mut laptop).await;
+    laptop.start().await;
+    // Reading it fails, whoever tries.
+    std::fs::create_dir(segment(&laptop).with_file_name("unreadable")).unwrap();
+    let refused = laptop.client.ask::<Doctor>(&DoctorRequest { rebuild: true }).await.unwrap_err();
+    assert_eq!(refused.id, Problem::DISK.id);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn zeros_over_the_last_write_are_no_power_cut_where_the_index_is_lost() {
+    let world = World::new();
+    let (mut laptop, ..) = household(&world).await;
+    write_notes(&mut laptop).await;
+    damage(&laptop, header(&laptop, NOTES - 1), |section| section.fill(0));
+    lose_index(&laptop);
+    laptop.start().await;
+    assert!(is_told_damaged(&laptop).await);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_a_lost_phone_wrote_is_salvaged_with_all_that_was_built_on_it() {
+    for is_removed_first in [true, false] {
+        let world = World::new();
+        let (mut laptop, mut phone) = laptop_and_phone(&world).await;
+        write_notes(&mut phone).await;
+        laptop.stop().await;
+        let damaged = header(&laptop, 1);
+        laptop.start().await;
+        let (path, fields) =
+            ("notes/3".to_owned(), [("n".to_owned(), json!("of the laptop"))].into());
+        laptop.ask::<DataUpdate>(&UpdateRequest { path, fields, ..Default::default() }).await;
+        let confirm = Some("phone".to_owned());
+        let lost = LostRequest { device: "phone".into(), confirm, ..Default::default() };
+        if is_removed_first {
+            laptop.ask::<DeviceLost>(&lost).await;
+        }
+        laptop.stop().await;
+        damage(&laptop, damaged, flip);
+        lose_index(&laptop);
+        laptop.start().await;
+        if !is_removed_first {
+            laptop.ask::<DeviceLost>(&lost).await;
+        }
+
+        let salvaged = laptop.ask::<LogSalvage>(&Empty {}).await;
+        assert_eq!(salvaged, SalvageAnswer { given_up: 1, salvaged: 3, lost: 1, unnamed: 0 });
+        laptop.commit("notes/after", json!({})).await;
+        assert_eq!(absent(&laptop).await, [1]);
+        assert_eq!(laptop.get("notes/3").await.unwrap()["n"], "of the laptop");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nothing_is_given_up_that_a_device_may_have_which_is_away() {
     let world = World::new();
     let (mut laptop, mut phone) = laptop_and_phone(&world).await;
     write_notes(&mut laptop).await;
     laptop.start().await;
     let before = agree(&[&laptop, &phone]).await;
-    laptop.stop().await;
     phone.stop().await;
+    laptop.ask::<DeviceAway>(&AwayRequest { device: "phone".into(), back: false }).await;
+    laptop.stop().await;
     damage(&laptop, header(&laptop, 1), flip);
     lose_index(&laptop);
     laptop.start().await;

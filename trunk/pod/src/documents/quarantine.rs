@@ -16,30 +16,18 @@ use crate::api_error;
 use crate::identity::Identity;
 use crate::identity::facts::{self, Removed};
 use rhizome_api::{ApiError, Problem};
-use rhizome_block::{Cid, Codec};
 use rhizome_doc::{Batch, FieldOp, Merge, Mutation, Op};
 use rhizome_identity::DeviceId;
 use rhizome_log::{LogId, Payload};
 use rhizome_replica::{Access, QuarantinedRange, Replica};
+use rhizome_request::quarantine::{DECISIONS, WRITTEN_BY, decision_fields, id_of};
 use rhizome_request::walk::Walk;
-use rhizome_schema::{DocPath, FieldPath, Fields, Number, Value};
+use rhizome_schema::{DocPath, FieldPath, Number, Value};
 use std::collections::BTreeMap;
 use tokio::task::block_in_place;
 
-/// The collection of what was decided.
-const DECISIONS: &str = "quarantine";
-
-/// Characters of an id: enough for one to mean one log, few enough to be typed.
-const ID_CHARS: usize = 8;
-
-/// Version of what is stored of a decision.
-const VERSION: i64 = 1;
-
 /// The field that says up to which place everything is hidden.
 const HIDDEN_TO: &str = "hiddenTo";
-
-/// The field that says which device wrote a change first.
-const WRITTEN_BY: &str = "writtenBy";
 
 /// Events that are opened at once: the actor does nothing else meanwhile.
 pub const OPENED_MAX: usize = 32;
@@ -86,28 +74,15 @@ pub async fn entries(identity: &Identity) -> Result<Vec<Entry>, ApiError> {
         replica.quarantined().into_iter().map(|range| (how(&range), range)).collect::<Vec<_>>()
     });
     let found = look.await?;
-    found.into_iter().map(|(removed, range)| entry(identity, range, removed)).collect()
-}
-
-/// Some events, with what was decided about them.
-pub fn entry(
-    identity: &Identity,
-    range: QuarantinedRange,
-    removed: Option<Removed>,
-) -> Result<Entry, ApiError> {
     block_in_place(|| {
-        let id = id_of(&range.log);
-        let accepted = accepted(identity, &id, range.app.as_deref())?;
-        let hidden_to = hidden_to(identity, &id)?;
-        Ok(Entry { id, range, removed, accepted, hidden_to })
+        let entry = |(removed, range): (Option<Removed>, QuarantinedRange)| {
+            let id = id_of(&range.log);
+            let accepted = accepted(identity, &id, range.app.as_deref())?;
+            let hidden_to = hidden_to(identity, &id)?;
+            Ok(Entry { id, range, removed, accepted, hidden_to })
+        };
+        found.into_iter().map(entry).collect()
     })
-}
-
-/// What people call the events of a log that are set aside.
-fn id_of(log: &LogId) -> String {
-    let text = Cid::of(Codec::Raw, &log.to_bytes()).to_string();
-    // The last character stands for less than the others.
-    text[text.len() - 1 - ID_CHARS..text.len() - 1].to_owned()
 }
 
 fn hidden_to(identity: &Identity, id: &str) -> Result<u64, ApiError> {
@@ -154,18 +129,7 @@ pub async fn open(
     read.map_err(|error| ApiError::from_error(Problem::DISK, &error).hint("rhizome doctor"))
 }
 
-/// The batch that brings a change back: what it does, and a note that it was done.
-pub fn brought_back(entry: &Entry, seq: u64, mut batch: Batch) -> Result<Batch, ApiError> {
-    let note = rhizome_request::document(&format!("{DECISIONS}/{}/changes/{seq}", entry.id))?;
-    let author = Value::Text(entry.range.log.author.to_string());
-    let note = Mutation::set(note, fields(Some((WRITTEN_BY, author))));
-    // What a transaction had read is long past: a person decided that it counts.
-    batch.terms = None;
-    batch.ops.push(note.if_exists(false));
-    Ok(batch)
-}
-
-/// The removed device that wrote first what a batch brings back, if it does.
+/// The device that wrote first what a batch brings back, if it does.
 #[must_use]
 pub fn first_by(batch: &Batch) -> Option<DeviceId> {
     let last = batch.ops.last().filter(|last| is_note(last))?;
@@ -190,14 +154,8 @@ pub fn hidden(id: &str, up_to: u64) -> Result<Batch, ApiError> {
     let up_to = Number::Int(i64::try_from(up_to).unwrap_or(i64::MAX));
     let field: FieldPath = rhizome_request::field(HIDDEN_TO)?;
     let ops = vec![(field, FieldOp::Maximum(up_to))];
-    let op = Op::Set { value: fields(None), merge: Merge::All, ops };
+    let op = Op::Set { value: decision_fields(None), merge: Merge::All, ops };
     Ok(Batch::new(vec![Mutation::new(decision(id)?, op)]))
-}
-
-/// What is stored of a decision, with its version.
-fn fields(one: Option<(&str, Value)>) -> Fields {
-    let version = ("v", Value::Int(VERSION));
-    one.into_iter().chain([version]).map(|(name, value)| (name.to_owned(), value)).collect()
 }
 
 #[cfg(test)]
@@ -205,6 +163,7 @@ mod tests {
     use super::*;
     use crate::fixture::stored;
     use rhizome_log::LogTag;
+    use rhizome_request::quarantine::brought_back;
 
     fn entry() -> Entry {
         let log = LogId { author: DeviceId([7; 32]), tag: LogTag([8; 16]), incarnation: 1 };
@@ -218,7 +177,7 @@ mod tests {
         let entry = entry();
         assert_eq!(entry.id, "dftkv27k");
         let batch = Batch::new(vec![Mutation::delete("notes/1".parse().unwrap())]);
-        let back = brought_back(&entry, 5, batch).unwrap();
+        let back = brought_back(&entry.range.log, 5, batch).unwrap();
         let bytes = stored("quarantine-back-v1.cbor", &back.to_body().unwrap());
         let read = Batch::from_body(&bytes).unwrap();
         assert_eq!(first_by(&read), Some(entry.range.log.author));
@@ -232,7 +191,7 @@ mod tests {
     fn a_transaction_comes_back_without_its_terms() {
         let terms = rhizome_doc::Terms::new(Vec::new(), rhizome_log::Position::default());
         let ops = vec![Mutation::delete("notes/1".parse().unwrap())];
-        let back = brought_back(&entry(), 5, Batch::transaction(terms, ops)).unwrap();
+        let back = brought_back(&entry().range.log, 5, Batch::transaction(terms, ops)).unwrap();
         assert_eq!(back.terms, None);
     }
 

@@ -153,6 +153,7 @@ fn open_over(
         hosted,
         checked: tokio::sync::Mutex::default(),
         damaged: AtomicBool::new(is_damaged),
+        had_index: mark.is_some() && !report.restarted,
         report,
         opened_ms: clock::now_ms(),
         links: Mutex::default(),

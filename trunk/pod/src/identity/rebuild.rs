@@ -6,6 +6,8 @@ use crate::identity::{Identity, OpenIdentityError, repair};
 use crate::pod::Pod;
 use rhizome_api::{ApiError, Problem};
 use rhizome_store::StoreFolder;
+use std::fs::File;
+use std::io;
 use std::sync::Arc;
 use tokio::task::block_in_place;
 
@@ -19,6 +21,7 @@ pub async fn rebuild_current(pod: &Pod) -> Result<(), ApiError> {
         Err(error) => error,
     };
     let home = unopened(pod).ok_or(error)?;
+    check_readable(&home)?;
     let folder = StoreFolder::open(&home.store_dir());
     let folder = folder.map_err(OpenIdentityError::from)?;
     block_in_place(|| folder.wipe_index()).map_err(|error| failed(&error))?;
@@ -27,8 +30,9 @@ pub async fn rebuild_current(pod: &Pod) -> Result<(), ApiError> {
 }
 
 /// Where segments are damaged, the index may be all that is left of the documents: of those that
-/// the damage took, and of all that their device changed later. An index that fails is no loss.
+/// the damage took, and of all that were changed later. An index that fails is no loss.
 async fn repair_first(identity: &Identity) -> Result<(), ApiError> {
+    check_readable(&identity.home)?;
     let needs_index = async || repair::read(identity, None).await.is_ok_and(|all| all.needs_index);
     if !needs_index().await {
         return Ok(());
@@ -39,6 +43,19 @@ async fn repair_first(identity: &Identity) -> Result<(), ApiError> {
     }
     let message = "segments are damaged, and an index that is built from them would lack documents";
     Err(ApiError::new(Problem::DAMAGED, message).hint("rhizome log verify"))
+}
+
+/// Of segments that the disk does not hand over, no index comes.
+fn check_readable(home: &IdentityHome) -> Result<(), ApiError> {
+    let read = || {
+        for file in std::fs::read_dir(home.store_dir().join("segments"))? {
+            io::copy(&mut File::open(file?.path())?, &mut io::sink())?;
+        }
+        Ok::<_, io::Error>(())
+    };
+    let Err(error) = block_in_place(read) else { return Ok(()) };
+    let refused = ApiError::new(Problem::DISK, "segments cannot be read, so the index is kept");
+    Err(refused.caused_by(&error).hint("rhizome export FOLDER, and check the disk"))
 }
 
 /// Empties the index of an identity and folds into it what the segments hold.
@@ -62,6 +79,6 @@ fn unopened(pod: &Pod) -> Option<IdentityHome> {
     (at < own.len()).then(|| own.swap_remove(at))
 }
 
-fn failed(error: &std::io::Error) -> ApiError {
+fn failed(error: &io::Error) -> ApiError {
     ApiError::new(Problem::DISK, "index cannot be removed").caused_by(error)
 }

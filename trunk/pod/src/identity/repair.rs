@@ -65,6 +65,8 @@ pub struct Reading {
     answer: VerifyAnswer,
     /// Damage that no repair accounted for, with what is said of it.
     gaps: Vec<(Gap, String)>,
+    /// Damage that one did.
+    mended: BTreeSet<Gap>,
     /// What the index vouches for and is not whole, and what sets lack.
     lost: Vec<Lost>,
     /// Damage that is older than the index, and took something that is not here again.
@@ -297,7 +299,7 @@ pub async fn read(identity: &Identity, events: Option<&Events>) -> Result<Readin
     let gaps = reading.gaps.iter().map(|(gap, _)| *gap);
     let gaps: Vec<Gap> = gaps.filter(|gap| !is_vouched_for(gap)).collect();
     if !gaps.is_empty() {
-        let Missing { gaps, mut blocks } = missing(identity, gaps).await?;
+        let Missing { gaps, mut blocks } = missing(identity, gaps, &reading.mended).await?;
         // Those of the checkpoint at which the journal begins are asked for already.
         let part = |lost: &Lost| match lost {
             Lost::Part { part: Part::Block { cid }, .. } => Some(*cid),
@@ -313,13 +315,23 @@ pub async fn read(identity: &Identity, events: Option<&Events>) -> Result<Readin
 
 /// What is missing by damage of which the index knows nothing. That is rare, and has all segments
 /// read once more.
-async fn missing(identity: &Identity, gaps: Vec<Gap>) -> Result<Missing, ApiError> {
+async fn missing(
+    identity: &Identity,
+    gaps: Vec<Gap>,
+    mended: &BTreeSet<Gap>,
+) -> Result<Missing, ApiError> {
     let (store, mut traces) = (&identity.handle.store, Traces::default());
     let holes = block_in_place(|| {
         let found = &mut |place, cid, bytes: &[u8]| traces.found(place, &cid, bytes);
         let mut holes = Vec::new();
         for damage in store.visit_from(Mark::default(), found)?.1.damages {
-            holes.extend(store.is_hole(&damage)?.then(|| damage.gap()));
+            let gap = damage.gap();
+            // A power cut leaves the index, and its hole behind what that knows.
+            let is_recent = identity.had_index && identity.report.damages.contains(&damage);
+            let was_judged = mended.iter().any(|before| gap.held(before.at));
+            if (is_recent || was_judged) && store.is_hole(&damage)? {
+                holes.push(gap);
+            }
         }
         Ok::<_, std::io::Error>(holes)
     });
@@ -366,7 +378,7 @@ fn read_segments(identity: &Identity, events: Option<&Events>) -> Result<Reading
         answer.took_ms = u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX);
         // What a checkpoint lacked when the index was built belongs nowhere in particular.
         let needs_index = lost.iter().any(|lost| lost.spot() != Some(Spot::default()));
-        Ok(Reading { answer, gaps, lost, missing: Vec::new(), needs_index, wrong })
+        Ok(Reading { answer, gaps, mended, lost, missing: Vec::new(), needs_index, wrong })
     })
 }
 

@@ -1,36 +1,30 @@
 //! Going on without events of which nobody has a copy any more.
 //!
-//! What lies whole behind them in their log follows on nothing. It is written again, as what was
-//! set aside is brought back ([`crate::documents::quarantine`]), so doing it twice changes nothing.
-//! An order that waits for what is lost begins anew where it stands.
+//! What is stranded by them is written again ([`Salvage`]), and an order that waits for them begins
+//! anew where it stands.
 
-use crate::DEFAULT_APP;
-use crate::documents::bring_back::bring_back;
-use crate::documents::quarantine;
 use crate::identity::facts::Facts;
 use crate::identity::membership::may_reform_alone;
 use crate::identity::{Identity, repair};
 use rhizome_api::log::SalvageAnswer;
-use rhizome_api::{ApiError, Problem};
+use rhizome_api::{ApiError, Problem, word};
 use rhizome_replica::{Command, ReformPlan, Repair, RevokeReason};
+use rhizome_request::salvage::Salvage;
 use std::collections::BTreeSet;
+use tokio::task::block_in_place;
 
 /// Salvages what can be read, once every other device was asked for what cannot.
 pub async fn salvage(identity: &Identity) -> Result<SalvageAnswer, ApiError> {
     let mut checked = identity.checked.lock().await;
-    let found = repair::mend(identity, &mut checked, None).await?;
-    if !found.away.is_empty() {
-        let message = format!("{} may have what is damaged here", found.away.join(", "));
-        let hint = "bring it online and run rhizome log verify, or rhizome device lost NAME";
-        return Err(ApiError::new(Problem::PRECONDITION, message).hint(hint));
-    }
+    repair::mend(identity, &mut checked, None).await?;
     let gaps = repair::read(identity, None).await?.missing;
-    let mut answer = SalvageAnswer::default();
     if gaps.is_empty() {
-        return Ok(answer);
+        return Ok(SalvageAnswer::default());
     }
-    begin_order_anew(identity).await?;
-    write_again(identity, &mut answer).await?;
+    let facts = Facts::of(identity).await?;
+    refuse_while_one_is_away(&facts)?;
+    begin_order_anew(identity, &facts).await?;
+    let mut answer = write_again(identity).await?;
     // Last, so that whoever is interrupted finds the damage again.
     if answer.unnamed == 0 {
         answer.given_up = gaps.len() as u64;
@@ -40,9 +34,18 @@ pub async fn salvage(identity: &Identity) -> Result<SalvageAnswer, ApiError> {
     Ok(answer)
 }
 
+/// If it came back with the events, what was written again would count twice. So a dormant one is
+/// waited for, too.
+fn refuse_while_one_is_away(facts: &Facts) -> Result<(), ApiError> {
+    let is_here = |id| facts.status.peers.iter().any(|peer| peer.greeted && peer.device == id);
+    let Some(away) = facts.others().find(|one| !is_here(one.id)) else { return Ok(()) };
+    let message = format!("{} may have what is damaged here", away.name);
+    let hint = format!("bring it online, or rhizome device lost {}", word(&away.name));
+    Err(ApiError::new(Problem::PRECONDITION, message).hint(hint))
+}
+
 /// Voters hold all that they order, so only a device that orders alone can wait in vain.
-async fn begin_order_anew(identity: &Identity) -> Result<(), ApiError> {
-    let facts = Facts::of(identity).await?;
+async fn begin_order_anew(identity: &Identity, facts: &Facts) -> Result<(), ApiError> {
     if !facts.status.sequencer || facts.status.applied == facts.status.end {
         return Ok(());
     }
@@ -53,18 +56,17 @@ async fn begin_order_anew(identity: &Identity) -> Result<(), ApiError> {
     Ok(())
 }
 
-async fn write_again(identity: &Identity, answer: &mut SalvageAnswer) -> Result<(), ApiError> {
-    let found = identity.handle.look(|replica, access| replica.behind_gaps(access, DEFAULT_APP));
-    for range in found.await?.map_err(|error| crate::api_error::replica(&error))? {
-        let entry = quarantine::entry(identity, range, None)?;
-        let waiting = entry.waiting().len() as u64;
-        if entry.range.app.is_none() {
-            answer.unnamed += waiting;
-            continue;
-        }
-        let lost = bring_back(identity, &entry).await?.left.len() as u64;
-        answer.lost += lost;
-        answer.salvaged += waiting - lost;
+async fn write_again(identity: &Identity) -> Result<SalvageAnswer, ApiError> {
+    let handle = &identity.handle;
+    let mut salvage = handle.look(Salvage::plan).await??;
+    block_in_place(|| salvage.skip_done(handle.index()))?;
+    loop {
+        let next = handle.look(|replica, access| (salvage.next(replica, access), salvage));
+        let (wanted, rest) = next.await?;
+        salvage = rest;
+        let Some(wanted) = wanted? else { return Ok(salvage.answer) };
+        let count = wanted.events.len();
+        let done = handle.bring_back(wanted).await?;
+        salvage.written(handle.index(), (done.log, done.seq), count)?;
     }
-    Ok(())
 }

@@ -1,8 +1,8 @@
 //! What removed devices wrote after their removal: telling it, bringing it back, hiding it.
 
 use crate::DEFAULT_APP;
-use crate::documents::bring_back::bring_back;
-use crate::documents::quarantine::{self as kept, Entry, OPENED_MAX};
+use crate::api_error;
+use crate::documents::quarantine::{self as kept, Entry, OPENED_MAX, Written};
 use crate::documents::writes::{self, Wait};
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
@@ -15,8 +15,10 @@ use rhizome_api::status::Quarantine;
 use rhizome_api::{ApiError, Problem};
 use rhizome_doc::{Batch, Summary};
 use rhizome_log::Payload;
+use rhizome_replica::{BringBack, Ticket};
+use rhizome_request::quarantine::brought_back;
 use rhizome_schema::DocPath;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Most changes that are opened to count documents, and most that are shown at once.
 const COUNTED_MAX: usize = 10_000;
@@ -83,18 +85,22 @@ pub async fn accept(pod: &Pod, request: AcceptRequest) -> Result<AcceptAnswer, A
     let identity = pod.current()?;
     let entry = find(&identity, &request.id).await?;
     let waiting = entry.waiting();
-    let brought = bring_back(&identity, &entry).await?;
+    let after = entry.accepted.values().next_back().copied();
+    let mut bringing = Bringing { after, ..Bringing::default() };
+    for places in waiting.chunks(OPENED_MAX) {
+        bring(&identity, &entry, places, &mut bringing).await?;
+    }
     let facts = Facts::of(&identity).await?;
     let entry = find(&identity, &entry.id).await?;
     // Another device may have brought back the same meanwhile: then nothing is left of it.
-    let mut reasons = brought.left;
+    let mut reasons = bringing.left;
     let left = entry.waiting().into_iter().filter_map(|at| {
         let reason = reasons.remove(&at)?;
         Some(Left { at, reason })
     });
     let left: Vec<Left> = left.collect();
     let accepted = waiting.iter().filter(|at| entry.accepted.contains_key(at)).count() as u64;
-    let paths = brought.paths.into_iter().collect();
+    let paths = bringing.paths.into_iter().collect();
     Ok(AcceptAnswer { entry: told(&identity, &facts, &entry).await?, accepted, paths, left })
 }
 
@@ -187,4 +193,60 @@ fn lines(seq: u64, payload: &Payload) -> Vec<Change> {
         kind: does.as_str().to_owned(),
     };
     paths.into_iter().map(line).collect()
+}
+
+/// How far bringing back has come.
+#[derive(Default)]
+struct Bringing {
+    /// Where the last change stands now.
+    after: Option<Written>,
+    /// The documents that changed.
+    paths: BTreeSet<String>,
+    /// What cannot be brought back, and why.
+    left: BTreeMap<u64, String>,
+}
+
+/// Brings back some changes, in one breath.
+async fn bring(
+    identity: &Identity,
+    entry: &Entry,
+    places: &[u64],
+    bringing: &mut Bringing,
+) -> Result<(), ApiError> {
+    let mut batches = Vec::new();
+    for (seq, payload) in kept::open(identity, entry.range.log, places.to_vec()).await? {
+        match prepared(entry, seq, payload) {
+            Ok(batch) => batches.push((seq, batch)),
+            Err(why) => drop(bringing.left.insert(seq, why)),
+        }
+    }
+    let (Some(app), false) = (&entry.range.app, batches.is_empty()) else { return Ok(()) };
+    let events = batches.iter().map(|(seq, (_, body))| (*seq, body.clone())).collect();
+    let (ticket, after, from) = (Ticket(0), bringing.after, entry.range.log);
+    let wanted = BringBack { ticket, app: app.clone(), from, events, after };
+    let done = identity.handle.bring_back(wanted).await?;
+    bringing.after = Some((done.log, done.seq));
+    let (documents, index) = (identity.handle.documents(app), identity.handle.index());
+    let first = done.seq + 1 - batches.len() as u64;
+    for (place, (seq, (batch, _))) in (first..).zip(batches) {
+        let outcome = documents.outcome(index, &done.log, place);
+        match outcome.map_err(|error| api_error::documents(&error))? {
+            Some(outcome) => drop(bringing.left.insert(seq, outcome.reason)),
+            None => {
+                let content = batch.ops.iter().filter(|op| !kept::is_note(op));
+                bringing.paths.extend(content.map(|op| op.path.as_str().to_owned()));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// What is written to bring a change back, or why it cannot be.
+fn prepared(entry: &Entry, seq: u64, payload: Option<Payload>) -> Result<(Batch, Vec<u8>), String> {
+    let payload = payload.ok_or("this device has no keys that open it")?;
+    let batch = Batch::from_body(&payload.body);
+    let batch = batch.map_err(|error| format!("it is no change of documents: {error}"))?;
+    let batch = brought_back(&entry.range.log, seq, batch).map_err(|error| error.message)?;
+    let body = batch.to_body().map_err(|error| error.to_string())?;
+    Ok((batch, body))
 }
