@@ -100,9 +100,9 @@ impl Mark {
 /// Most bytes of [`Mark::trace`].
 const TRACE_BYTES_MAX: usize = 256;
 
-/// How much longer than what is written the active segment may be. Some thirty small writes fit in;
+/// How much longer than what is written the active segment may be. A hundred small writes fit in;
 /// more would save little, and whoever looks at the sizes of files takes it for data.
-const PREALLOCATED_BYTES_MAX: u64 = 32 << 10;
+const PREALLOCATED_BYTES_MAX: u64 = 128 << 10;
 
 /// How segments are kept.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq)]

@@ -9,13 +9,10 @@ use rhizome_log::Index;
 use rhizome_replica::space;
 use rhizome_store::{Disk, Mark};
 
-/// The least that the log grows before the index is saved again.
-const GROWTH_BYTES_MIN: u64 = 256 << 10;
-
-/// By which part of itself the log grows before the index is saved again: while much is written,
-/// and once the host rests.
-const GROWTH_PART: u64 = 2;
-const GROWTH_PART_RESTING: u64 = 64;
+/// How much the log grows before the index is saved again: by so many bytes, and by such a part of
+/// itself. While much is written, and once the host rests.
+const GROWTH: (u64, u64) = (256 << 10, 2);
+const GROWTH_RESTING: (u64, u64) = (64 << 10, 64);
 
 /// What was saved last.
 #[derive(Clone, Copy, Debug, Default)]
@@ -39,10 +36,10 @@ impl Saving {
     pub fn is_due(&self, end: Mark, rests: bool) -> bool {
         let full = |mark: Mark| u64::from(mark.segment.saturating_sub(1));
         let at = |mark: Mark| full(mark) * SEGMENT_BYTES_MAX + mark.offset;
-        let part = if rests { GROWTH_PART_RESTING } else { GROWTH_PART };
+        let (least, part) = if rests { GROWTH_RESTING } else { GROWTH };
         let grown = at(end).saturating_sub(at(self.end));
         end.generation != self.end.generation
-            || grown >= GROWTH_BYTES_MIN.max(at(self.end) / part)
+            || grown >= least.max(at(self.end) / part)
             || (rests && self.lacks_fields)
     }
 }

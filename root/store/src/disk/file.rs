@@ -22,7 +22,7 @@ const RESERVE_PART: u64 = 16;
 
 /// The largest hole that is filled with zeros. A larger one is made for a large write, too few of
 /// which would fit behind it to pay for that.
-const FILLED_BYTES_MAX: u64 = 40 << 10;
+const FILLED_BYTES_MAX: u64 = 136 << 10;
 
 /// A [`Disk`] of real files in a real folder. It is full a little before the disk is.
 #[derive(Debug)]
