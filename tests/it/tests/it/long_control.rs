@@ -8,6 +8,7 @@ use crate::support::{
 use rhizome_api::device::LostRequest;
 use rhizome_api::{DeviceKind, DeviceLost, Problem};
 use rhizome_block::peek_kind;
+use rhizome_cluster::{Entry, EntryBody};
 use rhizome_identity::link::ADMISSION_BYTES_MAX;
 use rhizome_identity::{
     ADOPT_KEYS_BYTES_MAX, Adopt, Author, CHAIN_MAX, ControlBody, ControlLog, ControlRecord,
@@ -29,7 +30,10 @@ async fn decide(node: &mut Node, height: fn(u64) -> u64, body: fn(&ControlState)
     let disk = Arc::new(folder.segments_disk().unwrap());
     let opened = Store::open(disk, SegmentsConfig::default(), None, &mut |_, _, bytes| {
         if peek_kind(bytes) == Some("control") {
-            control.insert(ControlRecord::from_bytes(bytes).unwrap()).unwrap();
+            // Two devices may have decided at once; then the order says which record stands.
+            let _ = control.insert(ControlRecord::from_bytes(bytes).unwrap());
+        } else if let Ok(Entry { body: EntryBody::Control { record }, .. }) = Entry::read(bytes) {
+            let _ = control.commit(record);
         }
     });
     let segments = opened.unwrap().0;
