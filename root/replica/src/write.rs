@@ -218,6 +218,7 @@ impl Replica {
         access: &Access<'_, '_>,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
+        self.save_branch(tick, access)?;
         self.reissue(tick, effects);
         self.settle_unauthorized_newcomers(tick, effects);
         let unsigned: Vec<LogId> = self.unsigned.keys().copied().collect();

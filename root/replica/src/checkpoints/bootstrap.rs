@@ -96,6 +96,8 @@ impl Replica {
         }
         let journal_base = if self.keys.can_read() {
             tracing::info!(peer = %from.short(), "what is missing is only left as a checkpoint");
+            let own = base.logs.iter().filter(|one| one.log.author == self.device());
+            self.forks.checkpointed = own.filter_map(|one| Some((one.log, one.head?))).collect();
             let cid = Cid::of(Codec::DagCbor, manifest);
             self.fetch_set(access, from, Block { cid, bytes: manifest.to_vec() }, &list, effects)?;
             JournalBase::Checkpoint(cid)
@@ -180,6 +182,7 @@ impl Replica {
         };
         if is_whole {
             effects.push(Effect::Begin(Box::new(journal_start.clone())));
+            self.note_overtaken(access)?;
         }
         Ok(())
     }

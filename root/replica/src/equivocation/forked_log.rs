@@ -67,8 +67,10 @@ pub(crate) struct Forks {
     sought: BTreeMap<LogId, Head>,
     /// What proves that a log was forked. The person was told of each.
     known: BTreeMap<LogId, Box<Fork>>,
-    /// A log of this device of which another branch stands, and where that begins.
-    own: Option<(LogId, u64)>,
+    /// Logs of this device of which another branch stands, and where that begins.
+    own: Vec<(LogId, u64)>,
+    /// Where logs of this device end in the checkpoint at which it is to begin.
+    pub(crate) checkpointed: Vec<(LogId, Head)>,
 }
 
 impl Forks {
@@ -175,7 +177,7 @@ impl Replica {
         }
         if stands && let Some(ours) = self.event_id(access, &log, seq)? {
             tracing::warn!(author = %log.author.short(), seq, "another event stands there");
-            self.forks.own = (log.author == self.device()).then_some((log, seq));
+            self.forks.own.extend((log.author == self.device()).then_some((log, seq)));
             self.forks.drop_from(ours);
             self.reforms.fold_anew();
         }
@@ -266,10 +268,30 @@ impl Replica {
         tick: Tick,
         access: &Access<'_, '_>,
     ) -> Result<(), ReplicaError> {
-        match self.forks.own.take() {
-            Some((log, first)) => self.save_from(tick, access, log, first),
-            None => Ok(()),
+        for (log, first) in std::mem::take(&mut self.forks.own) {
+            self.save_from(tick, access, log, first)?;
         }
+        Ok(())
+    }
+
+    /// Finds events of this device that a checkpoint would be taken to stand for by their numbers,
+    /// though it ends in one that is not here: this device was put back, and its copy had gone on.
+    ///
+    /// Nobody has the events that would show where the branches part. So all that has no place here
+    /// is written again, also what may have got one after the copy was made.
+    pub(crate) fn note_overtaken(&mut self, access: &Access<'_, '_>) -> Result<(), ReplicaError> {
+        for (log, head) in self.forks.checkpointed.clone() {
+            let first = self.logs.get(&log).map_or(0, |state| state.row.placed) + 1;
+            if self.event_id(access, &log, head.seq)? != Some(head.id)
+                && let Some(id) = self.event_id(access, &log, first)?
+                && !self.forks.is_dropped(&id)
+            {
+                tracing::warn!(?log, first, "a checkpoint has other events of this device");
+                self.forks.own.push((log, first));
+                self.forks.drop_from(id);
+            }
+        }
+        Ok(())
     }
 
     /// Does the same before this device, which was removed, comes back as a new one. Its removal

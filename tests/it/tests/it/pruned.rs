@@ -1,7 +1,10 @@
 //! Disk space comes back where a checkpoint stands for the history, and whoever lacks that history
 //! begins at the checkpoint: a phone that was away with writes of its own, and another cloud peer.
 
-use crate::support::{Node, PATIENCE, World, add_peer, agree, household, link, until};
+use crate::support::folder::{files, lay_out};
+use crate::support::{
+    Node, PATIENCE, World, add_peer, agree, household, laptop_and_phone, link, until,
+};
 use rhizome_api::cluster::ReformRequest;
 use rhizome_api::device::AwayRequest;
 use rhizome_api::snapshot::PruneRequest;
@@ -72,4 +75,42 @@ async fn history_goes_and_who_lacks_it_begins_at_the_checkpoint_with_what_it_wro
     laptop.commit("notes/last", json!({ "n": 2 })).await;
     phone.hears("notes/last").await;
     agree(&[&laptop, &phone]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_device_that_was_put_back_keeps_what_it_wrote_under_numbers_that_a_checkpoint_has() {
+    // Fewer than its copy wrote, as many, and more.
+    for written in 1..=3 {
+        let world = World::new();
+        let (mut laptop, mut phone) = laptop_and_phone(&world).await;
+        phone.commit("notes/before", json!({})).await;
+        phone.stop().await;
+        let backup = files(&phone.dir);
+        phone.start().await;
+        for n in 0..2 {
+            phone.commit(&format!("notes/copy-{n}"), json!({})).await;
+        }
+        laptop.ask::<SnapshotCreate>(&Empty {}).await;
+        let pruned = async || {
+            let answer = laptop.ask::<SnapshotPrune>(&PruneRequest { forget: true }).await;
+            answer.needed.map_or(Ok(()), Err)
+        };
+        until("both have sealed it", PATIENCE, pruned).await;
+        phone.stop().await;
+        laptop.stop().await;
+
+        std::fs::remove_dir_all(phone.dir.join("identities")).unwrap();
+        lay_out(&phone.dir, &backup);
+        phone.start().await;
+        for n in 0..written {
+            phone.set(&format!("notes/since-{n}"), json!({})).await;
+        }
+        laptop.start().await;
+        for n in 0..written {
+            laptop.hears(&format!("notes/since-{n}")).await;
+        }
+        phone.hears("notes/copy-1").await;
+        phone.commit("notes/after", json!({})).await;
+        agree(&[&laptop, &phone]).await;
+    }
 }
