@@ -25,6 +25,8 @@ pub struct Replay {
     header: Option<(BlockLocation, Cid, Vec<u8>)>,
     tail: BTreeMap<LogId, Vec<(Event, BlockLocation, BlockLocation)>>,
     order: OrderTail,
+    /// Logs of this device, and how far it signed each.
+    signed: BTreeMap<LogId, u64>,
     /// Events of branches that do not stand.
     dropped: BTreeSet<EventId>,
     /// What was delivered since the stretch began.
@@ -312,6 +314,9 @@ impl Replica {
     ) -> Result<(), ReplicaError> {
         let Ok(signature) = RunSignature::read(bytes) else { return Ok(()) };
         let (log, signed) = (signature.log, signature.head.seq);
+        if log.author == self.device() {
+            replay.signed.insert(log, signed);
+        }
         let mut news = News::default();
         let mut behind_gap = Vec::new();
         for (event, header, body) in replay.tail.remove(&log).unwrap_or_default() {
@@ -399,7 +404,13 @@ impl Replica {
         if at_end {
             let me = self.device();
             // Such a log may have had no other event, and then be known by this alone.
-            for log in replay.tail.keys().filter(|log| log.author == me) {
+            let unsigned = replay.tail.keys().filter(|log| log.author == me);
+            // Or by a signature alone, where damage took its first event.
+            let is_newest = |log: &LogId| self.newest_own(log.tag).is_none_or(|one| one <= *log);
+            let is_cut = |(log, seq): &(&LogId, &u64)| self.held(log) < **seq && is_newest(log);
+            let cut: Vec<&LogId> =
+                replay.signed.iter().filter(is_cut).map(|(log, _)| log).collect();
+            for log in unsigned.chain(cut) {
                 let next = self.next_incarnations.entry(log.tag).or_default();
                 *next = (*next).max(log.incarnation.saturating_add(1));
             }

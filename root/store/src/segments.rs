@@ -79,6 +79,13 @@ impl Mark {
         Some(Self { generation, segment, offset })
     }
 
+    /// Whether the segments of a disk end here or later. After a compaction they do, too.
+    pub fn is_reached(self, disk: &dyn Disk) -> io::Result<bool> {
+        let last = disk.list()?.iter().filter_map(|name| car::segment_number(name)).max();
+        let Some(last) = last else { return Ok(self.offset == 0) };
+        Ok((last, disk.len(&car::segment_name(last))?) >= (self.segment, self.offset))
+    }
+
     /// The last bytes before it on a disk. They end in hashes or signatures, so no other history
     /// has the same. `None`: the disk does not reach so far, or nothing lies before it there.
     pub fn trace(self, disk: &dyn Disk) -> io::Result<Option<Vec<u8>>> {

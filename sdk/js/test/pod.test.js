@@ -1,7 +1,7 @@
 // The package as an app uses it: real files, the real replica.
 
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -338,4 +338,41 @@ test('a query says which index answers it', async (t) => {
   const { index, ...counts } = await second.explain();
   assert.match(index, /rank/);
   assert.deepEqual(counts, { scanned: 1, matched: 1 });
+});
+
+/** A closed pod of three notes, and what opens it and lists them. */
+async function threeNotes(name) {
+  const place = join(folder, name);
+  const rhizome = await Rhizome.open(place);
+  for (const id of 'abc') await rhizome.connect('org.example.test').doc(`notes/${id}`).set({});
+  await rhizome.close();
+  const look = async () => {
+    const again = await Rhizome.open(place);
+    const notes = await again.connect('org.example.test').collection('notes').get();
+    const { damaged } = await again.status();
+    await again.close();
+    return { ids: notes.map(({ id }) => id).join(''), damaged };
+  };
+  return { place, look };
+}
+
+test('a folder that lost its genesis is refused, and keeps its keys', async () => {
+  const { place, look } = await threeNotes('without genesis');
+  renameSync(join(place, 'genesis'), join(folder, 'aside'));
+  await assert.rejects(look(), { code: 'data-loss' });
+  renameSync(join(folder, 'aside'), join(place, 'genesis'));
+  assert.deepEqual(await look(), { ids: 'abc', damaged: false });
+});
+
+test('a damaged change is given up and told, and the later ones stay', async (t) => {
+  const { place, look } = await threeNotes('damaged');
+  const segment = join(place, 'store', '00000001.car');
+  const bytes = readFileSync(segment);
+  const header = (from) => bytes.indexOf('akeevent', from);
+  bytes[header(header(0) + 1) + 20] ^= 1;
+  writeFileSync(segment, bytes);
+  const said = t.mock.method(console, 'error', () => {});
+  assert.deepEqual(await look(), { ids: 'ac', damaged: true });
+  assert.deepEqual(await look(), { ids: 'ac', damaged: false });
+  assert.equal(said.mock.callCount(), 1);
 });

@@ -1,8 +1,8 @@
 //! Damage that was found when the disk was opened, and changes that are missing by it.
 //!
 //! Other devices send what this one lacks. A device that has no others gives up what is damaged at
-//! once, and writes what came after it again: nobody could be asked, and a page has no command line.
-//! (A pod waits for a person: `trunk/pod/src/identity/salvage.rs`.)
+//! once, and writes what came after it again: nobody could be asked, and a page has no command
+//! line. (A pod waits for a person: `trunk/pod/src/identity/salvage.rs`.)
 
 use crate::journal::StoreJournal;
 use crate::replica::{Clock, Replica};

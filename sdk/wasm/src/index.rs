@@ -19,11 +19,13 @@ use std::sync::{PoisonError, RwLock};
 pub struct SavedIndex {
     /// In the order of their keys, without gaps: the first one begins at the empty key.
     pages: RwLock<Vec<Page>>,
+    /// Whether it stands in for one that was made of more than the log holds now.
+    pub(crate) knew_more: bool,
 }
 
 impl Default for SavedIndex {
     fn default() -> Self {
-        Self { pages: RwLock::new(vec![empty_first_page()]) }
+        Self { pages: RwLock::new(vec![empty_first_page()]), knew_more: false }
     }
 }
 
@@ -39,7 +41,8 @@ impl SavedIndex {
             pages.push(Page::read(take_part(&mut bytes)?, take_part(&mut bytes)?));
         }
         let rises = pages.is_sorted_by(|one, next| one.start < next.start);
-        (pages.first()?.start.is_empty() && rises).then(|| Self { pages: RwLock::new(pages) })
+        let is_whole = pages.first()?.start.is_empty() && rises;
+        is_whole.then(|| Self { pages: RwLock::new(pages), knew_more: false })
     }
 
     /// Adds its pages to `bytes`, two parts for each: where it begins, and its rows.

@@ -54,7 +54,7 @@ pub fn open(
     let begin = Spot { segment: begin.segment, offset: begin.offset };
     let blocks = arranged(blocks, begin, since.is_some());
     engine.fold_all(index, &StoreJournal(&store), &blocks, STRETCH, &mut |_, _, _, _| {})?;
-    if report.torn.is_some() || report.damages_count > 0 {
+    if report.torn.is_some() || report.damages_count > 0 || index.knew_more {
         engine.start_new_incarnations();
     }
     Ok((store, engine, damage))

@@ -127,7 +127,7 @@ impl Replica {
             engine,
             is_doubtful: false,
             damage,
-            has_given_up: false,
+            has_given_up: index.knew_more,
             index,
             saved,
             watches,

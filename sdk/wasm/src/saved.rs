@@ -26,9 +26,7 @@ pub struct Saving {
 impl Saving {
     /// After opening with what was saved; an index that does not fit is empty by now.
     pub fn since(index: &SavedIndex) -> Self {
-        let mark = index.get(&[space::MARK]).ok().flatten();
-        let end = mark.and_then(|mark| Mark::from_bytes(&mark)).unwrap_or_default();
-        Self { end, lacks_fields: false }
+        Self { end: mark(index).unwrap_or_default(), lacks_fields: false }
     }
 
     /// Whether opening would have much to read beside it. While much is written, all that is ever
@@ -57,15 +55,24 @@ pub fn pack(index: &mut SavedIndex, disk: &dyn Disk) -> Option<Vec<u8>> {
 }
 
 /// Opens what [`pack`] made, if it fits the log on the disk, of which it reads the end alone.
+/// Where the log has lost that end, an empty index says so.
 pub fn open(mut packed: &[u8], disk: &dyn Disk) -> Option<SavedIndex> {
     take_part(&mut packed).filter(|release| *release == RELEASE)?;
     let made_of = take_part(&mut packed)?;
     let index = SavedIndex::read(packed)?;
+    if !mark(&index)?.is_reached(disk).ok()? {
+        let mut empty = SavedIndex::default();
+        empty.knew_more = true;
+        return Some(empty);
+    }
     (trace(&index, disk)? == made_of).then_some(index)
 }
 
 /// The end of the log that an index was made of.
 fn trace(index: &SavedIndex, disk: &dyn Disk) -> Option<Vec<u8>> {
-    let mark = Mark::from_bytes(&index.get(&[space::MARK]).ok()??)?;
-    mark.trace(disk).ok()?
+    mark(index)?.trace(disk).ok()?
+}
+
+fn mark(index: &SavedIndex) -> Option<Mark> {
+    Mark::from_bytes(&index.get(&[space::MARK]).ok()??)
 }

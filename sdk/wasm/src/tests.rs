@@ -335,7 +335,11 @@ fn a_saved_index_stands_for_the_log_it_was_made_of_and_for_no_other() {
     let first = bytes.len() / 2;
     bytes.truncate(first);
     host.disk.put(&name, bytes);
-    let mut replica = host.open();
+    let ahead = Replica::index(&saved, &host.disk);
+    let clock = &mut || tick(&mut host.ticks);
+    let mut replica =
+        Replica::open(&host.founded, Arc::new(host.disk.clone()), ahead, clock).unwrap();
+    assert!(replica.standing().damaged, "the index knew more than the log does");
     for n in 0..2 * n {
         host.set(&mut replica, &format!("later/{n}"), &"other ".repeat(100));
     }
@@ -400,6 +404,19 @@ fn a_lone_device_gives_up_a_damaged_change_once_and_keeps_all_later_ones() {
         let standing = replica.standing();
         assert_eq!((standing.damaged, standing.settled), (is_first, true));
     }
+}
+
+#[test]
+fn a_log_whose_first_event_is_damaged_does_not_begin_again() {
+    let mut host = Host::new();
+    let mut one = host.open();
+    one.twin(&mut || tick(&mut host.ticks), "phone").unwrap();
+    let log = |replica: &Replica| replica.engine.replica().status().logs.last().unwrap().log;
+    host.set(&mut one, "notes/1", "first");
+    damage_an_event(&host.disk, 0);
+    let mut again = host.open();
+    host.set(&mut again, "notes/2", "another");
+    assert_ne!(log(&again), log(&one));
 }
 
 #[test]

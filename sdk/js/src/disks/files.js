@@ -27,6 +27,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { RhizomeError } from '../error.js';
 import { Host } from './host.js';
 import { lock } from './lock.js';
 import { MemoryDisk } from './memory.js';
@@ -35,6 +36,9 @@ import { seal, unseal } from './sealed.js';
 /** Owner only. */
 const FILE_MODE = 0o600;
 const FOLDER_MODE = 0o700;
+
+/** What the genesis is called until the keys are there. */
+const UNFINISHED = 'genesis.unfinished';
 
 /** A folder, or memory if none is named. */
 export function openDisk(folder) {
@@ -65,13 +69,18 @@ class FileDisk extends Host {
 
   identity() {
     const genesis = readIfThere(join(this.#folder, 'genesis'));
+    // A new identity would put its keys in place of the only ones that open these segments.
+    const has = (name) => readIfThere(join(this.#folder, name)) !== undefined;
+    if (!genesis && has('keys') && !has(UNFINISHED) && this.names()) throw withoutGenesis(this.#folder);
     return genesis && { genesis, keys: readFileSync(join(this.#folder, 'keys')) };
   }
 
   /** The genesis goes last: a crash leaves nothing that looks like an identity. */
   keepIdentity(genesis, keys) {
+    this.#replace(UNFINISHED, genesis);
     this.#replace('keys', keys);
-    this.#replace('genesis', genesis);
+    renameSync(join(this.#folder, UNFINISHED), join(this.#folder, 'genesis'));
+    syncFolder(this.#folder);
   }
 
   /** A text that was kept under a name. */
@@ -208,4 +217,10 @@ function syncFolder(path) {
   const folder = openSync(path, 'r');
   fsyncSync(folder);
   closeSync(folder);
+}
+
+function withoutGenesis(folder) {
+  const message = `${folder} holds a pod, and its file \`genesis\` is gone`;
+  const hint = 'put that back from a backup or from another device, or move the folder away to begin anew';
+  return new RhizomeError({ code: 'data-loss', id: 'RZ-0301', message, hint });
 }

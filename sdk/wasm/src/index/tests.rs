@@ -1,3 +1,5 @@
+//! The index against a plain map, and which of its pages are opened and split.
+
 use super::page::PAGE_BYTES;
 use super::*;
 use rhizome_log::MemoryIndex;
