@@ -55,7 +55,7 @@ pub use control::genesis::{FOLD_VERSION, Founding, found};
 pub use control::recovery::{RecoveryError, recovery_record};
 pub use damage::inventory::{Inventory, LOST_MAX, Lost};
 pub use damage::mend::{Mend, MendKind, Mends, Moved, Stored, arranged};
-pub use damage::repair::{Repair, RepairStatus, Source};
+pub use damage::repair::{Repair, RepairStatus, Source, give_up_block};
 pub use damage::unvouched::{Missing, Traces};
 pub use disk_usage::{block_bytes, event_bytes};
 pub use equivocation::evidence::{Evidence, EvidenceKind, Lie};

@@ -124,9 +124,7 @@ impl Replica {
             return Ok(());
         }
         for block in set.blocks {
-            if !has_block(access, &block.cid)? {
-                self.stage_block(block);
-            }
+            self.store_block(access, block)?;
         }
         self.stage_manifest(manifest, Some(ticket));
         Ok(())
@@ -142,9 +140,7 @@ impl Replica {
     ) -> Result<(), ReplicaError> {
         for block in blocks.into_iter().filter(Block::holds) {
             if block.cid.codec() == Codec::Raw {
-                if !has_block(access, &block.cid)? {
-                    self.stage_block(block);
-                }
+                self.store_block(access, block)?;
             } else if Manifest::read(&block.bytes).is_ok()
                 && access.index.get(&rows::pin_key(&block.cid))?.is_none()
             {
@@ -155,6 +151,19 @@ impl Replica {
             effects.push(Effect::Done(ticket, crate::Outcome::Unchanged));
         } else {
             self.staged.push(Staged::Command(ticket, crate::Outcome::Unchanged));
+        }
+        Ok(())
+    }
+
+    /// Stores a block unless it is whole here. Whoever has its bytes in hand repairs it.
+    fn store_block(&mut self, access: &Access<'_, '_>, block: Block) -> Result<(), ReplicaError> {
+        let row: Option<BlockRow> = rows::get(access.index, &rows::block_key(&block.cid))?;
+        match row {
+            None => self.stage_block(block),
+            Some(row) if read_or_report(access, row.location, &block.cid)?.is_none() => {
+                self.stage_copy_of(block, row.location.into());
+            }
+            Some(_) => {}
         }
         Ok(())
     }

@@ -99,7 +99,7 @@ pub struct Damage {
 /// What was salvaged.
 #[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
 pub struct SalvageAnswer {
-    /// Damaged places of which nothing is waited for any more.
+    /// Damaged places that hid changes, and of which nothing is waited for any more.
     pub given_up: u64,
     /// Changes behind them that were written again.
     pub salvaged: u64,
@@ -107,6 +107,8 @@ pub struct SalvageAnswer {
     pub lost: u64,
     /// Changes of apps whose name was in the damage. They wait, and nothing is given up.
     pub unnamed: u64,
+    /// Blocks of attachments that were given up.
+    pub blocks: u64,
 }
 
 /// How a repair goes on.

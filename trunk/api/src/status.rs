@@ -145,6 +145,9 @@ pub struct Storage {
     /// How much the disk still takes, if it says.
     #[serde(default)]
     pub free_bytes: Option<u64>,
+    /// Whether segments are known to be damaged, so that documents may be missing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub damaged: bool,
 }
 
 /// How far the events known here have travelled. Each is counted once, where it is furthest.

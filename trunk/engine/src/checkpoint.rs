@@ -193,7 +193,8 @@ pub enum TakeInError {
     Replica(#[from] ReplicaError),
 }
 
-/// Takes the documents of a checkpoint whose blocks are all here into an index that is built anew.
+/// Takes the documents of a checkpoint into an index that is built anew. Where a block is missing,
+/// those of all others are taken before that is said.
 pub(crate) fn take_in(
     replica: &Replica,
     access: &mut Access<'_, '_>,
@@ -202,19 +203,28 @@ pub(crate) fn take_in(
     let missing = |cid| TakeInError::Missing { cid };
     let bytes = replica.block(access, &manifest)?.ok_or_else(|| missing(manifest))?;
     let list = Manifest::read(&bytes).map_err(|_| CheckpointError::Sealed)?;
+    let mut outcome = Ok(());
     for (app, root) in Checkpoint::open(replica.keys(), &list)?.apps {
         let documents = Documents::new(&app);
         let mut reader = Reader::new(root, DOCUMENTS_MAX)?;
         while !reader.is_done() {
             for cid in reader.wanted(BLOCKS_AT_ONCE) {
-                let bytes = replica.block(access, &cid)?.ok_or_else(|| missing(cid))?;
+                // It may be of a long value that was skipped just now.
+                if !reader.wants(&cid) {
+                    continue;
+                }
+                let Some(bytes) = replica.block(access, &cid)? else {
+                    reader.skip(&cid);
+                    outcome = Err(missing(cid));
+                    continue;
+                };
                 for found in supply(&mut reader, &cid, &bytes)? {
                     documents.import_committed(access.index, &found.key, &found.value)?;
                 }
             }
         }
     }
-    Ok(())
+    outcome
 }
 
 #[cfg(test)]

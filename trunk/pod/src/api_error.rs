@@ -46,10 +46,16 @@ impl From<HomeError> for ApiError {
     }
 }
 
+/// What helps where the store of a lone device is gone.
+pub const STORE_GONE: &str = "put `store` back, or rhizome recovery restore with another --dir";
+
 impl From<OpenIdentityError> for ApiError {
     fn from(error: OpenIdentityError) -> Self {
         let error = match error {
             OpenIdentityError::Home(error) => return error.into(),
+            OpenIdentityError::Gone => {
+                return Self::from_error(Problem::DAMAGED, &error).hint(STORE_GONE);
+            }
             error => error,
         };
         let problem = match &error {

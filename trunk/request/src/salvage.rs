@@ -1,7 +1,7 @@
 //! Salvage: changes that are stranded by damage are written again, in the order of their clocks.
 //!
-//! Each is brought back with a note ([`crate::quarantine`]), so whoever is interrupted begins again.
-//! When to give up what is damaged, and writing, is for whoever has a replica.
+//! Each is brought back with a note ([`crate::quarantine`]), so whoever is interrupted begins
+//! again. When to give up what is damaged, and writing, is for whoever has a replica.
 
 use crate::quarantine::{brought_back, note_of};
 use crate::{DEFAULT_APP, api_error};

@@ -191,6 +191,22 @@ impl Reader {
         Ok(())
     }
 
+    /// Does without a wanted block that nobody has, and without the entries that it holds or leads
+    /// to.
+    pub fn skip(&mut self, cid: &Cid) {
+        for rank in self.waiting.remove(cid).unwrap_or_default() {
+            if let Some(work) = self.work.remove(&rank) {
+                self.stop_waiting(rank, &work.wanted());
+            }
+        }
+    }
+
+    /// Whether a block is still wanted.
+    #[must_use]
+    pub fn wants(&self, cid: &Cid) -> bool {
+        self.waiting.contains_key(cid)
+    }
+
     /// Entries given out so far.
     #[must_use]
     pub fn found(&self) -> u64 {

@@ -81,6 +81,22 @@ enum Stood {
 }
 
 impl Lost {
+    /// The sealed block that it is, if it is one.
+    #[must_use]
+    pub const fn block(&self) -> Option<Cid> {
+        match self {
+            Self::Part { part: Part::Block { cid }, .. } => Some(*cid),
+            _ => None,
+        }
+    }
+
+    /// Whether it is of the checkpoint at which the journal begins, and was damaged before the
+    /// index was built: its documents are not shown.
+    #[must_use]
+    pub fn is_unread(&self) -> bool {
+        self.block().is_some() && self.spot() == Some(Spot::default())
+    }
+
     /// Where it stood, if that can be told.
     #[must_use]
     pub const fn spot(&self) -> Option<Spot> {

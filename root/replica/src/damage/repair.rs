@@ -19,7 +19,7 @@ use crate::rows::{self, BlockRow, EntryRow, EventRow};
 use crate::stage::Staged;
 use rhizome_block::{BLOCK_BYTES_READ_MAX, Block, Cid, Codec};
 use rhizome_identity::DeviceId;
-use rhizome_log::{BlockLocation, Gap, LogId, ReadError, SessionInput, Spot, read_header};
+use rhizome_log::{BlockLocation, Gap, LogId, Overlay, ReadError, SessionInput, Spot, read_header};
 use serde_bytes::ByteBuf;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -266,6 +266,12 @@ impl Replica {
         Ok(found.into_iter().collect())
     }
 
+    /// Appends a good copy of a sealed block that is damaged at `spot`.
+    pub(crate) fn stage_copy_of(&mut self, block: Block, spot: Spot) {
+        let part = Some(Part::Block { cid: block.cid });
+        self.stage_copies(vec![Copied { blocks: vec![(block, Some(spot))], part }]);
+    }
+
     fn stage_copies(&mut self, mut copied: Vec<Copied>) {
         // What the mend names stands directly behind it.
         copied.sort_by_key(|one| one.blocks.iter().any(|(_, spot)| spot.is_none()));
@@ -355,6 +361,11 @@ fn halves_of(access: &Access<'_, '_>, row: &EventRow) -> Result<Vec<Block>, Repl
         found.extend(bytes.map(|bytes| Block { cid, bytes }));
     }
     Ok(found)
+}
+
+/// Gives up a sealed block that is damaged: the index vouches for it no more.
+pub fn give_up_block(index: &mut Overlay<'_>, cid: &Cid) {
+    index.remove(rows::block_key(cid));
 }
 
 /// Where the blocks of a part should be.

@@ -1,19 +1,22 @@
 //! Damage and a lost index together: what is missing by that is said, comes back from whoever has
 //! it, or is given up alone while all that came after it is salvaged.
 
-use crate::support::folder::{ends_of_sections, files, lay_out, segment, store};
-use crate::support::{Node, World, agree, household, laptop_and_phone};
+use crate::support::folder::{ends_of_sections, files, lay_out, store};
+use crate::support::{Node, World, agree, binary, export, household, laptop_and_phone};
 use rhizome_api::data::UpdateRequest;
 use rhizome_api::device::{AwayRequest, LostRequest};
 use rhizome_api::import::ApplyRequest;
 use rhizome_api::log::SalvageAnswer;
+use rhizome_api::snapshot::PruneRequest;
 use rhizome_api::status::{DoctorRequest, StateWord};
 use rhizome_api::{
-    DataUpdate, DeviceAway, DeviceLost, Doctor, Durability, Empty, ImportApply, LogSalvage, Problem,
+    DataUpdate, DeviceAway, DeviceLost, Doctor, Durability, Empty, ImportApply, LogSalvage,
+    Problem, SnapshotCreate, SnapshotPrune,
 };
 use rhizome_block::peek_kind;
 use serde_json::json;
 use std::ops::Range;
+use std::path::PathBuf;
 
 const NOTES: usize = 4;
 
@@ -32,6 +35,12 @@ async fn absent(node: &Node) -> Vec<usize> {
         absent.extend(node.get(&format!("notes/{n}")).await.is_err().then_some(n));
     }
     absent
+}
+
+/// The largest segment of a stopped pod.
+fn segment(node: &Node) -> PathBuf {
+    let all = std::fs::read_dir(store(&node.dir).join("segments")).unwrap().flatten();
+    all.max_by_key(|file| file.metadata().unwrap().len()).unwrap().path()
 }
 
 /// The sections of the segment of a stopped pod.
@@ -60,6 +69,33 @@ fn flip(section: &mut [u8]) {
 
 fn lose_index(node: &Node) {
     std::fs::remove_dir_all(store(&node.dir).join("index")).unwrap();
+}
+
+fn one_given_up(salvaged: u64) -> SalvageAnswer {
+    SalvageAnswer { given_up: 1, salvaged, lost: 1, ..SalvageAnswer::default() }
+}
+
+/// Imports a note with a picture, whose block is the largest there is.
+async fn import_picture(world: &World, node: &Node) {
+    let notes = world.dir().join("notes");
+    if std::fs::create_dir(&notes).is_ok() {
+        std::fs::write(notes.join("one.md"), "![](picture.png)").unwrap();
+        std::fs::write(notes.join("picture.png"), crate::support::random::<20_000>()).unwrap();
+    }
+    let request = ApplyRequest { path: notes.display().to_string(), ..ApplyRequest::default() };
+    node.stream::<ImportApply>(&request).await.finish(|_| {}).await.unwrap();
+}
+
+/// What a command says beside its answer.
+fn command(node: &Node, words: &[&str]) -> String {
+    let mut command = std::process::Command::new(binary());
+    command.arg("--dir").arg(&node.dir).args(words);
+    let said = tokio::task::block_in_place(|| command.output().unwrap());
+    String::from_utf8_lossy(&said.stderr).into_owned()
+}
+
+fn damage_largest(node: &Node) {
+    damage(node, sections(node).into_iter().max_by_key(Range::len).unwrap(), flip);
 }
 
 async fn is_told_damaged(node: &Node) -> bool {
@@ -108,7 +144,7 @@ async fn zeros_that_later_writes_follow_are_no_power_cut_and_newer_edits_outlast
     laptop.set("notes/3", json!({ "n": "newer" })).await;
 
     let salvaged = laptop.ask::<LogSalvage>(&Empty {}).await;
-    assert_eq!(salvaged, SalvageAnswer { given_up: 1, salvaged: 2, lost: 1, unnamed: 0 });
+    assert_eq!(salvaged, one_given_up(2));
     laptop.settle(Durability::Committed).await;
     assert_eq!(absent(&laptop).await, [1]);
     assert_eq!(laptop.get("notes/3").await.unwrap(), json!({ "n": "newer" }));
@@ -182,7 +218,7 @@ async fn what_a_lost_phone_wrote_is_salvaged_with_all_that_was_built_on_it() {
         }
 
         let salvaged = laptop.ask::<LogSalvage>(&Empty {}).await;
-        assert_eq!(salvaged, SalvageAnswer { given_up: 1, salvaged: 3, lost: 1, unnamed: 0 });
+        assert_eq!(salvaged, one_given_up(3));
         laptop.commit("notes/after", json!({})).await;
         assert_eq!(absent(&laptop).await, [1]);
         assert_eq!(laptop.get("notes/3").await.unwrap()["n"], "of the laptop");
@@ -215,16 +251,11 @@ async fn nothing_is_given_up_that_a_device_may_have_which_is_away() {
 async fn a_block_of_an_attachment_is_missed_and_comes_back() {
     let world = World::new();
     let (mut laptop, mut phone) = laptop_and_phone(&world).await;
-    let notes = world.dir().join("notes");
-    std::fs::create_dir(&notes).unwrap();
-    std::fs::write(notes.join("one.md"), "![](picture.png)").unwrap();
-    std::fs::write(notes.join("picture.png"), crate::support::random::<20_000>()).unwrap();
-    let request = ApplyRequest { path: notes.display().to_string(), ..ApplyRequest::default() };
-    laptop.stream::<ImportApply>(&request).await.finish(|_| {}).await.unwrap();
+    import_picture(&world, &laptop).await;
     laptop.settle(Durability::Copied).await;
     laptop.stop().await;
     phone.stop().await;
-    damage(&laptop, sections(&laptop).into_iter().max_by_key(Range::len).unwrap(), flip);
+    damage_largest(&laptop);
     lose_index(&laptop);
     laptop.start().await;
     assert!(is_told_damaged(&laptop).await);
@@ -232,4 +263,76 @@ async fn a_block_of_an_attachment_is_missed_and_comes_back() {
     phone.start().await;
     laptop.meets("phone").await;
     assert!(!is_told_damaged(&laptop).await);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_attachment_of_which_nobody_has_a_copy_can_be_given_up() {
+    let world = World::new();
+    let (mut laptop, ..) = household(&world).await;
+    import_picture(&world, &laptop).await;
+    laptop.stop().await;
+    damage_largest(&laptop);
+    laptop.start().await;
+    assert!(is_told_damaged(&laptop).await);
+    assert_eq!(laptop.ask::<LogSalvage>(&Empty {}).await.blocks, 1);
+    assert!(!is_told_damaged(&laptop).await);
+    laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    assert!(laptop.ask::<SnapshotPrune>(&PruneRequest { forget: true }).await.needed.is_none());
+}
+
+/// A lone device whose journal begins at a checkpoint of 300 documents, with a damaged block of it.
+async fn with_a_damaged_checkpoint(world: &World) -> Node {
+    let (mut laptop, ..) = household(world).await;
+    for n in 0..300 {
+        laptop
+            .set(&format!("notes/{n}"), json!({ "random": crate::support::random::<32>() }))
+            .await;
+    }
+    laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    laptop.ask::<SnapshotPrune>(&PruneRequest { forget: true }).await;
+    laptop.stop().await;
+    damage_largest(&laptop);
+    laptop
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_checkpoint_that_is_cut_again_repairs_its_damaged_block() {
+    let world = World::new();
+    let mut laptop = with_a_damaged_checkpoint(&world).await;
+    laptop.start().await;
+    assert!(is_told_damaged(&laptop).await);
+    laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    assert!(!is_told_damaged(&laptop).await);
+    assert!(laptop.ask::<Doctor>(&DoctorRequest { rebuild: true }).await.rebuilt);
+    assert_eq!(export(&laptop).await.0.len(), 300);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_damaged_block_of_a_checkpoint_takes_its_own_documents_and_an_export_warns() {
+    let world = World::new();
+    let mut laptop = with_a_damaged_checkpoint(&world).await;
+    lose_index(&laptop);
+    laptop.start().await;
+    assert!(is_told_damaged(&laptop).await);
+    // A node has 64 documents at most.
+    assert!((300 - 64..300).contains(&export(&laptop).await.0.len()));
+    let refused = laptop.client.ask::<LogSalvage>(&Empty {}).await.unwrap_err();
+    assert_eq!(refused.id, Problem::DAMAGED.id);
+
+    let said = command(&laptop, &["export", &world.dir().join("out").display().to_string()]);
+    assert!(said.contains("documents may be missing"), "{said}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_lone_device_whose_store_is_gone_does_not_begin_empty() {
+    let world = World::new();
+    let (mut laptop, ..) = household(&world).await;
+    write_notes(&mut laptop).await;
+    let (here, away) = (store(&laptop.dir), world.dir().join("away"));
+    std::fs::rename(&here, &away).unwrap();
+    let said = command(&laptop, &["status"]);
+    assert!(said.contains("is gone"), "{said}");
+    std::fs::rename(&away, &here).unwrap();
+    laptop.start().await;
+    assert_eq!(absent(&laptop).await, [0; 0]);
 }

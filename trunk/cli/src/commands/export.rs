@@ -20,7 +20,7 @@ use notes::Notes;
 use origins::{IMPORTS, Origins};
 use rhizome_api::data::{ExportDocument, ExportEvent, ExportRequest};
 use rhizome_api::import::Item;
-use rhizome_api::{ApiError, DataExport, Envelope, Exit, Problem, schema_name};
+use rhizome_api::{ApiError, DataExport, Empty, Envelope, Exit, Problem, Status, schema_name};
 use rhizome_pod::{DEFAULT_APP, Next};
 use serde::Serialize;
 use std::fs::File;
@@ -78,6 +78,10 @@ pub(super) async fn perform(args: ExportArgs, context: &Context) -> Result<Exit,
     let mut target = Target::begin(&args.to)?;
     let client = context.client().await?;
     let origins = Origins::read(&client).await?;
+    let (status, _) = client.call::<Status>(&Empty {}).await?;
+    if status.storage.damaged {
+        context.warn("this pod is damaged, and documents may be missing: rhizome log verify");
+    }
     let mut tables = Tables::default();
     let mut done = Exported { to: target.shown(), ..Exported::default() };
     let request = ExportRequest { app: args.app, collection: args.collection };

@@ -80,6 +80,7 @@ pub(super) async fn perform(command: LogCommand, context: &Context) -> Result<Ex
                 }
                 [] => context.next_steps(&[
                     ("rhizome data export", "save the documents as they are shown"),
+                    ("rhizome log salvage", "give up attachments, if any are damaged"),
                     ("rhizome snapshot create", "let a checkpoint stand for the history"),
                     ("rhizome snapshot prune --forget-history", "then drop that, damaged or not"),
                 ]),

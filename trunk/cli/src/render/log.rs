@@ -72,6 +72,10 @@ pub(crate) fn salvaged(answer: &SalvageAnswer, look: &Look) -> String {
         let lost = changes(answer.lost.max(1));
         out += &format!("  Given up: {places}, and with that {lost} or more.\n");
     }
+    if answer.blocks > 0 {
+        let blocks = counted(answer.blocks, "block", "blocks");
+        out += &format!("  Given up: {blocks} of attachments. `rhizome data files` names them.\n");
+    }
     if answer.unnamed > 0 {
         let waiting = changes(answer.unnamed);
         out += &format!("  Still waiting: {waiting} of an app whose name was in the damage.\n");

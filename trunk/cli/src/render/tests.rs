@@ -114,6 +114,7 @@ fn pod() -> StatusAnswer {
             attachments: 12,
             attachments_missing: 0,
             free_bytes: Some(41 << 30),
+            damaged: false,
         },
         durability: DurabilitySummary {
             committed: 84,

@@ -2,7 +2,7 @@
 
 use crate::clock;
 use crate::documents::linearizable_read::Latest;
-use crate::home::{HomeError, IdentityHome};
+use crate::home::{HomeError, IdentityHome, IdentityMeta};
 use crate::hosting::quota::Quota;
 use crate::identity::Identity;
 use crate::identity::actor::{self, Parts};
@@ -46,6 +46,9 @@ pub enum OpenIdentityError {
     /// Its store folder.
     #[error("store cannot be opened")]
     Folder(#[from] FolderError),
+    /// Its segments were there, and no other device can bring them back.
+    #[error("the folder of its documents is gone, and no other device has them")]
+    Gone,
     /// Its segments.
     #[error("segments cannot be opened")]
     Segments(#[from] OpenError),
@@ -111,7 +114,8 @@ fn open_over(
     let identity = genesis.identity_id();
     let hosted = rows.is_some();
     let keys = keys_of(&home, &genesis, hosted)?;
-    let folder = StoreFolder::open(&home.store_dir())?;
+    let meta = home.meta()?;
+    let folder = open_folder(&home, &meta, hosted)?;
     let (index, renewal) = match rows {
         Some(rows) => (rows, None),
         None => open_index(&folder, failures)?,
@@ -120,7 +124,6 @@ fn open_over(
     let mark = index.get(&[space::MARK])?;
     let since = mark.as_deref().and_then(Mark::from_bytes);
     let fence = Fence::default();
-    let meta = home.meta()?;
     let (journal, report, blocks) = open_segments(&folder, since, &fence)?;
     if report.restarted {
         drop(blocks);
@@ -137,10 +140,7 @@ fn open_over(
         tracing::warn!("this disk may have forgotten something: asking the other devices");
         engine.suspect_missing_tail(&*index, known_devices(&home))?;
     }
-    if !meta.begun {
-        index.flush()?;
-        note_begun(&home);
-    }
+    note_begun(&home, &meta, &*index)?;
     let reopen = reopening(home.clone(), hosted);
     let parts = Parts { identity, engine, index, renewal, journal, reopen };
     let (handle, notices) = actor::start(parts);
@@ -184,10 +184,33 @@ fn reopening(home: IdentityHome, hosted: bool) -> actor::Reopen {
 }
 
 /// From here on an index without a mark was lost, and is not just late.
-fn note_begun(home: &IdentityHome) {
+fn note_begun(
+    home: &IdentityHome,
+    meta: &IdentityMeta,
+    index: &dyn FlushIndex,
+) -> Result<(), IndexError> {
+    if meta.begun {
+        return Ok(());
+    }
+    index.flush()?;
     if let Err(error) = home.change_meta(|meta| meta.begun = true) {
         tracing::warn!(%error, "not noted that the journal was begun");
     }
+    Ok(())
+}
+
+/// The store folder, unless it was there and nobody can fill it again. To begin empty would look as
+/// if all were well, and it may lie on a disk that is not there today.
+fn open_folder(
+    home: &IdentityHome,
+    meta: &IdentityMeta,
+    hosted: bool,
+) -> Result<StoreFolder, OpenIdentityError> {
+    let is_gone = || matches!(home.store_dir().join("segments").try_exists(), Ok(false));
+    if meta.begun && meta.addresses.is_empty() && !hosted && is_gone() {
+        return Err(OpenIdentityError::Gone);
+    }
+    Ok(StoreFolder::open(&home.store_dir())?)
 }
 
 /// The index of an identity of one's own, and what opens it again.

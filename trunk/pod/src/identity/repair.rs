@@ -13,9 +13,7 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Cid, Codec, peek_kind};
 use rhizome_identity::DeviceId;
 use rhizome_log::{BlockLocation, Gap, RunSignature, Spot, read_header};
-use rhizome_replica::{
-    Inventory, LOST_MAX, Lost, Mend, Missing, Outcome, Part, Repair, Source, Traces,
-};
+use rhizome_replica::{Inventory, LOST_MAX, Lost, Mend, Missing, Outcome, Repair, Source, Traces};
 use rhizome_store::{DamageKind, Mark};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -64,11 +62,11 @@ pub type Events = mpsc::Sender<RepairEvent>;
 pub struct Reading {
     answer: VerifyAnswer,
     /// Damage that no repair accounted for, with what is said of it.
-    gaps: Vec<(Gap, String)>,
+    pub gaps: Vec<(Gap, String)>,
     /// Damage that one did.
     mended: BTreeSet<Gap>,
     /// What the index vouches for and is not whole, and what sets lack.
-    lost: Vec<Lost>,
+    pub lost: Vec<Lost>,
     /// Damage that is older than the index, and took something that is not here again.
     pub missing: Vec<Gap>,
     /// Whether the index knows of something that the segments do not hold whole.
@@ -301,12 +299,8 @@ pub async fn read(identity: &Identity, events: Option<&Events>) -> Result<Readin
     if !gaps.is_empty() {
         let Missing { gaps, mut blocks } = missing(identity, gaps, &reading.mended).await?;
         // Those of the checkpoint at which the journal begins are asked for already.
-        let part = |lost: &Lost| match lost {
-            Lost::Part { part: Part::Block { cid }, .. } => Some(*cid),
-            _ => None,
-        };
-        let asked: BTreeSet<Option<Cid>> = reading.lost.iter().map(part).collect();
-        blocks.retain(|block| !asked.contains(&part(block)));
+        let asked: BTreeSet<Option<Cid>> = reading.lost.iter().map(Lost::block).collect();
+        blocks.retain(|block| !asked.contains(&block.block()));
         reading.lost.extend(blocks);
         reading.missing = gaps;
     }
@@ -376,8 +370,7 @@ fn read_segments(identity: &Identity, events: Option<&Events>) -> Result<Reading
         answer.segments = segments.len() as u64;
         answer.mended = (report.damages.len() - gaps.len()) as u64;
         answer.took_ms = u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX);
-        // What a checkpoint lacked when the index was built belongs nowhere in particular.
-        let needs_index = lost.iter().any(|lost| lost.spot() != Some(Spot::default()));
+        let needs_index = !lost.iter().all(Lost::is_unread);
         Ok(Reading { answer, gaps, mended, lost, missing: Vec::new(), needs_index, wrong })
     })
 }
@@ -464,7 +457,7 @@ fn damage(
     }
     // What was cut off is followed by whole blocks, or by nothing: no bytes tell of it.
     let mut cut: BTreeMap<u32, Vec<(Spot, &Option<Source>)>> = BTreeMap::new();
-    for (lost, from) in both() {
+    for (lost, from) in both().filter(|(lost, _)| !lost.is_unread()) {
         let spot = lost.spot().unwrap_or_default();
         if !reading.gaps.iter().any(|(gap, _)| gap.held(spot)) {
             cut.entry(spot.segment).or_default().push((spot, from));
@@ -474,6 +467,12 @@ fn damage(
         let first = lost.iter().map(|(spot, _)| *spot).min().unwrap_or_default();
         let what = format!("{} blocks are not where they were written", lost.len());
         found.push(report(first, what, &mut lost.iter().map(|(_, from)| *from)));
+    }
+    let unread: Vec<_> = both().filter(|(lost, _)| lost.is_unread()).collect();
+    if !unread.is_empty() {
+        let at = reading.gaps.first().map(|(gap, _)| gap.at).unwrap_or_default();
+        let what = "the checkpoint that stands for older history lacks documents".to_owned();
+        found.push(report(at, what, &mut unread.into_iter().map(|(_, from)| from)));
     }
     found.extend(reading.wrong.iter().cloned());
     found

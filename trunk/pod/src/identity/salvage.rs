@@ -1,14 +1,20 @@
-//! Going on without events of which nobody has a copy any more.
+//! Going on without events and blocks of attachments of which nobody has a copy any more.
 //!
-//! What is stranded by them is written again ([`Salvage`]), and an order that waits for them begins
-//! anew where it stands.
+//! What is stranded by such events is written again ([`Salvage`]), and an order that waits for
+//! them begins anew where it stands.
 
+use crate::api_error;
+use crate::identity::Identity;
 use crate::identity::facts::Facts;
 use crate::identity::membership::may_reform_alone;
-use crate::identity::{Identity, repair};
+use crate::identity::repair::{self, Reading};
 use rhizome_api::log::SalvageAnswer;
 use rhizome_api::{ApiError, Problem, word};
-use rhizome_replica::{Command, ReformPlan, Repair, RevokeReason};
+use rhizome_block::Cid;
+use rhizome_log::Overlay;
+use rhizome_replica::{
+    Command, Lost, PinPurpose, ReformPlan, Repair, Replica, RevokeReason, give_up_block,
+};
 use rhizome_request::salvage::Salvage;
 use std::collections::BTreeSet;
 use tokio::task::block_in_place;
@@ -17,21 +23,46 @@ use tokio::task::block_in_place;
 pub async fn salvage(identity: &Identity) -> Result<SalvageAnswer, ApiError> {
     let mut checked = identity.checked.lock().await;
     repair::mend(identity, &mut checked, None).await?;
-    let gaps = repair::read(identity, None).await?.missing;
-    if gaps.is_empty() {
-        return Ok(SalvageAnswer::default());
+    let Reading { gaps, mut lost, missing, .. } = repair::read(identity, None).await?;
+    if lost.iter().any(Lost::is_unread) {
+        let message = "documents of a checkpoint are damaged, and nothing here has them again";
+        let hint = "rhizome export FOLDER saves the others; a backup is restored in another --dir";
+        return Err(ApiError::new(Problem::DAMAGED, message).hint(hint));
+    }
+    let blocks = take_attachments(identity, &mut lost).await?;
+    let mut answer = SalvageAnswer::default();
+    if missing.is_empty() && blocks.is_empty() {
+        return Ok(answer);
     }
     let facts = Facts::of(identity).await?;
     refuse_while_one_is_away(&facts)?;
-    begin_order_anew(identity, &facts).await?;
-    let mut answer = write_again(identity).await?;
+    if !missing.is_empty() {
+        begin_order_anew(identity, &facts).await?;
+        answer = write_again(identity).await?;
+    }
     // Last, so that whoever is interrupted finds the damage again.
     if answer.unnamed == 0 {
-        answer.given_up = gaps.len() as u64;
-        identity.handle.repair(Repair { lost: Vec::new(), gaps }).await?;
+        (answer.given_up, answer.blocks) = (missing.len() as u64, blocks.len() as u64);
+        let give_up = move |index: &mut Overlay<'_>| {
+            blocks.iter().for_each(|cid| give_up_block(index, cid));
+            Ok(())
+        };
+        identity.handle.edit(give_up).await.map_err(|error| api_error::internal(&error))?;
+        let gaps = gaps.into_iter().map(|(gap, _)| gap).collect();
+        identity.handle.repair(Repair { lost, gaps }).await?;
     }
     repair::mend(identity, &mut checked, None).await?;
     Ok(answer)
+}
+
+/// Takes the blocks of attachments out of what is lost.
+async fn take_attachments(identity: &Identity, lost: &mut Vec<Lost>) -> Result<Vec<Cid>, ApiError> {
+    let sets = identity.handle.look(Replica::pins).await?;
+    let sets = sets.map_err(|error| api_error::replica(&error))?.into_values();
+    let attachments = sets.filter(|(list, _)| list.purpose == PinPurpose::Attachment);
+    let attached: BTreeSet<Cid> = attachments.flat_map(|(list, _)| list.blocks).collect();
+    let is_attached = |one: &mut Lost| one.block().is_some_and(|cid| attached.contains(&cid));
+    Ok(lost.extract_if(.., is_attached).filter_map(|one| one.block()).collect())
 }
 
 /// If it came back with the events, what was written again would count twice. So a dormant one is

@@ -101,6 +101,7 @@ impl PodError {
             Self::Home(error) | Self::Identity(OpenIdentityError::Home(error)) => {
                 return error.way_out();
             }
+            Self::Identity(OpenIdentityError::Gone) => crate::api_error::STORE_GONE,
             Self::Claim(error) if error.kind() == std::io::ErrorKind::AddrInUse => "rhizome stop",
             Self::Bind(BindError::Socket { .. }) => "rhizome run --listen HOST:PORT",
             Self::Metrics { .. } => "rhizome run --metrics HOST:PORT",

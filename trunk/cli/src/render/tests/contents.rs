@@ -209,7 +209,7 @@ fn logs_and_damage() {
 
 #[test]
 fn salvages() {
-    let done = SalvageAnswer { given_up: 1, salvaged: 240, lost: 1, unnamed: 0 };
+    let done = SalvageAnswer { given_up: 1, salvaged: 240, lost: 1, unnamed: 0, blocks: 2 };
     let waits = SalvageAnswer { unnamed: 3, ..SalvageAnswer::default() };
     let all = [done, waits, SalvageAnswer::default()].map(|one| render::log::salvaged(&one, &LOOK));
     check(
@@ -217,6 +217,7 @@ fn salvages() {
         &expect![[r#"
         ✔ 240 changes brought back.
           Given up: 1 damaged place, and with that 1 change or more.
+          Given up: 2 blocks of attachments. `rhizome data files` names them.
         ✔ 0 changes brought back.
           Still waiting: 3 changes of an app whose name was in the damage.
           Write something with that app, then run this again.

@@ -249,6 +249,7 @@ fn storage(
             attachments: pins::attachments(index)?.len() as u64,
             attachments_missing: totals.missing(index),
             free_bytes,
+            damaged: identity.is_damaged(),
         })
     })
 }
