@@ -280,6 +280,10 @@ impl Replica {
     /// Nobody has the events that would show where the branches part. So all that has no place here
     /// is written again, also what may have got one after the copy was made.
     pub(crate) fn note_overtaken(&mut self, access: &Access<'_, '_>) -> Result<(), ReplicaError> {
+        if self.missing_tail.is_some() {
+            // It knew that it may have forgotten events, and wrote under no old number since.
+            return Ok(());
+        }
         for (log, head) in self.forks.checkpointed.clone() {
             let first = self.logs.get(&log).map_or(0, |state| state.row.placed) + 1;
             if self.event_id(access, &log, head.seq)? != Some(head.id)
