@@ -209,7 +209,8 @@ impl Replica {
 
     /// The journal as it is when it begins at `base`, whose order `certificate` proves. `None`: not
     /// all that it takes is here. Whoever held less of the order than the base (`behind`) takes the
-    /// order above it anew.
+    /// order above it anew, unless it is damage that it ends at: what lies behind that may be
+    /// nowhere else.
     pub fn pruned(
         &self,
         access: &Access<'_, '_>,
@@ -227,7 +228,7 @@ impl Replica {
         }
         first.push(base.block());
         first.extend(certificate.map(Certificate::block));
-        let behind = self.order.end.i < base.seen.i;
+        let behind = self.order.end.i < base.seen.i && !self.behind_gap.has_entries();
         let floors = base.logs.iter().filter_map(|one| Some((one.log, one.head?.seq)));
         let keep = Keep {
             floors: floors.collect(),
