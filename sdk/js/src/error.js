@@ -27,17 +27,28 @@ export function told(error) {
   if (error instanceof RhizomeError) return error;
   if (typeof error === 'string') return new RhizomeError(JSON.parse(error));
   if (!isStorage(error)) return error;
-  const [what, help] =
-    error.name === 'QuotaExceededError'
-      ? ['took nothing more', 'make room on this device']
-      : ['cannot be written', 'load this page again'];
+  const [what, help] = isFull(error)
+    ? ['took nothing more', 'make room on this device']
+    : ['cannot be written', error.syscall ? 'look at the folder and its permissions' : 'load this page again'];
   const message = `the storage ${what}: ${error.message || error.name}`;
   const hint = `${help}; everything that was acknowledged is kept`;
   return new RhizomeError({ code: 'resource-exhausted', id: 'RZ-0302', message, hint });
 }
 
-/** What browsers throw when they do not keep something. */
+/** Whether a browser or a system has no room for more. */
+export function isFull(error) {
+  return error.name === 'QuotaExceededError' || error.code === 'ENOSPC' || error.code === 'EDQUOT';
+}
+
+/** Whether a system lets nothing be written there. */
+export function isWriteProtected(error) {
+  return error.code === 'EROFS' || error.code === 'EACCES';
+}
+
+/** What browsers and systems throw when they do not keep something. */
 function isStorage(error) {
+  // Of a read-only disk Node says that a folder which it was to make is not there.
+  if (error?.syscall) return error.syscall === 'mkdir' || isFull(error) || isWriteProtected(error);
   return typeof DOMException === 'function' && error instanceof DOMException;
 }
 

@@ -80,7 +80,7 @@ export class Pod {
       disk.lost = () => pod.#readAgain();
       await disk.kept();
       if (JSON.parse(pod.#replica.standing()).damaged) console.error(DAMAGED);
-      pod.#reach(JSON.parse((await disk.note('peers')) ?? '[]'));
+      pod.#reach(await peersOf(disk));
       return pod;
     } catch (error) {
       disk.close();
@@ -431,6 +431,17 @@ export class Pod {
       // Whoever writes next is told that the disk refuses; queries go on without the index.
     }
     return false;
+  }
+}
+
+/** Where other devices were reached. Without that the documents are here all the same. */
+async function peersOf(disk) {
+  const noted = await disk.note('peers');
+  try {
+    return JSON.parse(noted ?? '[]');
+  } catch {
+    console.error('Rhizome: where the other devices are reached cannot be read; link this one again.');
+    return [];
   }
 }
 

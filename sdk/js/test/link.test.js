@@ -1,7 +1,7 @@
 // The package as a device among others: a real pod lets it in, and both have the same documents.
 
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -219,6 +219,20 @@ test('what was written before a device joined comes along', { skip }, async (t) 
   await rhizome.close();
   rhizome = await Rhizome.open(folder);
   assert.deepEqual((await rhizome.connect(APP).doc('notes/late').get()).data, { n: 3 });
+});
+
+test('a device that lost where the others are opens, says so, and can be linked again', { skip }, async (t) => {
+  const device = await linked(t);
+  const { pod, folder } = device;
+  await device.rhizome.close();
+  writeFileSync(join(folder, 'peers'), '');
+  const said = t.mock.method(console, 'error', () => {});
+  device.rhizome = await Rhizome.open(folder);
+  assert.match(said.mock.calls[0].arguments[0], /link this one again/);
+  await device.rhizome.connect(APP).doc('notes/apart').set({ n: 1 });
+  await device.rhizome.close();
+  device.rhizome = await pod.link((options) => Rhizome.join(folder, { as: 'again', ...options }));
+  await until('the pod has it', () => pod.ask('data.get', { app: APP, path: 'notes/apart' }).catch(() => false));
 });
 
 test('an app for Firestore becomes a device, with what it wrote before', { skip }, async (t) => {

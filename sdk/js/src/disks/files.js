@@ -27,7 +27,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { RhizomeError } from '../error.js';
+import { RhizomeError, isWriteProtected, told } from '../error.js';
 import { Host } from './host.js';
 import { lock } from './lock.js';
 import { MemoryDisk } from './memory.js';
@@ -42,7 +42,11 @@ const UNFINISHED = 'genesis.unfinished';
 
 /** A folder, or memory if none is named. */
 export function openDisk(folder) {
-  return folder === undefined ? new MemoryDisk() : new FileDisk(folder);
+  try {
+    return folder === undefined ? new MemoryDisk() : new FileDisk(folder);
+  } catch (error) {
+    throw told(error);
+  }
 }
 
 /** A folder on this machine. */
@@ -50,6 +54,8 @@ class FileDisk extends Host {
   #folder;
   #store;
   #unlock;
+  /** Why the lock could not be written. Without it nothing else is, also if that became possible. */
+  #protection;
   #files = new Map();
 
   constructor(folder) {
@@ -59,7 +65,16 @@ class FileDisk extends Host {
     const made = mkdirSync(this.#store, { recursive: true, mode: FOLDER_MODE });
     // A folder of our own may lie within a project, and it has secrets.
     if (made && resolve(made) !== resolve(this.#store)) writeFileSync(join(folder, '.gitignore'), '*\n');
-    this.#unlock = lock(folder);
+    try {
+      this.#unlock = lock(folder);
+    } catch (error) {
+      if (!isWriteProtected(error)) throw error;
+      this.#protection = error;
+    }
+  }
+
+  #mayWrite() {
+    if (this.#protection) throw this.#protection;
   }
 
   /** The disk for an identity that this one joins. */
@@ -113,17 +128,25 @@ class FileDisk extends Host {
   }
 
   #replace(name, bytes) {
+    this.#mayWrite();
     const [path, fresh] = [join(this.#folder, name), join(this.#folder, `${name}.new`)];
     const file = openSync(fresh, 'w', FILE_MODE);
-    writeAll(file, bytes, 0);
-    fsyncSync(file);
-    closeSync(file);
+    try {
+      writeAll(file, bytes, 0);
+      fsyncSync(file);
+    } catch (error) {
+      // Half an index would keep the room that the next write needs.
+      unlinkSync(fresh);
+      throw error;
+    } finally {
+      closeSync(file);
+    }
     renameSync(fresh, path);
     syncFolder(this.#folder);
   }
 
   /** The open file of a name; all stay open, for there are few. */
-  #file(name, flags = constants.O_RDWR) {
+  #file(name, flags = this.#protection ? constants.O_RDONLY : constants.O_RDWR) {
     let file = this.#files.get(name);
     if (file === undefined) {
       file = openSync(join(this.#store, name), flags, FILE_MODE);
@@ -139,10 +162,12 @@ class FileDisk extends Host {
   }
 
   create(name) {
+    this.#mayWrite();
     this.#file(name, constants.O_RDWR | constants.O_CREAT | constants.O_EXCL);
   }
 
   append(name, bytes) {
+    this.#mayWrite();
     const file = this.#file(name);
     writeAll(file, bytes, fstatSync(file).size);
   }
@@ -167,6 +192,7 @@ class FileDisk extends Host {
   }
 
   truncate(name, size) {
+    this.#mayWrite();
     ftruncateSync(this.#file(name), size);
   }
 
@@ -175,11 +201,13 @@ class FileDisk extends Host {
   }
 
   remove(name) {
+    this.#mayWrite();
     this.#forget(name);
     unlinkSync(join(this.#store, name));
   }
 
   rename(from, to) {
+    this.#mayWrite();
     this.#forget(from);
     this.#forget(to);
     renameSync(join(this.#store, from), join(this.#store, to));
@@ -191,7 +219,7 @@ class FileDisk extends Host {
 
   close() {
     for (const name of [...this.#files.keys()]) this.#forget(name);
-    this.#unlock();
+    this.#unlock?.();
   }
 }
 

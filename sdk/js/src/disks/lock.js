@@ -2,12 +2,22 @@
 //
 // Node has no locks that end with their holder. So `lock-N` names a process, and is empty once it
 // has closed the folder. Whoever finds the last one free makes the next, which only
-// one can; the last is never removed.
+// one can; the last is never removed. On a full disk it is a symbolic link, which takes no room.
 
-import { linkSync, readFileSync, readdirSync, unlinkSync, writeFileSync } from 'node:fs';
+import {
+  linkSync,
+  lstatSync,
+  readFileSync,
+  readdirSync,
+  readlinkSync,
+  renameSync,
+  symlinkSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { threadId } from 'node:worker_threads';
-import { RhizomeError } from '../error.js';
+import { RhizomeError, isFull } from '../error.js';
 
 /**
  * When this process began, by the clock that nobody sets: the same in all of its threads. A number
@@ -33,22 +43,25 @@ export function lock(folder) {
       continue;
     }
     for (const older of numbers(folder)) if (older <= last) remove(path(folder, older));
-    return () => writeFileSync(mine, '');
+    return () => giveBack(mine);
   }
 }
 
 const path = (folder, number) => join(folder, `lock-${number}`);
 
-/** Who holds a file, if anybody does; `undefined`: the file went while we looked. */
+/** Who holds a file, if anybody does; `undefined`: the file went or was given back while we looked. */
 function holderOf(file) {
   try {
-    const [pid, begunMs] = readFileSync(file, 'utf8').split(' ').map(Number);
+    const named = isLink(file) ? readlinkSync(file) : readFileSync(file, 'utf8');
+    const [pid, begunMs] = named.split(' ').map(Number);
     return { pid, begunMs };
   } catch (error) {
-    if (error.code === 'ENOENT') return undefined;
+    if (error.code === 'ENOENT' || error.code === 'EINVAL') return undefined;
     throw error;
   }
 }
+
+const isLink = (file) => lstatSync(file).isSymbolicLink();
 
 function numbers(folder) {
   const named = readdirSync(folder).map((name) => /^lock-(\d+)$/.exec(name)?.[1]);
@@ -57,18 +70,34 @@ function numbers(folder) {
 
 /** Makes the file, unless somebody has. It appears with our name in it: an empty one is free. */
 function take(file) {
-  const written = `${file}.${process.pid}.${threadId}`;
-  writeFileSync(written, `${process.pid} ${BEGUN_MS}`, { mode: 0o600 });
   try {
-    linkSync(written, file);
+    create(file, `${process.pid} ${BEGUN_MS}`);
     return true;
   } catch (error) {
     if (error.code === 'EEXIST') return false;
     throw error;
-  } finally {
-    unlinkSync(written);
   }
 }
+
+function create(file, name) {
+  try {
+    writeFileSync(draftOf(file), name, { mode: 0o600 });
+    linkSync(draftOf(file), file);
+  } catch (error) {
+    if (!isFull(error)) throw error;
+    symlinkSync(name, file);
+  } finally {
+    remove(draftOf(file));
+  }
+}
+
+function giveBack(file) {
+  if (!isLink(file)) return writeFileSync(file, '');
+  writeFileSync(draftOf(file), '', { mode: 0o600 });
+  return renameSync(draftOf(file), file);
+}
+
+const draftOf = (file) => `${file}.${process.pid}.${threadId}`;
 
 function remove(file) {
   try {
