@@ -64,7 +64,7 @@ export class Hub {
   /** Opens it, or begins anew. */
   static async open(folder) {
     const hub = open.get(folder) ?? new Hub();
-    if (!hub.#pod) [hub.#folder, hub.#pod] = [folder, await Pod.open(openDisk(folder))];
+    if (!hub.#pod) [hub.#folder, hub.#pod] = [folder, await Pod.open(await openDisk(folder))];
     open.set(folder, hub);
     hub.#users += 1;
     return hub;
@@ -132,7 +132,7 @@ export class Hub {
   async reset() {
     await this.#end();
     rmSync(this.#folder, { recursive: true, force: true });
-    this.#pod = await Pod.open(openDisk(this.#folder));
+    this.#pod = await Pod.open(await openDisk(this.#folder));
   }
 
   #end() {

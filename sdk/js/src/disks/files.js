@@ -4,7 +4,7 @@
 //   FOLDER/peers            where other devices are reached, as JSON
 //   FOLDER/index            what the segments come to, sealed; can be built again from them
 //   FOLDER/store/           segments (docs/format/segment.md)
-//   FOLDER/lock-N           which program has it open
+//   FOLDER/lock-N           which program has it open; FOLDER/holder-… answers while that lives
 //   FOLDER/.gitignore       all of it
 //   FOLDER/next/            the same of the identity that this one joined; FOLDER/joins says so, and
 //                           FOLDER/joined that the pod went over to it, with its documents
@@ -41,9 +41,9 @@ const FOLDER_MODE = 0o700;
 const UNFINISHED = 'genesis.unfinished';
 
 /** A folder, or memory if none is named. */
-export function openDisk(folder) {
+export async function openDisk(folder) {
   try {
-    return folder === undefined ? new MemoryDisk() : new FileDisk(folder);
+    return folder === undefined ? new MemoryDisk() : await FileDisk.open(folder);
   } catch (error) {
     throw told(error);
   }
@@ -54,23 +54,29 @@ class FileDisk extends Host {
   #folder;
   #store;
   #unlock;
-  /** Why the lock could not be written. Without it nothing else is, also if that became possible. */
+  /** Why nothing is written: the lock could not be, or did not keep another program away. */
   #protection;
+  /** By name, `{ file, size }`: the open file, and how long this left it. */
   #files = new Map();
 
   constructor(folder) {
     super();
     this.#folder = folder;
     this.#store = join(folder, 'store');
-    const made = mkdirSync(this.#store, { recursive: true, mode: FOLDER_MODE });
+  }
+
+  static async open(folder) {
+    const disk = new FileDisk(folder);
+    const made = mkdirSync(disk.#store, { recursive: true, mode: FOLDER_MODE });
     // A folder of our own may lie within a project, and it has secrets.
-    if (made && resolve(made) !== resolve(this.#store)) writeFileSync(join(folder, '.gitignore'), '*\n');
+    if (made && resolve(made) !== resolve(disk.#store)) writeFileSync(join(folder, '.gitignore'), '*\n');
     try {
-      this.#unlock = lock(folder);
+      disk.#unlock = await lock(folder);
     } catch (error) {
       if (!isWriteProtected(error)) throw error;
-      this.#protection = error;
+      disk.#protection = error;
     }
+    return disk;
   }
 
   #mayWrite() {
@@ -79,7 +85,7 @@ class FileDisk extends Host {
 
   /** The disk for an identity that this one joins. */
   next() {
-    return new FileDisk(join(this.#folder, 'next'));
+    return openDisk(join(this.#folder, 'next'));
   }
 
   identity() {
@@ -145,31 +151,47 @@ class FileDisk extends Host {
     syncFolder(this.#folder);
   }
 
-  /** The open file of a name; all stay open, for there are few. */
-  #file(name, flags = this.#protection ? constants.O_RDONLY : constants.O_RDWR) {
-    let file = this.#files.get(name);
-    if (file === undefined) {
-      file = openSync(join(this.#store, name), flags, FILE_MODE);
-      this.#files.set(name, file);
+  /** What is open under a name; all stay open, for there are few. */
+  #opened(name, flags = this.#protection ? constants.O_RDONLY : constants.O_RDWR) {
+    if (!this.#files.has(name)) {
+      const file = openSync(join(this.#store, name), flags, FILE_MODE);
+      this.#files.set(name, { file, size: fstatSync(file).size });
     }
-    return file;
+    return this.#files.get(name);
+  }
+
+  #file(name) {
+    return this.#opened(name).file;
+  }
+
+  /** Changes the length of a file that nobody else changed. No lock reaches another computer. */
+  #resize(name, change) {
+    const opened = this.#opened(name);
+    if (fstatSync(opened.file).size !== opened.size) this.#protection ??= writtenByAnother(this.#folder);
+    this.#mayWrite();
+    try {
+      opened.size = change(opened);
+    } catch (error) {
+      opened.size = fstatSync(opened.file).size;
+      throw error;
+    }
   }
 
   #forget(name) {
-    const file = this.#files.get(name);
-    if (file !== undefined) closeSync(file);
+    if (this.#files.has(name)) closeSync(this.#file(name));
     this.#files.delete(name);
   }
 
   create(name) {
     this.#mayWrite();
-    this.#file(name, constants.O_RDWR | constants.O_CREAT | constants.O_EXCL);
+    this.#opened(name, constants.O_RDWR | constants.O_CREAT | constants.O_EXCL);
   }
 
   append(name, bytes) {
-    this.#mayWrite();
-    const file = this.#file(name);
-    writeAll(file, bytes, fstatSync(file).size);
+    this.#resize(name, ({ file, size }) => {
+      writeAll(file, bytes, size);
+      return size + bytes.length;
+    });
   }
 
   sync(name) {
@@ -192,8 +214,10 @@ class FileDisk extends Host {
   }
 
   truncate(name, size) {
-    this.#mayWrite();
-    ftruncateSync(this.#file(name), size);
+    this.#resize(name, ({ file }) => {
+      ftruncateSync(file, size);
+      return size;
+    });
   }
 
   names() {
@@ -245,6 +269,10 @@ function syncFolder(path) {
   const folder = openSync(path, 'r');
   fsyncSync(folder);
   closeSync(folder);
+}
+
+function writtenByAnother(folder) {
+  return new Error(`another program wrote into ${folder} while this one had it open; close that, and open it again`);
 }
 
 function withoutGenesis(folder) {

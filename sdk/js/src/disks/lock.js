@@ -1,7 +1,7 @@
 // One program at a time has a folder open, and a program that died holds nothing.
 //
-// Node has no locks that end with their holder. So `lock-N` names a process, and is empty once it
-// has closed the folder. Whoever finds the last one free makes the next, which only
+// Node has no locks that end with their holder. So `lock-N` names a process and its beacon, and is empty
+// once it has closed the folder. Whoever finds the last one free makes the next, which only
 // one can; the last is never removed. On a full disk it is a symbolic link, which takes no room.
 
 import {
@@ -16,8 +16,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { threadId } from 'node:worker_threads';
 import { RhizomeError, isFull } from '../error.js';
+import { BEACON, answers, openBeacon } from './beacon.js';
 
 /**
  * When this process began, by the clock that nobody sets: the same in all of its threads. A number
@@ -28,22 +28,41 @@ const BEGUN_MS = Math.round(Number(process.hrtime.bigint()) / 1e6 - process.upti
 /** What rounding makes of one beginning. No process ends so soon. */
 const SAME_MS = 10;
 
-/** Takes the lock of `folder`; returns what gives it back. */
-export function lock(folder) {
+/** Takes the lock of `folder`; resolves with what gives it back. */
+export async function lock(folder) {
+  const beacon = await openBeacon(folder);
+  try {
+    const mine = await takeNext(folder, [process.pid, BEGUN_MS, beacon?.name].join(' ').trim());
+    return () => {
+      try {
+        giveBack(mine);
+      } finally {
+        beacon?.close();
+      }
+    };
+  } catch (error) {
+    beacon?.close();
+    throw error;
+  }
+}
+
+/** Makes the file that follows the last one, with `name` in it, if that is free. */
+async function takeNext(folder, name) {
   for (;;) {
     const last = Math.max(0, ...numbers(folder));
     const holder = last ? holderOf(path(folder, last)) : {};
     if (!holder) continue;
-    if (holder?.pid && isAlive(holder)) throw inUse(path(folder, last), holder.pid);
+    if (holder.pid && (await isAlive(folder, holder))) throw inUse(path(folder, last), holder);
     const mine = path(folder, last + 1);
-    if (!take(mine)) continue;
+    if (!take(mine, name)) continue;
     if (Math.max(...numbers(folder)) > last + 1) {
       // Others took it and gave it back since we looked.
-      unlinkSync(mine);
+      remove(mine);
       continue;
     }
+    if (holder.beacon) remove(join(folder, holder.beacon));
     for (const older of numbers(folder)) if (older <= last) remove(path(folder, older));
-    return () => giveBack(mine);
+    return mine;
   }
 }
 
@@ -52,16 +71,14 @@ const path = (folder, number) => join(folder, `lock-${number}`);
 /** Who holds a file, if anybody does; `undefined`: the file went or was given back while we looked. */
 function holderOf(file) {
   try {
-    const named = isLink(file) ? readlinkSync(file) : readFileSync(file, 'utf8');
-    const [pid, begunMs] = named.split(' ').map(Number);
-    return { pid, begunMs };
+    const named = lstatSync(file).isSymbolicLink() ? readlinkSync(file) : readFileSync(file, 'utf8');
+    const [pid, begunMs, beacon] = named.split(' ');
+    return { pid: Number(pid), begunMs: Number(begunMs), beacon: BEACON.exec(beacon)?.[0] };
   } catch (error) {
     if (error.code === 'ENOENT' || error.code === 'EINVAL') return undefined;
     throw error;
   }
 }
-
-const isLink = (file) => lstatSync(file).isSymbolicLink();
 
 function numbers(folder) {
   const named = readdirSync(folder).map((name) => /^lock-(\d+)$/.exec(name)?.[1]);
@@ -69,9 +86,9 @@ function numbers(folder) {
 }
 
 /** Makes the file, unless somebody has. It appears with our name in it: an empty one is free. */
-function take(file) {
+function take(file, name) {
   try {
-    create(file, `${process.pid} ${BEGUN_MS}`);
+    create(file, name);
     return true;
   } catch (error) {
     if (error.code === 'EEXIST') return false;
@@ -92,12 +109,15 @@ function create(file, name) {
 }
 
 function giveBack(file) {
-  if (!isLink(file)) return writeFileSync(file, '');
+  if (!lstatSync(file, { throwIfNoEntry: false })?.isSymbolicLink()) return writeFileSync(file, '');
   writeFileSync(draftOf(file), '', { mode: 0o600 });
   return renameSync(draftOf(file), file);
 }
 
-const draftOf = (file) => `${file}.${process.pid}.${threadId}`;
+/** Processes of two containers may have one number. */
+const DRAFT = crypto.randomUUID();
+
+const draftOf = (file) => `${file}.${DRAFT}`;
 
 function remove(file) {
   try {
@@ -107,8 +127,15 @@ function remove(file) {
   }
 }
 
-function isAlive({ pid, begunMs }) {
-  if (pid === process.pid) return Math.abs(begunMs - BEGUN_MS) <= SAME_MS;
+async function isAlive(folder, holder) {
+  return (holder.beacon && (await answers(folder, holder.beacon))) ?? runs(holder);
+}
+
+const isThisProcess = ({ pid, begunMs }) => pid === process.pid && Math.abs(begunMs - BEGUN_MS) <= SAME_MS;
+
+function runs(holder) {
+  const { pid } = holder;
+  if (pid === process.pid) return isThisProcess(holder);
   try {
     process.kill(pid, 0);
     return !hasEnded(pid);
@@ -129,13 +156,13 @@ function hasEnded(pid) {
   }
 }
 
-function inUse(file, pid) {
-  if (pid === process.pid) {
+function inUse(file, holder) {
+  if (isThisProcess(holder)) {
     const message = 'this program has the folder open already; close it there first';
     const hint = 'a second copy of the package does not know what the first one opened';
     return new RhizomeError({ code: 'failed-precondition', id: 'RZ-0305', message, hint });
   }
-  const message = `the folder is open in process ${pid}; close it there first`;
-  const hint = `if that is another program: rm "${file}"`;
+  const message = `the folder is open in process ${holder.pid}; close it there first`;
+  const hint = holder.beacon ? 'that may be one of another container' : `if that is another program: rm "${file}"`;
   return new RhizomeError({ code: 'failed-precondition', id: 'RZ-0305', message, hint });
 }

@@ -11,7 +11,7 @@ import { exit } from '../group-commit.js';
 /** A pod in a folder, or in memory if none is named; `linking` makes it a device of an identity. */
 export async function openSeat(folder, linking) {
   if (folder !== undefined && !process.listeners('exit').includes(exit)) process.on('exit', exit);
-  const open = () => latest(openDisk(folder));
+  const open = async () => latest(await openDisk(folder));
   return linking ? joinPod(open, linking) : openPod(await open());
 }
 
