@@ -14,6 +14,9 @@ pub const ADDRESS_STREAM: u8 = 3;
 /// The stream that carries linking messages.
 pub const LINK_STREAM: u8 = 4;
 
+/// The stream of empty frames that say that somebody is there: a page sees no pings.
+pub const KEEPALIVE_STREAM: u8 = 7;
+
 /// The name under which an identity's devices dial each other.
 #[must_use]
 pub fn server_name(identity: &IdentityId) -> String {

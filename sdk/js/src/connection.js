@@ -25,6 +25,12 @@ const LOOK_MS = 5_000;
 const SLEPT_MS = 30_000;
 
 /**
+ * A pod says something to a device every 25 s. After so many looks without a word the line is dead, though nobody closed it.
+ * Looks are counted, not time: a program that was busy has not read what came.
+ */
+const SILENT_LOOKS_MAX = 12;
+
+/**
  * Opens a WebSocket to a pod, for the channel of a device unless another path is given. `ended` is
  * called once it has ended, with the code that the other side closed it with, if it did.
  */
@@ -38,6 +44,12 @@ export function openSocket(address, ended, path = DEVICE_PATH) {
   // Node tells of a connection that never came to be with an error alone.
   [socket.onerror, socket.onclose] = [end, end];
   return socket;
+}
+
+/** Ends a socket at once: a dead one tells its end only after a long wait, and would count as connected until then. */
+function drop(socket) {
+  socket?.close();
+  socket?.onclose();
 }
 
 function dial(address, path) {
@@ -66,6 +78,7 @@ export class Connection {
   #timer;
   #looking;
   #looked = Date.now();
+  #silentLooks = 0;
   #isClosed = false;
   /** Whether somebody may still answer, how many tries in a row failed, and when it is too late. */
   #isHopeful = false;
@@ -137,12 +150,13 @@ export class Connection {
       this.#open();
       return;
     }
-    this.#socket = socket;
+    [this.#socket, this.#silentLooks] = [socket, 0];
     socket.onopen = () => {
       openedMs = Date.now();
       this.#told.opened(socket);
     };
     socket.onmessage = ({ data }) => {
+      if (this.#socket === socket) this.#silentLooks = 0;
       this.#told.heard(socket, typeof data === 'string' ? data : new Uint8Array(data));
     };
   }
@@ -178,21 +192,22 @@ export class Connection {
   /** Tries at once, with a new connection: the old one may be dead without knowing. */
   #wake = () => {
     if (this.#isClosed) return;
-    clearTimeout(this.#timer);
-    this.#pause = PAUSE_MIN_MS;
     this.#hope();
     const old = this.#socket;
     this.#socket = undefined;
-    old?.close();
-    // A dead socket tells its end only after a long wait, and would count as connected until then.
-    old?.onclose();
+    drop(old);
+    clearTimeout(this.#timer);
+    this.#pause = PAUSE_MIN_MS;
     this.#open();
   };
 
   #look() {
     const slept = Date.now() - this.#looked > SLEPT_MS;
     this.#looked = Date.now();
+    // Apps and pages under development talk with their own computer, which says when it ends.
+    const isFar = this.#path === undefined && this.#addresses[0] !== devServer()?.address;
     if (slept) this.#wake();
+    else if (isFar && this.#socket && (this.#silentLooks += 1) > SILENT_LOOKS_MAX) drop(this.#socket);
   }
 
   close() {

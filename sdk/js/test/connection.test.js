@@ -1,4 +1,4 @@
-// A connection of a computer that sleeps.
+// A connection of a computer that sleeps, and one that goes silent.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -15,7 +15,7 @@ function stalled(t) {
   t.mock.method(Date, 'now', () => now);
   t.mock.timers.enable({ apis: ['setInterval', 'setTimeout'] });
   const note = (what) => (socket) => heard.push(`${what} ${socket.number}`);
-  const connection = new Connection(['ws://127.0.0.1:1'], { opened: note('opened'), closed: note('closed') });
+  const connection = new Connection(['ws://127.0.0.1:1'], { opened: note('opened'), heard() {}, closed: note('closed') });
   t.after(() => {
     connection.close();
     globalThis.WebSocket = real;
@@ -27,23 +27,38 @@ function stalled(t) {
       t.mock.timers.tick(1000);
     }
   };
-  return { heard, sockets, wait, sleep: (seconds) => (now += seconds * 1000) };
+  /** The same while the pod says something now and then, on the newest socket. */
+  const talk = (seconds) => {
+    for (let second = 0; second < seconds; second += 25) {
+      wait(25);
+      sockets.at(-1).onmessage({ data: new ArrayBuffer(18) });
+    }
+  };
+  return { heard, sockets, talk, wait, sleep: (seconds) => (now += seconds * 1000) };
 }
 
 test('a quiet connection is kept while the clock runs', (t) => {
-  const { heard, sockets, wait } = stalled(t);
-  wait(600);
+  const { heard, sockets, talk } = stalled(t);
+  talk(600);
   assert.deepEqual([sockets.length, heard], [1, ['opened 1']]);
 });
 
+test('a connection on which nothing comes for a minute is given up, also one that never opens', (t) => {
+  const { heard, sockets, wait } = stalled(t);
+  wait(70);
+  assert.deepEqual([sockets.length, heard], [2, ['opened 1', 'closed 1']]);
+  wait(70);
+  assert.deepEqual([sockets.length, heard], [3, ['opened 1', 'closed 1', 'closed 2']]);
+});
+
 test('after a sleep the old socket counts as closed at once, and one new one is opened', (t) => {
-  const { heard, sleep, sockets, wait } = stalled(t);
+  const { heard, sleep, sockets, talk, wait } = stalled(t);
   sleep(600);
   wait(5);
   assert.equal(sockets[0].close.mock.callCount(), 1);
   assert.deepEqual(heard, ['opened 1', 'closed 1']);
   sockets[1].onopen();
   sockets[0].onclose({ code: 1006 });
-  wait(600);
+  talk(600);
   assert.deepEqual([sockets.length, heard], [2, ['opened 1', 'closed 1', 'opened 2']]);
 });

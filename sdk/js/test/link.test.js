@@ -288,3 +288,19 @@ test('wrong digits let nobody in, and leave nothing behind', { skip }, async (t)
   await assert.rejects(joining, { code: 'permission-denied' });
   assert.equal((await pod.ask('device.list', {})).devices.length, 1);
 });
+
+test('a pod tells a device that it is there, in a way that a page sees', { skip }, async (t) => {
+  const device = await linked(t);
+  await device.rhizome.close();
+  const [sizes, Real] = [[], WebSocket];
+  t.after(() => (globalThis.WebSocket = Real));
+  globalThis.WebSocket = class extends Real {
+    constructor(address) {
+      super(address);
+      this.addEventListener('message', ({ data }) => sizes.push(data.byteLength));
+    }
+  };
+  device.rhizome = await Rhizome.open(device.folder);
+  // An empty frame: its two bytes, and the tag.
+  await until('the first one has come', () => sizes.includes(2 + 16));
+});

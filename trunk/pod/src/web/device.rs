@@ -17,7 +17,8 @@ use axum::extract::ws::{CloseFrame, Message as Packet, WebSocket, WebSocketUpgra
 use axum::http::request::Parts;
 use axum::response::Response;
 use rhizome_channel::{
-    ADDRESS_STREAM, Called, Channel, LINK_NAME, LINK_STREAM, MESSAGE_BYTES_MAX, SESSION_STREAM,
+    ADDRESS_STREAM, Called, Channel, KEEPALIVE_STREAM, LINK_NAME, LINK_STREAM, MESSAGE_BYTES_MAX,
+    SESSION_STREAM,
 };
 use rhizome_identity::SigningKeys;
 use rhizome_replica::Message;
@@ -33,8 +34,8 @@ const GREETING: Duration = Duration::from_secs(10);
 /// How long linking may take: the code holds for two minutes, and somebody types.
 const LINKED_WITHIN: Duration = Duration::from_secs(300);
 
-/// How often the browser is asked whether it is still there, and how long it may be silent: a
-/// laptop that was closed says nothing.
+/// How often the browser is asked whether it is still there, and told that the pod is; how long it
+/// may be silent: a laptop that was closed says nothing.
 const ASKED: Duration = Duration::from_secs(25);
 const SILENT_MAX: Duration = Duration::from_secs(60);
 
@@ -159,6 +160,7 @@ impl Wire<'_> {
 async fn serve(pod: &Pod, identity: &Arc<Identity>, mut wire: Wire<'_>) -> Option<&'static str> {
     let (device, line) = (wire.channel.peer(), SocketConnection::default());
     let (mut told, mut telling) = (None, interval(TOLD));
+    let mut keepalive = interval(ASKED);
     let connection = session::register(identity, device, Connection::Socket(line.clone()));
     let stranger = session::part_from_stranger(Arc::clone(identity), device, connection);
     let stranger = tokio::spawn(stranger);
@@ -180,6 +182,11 @@ async fn serve(pod: &Pod, identity: &Arc<Identity>, mut wire: Wire<'_>) -> Optio
                 }
                 count = queue.recv_many(&mut batch, FRAMES_AT_ONCE) => {
                     if count == 0 || say_all(&mut wire, &mut batch).await.is_none() {
+                        break;
+                    }
+                }
+                _ = keepalive.tick() => {
+                    if wire.say(KEEPALIVE_STREAM, &[]).await.is_none() {
                         break;
                     }
                 }
