@@ -106,6 +106,12 @@ impl Clock {
         self.0 >> 16
     }
 
+    /// How many came before it within that millisecond.
+    #[must_use]
+    pub const fn counter(self) -> u16 {
+        (self.0 & 0xffff) as u16
+    }
+
     /// The next one.
     #[must_use]
     pub const fn next(self) -> Self {

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { serverTime } from '../src/index.js';
 import { testCluster } from '../src/test/index.js';
 
 test('what two devices write while they are apart merges', async () => {
@@ -160,4 +161,21 @@ test('who listens to metadata hears that a device lost the others, and has them 
   assert.deepEqual(heard, [[1, false], [0, true], [0, false]]);
   stop();
   await close();
+});
+
+test('server times follow each other within a millisecond, also from device to device', async (t) => {
+  const { a, b, close, net } = await testCluster();
+  t.after(close);
+  const said = ['e', 'd', 'c', 'b', 'a'];
+  for (const [turn, id] of said.entries()) {
+    await (turn < 3 ? a : b).doc(`chat/${id}`).set({ at: serverTime() });
+    await net.settle();
+  }
+  assert.deepEqual((await a.collection('chat').orderBy('at').get()).map(({ id }) => id), said);
+});
+
+test('a partition of what is no device is refused', async (t) => {
+  const { close, net, pods } = await testCluster();
+  t.after(close);
+  assert.throws(() => net.partition([pods[0]], [pods[1]]), /lists of the devices/);
 });

@@ -30,8 +30,7 @@ pub(crate) use edits::{LoneEdit, apply_edits, fitting};
 use merged::Merging;
 use rhizome_block::planted::{Bug, planted};
 use rhizome_schema::{
-    Code, DEPTH_MAX, DOCUMENT_BYTES_MAX, DocPath, Fields, Number, Timestamp, Value, compare,
-    union_equal,
+    Code, DEPTH_MAX, DOCUMENT_BYTES_MAX, DocPath, Fields, Number, Value, compare, union_equal,
 };
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -596,7 +595,7 @@ fn evaluate(op: &FieldOp, current: Option<Value>, writer: &Writer<'_>) -> Option
     Some(match op {
         FieldOp::Assign(value) => value.clone(),
         FieldOp::DeleteField => return None,
-        FieldOp::ServerTime => Value::Timestamp(Timestamp::at_ms(writer.hlc.ms())),
+        FieldOp::ServerTime => Value::Timestamp(writer.server_time()),
         FieldOp::Increment(by) => {
             let number = current.and_then(|value| Number::try_from(value).ok());
             number.unwrap_or(Number::Int(0)).plus(*by).into()

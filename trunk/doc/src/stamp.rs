@@ -1,6 +1,7 @@
 //! Stamps: when and by whom a field was assigned, and what that writer knew.
 
 use rhizome_log::{Clock, Knowledge, LogId, OpenEvent};
+use rhizome_schema::Timestamp;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
@@ -63,6 +64,14 @@ pub(crate) struct Writer<'a> {
 }
 
 impl Writer<'_> {
+    /// The writer's clock as a moment. Its counter gives the microseconds, so that a write is later
+    /// than those it knew of: also within a millisecond, and behind a clock that is ahead.
+    pub(crate) fn server_time(&self) -> Timestamp {
+        let begun = Timestamp::at_ms(self.hlc.ms()).micros;
+        let within = i64::from(self.hlc.counter().min(999));
+        Timestamp { micros: begun - begun % 1_000 + within }
+    }
+
     /// Whether the writer had seen what carries `stamp`.
     pub(crate) fn knows(&self, stamp: &Stamp) -> bool {
         match self.knows {

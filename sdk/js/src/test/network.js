@@ -55,6 +55,10 @@ export class Network {
 
   /** Cuts every connection between devices of different groups; who is in none is in one with the others. */
   partition(...groups) {
+    const isDevice = (one) => this.#pairs.some(({ members }) => members.includes(one));
+    if (this.#pairs.length > 0 && !groups.flat().every(isDevice)) {
+      throw new TypeError('groups are lists of the devices a, b and so on of this cluster');
+    }
     const groupOf = (device) => groups.findIndex((group) => group.includes(device));
     for (const pair of this.#pairs) {
       const [one, other] = pair.members.map(groupOf);
