@@ -18,12 +18,19 @@ export class Transaction extends Writes {
   #source;
   /** The version that was read first, by path; `null` if there was no such document. */
   #reads = new Map();
+  #isOver = false;
 
   /** @private [`Database.transaction`] makes one. */
   constructor(db) {
     super(db);
     this.#db = db;
     this.#source = db._source;
+  }
+
+  /** @private What is written late, by a function that nobody waited for, would be dropped without a word. */
+  _checkOwn(ref) {
+    if (this.#isOver) throw RhizomeError.precondition('the transaction has ended', 'await all that it does');
+    super._checkOwn(ref);
   }
 
   /** Reads a document as it is committed; `undefined` if it does not exist. */
@@ -37,6 +44,7 @@ export class Transaction extends Writes {
 
   /** @private Does the writes, if all that was read is still so. */
   async _commit() {
+    this.#isOver = true;
     if (this.#source !== this.#db._source) throw wentOver();
     const reads = Array.from(this.#reads, ([path, version]) => ({ path, version }));
     await this.#db.ask('data.batch', `"ops":[${this._ops.join()}],"reads":${JSON.stringify(reads)}`);

@@ -108,11 +108,12 @@ function map(fields, at) {
   if (prototype !== null && Object.getPrototypeOf(prototype) !== null) throw refused(fields, at);
   const names = Object.keys(fields);
   const field = (name) => {
-    return `${JSON.stringify(name)}:${encode(fields[name], at ? `${at}.${name}` : name)}`;
+    const path = at ? `${at}.${name}` : name;
+    return `${text(name, path)}:${encode(fields[name], path)}`;
   };
-  const text = `{${names.map(field).join()}}`;
+  const all = `{${names.map(field).join()}}`;
   // A document is never taken for a tag; a map in it would be.
-  return at && names.length === 1 && names[0].startsWith('$') ? `{"$map":${text}}` : text;
+  return at && names.length === 1 && names[0].startsWith('$') ? `{"$map":${all}}` : all;
 }
 
 /** Numbers as doubles, whole or not. */

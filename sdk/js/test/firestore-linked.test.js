@@ -319,3 +319,17 @@ test('a program that only listens outlives the pod, not its last listener', { sk
   await pod.stop();
   assert.deepEqual(await ended, [0, null]);
 });
+
+test('a device that was removed meanwhile waits for nothing, and says why', { skip }, async (t) => {
+  const { pod, open } = await behind(t);
+  const db = open();
+  await firestore.disableNetwork(db);
+  const written = firestore.setDoc(doc(db, 'notes/late'), {}).catch((error) => error);
+  await pod.ask('device.lost', { device: 'script', confirm: 'script' });
+  await firestore.enableNetwork(db);
+  const denied = { code: 'permission-denied' };
+  assert.equal((await written).code, denied.code);
+  await assert.rejects(firestore.waitForPendingWrites(db), denied);
+  await assert.rejects(getDocFromServer(doc(db, 'notes/old')), denied);
+  await assert.rejects(runTransaction(db, () => {}), denied);
+});

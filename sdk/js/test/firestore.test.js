@@ -381,3 +381,21 @@ test("an instance that was restarted is online, has no listeners, and is still i
   assert.equal(firestore.getFirestore(db.app), db);
   assert.deepEqual([(await getDocFromServer(one)).get('n'), heard], [1, [false]]);
 });
+
+test('an instance waits for the folder that another one is still closing', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'rhizome-'));
+  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const begin = (name) => {
+    return initializeFirestore({ name, options: { projectId: 'again' } }, { localCache: persistentLocalCache({ folder }) });
+  };
+  const first = begin('first');
+  // So many that closing saves an index.
+  await Promise.all(Array.from({ length: 1_000 }, (_, n) => setDoc(doc(first, `notes/${n}`), { n })));
+  const ended = terminate(first);
+  await new Promise(setImmediate);
+  const second = begin('second');
+  assert.equal((await getDoc(doc(second, 'notes/7'))).get('n'), 7);
+  const late = await runTransaction(second, async (transaction) => transaction);
+  assert.throws(() => late.delete(doc(second, 'notes/7')), { code: 'invalid-argument' });
+  await Promise.all([ended, terminate(second)]);
+});

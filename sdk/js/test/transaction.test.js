@@ -56,3 +56,9 @@ test('a transaction that fails writes nothing, and says why', async (t) => {
   await net.healAndSettle();
   assert.deepEqual((await one.get()).data, { n: 2 });
 });
+
+test('a write that comes after the end of its transaction is refused', async (t) => {
+  const { a } = await cluster(t);
+  const ended = await a.transaction((transaction) => transaction);
+  assert.throws(() => ended.set(a.doc('notes/late'), {}), /has ended/);
+});

@@ -1,6 +1,6 @@
 // Waiting until writes have their place in the order.
 
-import { FirestoreError } from './error.js';
+import { checkBelongs } from './standing.js';
 
 /** After so many milliseconds a device that never stops writing, and so never settles, asks with a barrier. */
 const BARRIER_AFTER_MS = 500;
@@ -36,7 +36,7 @@ export class Commits {
     for (let ms = BARRIER_AFTER_MS; ; ms = Math.min(2 * ms, BARRIER_AFTER_MS_MAX)) {
       await until((status) => status.connected || isOver(status));
       const status = await until(isOver, ms);
-      if (status?.removed) throw new FirestoreError('permission-denied', 'This device was removed.');
+      checkBelongs(status);
       if (status || (await this.#barrier().then(() => true, () => false))) return;
     }
   }

@@ -5,14 +5,22 @@ import { Rhizome } from '../rhizome.js';
 
 const open = (globalThis[Symbol.for('@rhizome/sdk/firestore pods')] ??= new Map());
 
+/** By storage, the end of closing its pod, which whoever wants it again waits for. */
+const closing = (globalThis[Symbol.for('@rhizome/sdk/firestore closing')] ??= new Map());
+
 /** The pod of a storage, which is a name, or `undefined` for memory. */
 export function share(name, instance) {
-  const known = open.get(name) ?? { pod: Rhizome.open(name), instances: new Set() };
+  const known = open.get(name) ?? { pod: opened(name), instances: new Set() };
   known.instances.add(instance);
   open.set(name, known);
   // What failed is tried again by whoever needs it next.
   known.pod.catch(() => open.get(name) === known && open.delete(name));
   return connected(known);
+}
+
+async function opened(name) {
+  if (closing.has(name)) await closing.get(name);
+  return Rhizome.open(name);
 }
 
 /** Whether the pod has connections, now that an instance wants them, or does not any more. */
@@ -22,9 +30,9 @@ export async function reconsider(name) {
 }
 
 async function connected({ pod, instances }) {
-  const opened = await pod;
-  await opened._setOnline([...instances].some(({ _isOnline }) => _isOnline));
-  return opened;
+  const rhizome = await pod;
+  await rhizome._setOnline([...instances].some(({ _isOnline }) => _isOnline));
+  return rhizome;
 }
 
 /** One instance less; without any it is closed, and what was in memory is gone. */
@@ -36,5 +44,8 @@ export async function leave(name, instance) {
     return;
   }
   open.delete(name);
-  await known.pod.then((pod) => pod.close(), () => {});
+  const closed = known.pod.then((pod) => pod.close(), () => {});
+  const over = closed.catch(() => {}).then(() => closing.get(name) === over && closing.delete(name));
+  closing.set(name, over);
+  await closed;
 }

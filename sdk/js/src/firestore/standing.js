@@ -1,5 +1,7 @@
 // How this device stands to the person's others: whether newer documents may be there.
 
+import { FirestoreError } from './error.js';
+
 /** So long, in milliseconds, a device that had everything is taken for one that has: to ask takes time, too. */
 const BELIEVED_MS = 100;
 
@@ -7,6 +9,11 @@ const BELIEVED_MS = 100;
 const SILENCE_MS = 10_000;
 
 const isOffline = ({ connected, connecting }) => !connected && !connecting;
+
+/** Throws if the person removed this device: it is of no use to wait, or to try again. */
+export function checkBelongs(status) {
+  if (status?.removed) throw new FirestoreError('permission-denied', 'This device was removed.');
+}
 
 /** What is known of that, asked as seldom as possible. */
 export class Standing {
@@ -52,7 +59,7 @@ export class Standing {
   /** Waits until others can be asked, or it is known that they cannot. */
   async connected() {
     const { isCurrent } = await this.look();
-    if (!isCurrent) await this.until((status) => !status.connecting, SILENCE_MS);
+    if (!isCurrent) checkBelongs(await this.until((status) => !status.connecting, SILENCE_MS));
   }
 
   /** Whether all that was written here is confirmed. */
@@ -61,8 +68,9 @@ export class Standing {
   }
 
   /** Waits until that is so. */
-  settled() {
-    return this.until(({ settled }) => settled);
+  async settled() {
+    const status = await this.until(({ settled, removed }) => settled || removed);
+    if (!status.settled) checkBelongs(status);
   }
 
   /** Resolves with the status once it is so, or with nothing once that took too long. */

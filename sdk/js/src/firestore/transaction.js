@@ -20,6 +20,12 @@ export class Transaction extends Writes {
 
   /** Versions of what was read, by path; `null` if there was no such document. */
   #reads = new Map();
+  #isOver = false;
+
+  _add(op, ref, members) {
+    if (this.#isOver) throw invalid('A transaction object cannot be used after its update callback has been invoked.');
+    return super._add(op, ref, members);
+  }
 
   async get(ref) {
     if (this._ops.length > 0) {
@@ -43,6 +49,7 @@ export class Transaction extends Writes {
 
   /** Does the writes, if all that was read is still so; `source` was that of the pod before. */
   async _commit(source) {
+    this.#isOver = true;
     if (source !== (await this._firestore._open()).source) throw reworded(wentOver());
     const reads = Array.from(this.#reads, ([path, version]) => ({ path, version }));
     const members = `"ops":[${this._ops.join()}],"reads":${JSON.stringify(reads)}`;
