@@ -19,6 +19,7 @@ use crate::access::{Access, ReplicaError};
 use crate::input::{CloseReason, Effect};
 use crate::order::ENTRIES_MAX;
 use crate::peers::message::{ControlHead, Hello, Message};
+use crate::pins::offers::Offers;
 use crate::replica::{Replica, Role};
 use rhizome_block::Cid;
 use rhizome_block::planted::{Bug, planted};
@@ -89,6 +90,8 @@ pub(crate) struct Peer {
     pub control: Option<ControlHead>,
     /// Sets of blocks it holds.
     pub kept: BTreeSet<Cid>,
+    /// Those that it is offered.
+    pub offers: Offers,
     /// How far the order was when it was last told.
     pub order_told: u64,
     /// Logs it was told to send no more of.
@@ -121,6 +124,7 @@ impl Peer {
             promised: BTreeMap::new(),
             control: None,
             kept: BTreeSet::new(),
+            offers: Offers::default(),
             shown_losing_records: false,
             shown_base: false,
             blocks_at_once: crate::pins::BLOCKS_FIRST,
@@ -437,7 +441,7 @@ impl Replica {
         let live = self.peers.keys().copied().filter(|device| state.is_live(device));
         for device in live.collect::<Vec<DeviceId>>() {
             effects.push(Effect::Send(device, Message::Kept { pins: kept.to_vec() }));
-            self.offer_pins(access, device, effects)?;
+            self.offer(access, device, kept, effects)?;
         }
         Ok(())
     }

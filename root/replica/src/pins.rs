@@ -6,9 +6,11 @@
 //! In this folder:
 //!
 //! - `manifest`: the signed list of a set
+//! - `offers`: which sets a peer is offered, and when
 //! - `remote`: sets that cloud peers keep and this device does not
 
 pub(crate) mod manifest;
+pub(crate) mod offers;
 pub(crate) mod remote;
 
 use crate::access::{Access, ReplicaError};
@@ -36,9 +38,6 @@ const MESSAGES_UNDER_WAY: usize = 2;
 
 /// Most bytes of blocks in one message; a frame carries 4 MiB.
 pub(crate) const BLOCKS_BYTES_MAX: usize = 2 << 20;
-
-/// Most sets offered to a peer that has not acknowledged them.
-const OFFERS_MAX: usize = 4;
 
 /// Most blocks the layer above may wait for.
 pub(crate) const WANTED_MAX: usize = 65_536;
@@ -175,7 +174,12 @@ impl Replica {
     }
 
     pub(crate) fn pins_held(&self, access: &Access<'_, '_>) -> Result<Vec<Cid>, ReplicaError> {
-        Ok(self.manifests(access)?.into_iter().map(|(cid, _)| cid).collect())
+        let mut held = Vec::new();
+        access.index.scan_prefix(&[space::PIN], &mut |key, _| {
+            held.extend(Cid::from_bytes(&key[1..]).ok());
+            ControlFlow::Continue(())
+        })?;
+        Ok(held)
     }
 
     pub(crate) fn manifests(
@@ -197,30 +201,6 @@ impl Replica {
         device.is_some_and(|one| one.certificate.body().kind == DeviceKind::CloudPeer)
     }
 
-    /// Offers a peer the sets it lacks, a few at a time.
-    pub(crate) fn offer_pins(
-        &mut self,
-        access: &Access<'_, '_>,
-        device: DeviceId,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
-        let wants_all = self.is_cloud_peer(&device);
-        let manifests = self.manifests(access)?;
-        let Some(peer) = self.peers.get(&device).filter(|peer| peer.greeted) else {
-            return Ok(());
-        };
-        let lacking = manifests.into_iter().filter(|(cid, _)| !peer.kept.contains(cid));
-        let lacking = lacking.filter(|(_, bytes)| {
-            let purpose = || Manifest::read(bytes).map(|manifest| manifest.purpose);
-            wants_all || matches!(purpose(), Ok(PinPurpose::Attachment))
-        });
-        for (_, bytes) in lacking.take(OFFERS_MAX) {
-            let manifest = ByteBuf::from(bytes);
-            effects.push(Effect::Send(device, Message::Offer { manifest }));
-        }
-        Ok(())
-    }
-
     /// A peer has a set.
     pub(crate) fn offered(
         &mut self,
@@ -240,7 +220,10 @@ impl Replica {
         let manifest = match Manifest::read(bytes) {
             Ok(manifest) if state.device(&manifest.author).is_some() => manifest,
             Ok(manifest) if holds_keys(&device) => manifest,
-            Ok(_) => return Ok(()),
+            Ok(_) => {
+                self.retry_after_control.insert(device);
+                return Ok(());
+            }
             Err(ManifestError::Version { version }) => {
                 // A peer that runs a newer program does nothing wrong; its set waits for ours.
                 tracing::warn!(peer = %device.short(), version, "offered set is not understood");
@@ -364,10 +347,13 @@ impl Replica {
         cids: &[Cid],
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
-        let mut blocks = Vec::new();
+        let (mut blocks, mut lacking) = (Vec::new(), Vec::new());
         let mut bytes = 0;
         for cid in cids.iter().take(WANT_MAX) {
-            let Some(block) = self.block(access, cid)? else { continue };
+            let Some(block) = self.block(access, cid)? else {
+                lacking.push(*cid);
+                continue;
+            };
             bytes += block.len();
             blocks.push((*cid, ByteBuf::from(block)));
             if bytes > BLOCKS_BYTES_MAX {
@@ -379,7 +365,10 @@ impl Replica {
         if !blocks.is_empty() {
             effects.push(Effect::Send(device, Message::Blocks { blocks }));
         }
-        Ok(())
+        if lacking.is_empty() {
+            return Ok(());
+        }
+        self.withdraw_offers(access, device, &lacking, effects)
     }
 
     /// Reads a stored block or manifest.
@@ -466,7 +455,7 @@ impl Replica {
         if let Some(peer) = self.peers.get_mut(&device) {
             peer.kept.extend(pins);
         }
-        self.offer_pins(access, device, effects)
+        self.offer(access, device, &[], effects)
     }
 
     /// Which peers acknowledged which sets, and what the sets are for: those kept here, and
@@ -482,7 +471,7 @@ impl Replica {
             ControlFlow::Continue(())
         })?;
         for (cid, bytes) in known {
-            if let Ok(manifest) = Manifest::read(&bytes) {
+            if let Some(manifest) = Manifest::of_row(&bytes) {
                 pins.insert(cid, (manifest, BTreeSet::new()));
             }
         }

@@ -6,6 +6,7 @@ mod equivocation;
 mod log_sources;
 mod newcomers;
 mod newer_version;
+mod offers;
 mod rebuilt;
 mod reform;
 mod reissue;

@@ -149,7 +149,7 @@ impl Replica {
         &self,
         access: &Access<'_, '_>,
     ) -> Result<Vec<(Cid, Manifest)>, ReplicaError> {
-        let read = |(cid, bytes): (Cid, Vec<u8>)| Some((cid, Manifest::read(&bytes).ok()?));
+        let read = |(cid, bytes): (Cid, Vec<u8>)| Some((cid, Manifest::of_row(&bytes)?));
         let all = self.manifests(access)?.into_iter().filter_map(read);
         let mut found: Vec<_> =
             all.filter(|(_, manifest)| manifest.purpose == PinPurpose::Snapshot).collect();
@@ -310,7 +310,7 @@ impl Replica {
     ) -> Result<BTreeSet<Cid>, ReplicaError> {
         let mut kept = BTreeSet::new();
         for (cid, bytes) in self.manifests(access)? {
-            let Ok(manifest) = Manifest::read(&bytes) else { continue };
+            let Some(manifest) = Manifest::of_row(&bytes) else { continue };
             let later = manifest.seen.i > base.seen.i;
             if manifest.purpose == PinPurpose::Attachment || later || !self.keys.can_read() {
                 kept.insert(cid);

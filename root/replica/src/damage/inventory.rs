@@ -201,7 +201,7 @@ fn listed(
         if bodies.is_empty() {
             return ControlFlow::Break(());
         }
-        let blocks = Manifest::read(bytes).map(|list| list.blocks).unwrap_or_default();
+        let blocks = Manifest::of_row(bytes).map(|list| list.blocks).unwrap_or_default();
         found.extend(blocks.iter().filter_map(|cid| bodies.remove(cid)));
         ControlFlow::Continue(())
     })?;
@@ -436,7 +436,7 @@ fn row(space: u8, key: &[u8], value: &[u8]) -> Result<Option<Row>, RowError> {
             Some(Row::Known(named(value.to_vec()), stood))
         }
         space::PIN => {
-            let last = Manifest::read(value).ok().and_then(|list| list.blocks.last().copied());
+            let last = Manifest::of_row(value).and_then(|list| list.blocks.last().copied());
             let stood = last.map_or(Stood::Empty, Stood::BehindBlock);
             Some(Row::Known(named(value.to_vec()), stood))
         }

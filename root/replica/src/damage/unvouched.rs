@@ -156,7 +156,7 @@ impl Replica {
     ) -> Result<Vec<Lost>, ReplicaError> {
         let mut lost = Vec::new();
         for (_, list) in self.manifests(access)? {
-            for cid in Manifest::read(&list).map(|list| list.blocks).unwrap_or_default() {
+            for cid in Manifest::of_row(&list).map(|list| list.blocks).unwrap_or_default() {
                 if lost.len() < LOST_MAX && access.index.get(&rows::block_key(&cid))?.is_none() {
                     lost.push(Lost::Part { part: Part::Block { cid }, spot });
                 }

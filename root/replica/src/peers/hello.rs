@@ -9,6 +9,7 @@ use crate::access::{Access, ReplicaError};
 use crate::input::{CloseReason, Effect};
 use crate::peers::message::{Hello, Message};
 use crate::peers::{Peer, is_full};
+use crate::pins::offers::NAMES_MAX;
 use crate::replica::Replica;
 use rhizome_identity::DeviceId;
 use rhizome_log::{ChainPosition, LogId, Session, SessionInput};
@@ -72,7 +73,7 @@ impl Replica {
             control: self.control_head(),
             order: self.order.end,
             heads: self.signed_heads(),
-            pins: self.pins_held(access)?,
+            pins: self.pins_held(access)?.into_iter().take(NAMES_MAX).collect(),
         };
         effects.push(Effect::Send(device, Message::Hello(hello)));
         Ok(())
@@ -150,7 +151,7 @@ impl Replica {
         if self.votes_with(&device) || self.knows_newcomers(self.reforms.lost()) {
             self.show_losing_records(device, effects);
         }
-        self.offer_pins(access, device, effects)?;
+        self.offer_all(access, device, effects)?;
         self.show_seals(device, effects);
         self.settle_missing_tail(access);
         Ok(())

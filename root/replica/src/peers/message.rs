@@ -59,7 +59,7 @@ pub struct Hello {
     pub order: ChainPosition,
     /// Its signed heads.
     pub heads: Vec<(LogId, u64)>,
-    /// Pinned sets it holds whole.
+    /// Pinned sets it holds whole; of very many, the rest follows as [`Message::Kept`].
     pub pins: Vec<Cid>,
 }
 

@@ -109,6 +109,13 @@ impl Manifest {
             .map_err(|_| ManifestError::Signature)?;
         Ok(manifest)
     }
+
+    /// Reads one out of the index, where only those lie whose signature was checked. To check it
+    /// again would be most of what it takes to look through a library.
+    #[must_use]
+    pub fn of_row(bytes: &[u8]) -> Option<Self> {
+        decode::<SignedManifest>(bytes).ok().map(|signed| signed.manifest)
+    }
 }
 
 /// Why bytes are no manifest.

@@ -174,7 +174,7 @@ impl Facts {
         self.attachments_lacking.get(device).copied().unwrap_or_default()
     }
 
-    /// Whether attachments are on their way to a device. A browser fetches them when it shows them.
+    /// Whether attachments are on their way to a device. A browser is offered none.
     #[must_use]
     pub fn fetches_attachments(&self, member: &Member) -> bool {
         let fetches = member.kind != DeviceKind::Browser && self.is_connected(&member.id);

@@ -33,7 +33,7 @@ fn about(cid: &Cid, bytes: impl FnOnce() -> Option<Vec<u8>>) -> Option<About> {
     if let Some(about) = known().get(cid) {
         return *about;
     }
-    let about = Manifest::read(&bytes()?).ok().map(|manifest| About {
+    let about = Manifest::of_row(&bytes()?).map(|manifest| About {
         purpose: manifest.purpose,
         seen: manifest.seen,
         prev: manifest.prev,
@@ -136,7 +136,7 @@ fn set_bytes(
     }
     let mut blocks = BTreeSet::new();
     for set in &sets {
-        if let Some(manifest) = index.get(set)?.and_then(|bytes| Manifest::read(&bytes).ok()) {
+        if let Some(manifest) = index.get(set)?.and_then(|bytes| Manifest::of_row(&bytes)) {
             blocks.extend(manifest.blocks);
         }
     }
@@ -169,7 +169,7 @@ pub fn kept_of(
 ) -> Result<BTreeSet<Cid>, ApiError> {
     let (files, mut kept) = (files.collect::<BTreeSet<Cid>>(), BTreeSet::new());
     let scanned = scan_prefix(index, &[space::PIN], false, &mut |_, value| {
-        if let Ok(manifest) = Manifest::read(value)
+        if let Some(manifest) = Manifest::of_row(value)
             && manifest.purpose == PinPurpose::Attachment
         {
             kept.extend(manifest.blocks.into_iter().filter(|block| files.contains(block)));

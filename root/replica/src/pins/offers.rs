@@ -1,0 +1,114 @@
+//! Offering a peer the sets that it lacks: each once, and no more at a time than it can fetch.
+//!
+//! A hello says what the peer holds. From then on only what changes is looked at, so a library of
+//! any size costs the same for each of its pictures.
+
+use crate::access::{Access, ReplicaError};
+use crate::input::Effect;
+use crate::peers::message::Message;
+use crate::pins::manifest::{Manifest, PinPurpose};
+use crate::replica::Replica;
+use crate::rows;
+use rhizome_block::Cid;
+use rhizome_identity::{DeviceId, DeviceKind};
+use std::collections::BTreeMap;
+
+/// So many sets may be offered and not acknowledged, however large they are.
+const SETS_AT_ONCE: usize = 4;
+
+/// More of them may, until they have so many blocks together. Each can be of a mebibyte, and is in
+/// memory while it is on its way.
+const BLOCKS_AT_ONCE: usize = 64;
+
+/// Most sets that one message names: a frame carries 4 MiB, and each takes some 41 bytes.
+pub(crate) const NAMES_MAX: usize = 32_768;
+
+/// What one peer is offered.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Offers {
+    /// Sets that it may lack; the last is next.
+    waiting: Vec<Cid>,
+    /// Those that it was offered and has not acknowledged, and how many blocks each has.
+    open: BTreeMap<Cid, usize>,
+}
+
+impl Offers {
+    fn has_room_for(&self, blocks: usize) -> bool {
+        self.open.len() < SETS_AT_ONCE
+            || self.open.values().sum::<usize>() + blocks <= BLOCKS_AT_ONCE
+    }
+}
+
+impl Replica {
+    /// Begins anew with a peer that said hello.
+    pub(crate) fn offer_all(
+        &mut self,
+        access: &Access<'_, '_>,
+        device: DeviceId,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), ReplicaError> {
+        let held = self.pins_held(access)?;
+        // For these our own hello had no room.
+        for pins in held.chunks(NAMES_MAX).skip(1) {
+            effects.push(Effect::Send(device, Message::Kept { pins: pins.to_vec() }));
+        }
+        if let Some(peer) = self.peers.get_mut(&device) {
+            peer.offers = Offers::default();
+        }
+        self.offer(access, device, &held, effects)
+    }
+
+    /// Offers a peer these sets before others that wait, and as many of those as there is room for.
+    pub(crate) fn offer(
+        &mut self,
+        access: &Access<'_, '_>,
+        device: DeviceId,
+        sets: &[Cid],
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), ReplicaError> {
+        let kind = self.control.state().device(&device).map(|one| one.certificate.body().kind);
+        // A page has all that it keeps in memory, and reads no attachments.
+        let peer = self.peers.get_mut(&device).filter(|_| kind != Some(DeviceKind::Browser));
+        let Some(peer) = peer.filter(|peer| peer.greeted) else { return Ok(()) };
+        let wants_all = kind == Some(DeviceKind::CloudPeer);
+        let (offers, kept) = (&mut peer.offers, &peer.kept);
+        offers.open.retain(|cid, _| !kept.contains(cid));
+        offers.waiting.extend(sets.iter().filter(|cid| !kept.contains(cid)));
+        while let Some(cid) = offers.waiting.pop() {
+            if kept.contains(&cid) || offers.open.contains_key(&cid) {
+                continue;
+            }
+            let Some(bytes) = access.index.get(&rows::pin_key(&cid))? else { continue };
+            let is_wanted = |list: &Manifest| wants_all || list.purpose == PinPurpose::Attachment;
+            let Some(list) = Manifest::of_row(&bytes).filter(is_wanted) else { continue };
+            let blocks = list.blocks.len().max(1);
+            if !offers.has_room_for(blocks) {
+                offers.waiting.push(cid);
+                break;
+            }
+            offers.open.insert(cid, blocks);
+            effects.push(Effect::Send(device, Message::Offer { manifest: bytes.into() }));
+        }
+        Ok(())
+    }
+
+    /// A peer asked for blocks that are not whole here. It will not acknowledge the sets that have
+    /// them, and others need not wait for that.
+    pub(crate) fn withdraw_offers(
+        &mut self,
+        access: &Access<'_, '_>,
+        device: DeviceId,
+        lacking: &[Cid],
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), ReplicaError> {
+        let Some(peer) = self.peers.get_mut(&device) else { return Ok(()) };
+        for cid in peer.offers.open.keys().copied().collect::<Vec<Cid>>() {
+            let row = access.index.get(&rows::pin_key(&cid))?;
+            let list = row.and_then(|bytes| Manifest::of_row(&bytes));
+            if list.is_none_or(|list| list.blocks.iter().any(|block| lacking.contains(block))) {
+                peer.offers.open.remove(&cid);
+            }
+        }
+        self.offer(access, device, &[], effects)
+    }
+}
