@@ -515,6 +515,8 @@ fn dismiss(world: &mut World) {
 
 /// Whoever holds keys says what the documents are, now that nothing happens any more.
 pub fn seal(world: &mut World) {
+    // Whoever began at a checkpoint a moment ago has everything, and talks with nobody.
+    mend(world);
     for at in world.live() {
         if world.devices[at].kind != DeviceKind::CloudPeer {
             world.command(at, Command::Seal);

@@ -304,6 +304,18 @@ pub(crate) fn find_event(
     Ok(row.map(|row| row.at()))
 }
 
+/// Where an entry lies and what it is called, be it held or behind a gap.
+pub(crate) fn find_entry(
+    access: &Access<'_, '_>,
+    i: u64,
+) -> Result<Option<(BlockLocation, Cid)>, ReplicaError> {
+    if let Some(EntryRow { location, cid, .. }) = rows::get(access.index, &rows::entry_key(i))? {
+        return Ok(Some((location, cid)));
+    }
+    let row: Option<EntryBehindGap> = rows::get(access.index, &rows::entry_behind_gap_key(i))?;
+    Ok(row.map(|row| (row.location, row.cid)))
+}
+
 impl EventBehindGap {
     /// As what is read by its place.
     fn at(&self) -> EventRow {

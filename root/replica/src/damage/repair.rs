@@ -8,6 +8,7 @@
 
 use crate::access::{Access, ReplicaError};
 use crate::control::command::Outcome;
+use crate::damage::behind_gap::{find_entry, find_event};
 use crate::damage::inventory::Lost;
 use crate::damage::mend::{Mend, Moved};
 use crate::input::{CloseReason, Effect, Ticket};
@@ -248,18 +249,16 @@ impl Replica {
         Ok(())
     }
 
+    /// Also what lies behind a gap here: the peer may need it to send what closes that.
     fn blocks_of(&self, access: &Access<'_, '_>, part: &Part) -> Result<Vec<Block>, ReplicaError> {
         let found = match part {
             Part::Event { log, seq } => {
-                let row: Option<EventRow> = rows::get(access.index, &rows::event_key(log, *seq))?;
-                let Some(row) = row else { return Ok(Vec::new()) };
+                let Some(row) = find_event(access, log, *seq)? else { return Ok(Vec::new()) };
                 return halves_of(access, &row);
             }
             Part::Entry { i } => {
-                let row: Option<EntryRow> = rows::get(access.index, &rows::entry_key(*i))?;
-                let Some(row) = row else { return Ok(Vec::new()) };
-                let bytes = read_or_report(access, row.location, &row.cid)?;
-                bytes.map(|bytes| Block { cid: row.cid, bytes })
+                let Some((location, cid)) = find_entry(access, *i)? else { return Ok(Vec::new()) };
+                read_or_report(access, location, &cid)?.map(|bytes| Block { cid, bytes })
             }
             Part::Block { cid } => self.block(access, cid)?.map(|bytes| Block { cid: *cid, bytes }),
         };
