@@ -19,6 +19,7 @@ pub(crate) use layout::{Layout, remove};
 pub use read::ReadError;
 pub(crate) use read::read;
 use rhizome_block::planted::{Bug, planted};
+use scan::Scanned;
 pub use scan::{Damage, DamageKind, Report, SectionVisit, Torn};
 pub(crate) use scan::{is_hole, scan};
 
@@ -266,7 +267,7 @@ impl Segments {
         visit: &mut SectionVisit<'_>,
     ) -> Result<(Self, Report), OpenError> {
         let layout = layout::tidy(&*disk)?;
-        let scanned = scan(&*disk, &layout, since.unwrap_or_default(), None, visit)?;
+        let mut scanned = scan(&*disk, &layout, since.unwrap_or_default(), None, visit)?;
         let mut failed = None;
         if scanned.exists {
             let name = car::segment_name(scanned.end.segment);
@@ -280,6 +281,9 @@ impl Segments {
             }
             // A killed process may have left bytes that are read but not yet durable.
             disk.sync(&name)?;
+            if scanned.ends_early() {
+                leave_last(&*disk, &mut scanned);
+            }
             disk.sync_dir()?;
         }
         let segments = Self {
@@ -478,6 +482,16 @@ fn refusal(error: io::Error) -> StoreError {
     match is_full(&source) {
         true => StoreError::Full { source },
         false => StoreError::Write { source },
+    }
+}
+
+/// Begins a new segment behind one that lost its end: the index still names places there, and no
+/// place may mean two blocks. Its file says so to whoever opens next, whatever mark they have.
+fn leave_last(disk: &dyn Disk, scanned: &mut Scanned) {
+    let next = Mark { segment: scanned.end.segment + 1, offset: 0, ..scanned.end };
+    match disk.create(&car::segment_name(next.segment)) {
+        Ok(()) => scanned.end = next,
+        Err(_) => scanned.sealed = true,
     }
 }
 

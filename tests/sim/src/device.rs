@@ -8,7 +8,7 @@ use rhizome_block::{Block, Cid};
 use rhizome_engine::{Done, Engine, EngineError, Journal, JournalError, Work, forget};
 use rhizome_identity::{DeviceId, DeviceKeys, DeviceKind, Genesis};
 use rhizome_log::{
-    BlockLocation, Blocks, Index, MemoryIndex, Overlay, ReadError, Spot, WriteBatch,
+    BlockLocation, Blocks, Gap, Index, MemoryIndex, Overlay, ReadError, Spot, WriteBatch,
 };
 use rhizome_replica::{
     Access, Effect, Input, Inventory, JournalStart, Mend, Mends, Pruned, Repair, Replica,
@@ -166,9 +166,9 @@ impl Device {
     /// Opens what the disk holds, as a pod does when it starts.
     pub fn switch_on(&mut self) {
         self.disk = Arc::new(FaultDisk::new(Arc::new(self.memory.clone())));
-        let (store, mut engine, is_damaged) =
+        let (store, mut engine, may_lack_end) =
             open(&self.genesis, &self.keys, self.kind, &self.disk, &self.index);
-        if is_damaged {
+        if may_lack_end {
             engine.suspect_missing_tail(&self.index, self.met.clone()).expect("memory takes rows");
         }
         self.store = Some(store);
@@ -327,9 +327,11 @@ impl Device {
             mended.extend(Mend::of(&cid, bytes).into_iter().flat_map(|mend| mend.gaps));
         });
         let (_, report) = visited.expect("segments that were written can be read");
-        let gaps =
+        let mut gaps: Vec<Gap> =
             report.damages.iter().map(Damage::gap).filter(|gap| !mended.contains(gap)).collect();
-        Some(Repair { lost: inventory.lost(&self.index).expect("memory answers"), gaps })
+        let lost = inventory.lost(&self.index).expect("memory answers");
+        gaps.extend(inventory.cut_off(&lost, &gaps));
+        Some(Repair { lost, gaps })
     }
 
     /// All bytes on its disk.
@@ -377,7 +379,8 @@ fn open(
     if report.torn.is_some() || is_damaged {
         engine.start_new_incarnations();
     }
-    (store, engine, is_damaged)
+    // Without an index nobody can tell a torn tail from one that went bad later.
+    (store, engine, is_damaged || report.torn.is_some() && since.is_none())
 }
 
 /// What the mends in a store say.

@@ -14,7 +14,7 @@ use crate::rows::{self, BlockRow, EntryRow, EventRow, RowError, space};
 use rhizome_block::{Block, Cid, Codec};
 use rhizome_cluster::Certificate;
 use rhizome_identity::ControlRecord;
-use rhizome_log::{BlockLocation, Index, LogId, RunSignature, Spot, scan_prefix};
+use rhizome_log::{BlockLocation, Gap, Index, LogId, RunSignature, Spot, scan_prefix};
 use rhizome_seal::{BODY_BYTES_MIN, body_bytes};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -54,6 +54,8 @@ pub struct Inventory {
     named: Vec<u64>,
     /// Where each is whole.
     named_found: Vec<Option<Spot>>,
+    /// Where the last whole block of each segment ends.
+    ends: BTreeMap<u32, u64>,
 }
 
 /// One row, as far as blocks follow from it.
@@ -136,6 +138,7 @@ impl Inventory {
 
     /// A block is whole there.
     pub fn found(&mut self, location: BlockLocation, cid: &Cid) {
+        self.ends.insert(location.segment, location.offset + u64::from(location.bytes));
         if let Ok(at) = self.placed.binary_search(&placed(&location)) {
             self.placed_found[at] = true;
         }
@@ -186,6 +189,23 @@ impl Inventory {
             lost.push(Lost::Known { block, spot });
         }
         Ok(lost)
+    }
+
+    /// Gaps that no bytes tell of, beside those that were found: a segment ends before parts that
+    /// it had. Without a gap their copies would not be folded where they belong.
+    #[must_use]
+    pub fn cut_off(&self, lost: &[Lost], found: &[Gap]) -> Vec<Gap> {
+        let mut cut: BTreeMap<u32, Gap> = BTreeMap::new();
+        for one in lost.iter().filter(|one| !one.is_unread()) {
+            let Lost::Part { spot, .. } = *one else { continue };
+            let end = self.ends.get(&spot.segment).copied().unwrap_or(0);
+            if spot.offset >= end && !found.iter().any(|gap| gap.held(spot)) {
+                let at = Spot { offset: end, ..spot };
+                let gap = cut.entry(spot.segment).or_insert(Gap { at, bytes: 0 });
+                gap.bytes = gap.bytes.max(spot.offset + 1 - end);
+            }
+        }
+        cut.into_values().collect()
     }
 }
 

@@ -124,6 +124,14 @@ pub(crate) struct Scanned {
     pub(super) preallocated: bool,
 }
 
+impl Scanned {
+    /// Whether the last segment ends before a place that was durable.
+    pub(super) fn ends_early(&self) -> bool {
+        let is_cut = |damage: &Damage| damage.kind == DamageKind::Missing;
+        self.report.damages.iter().any(|one| is_cut(one) && one.mark.segment == self.end.segment)
+    }
+}
+
 /// Visits every whole section from `since` up to `until`, or to the end, in segments that count.
 #[tracing::instrument(level = "debug", skip(disk, layout, visit))]
 pub(crate) fn scan(

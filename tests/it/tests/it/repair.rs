@@ -89,6 +89,23 @@ async fn a_check_gets_back_what_is_damaged_for_good() {
     phone.hears("notes/after").await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_was_cut_off_a_segment_is_back_for_good() {
+    let world = World::new();
+    let [mut laptop, phone, cloud] = family(&world).await;
+    let before = laptop.hash().await.unwrap();
+    laptop.stop().await;
+    let bytes = std::fs::read(segment(&laptop)).unwrap();
+    let ends = ends_of_sections(&bytes);
+    std::fs::write(segment(&laptop), &bytes[..ends[ends.len() / 2]]).unwrap();
+    laptop.start().await;
+    agree(&[&laptop, &phone]).await;
+    assert!(laptop.repair().await.damage.iter().all(|one| one.repaired));
+    [&laptop.cable, &phone.cable, &cloud.cable].iter().for_each(|cable| cable.cut());
+    assert!(laptop.ask::<Doctor>(&DoctorRequest { rebuild: true }).await.rebuilt);
+    assert_eq!(laptop.hash().await.unwrap(), before);
+}
+
 fn verify(node: &Node) -> Output {
     let mut command = Command::new(binary());
     command.arg("--dir").arg(&node.dir).args(["log", "verify"]).env("NO_COLOR", "1");

@@ -63,6 +63,8 @@ pub struct Reading {
     answer: VerifyAnswer,
     /// Damage that no repair accounted for, with what is said of it.
     pub gaps: Vec<(Gap, String)>,
+    /// Where segments were cut off behind a whole block.
+    pub cut_off: Vec<Gap>,
     /// Damage that one did.
     mended: BTreeSet<Gap>,
     /// What the index vouches for and is not whole, and what sets lack.
@@ -184,7 +186,8 @@ pub async fn mend(
             reading = read(identity, events).await?;
         }
         let gaps = reading.gaps.iter().map(|(gap, _)| *gap);
-        let gaps = gaps.filter(|gap| !reading.missing.contains(gap)).collect();
+        let gaps = gaps.filter(|gap| !reading.missing.contains(gap));
+        let gaps = gaps.chain(reading.cut_off.iter().copied()).collect();
         let wanted = Repair { lost: reading.lost.clone(), gaps };
         let from = ask(identity, wanted, events).await?;
         let facts = Facts::of(identity).await?;
@@ -371,7 +374,9 @@ fn read_segments(identity: &Identity, events: Option<&Events>) -> Result<Reading
         answer.mended = (report.damages.len() - gaps.len()) as u64;
         answer.took_ms = u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX);
         let needs_index = !lost.iter().all(Lost::is_unread);
-        Ok(Reading { answer, gaps, mended, lost, missing: Vec::new(), needs_index, wrong })
+        let found: Vec<Gap> = gaps.iter().map(|(gap, _)| *gap).collect();
+        let cut_off = inventory.cut_off(&lost, &found);
+        Ok(Reading { answer, gaps, cut_off, mended, lost, missing: Vec::new(), needs_index, wrong })
     })
 }
 

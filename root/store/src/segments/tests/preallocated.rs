@@ -64,7 +64,7 @@ fn what_a_disk_lost_before_a_mark_is_missing_and_not_taken_for_written() {
         cid: None,
         kind: DamageKind::Missing,
     };
-    assert_eq!((report.damages, segments.end()), (vec![lost], mark(1, kept)));
+    assert_eq!((report.damages, segments.end()), (vec![lost], mark(2, 0)));
     assert_eq!(open(left, LARGE, None).2, all[..=all.len() / 2]);
 }
 
