@@ -103,7 +103,7 @@ pub struct RestoreRequest {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub offline: bool,
     /// Whether to bring back what there is from a file that was cut off so early that attachments
-    /// may be missing, or from a cloud peer that was removed and lacks what came since.
+    /// may be missing, or from a cloud peer that was removed or full and lacks what came since.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub incomplete: bool,
     /// What this device will be called; the computer's name if not given.

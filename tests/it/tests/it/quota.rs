@@ -1,8 +1,12 @@
 //! A host without room for more leaves the order to devices that hold what is to be ordered.
 
 use crate::support::{Node, PATIENCE, World, add_peer, agree, household, three_that_order, until};
-use rhizome_api::admin::QuotaRequest;
-use rhizome_api::{AlarmList, Durability, Empty, TenantList, TenantQuota};
+use rhizome_api::admin::{InviteRequest, QuotaRequest};
+use rhizome_api::recovery::RestoreRequest;
+use rhizome_api::{
+    AlarmList, Durability, Empty, InviteCreate, RecoveryKit, RecoveryRestore, TenantList,
+    TenantQuota,
+};
 use serde_json::json;
 
 /// The bytes of one note.
@@ -57,6 +61,39 @@ async fn what_a_full_host_does_not_take_is_confirmed_without_it() {
     assert_eq!(now.generation, order.generation, "it does not get the order back");
     let alarms = laptop.ask::<AlarmList>(&Empty {}).await.alarms;
     assert!(alarms.is_empty(), "{alarms:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restore_from_a_full_host_says_what_it_lacks_and_can_go_on_without() {
+    let world = World::new();
+    let (mut laptop, fresh, cloud) = household(&world).await;
+    add_peer(&laptop, &cloud).await;
+    laptop.ordered_by(&["cloud"]).await;
+    laptop.commit("notes/before", json!({ "n": 0 })).await;
+    let words = laptop.ask::<RecoveryKit>(&Empty {}).await.words;
+    limit(&cloud, 1 << 20).await;
+    for n in 0..20 {
+        laptop.set(&format!("notes/{n}"), json!({ "text": "x".repeat(NOTE_BYTES) })).await;
+    }
+    laptop.commit("notes/after", json!({ "n": 1 })).await;
+    // The order travels to the host behind the confirmation.
+    tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+    laptop.kill();
+
+    let mut request = RestoreRequest {
+        words,
+        peer: Some(cloud.ask::<InviteCreate>(&InviteRequest::default()).await.url),
+        name: Some("fresh".into()),
+        retire: vec!["laptop".into()],
+        ..RestoreRequest::default()
+    };
+    let refused = fresh.stream::<RecoveryRestore>(&request).await.finish(|_| {}).await.unwrap_err();
+    assert!(refused.hint.as_ref().is_some_and(|hint| hint.contains("--incomplete")), "{refused:?}");
+    request.incomplete = true;
+    let restored = fresh.stream::<RecoveryRestore>(&request).await.finish(|_| {}).await.unwrap();
+    assert_eq!(restored.retired, ["laptop"]);
+    assert_eq!(fresh.get("notes/before").await.unwrap()["n"], 0);
+    fresh.commit("notes/new", json!({ "n": 2 })).await;
 }
 
 /// One of three is off, so that nothing would be confirmed without the host.

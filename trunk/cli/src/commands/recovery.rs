@@ -75,7 +75,7 @@ pub(crate) struct RestoreArgs {
     /// Read the file alone: do not ask the cloud peers that it names for what came after it.
     #[arg(long, requires = "file")]
     offline: bool,
-    /// Bring back what there is, though the file was cut off, or the peer was removed.
+    /// Bring back what there is, though the file was cut off, or the peer was removed or full.
     #[arg(long)]
     incomplete: bool,
     /// A file with the words, or - for standard input; asked for if not given.

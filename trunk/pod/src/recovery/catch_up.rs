@@ -22,6 +22,10 @@ const GREETING_WAIT: Duration = Duration::from_secs(30);
 /// How long a host may send nothing while it has more.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
 
+/// How long the order may wait for changes that the host does not name, before they are taken for
+/// lacking there: it tells of its logs and of the order in messages of their own.
+const LACKING_WAIT: Duration = Duration::from_secs(3);
+
 /// How often it is looked.
 const LOOK_PAUSE: Duration = Duration::from_millis(50);
 
@@ -35,8 +39,11 @@ enum Behind {
     Removed,
     /// The host has not said hello.
     Silent,
-    /// These many changes are there and not here, or here without effect.
+    /// These many changes are there and not here.
     By(u64),
+    /// All is here that the host has, and the order names more: a full host takes that, and no
+    /// events.
+    Lacking,
 }
 
 fn behind(replica: &Replica, host: &DeviceId) -> Behind {
@@ -47,8 +54,12 @@ fn behind(replica: &Replica, host: &DeviceId) -> Behind {
     let Some(peer) = status.peers.iter().find(|peer| peer.device == *host && peer.greeted) else {
         return Behind::Silent;
     };
-    let entries = peer.order_at.saturating_sub(status.end.i) + (status.end.i - status.applied.i);
-    Behind::By(entries.max(peer.ahead))
+    let (coming, waiting) =
+        (peer.order_at.saturating_sub(status.end.i), status.end.i - status.applied.i);
+    if waiting > 0 && coming + peer.ahead == 0 && !replica.waits_for_words() {
+        return Behind::Lacking;
+    }
+    Behind::By((coming + waiting).max(peer.ahead))
 }
 
 async fn removed(identity: &Identity, address: &str) -> Result<(), ApiError> {
@@ -71,11 +82,20 @@ pub(super) fn replaced(address: &str, hosts: &[String]) -> ApiError {
     ApiError::new(Problem::PEER_UNREACHABLE, message).hint(hint)
 }
 
-/// Waits until everything that the host has is here.
+/// A host heard that changes were confirmed, and never took them.
+fn lacking(address: &str) -> ApiError {
+    let message = format!("{address} lacks changes that were confirmed: it may have had no room");
+    let hint = "bring a device online that has them and restore again, or go on without them: \
+                restore again with --incomplete";
+    ApiError::new(Problem::NOT_CONFIRMED, message).hint(hint)
+}
+
+/// Waits until everything that the host has is here. `takes_less`: also if it is not all there was.
 async fn follow(
     identity: &Identity,
     host: DeviceId,
     address: &str,
+    takes_less: bool,
     events: &mpsc::Sender<RestoreEvent>,
 ) -> Result<(), ApiError> {
     let mut last = (None, Instant::now());
@@ -95,6 +115,9 @@ async fn follow(
         match now {
             Behind::By(0) => return Ok(()),
             Behind::Removed => return removed(identity, address).await,
+            Behind::Lacking if silent > LACKING_WAIT => {
+                return if takes_less { Ok(()) } else { Err(lacking(address)) };
+            }
             Behind::Silent if silent > GREETING_WAIT => {
                 let message = format!("{address} let this device in, and does not answer it since");
                 let hint = "see that it runs, and restore again: it goes on from here";
@@ -119,10 +142,11 @@ pub(super) async fn catch_up_with(
     kit: &RecoveryKit,
     identity: &Arc<Identity>,
     found: &Found,
+    takes_less: bool,
     events: &mpsc::Sender<RestoreEvent>,
 ) -> Result<Vec<(DeviceId, String)>, ApiError> {
     let mut gone = Vec::new();
-    let mut coming = std::pin::pin!(catch_up(identity, found, events));
+    let mut coming = std::pin::pin!(catch_up(identity, found, takes_less, events));
     loop {
         let closed = identity.handle.until(Replica::waits_for_words);
         tokio::select! {
@@ -146,6 +170,7 @@ pub(super) async fn catch_up_with(
 async fn catch_up(
     identity: &Arc<Identity>,
     found: &Found,
+    takes_less: bool,
     events: &mpsc::Sender<RestoreEvent>,
 ) -> Result<(), ApiError> {
     let noted = identity.home.change_meta(|meta| {
@@ -157,5 +182,5 @@ async fn catch_up(
     noted?;
     identity.wake.notify_one();
     let Some((host, address)) = &found.host else { return Ok(()) };
-    follow(identity, *host, address, events).await
+    follow(identity, *host, address, takes_less, events).await
 }

@@ -113,7 +113,7 @@ async fn bring_back(
     enter(&identity, record, ground).await?;
     gone.extend(recall(&identity, &kit).await?);
     let removed = removed(&identity).await?;
-    gone.extend(catch_up_with(&kit, &identity, &found, &events).await?);
+    gone.extend(catch_up_with(&kit, &identity, &found, request.incomplete, &events).await?);
     gone.extend(back(&identity, removed).await?);
     gone.sort();
     gone.dedup();
