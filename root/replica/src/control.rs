@@ -28,7 +28,8 @@ use crate::stage::Staged;
 use rhizome_block::planted::{Bug, planted};
 use rhizome_block::{Block, Cid};
 use rhizome_identity::{
-    Author, ControlBody, ControlError, ControlRecord, ControlState, DeviceId, Inserted, LogHead,
+    Author, ControlBody, ControlError, ControlRecord, ControlState, DeviceId, Inserted,
+    LOG_HEADS_MAX, LogHead,
 };
 use rhizome_log::{LogId, LogTag};
 use serde_bytes::ByteBuf;
@@ -246,10 +247,21 @@ impl Replica {
         self.logs.iter().filter_map(signed).collect()
     }
 
-    /// The last event held of each log of a device.
+    /// The last event held of each log of a device, as far as a record has room: nobody is to stay
+    /// by beginning too many. Of a log that is not named, what has its place counts all the same,
+    /// and the rest is set aside.
     pub(crate) fn heads_of(&self, device: &DeviceId) -> Vec<LogHead> {
-        let all = self.signed_log_heads();
-        all.into_iter().filter(|head| head.author == *device).collect()
+        let mut heads = self.signed_log_heads();
+        heads.retain(|head| head.author == *device);
+        if heads.len() > LOG_HEADS_MAX {
+            let placed = |head| self.logs.get(&log_of(head)).map_or(0, |state| state.row.placed);
+            let needless =
+                heads.iter().map(|head| (!head.forked && placed(head) >= head.seq, *head));
+            let first = needless.collect::<BTreeSet<_>>().into_iter().take(LOG_HEADS_MAX);
+            heads = first.map(|(_, head)| head).collect();
+            heads.sort_unstable();
+        }
+        heads
     }
 }
 
@@ -282,9 +294,9 @@ pub(crate) fn belongs(state: &ControlState, log: &LogId, seq: u64) -> bool {
 }
 
 fn within(heads: &[LogHead], log: &LogId, seq: u64) -> bool {
-    heads.iter().any(|head| {
-        let id =
-            LogId { author: head.author, tag: LogTag(head.tag), incarnation: head.incarnation };
-        id == *log && seq <= head.seq
-    })
+    heads.iter().any(|head| log_of(head) == *log && seq <= head.seq)
+}
+
+fn log_of(head: &LogHead) -> LogId {
+    LogId { author: head.author, tag: LogTag(head.tag), incarnation: head.incarnation }
 }

@@ -2,8 +2,8 @@
 
 use super::world::World;
 use crate::control::command::{Command, CommandError, RevokeReason};
-use rhizome_identity::ControlError;
 use rhizome_identity::DeviceKind::{CloudPeer, Laptop, Phone};
+use rhizome_identity::{ControlError, LOG_HEADS_MAX};
 
 const LAPTOP: usize = 0;
 
@@ -44,6 +44,25 @@ fn keys_that_open_for_nobody_do_not_protect_who_made_them() {
     world.connect(newcomer, cloud);
     world.settle();
     assert_eq!(world.effective(newcomer), ["begin", "after"], "what was before the lie, too");
+}
+
+#[test]
+fn a_device_with_more_logs_than_a_record_names_is_removed_and_all_of_them_count() {
+    let (mut world, phone, lost, cloud) = four();
+    world.disconnect(phone, cloud);
+    (0..LOG_HEADS_MAX).for_each(|n| world.write(lost, &format!("app {n}"), b"placed"));
+    world.settle();
+    world.disconnect(lost, cloud);
+    world.disconnect(LAPTOP, cloud);
+    world.connect(LAPTOP, lost);
+    (0..9).for_each(|n| world.write(lost, &format!("late {n}"), b"not placed"));
+    world.settle();
+    remove(&mut world, LAPTOP, lost);
+    world.connect(LAPTOP, cloud);
+    let (gone, laptop) = (world.nodes[lost].replica.device(), &world.nodes[LAPTOP].replica);
+    assert!(!laptop.control().committed_state().is_live(&gone));
+    let (effective, quarantined) = (world.effective(LAPTOP).len(), quarantined(&world, LAPTOP));
+    assert_eq!((effective, quarantined), (1 + LOG_HEADS_MAX + 9, 0));
 }
 
 /// Whether everything here has its place and took effect, as far as it counts.
