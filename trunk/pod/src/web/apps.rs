@@ -131,10 +131,10 @@ impl Apps {
     }
 
     /// Sends away those that `leaves` chooses.
-    pub fn revoke(&self, leaves: impl Fn(&Grant) -> bool) -> Result<Vec<Grant>, ApiError> {
+    pub fn revoke(&self, leaves: impl Fn(&Admitted) -> bool) -> Result<Vec<Grant>, ApiError> {
         let mut ended = Vec::new();
         self.0.change(|kept| {
-            let (gone, stay) = kept.apps.drain(..).partition(|one| leaves(&one.grant));
+            let (gone, stay) = kept.apps.drain(..).partition(&leaves);
             kept.apps = stay;
             ended = gone.into_iter().map(|one: Admitted| one.grant).collect();
         })?;
@@ -196,7 +196,7 @@ mod tests {
         let text = std::fs::read_to_string(dir.path().join(Kept::FILE)).unwrap();
         assert!(!text.contains(&token[TOKEN_PREFIX.len()..]));
         assert!(Apps::open(dir.path()).find(&token).is_some(), "after a restart, too");
-        assert_eq!(apps.revoke(|grant| grant.id == first.id).unwrap(), [first]);
+        assert_eq!(apps.revoke(|one| one.grant.id == first.id).unwrap(), [first]);
         assert!(apps.find(&token).is_none());
     }
 

@@ -224,7 +224,7 @@ fn supersede(pod: &Pod, answer: &GrantAnswer) -> Result<(), ApiError> {
     let new = &answer.grant;
     let is_older = |one: &Grant| one.id != new.id && one.app == new.app && one.origin == new.origin;
     if new.origin.is_some() {
-        pod.inner.apps.revoke(is_older)?;
+        pod.inner.apps.revoke(|one| is_older(&one.grant))?;
     }
     Ok(())
 }

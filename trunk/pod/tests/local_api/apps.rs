@@ -12,8 +12,10 @@ use rhizome_api::app::{
     Access, ConnectRequest, GrantAnswer, GrantRequest, InstallRequest, RevokeRequest,
     UninstallRequest,
 };
+use rhizome_api::identity::{CreateRequest, UseRequest};
 use rhizome_api::{
     AppConnect, AppGrant, AppInstall, AppList, AppRevoke, AppUninstall, DeviceKind, Empty,
+    IdentityCreate, IdentityList, IdentityUse,
 };
 use rhizome_channel::{Dialling, LINK_NAME};
 use rhizome_identity::SigningKeys;
@@ -83,6 +85,21 @@ async fn begin(granted: &GrantAnswer, body: &Json) -> TcpStream {
 
 async fn json_of(response: Response<Incoming>) -> Json {
     serde_json::from_slice(&response.into_body().collect().await.unwrap().to_bytes()).unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_identity_lists_and_sends_away_its_own_apps() {
+    let pod = TestPod::new().await;
+    let first = pod.call::<IdentityList>(&Empty {}).await.unwrap().identities.remove(0);
+    let private = grant(&pod, None).await.grant;
+    let work = CreateRequest { name: "work".into(), ..CreateRequest::default() };
+    pod.call::<IdentityCreate>(&work).await.unwrap();
+    assert_eq!(pod.call::<AppList>(&Empty {}).await.unwrap().apps, []);
+    let at_work = grant(&pod, None).await.grant;
+    let which = RevokeRequest { which: private.app.clone() };
+    assert_eq!(pod.call::<AppRevoke>(&which).await.unwrap().ended, [at_work]);
+    pod.call::<IdentityUse>(&UseRequest { id: first.id }).await.unwrap();
+    assert_eq!(pod.call::<AppList>(&Empty {}).await.unwrap().apps, [private]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -64,7 +64,7 @@ pub async fn uninstall(pod: &Pod, request: UninstallRequest) -> Result<Installed
         grant.origin.as_deref().is_some_and(|page| web::is_page_of(page, &gone.name))
     };
     if pod.inner.apps.kept().apps.iter().any(|one| is_its(&one.grant)) {
-        pod.inner.apps.revoke(is_its)?;
+        pod.inner.apps.revoke(|one| is_its(&one.grant))?;
     }
     Ok(gone)
 }
@@ -94,10 +94,17 @@ fn is_origin(text: &str) -> bool {
     host.is_some_and(|host| !host.is_empty() && host.chars().all(plain))
 }
 
-/// Lists the apps that are let in.
-pub async fn list(pod: &Pod) -> Result<ListAnswer, ApiError> {
+/// What the identity in use granted; without one, all that was.
+fn grants(pod: &Pod) -> Vec<Grant> {
+    let identity = pod.current().ok().map(|identity| identity.id().to_string());
     let kept = pod.inner.apps.kept();
-    let apps = kept.apps.iter().map(|one| one.grant.clone()).collect();
+    let its = kept.apps.iter().filter(|one| identity.as_ref().is_none_or(|id| one.identity == *id));
+    its.map(|one| one.grant.clone()).collect()
+}
+
+/// Lists the apps that the identity in use let in.
+pub async fn list(pod: &Pod) -> Result<ListAnswer, ApiError> {
+    let apps = grants(pod);
     let address = pod.inner.web.borrow().map(web::url);
     let installed = block_in_place(|| installed::installed(pod.inner.home.dir()));
     let installed = installed.map_err(|error| ApiError::from_error(Problem::DISK, &error))?;
@@ -105,12 +112,12 @@ pub async fn list(pod: &Pod) -> Result<ListAnswer, ApiError> {
     Ok(ListAnswer { apps, address, installed })
 }
 
-/// Sends an app away.
+/// Sends an app away from the identity in use.
 pub async fn revoke(pod: &Pod, request: RevokeRequest) -> Result<RevokeAnswer, ApiError> {
     let which = request.which;
-    let kept = pod.inner.apps.kept();
-    let of_app = kept.apps.iter().any(|one| one.grant.app == which);
-    let begins = kept.apps.iter().filter(|one| one.grant.id.starts_with(&which)).count();
+    let grants = grants(pod);
+    let of_app = grants.iter().any(|grant| grant.app == which);
+    let begins = grants.iter().filter(|grant| grant.id.starts_with(&which)).count();
     if !of_app && (begins != 1 || which.is_empty()) {
         let message = match begins {
             0 => format!("no app that is let in is called `{which}`"),
@@ -118,10 +125,11 @@ pub async fn revoke(pod: &Pod, request: RevokeRequest) -> Result<RevokeAnswer, A
         };
         return Err(ApiError::new(Problem::UNKNOWN_NAME, message).hint("rhizome app list"));
     }
-    let ended = pod.inner.apps.revoke(|grant| match of_app {
+    let is_meant = |grant: &Grant| match of_app {
         true => grant.app == which,
         false => grant.id.starts_with(&which),
-    })?;
+    };
+    let ended = pod.inner.apps.revoke(|one| is_meant(&one.grant) && grants.contains(&one.grant))?;
     Ok(RevokeAnswer { ended })
 }
 
