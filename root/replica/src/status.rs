@@ -69,6 +69,8 @@ pub struct Status {
     pub tail_witnesses: BTreeSet<DeviceId>,
     /// Whether an event is damaged here that was not shown yet: what follows it waits for a copy.
     pub waits_for_copy: bool,
+    /// The latest time that an event was stamped with, in milliseconds since 1970.
+    pub latest_ms: u64,
 }
 
 impl Replica {
@@ -106,6 +108,7 @@ impl Replica {
                 .collect(),
             control_waiting: control.state().height() - control.committed_state().height(),
             tail_witnesses: self.tail_witnesses(),
+            latest_ms: self.clock.ms(),
             waits_for_copy: self.waits_for_copy
                 || self.lacks_base_record()
                 || self.unread.is_some(),

@@ -117,7 +117,9 @@ fn kit_needed(
             ControlError::SignaturesNeeded { .. } => {
                 "removing one of three or more devices that administer takes two of them"
             }
-            ControlError::Newcomer { .. } => "this device joined less than a day ago",
+            ControlError::Newcomer { .. } => {
+                "this device joined less than a day ago, by the clock that let it in"
+            }
             ControlError::LastAdmin => "no device would be left to administer the identity",
             ControlError::NotAdmin { .. } => no_admin,
             _ => return Err(AskError::Refused(error).into()),

@@ -8,13 +8,15 @@ use crate::identity::rebuild::rebuild_current;
 use crate::local_api::methods::log;
 use crate::local_api::methods::status::counted;
 use crate::pod::Pod;
-use crate::{disk_space, platform};
+use crate::{clock, disk_space, platform};
 use rhizome_api::log::VerifyAnswer;
 use rhizome_api::status::{DoctorAnswer, DoctorRequest, Finding, FindingLevel};
 use rhizome_api::{ApiError, Problem};
 use rhizome_store::STORE_VERSION;
 use std::time::Instant;
 use tokio::task::block_in_place;
+
+const HOUR_MS: u64 = 60 * 60 * 1000;
 
 /// Checks everything; makes the index anew first if asked.
 pub async fn doctor(pod: &Pod, request: DoctorRequest) -> Result<DoctorAnswer, ApiError> {
@@ -32,7 +34,9 @@ pub async fn doctor(pod: &Pod, request: DoctorRequest) -> Result<DoctorAnswer, A
         segments(log::verify(pod).await),
     ];
     if let Some(identity) = &identity {
-        findings.push(indexes(identity).await?);
+        let facts = Facts::of(identity).await?;
+        findings.push(indexes(identity, &facts)?);
+        findings.extend(clocks(facts.status.latest_ms, clock::now_ms()));
     }
     findings.extend(permissions(pod, identity.as_ref().map(|identity| &identity.home)));
     findings.push(disk(pod));
@@ -67,9 +71,8 @@ fn segments(checked: Result<VerifyAnswer, ApiError>) -> Finding {
     }
 }
 
-async fn indexes(identity: &Identity) -> Result<Finding, ApiError> {
+fn indexes(identity: &Identity, facts: &Facts) -> Result<Finding, ApiError> {
     const WHAT: &str = "index";
-    let facts = Facts::of(identity).await?;
     let (mut right, mut wrong) = (0, 0);
     for app in facts.apps() {
         let documents = identity.handle.documents(&app);
@@ -88,6 +91,18 @@ async fn indexes(identity: &Identity) -> Result<Finding, ApiError> {
             "rhizome doctor --rebuild",
         ),
     })
+}
+
+/// Stamps never go back, so a clock that was far ahead once decides until its time has come.
+fn clocks(latest_ms: u64, now_ms: u64) -> Option<Finding> {
+    let hours = latest_ms.saturating_sub(now_ms) / HOUR_MS;
+    let ahead = if hours < 48 { counted(hours, "hour") } else { counted(hours / 24, "day") };
+    let detail = format!(
+        "a change is stamped {ahead} ahead of this clock; until then, of two edits made apart the \
+         later may yield"
+    );
+    let action = "check the clocks of your devices, and now and then rhizome conflict list";
+    (hours > 0).then(|| bad(FindingLevel::Warning, "clocks", detail, action))
 }
 
 /// Files with keys are for their owner alone.
@@ -132,5 +147,18 @@ fn disk(pod: &Pod) -> Finding {
         ),
         Ok(free) => ok(WHAT, format!("{} MiB are free", free >> 20)),
         Err(error) => bad(FindingLevel::Warning, WHAT, error.to_string(), "check the disk"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stamp_far_ahead_is_told_and_the_usual_difference_of_clocks_is_not() {
+        let told = |hours: u64| clocks(hours * HOUR_MS + 999, HOUR_MS).map(|one| one.detail);
+        assert_eq!((told(0), told(1)), (None, None));
+        assert!(told(4).unwrap().contains(" 3 hours ahead"));
+        assert!(told(241).unwrap().contains(" 10 days ahead"));
     }
 }
