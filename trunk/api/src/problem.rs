@@ -97,6 +97,17 @@ problems! {
         "What should be imported is not there, or is something else.";
 }
 
+impl Problem {
+    /// That of a file of this computer which cannot be written: a full disk is one everywhere.
+    #[must_use]
+    pub fn of_unwritten(error: &std::io::Error) -> Self {
+        match error.kind() {
+            std::io::ErrorKind::StorageFull | std::io::ErrorKind::QuotaExceeded => Self::DISK,
+            _ => Self::LOCAL_FILE,
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

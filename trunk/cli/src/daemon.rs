@@ -71,9 +71,9 @@ pub(crate) struct Start {
 /// [`wait_for`] says.
 pub(crate) fn launch(dir: &Path, flags: &[String]) -> Result<Start, ApiError> {
     let failed = |source: std::io::Error| {
-        ApiError::new(Problem::POD_UNREACHABLE, "pod cannot be started")
-            .caused_by(&source)
-            .hint("rhizome run")
+        let message = format!("the pod of {} cannot be started", dir.display());
+        let hint = "see that this folder can be written, or copy it to where it can";
+        ApiError::new(Problem::POD_UNREACHABLE, message).caused_by(&source).hint(hint)
     };
     // Its owner could not use what a pod of somebody else, such as root, writes there.
     if platform::is_others(dir).unwrap_or(false) {

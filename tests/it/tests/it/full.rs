@@ -4,7 +4,9 @@
 //! That a sync that failed is never tried again, and every place where a disk may fail, is shown
 //! below the pod: `root/store/src/segments/tests/faults.rs`.
 
-use crate::support::{Dice, Node, PATIENCE, SmallDisk, World, add_peer, is_long, link, until};
+use crate::support::{
+    Dice, Node, PATIENCE, SmallDisk, World, add_peer, is_long, link, try_link, until,
+};
 use crate::voters::votes;
 use rhizome_api::data::SetRequest;
 use rhizome_api::{ApiError, DataSet, DeviceKind, Durability, Empty, ErrorCode, LogVerify};
@@ -227,4 +229,26 @@ async fn a_host_whose_disk_was_full_serves_again_without_a_restart() {
     disk.free();
     write(&laptop, 400, 1_000).await.unwrap();
     laptop.settle(Durability::Copied).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_device_without_room_for_the_documents_is_told_when_it_joins() {
+    let world = World::new();
+    let place = world.dir().join("small");
+    std::fs::create_dir(&place).unwrap();
+    let disk = match SmallDisk::new(&place, DISK_MIB) {
+        Ok(disk) => Arc::new(disk),
+        Err(why) => return println!("skipped: no disk of our own here: {why}"),
+    };
+    let (mut laptop, mut phone) = (world.node("laptop").await, world.node("phone").await);
+    phone.inhabit(&disk);
+    laptop.start().await;
+    phone.start().await;
+    laptop.create("Ana", DeviceKind::Laptop).await;
+    write(&laptop, 0, 1_000).await.unwrap();
+    disk.fill(1 << 20);
+    let refused = try_link(&laptop, &phone, DeviceKind::Phone).await.unwrap_err();
+    assert_eq!(refused.code, ErrorCode::ResourceExhausted, "{refused:?}");
+    disk.free();
+    phone.hears("notes/0").await;
 }

@@ -29,6 +29,10 @@ use tokio::task::block_in_place;
 /// How long other devices are given to send a part of a file.
 const PART_WAIT: Duration = Duration::from_secs(20);
 
+/// Nobody says that it lacks a file. So each that is waited for in vain halves the time that the
+/// next one is given to begin, down to this: a library may lack thousands.
+const BEGIN_WAIT_MIN: Duration = Duration::from_millis(20);
+
 /// By then other devices are connected, if they are there.
 const FOUND_WITHIN_MS: u64 = 20_000;
 
@@ -52,7 +56,7 @@ pub async fn save(
     }
     std::fs::create_dir_all(&to).map_err(|error| unwritten(&to, &error))?;
     let mut answer = SaveAnswer::default();
-    let mut written = BTreeSet::new();
+    let (mut written, mut begin_wait) = (BTreeSet::new(), PART_WAIT);
     for (path, fields) in documents(&identity, &request)? {
         for reference in references(&path, &fields) {
             // A picture that is shown twice is one file.
@@ -60,7 +64,11 @@ pub async fn save(
             if written.contains(&place) {
                 continue;
             }
-            match write(&identity, &to, &reference).await {
+            let saved = write(&identity, &to, &reference, begin_wait).await;
+            if matches!(saved, Err(Unsaved::Missing(_))) {
+                begin_wait = BEGIN_WAIT_MIN.max(begin_wait / 2);
+            }
+            match saved {
                 Ok(file) => {
                     written.insert(place);
                     let bytes = reference.front.len() as u64 + reference.blob.bytes;
@@ -137,26 +145,34 @@ async fn write(
     identity: &Identity,
     folder: &Path,
     reference: &Reference,
+    begin_wait: Duration,
 ) -> Result<String, Unsaved> {
     let (inside, name) = reference.file.rsplit_once('/').unwrap_or(("", &reference.file));
     let place = folder.join(inside);
     std::fs::create_dir_all(&place)?;
     let mut draft = Draft::begin(&place)?;
     draft.write_all(reference.front.as_bytes())?;
-    fill(identity, &mut draft, &reference.blob).await?;
+    fill(identity, &mut draft, &reference.blob, begin_wait).await?;
     let kept = block_in_place(|| draft.keep(numbered(name).map(|name| place.join(name))))?;
     let name = kept.file_name().unwrap_or_default().to_string_lossy();
     Ok(if inside.is_empty() { name.into_owned() } else { format!("{inside}/{name}") })
 }
 
-async fn fill(identity: &Identity, file: &mut Draft, blob: &BlobRef) -> Result<(), Unsaved> {
+async fn fill(
+    identity: &Identity,
+    file: &mut Draft,
+    blob: &BlobRef,
+    begin_wait: Duration,
+) -> Result<(), Unsaved> {
     let link = Link { cid: blob.link, key: blob.key };
     let mut tree = Tree::new(TreeRef { link, bytes: blob.bytes, depth: blob.depth }, u64::MAX)?;
     // Nobody comes any more who was not found when the pod started.
     let may_come = clock::now_ms().saturating_sub(identity.opened_ms) < FOUND_WITHIN_MS;
     let is_alone = identity.links().is_empty() && !may_come;
-    let patience = if is_alone { Duration::ZERO } else { PART_WAIT };
+    let mut next_wait = begin_wait;
     while !tree.is_done() {
+        let wait = std::mem::replace(&mut next_wait, PART_WAIT);
+        let patience = if is_alone { Duration::ZERO } else { wait };
         let wanted = tree.wanted(PARTS);
         let asked = identity.handle.want(wanted.clone());
         // What did not come by then is missing below.
@@ -179,5 +195,5 @@ async fn fill(identity: &Identity, file: &mut Draft, blob: &BlobRef) -> Result<(
 
 fn unwritten(path: &Path, error: &io::Error) -> ApiError {
     let message = format!("{} cannot be written", path.display());
-    ApiError::new(Problem::LOCAL_FILE, message).caused_by(error)
+    ApiError::new(Problem::of_unwritten(error), message).caused_by(error)
 }

@@ -202,6 +202,11 @@ async fn newcomer(
     if let Err(error) = crate::linking::relink::bring_along(pod, &identity).await {
         tracing::warn!(%error, "what this device wrote before waits");
     }
+    if identity.handle.store.is_full() {
+        let message = "this device is linked, and its disk has no room for the documents";
+        let hint = "make room on the disk: they come by themselves then";
+        return Err(ApiError::new(Problem::DISK, message).hint(hint));
+    }
     let facts = Facts::of(&identity).await?;
     let quarantined = quarantine::summary(&identity, &facts).await?.waiting;
     Ok(JoinAnswer {
@@ -217,7 +222,8 @@ async fn newcomer(
     })
 }
 
-/// Waits until everything a connected device offers is here, or nothing came for too long.
+/// Waits until everything a connected device offers is here, nothing came for too long, or the disk
+/// is full.
 pub async fn first_sync(identity: &Identity, told: &mpsc::Sender<JoinEvent>) {
     let synced = identity.handle.until(|replica| {
         let status = replica.status();
@@ -226,7 +232,7 @@ pub async fn first_sync(identity: &Identity, told: &mpsc::Sender<JoinEvent>) {
     });
     let mut synced = std::pin::pin!(synced);
     let (me, mut since, mut before) = (identity.handle.device, Instant::now(), 0);
-    while since.elapsed() < FIRST_SYNC {
+    while since.elapsed() < FIRST_SYNC && !identity.handle.store.is_full() {
         tokio::select! {
             _ = &mut synced => return,
             () = tokio::time::sleep(PROGRESS) => {}

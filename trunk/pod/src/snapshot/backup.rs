@@ -73,7 +73,7 @@ async fn or_the_last(identity: &Identity, error: ApiError, to: &str) -> ApiError
 fn unwritten(path: &Path, error: &io::Error) -> ApiError {
     let (problem, what) = match error.kind() {
         ErrorKind::AlreadyExists => (Problem::EXISTS, "is there already"),
-        _ => (Problem::LOCAL_FILE, "cannot be written"),
+        _ => (Problem::of_unwritten(error), "cannot be written"),
     };
     ApiError::new(problem, format!("{} {what}", path.display())).caused_by(error)
 }

@@ -11,7 +11,7 @@ pub use client::Client;
 pub use dice::Dice;
 pub use people::{
     add_peer, agree, begin_join, export, household, laptop_and_phone, link, show_code,
-    three_that_order,
+    three_that_order, try_link,
 };
 pub use small_disk::SmallDisk;
 pub use world::{Node, PATIENCE, World, binary, is_long, until};

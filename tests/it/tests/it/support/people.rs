@@ -154,6 +154,15 @@ pub async fn three_that_order(world: &World) -> (Node, Node, Node) {
 
 /// Links `newcomer` to the identity of `trusted`, as two people with two screens would.
 pub async fn link(trusted: &Node, newcomer: &Node, kind: DeviceKind) -> JoinAnswer {
+    try_link(trusted, newcomer, kind).await.unwrap()
+}
+
+/// The same, with what the newcomer is told in the end.
+pub async fn try_link(
+    trusted: &Node,
+    newcomer: &Node,
+    kind: DeviceKind,
+) -> Result<JoinAnswer, ApiError> {
     let (mut shown, code) = show_code(trusted).await.unwrap();
     let mut joining = begin_join(newcomer, code, kind).await.unwrap();
     let digits = loop {
@@ -167,7 +176,7 @@ pub async fn link(trusted: &Node, newcomer: &Node, kind: DeviceKind) -> JoinAnsw
         }
     };
     trusted.ask::<DeviceLinkConfirm>(&LinkConfirmRequest { session, digits }).await;
-    let joined = joining.finish(|_| {}).await.unwrap();
+    let joined = joining.finish(|_| {}).await;
     shown.finish(|_| {}).await.unwrap();
     joined
 }

@@ -200,7 +200,7 @@ fn taken(to: &Path, is_archive: bool) -> ApiError {
 /// A file of the export that the disk does not take.
 pub(super) fn unwritten(path: &Path, error: &io::Error) -> ApiError {
     let message = format!("{} cannot be written", path.display());
-    ApiError::new(Problem::LOCAL_FILE, message).caused_by(error)
+    ApiError::new(Problem::of_unwritten(error), message).caused_by(error)
 }
 
 #[cfg(test)]

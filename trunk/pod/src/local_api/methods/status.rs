@@ -197,10 +197,10 @@ fn waiting(facts: &Facts, started_ms: u64, now_ms: u64) -> Vec<Waiting> {
         add(format!("copying {}", changes(peer.lacking)), &peer.device, action);
     }
     for member in facts.others().filter(|one| facts.fetches_attachments(one)) {
-        let (lacks, action) =
-            (facts.lacks_attachments(&member.id), "nothing: they are on their way");
-        let what = format!("copying {}", attachments(lacks));
-        add(what, &member.id, action.to_owned());
+        let action = wants_room(facts, &member.id);
+        let action = action.unwrap_or_else(|| "nothing: they are on their way".to_owned());
+        let what = format!("copying {}", attachments(facts.lacks_attachments(&member.id)));
+        add(what, &member.id, action);
     }
     if facts.attachments_only_here > 0 {
         let fetches = |one: &&Member| one.kind != DeviceKind::Browser && is_away(facts, one);
@@ -306,7 +306,8 @@ fn state(identity: &Identity, facts: &Facts, answer: &StatusAnswer) -> State {
     }
     if !facts.members.contains_key(&facts.me) {
         let reason = "the record that let this device in is not here: another device brings it";
-        return attention(reason.to_owned(), "rhizome device list");
+        let waits = || attention(reason.to_owned(), "rhizome device list");
+        return low_disk(answer.storage.free_bytes, FREE_BYTES_LOW).unwrap_or_else(waits);
     }
     if facts.locked {
         return State {
