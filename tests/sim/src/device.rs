@@ -219,7 +219,8 @@ impl Device {
             store.compact_mended(&first, mended, wants)
         };
         let mut compacted = write(&mended);
-        if let (Err(CompactError::Damaged { .. }), Some(damage)) = (&compacted, self.survey()) {
+        if let Err(CompactError::Damaged { .. }) = &compacted {
+            let damage = self.damage(&store);
             let gaps = engine.needless_gaps(&self.index, &SimJournal(&store), &damage, &keep);
             mended.gaps.extend(gaps.expect("memory answers"));
             compacted = write(&mended);
@@ -320,6 +321,11 @@ impl Device {
     pub fn survey(&self) -> Option<Repair> {
         let is_busy = self.replica()?.repairing().is_some();
         let store = self.store.as_ref().filter(|_| !is_busy && self.takes_writes())?;
+        Some(self.damage(store))
+    }
+
+    /// What of its store is not whole.
+    fn damage(&self, store: &Store) -> Repair {
         let mut inventory = Inventory::of(&self.index).expect("memory answers");
         let mut mended = BTreeSet::new();
         let visited = store.visit_from(Mark::default(), &mut |place, cid, bytes| {
@@ -331,7 +337,7 @@ impl Device {
             report.damages.iter().map(Damage::gap).filter(|gap| !mended.contains(gap)).collect();
         let lost = inventory.lost(&self.index).expect("memory answers");
         gaps.extend(inventory.cut_off(&lost, &gaps));
-        Some(Repair { lost, gaps })
+        Repair { lost, gaps }
     }
 
     /// All bytes on its disk.

@@ -20,7 +20,7 @@ use rhizome_channel::{
     ADDRESS_STREAM, Called, Channel, KEEPALIVE_STREAM, LINK_NAME, LINK_STREAM, MESSAGE_BYTES_MAX,
     SESSION_STREAM,
 };
-use rhizome_identity::SigningKeys;
+use rhizome_identity::{DeviceId, SigningKeys};
 use rhizome_replica::Message;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -204,22 +204,9 @@ async fn serve(pod: &Pod, identity: &Arc<Identity>, mut wire: Wire<'_>) -> Optio
                     if stream != SESSION_STREAM {
                         continue;
                     }
-                    match Message::from_bytes(&frame) {
-                        Ok(message) => {
-                            let heard = (&message, frame.len());
-                            if !session::takes(pod, identity, device, heard).await {
-                                continue;
-                            }
-                            let said = identity.handle.peer_said(device, connection, message);
-                            if said.await.is_err() {
-                                break;
-                            }
-                        }
-                        Err(error) => {
-                            tracing::warn!(peer = %device.short(), %error, "malformed message");
-                            reason = Some("protocol was broken");
-                            break;
-                        }
+                    if let Err(why) = pass_on(pod, identity, (device, connection), &frame).await {
+                        reason = why;
+                        break;
                     }
                 }
             }
@@ -229,6 +216,23 @@ async fn serve(pod: &Pod, identity: &Arc<Identity>, mut wire: Wire<'_>) -> Optio
     line.ended();
     session::end(identity, device, connection).await;
     reason
+}
+
+/// Hands a message to the identity. An error ends the session, for a reason that may be told.
+async fn pass_on(
+    pod: &Pod,
+    identity: &Arc<Identity>,
+    (device, connection): (DeviceId, u64),
+    frame: &[u8],
+) -> Result<(), Option<&'static str>> {
+    let message = Message::from_bytes(frame).map_err(|error| {
+        tracing::warn!(peer = %device.short(), %error, "malformed message");
+        Some("protocol was broken")
+    })?;
+    if session::takes(pod, identity, device, (&message, frame.len())).await {
+        identity.handle.peer_said(device, connection, message).await.map_err(|_| None)?;
+    }
+    Ok(())
 }
 
 async fn say_all(wire: &mut Wire<'_>, batch: &mut Vec<Message>) -> Option<()> {
