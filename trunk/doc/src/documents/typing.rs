@@ -63,12 +63,12 @@ impl Work<'_, '_> {
             return Ok(Run::NONE);
         }
         run.truncate(many);
-        let merged = !self.stale.contains_key(&path)
-            && match kind {
-                Delivery::Pending(_) => self.pend_typed(&path, &run)?,
-                Delivery::PendingTookEffect { .. } => self.settle_typed(&path, &run)?,
-                _ => self.commit_typed(&path, &run)?,
-            };
+        let is_stale = self.stale.contains_key(&path);
+        let merged = match kind {
+            Delivery::Pending(_) => !is_stale && self.pend_typed(&path, &run)?,
+            Delivery::PendingTookEffect { .. } => !is_stale && self.settle_typed(&path, &run)?,
+            _ => self.commit_typed(&path, &run)?,
+        };
         Ok(Run { len: run.len(), merged })
     }
 
@@ -122,12 +122,16 @@ impl Work<'_, '_> {
 
     fn commit_typed(&mut self, path: &DocPath, run: &[Typed]) -> Result<bool, DocumentError> {
         let before = self.view(path)?;
-        let mut after = before.clone();
-        if before.pending > 0 || !merge(&mut after, run) {
+        let mut after = self.committed(path, &before)?;
+        if !merge(&mut after, run) {
             return Ok(false);
         }
         let after = self.placed(path, after, run);
-        self.store(path, &before, None, &after)?;
+        if before.pending > 0 || self.stale.contains_key(path) {
+            self.move_beneath(Records::from([(path.clone(), after)]));
+        } else {
+            self.store(path, &before, None, &after)?;
+        }
         Ok(true)
     }
 
@@ -249,6 +253,7 @@ mod tests {
             deeds in deeds(),
             settled in 0_usize..16,
             pending in any::<bool>(),
+            apart in 0_u8..3,
         ) {
             let events = events(&deeds);
             let at = |n: usize| Position { g: 1, i: 2 + n as u64 };
@@ -260,8 +265,12 @@ mod tests {
                 };
                 news.extend(events.iter().enumerate().take(settled).map(settle));
             } else {
+                // What one typed, if anybody, waits while those of the others take effect.
+                let is_own = |one: &OpenEvent| one.log == event(apart, 1, 1, &[], Vec::new()).log;
+                let (own, others): (Vec<_>, Vec<_>) = events.into_iter().partition(is_own);
+                news.extend(own.into_iter().map(Delivery::Pending));
                 let commit = |(n, event)| Delivery::Effective { event, at: at(n) };
-                news.extend(events.into_iter().enumerate().map(commit));
+                news.extend(others.into_iter().enumerate().map(commit));
             }
             let (alone, together) = (begun(), begun());
             for one in &news {
