@@ -255,10 +255,9 @@ impl Replica {
         heads.retain(|head| head.author == *device);
         if heads.len() > LOG_HEADS_MAX {
             let placed = |head| self.logs.get(&log_of(head)).map_or(0, |state| state.row.placed);
-            let needless =
-                heads.iter().map(|head| (!head.forked && placed(head) >= head.seq, *head));
-            let first = needless.collect::<BTreeSet<_>>().into_iter().take(LOG_HEADS_MAX);
-            heads = first.map(|(_, head)| head).collect();
+            let ranked = heads.iter().map(|head| (!head.forked, placed(head) >= head.seq, *head));
+            let first = ranked.collect::<BTreeSet<_>>().into_iter().take(LOG_HEADS_MAX);
+            heads = first.map(|(.., head)| head).collect();
             heads.sort_unstable();
         }
         heads

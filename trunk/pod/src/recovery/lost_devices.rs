@@ -63,14 +63,10 @@ pub(super) async fn retire(
     let lost: BTreeSet<DeviceId> = gone.iter().map(|(device, _)| *device).collect();
     let me = identity.handle.device;
     let reform = identity.handle.look(move |replica, _| {
-        let (state, status) = (replica.control().state(), replica.status());
-        // The order waits for changes that only those had who are lost.
-        let mut others = state.devices().filter(|(id, one)| *id != me && one.is_live());
-        let is_stuck = status.applied != status.end
-            && others.all(|(id, one)| lost.contains(&id) || !one.holds_keys());
-        if replica.may_order_without(&lost) && !is_stuck {
+        if replica.may_order_without(&lost) {
             return None;
         }
+        let state = replica.control().state();
         let revoked = lost.into_iter().filter(|device| state.is_live(device) && *device != me);
         Some(ReformPlan { voter: me, revoked: revoked.collect(), reason: RevokeReason::Lost })
     });
