@@ -67,7 +67,7 @@ const hasContainers = spawnSync('unshare', [...CONTAINER, 'true']).status === 0;
 const holds = (folder) => `import('${new URL('../src/disks/lock.js', import.meta.url)}')
   .then(({ lock }) => lock(${JSON.stringify(folder)}))
   .then(() => 'taken', (error) => error.id)
-  .then((said) => setInterval(() => console.log(said), 10));`;
+  .then((said) => setInterval(() => console.log(said), 10))`;
 
 test('containers that share a folder see each other, also where the way to it is long', { skip: !hasContainers }, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), `rhizome-${'long'.repeat(40)}`));
@@ -113,4 +113,11 @@ test('where the lock kept nobody away, whoever comes second writes nothing over 
   const again = await Rhizome.open(folder);
   assert.deepEqual((await notes(again).get()).map(({ id }) => id), ['a', 'b', 'c']);
   await again.close();
+});
+
+test('a program that ends with a folder open leaves nothing in it that cannot be copied', (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'rhizome-'));
+  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  spawnSync(process.execPath, ['-e', `${holds(folder)}.then(() => process.exit())`]);
+  assert.deepEqual(readdirSync(folder), ['lock-1']);
 });

@@ -11,16 +11,23 @@ import { connect, createServer } from 'node:net';
 /** What a name looks like. It comes out of a file, and is a file that is removed. */
 export const BEACON = /^holder-[0-9a-f-]{36}$/;
 
+/** What closes each that is open. A program that ends leaves no socket, which some cannot copy. */
+const OPEN = new Set();
+const closeAll = () => OPEN.forEach((close) => close());
+
 /** Makes one, and returns its `name` and how to `close` it; nothing where that cannot be done. */
 export async function openBeacon(folder) {
   if (process.platform !== 'linux') return undefined;
   const [name, within] = [`holder-${crypto.randomUUID()}`, openSync(folder, 'r')];
   const server = createServer((socket) => socket.destroy()).unref();
   const close = () => {
+    if (!OPEN.delete(close)) return;
     // This removes its file, by the way over the open folder.
     server.close();
     closeSync(within);
   };
+  OPEN.add(close);
+  if (!process.listeners('exit').includes(closeAll)) process.on('exit', closeAll);
   try {
     await once(server.listen({ path: shortPath(within, name), exclusive: true }), 'listening');
     // Whoever could not be accepted has learnt all there is.

@@ -243,7 +243,9 @@ class FileDisk extends Host {
 
   close() {
     for (const name of [...this.#files.keys()]) this.#forget(name);
-    this.#unlock?.();
+    const unlock = this.#unlock;
+    this.#unlock = undefined;
+    unlock?.();
   }
 }
 

@@ -132,14 +132,25 @@ impl Wire<'_> {
         Some(())
     }
 
+    /// Asks whether the other side is there; `None` if it was silent for too long.
+    async fn ping(&mut self) -> Option<()> {
+        if self.heard.elapsed() > SILENT_MAX {
+            return None;
+        }
+        self.socket.send(Packet::Ping(Bytes::new())).await.ok()
+    }
+
+    /// The same, and says that this side is there in a way that a page sees.
+    async fn keep_alive(&mut self) -> Option<()> {
+        self.ping().await?;
+        self.say(KEEPALIVE_STREAM, &[]).await
+    }
+
     /// The next frame; `None` once the other side is gone. May be dropped while it waits.
     async fn hear(&mut self) -> Option<(u8, Vec<u8>)> {
         loop {
             let Ok(packet) = timeout(ASKED, self.socket.recv()).await else {
-                if self.heard.elapsed() > SILENT_MAX {
-                    return None;
-                }
-                self.socket.send(Packet::Ping(Bytes::new())).await.ok()?;
+                self.ping().await?;
                 continue;
             };
             self.heard = Instant::now();
@@ -186,7 +197,7 @@ async fn serve(pod: &Pod, identity: &Arc<Identity>, mut wire: Wire<'_>) -> Optio
                     }
                 }
                 _ = keepalive.tick() => {
-                    if wire.say(KEEPALIVE_STREAM, &[]).await.is_none() {
+                    if wire.keep_alive().await.is_none() {
                         break;
                     }
                 }
