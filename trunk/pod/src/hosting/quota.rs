@@ -6,7 +6,8 @@
 //! while there is room: what is under way may need this host to be ordered, if others are away.
 //!
 //! Once something did not fit nothing new is taken until there is more room, because what follows
-//! in a log needs what was before it.
+//! in a log needs what was before it. The last of the room is kept for events: pictures that fill a
+//! quota are not to keep the notes out.
 
 use crate::disk_space::folder_bytes;
 use crate::home::{IdentityHome, IdentityMeta};
@@ -42,6 +43,17 @@ pub struct Quota {
     full: AtomicBool,
     /// Something did not fit.
     closed: AtomicBool,
+    /// Blocks did not.
+    closed_for_blocks: AtomicBool,
+}
+
+/// What a message brings that is stored.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+enum Load {
+    Blocks,
+    Events,
+    Order,
+    Control,
 }
 
 /// What becomes of a message.
@@ -70,6 +82,7 @@ impl Quota {
             used: AtomicU64::new(used),
             full: AtomicBool::default(),
             closed: AtomicBool::default(),
+            closed_for_blocks: AtomicBool::default(),
         };
         quota.full.store(used > quota.ample(), Ordering::Relaxed);
         quota
@@ -92,17 +105,26 @@ impl Quota {
 
     /// Whether a message of so many bytes is heard.
     pub fn fit(&self, message: &Message, bytes: usize) -> Fit {
-        let beyond = |more: u64| self.bytes.max(self.held).saturating_add(more);
-        let (is_data, limit) = match message {
-            Message::Run { .. } | Message::Blocks { .. } | Message::Offer { .. } => {
-                (true, self.bytes)
-            }
-            Message::Order { .. } => (false, beyond(ORDER_BYTES)),
-            Message::Control { .. } => (false, beyond(CONTROL_BYTES)),
+        let load = match message {
+            Message::Blocks { .. } | Message::Offer { .. } => Load::Blocks,
+            Message::Run { .. } => Load::Events,
+            Message::Order { .. } => Load::Order,
+            Message::Control { .. } => Load::Control,
             _ => return Fit { is_heard: true, is_news: false },
         };
+        self.take(load, bytes)
+    }
+
+    fn take(&self, load: Load, bytes: usize) -> Fit {
+        let beyond = |more: u64| self.bytes.max(self.held).saturating_add(more);
+        let (is_data, limit, closed) = match load {
+            Load::Blocks => (true, self.ample(), &self.closed_for_blocks),
+            Load::Events => (true, self.bytes, &self.closed),
+            Load::Order => (false, beyond(ORDER_BYTES), &self.closed),
+            Load::Control => (false, beyond(CONTROL_BYTES), &self.closed),
+        };
         let with = |used: u64| used.saturating_add(bytes as u64);
-        let is_closed = self.closed.load(Ordering::Relaxed);
+        let is_closed = closed.load(Ordering::Relaxed);
         let mut used = with(self.used.load(Ordering::Relaxed));
         if !is_closed && (used > limit || used > self.ample() && !self.is_full()) {
             used = with(block_in_place(|| folder_bytes(&self.store)));
@@ -111,7 +133,7 @@ impl Quota {
         if is_heard {
             self.used.store(used, Ordering::Relaxed);
         } else {
-            self.closed.store(true, Ordering::Relaxed);
+            closed.store(true, Ordering::Relaxed);
         }
         let is_full = !is_heard || used > self.ample();
         Fit { is_heard, is_news: is_full && !self.full.swap(true, Ordering::Relaxed) }
@@ -126,26 +148,35 @@ mod tests {
     const LAST: Fit = Fit { is_heard: true, is_news: true };
     const REFUSED: Fit = Fit { is_heard: false, is_news: false };
 
-    fn messages() -> [Message; 2] {
-        [Message::Blocks { blocks: Vec::new() }, Message::Control { records: Vec::new() }]
-    }
-
     #[tokio::test(flavor = "multi_thread")]
     async fn what_does_not_fit_closes_the_door_for_data_alone() {
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join("segment"), [0; 400]).unwrap();
         let quota = Quota::new(1_600, 0, dir.path());
         quota.used.store(40_000, Ordering::Relaxed);
-        let [blocks, control] = messages();
-        assert_eq!(quota.fit(&blocks, 1_100), HEARD, "it is measured before anybody is refused");
+        assert_eq!(
+            quota.take(Load::Events, 1_100),
+            HEARD,
+            "it is measured before anybody is refused"
+        );
         std::fs::write(dir.path().join("segment"), [0; 1_500]).unwrap();
-        assert_eq!(quota.fit(&blocks, 50), LAST, "others hear of it while there is room");
-        assert_eq!(quota.fit(&blocks, 20), HEARD);
+        assert_eq!(quota.take(Load::Events, 50), LAST, "others hear of it while there is room");
+        assert_eq!(quota.take(Load::Events, 20), HEARD);
         std::fs::write(dir.path().join("segment"), [0; 1_590]).unwrap();
-        assert_eq!(quota.fit(&blocks, 50), REFUSED);
-        assert_eq!(quota.fit(&blocks, 0), REFUSED);
-        assert_eq!(quota.fit(&control, 10_000), HEARD);
+        assert_eq!(quota.take(Load::Events, 50), REFUSED);
+        assert_eq!(quota.take(Load::Events, 0), REFUSED);
+        assert_eq!(quota.take(Load::Control, 10_000), HEARD);
         assert!(quota.is_full());
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn blocks_leave_the_last_of_the_room_to_events() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join("segment"), [0; 1_450]).unwrap();
+        let quota = Quota::new(1_600, 0, dir.path());
+        assert_eq!(quota.take(Load::Blocks, 100), Fit { is_heard: false, is_news: true });
+        assert_eq!(quota.take(Load::Blocks, 1), REFUSED);
+        assert_eq!(quota.take(Load::Events, 100), HEARD);
     }
 
     #[tokio::test(flavor = "multi_thread")]
@@ -154,9 +185,8 @@ mod tests {
         let segment = std::fs::File::create(dir.path().join("segment")).unwrap();
         segment.set_len(3 * CONTROL_BYTES).unwrap();
         let quota = Quota::new(1 << 20, 3 * CONTROL_BYTES, dir.path());
-        let [blocks, control] = messages();
         assert!(quota.is_full(), "before anything is refused");
-        assert_eq!(quota.fit(&control, 10_000), HEARD);
-        assert_eq!(quota.fit(&blocks, 1), REFUSED);
+        assert_eq!(quota.take(Load::Control, 10_000), HEARD);
+        assert_eq!(quota.take(Load::Events, 1), REFUSED);
     }
 }
