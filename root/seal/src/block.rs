@@ -34,6 +34,11 @@ const HEAD_BYTES: usize = 10;
 /// Below this, a Zstandard frame costs more than it saves.
 const COMPRESSED_BYTES_MIN: usize = 64;
 
+/// Of a large plaintext, so many bytes of each so many are tried first: most large files are
+/// compressed already, and finding that out is most of what importing them takes.
+const SAMPLE_BYTES: usize = 2 << 10;
+const SAMPLED_BYTES: usize = 32 << 10;
+
 /// Largest window a Zstandard frame may ask memory for: that of the largest block.
 const WINDOW_BYTES_MAX: u64 = BLOCK_BYTES_READ_MAX as u64;
 
@@ -201,7 +206,7 @@ fn read_frame(mut frame: Vec<u8>, bytes_max: usize) -> Result<Vec<u8>, OpenBlock
 
 /// The Zstandard frame of `plaintext`, if that is shorter once padded.
 fn compress(plaintext: &[u8]) -> Option<Vec<u8>> {
-    if plaintext.len() < COMPRESSED_BYTES_MIN || crate::UNSEALED {
+    if plaintext.len() < COMPRESSED_BYTES_MIN || crate::UNSEALED || !may_shrink(plaintext) {
         return None;
     }
     let compressed = compress_to_vec(plaintext, CompressionLevel::Fastest);
@@ -209,6 +214,16 @@ fn compress(plaintext: &[u8]) -> Option<Vec<u8>> {
     // Whoever seals a block may drop the original, so what does not come back is not used.
     let whole = || decompress(&compressed, plaintext.len()).is_some_and(|plain| plain == plaintext);
     (helps && whole()).then_some(compressed)
+}
+
+/// Whether it is worth trying to compress all of `plaintext`.
+fn may_shrink(plaintext: &[u8]) -> bool {
+    if plaintext.len() < 2 * SAMPLED_BYTES {
+        return true;
+    }
+    let samples = plaintext.chunks_exact(SAMPLED_BYTES).map(|part| &part[..SAMPLE_BYTES]);
+    let sample = samples.collect::<Vec<_>>().concat();
+    compress_to_vec(&sample[..], CompressionLevel::Fastest).len() < sample.len()
 }
 
 /// The contents of one Zstandard frame, which must be exactly `plain_bytes` long.

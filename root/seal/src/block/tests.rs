@@ -39,6 +39,14 @@ fn frame(head: [u8; 2], plain: u32, contents: u32, rest: &[u8], size: usize) -> 
     frame
 }
 
+#[test]
+fn a_large_plaintext_is_compressed_unless_a_sample_of_it_does_not_shrink() {
+    let (noise, sparse) = (bytes_of(256 << 10, 1), bytes_of(64 << 10, 20));
+    assert!(!may_shrink(&noise));
+    let mixed = [&noise[..], &sparse].concat();
+    assert!(seal_block(&secret(), &mixed).bytes.len() < mixed.len());
+}
+
 proptest! {
     #[test]
     fn what_is_sealed_opens(length in 0..5_000_usize, sparse in 1..40_usize) {
