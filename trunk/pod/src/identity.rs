@@ -36,6 +36,7 @@ pub mod shared_index;
 
 pub use open::{OpenIdentityError, open};
 
+use crate::documents::attachments::Patience;
 use crate::documents::linearizable_read::Latest;
 use crate::home::IdentityHome;
 use crate::hosting::quota::Quota;
@@ -99,6 +100,8 @@ pub struct Identity {
     pub facts_cache: FactsCache,
     /// The events that reads took which must know everything.
     pub latest: Latest,
+    /// How long a file is waited for that is not here.
+    pub patience: Patience,
     /// Locks the folder for as long as the identity is open.
     pub folder: StoreFolder,
 }

@@ -3,13 +3,17 @@
 //! What is not on this device is asked of the others. A file never takes the place of another, and
 //! its name, which came from wherever it was imported, leads nowhere else.
 
+mod patience;
 mod references;
+
+pub use patience::Patience;
 
 use crate::api_error;
 use crate::atomic_file::Draft;
 use crate::clock;
 use crate::identity::Identity;
 use crate::pod::Pod;
+use patience::PART_WAIT;
 use references::{Reference, numbered, references};
 use rhizome_api::file::{SaveAnswer, SaveEvent, SaveRequest};
 use rhizome_api::import::Item;
@@ -22,16 +26,9 @@ use rhizome_seal::open_block;
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 use tokio::task::block_in_place;
-
-/// How long other devices are given to send a part of a file.
-const PART_WAIT: Duration = Duration::from_secs(20);
-
-/// Nobody says that it lacks a file. So each that is waited for in vain halves the time that the
-/// next one is given to begin, down to this: a library may lack thousands.
-const BEGIN_WAIT_MIN: Duration = Duration::from_millis(20);
 
 /// By then other devices are connected, if they are there.
 const FOUND_WITHIN_MS: u64 = 20_000;
@@ -56,7 +53,7 @@ pub async fn save(
     }
     std::fs::create_dir_all(&to).map_err(|error| unwritten(&to, &error))?;
     let mut answer = SaveAnswer::default();
-    let (mut written, mut begin_wait) = (BTreeSet::new(), PART_WAIT);
+    let mut written = BTreeSet::new();
     for (path, fields) in documents(&identity, &request)? {
         for reference in references(&path, &fields) {
             // A picture that is shown twice is one file.
@@ -64,11 +61,7 @@ pub async fn save(
             if written.contains(&place) {
                 continue;
             }
-            let saved = write(&identity, &to, &reference, begin_wait).await;
-            if matches!(saved, Err(Unsaved::Missing(_))) {
-                begin_wait = BEGIN_WAIT_MIN.max(begin_wait / 2);
-            }
-            match saved {
+            match write(&identity, &to, &reference).await {
                 Ok(file) => {
                     written.insert(place);
                     let bytes = reference.front.len() as u64 + reference.blob.bytes;
@@ -145,31 +138,25 @@ async fn write(
     identity: &Identity,
     folder: &Path,
     reference: &Reference,
-    begin_wait: Duration,
 ) -> Result<String, Unsaved> {
     let (inside, name) = reference.file.rsplit_once('/').unwrap_or(("", &reference.file));
     let place = folder.join(inside);
     std::fs::create_dir_all(&place)?;
     let mut draft = Draft::begin(&place)?;
     draft.write_all(reference.front.as_bytes())?;
-    fill(identity, &mut draft, &reference.blob, begin_wait).await?;
+    fill(identity, &mut draft, &reference.blob).await?;
     let kept = block_in_place(|| draft.keep(numbered(name).map(|name| place.join(name))))?;
     let name = kept.file_name().unwrap_or_default().to_string_lossy();
     Ok(if inside.is_empty() { name.into_owned() } else { format!("{inside}/{name}") })
 }
 
-async fn fill(
-    identity: &Identity,
-    file: &mut Draft,
-    blob: &BlobRef,
-    begin_wait: Duration,
-) -> Result<(), Unsaved> {
+async fn fill(identity: &Identity, file: &mut Draft, blob: &BlobRef) -> Result<(), Unsaved> {
     let link = Link { cid: blob.link, key: blob.key };
     let mut tree = Tree::new(TreeRef { link, bytes: blob.bytes, depth: blob.depth }, u64::MAX)?;
     // Nobody comes any more who was not found when the pod started.
     let may_come = clock::now_ms().saturating_sub(identity.opened_ms) < FOUND_WITHIN_MS;
     let is_alone = identity.links().is_empty() && !may_come;
-    let mut next_wait = begin_wait;
+    let mut next_wait = identity.patience.wait(Instant::now());
     while !tree.is_done() {
         let wait = std::mem::replace(&mut next_wait, PART_WAIT);
         let patience = if is_alone { Duration::ZERO } else { wait };
@@ -179,6 +166,9 @@ async fn fill(
         let _ = tokio::time::timeout(patience, asked).await;
         for cid in wanted {
             let Ok(Some(block)) = identity.handle.block(cid).await else {
+                if !is_alone {
+                    identity.patience.missed(Instant::now());
+                }
                 let reason = "no device that is connected has all of its file";
                 return Err(Unsaved::Missing(reason.to_owned()));
             };

@@ -1,6 +1,7 @@
 //! Opening one identity: its store, its index, the replay of what the index lacks, its actor.
 
 use crate::clock;
+use crate::documents::attachments::Patience;
 use crate::documents::linearizable_read::Latest;
 use crate::home::{HomeError, IdentityHome, IdentityMeta};
 use crate::hosting::quota::Quota;
@@ -167,6 +168,7 @@ fn open_over(
         order: crate::order::Slot::default(),
         facts_cache: FactsCache::default(),
         latest: Latest::default(),
+        patience: Patience::default(),
         folder,
     });
     crate::listeners::durability::start(&open);
