@@ -54,7 +54,8 @@ impl Replica {
         }
     }
 
-    /// Sends a peer those records that lost and that entries it is about to get name.
+    /// Sends a peer those records that lost and that entries it is about to get name, with those
+    /// that they follow: without its parent a record proves nothing, and is not kept.
     pub(crate) fn send_lost(
         &self,
         access: &Access<'_, '_>,
@@ -69,18 +70,24 @@ impl Replica {
             EntryBody::Control { record } => self.height_of(&record).is_none().then_some(record),
             EntryBody::Range { .. } => None,
         };
-        let named: BTreeSet<Cid> = entries.iter().filter_map(named).collect();
+        let mut named: BTreeSet<Cid> = entries.iter().filter_map(named).collect();
         if named.is_empty() {
             return Ok(());
         }
-        let mut records = Vec::new();
+        let mut all = Vec::new();
         access.index.scan_prefix(&[space::CONTROL], &mut |_, bytes| {
-            let record = ControlRecord::from_bytes(bytes).ok();
-            if record.is_some_and(|record| named.contains(&record.cid())) {
-                records.push(ByteBuf::from(bytes.to_vec()));
-            }
+            all.extend(ControlRecord::from_bytes(bytes).ok());
             ControlFlow::Continue(())
         })?;
+        // They lie by their height, so each comes here before its parent.
+        let mut records = Vec::new();
+        for record in all.iter().rev() {
+            if named.contains(&record.cid()) {
+                named.extend(Some(record.prev()).filter(|prev| self.height_of(prev).is_none()));
+                records.push(ByteBuf::from(record.to_bytes()));
+            }
+        }
+        records.reverse();
         effects.extend(in_messages(records).map(|message| Effect::Send(device, message)));
         Ok(())
     }
