@@ -119,11 +119,9 @@ fn free_port() -> SocketAddr {
     let begin = u16::from_le_bytes(dice) % (PORTS.end - PORTS.start);
     let _ = PORT.compare_exchange(0, PORTS.start + begin, Ordering::SeqCst, Ordering::SeqCst);
     loop {
-        let port = PORT.fetch_add(1, Ordering::SeqCst);
-        if port >= PORTS.end {
-            PORT.store(PORTS.start, Ordering::SeqCst);
-            continue;
-        }
+        // In one step: two tests that begin anew at once must not get the same.
+        let next = |port| Some(if port + 1 < PORTS.end { port + 1 } else { PORTS.start });
+        let port = PORT.fetch_update(Ordering::SeqCst, Ordering::SeqCst, next).unwrap();
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         if UdpSocket::bind(address).is_ok() {
             return address;
