@@ -253,12 +253,17 @@ impl Replica {
     pub(crate) fn heads_of(&self, device: &DeviceId) -> Vec<LogHead> {
         let mut heads = self.signed_log_heads();
         heads.retain(|head| head.author == *device);
-        if heads.len() > LOG_HEADS_MAX {
-            let placed = |head| self.logs.get(&log_of(head)).map_or(0, |state| state.row.placed);
-            let ranked = heads.iter().map(|head| (!head.forked, placed(head) >= head.seq, *head));
-            let first = ranked.collect::<BTreeSet<_>>().into_iter().take(LOG_HEADS_MAX);
-            heads = first.map(|(.., head)| head).collect();
-            heads.sort_unstable();
+        let placed = |head: &LogHead| self.logs.get(&log_of(head)).map_or(0, |one| one.row.placed);
+        // Room is made by those with all their events placed, then by others, last by forked ones.
+        let needless: [&dyn Fn(&LogHead) -> bool; 3] =
+            [&|head| !head.forked && placed(head) >= head.seq, &|head| !head.forked, &|_| true];
+        for is_needless in needless {
+            let mut surplus = heads.len().saturating_sub(LOG_HEADS_MAX);
+            heads.retain(|head| {
+                let goes = surplus > 0 && is_needless(head);
+                surplus -= usize::from(goes);
+                !goes
+            });
         }
         heads
     }

@@ -11,7 +11,6 @@ use crate::replica::Replica;
 use crate::rows;
 use rhizome_block::Cid;
 use rhizome_identity::{DeviceId, DeviceKind};
-use std::collections::BTreeMap;
 
 /// So many sets may be offered and not acknowledged, however large they are.
 const SETS_AT_ONCE: usize = 4;
@@ -29,13 +28,13 @@ pub(crate) struct Offers {
     /// Sets that it may lack; the last is next.
     waiting: Vec<Cid>,
     /// Those that it was offered and has not acknowledged, and how many blocks each has.
-    open: BTreeMap<Cid, usize>,
+    open: Vec<(Cid, usize)>,
 }
 
 impl Offers {
     fn has_room_for(&self, blocks: usize) -> bool {
         self.open.len() < SETS_AT_ONCE
-            || self.open.values().sum::<usize>() + blocks <= BLOCKS_AT_ONCE
+            || self.open.iter().map(|(_, blocks)| blocks).sum::<usize>() + blocks <= BLOCKS_AT_ONCE
     }
 }
 
@@ -72,10 +71,10 @@ impl Replica {
         let Some(peer) = peer.filter(|peer| peer.greeted) else { return Ok(()) };
         let wants_all = kind == Some(DeviceKind::CloudPeer);
         let (offers, kept) = (&mut peer.offers, &peer.kept);
-        offers.open.retain(|cid, _| !kept.contains(cid));
+        offers.open.retain(|(cid, _)| !kept.contains(cid));
         offers.waiting.extend(sets.iter().filter(|cid| !kept.contains(cid)));
         while let Some(cid) = offers.waiting.pop() {
-            if kept.contains(&cid) || offers.open.contains_key(&cid) {
+            if kept.contains(&cid) || offers.open.iter().any(|(open, _)| *open == cid) {
                 continue;
             }
             let Some(bytes) = access.index.get(&rows::pin_key(&cid))? else { continue };
@@ -86,7 +85,7 @@ impl Replica {
                 offers.waiting.push(cid);
                 break;
             }
-            offers.open.insert(cid, blocks);
+            offers.open.push((cid, blocks));
             effects.push(Effect::Send(device, Message::Offer { manifest: bytes.into() }));
         }
         Ok(())
@@ -102,11 +101,11 @@ impl Replica {
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
         let Some(peer) = self.peers.get_mut(&device) else { return Ok(()) };
-        for cid in peer.offers.open.keys().copied().collect::<Vec<Cid>>() {
+        for (cid, blocks) in std::mem::take(&mut peer.offers.open) {
             let row = access.index.get(&rows::pin_key(&cid))?;
             let list = row.and_then(|bytes| Manifest::of_row(&bytes));
-            if list.is_none_or(|list| list.blocks.iter().any(|block| lacking.contains(block))) {
-                peer.offers.open.remove(&cid);
+            if list.is_some_and(|list| !list.blocks.iter().any(|block| lacking.contains(block))) {
+                peer.offers.open.push((cid, blocks));
             }
         }
         self.offer(access, device, &[], effects)
