@@ -119,10 +119,13 @@ impl Replica {
             return bodies;
         }
         let committed = self.control.committed_state().height().max(self.order.proposed_control);
+        // What leads to a reform is placed in one go: whoever begins that generation at that place
+        // gives these records the same places, and no filler comes between them.
+        let governs = self.governing().and(self.newest_reform()).map_or(0, ControlRecord::height);
         for record in self.control.chain_from(committed + 1) {
             bodies.push(EntryBody::Control { record: record.cid() });
             self.order.proposed_control = record.height();
-            if changes_voters(record) {
+            if changes_voters(record) && record.height() >= governs {
                 self.order.closing = true;
                 return bodies;
             }

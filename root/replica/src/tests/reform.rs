@@ -250,6 +250,29 @@ fn a_voter_that_both_reforms_name_signs_no_place_twice() {
 }
 
 #[test]
+fn records_that_two_reforms_follow_have_the_same_places_whoever_places_them() {
+    let (mut world, phone, cloud) = three();
+    let tablet = world.link(LAPTOP, Phone);
+    meet(&mut world, &[LAPTOP, phone, tablet, cloud]);
+    part(&mut world, &[LAPTOP, phone, tablet, cloud]);
+    // Two reforms name a voter that never places them.
+    for _ in 0..2 {
+        world.reform(LAPTOP, cloud, &[]);
+    }
+    meet(&mut world, &[LAPTOP, phone, tablet]);
+    part(&mut world, &[LAPTOP, phone, tablet]);
+    // The phone hears at once all that the tablet places, and keeps none of it when it goes back.
+    world.reform_by_kit(tablet, tablet, &[]);
+    world.write(tablet, "notes", b"lost");
+    world.connect(phone, tablet);
+    world.reform_by_kit(LAPTOP, phone, &[cloud]);
+    part(&mut world, &[phone, tablet]);
+    meet(&mut world, &[LAPTOP, phone]);
+    meet(&mut world, &[LAPTOP, phone, tablet]);
+    agree(&world, &[LAPTOP, phone, tablet], &["begin", "lost"]);
+}
+
+#[test]
 fn others_follow_a_voter_that_passes_more_void_places_than_a_message_usually_holds() {
     let (mut world, phone, cloud) = three();
     part(&mut world, &[LAPTOP, phone, cloud]);
