@@ -3,6 +3,9 @@
 
 const WRITES = new Set(['data.set', 'data.update', 'data.delete', 'data.batch']);
 
+/** Goes along with writes that wait: one that stamps the time is read before and after. */
+const READ = 'data.get';
+
 /** Those in which writes wait. */
 const UNFLUSHED = new Set();
 
@@ -29,9 +32,10 @@ export class GroupCommit {
     this.#answer = answer;
   }
 
-  /** A write waits for others; anything else is answered at once, behind them. */
+  /** A write waits for others, and a document that is read behind it; anything else is answered at once, behind them. */
   ask(asked) {
-    const waits = WRITES.has(asked.method) && typeof asked.request === 'string' && !isExiting;
+    const joins = WRITES.has(asked.method) || (asked.method === READ && this.#waiting.length > 0);
+    const waits = joins && typeof asked.request === 'string' && !isExiting;
     if (!waits) this.flush();
     const answer = new Promise((resolve, reject) => this.#waiting.push({ asked, resolve, reject }));
     if (!waits) {

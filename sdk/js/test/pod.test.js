@@ -237,6 +237,21 @@ test('writes that do not wait for each other share one wait for the disk', async
   assert.equal(await db.collection('notes').where('n', '==', 4).count(), 64);
 });
 
+test('so do writes whose documents are read before and after, as for a server timestamp', async (t) => {
+  const disk = new MemoryDisk();
+  const pod = await Pod.open(disk);
+  t.after(() => pod.close());
+  const db = new Rhizome(pod).connect('org.example.test');
+  const sync = t.mock.method(disk, 'sync');
+  const writer = async (_, n) => {
+    const note = db.doc(`notes/${n}`);
+    const [before, , after] = await Promise.all([note.get(), note.set({ n }), note.get()]);
+    assert.deepEqual([before?.data, after.data], [undefined, { n }]);
+  };
+  await Promise.all(Array.from({ length: 64 }, writer));
+  assert.equal(sync.mock.callCount(), 1);
+});
+
 test('a write that nobody waits for is found by whatever comes next', async (t) => {
   const disk = new MemoryDisk();
   const rhizome = new Rhizome(await Pod.open(disk));

@@ -2,11 +2,14 @@
 //!
 //! Each stays an event of its own, which is checked and refused by itself. What a write is checked
 //! against must be what those before it left, so a group ends before a document comes again.
+//! Reading one document ends no group: it is answered at once, or behind the append that writes it.
 
 use crate::answers::{envelope, parsed, refusal};
 use crate::replica::{Clock, Replica};
 use crate::writing::Checked;
-use rhizome_api::data::{BatchRequest, DeleteRequest, SetRequest, UpdateRequest, WriteAnswer};
+use rhizome_api::data::{
+    BatchRequest, DeleteRequest, GetRequest, SetRequest, UpdateRequest, WriteAnswer,
+};
 use rhizome_api::{self as api, ApiError, Method};
 use rhizome_doc::{Batch, Documents};
 use rhizome_schema::DocPath;
@@ -68,16 +71,25 @@ impl BlindWrite {
 
 /// Writes that were checked and wait for their append.
 #[derive(Default)]
-struct Group {
+struct Group<'a> {
     writes: Vec<Checked>,
     /// For each, which of the answers is its own, and how that is told.
     askers: Vec<(usize, Tell)>,
+    /// Requests for documents that it writes, each with which of the answers is its own.
+    readers: Vec<(usize, &'a str)>,
     /// Of whichever app: that two have a document of one name is too rare to tell them apart.
     paths: BTreeSet<DocPath>,
     bytes: usize,
 }
 
-impl Group {
+impl Group<'_> {
+    /// Whether it writes the document that a request of `data.get` asks for.
+    fn changes(&self, request: &str) -> bool {
+        let path = |asked: GetRequest| rhizome_request::document(&asked.path);
+        let is_written = |path: DocPath| self.paths.contains(&path);
+        !self.paths.is_empty() && parsed(request).and_then(path).is_ok_and(is_written)
+    }
+
     fn takes(&self, write: &BlindWrite) -> bool {
         let has_room = self.writes.len() < WRITES_MAX && self.bytes < GROUP_BYTES_MAX;
         has_room && !write.paths().any(|path| self.paths.contains(path))
@@ -109,6 +121,10 @@ impl Replica {
                         Err(error) => answers[at] = refusal(method, error),
                     }
                 }
+                Ok(None) if method == api::DataGet::NAME => match group.changes(request) {
+                    true => group.readers.push((at, request)),
+                    false => answers[at] = self.answer(clock, method, request),
+                },
                 Ok(None) => {
                     self.commit(clock, &mut group, &mut answers);
                     answers[at] = self.answer(clock, method, request);
@@ -121,10 +137,13 @@ impl Replica {
     }
 
     /// Writes a group, which is empty then.
-    fn commit(&mut self, clock: &mut Clock<'_>, group: &mut Group, answers: &mut [String]) {
-        let Group { writes, askers, .. } = std::mem::take(group);
+    fn commit(&mut self, clock: &mut Clock<'_>, group: &mut Group<'_>, answers: &mut [String]) {
+        let Group { writes, askers, readers, .. } = std::mem::take(group);
         for ((at, tell), outcome) in askers.into_iter().zip(self.write_all(clock, writes)) {
             answers[at] = tell(outcome);
+        }
+        for (at, request) in readers {
+            answers[at] = self.answer(clock, api::DataGet::NAME, request);
         }
     }
 }

@@ -97,6 +97,26 @@ fn writes_at_once_share_a_sync_and_are_there_after_the_power_was_cut() {
     }
 }
 
+fn getting(path: &str) -> (&'static str, Json) {
+    ("data.get", json!({ "path": path }))
+}
+
+#[test]
+fn writes_share_a_sync_though_their_documents_are_read_before_and_after() {
+    let mut host = Host::new();
+    let disk = Arc::new(FaultDisk::new(Arc::new(host.disk.clone())));
+    let mut replica = host.open_on(Arc::clone(&disk) as Arc<dyn Disk>);
+    let before = disk.faults().syncs;
+    let around = |path: String| [getting(&path), setting(&path, &path), getting(&path)];
+    let requests: Vec<_> = (0..100).flat_map(|n| around(format!("notes/{n}"))).collect();
+    let told = host.ask_all(&mut replica, &requests);
+    assert_eq!(disk.faults().syncs - before, 1);
+    for (n, told) in told.chunks(3).enumerate() {
+        assert_eq!(told[0]["error"]["code"], "not-found");
+        assert_eq!(told[2]["data"]["document"]["fields"]["title"], format!("notes/{n}"));
+    }
+}
+
 #[test]
 fn requests_at_once_are_answered_as_they_are_one_after_the_other() {
     let rename = |path: &str| ("data.update", json!({ "path": path, "fields": { "title": "b" } }));
@@ -105,7 +125,10 @@ fn requests_at_once_are_answered_as_they_are_one_after_the_other() {
         setting("notes/1", "a"),
         setting("notes", "no document"),
         setting("notes/2", "a"),
+        getting("notes/1"),
         rename("notes/1"),
+        getting("notes/1"),
+        getting("notes/2"),
         setting("notes/3", "a"),
         ("data.query", json!({ "collection": "notes" })),
         ("data.delete", json!({ "path": "notes/2" })),
@@ -116,7 +139,8 @@ fn requests_at_once_are_answered_as_they_are_one_after_the_other() {
     let gist = |told: &Json| {
         let found = told["data"]["documents"].as_array().into_iter().flatten();
         let found: Vec<_> = found.map(|doc| &doc["fields"]).collect();
-        json!([told["error"]["code"], told["data"]["paths"], found])
+        let one = &told["data"]["document"]["fields"];
+        json!([told["error"]["code"], told["data"]["paths"], found, one])
     };
     let (mut one, mut other) = (Host::new(), Host::new());
     let (mut together, mut apart) = (one.open(), other.open());
