@@ -106,6 +106,14 @@ impl Fetch {
 }
 
 impl Replica {
+    /// How many blocks are still to come of the sets that are on their way here. One that several
+    /// peers were asked for counts for each.
+    #[must_use]
+    pub fn blocks_awaited(&self) -> usize {
+        let asked = |fetch: &Fetch| fetch.asked.values().map(BTreeSet::len).sum::<usize>();
+        self.fetching.values().map(|fetch| fetch.missing.len() + asked(fetch)).sum()
+    }
+
     /// Keeps a set made on this device.
     pub(crate) fn pin(
         &mut self,

@@ -143,6 +143,13 @@ pub enum RestoreEvent {
         /// How many changes it has that are not here; 0 while it has not said so.
         changes: u64,
     },
+    /// The documents are back, and their attachments arrive from the peer.
+    Attachments {
+        /// How many are here, or have begun to come.
+        here: u64,
+        /// How many the documents refer to.
+        total: u64,
+    },
 }
 
 /// How far it is.
@@ -173,7 +180,7 @@ pub struct RestoreAnswer {
     pub device: Option<Device>,
     /// How many documents came back.
     pub documents: u64,
-    /// How many attachments the backup lacks, or has only damaged.
+    /// How many attachments did not come: the copy lacks them, or has them only damaged.
     #[serde(default, skip_serializing_if = "crate::log::is_zero")]
     pub attachments_missing: u64,
     /// Whether the file is cut off or damaged. Its documents are whole: they lie there twice.

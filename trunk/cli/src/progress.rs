@@ -41,6 +41,14 @@ impl Progress {
         self.bar.set_message(size.unwrap_or_default());
     }
 
+    /// Goes on with counting something else.
+    pub(crate) fn turn_to(&self, what: &'static str) {
+        if self.bar.prefix() != what {
+            self.bar.set_prefix(what);
+            self.bar.reset();
+        }
+    }
+
     /// Writes something above the bar.
     pub(crate) fn aside(&self, write: impl FnOnce()) {
         self.bar.suspend(write);

@@ -13,9 +13,11 @@
 //! - `copies`: what copies say of the identity, and what they say together
 //! - `checkpoint`: reading the documents of one
 //! - `catch_up`: fetching what came after it
+//! - `attachments`: waiting for those that a host sends
 //! - `lost_devices`: who belongs to the identity afterwards
 //! - `host_side`: a cloud peer that is asked
 
+mod attachments;
 mod catch_up;
 mod checkpoint;
 mod copies;

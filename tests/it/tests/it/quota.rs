@@ -1,11 +1,14 @@
 //! A host without room for more leaves the order to devices that hold what is to be ordered.
 
-use crate::support::{Node, PATIENCE, World, add_peer, agree, household, three_that_order, until};
+use crate::support::{
+    Node, PATIENCE, World, add_peer, agree, household, random, three_that_order, until,
+};
 use rhizome_api::admin::{InviteRequest, QuotaRequest};
+use rhizome_api::import::ApplyRequest;
 use rhizome_api::recovery::RestoreRequest;
 use rhizome_api::{
-    AlarmList, Durability, Empty, InviteCreate, RecoveryKit, RecoveryRestore, TenantList,
-    TenantQuota,
+    AlarmList, Durability, Empty, ImportApply, InviteCreate, RecoveryKit, RecoveryRestore,
+    TenantList, TenantQuota,
 };
 use serde_json::json;
 
@@ -94,6 +97,39 @@ async fn a_restore_from_a_full_host_says_what_it_lacks_and_can_go_on_without() {
     assert_eq!(restored.retired, ["laptop"]);
     assert_eq!(fresh.get("notes/before").await.unwrap()["n"], 0);
     fresh.commit("notes/new", json!({ "n": 2 })).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restore_waits_for_attachments_and_counts_those_that_the_host_had_no_room_for() {
+    let world = World::new();
+    let (mut laptop, fresh, cloud) = household(&world).await;
+    add_peer(&laptop, &cloud).await;
+    laptop.ordered_by(&["cloud"]).await;
+    let words = laptop.ask::<RecoveryKit>(&Empty {}).await.words;
+    limit(&cloud, 1 << 20).await;
+    for (name, parts) in [("small", 1), ("large", 100)] {
+        let notes = world.dir().join(name);
+        std::fs::create_dir(&notes).unwrap();
+        let picture: Vec<u8> = (0..parts).flat_map(|_| random::<20_000>()).collect();
+        std::fs::write(notes.join(format!("{name}.md")), "![](picture.png)").unwrap();
+        std::fs::write(notes.join("picture.png"), picture).unwrap();
+        let request = ApplyRequest { path: notes.display().to_string(), ..ApplyRequest::default() };
+        laptop.stream::<ImportApply>(&request).await.finish(|_| {}).await.unwrap();
+        laptop.settle(Durability::Committed).await;
+        is_whole(&laptop, "cloud").await;
+    }
+    laptop.kill();
+
+    let request = RestoreRequest {
+        words,
+        peer: Some(cloud.ask::<InviteCreate>(&InviteRequest::default()).await.url),
+        retire: vec!["laptop".into()],
+        incomplete: true,
+        ..RestoreRequest::default()
+    };
+    let restored = fresh.stream::<RecoveryRestore>(&request).await.finish(|_| {}).await.unwrap();
+    let storage = fresh.status().await.storage;
+    assert_eq!((restored.attachments_missing, storage.attachments), (1, 1));
 }
 
 /// One of three is off, so that nothing would be confirmed without the host.

@@ -268,6 +268,10 @@ async fn run_restore(
             Next::Event(RestoreEvent::Progress(now)) => {
                 progress.set(now.documents, now.documents_total, now.bytes);
             }
+            Next::Event(RestoreEvent::Attachments { here, total }) => {
+                progress.turn_to("attachments");
+                progress.set(here, Some(total), 0);
+            }
             Next::Event(RestoreEvent::Waiting { device, changes }) => {
                 let said = render::recovery::waiting(&device, changes);
                 progress.aside(|| context.say(&said));

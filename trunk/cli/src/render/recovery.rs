@@ -120,7 +120,7 @@ pub(crate) fn restored(answer: &RestoreAnswer, dry_run: bool, look: &Look) -> St
     if answer.attachments_missing > 0 {
         let lost = counted(answer.attachments_missing, "attachment", "attachments");
         let cross = look.paint(Tone::Bad, "✘");
-        out += &format!("{cross} The backup has no good copy of {lost}.\n");
+        out += &format!("{cross} {lost} did not come back: missing or damaged in the copy.\n");
     }
     if let Some(newest) = answer.newest_ms {
         out += &format!("  The newest change is of {}.\n", moment(newest));

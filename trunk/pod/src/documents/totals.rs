@@ -69,6 +69,12 @@ impl Totals {
         Ok(totals)
     }
 
+    /// How many attachments the documents refer to.
+    #[must_use]
+    pub fn attachments(&self) -> u64 {
+        self.attachments.len() as u64
+    }
+
     /// How many attachments are not on this device.
     #[must_use]
     pub fn missing(&self, index: &dyn Index) -> u64 {

@@ -2,6 +2,7 @@
 //!
 //! What was fetched is durable, so an interrupted restore goes on where it was.
 
+use super::attachments::await_attachments;
 use super::catch_up::catch_up_with;
 use super::checkpoint::read_checkpoint;
 use super::copies::Found;
@@ -121,9 +122,9 @@ async fn bring_back(
     plan_voters(&identity).await;
     source.bring_attachments(&identity).await?;
     identity.home.change_meta(|meta| meta.restoring = None)?;
+    let answer = restored(&identity, &kit, &found, &events).await?;
     let took_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
-    let (answer, file_damaged) = (restored(&identity, &kit, &found).await?, source.is_damaged());
-    Ok(RestoreAnswer { file_damaged, bytes, retired, took_ms, ..answer })
+    Ok(RestoreAnswer { file_damaged: source.is_damaged(), bytes, retired, took_ms, ..answer })
 }
 
 /// Refuses a copy that lacks something which another one may have, unless that was asked for.
@@ -143,21 +144,20 @@ fn refuse_less(
     Ok(())
 }
 
-/// What is there now.
+/// What is there, once the attachments have come that a host has.
 async fn restored(
     identity: &Identity,
     kit: &RecoveryKit,
     found: &Found,
+    events: &mpsc::Sender<RestoreEvent>,
 ) -> Result<RestoreAnswer, ApiError> {
     let meta = identity.home.meta()?;
     let facts = Facts::of(identity).await?;
     // Some came after the checkpoint.
     let totals = block_in_place(|| Totals::of(identity, &facts))?;
-    let attachments_missing = match found.host {
-        None => totals.missing(identity.handle.index()),
-        // A host sends them as it does to every device.
-        Some(_) => 0,
-    };
+    if found.host.is_some() {
+        await_attachments(identity, &totals, events).await?;
+    }
     let away = facts.voters_away().map(|voter| facts.name(voter));
     let waiting_for = if facts.lacks_quorum() { away.collect() } else { Vec::new() };
     Ok(RestoreAnswer {
@@ -172,7 +172,7 @@ async fn restored(
         },
         device: Some(describe(identity, identity.handle.device).await),
         documents: totals.documents,
-        attachments_missing,
+        attachments_missing: totals.missing(identity.handle.index()),
         waiting_for,
         newest_ms: totals.newest_ms,
         ..RestoreAnswer::default()
