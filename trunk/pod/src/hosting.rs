@@ -10,7 +10,9 @@
 //! - `invitations`: codes that let somebody be hosted here
 //! - `tenants`: who is hosted here: naming, limiting and removing them
 //! - `quota`: how much each may store
+//! - `idle`: closing those that nobody uses
 
+pub mod idle;
 pub mod invitations;
 pub mod quota;
 pub mod tenants;

@@ -23,7 +23,7 @@ pub use unserved::Unserved;
 use crate::clock;
 use crate::home::{Home, IdentityHome};
 use crate::hosting::invitations::Invitations;
-use crate::hosting::tenants;
+use crate::hosting::{idle, tenants};
 use crate::identity::Identity;
 use crate::identity::shared_index::SharedIndex;
 use crate::peers;
@@ -183,6 +183,7 @@ impl Pod {
         if pod.inner.options.host {
             pod.inner.home.mark_as_host()?;
             tokio::spawn(tenants::keep(pod.clone()));
+            tokio::spawn(idle::keep(pod.clone()));
         }
         for (home, error) in unread {
             pod.note_unserved(&home, &error.into());

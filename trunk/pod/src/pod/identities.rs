@@ -5,10 +5,12 @@
 
 use crate::clock;
 use crate::home::{HomeError, IdentityHome, IdentityMeta};
+use crate::identity::close::close_and_wait;
 use crate::identity::handle::Handle;
 use crate::identity::{self, Identity, OpenIdentityError};
 use crate::peers;
 use crate::pod::{Pod, PodError};
+use rhizome_api::ApiError;
 use rhizome_channel::server_name;
 use rhizome_identity::{DeviceKeys, DeviceKind, IdentityId, KeyFile, RecoveryKit};
 use rhizome_replica::{Founding, found};
@@ -16,6 +18,9 @@ use rhizome_store::Mark;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use tokio::task::block_in_place;
+
+/// Holders of a hosted identity that nobody uses: the pod's table, and who hears its notices.
+const IDLE_HOLDERS: usize = 2;
 
 impl Pod {
     /// Makes an identity of the folder known. One of this device is opened; a hosted one waits
@@ -96,6 +101,22 @@ impl Pod {
         crate::linking::earlier_data::resume(self, &identity);
         self.inner.identities_moved.notify_one();
         Ok(identity)
+    }
+
+    /// Closes a hosted identity unless somebody holds it. Whoever asks for it meanwhile waits, and
+    /// opens it anew.
+    pub(crate) fn close_if_unused(&self, id: IdentityId) -> Result<(), ApiError> {
+        let turn = Arc::clone(self.openings().entry(id).or_default());
+        block_in_place(|| {
+            let _alone = turn.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut open = self.opened();
+            let is_unused = open.get(&id).is_some_and(|one| Arc::strong_count(one) <= IDLE_HOLDERS);
+            let Some(identity) = is_unused.then(|| open.remove(&id)).flatten() else {
+                return Ok(());
+            };
+            drop(open);
+            tokio::runtime::Handle::current().block_on(close_and_wait(self, &identity))
+        })
     }
 
     fn find_open(&self, id: &IdentityId) -> Option<Arc<Identity>> {
