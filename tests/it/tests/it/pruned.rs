@@ -6,10 +6,11 @@ use crate::support::{
     Node, PATIENCE, World, add_peer, agree, household, laptop_and_phone, link, until,
 };
 use rhizome_api::cluster::ReformRequest;
-use rhizome_api::device::AwayRequest;
+use rhizome_api::device::{AwayRequest, LostRequest};
 use rhizome_api::snapshot::PruneRequest;
 use rhizome_api::{
-    ClusterReform, DeviceAway, DeviceKind, Durability, Empty, SnapshotCreate, SnapshotPrune,
+    ClusterReform, DeviceAway, DeviceKind, DeviceLost, Durability, Empty, SnapshotCreate,
+    SnapshotPrune,
 };
 use serde_json::json;
 
@@ -18,6 +19,12 @@ const CHANGES: u64 = 300;
 
 async fn segment_bytes(node: &Node) -> u64 {
     node.status().await.storage.segment_bytes
+}
+
+/// Whether removing the cloud peer would be said to take history along.
+async fn is_warned(node: &Node) -> bool {
+    let plan = LostRequest { device: "cloud".to_owned(), dry_run: true, ..LostRequest::default() };
+    node.ask::<DeviceLost>(&plan).await.steps.iter().any(|step| step.contains("earlier versions"))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -43,6 +50,7 @@ async fn history_goes_and_who_lacks_it_begins_at_the_checkpoint_with_what_it_wro
     laptop.ask::<DeviceAway>(&away).await;
     laptop.settle(Durability::Committed).await;
     laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    assert!(!is_warned(&laptop).await);
     let before = segment_bytes(&laptop).await;
     let pruned = async || {
         let answer = laptop.ask::<SnapshotPrune>(&prune).await;
@@ -52,6 +60,7 @@ async fn history_goes_and_who_lacks_it_begins_at_the_checkpoint_with_what_it_wro
     let after = segment_bytes(&laptop).await;
     assert!(freed > before / 2 && after < before / 2, "{before} became {after}");
     assert_eq!(laptop.get("notes/changed").await.unwrap()["n"], json!(CHANGES - 1));
+    assert!(is_warned(&laptop).await);
 
     // The phone meets nobody but the laptop, which has no history to send.
     cloud.stop().await;
@@ -72,6 +81,7 @@ async fn history_goes_and_who_lacks_it_begins_at_the_checkpoint_with_what_it_wro
     other.start().await;
     add_peer(&laptop, &other).await;
     laptop.ordered_by(&["cloud"]).await;
+    assert!(!is_warned(&laptop).await, "this one never had that history");
     laptop.commit("notes/last", json!({ "n": 2 })).await;
     phone.hears("notes/last").await;
     agree(&[&laptop, &phone]).await;

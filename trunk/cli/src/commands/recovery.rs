@@ -226,9 +226,12 @@ async fn restore(args: RestoreArgs, context: &Context) -> Result<Exit, ApiError>
         let gone = answer.waiting_for.join(" and ");
         let why = format!("if {gone} is gone for good: nothing is confirmed without it");
         let newer = format!("once {gone} runs again: it has what came after the backup");
-        let host = ("rhizome status", newer.as_str());
-        let steps = [host, ("rhizome cluster reform", &why)];
-        context.next_steps(if request.file.is_some() { &steps } else { &steps[1..] });
+        let runs = format!("if {gone} is a cloud peer that still runs: it may have newer changes");
+        let host = match request.file {
+            Some(_) => ("rhizome status", newer.as_str()),
+            None => ("rhizome peer add ADDRESS", runs.as_str()),
+        };
+        context.next_steps(&[host, ("rhizome cluster reform", &why)]);
     } else if !request.dry_run {
         let mut steps = vec![
             ("rhizome status", "see how it is"),

@@ -1,6 +1,7 @@
 //! Rehearsing a recovery, which changes nothing.
 
 use super::checkpoint::read_checkpoint;
+use super::copies::Found;
 use super::source::Source;
 use super::{hosts, kit_keys, parse_kit};
 use crate::documents::totals::Totals;
@@ -33,9 +34,7 @@ pub async fn test(
             Ok((mut source, found)) => {
                 let keys = kit_keys(&kit, &found.control);
                 let Some((_, checkpoint)) = found.newest(&keys) else {
-                    let message = "the host has all changes, and no checkpoint to test with yet";
-                    let error = ApiError::new(Problem::NOT_FOUND, message);
-                    return Err(error.hint("rhizome snapshot create"));
+                    return Err(no_checkpoint(&Facts::of(&identity).await?, &found));
                 };
                 let mut tell = |progress| {
                     let _ = events.try_send(TestEvent::Progress(progress));
@@ -58,4 +57,20 @@ pub async fn test(
     }
     let none = || ApiError::new(Problem::PEER_UNREACHABLE, "no cloud peer is known");
     Err(last.unwrap_or_else(|| none().hint("rhizome peer add ADDRESS")))
+}
+
+/// Why there is nothing to test with, and what helps.
+fn no_checkpoint(facts: &Facts, found: &Found) -> ApiError {
+    let host = found.host.as_ref().and_then(|(host, _)| facts.members.get(host));
+    let (message, hint) = match host {
+        Some(host) if facts.is_full(host) => {
+            ("the host has no checkpoint to test with, and no room for one", "rhizome status")
+        }
+        Some(host) if facts.holds_everything(&host.id) => (
+            "the host has all changes, and no checkpoint to test with yet",
+            "rhizome snapshot create",
+        ),
+        _ => ("the host lacks changes, and has no checkpoint to test with yet", "rhizome status"),
+    };
+    ApiError::new(Problem::NOT_FOUND, message).hint(hint)
 }

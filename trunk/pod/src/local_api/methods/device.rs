@@ -17,7 +17,7 @@ use rhizome_api::device::{
     RenameRequest,
 };
 use rhizome_api::{ApiError, Problem, word};
-use rhizome_identity::{DeviceId, EpochId};
+use rhizome_identity::{ControlRecord, DeviceId, DeviceKind, EpochId};
 use rhizome_replica::{Access, Command, CommandError, ReformPlan, Replica, RevokeReason};
 use std::time::{Duration, Instant};
 use tokio::task::block_in_place;
@@ -114,6 +114,9 @@ pub async fn lost(pod: &Pod, request: LostRequest) -> Result<LostAnswer, ApiErro
     if reform.is_some() {
         steps.push("this device orders from now on".to_owned());
     }
+    if takes_history_along(&identity, member.id).await? {
+        steps.push("earlier versions that this device has dropped may be there alone".to_owned());
+    }
     let mut answer = LostAnswer {
         steps,
         device,
@@ -204,6 +207,22 @@ async fn leaves_no_order(
     }
     let lost = [device].into();
     Ok(!identity.handle.look(move |replica, _| replica.may_order_without(&lost)).await?)
+}
+
+/// Whether a device is the only cloud peer that was there when this one dropped history: one that
+/// came later may have begun at the checkpoint.
+async fn takes_history_along(identity: &Identity, leaving: DeviceId) -> Result<bool, ApiError> {
+    let look = identity.handle.look(move |replica, access| {
+        let control = replica.control();
+        let height = |record| control.record(record).map_or(0, ControlRecord::height);
+        let base = replica.standing(access).ok().flatten()?;
+        let keepers = control.state().devices().filter(|(_, one)| {
+            let is_host = one.certificate.body().kind == DeviceKind::CloudPeer;
+            is_host && one.is_live() && height(&one.admitted.record) <= height(&base.control)
+        });
+        Some(keepers.map(|(id, _)| id).eq([leaving]))
+    });
+    Ok(look.await?.unwrap_or(false))
 }
 
 fn steps(device: &Device, facts: &Facts) -> Vec<String> {

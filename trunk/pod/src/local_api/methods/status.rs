@@ -6,6 +6,7 @@
 use crate::clock;
 use crate::disk_space::{FREE_BYTES_LOW, folder_bytes};
 use crate::documents::totals::Totals;
+use crate::home::IdentityHome;
 use crate::hosting::FREE_BYTES_TAKEN_IN;
 use crate::hosting::tenants::hosted;
 use crate::identity::Identity;
@@ -13,6 +14,7 @@ use crate::identity::facts::{Facts, Member, Removed};
 use crate::identity::pins;
 use crate::local_api::methods::{alarm, identity, process, quarantine};
 use crate::peers::last_seen::Instead;
+use crate::peers::last_seen::Missed;
 use crate::pod::Pod;
 use rhizome_api::alarm::{Alarm, LieKind};
 use rhizome_api::status::{
@@ -46,7 +48,11 @@ pub async fn status(pod: &Pod) -> Result<StatusAnswer, ApiError> {
                 return Err(error);
             }
             answer.state = low_disk(answer.storage.free_bytes, FREE_BYTES_TAKEN_IN)
-                .or_else(|| answer.hosting.as_ref().map(|_| hosts(pod)))
+                .or_else(|| tenants_in_trouble(pod))
+                .or_else(|| {
+                    let serves = State { is: StateWord::UpToDate, ..State::default() };
+                    answer.hosting.as_ref().map(|_| serves)
+                })
                 .unwrap_or(State {
                     is: StateWord::NeedsAttention,
                     reason: Some(error.message),
@@ -67,6 +73,9 @@ pub async fn status(pod: &Pod) -> Result<StatusAnswer, ApiError> {
     answer.quarantine = quarantine::summary(&identity, &facts).await?;
     answer.snapshot = crate::snapshot::list(pod).await?.snapshots.pop();
     answer.state = state(&identity, &facts, &answer);
+    if answer.state.is == StateWord::UpToDate {
+        answer.state = tenants_in_trouble(pod).unwrap_or(answer.state);
+    }
     Ok(answer)
 }
 
@@ -90,23 +99,27 @@ fn config(pod: &Pod) -> serde_json::Value {
     })
 }
 
-/// How a host is that has no identity of its own.
-fn hosts(pod: &Pod) -> State {
+/// What whoever runs a host must look after.
+fn tenants_in_trouble(pod: &Pod) -> Option<State> {
+    if !pod.inner.options.host {
+        return None;
+    }
+    let called = |home: &IdentityHome| {
+        let name = home.meta().ok().map(|meta| meta.name).filter(|name| !name.is_empty());
+        name.unwrap_or_else(|| home.folder_name())
+    };
     let unserved = pod.unserved();
     if let Some(one) = unserved.first() {
-        let called = one.home.meta().ok().map(|meta| meta.name).filter(|name| !name.is_empty());
-        let who = called.unwrap_or_else(|| one.home.folder_name());
         let others = match unserved.len() - 1 {
             0 => String::new(),
             others => format!(", nor are {others} more"),
         };
-        let reason = format!("{who} is not served{others}: {}", one.why);
-        return attention(reason, "rhizome admin tenant list");
+        let reason = format!("{} is not served{others}: {}", called(&one.home), one.why);
+        return Some(attention(reason, "rhizome admin tenant list"));
     }
-    match pod.identities().iter().any(|identity| identity.is_damaged()) {
-        true => attention("segments are damaged".to_owned(), "rhizome log verify"),
-        false => State { is: StateWord::UpToDate, ..State::default() },
-    }
+    let damaged = pod.identities().into_iter().find(|one| one.hosted && one.is_damaged())?;
+    let reason = format!("segments are damaged, of {}", called(&damaged.home));
+    Some(attention(reason, "rhizome log verify"))
 }
 
 fn hosting(pod: &Pod) -> Result<Option<Hosting>, ApiError> {
@@ -174,6 +187,11 @@ fn waiting(facts: &Facts, started_ms: u64, now_ms: u64) -> Vec<Waiting> {
                 false if let Some((_, address)) = estranged => {
                     format!("rhizome recovery restore --peer {address}")
                 }
+                false if is_unlocated_host(facts, voter) => format!(
+                    "tell where {} is: rhizome peer add ADDRESS; if it is gone for good: rhizome \
+                     cluster reform",
+                    facts.name(voter)
+                ),
                 false if facts.lacks_quorum() => format!(
                     "rhizome peer test {}; if it is gone for good: rhizome cluster reform",
                     word(&facts.name(voter))
@@ -218,6 +236,12 @@ fn waiting(facts: &Facts, started_ms: u64, now_ms: u64) -> Vec<Waiting> {
     }
     waiting.sort_by_key(|one| one.since_ms);
     waiting
+}
+
+/// Whether it is a cloud peer of which no address is known: another one let this device in.
+fn is_unlocated_host(facts: &Facts, device: &DeviceId) -> bool {
+    let is_host = facts.members.get(device).is_some_and(|one| one.kind == DeviceKind::CloudPeer);
+    is_host && facts.missed(device) == Some(&Missed::nowhere())
 }
 
 fn is_away(facts: &Facts, member: &Member) -> bool {
