@@ -30,10 +30,10 @@ pub(crate) use edits::{LoneEdit, apply_edits, fitting};
 use merged::Merging;
 use rhizome_block::planted::{Bug, planted};
 use rhizome_schema::{
-    Code, DEPTH_MAX, DOCUMENT_BYTES_MAX, DocPath, Fields, Number, Value, compare, union_equal,
+    Code, DEPTH_MAX, DOCUMENT_BYTES_MAX, DocPath, Fields, Number, Value, compare, union_key,
 };
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Why a batch changes nothing.
@@ -604,20 +604,24 @@ fn evaluate(op: &FieldOp, current: Option<Value>, writer: &Writer<'_>) -> Option
         FieldOp::Maximum(bound) => bounded(current, *bound, Ordering::is_ge),
         FieldOp::ArrayUnion(elements) => {
             let mut items = array(current);
-            for element in elements {
-                if !items.iter().any(|item| union_equal(item, element)) {
-                    items.push(element.clone());
-                }
-            }
+            let mut held = union_keys(&items);
+            items.extend(elements.iter().filter(|one| held.insert(union_key(one))).cloned());
             Value::Array(items)
         }
         FieldOp::ArrayRemove(elements) => {
             let mut items = array(current);
-            items.retain(|item| !elements.iter().any(|element| union_equal(item, element)));
+            let gone = union_keys(elements);
+            items.retain(|item| !gone.contains(&union_key(item)));
             Value::Array(items)
         }
         FieldOp::Edit(edit) => inserted_by(edit),
     })
+}
+
+fn union_keys(values: &[Value]) -> BTreeSet<Vec<u8>> {
+    let mut keys = BTreeSet::new();
+    keys.extend(values.iter().map(union_key));
+    keys
 }
 
 fn array(current: Option<Value>) -> Vec<Value> {

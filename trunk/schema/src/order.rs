@@ -44,10 +44,6 @@ pub fn equal(a: &Value, b: &Value) -> bool {
 /// The equality of array union and removal: as [`equal`], but -0.0 is not 0.
 #[must_use]
 pub fn union_equal(a: &Value, b: &Value) -> bool {
-    let negative = |value: &Value| match value {
-        Value::Double(double) => *double == 0.0 && double.is_sign_negative(),
-        _ => false,
-    };
     match (a, b) {
         (Value::Array(a), Value::Array(b)) => {
             a.len() == b.len() && a.iter().zip(b).all(|(a, b)| union_equal(a, b))
@@ -56,8 +52,29 @@ pub fn union_equal(a: &Value, b: &Value) -> bool {
             a.len() == b.len()
                 && a.iter().zip(b).all(|((k, a), (l, b))| k == l && union_equal(a, b))
         }
-        (a, b) => equal(a, b) && negative(a) == negative(b),
+        (a, b) => equal(a, b) && is_negative_zero(a) == is_negative_zero(b),
     }
+}
+
+/// Bytes that are the same where values are [`union_equal`]: [`order_bytes`], and behind them for
+/// each number whether it is -0.0.
+#[must_use]
+pub fn union_key(value: &Value) -> Vec<u8> {
+    fn push_signs(out: &mut Vec<u8>, value: &Value) {
+        match value {
+            Value::Int(_) | Value::Double(_) => out.push(u8::from(is_negative_zero(value))),
+            Value::Array(items) => items.iter().for_each(|item| push_signs(out, item)),
+            Value::Map(fields) => fields.values().for_each(|field| push_signs(out, field)),
+            _ => {}
+        }
+    }
+    let mut key = order_bytes(value);
+    push_signs(&mut key, value);
+    key
+}
+
+fn is_negative_zero(value: &Value) -> bool {
+    matches!(value, Value::Double(double) if *double == 0.0 && double.is_sign_negative())
 }
 
 /// The type's place in the order: the byte that opens [`order_bytes`]. 0 ends lists there; gaps

@@ -17,6 +17,17 @@ proptest! {
     }
 
     #[test]
+    fn keys_of_a_union_are_the_same_where_values_are(a in values(), b in values()) {
+        let zeros = [Value::Int(0), Value::Double(0.0), Value::Double(-0.0)];
+        let inside = |zero: &Value| Value::Map([("z".to_owned(), zero.clone())].into());
+        let others = zeros.iter().cloned().chain(zeros.iter().map(inside)).chain([a.clone(), b]);
+        let all: Vec<Value> = others.map(|other| Value::Array(vec![a.clone(), other])).collect();
+        for (one, other) in all.iter().flat_map(|one| all.iter().map(move |other| (one, other))) {
+            prop_assert_eq!(union_key(one) == union_key(other), union_equal(one, other));
+        }
+    }
+
+    #[test]
     fn the_order_is_transitive(a in values(), b in values(), c in values()) {
         let mut sorted = [&a, &b, &c];
         sorted.sort_by(|a, b| compare(a, b));
