@@ -16,6 +16,9 @@ const INTERRUPTED = 'RZ-0004';
 /** So many questions are under way at once; the pod takes a few more. */
 const AT_ONCE = 200;
 
+/** A pod ends the connection at a longer message, and with it all that is under way. The rest of it takes some room, too. */
+const REQUEST_BYTES_MAX = (8 << 20) - 1024;
+
 /** Asks a pod in the name of an app, as `Rhizome` asks the replica. */
 export class Questions {
   #connection;
@@ -72,6 +75,7 @@ export class Questions {
         reject(this.#refusal() ?? unreachable());
         return;
       }
+      if (isTooLong(request)) throw RhizomeError.invalid(`request is longer than ${REQUEST_BYTES_MAX} bytes`);
       const id = (this.#last += 1);
       const say = () => this.#say(id, method, request);
       this.#asked.set(id, { resolve, reject });
@@ -161,6 +165,9 @@ export class Questions {
     this.changed();
   }
 }
+
+/** No unit of a string takes more than three bytes. */
+const isTooLong = (text) => text.length > REQUEST_BYTES_MAX / 3 && new Blob([text]).size > REQUEST_BYTES_MAX;
 
 function unreachable() {
   const message = 'the pod does not answer; what was under way may have been done';

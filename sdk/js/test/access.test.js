@@ -45,6 +45,12 @@ async function granted(t) {
   return { pod, db: access.db };
 }
 
+test('a request that is too long is refused alone', { skip }, async (t) => {
+  const { db } = await granted(t);
+  const [long, short] = [db.doc('todos/1').set({ text: '€'.repeat(3e6) }), db.doc('todos/2').set({})];
+  await Promise.all([assert.rejects(long, { code: 'invalid-argument' }), short]);
+});
+
 test('a transaction writes nothing in an identity that was chosen meanwhile', { skip }, async (t) => {
   const { pod, db } = await granted(t);
   const moved = db.transaction(async (transaction) => {

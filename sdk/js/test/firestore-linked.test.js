@@ -249,6 +249,20 @@ test('server timestamps are pending until commit, or until they are written over
   assert.deepEqual(heard.data(), estimated);
 });
 
+test('a listener looks at each of many pending server timestamps a few times, not once for each', { skip }, async (t) => {
+  const db = (await behind(t)).open('app', LOCAL);
+  const [many, writes] = [collection(db, 'many'), 200];
+  await firestore.disableNetwork(db);
+  let heard;
+  onSnapshot(many, (snapshot) => (heard = snapshot));
+  await until('it listens', () => heard);
+  const looks = t.mock.method(db._serverTimestamps, 'in');
+  const write = () => firestore.addDoc(many, { at: firestore.serverTimestamp() });
+  await Promise.all(Array.from({ length: writes }, write));
+  await until('all are heard', () => heard.size === writes);
+  assert.ok(looks.mock.callCount() < 10 * writes, `${looks.mock.callCount()} looks`);
+});
+
 test('a listener without metadata hears of no commit, but knows of it in its next snapshot', { skip }, async (t) => {
   const fresh = collection((await behind(t)).open(), 'fresh');
   const heard = [];

@@ -22,6 +22,8 @@ class Listener {
   #pending = [];
   /** Whether a document of the result has a pending server timestamp. */
   #hasStamps = false;
+  /** A review is queued: one serves all writes that are over by then. */
+  #willReview = false;
   #end;
 
   constructor(target, options, observer) {
@@ -85,11 +87,14 @@ class Listener {
 
   /** The network came or went, or a write is over. */
   metadataChanged() {
-    if (this.#docs && (this.#all || this.#hasStamps)) queueMicrotask(() => this.#review());
+    if (this.#willReview || !this.#docs || !(this.#all || this.#hasStamps)) return;
+    this.#willReview = true;
+    queueMicrotask(() => this.#review());
   }
 
   /** Everybody hears of server timestamps that got their value; of metadata, only those who asked. */
   #review() {
+    this.#willReview = false;
     const changes = this.#saved();
     const isNews = !changes.every(isMetadata);
     this.#hasStamps = this.#docs.some(hasStamps);
