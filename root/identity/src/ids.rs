@@ -30,7 +30,7 @@ impl DeviceId {
 
 impl fmt::Display for DeviceId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&data_encoding::BASE32_NOPAD.encode(&self.0).to_lowercase())
+        f.write_str(&data_encoding::BASE32_NOPAD.encode(&self.0).to_ascii_lowercase())
     }
 }
 
@@ -50,7 +50,7 @@ impl FromStr for DeviceId {
 
     fn from_str(text: &str) -> Result<Self, DeviceIdError> {
         let bytes = data_encoding::BASE32_NOPAD
-            .decode(text.to_uppercase().as_bytes())
+            .decode(text.to_ascii_uppercase().as_bytes())
             .map_err(|_| DeviceIdError)?;
         Ok(Self(bytes.try_into().map_err(|_| DeviceIdError)?))
     }

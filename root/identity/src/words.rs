@@ -19,7 +19,7 @@ pub(crate) fn list() -> &'static [&'static str; 2048] {
 
 /// Finds a word, in any case; the first four letters suffice, as they are unique on the list.
 pub(crate) fn find(word: &str) -> Result<u16, UnknownWord> {
-    let lower = word.to_lowercase();
+    let lower = word.to_ascii_lowercase();
     if let Some(at) = Language::English.find_word(&lower) {
         return Ok(at);
     }
