@@ -2,13 +2,13 @@
 
 /** An error of the pod: `code` is one of Firestore's sixteen, `id` the pod's own (`RZ-0104`). */
 export class RhizomeError extends Error {
-  /** @param {{ code: string, id: string, message: string, causes?: string[], hint?: string }} told */
+  /** @param {{ code: string, id: string, message: string, causes?: string[], hint?: string, try?: string }} told */
   constructor(told) {
     super([told.message, ...(told.causes ?? [])].join(': '));
     this.name = 'RhizomeError';
     this.code = told.code;
     this.id = told.id;
-    this.hint = told.hint;
+    this.hint = told.hint ?? told.try;
   }
 
   /** An argument that this package refuses by itself. */

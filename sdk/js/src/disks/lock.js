@@ -109,7 +109,10 @@ function create(file, name) {
 }
 
 function giveBack(file) {
-  if (!lstatSync(file, { throwIfNoEntry: false })?.isSymbolicLink()) return writeFileSync(file, '');
+  const found = lstatSync(file, { throwIfNoEntry: false });
+  // Somebody removed the folder.
+  if (!found) return undefined;
+  if (!found.isSymbolicLink()) return writeFileSync(file, '');
   writeFileSync(draftOf(file), '', { mode: 0o600 });
   return renameSync(draftOf(file), file);
 }
