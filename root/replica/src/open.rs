@@ -65,6 +65,7 @@ impl Replica {
             wanted: BTreeSet::new(),
             fetching: BTreeMap::new(),
             journal_start: None,
+            prunes_with_peers: false,
             recent: BTreeMap::new(),
             reissues: crate::control::reissue::Reissues::default(),
             records,

@@ -126,6 +126,8 @@ pub struct Replica {
     pub(crate) recent: BTreeMap<(LogId, u64), Event>,
     /// Where this replica is to begin, until it does.
     pub(crate) journal_start: Option<crate::checkpoints::bootstrap::JournalStart>,
+    /// Whether it drops the history that a peer has dropped.
+    pub(crate) prunes_with_peers: bool,
     /// What this device decided on a branch that lost, and may have to say again.
     pub(crate) reissues: crate::control::reissue::Reissues,
     /// Which control records are here.

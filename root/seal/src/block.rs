@@ -89,12 +89,24 @@ pub const fn sealed_block_bytes(contents_bytes: usize) -> usize {
 /// If the plaintext exceeds [`BLOCK_PLAIN_BYTES_MAX`].
 #[must_use]
 pub fn seal_block(secret: &EpochSecret, plaintext: &[u8]) -> SealedBlock {
+    match compress(plaintext) {
+        Some(compressed) => seal_frame(secret, plaintext, ZSTANDARD, &compressed),
+        None => seal_block_uncompressed(secret, plaintext),
+    }
+}
+
+/// Seals a block as it is, for a program that is to be small: it needs no compressor then.
+///
+/// # Panics
+///
+/// As [`seal_block`].
+#[must_use]
+pub fn seal_block_uncompressed(secret: &EpochSecret, plaintext: &[u8]) -> SealedBlock {
+    seal_frame(secret, plaintext, STORED, plaintext)
+}
+
+fn seal_frame(secret: &EpochSecret, plaintext: &[u8], method: u8, contents: &[u8]) -> SealedBlock {
     assert!(plaintext.len() <= BLOCK_PLAIN_BYTES_MAX, "larger strings are cut into trees");
-    let compressed = compress(plaintext);
-    let (method, contents) = match &compressed {
-        Some(compressed) => (ZSTANDARD, &compressed[..]),
-        None => (STORED, plaintext),
-    };
     let length = |bytes: &[u8]| u32::try_from(bytes.len()).expect("checked above").to_le_bytes();
     let mut bytes = Vec::with_capacity(sealed_block_bytes(contents.len()));
     bytes.extend_from_slice(&[VERSION, method]);

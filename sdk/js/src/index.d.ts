@@ -85,6 +85,8 @@ export class Rhizome {
   status(): Promise<Status>;
   /** Calls `listener` with the status now and after each change; returns what ends that. */
   watchStatus(listener: (status: Status) => void): () => void;
+  /** Drops all earlier versions, on a device that is not linked; resolves with how many bytes that gave back. */
+  forgetHistory(): Promise<number>;
   close(): Promise<void>;
 }
 

@@ -71,6 +71,16 @@ export class Rhizome {
     return this.#seat.watchStanding(listener, keepsAlive);
   }
 
+  /**
+   * Drops all earlier versions of the documents of all apps, on a device that is not linked with others, and resolves with
+   * how many bytes that gave back. The documents stay as they are, with their conflicts.
+   */
+  async forgetHistory() {
+    const { needed, freed_bytes: freed } = await this.ask('snapshot.prune', '{"forget":true}');
+    if (needed) throw RhizomeError.precondition(needed);
+    return freed;
+  }
+
   /** @private Another value once the pod went over to another identity, where versions mean something else. */
   get source() {
     return this.#seat.source;

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import * as firestore from '../src/firestore/index.js';
-import { Rhizome } from '../src/index.js';
+import { Rhizome, increment } from '../src/index.js';
 import { NativePod, skip, until } from './native.js';
 
 const APP = 'org.example.linked';
@@ -279,6 +279,39 @@ test('where history is left as a checkpoint only, a newcomer begins there', { sk
   await until('and what came after', has(db, 'notes/later'));
   await db.doc('notes/script').set({ n: 2 });
   await until('all is confirmed', async () => (await rhizome.status()).settled);
+});
+
+test('a device drops the history that its pod has dropped, and keeps what it wrote meanwhile', { skip }, async (t) => {
+  const pod = await NativePod.start(t);
+  const rhizome = await pod.link((options) => Rhizome.join(undefined, { as: 'script', ...options }));
+  t.after(() => rhizome.close());
+  const db = rhizome.connect(APP);
+  const [note, offline] = [db.doc('notes/1'), db.doc('notes/offline')];
+  let heard;
+  note.watch((now) => (heard = now?.data.n));
+  await assert.rejects(rhizome.forgetHistory(), { code: 'failed-precondition', hint: /snapshot prune/ });
+  // Twice: the second time its log begins at a checkpoint already.
+  for (const round of [10, 20]) {
+    for (let n = round; n < round + 5; n += 1) await note.set({ n });
+    await until('all is confirmed', async () => (await rhizome.status()).settled);
+    await pod.ask('snapshot.create', {});
+    await rhizome._setOnline(false);
+    await offline.set({ n: increment(1) }, { merge: true });
+    const { needed } = await pod.ask('snapshot.prune', { forget: true });
+    assert.ok(!needed, needed);
+    assert.ok((await note.history()).length >= 5);
+    await rhizome._setOnline(true);
+    await until('it has dropped it', async () => (await note.history()).length < 5);
+    await set(pod, 'notes/1', { n: round + 9 });
+    await until('its listener goes on', () => heard === round + 9);
+    await until('all is confirmed', async () => (await rhizome.status()).settled);
+    const there = await pod.ask('data.get', { app: APP, path: 'notes/offline' });
+    assert.equal(there.document.fields.n, round / 10);
+  }
+  const hashOf = async (asked) => (await asked).state_hash;
+  const hashes = () => Promise.all([rhizome.ask('data.hash', '{}'), pod.ask('data.hash', {})].map(hashOf));
+  await until('both have one state', async () => new Set(await hashes()).size === 1);
+  assert.equal((await rhizome.status()).alarms, 0);
 });
 
 test('wrong digits let nobody in, and leave nothing behind', { skip }, async (t) => {

@@ -76,6 +76,9 @@ impl Replica {
                 let ops = ops.collect::<Result<_, _>>()?;
                 self.transact(clock, asked.app, &asked.reads.unwrap_or_default(), ops)
             }),
+            api::SnapshotPrune::NAME => {
+                tell::<api::SnapshotPrune>(request, |asked| self.forget_history(clock, &asked))
+            }
             api::DataRestore::NAME => {
                 tell::<api::DataRestore>(request, |asked| self.restore(clock, &asked))
             }

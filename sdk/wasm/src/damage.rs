@@ -4,15 +4,14 @@
 //! once, and writes what came after it again: nobody could be asked, and a page has no command
 //! line. (A pod waits for a person: `trunk/pod/src/identity/salvage.rs`.)
 
-use crate::journal::StoreJournal;
 use crate::replica::{Clock, Replica};
 use crate::writing::written;
 use rhizome_api::ApiError;
 use rhizome_api::log::SalvageAnswer;
 use rhizome_engine::Work;
-use rhizome_log::{Gap, Overlay};
+use rhizome_log::Gap;
 use rhizome_replica::{
-    Access, Command, Input, Mends, ReformPlan, Repair, RevokeReason, Stored, Ticket, Traces,
+    Command, Input, Mends, ReformPlan, Repair, RevokeReason, Stored, Ticket, Traces,
 };
 use rhizome_request::salvage::Salvage;
 use rhizome_store::{Report, Store};
@@ -58,10 +57,7 @@ impl Replica {
     /// Goes on without what is damaged, if no other device can have it. To begin again after a
     /// crash does no harm.
     pub(crate) fn salvage(&mut self, clock: &mut Clock<'_>) -> Result<(), ApiError> {
-        let mut devices = self.engine.replica().control().state().devices();
-        let is_alone = devices.all(|(id, device)| id == self.device() || !device.is_live());
-        drop(devices);
-        if !is_alone || !self.lacks_changes() {
+        if !self.is_alone() || !self.lacks_changes() {
             return Ok(());
         }
         let status = self.engine.replica().status();
@@ -90,10 +86,5 @@ impl Replica {
             salvage.written(&self.index, (log, seq), count)?;
         }
         Ok(salvage.answer)
-    }
-
-    fn look<T>(&self, look: impl FnOnce(&rhizome_replica::Replica, &Access<'_, '_>) -> T) -> T {
-        let (mut overlay, journal) = (Overlay::new(&self.index), StoreJournal(&self.store));
-        look(self.engine.replica(), &Access { index: &mut overlay, blocks: &journal })
     }
 }

@@ -9,6 +9,7 @@
 mod answers;
 mod damage;
 mod earlier_data;
+mod forget;
 mod group_commit;
 mod history;
 #[cfg(target_family = "wasm")]

@@ -30,7 +30,7 @@ impl Replica {
     }
 
     /// Writes the journal anew, so that it begins at a checkpoint. `false`: not now.
-    fn begin(&mut self, journal_start: &JournalStart) -> Result<bool, EngineError> {
+    pub(crate) fn begin(&mut self, journal_start: &JournalStart) -> Result<bool, EngineError> {
         let journal = StoreJournal(&self.store);
         let pruned = self.engine.pruned(&self.index, &journal, journal_start)?;
         let Some(Pruned { first, mut keep, is_mended }) = pruned else { return Ok(false) };
@@ -48,6 +48,9 @@ impl Replica {
         self.read_disk().map_err(|error| refused(&error))?;
         if lost {
             self.engine.start_new_incarnations();
+        }
+        if !self.has_refused {
+            self.engine.prune_with_peers();
         }
         self.links.close_all();
         self.watches.look_again(&self.index, !self.engine.replica().is_current())?;

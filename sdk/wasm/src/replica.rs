@@ -14,7 +14,8 @@ use rhizome_engine::{Done, Engine, Work};
 use rhizome_identity::{
     DeviceId, DeviceKeys, DeviceKind, Genesis, IdentityId, KeyFile, RecoveryKit, SigningKeys,
 };
-use rhizome_replica::{Effect, Founding, Input, Tick, found};
+use rhizome_log::Overlay;
+use rhizome_replica::{Access, Effect, Founding, Input, Tick, found};
 use rhizome_store::{Disk, Store};
 use serde::Serialize;
 use std::sync::Arc;
@@ -58,6 +59,8 @@ pub struct Replica {
     pub(crate) engine: Engine,
     /// Whether the disk refused something, and what it holds was not read since.
     is_doubtful: bool,
+    /// Whether it has refused anything since this was opened: then it is spared what can wait.
+    pub(crate) has_refused: bool,
     /// What was found damaged when this was opened, and whether changes were given up for that.
     pub(crate) damage: Damage,
     pub(crate) has_given_up: bool,
@@ -126,6 +129,7 @@ impl Replica {
             store,
             engine,
             is_doubtful: false,
+            has_refused: false,
             damage,
             has_given_up: index.knew_more,
             index,
@@ -138,6 +142,7 @@ impl Replica {
             awaited: Vec::new(),
             actor,
         };
+        replica.engine.prune_with_peers();
         replica.work(clock, Work::Input(Input::Opened))?;
         // Where that fails, what is there can be read, and the standing tells of the rest.
         let _ = replica.salvage(clock);
@@ -180,6 +185,26 @@ impl Replica {
     /// The replica and what it decided.
     pub(crate) fn engine(&self) -> &Engine {
         &self.engine
+    }
+
+    /// The same disk, as the engine reads and writes it.
+    pub(crate) const fn journal(&self) -> StoreJournal<'_> {
+        StoreJournal(&self.store)
+    }
+
+    /// Looks at the replica, its rows and its blocks.
+    pub(crate) fn look<T>(
+        &self,
+        look: impl FnOnce(&rhizome_replica::Replica, &Access<'_, '_>) -> T,
+    ) -> T {
+        let (mut overlay, journal) = (Overlay::new(&self.index), self.journal());
+        look(self.engine.replica(), &Access { index: &mut overlay, blocks: &journal })
+    }
+
+    /// Whether no other device belongs to its identity.
+    pub(crate) fn is_alone(&self) -> bool {
+        let mut devices = self.engine.replica().control().state().devices();
+        devices.all(|(id, device)| id == self.device() || !device.is_live())
     }
 
     /// Does one piece of work, durable when this returns, and tells whoever listens.
@@ -241,8 +266,16 @@ impl Replica {
         Some(packed)
     }
 
+    /// After the journal was written anew. If this fails, the next piece of work tries again.
+    pub(crate) fn go_on_anew(&mut self, clock: &mut Clock<'_>) -> Result<(), ApiError> {
+        let reopened = self.reopen(clock, false);
+        self.is_doubtful = reopened.is_err();
+        reopened
+    }
+
     /// After the disk refused: what is durable counts, and no log goes on where it was.
     fn recover(&mut self, clock: &mut Clock<'_>) -> Result<(), ApiError> {
+        self.has_refused = true;
         self.reopen(clock, true)?;
         self.is_doubtful = false;
         Ok(())

@@ -381,7 +381,7 @@ fn open(
     let known = Mends::of(&blocks).gaps;
     let is_damaged = report.damages.iter().any(|damage| !known.contains(&damage.gap()));
     fold(&mut engine, &store, index, since, blocks);
-    let mut engine = rewound(engine, genesis, keys, kind, &store, index);
+    let mut engine = rewound(as_kind(engine, kind), genesis, keys, kind, &store, index);
     if report.torn.is_some() || is_damaged {
         engine.start_new_incarnations();
     }
@@ -433,6 +433,14 @@ fn folded(
     });
     visited.expect("segments that were written can be read");
     fold(&mut engine, store, index, since, blocks);
+    as_kind(engine, kind)
+}
+
+/// An engine that does what the driver of its kind of device asks for.
+fn as_kind(mut engine: Engine, kind: DeviceKind) -> Engine {
+    if kind == DeviceKind::Browser {
+        engine.prune_with_peers();
+    }
     engine
 }
 

@@ -8,7 +8,7 @@ use crate::world::World;
 use rhizome_doc::Documents;
 use rhizome_engine::Cut;
 use rhizome_identity::{DeviceId, DeviceKind};
-use rhizome_replica::{Command, Input, PinPurpose, PinSet};
+use rhizome_replica::{Command, Input};
 
 /// How many seconds whatever is on its way has to arrive: connections take seconds at most.
 const CALM_S: u64 = 4;
@@ -40,10 +40,8 @@ fn checkpoint_of(world: &mut World, at: usize) {
     let (blocks, checkpoint) = cut.seal("Ana".to_owned(), world.now_ms).expect("a tree is built");
     let nonce = *world.dice.bytes32().first_chunk().expect("32 bytes hold 24");
     let replica = world.devices[at].replica().expect("the device is on");
-    let root = replica.keys().seal_root(&checkpoint.to_bytes(), nonce);
-    let root = root.expect("whoever cuts a checkpoint holds keys");
-    let cids = blocks.iter().map(|block| block.cid).collect();
-    let set = PinSet { purpose: PinPurpose::Snapshot, root, cids, blocks };
+    let set = checkpoint.pin_set(blocks, replica.keys(), nonce);
+    let set = set.expect("whoever cuts a checkpoint holds keys");
     let ticket = world.ticket();
     if world.step(at, vec![Input::Pin(ticket, set)]) {
         world.counts.checkpoints += 1;

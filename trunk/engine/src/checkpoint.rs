@@ -10,8 +10,13 @@ use rhizome_block::prolly::{self, Reader, Root};
 use rhizome_block::{BLOCK_BYTES_MAX, Block, CborError, Cid, Link, Version, decode, encode, kind};
 use rhizome_doc::{DocumentError, Documents};
 use rhizome_log::Index;
-use rhizome_replica::{Access, Base, Manifest, Replica, ReplicaError, ReplicaKeys};
-use rhizome_seal::{EpochSecret, boundary_key, keyed_hash, open_block, seal_block};
+use rhizome_replica::{
+    Access, Base, Manifest, PinPurpose, PinSet, Replica, ReplicaError, ReplicaKeys,
+};
+use rhizome_seal::{
+    EpochSecret, SealedBlock, boundary_key, keyed_hash, open_block, seal_block,
+    seal_block_uncompressed,
+};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -86,6 +91,19 @@ impl Checkpoint {
     pub fn to_bytes(&self) -> Vec<u8> {
         encode(self).expect("a checkpoint has a DAG-CBOR form")
     }
+
+    /// It and its blocks as a set to be kept. `nonce` is random. `None`: these are no keys to seal.
+    #[must_use]
+    pub fn pin_set(
+        &self,
+        blocks: Vec<Block>,
+        keys: &ReplicaKeys,
+        nonce: [u8; 24],
+    ) -> Option<PinSet> {
+        let root = keys.seal_root(&self.to_bytes(), nonce)?;
+        let cids = blocks.iter().map(|block| block.cid).collect();
+        Some(PinSet { purpose: PinPurpose::Snapshot, root, cids, blocks })
+    }
 }
 
 /// A checkpoint before it is sealed: what is read at one moment.
@@ -120,6 +138,23 @@ impl Cut {
     /// Seals it into blocks. `name` is what the person calls the identity.
     pub fn seal(
         self,
+        name: String,
+        made_ms: u64,
+    ) -> Result<(Vec<Block>, Checkpoint), prolly::BuildError> {
+        self.seal_by(seal_block, name, made_ms)
+    }
+
+    /// The same without compression and without a name, as a page does it for itself.
+    pub fn seal_uncompressed(
+        self,
+        made_ms: u64,
+    ) -> Result<(Vec<Block>, Checkpoint), prolly::BuildError> {
+        self.seal_by(seal_block_uncompressed, String::new(), made_ms)
+    }
+
+    fn seal_by(
+        self,
+        seal_block: fn(&EpochSecret, &[u8]) -> SealedBlock,
         name: String,
         made_ms: u64,
     ) -> Result<(Vec<Block>, Checkpoint), prolly::BuildError> {

@@ -181,6 +181,11 @@ impl Engine {
         self.replica.start_new_incarnations();
     }
 
+    /// From now on it drops the history that peers have dropped, as a page does.
+    pub const fn prune_with_peers(&mut self) {
+        self.replica.prune_with_peers();
+    }
+
     /// After a journal was read whose end nobody can vouch for: what this device signed is not
     /// taken for granted until the others were heard, of whom `known` are known from elsewhere.
     pub fn suspect_missing_tail(

@@ -139,12 +139,10 @@ async fn seal(identity: &Identity, cut: Cut) -> Result<(PinSet, Checkpoint), Api
         .await
         .map_err(|error| api_error::internal(&error))?
         .map_err(|error| api_error::internal(&error))?;
-    let (plain, nonce) = (checkpoint.to_bytes(), clock::random());
-    let root = identity.handle.look(move |replica, _| replica.keys().seal_root(&plain, nonce));
-    let root = root.await?;
-    let root = root.ok_or_else(|| ApiError::new(Problem::NOT_PERMITTED, "no keys here"))?;
-    let cids = blocks.iter().map(|block| block.cid).collect();
-    Ok((PinSet { purpose: PinPurpose::Snapshot, root, cids, blocks }, checkpoint))
+    let (root, nonce) = (checkpoint.clone(), clock::random());
+    let set = identity.handle.look(move |replica, _| root.pin_set(blocks, replica.keys(), nonce));
+    let set = set.await?.ok_or_else(|| ApiError::new(Problem::NOT_PERMITTED, "no keys here"))?;
+    Ok((set, checkpoint))
 }
 
 /// What a person is told of a checkpoint that cannot be read.

@@ -86,7 +86,7 @@ impl Replica {
             effects.push(Effect::Close(from, CloseReason::Misbehaved));
             return Ok(());
         };
-        if base.seen.i <= self.order.applied.i || self.is_rewinding() {
+        if !self.wants_base(access, &base.seen)? || self.is_rewinding() {
             return Ok(());
         }
         if self.height_of(&base.control).is_none() || !self.accepts(from, &certificate, effects) {
@@ -95,7 +95,7 @@ impl Replica {
             return Ok(());
         }
         let journal_base = if self.keys.can_read() {
-            tracing::info!(peer = %from.short(), "what is missing is only left as a checkpoint");
+            tracing::info!(peer = %from.short(), "history is only left as a checkpoint");
             let own = base.logs.iter().filter(|one| one.log.author == self.device());
             self.forks.checkpointed = own.filter_map(|one| Some((one.log, one.head?))).collect();
             let cid = Cid::of(Codec::DagCbor, manifest);
@@ -107,6 +107,15 @@ impl Replica {
         self.journal_start =
             Some(JournalStart { journal_base, seen: base.seen, certificate: Some(certificate) });
         self.begin_if_whole(access, effects)
+    }
+
+    /// Whether the journal is to begin at a checkpoint that was cut at `seen`.
+    fn wants_base(
+        &self,
+        access: &Access<'_, '_>,
+        seen: &ChainPosition,
+    ) -> Result<bool, ReplicaError> {
+        Ok(seen.i > self.order.applied.i || self.follows_pruning(access, seen)?)
     }
 
     /// The driver could not read the documents of the checkpoint at which the journal begins: some
@@ -173,16 +182,21 @@ impl Replica {
         access: &Access<'_, '_>,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
-        let passed = |one: &mut JournalStart| one.seen.i <= self.order.applied.i;
-        self.journal_start.take_if(passed);
         let Some(journal_start) = &self.journal_start else { return Ok(()) };
+        if !self.wants_base(access, &journal_start.seen)? {
+            self.journal_start = None;
+            return Ok(());
+        }
         let is_whole = match &journal_start.journal_base {
             JournalBase::Blind(_) => true,
             JournalBase::Checkpoint(cid) => access.index.get(&rows::pin_key(cid))?.is_some(),
         };
         if is_whole {
             effects.push(Effect::Begin(Box::new(journal_start.clone())));
-            self.note_overtaken(access)?;
+            // Who has applied that place holds the events that the checkpoint has.
+            if journal_start.seen.i > self.order.applied.i {
+                self.note_overtaken(access)?;
+            }
         }
         Ok(())
     }

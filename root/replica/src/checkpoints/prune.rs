@@ -178,10 +178,7 @@ impl Replica {
         if stands || base.seen.i == 0 || base.seen.i > self.order.applied.i {
             return Ok(Err(PruneObstacle::Nothing));
         }
-        if self.missing_tail.is_some()
-            || self.is_rewinding()
-            || self.reforms.is_void_above(base.seen.i)
-        {
+        if !self.is_certain_above(base.seen.i) {
             return Ok(Err(PruneObstacle::Uncertain));
         }
         if self.sealed_at(&base.seen).is_none() {
@@ -193,6 +190,11 @@ impl Replica {
         }
         let kept = forget || self.peers.keys().any(|device| self.holds_below(device, base));
         Ok(if kept { Ok(()) } else { Err(PruneObstacle::Unkept) })
+    }
+
+    /// Whether the disk has forgotten nothing, and no reform left void places above `i`.
+    pub(crate) fn is_certain_above(&self, i: u64) -> bool {
+        self.missing_tail.is_none() && !self.is_rewinding() && !self.reforms.is_void_above(i)
     }
 
     /// Whether a connected cloud peer holds a checkpoint and all history below it.

@@ -85,7 +85,7 @@ impl Proof {
 
 impl Replica {
     /// The place of index `i` as it is held here.
-    fn place(
+    pub(crate) fn place(
         &self,
         access: &Access<'_, '_>,
         i: u64,

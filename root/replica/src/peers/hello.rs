@@ -153,6 +153,7 @@ impl Replica {
         }
         self.offer_all(access, device, effects)?;
         self.show_seals(device, effects);
+        self.show_base_to_page(access, device, effects)?;
         self.settle_missing_tail(access);
         Ok(())
     }

@@ -105,6 +105,36 @@ test('a full storage refuses what it cannot keep, and loses nothing', { skip }, 
   assert.deepEqual(ids, ['first', 'later']);
 });
 
+test('history is forgotten for any tab that asks, and stays whole where there is no room for that', { skip }, async (t) => {
+  const browser = await Browser.start(t);
+  const [leader, page] = [await browser.tab(), await browser.tab()];
+  const session = await browser.context.newCDPSession(page);
+  const room = (quotaSize) => session.send('Storage.overrideQuotaForOrigin', { origin: browser.site.origin, quotaSize });
+  const look = async () => {
+    const note = db.doc('notes/saved');
+    return [(await note.get()).data.n, (await note.history()).length];
+  };
+  const forget = () => rhizome.forgetHistory().catch(({ code }) => code);
+  await room(2_000_000);
+  await leader.evaluate(async () => {
+    await open();
+    const text = () => btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(60_000))));
+    for (let n = 0; n < 6; n += 1) await db.doc('notes/saved').set({ n, text: text() });
+    for (let n = 0; n < 8; n += 1) await db.doc(`pictures/${n}`).set({ text: text() });
+  });
+  await page.evaluate(() => open().then(() => {}));
+  assert.equal(await page.evaluate(forget), 'resource-exhausted');
+  assert.deepEqual(await page.evaluate(look), [5, 6]);
+  await room(undefined);
+  assert.ok((await page.evaluate(forget)) > 5 * 60_000);
+  await browser.kill();
+  await browser.launch();
+  const again = await browser.tab();
+  await again.evaluate(() => open().then(() => {}));
+  assert.deepEqual(await again.evaluate(look), [5, 0]);
+  assert.equal(await again.evaluate(() => db.collection('pictures').count()), 8);
+});
+
 test('a connection to the storage that the browser dropped is made again', { skip }, async (t) => {
   const browser = await Browser.start(t);
   const page = await browser.tab();

@@ -1,0 +1,47 @@
+//! Dropping history because a peer has: a page holds all that it keeps in memory, and has no person
+//! who prunes it.
+//!
+//! A device that has pruned shows every page that it meets where its journal begins. It has checked
+//! that nobody needs what lies below, and the person chose that or a cloud peer keeps it. So a page
+//! that holds the same order begins there, too, in the way of one that lacks it (`bootstrap`).
+
+use crate::access::{Access, ReplicaError};
+use crate::input::Effect;
+use crate::replica::Replica;
+use rhizome_identity::{DeviceId, DeviceKind};
+use rhizome_log::ChainPosition;
+
+impl Replica {
+    /// From now on this replica drops the history that a peer shows to have dropped. That takes
+    /// room for a while, so a driver whose disk has refused something does not ask for it.
+    pub const fn prune_with_peers(&mut self) {
+        self.prunes_with_peers = true;
+    }
+
+    /// Shows a page that said hello where this journal begins.
+    pub(crate) fn show_base_to_page(
+        &mut self,
+        access: &Access<'_, '_>,
+        device: DeviceId,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), ReplicaError> {
+        let kind = self.control.state().device(&device).map(|one| one.certificate.body().kind);
+        match kind {
+            Some(DeviceKind::Browser) => self.show_base(access, device, effects),
+            _ => Ok(()),
+        }
+    }
+
+    /// Whether this replica begins at a checkpoint that was cut at `seen`, though it has gone
+    /// further.
+    pub(crate) fn follows_pruning(
+        &self,
+        access: &Access<'_, '_>,
+        seen: &ChainPosition,
+    ) -> Result<bool, ReplicaError> {
+        Ok(self.prunes_with_peers
+            && self.is_certain_above(seen.i)
+            && self.standing(access)?.map_or(0, |base| base.seen.i) < seen.i
+            && self.place(access, seen.i)? == Some(*seen))
+    }
+}

@@ -1,0 +1,78 @@
+//! Forgetting history on a device that is alone: it cuts a checkpoint and begins there.
+//!
+//! One that is linked leaves that to the person, and drops what their pod has dropped. Otherwise an
+//! app would decide which earlier versions a device gets that is linked later.
+
+use crate::replica::{Clock, Replica, refused};
+use rhizome_api::snapshot::{PruneAnswer, PruneRequest};
+use rhizome_api::{ApiError, Problem};
+use rhizome_engine::{Cut, Work};
+use rhizome_replica::{Command, Input, PruneObstacle, Ticket};
+
+/// Nobody waits for what is done here.
+const NOBODY: Ticket = Ticket(0);
+
+impl Replica {
+    /// Drops all earlier versions of all documents.
+    pub(crate) fn forget_history(
+        &mut self,
+        clock: &mut Clock<'_>,
+        asked: &PruneRequest,
+    ) -> Result<PruneAnswer, ApiError> {
+        if !self.is_alone() {
+            let message = "this device is linked, and drops history when the person's pod does";
+            let hint = "there: rhizome snapshot create, then rhizome snapshot prune";
+            return Err(ApiError::new(Problem::PRECONDITION, message).hint(hint));
+        }
+        if self.lacks_changes() {
+            return Err(ApiError::new(Problem::DAMAGED, "changes are missing by damage"));
+        }
+        let before = self.stored_bytes();
+        let needed = match asked.forget {
+            true => self.begin_here(clock)?,
+            false => Some(PruneObstacle::Unkept),
+        };
+        let (needed, bytes) = (needed.map(|why| why.to_string()), self.stored_bytes());
+        let freed_bytes = before.saturating_sub(bytes);
+        Ok(PruneAnswer { freed_bytes, bytes, needed, waiting_for: Vec::new() })
+    }
+
+    /// Has the journal begin where the order stands now, or says why not.
+    fn begin_here(&mut self, clock: &mut Clock<'_>) -> Result<Option<PruneObstacle>, ApiError> {
+        let unread = |error: rhizome_engine::EngineError| refused(&error.into());
+        let standing = self.look(|replica, access| replica.standing(access));
+        let stands = standing.map_err(|error| unread(error.into()))?.map_or(0, |base| base.seen.i);
+        if stands == self.engine.replica().applied().i {
+            return Ok(None);
+        }
+        self.cut(clock)?;
+        let journal_start = match self.engine.prunable(&self.index, &self.journal(), true) {
+            Ok(Ok(journal_start)) => journal_start,
+            Ok(Err(obstacle)) => return Ok(Some(obstacle)),
+            Err(error) => return Err(unread(error)),
+        };
+        if !self.begin(&journal_start).map_err(unread)? {
+            let message = "history cannot be dropped now: that takes room for the documents, twice";
+            return Err(ApiError::new(Problem::DISK, message));
+        }
+        self.go_on_anew(clock).map(|()| None)
+    }
+
+    /// Cuts a checkpoint, keeps it and seals its place.
+    fn cut(&mut self, clock: &mut Clock<'_>) -> Result<(), ApiError> {
+        let failed = || ApiError::new(Problem::PRECONDITION, "no checkpoint can be cut now");
+        let cut = self.look(|replica, access| Cut::of(replica, access, &self.index));
+        let tick = clock();
+        let sealed = cut.ok_or_else(failed)?.seal_uncompressed(tick.now_ms);
+        let (blocks, checkpoint) = sealed.map_err(|_| failed())?;
+        let nonce = std::array::from_fn(|at| tick.entropy[at]);
+        let set = checkpoint.pin_set(blocks, self.engine.replica().keys(), nonce);
+        self.work(clock, Work::Input(Input::Pin(NOBODY, set.ok_or_else(failed)?)))?;
+        self.work(clock, Work::Input(Input::Command(NOBODY, Command::Seal))).map(drop)
+    }
+
+    fn stored_bytes(&self) -> u64 {
+        let names = self.disk.list().unwrap_or_default();
+        names.iter().filter_map(|name| self.disk.len(name).ok()).sum()
+    }
+}
