@@ -52,6 +52,9 @@ pub struct Inventory {
     placed_found: Vec<bool>,
     /// Starts of the names of blocks whose bytes the index has.
     named: Vec<u64>,
+    /// From where on each counts. A proof may lie there twice, once behind damage: only behind what
+    /// it proves does a fold make use of it.
+    named_from: Vec<Spot>,
     /// Where each is whole.
     named_found: Vec<Option<Spot>>,
     /// Where the last whole block of each segment ends.
@@ -113,7 +116,7 @@ impl Inventory {
     /// Reads what an index vouches for now.
     pub fn of(index: &dyn Index) -> Result<Self, ReplicaError> {
         let mut inventory = Self::default();
-        let mut bodies = BTreeMap::new();
+        let (mut bodies, mut named) = (BTreeMap::new(), Vec::new());
         each(index, &mut |row| {
             match row {
                 Row::Part(Part::Block { cid }, [Some(location), _])
@@ -124,13 +127,17 @@ impl Inventory {
                 Row::Part(_, locations) => {
                     inventory.placed.extend(locations.iter().flatten().map(placed));
                 }
-                Row::Known(block, _) => inventory.named.push(start_of(&block.cid)),
+                Row::Known(block, stood) => named.push((start_of(&block.cid), stood)),
             }
             ControlFlow::Continue(())
         })?;
         inventory.placed.extend(listed(index, bodies)?);
         inventory.placed.sort_unstable();
-        inventory.named.sort_unstable();
+        let spots = Spots { inventory: &inventory, index, moved: moved(index)? };
+        let from = |(name, stood)| Ok((name, spots.of_proof(&stood)?.unwrap_or_default()));
+        let mut named = named.into_iter().map(from).collect::<Result<Vec<_>, ReplicaError>>()?;
+        named.sort_unstable();
+        (inventory.named, inventory.named_from) = named.into_iter().unzip();
         inventory.placed_found = vec![false; inventory.placed.len()];
         inventory.named_found = vec![None; inventory.named.len()];
         Ok(inventory)
@@ -144,6 +151,7 @@ impl Inventory {
         }
         if cid.codec() == Codec::DagCbor
             && let Ok(at) = self.named.binary_search(&start_of(cid))
+            && Spot::from(location) >= self.named_from[at]
         {
             self.named_found[at] = Some(location.into());
         }
@@ -264,6 +272,25 @@ impl Spots<'_> {
         Ok(match stood {
             Stood::At(spot) => Some(*spot),
             Stood::Anywhere => None,
+            Stood::BehindEvent(..) | Stood::BehindEntry(_) => self.of_proof(stood)?,
+            Stood::BehindBlock(cid) => self.behind_block(cid)?,
+            Stood::Empty if self.is_ground(&block.cid)? => self.behind_front(),
+            Stood::Empty => None,
+            Stood::BehindSet(list) => self.named(list),
+            Stood::BehindRecord => {
+                let parent = match Base::read(&block.bytes) {
+                    Ok(base) => Some(base.control),
+                    Err(_) => ControlRecord::from_bytes(&block.bytes).ok().map(|one| one.prev()),
+                };
+                // The first one stands in front of everything, behind the genesis.
+                Some(parent.and_then(|parent| self.named(&parent)).unwrap_or_default())
+            }
+        })
+    }
+
+    /// Behind what it proves stands a signature or a certificate. `None` for all else.
+    fn of_proof(&self, stood: &Stood) -> Result<Option<Spot>, ReplicaError> {
+        Ok(match stood {
             Stood::BehindEvent(log, seq) => {
                 let row = self.index.get(&rows::event_key(log, *seq))?;
                 let Some(row) = row else { return Ok(None) };
@@ -281,18 +308,7 @@ impl Spots<'_> {
                 let moved = self.moved.get(&row.cid).map(|(entry, _)| *entry);
                 Some(behind(moved.unwrap_or_else(|| row.location.into())))
             }
-            Stood::BehindBlock(cid) => self.behind_block(cid)?,
-            Stood::Empty if self.is_ground(&block.cid)? => self.behind_front(),
-            Stood::Empty => None,
-            Stood::BehindSet(list) => self.named(list),
-            Stood::BehindRecord => {
-                let parent = match Base::read(&block.bytes) {
-                    Ok(base) => Some(base.control),
-                    Err(_) => ControlRecord::from_bytes(&block.bytes).ok().map(|one| one.prev()),
-                };
-                // The first one stands in front of everything, behind the genesis.
-                Some(parent.and_then(|parent| self.named(&parent)).unwrap_or_default())
-            }
+            _ => None,
         })
     }
 
