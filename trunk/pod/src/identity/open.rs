@@ -112,8 +112,7 @@ fn open_over(
     whole: Option<Mark>,
 ) -> Result<(Arc<Identity>, NoticeReceiver), OpenIdentityError> {
     let genesis = home.genesis()?;
-    let identity = genesis.identity_id();
-    let hosted = rows.is_some();
+    let (identity, hosted) = (genesis.identity_id(), rows.is_some());
     let keys = keys_of(&home, &genesis, hosted)?;
     let meta = home.meta()?;
     let folder = open_folder(&home, &meta, hosted)?;
@@ -122,10 +121,9 @@ fn open_over(
         None => open_index(&folder, failures)?,
     };
     let mut engine = Engine::open(keys, genesis, &*index)?;
-    let mark = index.get(&[space::MARK])?;
+    let (mark, fence) = (index.get(&[space::MARK])?, Fence::default());
     let since = mark.as_deref().and_then(Mark::from_bytes);
-    let fence = Fence::default();
-    let (journal, report, blocks) = open_segments(&folder, since, &fence)?;
+    let Segmented { journal, report, blocks, had_damage } = open_segments(&folder, since, &fence)?;
     if report.restarted {
         drop(blocks);
         engine = opened(&home, hosted, &*index, &journal)?;
@@ -137,14 +135,16 @@ fn open_over(
         engine.start_new_incarnations();
     }
     let whole = whole.map(|whole| journal.store().end() >= whole);
-    if report.damages_count > 0 || may_lack_end(&report, mark.is_some(), meta.begun, whole) {
+    // An index that is older than damage has lost the doubt that it raised, mended or not.
+    let met_damage = report.damages_count > 0 || (had_damage && mark.is_some());
+    if met_damage || may_lack_end(&report, mark.is_some(), meta.begun, whole) {
         tracing::warn!("this disk may have forgotten something: asking the other devices");
         engine.suspect_missing_tail(&*index, known_devices(&home))?;
     }
     note_begun(&home, &meta, &*index)?;
     let reopen = reopening(home.clone(), hosted);
-    let parts = Parts { identity, engine, index, renewal, journal, reopen };
-    let (handle, notices) = actor::start(parts);
+    let (handle, notices) =
+        actor::start(Parts { identity, engine, index, renewal, journal, reopen });
     handle.refuse_writes(meta.adopted_by.is_some());
     let is_damaged = report.damages_count > 0 || meta.checked_ms == Some(NEVER_WHOLE_MS);
     let open = Arc::new(Identity {
@@ -298,20 +298,31 @@ impl Found {
     }
 }
 
+/// Segments that are open, and what was read of them.
+struct Segmented {
+    journal: Segments,
+    /// Without damage that is mended.
+    report: Report,
+    blocks: Vec<Stored>,
+    /// Whether there was any, mended or not.
+    had_damage: bool,
+}
+
 /// Opens the segments and reads what they hold beyond the index.
 fn open_segments(
     folder: &StoreFolder,
     since: Option<Mark>,
     fence: &Fence,
-) -> Result<(Segments, Report, Vec<Stored>), OpenIdentityError> {
+) -> Result<Segmented, OpenIdentityError> {
     let disk = Arc::new(folder.segments_disk()?);
     let mut found = Found::default();
     let (store, mut report) =
         Store::open(disk, SegmentsConfig::default(), since, &mut |place, cid, bytes| {
             found.take(place, cid, bytes);
         })?;
+    let (journal, had_damage) = (Segments::new(store, fence.clone()), report.damages_count > 0);
     forget_mended(&mut report, &found.blocks);
-    Ok((Segments::new(store, fence.clone()), report, found.blocks))
+    Ok(Segmented { journal, report, blocks: found.blocks, had_damage })
 }
 
 /// Damage of which good copies were appended since is none.
