@@ -1,7 +1,10 @@
 //! Closing hosted identities that nobody uses: their files and memory are free until a device
 //! connects again.
 
+use super::quota::Quota;
+use crate::identity::Identity;
 use crate::pod::Pod;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// How often it is looked. Opening one again takes a few milliseconds.
@@ -11,21 +14,33 @@ const LOOK_PAUSE: Duration = Duration::from_secs(45);
 pub async fn keep(pod: Pod) {
     loop {
         tokio::select! {
-            () = tokio::time::sleep(LOOK_PAUSE) => close_unused(&pod),
+            () = tokio::time::sleep(LOOK_PAUSE) => close_unused(&pod).await,
             () = pod.asked_to_stop() => return,
         }
     }
 }
 
-/// Closes every hosted identity that nobody is connected to or looks at. One that is damaged stays
-/// open, so that whoever runs the host is told.
-fn close_unused(pod: &Pod) {
-    let hosted = pod.identities().into_iter().filter(|one| one.hosted && !one.is_damaged());
-    for id in hosted.map(|one| one.id()).collect::<Vec<_>>() {
+/// Closes every hosted identity that nobody is connected to or looks at.
+async fn close_unused(pod: &Pod) {
+    for identity in pod.identities().into_iter().filter(|one| one.hosted) {
+        let id = identity.id();
+        let is_linked = !identity.links().is_empty();
+        if is_linked || has_to_remember(identity).await {
+            continue;
+        }
         if let Err(error) = pod.close_if_unused(id) {
             tracing::warn!(error = error.message, "an idle identity is not closed");
         }
     }
+}
+
+/// Whether it knows something that it would forget by closing: that it is damaged, that something
+/// did not fit its quota, or which devices it has heard since it doubts its disk.
+async fn has_to_remember(identity: Arc<Identity>) -> bool {
+    let doubts = identity.handle.look(|replica, _| !replica.tail_witnesses().is_empty());
+    identity.is_damaged()
+        || identity.quota.as_ref().is_some_and(Quota::is_full)
+        || doubts.await.unwrap_or(false)
 }
 
 #[cfg(test)]
@@ -48,16 +63,16 @@ mod tests {
         let own = pod.create_identity("Bo", "server", DeviceKind::HomeServer).unwrap().id();
 
         let used = pod.open(&home).unwrap();
-        close_unused(&pod);
+        close_unused(&pod).await;
         assert!(used.handle.look(|_, _| ()).await.is_ok());
         drop(used);
-        close_unused(&pod);
+        close_unused(&pod).await;
         assert_eq!(pod.identities().iter().map(|one| one.id()).collect::<Vec<_>>(), [own]);
 
         // Whoever comes at that very moment waits, and is not turned away.
         for _ in 0..50 {
             let (closing, coming) = (pod.clone(), (pod.clone(), home.clone()));
-            let closed = tokio::spawn(async move { close_unused(&closing) });
+            let closed = tokio::spawn(async move { close_unused(&closing).await });
             let opened = tokio::spawn(async move { coming.0.open(&coming.1).unwrap() });
             let identity = opened.await.unwrap();
             closed.await.unwrap();
