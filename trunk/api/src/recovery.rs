@@ -145,7 +145,7 @@ pub enum RestoreEvent {
     },
     /// The documents are back, and their attachments arrive from the peer.
     Attachments {
-        /// How many are here, or have begun to come.
+        /// How many are here.
         here: u64,
         /// How many the documents refer to.
         total: u64,
@@ -180,7 +180,7 @@ pub struct RestoreAnswer {
     pub device: Option<Device>,
     /// How many documents came back.
     pub documents: u64,
-    /// How many attachments did not come: the copy lacks them, or has them only damaged.
+    /// How many attachments did not come: the copy has no good one, or went out of reach.
     #[serde(default, skip_serializing_if = "crate::log::is_zero")]
     pub attachments_missing: u64,
     /// Whether the file is cut off or damaged. Its documents are whole: they lie there twice.

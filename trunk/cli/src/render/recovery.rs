@@ -76,9 +76,9 @@ pub(crate) fn found(
     let last = last_change_ms.map_or_else(|| "unknown".to_owned(), |then| look.when(then));
     let name = look.paint(Tone::Strong, clean_line(name));
     let number = counted(devices.len() as u64, "device", "devices");
-    let mut table = Table::new(&["name", "what", "last heard"]);
+    let mut table = Table::new(&["name", "what"]);
     for one in devices {
-        table.row(&[&one.name, device::sort(one), &device::heard(one, look)]);
+        table.row(&[&one.name, device::sort(one)]);
     }
     format!("Found {name}, last change {last}, {number}\n{}", table.text(look).trim_end())
 }
@@ -120,7 +120,8 @@ pub(crate) fn restored(answer: &RestoreAnswer, dry_run: bool, look: &Look) -> St
     if answer.attachments_missing > 0 {
         let lost = counted(answer.attachments_missing, "attachment", "attachments");
         let cross = look.paint(Tone::Bad, "✘");
-        out += &format!("{cross} {lost} did not come back: missing or damaged in the copy.\n");
+        let why = "missing or damaged in the copy, or the connection was lost";
+        out += &format!("{cross} {lost} did not come back: {why}.\n");
     }
     if let Some(newest) = answer.newest_ms {
         out += &format!("  The newest change is of {}.\n", moment(newest));

@@ -4,11 +4,11 @@
 
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
+use crate::identity::pins;
 use rhizome_api::ApiError;
 use rhizome_block::Cid;
 use rhizome_identity::IdentityId;
 use rhizome_log::{ChainPosition, Index};
-use rhizome_replica::space;
 use rhizome_request::is_note;
 use rhizome_request::walk::{Walk, apps};
 use rhizome_schema::BlobRef;
@@ -75,11 +75,9 @@ impl Totals {
         self.attachments.len() as u64
     }
 
-    /// How many attachments are not on this device.
-    #[must_use]
-    pub fn missing(&self, index: &dyn Index) -> u64 {
-        let key = |cid: &Cid| [&[space::BLOCK], cid.to_bytes().as_slice()].concat();
-        let is_here = |cid: &&Cid| index.get(&key(cid)).is_ok_and(|row| row.is_some());
-        self.attachments.iter().filter(|cid| !is_here(cid)).count() as u64
+    /// How many attachments are not on this device as a whole.
+    pub fn missing(&self, index: &dyn Index) -> Result<u64, ApiError> {
+        let kept = pins::kept_of(index, self.attachments.iter().copied())?;
+        Ok((self.attachments.len() - kept.len()) as u64)
     }
 }

@@ -9,10 +9,10 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 use tokio::task::block_in_place;
 
-/// How long a host may offer nothing before it is taken to have no more.
+/// How long a host that is connected may offer nothing before it is taken to have no more.
 const OFFER_WAIT: Duration = Duration::from_secs(3);
 
-/// How long it may send nothing of what it offered.
+/// How long it may be away, or send nothing of what it offered.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
 
 /// How often it is looked.
@@ -26,17 +26,18 @@ pub(super) async fn await_attachments(
 ) -> Result<(), ApiError> {
     let mut last = (None, Instant::now());
     loop {
-        let missing = block_in_place(|| totals.missing(identity.handle.index()));
+        let missing = block_in_place(|| totals.missing(identity.handle.index()))?;
         let blocks = identity.handle.look(|replica, _| replica.blocks_awaited()).await?;
-        if totals.attachments() == 0 || (missing, blocks) == (0, 0) {
+        if missing == 0 {
             return Ok(());
         }
-        if last.0 != Some((missing, blocks)) {
-            last = (Some((missing, blocks)), Instant::now());
+        let is_idle = blocks == 0 && !identity.links().is_empty();
+        if last.0 != Some((missing, blocks, is_idle)) {
+            last = (Some((missing, blocks, is_idle)), Instant::now());
             let total = totals.attachments();
             // A client that went away does not stop a restore.
             let _ = events.try_send(RestoreEvent::Attachments { here: total - missing, total });
-        } else if last.1.elapsed() > if blocks == 0 { OFFER_WAIT } else { SILENCE_MAX } {
+        } else if last.1.elapsed() > if is_idle { OFFER_WAIT } else { SILENCE_MAX } {
             return Ok(());
         }
         tokio::time::sleep(LOOK_PAUSE).await;

@@ -172,7 +172,7 @@ async fn restored(
         },
         device: Some(describe(identity, identity.handle.device).await),
         documents: totals.documents,
-        attachments_missing: totals.missing(identity.handle.index()),
+        attachments_missing: block_in_place(|| totals.missing(identity.handle.index()))?,
         waiting_for,
         newest_ms: totals.newest_ms,
         ..RestoreAnswer::default()

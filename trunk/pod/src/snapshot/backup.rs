@@ -42,9 +42,8 @@ pub async fn export(pod: &Pod, request: ExportRequest) -> Result<ExportAnswer, A
         },
     };
     let facts = Facts::of(&identity).await?;
-    let missing = block_in_place(|| {
-        Ok::<_, ApiError>(Totals::of(&identity, &facts)?.missing(identity.handle.index()))
-    })?;
+    let missing =
+        block_in_place(|| Totals::of(&identity, &facts)?.missing(identity.handle.index()))?;
     let (snapshot, manifest, checkpoint) = snapshot::find(&identity, Some(id)).await?;
     let root: Cid = snapshot.id.parse().map_err(|error| api_error::internal(&error))?;
     let path = Path::new(&request.to);

@@ -345,9 +345,9 @@ fn what_is_found_and_what_is_back_after_a_loss() {
         &found,
         &expect![[r#"
             Found Ana, last change 24 h ago (2026-02-28T14:02:11Z), 2 devices
-            NAME   WHAT            LAST HEARD
-            phone  phone           3 min ago (2026-03-01T13:59:11Z)
-            cloud  encrypted copy  now"#]],
+            NAME   WHAT
+            phone  phone
+            cloud  encrypted copy"#]],
     );
     let restored = RestoreAnswer {
         identity: ana(),

@@ -111,9 +111,7 @@ pub async fn lost(pod: &Pod, request: LostRequest) -> Result<LostAnswer, ApiErro
         false => 0,
     };
     let mut steps = steps(&device, &facts);
-    if reform.is_some() {
-        steps.push("this device orders from now on".to_owned());
-    }
+    steps.extend(reform.is_some().then(|| "this device orders from now on".to_owned()));
     if takes_history_along(&identity, member.id).await? {
         steps.push("earlier versions that this device has dropped may be there alone".to_owned());
     }

@@ -177,27 +177,7 @@ fn waiting(facts: &Facts, started_ms: u64, now_ms: u64) -> Vec<Waiting> {
     let unplaced = facts.unplaced();
     if unplaced > 0 {
         for voter in facts.voters.iter().filter(|id| **id != facts.me) {
-            let estranged = facts.estranged().filter(|(host, _)| host.id == *voter);
-            let action = match facts.is_connected(voter) {
-                true if let Some(action) = wants_room(facts, voter) => action,
-                true => format!(
-                    "nothing: it is connected. If this lasts: rhizome peer test {}",
-                    word(&facts.name(voter))
-                ),
-                false if let Some((_, address)) = estranged => {
-                    format!("rhizome recovery restore --peer {address}")
-                }
-                false if is_unlocated_host(facts, voter) => format!(
-                    "tell where {} is: rhizome peer add ADDRESS; if it is gone for good: rhizome \
-                     cluster reform",
-                    facts.name(voter)
-                ),
-                false if facts.lacks_quorum() => format!(
-                    "rhizome peer test {}; if it is gone for good: rhizome cluster reform",
-                    word(&facts.name(voter))
-                ),
-                false => format!("rhizome peer test {}", word(&facts.name(voter))),
-            };
+            let action = wants_vote(facts, voter);
             add(format!("the place of {} in the order", changes(unplaced)), voter, action);
         }
     }
@@ -238,6 +218,28 @@ fn waiting(facts: &Facts, started_ms: u64, now_ms: u64) -> Vec<Waiting> {
     waiting
 }
 
+/// What helps where a voter is waited for.
+fn wants_vote(facts: &Facts, voter: &DeviceId) -> String {
+    let name = facts.name(voter);
+    let test = format!("rhizome peer test {}", word(&name));
+    let estranged = facts.estranged().filter(|(host, _)| host.id == *voter);
+    let reach = match facts.is_connected(voter) {
+        true if let Some(action) = wants_room(facts, voter) => return action,
+        true => return format!("nothing: it is connected. If this lasts: {test}"),
+        false if let Some((_, address)) = estranged => {
+            return format!("rhizome recovery restore --peer {address}");
+        }
+        false if is_unlocated_host(facts, voter) => {
+            format!("tell where {name} is: rhizome peer add ADDRESS")
+        }
+        false => test,
+    };
+    match facts.lacks_quorum() {
+        true => format!("{reach}; if it is gone for good: rhizome cluster reform"),
+        false => reach,
+    }
+}
+
 /// Whether it is a cloud peer of which no address is known: another one let this device in.
 fn is_unlocated_host(facts: &Facts, device: &DeviceId) -> bool {
     let is_host = facts.members.get(device).is_some_and(|one| one.kind == DeviceKind::CloudPeer);
@@ -271,7 +273,7 @@ fn storage(
             events,
             documents: totals.documents,
             attachments: pins::attachments(index)?.len() as u64,
-            attachments_missing: totals.missing(index),
+            attachments_missing: totals.missing(index)?,
             free_bytes,
             damaged: identity.is_damaged(),
         })
