@@ -62,9 +62,11 @@ pub async fn cut(identity: &Identity) -> Result<CreateAnswer, ApiError> {
         return Err(ApiError::new(Problem::NOT_CONFIRMED, message).saved().hint("rhizome status"));
     }
     let index = Arc::clone(&identity.handle.index);
-    let cut = identity.handle.look(move |replica, access| Cut::of(replica, access, &*index)).await;
-    let cut = cut?;
-    let cut = cut.ok_or_else(|| ApiError::new(Problem::ABORTED, "a change came in between"))?;
+    let cut = identity.handle.look(move |replica, access| Cut::of(replica, access, &*index));
+    // Devices seal the place at which they stand, so they are asked before they move on.
+    let (cut, asked) = tokio::join!(biased; cut, identity.handle.command(Command::Seal));
+    asked?;
+    let cut = cut?.ok_or_else(|| ApiError::new(Problem::ABORTED, "a change came in between"))?;
     let (set, checkpoint) = seal(identity, cut).await?;
     let outcome = identity.handle.pin(set).await?;
     let Outcome::Pinned { manifest } = outcome else {

@@ -112,6 +112,10 @@ pub(super) async fn perform(command: SnapshotCommand, context: &Context) -> Resu
             let request = PruneRequest { forget };
             let answer =
                 context.answer::<SnapshotPrune>(&request, render::snapshot::pruned).await?;
+            if !answer.waiting_for.is_empty() {
+                let when = "again, while they are connected and nothing is being written";
+                context.next_steps(&[("rhizome snapshot create", when)]);
+            }
             if answer.needed.is_some() {
                 return Ok(Exit::Conflict);
             }
