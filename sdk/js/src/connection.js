@@ -83,6 +83,8 @@ export class Connection {
   /** Whether somebody may still answer, how many tries in a row failed, and when it is too late. */
   #isHopeful = false;
   #misses = 0;
+  /** The last connection was a good one. Both sides may begin anew after each other, as when history is dropped. */
+  #wasGood = false;
   #silence;
 
   /**
@@ -137,7 +139,8 @@ export class Connection {
         this.#told.closed(socket, code);
         if (this.#socket !== socket) return;
         if (wasGood) this.#pause = PAUSE_MIN_MS;
-        else this.#miss();
+        else if (!(openedMs && this.#wasGood)) this.#miss();
+        this.#wasGood = wasGood;
         // Where nobody answered the next one is tried, in turn.
         if (!openedMs && this.#addresses[0] === address) this.#addresses.push(this.#addresses.shift());
         this.#again();

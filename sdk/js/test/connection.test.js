@@ -34,13 +34,26 @@ function stalled(t) {
       sockets.at(-1).onmessage({ data: new ArrayBuffer(18) });
     }
   };
-  return { heard, sockets, talk, wait, sleep: (seconds) => (now += seconds * 1000) };
+  return { connection, heard, sockets, talk, wait, sleep: (seconds) => (now += seconds * 1000) };
 }
 
 test('a quiet connection is kept while the clock runs', (t) => {
   const { heard, sockets, talk } = stalled(t);
   talk(600);
   assert.deepEqual([sockets.length, heard], [1, ['opened 1']]);
+});
+
+test('one short connection after a good one leaves hope, and a second does not', (t) => {
+  const { connection, sockets, talk, wait } = stalled(t);
+  talk(25);
+  const hopes = [1, 2, 3].map(() => {
+    sockets.at(-1).onclose({ code: 1000 });
+    const { isHopeful } = connection;
+    wait(1);
+    sockets.at(-1).onopen();
+    return isHopeful;
+  });
+  assert.deepEqual(hopes, [true, true, false]);
 });
 
 test('a connection on which nothing comes for a minute is given up, also one that never opens', (t) => {
