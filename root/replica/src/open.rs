@@ -15,6 +15,25 @@ use rhizome_log::{Clock, LogId, LogTag};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
+impl OrderState {
+    /// Where the order stood when its row was written; no part is taken in it yet.
+    fn of(row: &OrderRow, control: &ControlLog) -> Self {
+        Self {
+            chain: Chain::from(row.end),
+            end: row.end,
+            applied: row.applied,
+            role: Role::Follower,
+            generation: control.committed_state().generation(),
+            voters: BTreeMap::new(),
+            base_of: row.bases.iter().copied().collect(),
+            control_at: row.applied.i,
+            checked: None,
+            closing: false,
+            proposed_control: 0,
+        }
+    }
+}
+
 impl Replica {
     /// Opens a replica from the rows of its index.
     pub fn open(
@@ -30,19 +49,7 @@ impl Replica {
         let row = row.unwrap_or_else(|| OrderRow::at(start, control.committed_head()));
         let next_incarnations = open_next_incarnations(access)?;
         let mut replica = Self {
-            order: OrderState {
-                chain: Chain::from(row.end),
-                end: row.end,
-                applied: row.applied,
-                role: Role::Follower,
-                generation: control.committed_state().generation(),
-                voters: BTreeMap::new(),
-                base_of: row.bases.iter().copied().collect(),
-                control_at: row.applied.i,
-                checked: None,
-                closing: false,
-                proposed_control: 0,
-            },
+            order: OrderState::of(&row, &control),
             keys,
             control,
             logs: BTreeMap::new(),

@@ -314,6 +314,40 @@ test('a device drops the history that its pod has dropped, and keeps what it wro
   assert.equal((await rhizome.status()).alarms, 0);
 });
 
+test('a transaction whose verdict went with the history is not taken for done', { skip }, async (t) => {
+  const [pod, Real] = [await NativePod.start(t), WebSocket];
+  let isDeaf = false;
+  t.after(() => (globalThis.WebSocket = Real));
+  globalThis.WebSocket = class extends Real {
+    set onmessage(hear) {
+      this.addEventListener('message', (event) => isDeaf || hear(event));
+    }
+  };
+  const rhizome = await pod.link((options) => Rhizome.join(undefined, { as: 'script', ...options }));
+  t.after(() => rhizome.close());
+  const db = rhizome.connect(APP);
+  const events = async () => (await pod.ask('status', {})).storage.events;
+  let before;
+  await until('it is connected', async () => (await rhizome.status()).connected);
+  const booking = db.transaction(async (transaction) => {
+    await transaction.get(db.doc('seats/1'));
+    isDeaf = true;
+    await set(pod, 'seats/1', { owner: 'laptop' });
+    before = await events();
+    transaction.set(db.doc('seats/1'), { owner: 'script' });
+  });
+  const refused = assert.rejects(booking, { code: 'deadline-exceeded', message: /read before/ });
+  await until('the pod has refused it', async () => (await events()) > before);
+  await rhizome._setOnline(false);
+  isDeaf = false;
+  await pod.ask('device.away', { device: 'script' });
+  await pod.ask('snapshot.create', {});
+  const { needed } = await pod.ask('snapshot.prune', { forget: true });
+  assert.ok(!needed, needed);
+  await rhizome._setOnline(true);
+  await refused;
+});
+
 test('wrong digits let nobody in, and leave nothing behind', { skip }, async (t) => {
   const pod = await NativePod.start(t);
   const wrong = (digits) => String((Number(digits) + 1) % 1e6).padStart(6, '0');

@@ -390,4 +390,8 @@ test('a damaged change is given up and told, and the later ones stay', async (t)
   assert.deepEqual(await look(), { ids: 'ac', damaged: true });
   assert.deepEqual(await look(), { ids: 'ac', damaged: false });
   assert.equal(said.mock.callCount(), 1);
+  const rhizome = await Rhizome.open(place);
+  await rhizome.forgetHistory();
+  await rhizome.close();
+  assert.deepEqual(await look(), { ids: 'ac', damaged: false });
 });

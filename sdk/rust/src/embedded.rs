@@ -113,7 +113,12 @@ impl Embedded {
         let done = self.put(&Batch::transaction(Terms::new(reads, now.into()), ops)).await?;
         let done = done.ok_or(AskError::Moved)?;
         self.placed(&done, PATIENCE).await?;
-        Ok(self.took_effect(&done, Code::Aborted).is_ok())
+        let (index, WriteDone { log, seq, .. }) = (self.handle.index(), &done);
+        if self.documents.outcome(index, log, *seq)?.is_some() {
+            return Ok(false);
+        }
+        rhizome_request::check_verdict_known(index, log, *seq).map_err(of_pod)?;
+        Ok(true)
     }
 
     /// Writes one event, durably. `None`: the documents live on in another identity.

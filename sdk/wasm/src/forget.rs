@@ -19,6 +19,7 @@ impl Replica {
         clock: &mut Clock<'_>,
         asked: &PruneRequest,
     ) -> Result<PruneAnswer, ApiError> {
+        self.be_certain(clock)?;
         if !self.is_alone() {
             let message = "this device is linked, and drops history when the person's pod does";
             let hint = "there: rhizome snapshot create, then rhizome snapshot prune";
@@ -40,28 +41,33 @@ impl Replica {
     /// Has the journal begin where the order stands now, or says why not.
     fn begin_here(&mut self, clock: &mut Clock<'_>) -> Result<Option<PruneObstacle>, ApiError> {
         let unread = |error: rhizome_engine::EngineError| refused(&error.into());
-        let standing = self.look(|replica, access| replica.standing(access));
+        let standing = self.look(rhizome_replica::Replica::standing);
         let stands = standing.map_err(|error| unread(error.into()))?.map_or(0, |base| base.seen.i);
         if stands == self.engine.replica().applied().i {
             return Ok(None);
         }
-        self.cut(clock)?;
+        let cut = self.look(|replica, access| Cut::of(replica, access, &self.index));
+        self.keep_checkpoint(clock, cut)?;
         let journal_start = match self.engine.prunable(&self.index, &self.journal(), true) {
             Ok(Ok(journal_start)) => journal_start,
             Ok(Err(obstacle)) => return Ok(Some(obstacle)),
             Err(error) => return Err(unread(error)),
         };
         if !self.begin(&journal_start).map_err(unread)? {
-            let message = "history cannot be dropped now: that takes room for the documents, twice";
+            let message =
+                "history stays: there is no room to write the documents anew, or one is damaged";
             return Err(ApiError::new(Problem::DISK, message));
         }
         self.go_on_anew(clock).map(|()| None)
     }
 
-    /// Cuts a checkpoint, keeps it and seals its place.
-    fn cut(&mut self, clock: &mut Clock<'_>) -> Result<(), ApiError> {
+    /// Keeps what was cut as a checkpoint, and seals its place.
+    pub(crate) fn keep_checkpoint(
+        &mut self,
+        clock: &mut Clock<'_>,
+        cut: Option<Cut>,
+    ) -> Result<(), ApiError> {
         let failed = || ApiError::new(Problem::PRECONDITION, "no checkpoint can be cut now");
-        let cut = self.look(|replica, access| Cut::of(replica, access, &self.index));
         let tick = clock();
         let sealed = cut.ok_or_else(failed)?.seal_uncompressed(tick.now_ms);
         let (blocks, checkpoint) = sealed.map_err(|_| failed())?;

@@ -20,6 +20,7 @@ mod joining;
 mod journal;
 mod links;
 mod opening;
+mod rehearsal;
 mod reopen;
 mod replica;
 mod saved;

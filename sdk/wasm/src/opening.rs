@@ -11,7 +11,7 @@ use rhizome_store::{Disk, Mark, OpenError, SegmentsConfig, Store};
 use std::sync::Arc;
 
 /// Blocks folded between two writes of the index.
-const STRETCH: usize = 1024;
+pub const STRETCH: usize = 1024;
 
 /// Segments are small: a host that keeps them in memory copies one whole when it grows.
 pub const SEGMENT_BYTES_MAX: u64 = 4 << 20;

@@ -26,6 +26,9 @@ impl Replica {
             }
             None => false,
         };
+        if begins.is_some() && !begun {
+            self.keep_history();
+        }
         if begun || self.engine.rewinds() { self.reopen(clock, false) } else { Ok(()) }
     }
 
@@ -33,6 +36,9 @@ impl Replica {
     pub(crate) fn begin(&mut self, journal_start: &JournalStart) -> Result<bool, EngineError> {
         let journal = StoreJournal(&self.store);
         let pruned = self.engine.pruned(&self.index, &journal, journal_start)?;
+        let seen = &journal_start.seen;
+        let follows = self.look(|replica, access| replica.follows_pruning(access, seen))?;
+        let pruned = pruned.filter(|pruned| !follows || self.stays_the_same(pruned));
         let Some(Pruned { first, mut keep, is_mended }) = pruned else { return Ok(false) };
         let mended = if is_mended { mended(&self.store) } else { Ok(Mended::default()) };
         let first: Vec<Section<'_>> =
@@ -42,6 +48,13 @@ impl Replica {
         Ok(mended.is_ok_and(|mended| self.store.compact_mended(&first, &mended, keep).is_ok()))
     }
 
+    /// Drops no history any more that peers have dropped, until the pod is opened again: it would
+    /// be tried in vain at every meeting.
+    pub(crate) fn keep_history(&mut self) {
+        self.keeps_history = true;
+        self.engine.prune_with_peers(false);
+    }
+
     /// Reads the disk again, and meets the devices that are connected anew. If bytes were `lost`,
     /// no log of this device goes on where it was.
     pub(crate) fn reopen(&mut self, clock: &mut Clock<'_>, lost: bool) -> Result<(), ApiError> {
@@ -49,9 +62,7 @@ impl Replica {
         if lost {
             self.engine.start_new_incarnations();
         }
-        if !self.has_refused {
-            self.engine.prune_with_peers();
-        }
+        self.engine.prune_with_peers(!self.keeps_history);
         self.links.close_all();
         self.watches.look_again(&self.index, !self.engine.replica().is_current())?;
         let (journal, opened) = (StoreJournal(&self.store), vec![Work::Input(Input::Opened)]);

@@ -59,8 +59,8 @@ pub struct Replica {
     pub(crate) engine: Engine,
     /// Whether the disk refused something, and what it holds was not read since.
     is_doubtful: bool,
-    /// Whether it has refused anything since this was opened: then it is spared what can wait.
-    pub(crate) has_refused: bool,
+    /// Whether it has given up dropping the history that peers have dropped.
+    pub(crate) keeps_history: bool,
     /// What was found damaged when this was opened, and whether changes were given up for that.
     pub(crate) damage: Damage,
     pub(crate) has_given_up: bool,
@@ -129,7 +129,7 @@ impl Replica {
             store,
             engine,
             is_doubtful: false,
-            has_refused: false,
+            keeps_history: false,
             damage,
             has_given_up: index.knew_more,
             index,
@@ -142,7 +142,7 @@ impl Replica {
             awaited: Vec::new(),
             actor,
         };
-        replica.engine.prune_with_peers();
+        replica.engine.prune_with_peers(true);
         replica.work(clock, Work::Input(Input::Opened))?;
         // Where that fails, what is there can be read, and the standing tells of the rest.
         let _ = replica.salvage(clock);
@@ -218,9 +218,7 @@ impl Replica {
         clock: &mut Clock<'_>,
         work: Vec<Work>,
     ) -> Result<Done, ApiError> {
-        if self.is_doubtful {
-            self.recover(clock)?;
-        }
+        self.be_certain(clock)?;
         let journal = StoreJournal(&self.store);
         match self.engine.batch(clock, &self.index, &journal, work) {
             Ok(done) => {
@@ -266,6 +264,11 @@ impl Replica {
         Some(packed)
     }
 
+    /// Reads the disk again, if it refused something and that was not done since.
+    pub(crate) fn be_certain(&mut self, clock: &mut Clock<'_>) -> Result<(), ApiError> {
+        if self.is_doubtful { self.recover(clock) } else { Ok(()) }
+    }
+
     /// After the journal was written anew. If this fails, the next piece of work tries again.
     pub(crate) fn go_on_anew(&mut self, clock: &mut Clock<'_>) -> Result<(), ApiError> {
         let reopened = self.reopen(clock, false);
@@ -275,7 +278,7 @@ impl Replica {
 
     /// After the disk refused: what is durable counts, and no log goes on where it was.
     fn recover(&mut self, clock: &mut Clock<'_>) -> Result<(), ApiError> {
-        self.has_refused = true;
+        self.keep_history();
         self.reopen(clock, true)?;
         self.is_doubtful = false;
         Ok(())

@@ -1,6 +1,7 @@
 //! A replica on a disk in memory, asked as JavaScript asks it.
 
-use crate::{Clock, EarlierData, Founded, LinkId, Outgoing, Replica};
+use crate::{Clock, EarlierData, Founded, LinkId, Outgoing, Replica, SavedIndex};
+use rhizome_engine::Cut;
 use rhizome_identity::DeviceKind;
 use rhizome_log::{Index, WriteBatch, scan_prefix};
 use rhizome_replica::Tick;
@@ -282,13 +283,13 @@ fn what_cannot_be_answered_is_refused_with_a_reason() {
     assert_eq!(missing["error"]["code"], "not-found", "{missing}");
 }
 
-/// Carries what two devices say until both are silent.
+/// Carries what two devices say until both are silent, or one hangs up.
 fn talk(clock: &mut Clock<'_>, pair: &mut [(Replica, LinkId); 2]) {
     let mut silent = 0;
     for at in (0..2).cycle() {
         let mut said = false;
         while let Some(outgoing) = pair[at].0.outgoing() {
-            let Outgoing::Say(_, bytes) = outgoing else { panic!("{at} hangs up") };
+            let Outgoing::Say(_, bytes) = outgoing else { return };
             let (other, link) = &mut pair[1 - at];
             other.hear(clock, *link, &bytes).unwrap();
             said = true;
@@ -300,9 +301,15 @@ fn talk(clock: &mut Clock<'_>, pair: &mut [(Replica, LinkId); 2]) {
     }
 }
 
-#[test]
-fn a_twin_is_let_in_and_both_hold_the_same() {
-    let mut host = Host::new();
+fn connect(clock: &mut Clock<'_>, mut one: Replica, mut other: Replica) -> [(Replica, LinkId); 2] {
+    let (dialled, called) = (other.dial(clock, one.device()), one.called());
+    let mut pair = [(one, called), (other, dialled)];
+    talk(clock, &mut pair);
+    pair
+}
+
+/// A device that has written a note, and one that it let in.
+fn twins(host: &mut Host) -> [(Replica, LinkId); 2] {
     let mut one = host.open();
     host.set(&mut one, "notes/1", "before");
     let joined = one.twin(&mut || tick(&mut host.ticks), "phone").unwrap();
@@ -310,9 +317,40 @@ fn a_twin_is_let_in_and_both_hold_the_same() {
     let clock = &mut || tick(&mut host.ticks);
     let mut other = Replica::open(&joined.founded, disk, None, clock).unwrap();
     other.admitted(clock, &joined.records).unwrap();
-    let (dialled, called) = (other.dial(clock, joined.device), one.called());
-    let mut pair = [(one, called), (other, dialled)];
-    talk(clock, &mut pair);
+    connect(clock, one, other)
+}
+
+#[test]
+fn a_device_follows_a_checkpoint_that_has_its_documents_and_no_other() {
+    for is_forged in [false, true] {
+        let mut host = Host::new();
+        let mut pair = twins(&mut host);
+        let clock = &mut || tick(&mut host.ticks);
+        let (one, empty) = (&mut pair[0].0, SavedIndex::default());
+        let index = if is_forged { &empty } else { &one.index };
+        let cut = one.look(|replica, access| Cut::of(replica, access, index));
+        one.keep_checkpoint(clock, cut).unwrap();
+        talk(clock, &mut pair);
+        let [(mut one, _), (mut other, link)] = pair;
+        let start = one.engine.prunable(&one.index, &one.journal(), true).unwrap().unwrap();
+        // A liar tries nothing out.
+        one.keep_history();
+        assert!(one.begin(&start).unwrap());
+        one.go_on_anew(clock).unwrap();
+        other.hang_up(clock, link).unwrap();
+        while one.outgoing().or_else(|| other.outgoing()).is_some() {}
+
+        let [_, (mut other, _)] = connect(clock, one, other);
+        let base = other.look(rhizome_replica::Replica::standing).unwrap();
+        assert_eq!((base.is_some(), other.keeps_history), (!is_forged, is_forged));
+        assert_eq!(host.title(&mut other, "notes/1"), "before");
+    }
+}
+
+#[test]
+fn a_twin_is_let_in_and_both_hold_the_same() {
+    let mut host = Host::new();
+    let mut pair = twins(&mut host);
     host.set(&mut pair[1].0, "notes/2", "after");
     talk(&mut || tick(&mut host.ticks), &mut pair);
     for (replica, _) in &mut pair {

@@ -9,7 +9,7 @@ use rhizome_doc::{Batch, Documents, FieldOp, Mutation, Record, Terms};
 use rhizome_engine::Work;
 use rhizome_log::{EventId, LogId, Overlay, Position};
 use rhizome_replica::{Effect, Input, Ticket, Write};
-use rhizome_request::{Edited, api_error};
+use rhizome_request::{Edited, api_error, check_verdict_known};
 use rhizome_schema::{DocPath, FieldPath};
 use std::collections::BTreeSet;
 
@@ -168,6 +168,7 @@ impl Replica {
         Awaited { app, log, seq, answer, .. }: Awaited,
     ) -> Result<WriteAnswer, ApiError> {
         self.took_effect(&Documents::new(&app), &log, seq)?;
+        check_verdict_known(&self.index, &log, seq)?;
         Ok(WriteAnswer { durability: Durability::Committed, ..answer })
     }
 

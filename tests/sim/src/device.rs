@@ -385,8 +385,9 @@ fn open(
     if report.torn.is_some() || is_damaged {
         engine.start_new_incarnations();
     }
-    // Without an index nobody can tell a torn tail from one that went bad later.
-    (store, engine, is_damaged || report.torn.is_some() && since.is_none())
+    // Without an index nobody can tell a torn tail from one that went bad later. And an index that
+    // has not seen damage which is mended has lost the doubt that it raised, too.
+    (store, engine, !report.damages.is_empty() || report.torn.is_some() && since.is_none())
 }
 
 /// What the mends in a store say.
@@ -438,9 +439,7 @@ fn folded(
 
 /// An engine that does what the driver of its kind of device asks for.
 fn as_kind(mut engine: Engine, kind: DeviceKind) -> Engine {
-    if kind == DeviceKind::Browser {
-        engine.prune_with_peers();
-    }
+    engine.prune_with_peers(kind == DeviceKind::Browser);
     engine
 }
 

@@ -181,9 +181,9 @@ impl Engine {
         self.replica.start_new_incarnations();
     }
 
-    /// From now on it drops the history that peers have dropped, as a page does.
-    pub const fn prune_with_peers(&mut self) {
-        self.replica.prune_with_peers();
+    /// Says whether it drops the history that peers have dropped, as a page does.
+    pub const fn prune_with_peers(&mut self, prunes: bool) {
+        self.replica.prune_with_peers(prunes);
     }
 
     /// After a journal was read whose end nobody can vouch for: what this device signed is not

@@ -20,6 +20,7 @@ mod select;
 mod shared;
 mod tell;
 mod text;
+mod verdict;
 pub mod walk;
 mod write;
 
@@ -34,4 +35,5 @@ pub use select::{aggregates_of, field_of, query_of, target_of};
 pub use shared::Edited;
 pub use tell::{change_json, document_json, fields_json, operation_json, position, value_json};
 pub use text::{TextEdit, mark, mark_json, read_text, splice, splice_json};
+pub use verdict::check_verdict_known;
 pub use write::{delete, mutation, set, update};

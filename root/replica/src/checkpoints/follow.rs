@@ -7,18 +7,21 @@
 
 use crate::access::{Access, ReplicaError};
 use crate::input::Effect;
+use crate::pins::manifest::Manifest;
 use crate::replica::Replica;
+use crate::rows;
 use rhizome_identity::{DeviceId, DeviceKind};
 use rhizome_log::ChainPosition;
 
 impl Replica {
-    /// From now on this replica drops the history that a peer shows to have dropped. That takes
-    /// room for a while, so a driver whose disk has refused something does not ask for it.
-    pub const fn prune_with_peers(&mut self) {
-        self.prunes_with_peers = true;
+    /// Says whether this replica drops the history that a peer shows to have dropped. A driver that
+    /// asks for it compares the outcome first: [`Replica::follows_pruning`] tells it when.
+    pub const fn prune_with_peers(&mut self, prunes: bool) {
+        self.prunes_with_peers = prunes;
     }
 
-    /// Shows a page that said hello where this journal begins.
+    /// Shows a page that said hello where this journal begins, if this device pruned it. One that
+    /// began at another's checkpoint, in a recovery say, has checked nothing.
     pub(crate) fn show_base_to_page(
         &mut self,
         access: &Access<'_, '_>,
@@ -26,15 +29,21 @@ impl Replica {
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
         let kind = self.control.state().device(&device).map(|one| one.certificate.body().kind);
-        match kind {
-            Some(DeviceKind::Browser) => self.show_base(access, device, effects),
-            _ => Ok(()),
+        if kind != Some(DeviceKind::Browser) {
+            return Ok(());
+        }
+        let manifest = self.standing(access)?.and_then(|base| base.manifest);
+        let row = manifest.map(|cid| access.index.get(&rows::pin_key(&cid))).transpose()?;
+        let list = row.flatten().and_then(|bytes| Manifest::of_row(&bytes));
+        match list.is_some_and(|list| list.author == self.device()) {
+            true => self.show_base(access, device, effects),
+            false => Ok(()),
         }
     }
 
     /// Whether this replica begins at a checkpoint that was cut at `seen`, though it has gone
     /// further.
-    pub(crate) fn follows_pruning(
+    pub fn follows_pruning(
         &self,
         access: &Access<'_, '_>,
         seen: &ChainPosition,

@@ -17,12 +17,12 @@ use crate::damage::repair::{Repair, spots};
 use crate::peers::message::Part;
 use crate::pins::manifest::{Manifest, PinPurpose};
 use crate::replica::Replica;
-use crate::rows::{self, space};
+use crate::rows::{self, LogRow, space};
 use rhizome_block::planted::{Bug, planted};
 use rhizome_block::{Block, Cid, Codec, peek_kind};
 use rhizome_cluster::{Certificate, Entry};
 use rhizome_identity::{ControlRecord, DeviceId};
-use rhizome_log::{EventId, Gap, LogId, RunSignature, read_header};
+use rhizome_log::{EventId, Gap, Index, LogId, RunSignature, read_header};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
@@ -325,6 +325,12 @@ impl Replica {
         })?;
         Ok(kept)
     }
+}
+
+/// Whether the checkpoint at which the journal begins stands for the event at `seq` of a log.
+pub fn is_pruned(index: &dyn Index, log: &LogId, seq: u64) -> Result<bool, ReplicaError> {
+    let Some(row) = index.get(&rows::log_key(log))? else { return Ok(false) };
+    Ok(seq <= rows::parse::<LogRow>(&row)?.floor)
 }
 
 /// Whether something was repaired since the journal was written anew.

@@ -161,6 +161,7 @@ pub async fn write_own(
     let facts = travelled(identity, place, wait).await?;
     if batch.terms.is_some() {
         took_effect(identity, app, place, Problem::ABORTED)?;
+        rhizome_request::check_verdict_known(identity.handle.index(), &done.log, done.seq)?;
     }
     let reached = facts.durability_of(&done.log, done.seq);
     let pinned = wait.level == Durability::Pinned;
