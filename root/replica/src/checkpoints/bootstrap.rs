@@ -99,10 +99,7 @@ impl Replica {
             let own = base.logs.iter().filter(|one| one.log.author == self.device());
             self.forks.checkpointed = own.filter_map(|one| Some((one.log, one.head?))).collect();
             let cid = Cid::of(Codec::DagCbor, manifest);
-            if access.index.get(&rows::pin_key(&cid))?.is_none() {
-                let block = Block { cid, bytes: manifest.to_vec() };
-                self.fetch_set(access, from, block, &list, effects)?;
-            }
+            self.fetch_set(access, from, Block { cid, bytes: manifest.to_vec() }, &list, effects)?;
             JournalBase::Checkpoint(cid)
         } else {
             JournalBase::Blind(Box::new(base.blinded()))
