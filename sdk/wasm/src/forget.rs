@@ -41,9 +41,7 @@ impl Replica {
     /// Has the journal begin where the order stands now, or says why not.
     fn begin_here(&mut self, clock: &mut Clock<'_>) -> Result<Option<PruneObstacle>, ApiError> {
         let unread = |error: rhizome_engine::EngineError| refused(&error.into());
-        let standing = self.look(rhizome_replica::Replica::standing);
-        let stands = standing.map_err(|error| unread(error.into()))?.map_or(0, |base| base.seen.i);
-        if stands == self.engine.replica().applied().i {
+        if self.base_at().map_err(unread)? == self.engine.replica().applied().i {
             return Ok(None);
         }
         let cut = self.look(|replica, access| Cut::of(replica, access, &self.index));

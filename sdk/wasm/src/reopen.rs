@@ -33,19 +33,27 @@ impl Replica {
     }
 
     /// Writes the journal anew, so that it begins at a checkpoint. `false`: not now.
-    pub(crate) fn begin(&mut self, journal_start: &JournalStart) -> Result<bool, EngineError> {
-        let journal = StoreJournal(&self.store);
-        let pruned = self.engine.pruned(&self.index, &journal, journal_start)?;
-        let seen = &journal_start.seen;
-        let follows = self.look(|replica, access| replica.follows_pruning(access, seen))?;
-        let pruned = pruned.filter(|pruned| !follows || self.stays_the_same(pruned));
-        let Some(Pruned { first, mut keep, is_mended }) = pruned else { return Ok(false) };
+    pub(crate) fn begin(&self, journal_start: &JournalStart) -> Result<bool, EngineError> {
+        let pruned = self.engine.pruned(&self.index, &self.journal(), journal_start)?;
+        let at = journal_start.seen.i;
+        let lacks_nothing = self.base_at()? < at && at <= self.engine.replica().applied().i;
+        let pruned = pruned.filter(|pruned| !lacks_nothing || self.stays_the_same(pruned));
+        Ok(pruned.is_some_and(|pruned| self.compact(pruned)))
+    }
+
+    /// The place of the order at which the journal begins.
+    pub(crate) fn base_at(&self) -> Result<u64, EngineError> {
+        Ok(self.look(rhizome_replica::Replica::standing)?.map_or(0, |base| base.seen.i))
+    }
+
+    /// Replaces the journal, and says whether it did.
+    pub(crate) fn compact(&self, Pruned { first, mut keep, is_mended }: Pruned) -> bool {
         let mended = if is_mended { mended(&self.store) } else { Ok(Mended::default()) };
         let first: Vec<Section<'_>> =
             first.iter().map(|block| Section { cid: block.cid, bytes: &block.bytes }).collect();
         let keep = &mut |_, cid: &_, bytes: &[u8]| keep.wants(cid, bytes);
         // A disk without room for both keeps what it has, and is asked again.
-        Ok(mended.is_ok_and(|mended| self.store.compact_mended(&first, &mended, keep).is_ok()))
+        mended.is_ok_and(|mended| self.store.compact_mended(&first, &mended, keep).is_ok())
     }
 
     /// Drops no history any more that peers have dropped, until the pod is opened again: it would

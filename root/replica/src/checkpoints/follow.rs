@@ -15,7 +15,7 @@ use rhizome_log::ChainPosition;
 
 impl Replica {
     /// Says whether this replica drops the history that a peer shows to have dropped. A driver that
-    /// asks for it compares the outcome first: [`Replica::follows_pruning`] tells it when.
+    /// asks for it is to compare the outcome first: the checkpoint is only another's word.
     pub const fn prune_with_peers(&mut self, prunes: bool) {
         self.prunes_with_peers = prunes;
     }
@@ -43,7 +43,7 @@ impl Replica {
 
     /// Whether this replica begins at a checkpoint that was cut at `seen`, though it has gone
     /// further.
-    pub fn follows_pruning(
+    pub(crate) fn follows_pruning(
         &self,
         access: &Access<'_, '_>,
         seen: &ChainPosition,

@@ -7,7 +7,7 @@ use crate::pod::Pod;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How often it is looked. Opening one again takes a few milliseconds.
+/// How often it is looked. Whoever comes back a moment later mostly finds it open.
 const LOOK_PAUSE: Duration = Duration::from_secs(45);
 
 /// Looks until the pod ends.
@@ -66,7 +66,11 @@ mod tests {
         close_unused(&pod).await;
         assert!(used.handle.look(|_, _| ()).await.is_ok());
         drop(used);
-        close_unused(&pod).await;
+        // What it does when it opens may hold it for a moment.
+        for _ in (0..500).take_while(|_| pod.identities().len() > 1) {
+            close_unused(&pod).await;
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
         assert_eq!(pod.identities().iter().map(|one| one.id()).collect::<Vec<_>>(), [own]);
 
         // Whoever comes at that very moment waits, and is not turned away.
