@@ -4,22 +4,17 @@
 //! once, and writes what came after it again: nobody could be asked, and a page has no command
 //! line. (A pod waits for a person: `trunk/pod/src/identity/salvage.rs`.)
 
-use crate::replica::{Clock, Replica};
+use crate::replica::{Clock, NOBODY, Replica};
 use crate::writing::written;
 use rhizome_api::ApiError;
 use rhizome_api::log::SalvageAnswer;
 use rhizome_engine::Work;
 use rhizome_log::Gap;
-use rhizome_replica::{
-    Command, Input, Mends, ReformPlan, Repair, RevokeReason, Stored, Ticket, Traces,
-};
+use rhizome_replica::{Command, Input, Mends, ReformPlan, Repair, RevokeReason, Stored, Traces};
 use rhizome_request::salvage::Salvage;
 use rhizome_store::{Report, Store};
 use std::collections::BTreeSet;
 use std::io;
-
-/// Nobody waits for what is done here.
-const NOBODY: Ticket = Ticket(0);
 
 /// Damage that nothing has mended, with what the blocks around it say.
 #[derive(Debug, Default)]

@@ -3,14 +3,11 @@
 //! One that is linked leaves that to the person, and drops what their pod has dropped. Otherwise an
 //! app would decide which earlier versions a device gets that is linked later.
 
-use crate::replica::{Clock, Replica, refused};
+use crate::replica::{Clock, NOBODY, Replica, refused};
 use rhizome_api::snapshot::{PruneAnswer, PruneRequest};
 use rhizome_api::{ApiError, Problem};
 use rhizome_engine::{Cut, Work};
-use rhizome_replica::{Command, Input, PruneObstacle, Ticket};
-
-/// Nobody waits for what is done here.
-const NOBODY: Ticket = Ticket(0);
+use rhizome_replica::{Command, Input, PruneObstacle};
 
 impl Replica {
     /// Drops all earlier versions of all documents.

@@ -1,7 +1,6 @@
 //! What there is and what happened: documents page by page, their history, and values that lost.
 
 use crate::answers::durability;
-use crate::journal::StoreJournal;
 use crate::replica::{Clock, Replica};
 use rhizome_api::conflict::{self, ResolveRequest};
 use rhizome_api::data::{
@@ -10,8 +9,8 @@ use rhizome_api::data::{
 use rhizome_api::{ApiError, Durability, Problem};
 use rhizome_doc::{Doc, HistoryEntry as Change, Mutation};
 use rhizome_engine::{Opened, device_name, taken_in};
-use rhizome_log::{LogId, OpenEvent, Overlay};
-use rhizome_replica::{Access, Known};
+use rhizome_log::{LogId, OpenEvent};
+use rhizome_replica::Known;
 use rhizome_request::{Left, Past, document_json};
 
 impl Replica {
@@ -26,7 +25,7 @@ impl Replica {
     /// Says who changed a document, when, and on which device.
     pub(crate) fn history(&self, asked: HistoryRequest) -> Result<HistoryAnswer, ApiError> {
         let past = Past::of(&self.index, asked.app.clone(), &asked.path)?;
-        let entries = self.reading(|access| {
+        let entries = self.look(|_, access| {
             let tell = |change: &Change| {
                 let replica = self.engine().replica();
                 let opened = Opened::read(replica, access, &change.log, change.seq);
@@ -60,7 +59,7 @@ impl Replica {
         let past = Past::of(&self.index, Some(app.clone()), &asked.path)?;
         let until = past.until(asked)?;
         let replica = self.engine().replica();
-        let changes = self.reading(|access| {
+        let changes = self.look(|_, access| {
             let mut known = Known::new();
             let taken = until.iter();
             taken.map(|change| taken_in(replica, access, &mut known, &app, change)).collect()
@@ -83,7 +82,7 @@ impl Replica {
     fn left(&self, app: Option<String>, path: Option<&str>) -> Result<Vec<Left>, ApiError> {
         let app = rhizome_request::app(app)?;
         let refused = rhizome_request::refused(&self.index, &app, path)?;
-        self.reading(|access| {
+        self.look(|_, access| {
             let mut left = Vec::new();
             for one in refused {
                 let opened = Opened::read(self.engine().replica(), access, &one.log, one.seq);
@@ -126,11 +125,5 @@ impl Replica {
     /// What the device is called that writes a log.
     fn writer(&self, log: &LogId) -> String {
         device_name(self.engine().replica(), &log.author)
-    }
-
-    /// Looks at what lies on the disk.
-    fn reading<T>(&self, look: impl FnOnce(&Access<'_, '_>) -> T) -> T {
-        let mut overlay = Overlay::new(&self.index);
-        look(&Access { index: &mut overlay, blocks: &StoreJournal(self.store()) })
     }
 }

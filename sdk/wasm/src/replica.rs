@@ -15,13 +15,16 @@ use rhizome_identity::{
     DeviceId, DeviceKeys, DeviceKind, Genesis, IdentityId, KeyFile, RecoveryKit, SigningKeys,
 };
 use rhizome_log::Overlay;
-use rhizome_replica::{Access, Effect, Founding, Input, Tick, found};
+use rhizome_replica::{Access, Effect, Founding, Input, Tick, Ticket, found};
 use rhizome_store::{Disk, Store};
 use serde::Serialize;
 use std::sync::Arc;
 
 /// Gives each step its time and its randomness.
 pub type Clock<'a> = dyn FnMut() -> Tick + 'a;
+
+/// The ticket of work that nobody waits for.
+pub(crate) const NOBODY: Ticket = Ticket(0);
 
 /// What the host keeps of an identity, besides what the replica writes to its disk.
 #[derive(Clone)]
@@ -175,11 +178,6 @@ impl Replica {
             alarms: self.alarms,
             damaged: self.has_given_up || self.lacks_changes(),
         }
-    }
-
-    /// What lies on the disk.
-    pub(crate) const fn store(&self) -> &Store {
-        &self.store
     }
 
     /// The replica and what it decided.
