@@ -99,7 +99,7 @@ fn a_run_of_version_1_reads_back_and_proves_its_events() {
     let read = RunSignature::read(&block).unwrap();
     assert_eq!(read, signature);
     read.verify().unwrap();
-    let run = Run::pack(&events, signature.clone());
+    let run = Run::pack(events.clone(), signature.clone());
     assert_eq!(run.stretches.len(), 2, "epoch and order changed between the two");
     let bytes = stored("run-v1.cbor", &encode(&run).unwrap());
     let run: Run = decode(&bytes).unwrap();
@@ -131,7 +131,7 @@ fn no_changed_byte_of_a_stored_event_reads_as_that_event() {
 #[test]
 fn no_changed_byte_of_a_stored_run_passes_for_it() {
     let events = events();
-    let good = encode(&Run::pack(&events, signature(&events))).unwrap();
+    let good = encode(&Run::pack(events.clone(), signature(&events))).unwrap();
     let passes = |at: &usize| {
         let mut bytes = good.clone();
         bytes[*at] ^= 1;
@@ -165,7 +165,7 @@ fn other_versions_are_refused_by_their_number() {
     let signature = signature(&events);
     let stored = RunSignature::read(&version_2(&signature.block().bytes, "run"));
     assert!(matches!(stored, Err(RunError::Version { version: 2 })));
-    let run = version_2(&encode(&Run::pack(&events, signature)).unwrap(), "run");
+    let run = version_2(&encode(&Run::pack(events, signature)).unwrap(), "run");
     let error = decode::<Run>(&run).unwrap_err().to_string();
     assert!(error.contains("version 2 is not known"), "{error}");
 }

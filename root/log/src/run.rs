@@ -4,7 +4,7 @@
 //! run travels without what the receiver can compute: headers are rebuilt from the bodies, and the
 //! signature over the rebuilt head proves them all. Drawn in `docs/format/run.md`.
 
-use crate::event::{Event, EventError, Slot};
+use crate::event::{Event, EventError, Header, Slot};
 use crate::{ChainPosition, EventId, LogId};
 use rhizome_block::planted::{Bug, planted};
 use rhizome_block::{Block, CborError, Version, decode, kind};
@@ -165,19 +165,23 @@ pub struct Run {
 impl Run {
     /// Packs consecutive `events`, the last of which is the head that `signature` covers.
     #[must_use]
-    pub fn pack(events: &[Event], signature: RunSignature) -> Self {
-        let first = events.first().expect("a run holds an event");
+    pub fn pack(events: Vec<Event>, signature: RunSignature) -> Self {
+        let Slot { log, seq: first, prev, .. } = events.first().expect("a run holds one").slot();
         let mut stretches: Vec<Stretch> = Vec::new();
-        for event in events {
-            let Slot { epoch, seen, .. } = event.slot();
-            let body = serde_bytes::ByteBuf::from(event.body.clone());
+        for Event { header: Header { epoch, seen, .. }, body, .. } in events {
+            let body = serde_bytes::ByteBuf::from(body);
             match stretches.last_mut() {
                 Some(last) if last.epoch == epoch && last.seen == seen => last.bodies.push(body),
                 _ => stretches.push(Stretch { epoch, seen, bodies: vec![body] }),
             }
         }
-        let (log, first, prev) = (first.header.log, first.header.seq, first.header.prev);
         Self { log, first, prev, stretches, signature }
+    }
+
+    /// How many events it has.
+    #[must_use]
+    pub fn events(&self) -> usize {
+        self.stretches.iter().map(|stretch| stretch.bodies.len()).sum()
     }
 
     /// How many bytes its events have.
@@ -188,7 +192,7 @@ impl Run {
 
     /// Rebuilds the events, checks that they lead to the signed head, and checks the signature.
     pub fn unpack(self) -> Result<(Vec<Event>, RunSignature), RunError> {
-        let count: usize = self.stretches.iter().map(|stretch| stretch.bodies.len()).sum();
+        let count = self.events();
         if count == 0 || count > RUN_EVENTS_MAX || self.signature.log != self.log {
             return Err(RunError::Size { events: count });
         }

@@ -57,7 +57,7 @@ fn slot() -> Slot {
 fn run() -> Run {
     let event = Event::at(&slot(), vec![9; 104]).unwrap();
     let signature = RunSignature::sign(&keys(), log(), Head { seq: 1, id: event.id });
-    Run::pack(&[event], signature)
+    Run::pack(vec![event], signature)
 }
 
 /// One of every message.
@@ -277,7 +277,7 @@ fn evidence() -> [(&'static str, Lie); 2] {
     let order = Proof { ours: story(b"one"), theirs: story(b"another") };
     let other = Event::at(&slot(), vec![8; 104]).unwrap();
     let signature = RunSignature::sign(&keys(), log(), Head { seq: 1, id: other.id });
-    let fork = Fork { ours: run(), theirs: Run::pack(&[other], signature) };
+    let fork = Fork { ours: run(), theirs: Run::pack(vec![other], signature) };
     [("order", Lie::Order(Box::new(order))), ("log", Lie::Log(Box::new(fork)))]
 }
 

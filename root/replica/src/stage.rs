@@ -8,6 +8,7 @@ use crate::input::Ticket;
 use crate::replica::Replica;
 use rhizome_block::{Block, Cid};
 use rhizome_cluster::{Certificate, OrderedEntry};
+use rhizome_identity::DeviceId;
 use rhizome_log::{Event, EventId, Head, LogId, Payload, RunSignature};
 
 /// An event between its staging and its durability.
@@ -87,11 +88,17 @@ pub(crate) enum Staged {
 }
 
 impl Replica {
-    pub(crate) fn stage_event(&mut self, event: Event, staged: StagedEvent) {
+    /// Stages an event; `from` is the peer that brought it, which need not be sent it.
+    pub(crate) fn stage_event(
+        &mut self,
+        event: Event,
+        staged: StagedEvent,
+        from: Option<DeviceId>,
+    ) {
         let head = Head { seq: staged.seq, id: staged.id };
         self.log_mut(staged.log).row.held = Some(head);
         let body_cid = event.body_cid();
-        if !self.peers.is_empty() {
+        if self.peers.keys().any(|peer| Some(*peer) != from) {
             self.recent.insert((staged.log, staged.seq), event.clone());
         }
         self.blocks.push(Block { cid: staged.id.0, bytes: event.header_bytes });

@@ -77,7 +77,7 @@ impl Replica {
         let bytes = event.body.len();
         let payload = Some(payload);
         let staged = StagedEvent { log, seq, id, payload, lacks_secret: false, ticket };
-        self.stage_event(event, staged);
+        self.stage_event(event, staged, None);
         let unsigned = self.unsigned.entry(log).or_default();
         *unsigned += bytes;
         if *unsigned >= RUN_BYTES_MAX / 2 {

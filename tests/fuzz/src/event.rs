@@ -99,7 +99,7 @@ fn whole_run(bytes: &[u8]) -> u32 {
     let passed = u32::from(run.clone().unpack().is_ok());
     let Some(signed) = mend(run) else { return 1 + passed };
     let Ok((events, signature)) = signed.clone().unpack() else { return 1 + passed };
-    let packed = Run::pack(&events, signature.clone());
+    let packed = Run::pack(events.clone(), signature.clone());
     let again = packed.unpack().expect("what was unpacked packs");
     assert_eq!(again, (events, signature), "packing loses nothing");
     2 + passed

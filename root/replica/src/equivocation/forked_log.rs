@@ -159,7 +159,7 @@ impl Replica {
         }
         let Some(ours) = self.pack_run(access, &log, seq.saturating_sub(1))? else { return Ok(()) };
         let stands = self.is_sought(&log, seq, &events);
-        let proof = Fork { ours, theirs: Run::pack(&events, signature) };
+        let proof = Fork { ours, theirs: Run::pack(events, signature) };
         let Some(at) = proof.at() else { return Ok(()) };
         if self.forks.known.len() < KNOWN_MAX && !self.forks.is_known(&log) {
             let alarm = Alarm::ForkedLog { log, seq: at, proof: Box::new(proof) };

@@ -18,6 +18,10 @@ use rhizome_log::{
 use serde_bytes::ByteBuf;
 use std::ops::ControlFlow;
 
+/// A run ends at the first signature behind so many events, so that its receiver works on one while
+/// the next is read.
+const EVENTS_PACKED: u64 = 1024;
+
 /// What the disk has of an event.
 enum Stored {
     Whole(Box<Event>),
@@ -190,10 +194,8 @@ impl Replica {
         for event in events.into_iter().filter(|event| event.header.seq > held_seq) {
             let payload = self.open_event(&event);
             let (seq, id) = (event.header.seq, event.id);
-            self.stage_event(
-                event,
-                StagedEvent { log, seq, id, payload, lacks_secret: false, ticket: None },
-            );
+            let staged = StagedEvent { log, seq, id, payload, lacks_secret: false, ticket: None };
+            self.stage_event(event, staged, Some(from));
         }
         self.stage_signature(signature);
         Ok(())
@@ -220,9 +222,10 @@ impl Replica {
 fn finish(mut events: Vec<Event>, signature: Option<RunSignature>) -> Option<Run> {
     let signature = signature?;
     events.retain(|event| event.header.seq <= signature.head.seq);
-    (!events.is_empty()).then(|| Run::pack(&events, signature))
+    (!events.is_empty()).then(|| Run::pack(events, signature))
 }
 
+/// The signatures at which the next run may end.
 fn signatures_after(
     access: &Access<'_, '_>,
     log: &LogId,
@@ -230,12 +233,13 @@ fn signatures_after(
 ) -> Result<Vec<RunSignature>, ReplicaError> {
     let from = rows::signature_key(log, after + 1);
     let to = rows::signature_key(log, after + RUN_EVENTS_MAX as u64 + 1);
+    let enough = after + EVENTS_PACKED;
     let mut found = Vec::new();
     let mut broken = None;
     access.index.scan(&from, Some(&to), &mut |_, value| match rows::parse(value) {
-        Ok(signature) => {
+        Ok(signature @ RunSignature { head, .. }) => {
             found.push(signature);
-            ControlFlow::Continue(())
+            if head.seq >= enough { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         }
         Err(error) => {
             broken = Some(error);

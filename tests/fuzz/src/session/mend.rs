@@ -85,7 +85,7 @@ fn mend_run(node: &Node, run: &Run) -> Run {
     }
     let Some(last) = events.last() else { return run.clone() };
     let head = Head { seq: last.header.seq, id: last.id };
-    Run::pack(&events, RunSignature::sign(signing(), log, head))
+    Run::pack(events, RunSignature::sign(signing(), log, head))
 }
 
 /// The manifest inside, signed by device 1.

@@ -53,6 +53,10 @@ pub const QUEUE_MAX: usize = 4096;
 /// Most asks of one batch, so that a batch stays within the bounds of a run and of one write.
 const BATCH_MAX: usize = 1024;
 
+/// With so many events of peers a batch is full. Whoever catches up acknowledges them while the
+/// next are on their way, holds few in memory, and keeps no write of its own waiting for long.
+const EVENTS_OF_PEERS_MAX: usize = 1024;
+
 /// How long an actor keeps its thread without work: longer than a caller or a peer takes to hear an
 /// answer and to ask again.
 const LINGER: Duration = Duration::from_millis(5);
@@ -62,7 +66,7 @@ const LINGER: Duration = Duration::from_millis(5);
 const AWAKE: Duration = Duration::from_micros(150);
 
 /// Why an actor ended that was asked to.
-const CLOSING: &str = "the pod is closing";
+pub const CLOSING: &str = "the pod is closing";
 
 /// The newest connection to a device.
 struct Line {
@@ -132,10 +136,11 @@ impl ActiveActor {
     /// Does what is asked until nothing was for a while, or for good: then says why.
     fn work(mut self) -> (Self, Option<Arc<str>>) {
         loop {
+            let later = self.batch.split_off(at_once(&self.batch));
             let closing = self.batch.iter().any(|ask| matches!(ask, Ask::Close));
             let moves = self.batch.iter().any(|ask| !matches!(ask, Ask::Look(_) | Ask::Until(_)));
             let writes = self.batch.iter().any(|ask| matches!(ask, Ask::Write(..)));
-            if let Err(error) = self.actor.turn(std::mem::take(&mut self.batch)) {
+            if let Err(error) = self.actor.turn(std::mem::replace(&mut self.batch, later)) {
                 tracing::error!(error = &error as &dyn std::error::Error, "identity stops");
                 let why = self.actor.fail(&error);
                 return (self, Some(why));
@@ -149,6 +154,9 @@ impl ActiveActor {
             if closing {
                 return (self, Some(CLOSING.into()));
             }
+            if !self.batch.is_empty() {
+                continue;
+            }
             let awake = if writes { AWAKE } else { Duration::ZERO };
             match block_on::at_most(LINGER, awake, self.asks.recv_many(&mut self.batch, BATCH_MAX))
             {
@@ -158,6 +166,16 @@ impl ActiveActor {
             }
         }
     }
+}
+
+/// How many of the asks that wait make the next batch.
+fn at_once(asks: &[Ask]) -> usize {
+    let mut events = 0;
+    let fills = |ask: &Ask| {
+        events += ask.events_of_peer();
+        events >= EVENTS_OF_PEERS_MAX
+    };
+    asks.iter().position(fills).map_or(asks.len(), |last| last + 1)
 }
 
 /// Runs `work` on a thread that may block; nothing comes of it if that panicked.

@@ -80,3 +80,11 @@ pub enum Ask {
     /// End, after what is queued.
     Close,
 }
+
+impl Ask {
+    /// How many events of a peer it brings.
+    pub(super) fn events_of_peer(&self) -> usize {
+        let Self::PeerSaid { message, .. } = self else { return 0 };
+        if let Message::Run { run } = &**message { run.events() } else { 0 }
+    }
+}
