@@ -5,6 +5,7 @@
 //! - `base`: how far the order and each log had taken effect there
 //! - `bootstrap`: beginning at somebody else's, for a device that is new or was away for long
 //! - `follow`: dropping history because a peer has
+//! - `overruled`: a reform that goes on from before one
 //! - `prune`: dropping the history below one
 //!
 //! Cutting a checkpoint is the engine's, which knows the documents; keeping its blocks is `pins`'.
@@ -12,4 +13,5 @@
 pub(crate) mod base;
 pub(crate) mod bootstrap;
 pub(crate) mod follow;
+pub(crate) mod overruled;
 pub(crate) mod prune;

@@ -44,6 +44,7 @@ impl Replica {
         from: Option<DeviceId>,
     ) -> Result<Cid, CommandError> {
         let cid = record.cid();
+        self.check_followable(&record, from)?;
         match self.insert_control(record, from) {
             Ok(Inserted::Known) => {}
             Ok(Inserted::Waiting { missing }) => {

@@ -88,10 +88,11 @@ impl Replica {
             newer_records: crate::control::newer_version::NewerRecords::open(access)?,
             repairing: None,
             waits_for_copy: false,
+            beginning: None,
             missing_base_record: None,
             appending: false,
         };
-        replica.missing_base_record = replica.find_missing_base_record(access)?;
+        replica.find_beginning(access)?;
         replica.open_logs(access)?;
         Ok(replica)
     }

@@ -153,6 +153,8 @@ pub struct Replica {
     pub(crate) repairing: Option<crate::damage::repair::Repairing>,
     /// An event that is damaged here was never opened: nothing takes effect before it is whole.
     pub(crate) waits_for_copy: bool,
+    /// The checkpoint at which the journal begins, if it does not begin at the start.
+    pub(crate) beginning: Option<crate::checkpoints::overruled::Beginning>,
     /// Where the journal begins, if the control record is missing that was final there: what the
     /// order says cannot be judged before others have brought it.
     pub(crate) missing_base_record: Option<ChainPosition>,

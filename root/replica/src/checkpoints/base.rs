@@ -164,16 +164,15 @@ impl Replica {
         self.staged.push(Staged::Command(ticket, Outcome::Recorded { record }));
     }
 
-    /// Where the journal begins, if the control record that was final there is missing, or was when
-    /// this was opened first.
-    pub(crate) fn find_missing_base_record(
-        &self,
-        access: &Access<'_, '_>,
-    ) -> Result<Option<ChainPosition>, ReplicaError> {
-        let Some(base) = self.standing(access)? else { return Ok(None) };
+    /// Finds where the journal begins, and whether the control record that was final there is
+    /// missing, or was when this was opened first.
+    pub(crate) fn find_beginning(&mut self, access: &Access<'_, '_>) -> Result<(), ReplicaError> {
+        let Some(base) = self.standing(access)? else { return Ok(()) };
         let committed = self.control.committed_state().height();
         let is_final = self.height_of(&base.control).is_some_and(|height| height <= committed);
-        Ok((!is_final).then_some(base.seen))
+        self.missing_base_record = (!is_final).then_some(base.seen);
+        self.beginning = Some((&base).into());
+        Ok(())
     }
 
     /// Whether nothing can be said of the order, for want of the control record where the journal
@@ -201,6 +200,7 @@ impl Replica {
             return Ok(());
         }
         access.index.put(rows::base_key(), base.block().bytes);
+        self.beginning = Some((&base).into());
         if let Err(error) = self.control.commit(base.control) {
             tracing::error!(%error, "a base names a control record that is not here");
             self.missing_base_record = Some(base.seen);

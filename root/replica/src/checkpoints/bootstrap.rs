@@ -89,6 +89,10 @@ impl Replica {
         if !self.wants_base(access, &base.seen)? || self.is_rewinding() {
             return Ok(());
         }
+        if self.is_fenced(&base.seen) {
+            self.show_reform(from, effects);
+            return Ok(());
+        }
         if self.height_of(&base.control).is_none() || !self.accepts(from, &certificate, effects) {
             // The control log may say more soon.
             self.retry_after_control.insert(from);
@@ -183,7 +187,7 @@ impl Replica {
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
         let Some(journal_start) = &self.journal_start else { return Ok(()) };
-        if !self.wants_base(access, &journal_start.seen)? {
+        if !self.wants_base(access, &journal_start.seen)? || self.is_fenced(&journal_start.seen) {
             self.journal_start = None;
             return Ok(());
         }

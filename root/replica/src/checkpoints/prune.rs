@@ -31,7 +31,7 @@ use std::ops::ControlFlow;
 #[non_exhaustive]
 pub enum PruneObstacle {
     /// The journal begins there, or above, already.
-    #[error("nothing lies below this checkpoint")]
+    #[error("nothing lies below a checkpoint that this device holds; it needs a newer one")]
     Nothing,
     /// The disk may have forgotten something, or the order was redone not long ago.
     #[error("this device is not certain of its own history yet")]
@@ -194,7 +194,10 @@ impl Replica {
 
     /// Whether the disk has forgotten nothing, and no reform left void places above `i`.
     pub(crate) fn is_certain_above(&self, i: u64) -> bool {
-        self.missing_tail.is_none() && !self.is_rewinding() && !self.reforms.is_void_above(i)
+        self.missing_tail.is_none()
+            && !self.is_rewinding()
+            && !self.is_overruled()
+            && !self.reforms.is_void_above(i)
     }
 
     /// Whether a connected cloud peer holds a checkpoint and all history below it.

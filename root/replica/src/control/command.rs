@@ -133,6 +133,9 @@ pub enum CommandError {
          another device is connected"
     )]
     Gaps,
+    /// A reform goes on from before the checkpoint at which this journal begins.
+    #[error("a reform goes on from before the history that this device still has")]
+    Overrules,
     /// This device may not administer.
     #[error("this device may not change who belongs to the identity")]
     NoAdmin,

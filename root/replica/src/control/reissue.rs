@@ -129,7 +129,8 @@ impl Replica {
         for (key, record) in self.reissues.records.clone() {
             // To let somebody in changes no keys: every admin may, because one may have vanished.
             let lets_in = reformed && matches!(record.body(), ControlBody::AddDevice(_));
-            if !self.is_own(&record) && !stands_in && !lets_in && !self.saves_epoch(&record) {
+            let is_owed = self.is_own(&record) || self.removed_by_kit(&record).is_some();
+            if !is_owed && !stands_in && !lets_in && !self.saves_epoch(&record) {
                 continue;
             }
             let entropy = &tick.entropy;
@@ -183,6 +184,30 @@ impl Replica {
         last.map(|(id, _)| id)
     }
 
+    /// The other device that the kit removed by a record, if that belongs all the same. Every admin
+    /// that knows of it says so again: the record does not tell on which the words were typed.
+    fn removed_by_kit(&self, record: &ControlRecord) -> Option<DeviceId> {
+        self.still_belongs(record).filter(|_| record.author() == Author::Recovery)
+    }
+
+    /// The other device that a record removes, if that belongs all the same.
+    fn still_belongs(&self, record: &ControlRecord) -> Option<DeviceId> {
+        let ControlBody::RevokeDevice(revoke) = record.body() else { return None };
+        let belongs = self.control.state().is_live(&revoke.device);
+        (belongs && revoke.device != self.device()).then_some(revoke.device)
+    }
+
+    /// A device that this one or the kit removed on a branch that lost, and that was not removed
+    /// again: that may take the words once more.
+    #[must_use]
+    pub fn removal_undone(&self) -> Option<DeviceId> {
+        let ours = |record: &&ControlRecord| match record.author() {
+            Author::Device(author) => author == self.device(),
+            Author::Recovery | Author::Root => true,
+        };
+        self.reissues.records().filter(ours).find_map(|record| self.still_belongs(record))
+    }
+
     fn heads(&self) -> (Cid, Cid) {
         (self.control.head(), self.control.committed_head())
     }
@@ -190,7 +215,7 @@ impl Replica {
     /// What a record that lost has to say at the head; nothing if it holds there.
     fn reissued(&self, tick: Tick, record: &ControlRecord) -> Option<ControlBody> {
         let state = self.control.state();
-        let mine = self.is_own(record);
+        let mine = self.is_own(record) || self.removed_by_kit(record).is_some();
         let said = match record.body() {
             ControlBody::AddDevice(add) if mine || self.stands_for(record, add) => {
                 self.admitted_again(tick, add)

@@ -441,3 +441,31 @@ fn a_reform_that_forgets_what_lies_before_its_base_is_refused() {
     assert_eq!(world.nodes[phone].replica.applied(), before);
     assert!(!world.nodes[phone].replica.rewinds());
 }
+
+/// The phone was away, and goes on from before the checkpoint at which another device begins.
+#[test]
+fn a_reform_from_before_where_a_journal_begins_is_not_followed() {
+    for decided_since in [false, true] {
+        let (mut world, phone, cloud) = three();
+        let late = world.link_by_kit(cloud, Laptop);
+        world.settle();
+        world.disconnect(phone, cloud);
+        world.write(LAPTOP, "notes", b"late");
+        if decided_since {
+            world.link(LAPTOP, Phone);
+        }
+        world.settle();
+        let chain = world.nodes[LAPTOP].replica.control().chain_from(1);
+        for record in chain.into_iter().cloned().collect::<Vec<_>>() {
+            world.command(late, Command::Take(Box::new(record)));
+        }
+        let base = world.base(LAPTOP);
+        world.begin(late, base.clone());
+        world.reform(phone, phone, &[cloud]);
+        meet(&mut world, &[phone, late]);
+        assert!(world.nodes[late].replica.is_overruled(), "{decided_since}");
+        world.reopen(late, false);
+        let replica = &world.nodes[late].replica;
+        assert!(!replica.rewinds() && replica.applied() == base.seen, "{decided_since}");
+    }
+}

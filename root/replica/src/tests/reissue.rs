@@ -141,3 +141,42 @@ fn what_was_written_under_keys_that_lost_is_read_by_all_and_by_those_who_come_la
     meet(&mut world, &[LAPTOP, phone]);
     assert_eq!(count(&world), before);
 }
+
+#[test]
+fn a_removal_by_the_kit_that_lost_is_said_again() {
+    let (mut world, phone) = two();
+    let stolen = world.link(LAPTOP, Phone);
+    world.settle();
+    world.disconnect(phone, LAPTOP);
+    world.remove_by_kit(phone, stolen);
+    // The laptop orders, so that what it decides meanwhile is final.
+    world.link(LAPTOP, CloudPeer);
+    meet(&mut world, &[LAPTOP, phone]);
+    assert!(!belongs(&world, LAPTOP, stolen) && !belongs(&world, phone, stolen));
+    assert_eq!(world.nodes[phone].replica.removal_undone(), None);
+}
+
+#[test]
+fn a_removal_by_the_kit_that_lost_and_takes_the_words_is_told_until_it_holds() {
+    let mut world = World::new(Laptop);
+    let (stolen, cloud) = (LAPTOP, world.link(LAPTOP, CloudPeer));
+    let newcomer = world.link(stolen, Phone);
+    meet(&mut world, &[stolen, cloud, newcomer]);
+    world.plan(stolen);
+    world.settle();
+    world.disconnect(newcomer, stolen);
+    world.disconnect(newcomer, cloud);
+    world.remove_by_kit(newcomer, stolen);
+    world.link(stolen, Phone);
+    world.settle();
+    meet(&mut world, &[cloud, newcomer]);
+    let undone = Some(world.nodes[stolen].replica.device());
+    assert_eq!(world.nodes[newcomer].replica.removal_undone(), undone);
+    for keep_rows in [true, false] {
+        world.reopen(newcomer, keep_rows);
+        world.step(newcomer, crate::Input::Opened);
+        assert_eq!(world.nodes[newcomer].replica.removal_undone(), undone);
+    }
+    world.remove_by_kit(newcomer, stolen);
+    assert_eq!(world.nodes[newcomer].replica.removal_undone(), None);
+}

@@ -1,7 +1,8 @@
 //! Every device is lost; the words and a host that never could read bring everything back.
 
 use crate::support::{
-    Dice, Node, PATIENCE, World, add_peer, agree, export, household, link, three_that_order, until,
+    Dice, Node, PATIENCE, World, add_peer, agree, export, household, link, three_that_order,
+    try_link, until,
 };
 use rhizome_api::admin::InviteRequest;
 use rhizome_api::cluster::ReformRequest;
@@ -9,11 +10,11 @@ use rhizome_api::device::LostRequest;
 use rhizome_api::peer::TestRequest;
 use rhizome_api::quarantine::{AcceptRequest, ListRequest};
 use rhizome_api::recovery::{KitAnswer, RestoreAnswer, RestoreEvent, RestoreRequest};
-use rhizome_api::snapshot::ExportRequest;
+use rhizome_api::snapshot::{ExportRequest, PruneRequest};
 use rhizome_api::{
     ApiError, ClusterReform, DeviceKind, DeviceLost, Durability, Empty, InviteCreate, PeerTest,
     QuarantineAccept, QuarantineList, RecoveryKit, RecoveryRestore, Secret, SnapshotCreate,
-    SnapshotExport,
+    SnapshotExport, SnapshotPrune,
 };
 use serde_json::json;
 use std::time::Duration;
@@ -353,6 +354,34 @@ async fn two_that_went_on_apart_lose_nothing_when_one_is_linked_again() {
         other.hears(path).await;
         phone.hears(path).await;
     }
+}
+
+/// The laptop has dropped the history from which the restored device goes on.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_device_that_cannot_go_back_to_a_backup_keeps_its_documents() {
+    let world = World::new();
+    let (mut laptop, mut other) = (world.node("laptop").await, world.node("other").await);
+    laptop.start().await;
+    laptop.create("Ana", DeviceKind::Laptop).await;
+    laptop.commit("notes/before", json!({ "n": 1 })).await;
+    let (words, file) = back_up(&world, &laptop).await;
+    laptop.commit("notes/late", json!({ "n": 2 })).await;
+    laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    let pruned = async || {
+        let answer = laptop.ask::<SnapshotPrune>(&PruneRequest { forget: true }).await;
+        answer.needed.map_or(Ok(()), Err)
+    };
+    until("it is sealed", PATIENCE, pruned).await;
+    laptop.stop().await;
+    other.start().await;
+    restore_file(&other, &words, &file, &["laptop"]).await;
+
+    laptop.start().await;
+    let refused = try_link(&other, &laptop, DeviceKind::Laptop).await.unwrap_err();
+    assert!(refused.hint.as_ref().is_some_and(|hint| hint.contains("data export")), "{refused:?}");
+    laptop.stop().await;
+    laptop.start().await;
+    assert_eq!(laptop.get("notes/late").await.unwrap(), json!({ "n": 2 }));
 }
 
 /// The laptop removes the desktop, which is off, and is lost. The desktop goes on with the words,

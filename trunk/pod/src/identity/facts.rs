@@ -85,6 +85,10 @@ pub struct Facts {
     pub locked: bool,
     /// Whether the order goes on by rules that this program does not know.
     pub outdated: bool,
+    /// Whether the others go on from before the history that is left here.
+    pub overruled: bool,
+    /// A device whose removal lost to another decision, and could not be said again.
+    pub removal_undone: Option<DeviceId>,
     /// How this device was removed from the identity, if it was.
     pub removed: Option<Removed>,
     /// Whether changes may wait for the words of the recovery kit.
@@ -216,6 +220,8 @@ impl Facts {
             locked: replica.keys().newest_secret().is_none(),
             // An index that cannot be read says so to whoever reads documents.
             outdated: replica.is_outdated(access).unwrap_or(false),
+            overruled: replica.is_overruled(),
+            removal_undone: replica.removal_undone(),
             control: (control.head(), control.committed_head()),
             epoch: state.epoch().id,
             status,

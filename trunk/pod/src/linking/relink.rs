@@ -30,6 +30,17 @@ use tokio::task::block_in_place;
 /// Keys of the device that this one was before, until what that wrote is looked after.
 const EARLIER_NOTE: &str = "earlier-keys";
 
+/// What becomes of the trusted device when this one refuses.
+const WAITS: &str = "the other one waits until `rhizome device link --cancel` is said there";
+
+/// Why a device cannot go on with the others.
+pub const OVERRULED: &str = "the identity was brought back from a copy that is older than the \
+                             history this device still has, whose documents are safe here";
+
+/// What helps then.
+pub const CARRY_OVER: &str = "rhizome data export > FILE here, rhizome data import FILE on the \
+                              other device; then link this computer with another --dir";
+
 /// The keys of the device that this one was before.
 pub fn earlier_keys(home: &IdentityHome) -> Option<DeviceKeys> {
     let bytes = home.note(EARLIER_NOTE)?;
@@ -55,9 +66,9 @@ pub async fn renew(
         let message = "this pod keeps an encrypted copy of the identity, and cannot read it, too";
         return Err(ApiError::new(Problem::EXISTS, message).hint("link another computer"));
     }
-    if belongs(genesis, records, &earlier) {
-        let message = "this device belongs to the identity already; the other one waits until \
-                       `rhizome device link --cancel` is said there";
+    let theirs = told(ControlLog::new(genesis.clone()), records);
+    if theirs.state().is_live(&earlier) {
+        let message = format!("this device belongs to the identity already; {WAITS}");
         return Err(ApiError::new(Problem::EXISTS, message).hint("rhizome status"));
     }
     let identity = pod.open(home)?;
@@ -66,6 +77,10 @@ pub async fn renew(
                        what the other one decided: link them the other way round";
         let hint = "rhizome device link here, and rhizome device join on the other computer";
         return Err(ApiError::new(Problem::EXISTS, message).hint(hint));
+    }
+    if !identity.handle.look(move |replica, _| replica.can_follow(&theirs)).await? {
+        let message = format!("{OVERRULED}; {WAITS}");
+        return Err(ApiError::new(Problem::EXISTS, message).hint(CARRY_OVER));
     }
     identity.is_replaced.store(true, Ordering::Relaxed);
     // It may have met nobody who told it that it was removed.
@@ -134,11 +149,6 @@ async fn retire(identity: &Identity, earlier: DeviceId) -> Result<(), ApiError> 
         Err(error) => tracing::warn!(%error, "others may wait for what this device was"),
     }
     Ok(())
-}
-
-/// Whether a device belongs to an identity, by the records that a trusted device handed over.
-fn belongs(genesis: &Genesis, records: &[ByteBuf], device: &DeviceId) -> bool {
-    told(ControlLog::new(genesis.clone()), records).state().is_live(device)
 }
 
 /// Whether this device would go on as it is though the other one does not know it: both were let in

@@ -159,7 +159,9 @@ impl Replica {
             }
             let entered = log.chain_from(fork + 1).first().map(|record| record.cid());
             let kept = self.control.chain_from(fork + 1).first().map(|record| record.cid());
-            if entered != kept {
+            if entered != kept && !self.can_follow(&log) {
+                self.note_overruled(&record);
+            } else if entered != kept {
                 tracing::warn!(reform = %record.cid(), "a reform overrules what was confirmed");
                 self.reforms.rival = Some(Rival { fork, log });
             }

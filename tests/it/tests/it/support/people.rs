@@ -177,7 +177,11 @@ pub async fn try_link(
     };
     trusted.ask::<DeviceLinkConfirm>(&LinkConfirmRequest { session, digits }).await;
     let joined = joining.finish(|_| {}).await;
-    shown.finish(|_| {}).await.unwrap();
+    // For one that was let in and refuses to belong, the trusted device would wait for ever.
+    if !joined.as_ref().is_err_and(|error| error.id == rhizome_api::Problem::EXISTS.id) {
+        let finished = tokio::time::timeout(PATIENCE, shown.finish(|_| {})).await;
+        finished.expect("the trusted device hears of the newcomer").unwrap();
+    }
     joined
 }
 

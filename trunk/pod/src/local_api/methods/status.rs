@@ -12,6 +12,7 @@ use crate::hosting::tenants::hosted;
 use crate::identity::Identity;
 use crate::identity::facts::{Facts, Member, Removed};
 use crate::identity::pins;
+use crate::linking::relink::{CARRY_OVER, OVERRULED};
 use crate::local_api::methods::{alarm, identity, process, quarantine};
 use crate::peers::last_seen::Instead;
 use crate::peers::last_seen::Missed;
@@ -346,6 +347,17 @@ fn state(identity: &Identity, facts: &Facts, answer: &StatusAnswer) -> State {
     if facts.outdated {
         let reason = "another device runs a newer version; what is confirmed now is not shown here";
         return attention(reason.to_owned(), "update rhizome on this device");
+    }
+    if facts.overruled {
+        return attention(OVERRULED.to_owned(), CARRY_OVER);
+    }
+    if let Some(device) = &facts.removal_undone {
+        let name = facts.name(device);
+        let reason = format!("{name} belongs again: its removal lost to another decision");
+        return attention(
+            reason,
+            &format!("rhizome device lost {} --words-file FILE", word(&name)),
+        );
     }
     let trouble = trouble(identity, facts, answer.storage.free_bytes);
     let host = || replaced(facts).or_else(|| estranged(facts)).or_else(|| full(facts));

@@ -1,0 +1,93 @@
+//! A reform that goes on from before the checkpoint at which this journal begins.
+//!
+//! That happens when an identity is brought back from a copy that is older than the checkpoint. To
+//! follow it a replica would have to go back, and it has dropped what lies there; its documents may
+//! be nowhere else. So it does not follow: it stays as it is, and says so. Taking the documents
+//! over is a person's (`docs/guide/lost.md`).
+
+use crate::checkpoints::base::Base;
+use crate::control::command::CommandError;
+use crate::order::reform::as_reform;
+use crate::replica::Replica;
+use rhizome_block::Cid;
+use rhizome_identity::{ControlLog, ControlRecord, DeviceId, Inserted};
+use rhizome_log::ChainPosition;
+
+/// What the checkpoint at which a journal begins takes for final.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Beginning {
+    seen: ChainPosition,
+    control: Cid,
+    /// A reform is known that undoes it, and would count.
+    is_overruled: bool,
+}
+
+impl From<&Base> for Beginning {
+    fn from(base: &Base) -> Self {
+        Self { seen: base.seen, control: base.control, is_overruled: false }
+    }
+}
+
+impl Replica {
+    /// Whether others go on from before where this journal begins, as far as this run has heard.
+    #[must_use]
+    pub fn is_overruled(&self) -> bool {
+        self.beginning.is_some_and(|beginning| beginning.is_overruled)
+    }
+
+    /// Whether this replica can follow another control log of its identity: no reform that is news
+    /// here undoes the checkpoint at which it begins.
+    #[must_use]
+    pub fn can_follow(&self, log: &ControlLog) -> bool {
+        let Some(Beginning { control, .. }) = self.beginning else { return true };
+        let chain = log.chain_from(1);
+        let drops_record = self.height_of(&control).is_some_and(|height| height > 0)
+            && chain.iter().all(|record| record.cid() != control);
+        let undoes = |record: &ControlRecord| {
+            as_reform(record).is_some()
+                && self.height_of(&record.cid()).is_none()
+                && (drops_record || self.goes_back_too_far(record))
+        };
+        !chain.into_iter().any(undoes)
+    }
+
+    /// Whether a record is a reform that makes void the place at which this journal begins.
+    fn goes_back_too_far(&self, record: &ControlRecord) -> bool {
+        let both = as_reform(record).zip(self.beginning);
+        both.is_some_and(|(one, at)| one.generation > at.seen.g && one.base.i < at.seen.i)
+    }
+
+    /// Notes that a reform which cannot be followed would count.
+    pub(crate) fn note_overruled(&mut self, reform: &ControlRecord) {
+        tracing::error!(reform = %reform.cid(), "a reform goes on from before this journal begins");
+        if let Some(beginning) = &mut self.beginning {
+            beginning.is_overruled = true;
+        }
+    }
+
+    /// Refuses a reform that would count at once, and cannot be followed.
+    pub(crate) fn check_followable(
+        &mut self,
+        record: &ControlRecord,
+        from: Option<DeviceId>,
+    ) -> Result<(), CommandError> {
+        if self.beginning.is_none() || as_reform(record).is_none() {
+            return Ok(());
+        }
+        let mut tried = self.control.clone();
+        match tried.insert(record.clone()) {
+            Ok(Inserted::Placed { .. }) if !self.can_follow(&tried) => {
+                if from.is_some() {
+                    self.note_overruled(record);
+                }
+                Err(CommandError::Overrules)
+            }
+            // It would slip in with its parent, untried. Who has both sends it again after that.
+            Ok(Inserted::Waiting { .. }) if self.goes_back_too_far(record) => {
+                self.keep_losing_record(record.clone(), from);
+                Err(CommandError::Overrules)
+            }
+            _ => Ok(()),
+        }
+    }
+}
