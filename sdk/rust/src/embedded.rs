@@ -112,7 +112,10 @@ impl Embedded {
         }
         let done = self.put(&Batch::transaction(Terms::new(reads, now.into()), ops)).await?;
         let done = done.ok_or(AskError::Moved)?;
-        self.placed(&done, PATIENCE).await?;
+        self.placed(&done, PATIENCE).await.map_err(|error| match error.code() {
+            Code::DeadlineExceeded => error,
+            _ => Error::undecided(),
+        })?;
         let (index, WriteDone { log, seq, .. }) = (self.handle.index(), &done);
         if self.documents.outcome(index, log, *seq)?.is_some() {
             return Ok(false);

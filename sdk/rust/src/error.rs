@@ -72,6 +72,14 @@ struct Cause {
     source: Option<Box<Self>>,
 }
 
+impl Error {
+    /// A transaction may have been written, and take effect later: nobody may do it again unasked.
+    pub(crate) fn undecided() -> Self {
+        let message = "the pod ended while this was under way; it may still take effect";
+        Self::new(Code::DeadlineExceeded, message)
+    }
+}
+
 impl From<ApiError> for Error {
     fn from(error: ApiError) -> Self {
         let below = |source, message| Some(Box::new(Cause { message, source }));

@@ -2,6 +2,7 @@
 //! first and again whenever that one is gone.
 
 use crate::error::Error;
+use crate::remote::Calls;
 use rhizome_api::{ApiError, Empty, PodPing, Problem};
 use rhizome_pod::{Client, Pod, PodError, PodOptions, PodServer};
 use rhizome_schema::Code;
@@ -11,10 +12,13 @@ use std::time::Duration;
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::{Mutex, watch};
 use tokio::task::JoinHandle;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 /// How long a pod is looked for that has the folder open and does not answer: it ends, mostly.
 const LOOKING_LIMIT: Duration = Duration::from_secs(5);
+
+/// How long a pod may take to say that it is there: it may be building a large index anew.
+const ANSWER_LIMIT: Duration = Duration::from_secs(60);
 
 /// How long between two looks.
 const LOOK_PAUSE: Duration = Duration::from_millis(5);
@@ -37,7 +41,7 @@ pub(crate) async fn find(options: &PodOptions) -> Result<Found, Error> {
         let message = "no pod has the folder open, and one in this program needs the \
                        multi-threaded runtime of tokio";
         let alone = |error| Error::caused(Code::FailedPrecondition, message, error);
-        return client.call::<PodPing>(&Empty {}).await.map(|_| Found::Remote).map_err(alone);
+        return ping(&client).await.map(|()| Found::Remote).map_err(alone);
     }
     let deadline = Instant::now() + LOOKING_LIMIT;
     loop {
@@ -45,13 +49,22 @@ pub(crate) async fn find(options: &PodOptions) -> Result<Found, Error> {
             Err(PodError::Claim(error)) if error.kind() == ErrorKind::AddrInUse => {}
             started => return Ok(Found::Embedded(Box::new(started?))),
         }
-        match client.call::<PodPing>(&Empty {}).await {
+        match ping(&client).await {
             Err(error) if error.id == Problem::POD_UNREACHABLE.id && Instant::now() < deadline => {
                 tokio::time::sleep(LOOK_PAUSE).await;
             }
-            answered => return Ok(answered.map(|_| Found::Remote)?),
+            answered => return Ok(answered.map(|()| Found::Remote)?),
         }
     }
+}
+
+/// Whether a pod answers. One that is stopped by a signal takes the connection and says nothing.
+async fn ping(client: &Client) -> Result<(), ApiError> {
+    let Ok(answer) = timeout(ANSWER_LIMIT, client.call::<PodPing>(&Empty {})).await else {
+        let message = "a pod has the folder open, and does not answer";
+        return Err(ApiError::new(Problem::POD_UNREACHABLE, message).hint("rhizome status"));
+    };
+    answer.map(drop)
 }
 
 /// Opens a folder again whose pod another program ran, for as long as this one uses it.
@@ -60,6 +73,8 @@ pub(crate) struct Successor {
     state: Mutex<State>,
     /// Whether the folder is not used any more, for those who wait for news.
     closed: watch::Sender<bool>,
+    /// What this program has asked of whoever runs it, and is not answered yet.
+    pub(crate) calls: Calls,
 }
 
 enum State {
@@ -77,7 +92,7 @@ impl Successor {
         let client = Client::new(&options.dir);
         let state = Mutex::new(State::Asking);
         let closed = watch::Sender::new(false);
-        let successor = Arc::new(Self { options, state, closed });
+        let successor = Arc::new(Self { options, state, closed, calls: Calls::default() });
         let opener = Arc::clone(&successor);
         let open = move || {
             let opener = Arc::clone(&opener);

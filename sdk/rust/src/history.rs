@@ -24,7 +24,7 @@ impl<T> DocumentRef<T> {
     pub async fn history(&self, limit: u64) -> Result<Vec<HistoryEntry>, Error> {
         self.may(Verb::Read)?;
         let (app, path) = self.named();
-        let request = HistoryRequest { app, path, limit: Some(limit) };
+        let request = HistoryRequest { app, path, limit: Some(limit.min(u32::MAX.into())) };
         Ok(ask!(self, history, DataHistory, request)?.entries)
     }
 

@@ -1,15 +1,18 @@
 //! Documents of a pod that another process runs, asked for over its local API.
 
+mod calls;
 mod follow;
 mod shapes;
 mod shared;
 
+pub(crate) use calls::Calls;
 pub(crate) use follow::Following;
 
 use crate::error::Error;
 use crate::folder::Successor;
 use crate::source::Reads;
 use crate::written::Written;
+use calls::within;
 use rhizome_api::data::{
     AggregateRequest, BatchRequest, Explain, GetRequest, Position, QueryRequest, Read,
     SettleRequest, WaitRequest, Write, WriteAnswer,
@@ -54,13 +57,32 @@ impl Remote {
         Ok(self.client.call::<M>(request).await?.0)
     }
 
+    /// Asks what waits for nobody.
+    async fn look<M: Method>(&self, request: &M::Request) -> Result<M::Answer, ApiError> {
+        self.successor.calls.read(self.ask::<M>(request)).await
+    }
+
+    /// Asks for a write.
+    async fn change<M>(&self, request: M::Request) -> Result<M::Answer, ApiError>
+    where
+        M: Method<Request: Send + Sync, Answer: Send> + 'static,
+    {
+        self.successor.check()?;
+        let client = self.client.clone();
+        self.successor.calls.write(async move { Ok(client.call::<M>(&request).await?.0) }).await
+    }
+
     pub(crate) async fn read(
         self: &Arc<Self>,
         path: &DocPath,
         level: ReadLevel,
     ) -> Result<Option<Arc<Doc>>, Error> {
         let request = GetRequest { app: self.app(), path: path.as_str().to_owned(), level };
-        match self.ask::<DataGet>(&request).await {
+        let answer = match level {
+            ReadLevel::Local | ReadLevel::Committed => self.look::<DataGet>(&request).await,
+            ReadLevel::Latest => self.ask::<DataGet>(&request).await,
+        };
+        match answer {
             Ok(answer) => Ok(Some(Arc::new(shapes::doc(&answer.document)?))),
             Err(error) if error.code == Code::NotFound => Ok(None),
             Err(error) => Err(error.into()),
@@ -70,7 +92,7 @@ impl Remote {
     pub(crate) async fn query(&self, query: &Query) -> Result<Vec<Arc<Doc>>, Error> {
         let (collection, selection) = shapes::selection(query);
         let request = QueryRequest { app: self.app(), collection, selection, explain: false };
-        let found = self.ask::<DataQuery>(&request).await?.documents;
+        let found = self.look::<DataQuery>(&request).await?.documents;
         found.iter().map(|document| Ok(Arc::new(shapes::doc(document)?))).collect()
     }
 
@@ -82,20 +104,20 @@ impl Remote {
         let (collection, selection) = shapes::selection(query);
         let numbers = numbers.iter().map(shapes::aggregate).collect();
         let request = AggregateRequest { app: self.app(), collection, selection, numbers };
-        let values = self.ask::<DataAggregate>(&request).await?.values;
+        let values = self.look::<DataAggregate>(&request).await?.values;
         values.iter().map(|value| Ok(json::from_tree(value)?)).collect()
     }
 
     pub(crate) async fn explain(&self, query: &Query) -> Result<Option<Explain>, Error> {
         let (collection, selection) = shapes::selection(query);
         let request = QueryRequest { app: self.app(), collection, selection, explain: true };
-        Ok(self.ask::<DataQuery>(&request).await?.explain)
+        Ok(self.look::<DataQuery>(&request).await?.explain)
     }
 
     pub(crate) async fn write(self: &Arc<Self>, ops: Vec<Mutation>) -> Result<Written, Error> {
         let request =
             BatchRequest { app: self.app(), ops: shapes::writes(ops)?, ..BatchRequest::default() };
-        let answer = self.ask::<DataBatch>(&request).await?;
+        let answer = self.change::<DataBatch>(request).await?;
         self.written(answer)
     }
 
@@ -112,10 +134,9 @@ impl Remote {
                 self.ask::<PodPing>(&Empty {}).await?;
                 Ok(false)
             }
-            // It may have been written, and take effect later: nobody may do it again by itself.
-            Err(error) if error.id == Problem::POD_UNREACHABLE.id => {
-                let message = "the pod ended while this was under way; it may still take effect";
-                Err(Error::new(Code::DeadlineExceeded, message))
+            Err(error) if error.id == Problem::NOT_CONFIRMED.id => Err(error.into()),
+            Err(error) if error.saved || error.id == Problem::POD_UNREACHABLE.id => {
+                Err(Error::undecided())
             }
             Err(error) => Err(error.into()),
         }
@@ -133,6 +154,7 @@ impl Remote {
             reads: Some(reads.into_iter().map(read).collect()),
             ..BatchRequest::default()
         };
+        self.successor.calls.behind_abandoned().await;
         self.ask::<DataBatch>(&request).await
     }
 
@@ -165,7 +187,8 @@ impl Remote {
 
     pub(crate) async fn settled(&self, timeout: Duration) -> Result<(), Error> {
         let (level, timeout_ms) = (Durability::Committed, Some(ms(timeout)));
-        self.ask::<DataSettle>(&SettleRequest { app: None, level, timeout_ms }).await?;
+        let request = SettleRequest { app: None, level, timeout_ms };
+        within(timeout, self.ask::<DataSettle>(&request)).await?;
         Ok(())
     }
 
@@ -182,7 +205,7 @@ impl Remote {
             level,
             timeout_ms: Some(ms(timeout)),
         };
-        self.ask::<DataWait>(&request).await?;
+        within(timeout, self.ask::<DataWait>(&request)).await?;
         Ok(())
     }
 }

@@ -4,6 +4,7 @@ mod alike;
 mod compaction;
 mod damaged_index;
 mod endings;
+mod given_up;
 mod joined;
 mod listeners;
 mod point_in_time;
@@ -445,7 +446,14 @@ async fn a_transaction_reads_before_it_writes_and_updates_only_what_is_there() {
         });
         assert_eq!(code(unread.await), Code::NotFound);
         assert!(ana.get().await.unwrap().is_none(), "nothing was written");
-        ana.set(&Account { balance: 1 }).await.unwrap();
+        let made = run(|transaction, [ana, _]| {
+            Box::pin(async move {
+                assert!(transaction.get(ana).await?.is_none());
+                transaction.set(ana, &Account { balance: 0 })?;
+                transaction.update(ana, Update::new().increment("balance", 1))
+            })
+        });
+        made.await.unwrap();
         let read =
             run(|transaction, [ana, _]| Box::pin(async { transaction.get(ana).await.map(drop) }));
         read.await.unwrap();

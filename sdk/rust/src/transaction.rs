@@ -199,10 +199,7 @@ impl Transaction {
         let path = document.doc_path();
         let set = Mutation::set(path.clone(), fields_of(value)?);
         // What was read is verified anyway, and whoever is overtaken there tries again.
-        let is_missing = self.with(|steps| {
-            steps.reads.get(path) == Some(&None) && steps.ops.iter().all(|op| op.path != *path)
-        })?;
-        self.write(if is_missing { set } else { set.if_exists(false) })
+        self.write(if self.is_missing(path)? { set } else { set.if_exists(false) })
     }
 
     /// Writes fields of a document, leaving the others.
@@ -223,7 +220,7 @@ impl Transaction {
     /// Changes fields of a document, which must exist.
     pub fn update<T>(&self, document: &DocumentRef<T>, update: Update) -> Result<(), Error> {
         let path = document.doc_path();
-        if self.with(|steps| steps.reads.get(path) == Some(&None))? {
+        if self.is_missing(path)? {
             let message = format!("no document {path} to update, as was read before");
             return Err(Error::new(Code::InvalidArgument, message));
         }
@@ -233,6 +230,13 @@ impl Transaction {
     /// Removes a document, if it is there.
     pub fn delete<T>(&self, document: &DocumentRef<T>) -> Result<(), Error> {
         self.write(Mutation::delete(document.doc_path().clone()))
+    }
+
+    /// Whether a document was read and not found, and was not written since.
+    fn is_missing(&self, path: &DocPath) -> Result<bool, Error> {
+        self.with(|steps| {
+            steps.reads.get(path) == Some(&None) && steps.ops.iter().all(|op| op.path != *path)
+        })
     }
 
     fn write(&self, mutation: Mutation) -> Result<(), Error> {

@@ -2,6 +2,7 @@
 
 use crate::home::HomeError;
 use crate::identity::OpenIdentityError;
+use crate::identity::actor::CLOSING;
 use crate::identity::handle::AskError;
 use crate::pod::PodError;
 use rhizome_api::{ApiError, Problem};
@@ -79,6 +80,9 @@ impl From<AskError> for ApiError {
         match error {
             AskError::Refused(refused) => command(&refused),
             AskError::Moved => Self::from_error(Problem::ABORTED, &error),
+            AskError::Closed { ref why } if **why == *CLOSING => {
+                Self::from_error(Problem::POD_UNREACHABLE, &error).hint("rhizome run")
+            }
             AskError::Closed { .. } | AskError::Disk { .. } => {
                 Self::from_error(Problem::DISK, &error).hint("rhizome doctor")
             }

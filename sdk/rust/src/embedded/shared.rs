@@ -77,11 +77,12 @@ impl Embedded {
         place: &Place,
         edit: impl FnOnce(&Record, [u8; 16]) -> Result<Option<SharedEdit>, Error>,
     ) -> Result<Edited, Error> {
-        let turn = self.handle.edit_shared().await;
+        let turn = self.handle.edit_shared().await?;
         let edit = block_in_place(|| edit(&self.record(&place.path)?, turn.actor()))?;
         let Some(edit) = edit else { return Ok(None) };
         let op = vec![(place.field.clone(), FieldOp::Edit(edit.change))];
-        let written = self.write(vec![Mutation::update(place.path.clone(), op)]).await?;
+        let written =
+            turn.write(self.write(vec![Mutation::update(place.path.clone(), op)])).await?;
         Ok(Some((written, edit.version)))
     }
 

@@ -36,7 +36,8 @@ async fn the_largest_numbers_mean_no_limit() {
     here_and_there(async |rhizome| {
         let db = rhizome.connect(app()).unwrap();
         let todos = db.collection::<Todo>("todos").unwrap();
-        let (_, written) = todos.add(&todo("milk", 1)).await.unwrap();
+        let (milk, written) = todos.add(&todo("milk", 1)).await.unwrap();
+        assert_eq!(milk.history(u64::MAX).await.unwrap().len(), 1);
         written.committed(Duration::MAX).await.unwrap();
         db.settled(Duration::MAX).await.unwrap();
         assert_eq!(todos.query().limit(usize::MAX).get().await.unwrap().len(), 1);

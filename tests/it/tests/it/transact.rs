@@ -115,3 +115,39 @@ async fn no_addition_of_two_devices_is_lost_and_alone_there_is_none() {
     while watch.next().await.unwrap().from_cache {}
     rhizome.close().await;
 }
+
+/// It may take effect later, so whoever asked must not be told that it failed.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_transaction_that_waits_for_its_place_when_the_pod_ends_is_undecided() {
+    for is_embedded in [true, false] {
+        let world = World::new();
+        let (mut laptop, _phone, cloud) = household(&world).await;
+        add_peer(&laptop, &cloud).await;
+        laptop.ordered_by(&["cloud"]).await;
+        laptop.commit(COUNTER, json!({ "n": 0 })).await;
+        let rhizome = if is_embedded {
+            laptop.stop().await;
+            Rhizome::over(Pod::start(laptop.options()).await.unwrap()).unwrap()
+        } else {
+            Rhizome::open(&laptop.dir).await.unwrap()
+        };
+        let db = rhizome.connect(App::new(DEFAULT_APP)).unwrap();
+        db.queued_transaction(|transaction| add_one_more(&db, transaction)).await.unwrap();
+        let add_in_the_dark = |transaction| async {
+            let sum = add_one_more(&db, transaction).await;
+            cloud.cable.cut();
+            sum
+        };
+        let end = async {
+            let is_written = async || match db.settled(Duration::from_millis(20)).await {
+                Ok(()) => Err("all is confirmed".to_owned()),
+                Err(_) if cloud.cable.is_cut() => Ok(()),
+                Err(error) => Err(error.to_string()),
+            };
+            until("the transaction is written", PATIENCE, is_written).await;
+            if is_embedded { rhizome.clone().close().await } else { laptop.stop().await }
+        };
+        let (sum, ()) = tokio::join!(db.transaction(add_in_the_dark), end);
+        assert_eq!(sum.unwrap_err().code(), Code::DeadlineExceeded, "embedded: {is_embedded}");
+    }
+}

@@ -2,13 +2,14 @@
 //! name of an actor that no other device and no earlier run of the program has.
 
 use crate::clock::random;
-use crate::identity::handle::Handle;
+use crate::identity::handle::{AskError, Handle};
 use tokio::sync::{Mutex, MutexGuard};
 
 /// Whose turn it is to edit texts and lists of an identity here.
 pub struct EditLock {
     actor: [u8; 16],
-    turn: Mutex<()>,
+    /// Whether an edit was given up that may still wait to be written.
+    turn: Mutex<bool>,
 }
 
 impl Default for EditLock {
@@ -17,10 +18,10 @@ impl Default for EditLock {
     }
 }
 
-/// Nobody else here edits one while this is held. Drop it once the edit is written.
+/// Nobody else here edits one while this is held.
 pub struct EditTurn<'a> {
     actor: [u8; 16],
-    _held: MutexGuard<'a, ()>,
+    is_given_up: MutexGuard<'a, bool>,
 }
 
 impl EditTurn<'_> {
@@ -29,11 +30,25 @@ impl EditTurn<'_> {
     pub const fn actor(&self) -> [u8; 16] {
         self.actor
     }
+
+    /// Ends the turn with writing the edit.
+    pub async fn write<T>(mut self, writing: impl Future<Output = T>) -> T {
+        *self.is_given_up = true;
+        let written = writing.await;
+        *self.is_given_up = false;
+        written
+    }
 }
 
 impl Handle {
     /// Waits for a turn to edit a text or a list.
-    pub async fn edit_shared(&self) -> EditTurn<'_> {
-        EditTurn { actor: self.edit_lock.actor, _held: self.edit_lock.turn.lock().await }
+    pub async fn edit_shared(&self) -> Result<EditTurn<'_>, AskError> {
+        let mut is_given_up = self.edit_lock.turn.lock().await;
+        if *is_given_up {
+            // Made to the same text by the same actor, the next edit would not merge with it.
+            self.look(|_, _| ()).await?;
+            *is_given_up = false;
+        }
+        Ok(EditTurn { actor: self.edit_lock.actor, is_given_up })
     }
 }

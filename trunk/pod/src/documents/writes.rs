@@ -156,7 +156,7 @@ pub async fn write_own(
     let place = (done.log, done.seq);
     took_effect(identity, app, place, Problem::ABORTED)?;
     if wait.level == Durability::Local {
-        return reached_now(identity, batch, &done).await;
+        return Ok(reached_now(identity, batch, &done).await);
     }
     let facts = travelled(identity, place, wait).await?;
     if batch.terms.is_some() {
@@ -245,23 +245,20 @@ pub fn has_reached(
 }
 
 /// The answer to who waits for nothing but this device: how far the write has travelled by now.
-async fn reached_now(
-    identity: &Identity,
-    batch: &Batch,
-    done: &WriteDone,
-) -> Result<WriteAnswer, ApiError> {
+async fn reached_now(identity: &Identity, batch: &Batch, done: &WriteDone) -> WriteAnswer {
     let (log, seq) = (done.log, done.seq);
     let look = identity
         .handle
         .look(move |replica, _| (replica.is_committed(&log, seq), replica.copies(&log, seq)));
-    let (committed, copies) = look.await?;
+    // It is saved, also where the pod ends just now.
+    let (committed, copies) = look.await.unwrap_or_default();
     let durability = match (committed, copies) {
         (true, _) => Durability::Committed,
         (false, 0) => Durability::Local,
         (false, _) => Durability::Copied,
     };
     let (event, copies, receipt) = (done.id.to_string(), copies as u64, receipt::of(done));
-    Ok(WriteAnswer { paths: paths_of(batch), event, durability, copies, receipt })
+    WriteAnswer { paths: paths_of(batch), event, durability, copies, receipt }
 }
 
 /// The documents a batch touches, each once, in order.

@@ -381,6 +381,6 @@ impl Handle {
 
     fn closed(&self) -> AskError {
         let why = self.pulse.borrow().ended.clone();
-        AskError::Closed { why: why.unwrap_or_else(|| "the pod is closing".into()) }
+        AskError::Closed { why: why.unwrap_or_else(|| super::actor::CLOSING.into()) }
     }
 }

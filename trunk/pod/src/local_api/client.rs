@@ -4,7 +4,7 @@
 use super::IDENTITY_HEADER;
 use crate::platform;
 use futures_util::future::BoxFuture;
-use http_body_util::{BodyExt, Full, Limited};
+use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
 use hyper::body::{Bytes, Incoming};
 use hyper::client::conn::http1;
 use hyper::header::HeaderValue;
@@ -106,7 +106,14 @@ impl Client {
     ) -> Result<(M::Answer, Vec<String>), ApiError> {
         let body = self.post::<M>(request).await?.into_body();
         let whole = Limited::new(body, ANSWER_BYTES_MAX).collect().await;
-        let bytes = whole.map_err(ReachError::Broken)?.to_bytes();
+        let unread = |error: Box<dyn std::error::Error + Send + Sync>| {
+            if error.is::<LengthLimitError>() {
+                too_large()
+            } else {
+                ReachError::Broken(error).into()
+            }
+        };
+        let bytes = whole.map_err(unread)?.to_bytes();
         let envelope: Envelope<M::Answer> = serde_json::from_slice(&bytes).map_err(misread)?;
         envelope.open::<M>().map_err(|error| match error {
             EnvelopeError::Refused(refusal) => refusal,
@@ -187,6 +194,13 @@ fn misread(error: impl std::error::Error + 'static) -> ApiError {
         .hint("rhizome stop")
 }
 
+fn too_large() -> ApiError {
+    let mib = ANSWER_BYTES_MAX >> 20;
+    let message =
+        format!("the answer is larger than {mib} MiB: ask for less at once, with a limit");
+    ApiError::new(Problem::TOO_LARGE, message)
+}
+
 /// What a stream gives next.
 #[derive(Debug)]
 pub enum Next<M: Method> {
@@ -224,7 +238,10 @@ impl<M: Method> Events<M> {
                 Some(frame) => {
                     let frame = frame.map_err(broken)?;
                     if let Ok(data) = frame.into_data() {
-                        self.lines.push(&data).map_err(misread)?;
+                        self.lines.push(&data).map_err(|error| match error {
+                            LinesError::Endless => too_large(),
+                            error @ LinesError::Text(_) => misread(error),
+                        })?;
                     }
                 }
                 None => {

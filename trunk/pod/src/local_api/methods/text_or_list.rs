@@ -44,7 +44,7 @@ impl Place {
         wait: Wait,
         edit: impl FnOnce(&Record, &FieldPath, [u8; 16]) -> Edited,
     ) -> Result<EditAnswer, ApiError> {
-        let turn = self.identity.handle.edit_shared().await;
+        let turn = self.identity.handle.edit_shared().await?;
         let (seen, edit) = block_in_place(|| {
             let edited = edit(&self.record()?, &self.field, turn.actor());
             edited.map_err(|error| rhizome_request::api_error::shared(&error))
@@ -54,7 +54,7 @@ impl Place {
         };
         let op = Mutation::update(self.path, vec![(self.field, FieldOp::Edit(edit.change))]);
         let batch = Batch::new(vec![op]);
-        let written = writes::write(&self.identity, &self.app, &batch, wait).await?;
+        let written = turn.write(writes::write(&self.identity, &self.app, &batch, wait)).await?;
         Ok(EditAnswer { version: edit.version.to_string(), written: Some(written) })
     }
 }

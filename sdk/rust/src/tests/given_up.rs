@@ -1,0 +1,68 @@
+//! Calls that are given up half way, and very many at once.
+
+use super::*;
+use futures_util::future::join_all;
+use serde_json::{Value, json};
+
+/// Lets a future get as far as it does by being woken so often, and drops it.
+async fn give_up(future: impl Future, mut polls: u32) {
+    let mut future = std::pin::pin!(future);
+    let some = std::future::poll_fn(|context| {
+        polls -= 1;
+        match future.as_mut().poll(context) {
+            std::task::Poll::Pending if polls > 0 => std::task::Poll::Pending,
+            _ => std::task::Poll::Ready(()),
+        }
+    });
+    some.await;
+}
+
+fn note(rhizome: &Rhizome) -> DocumentRef<Value> {
+    rhizome.connect(app()).unwrap().collection("todos").unwrap().doc("a").unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_write_that_was_given_up_does_not_land_on_a_later_one() {
+    here_and_there(async |rhizome| {
+        let note = note(&rhizome);
+        let old = json!({ "numbers": (0..5_000).collect::<Vec<_>>() });
+        for round in 0..12 {
+            let _ = tokio::time::timeout(Duration::from_millis(round), note.set(&old)).await;
+            note.set(&json!({ "round": round })).await.unwrap();
+            // It takes the pod longer than the one that was given up.
+            let other = rhizome.connect(app()).unwrap().collection("todos").unwrap();
+            other.doc("b").unwrap().set(&old).await.unwrap();
+            let found = note.get().await.unwrap().unwrap().data;
+            assert!(found == json!({ "round": round }), "the old one came after {round}");
+        }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_edit_that_was_given_up_takes_nothing_from_the_next() {
+    here_and_there(async |rhizome| {
+        let note = note(&rhizome);
+        for polls in 1..5 {
+            note.set(&json!({ "body": ">hello" })).await.unwrap();
+            let mut text = note.text("body").await.unwrap();
+            text.splice(0, 0, "!").await.unwrap();
+            give_up(text.splice(0, 0, "AAA"), polls).await;
+            text.splice(3, 0, "BBB").await.unwrap();
+            let found = note.get().await.unwrap().unwrap().data;
+            assert!(found["body"].as_str().unwrap().contains("BBB"), "{found}");
+        }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn thousands_of_writes_at_once_are_all_done() {
+    here_and_there(async |rhizome| {
+        let todos = rhizome.connect(app()).unwrap().collection::<Value>("todos").unwrap();
+        let add = async |n| todos.add(&json!({ "n": n })).await.map(drop);
+        join_all((0..2_000).map(add)).await.into_iter().collect::<Result<(), _>>().unwrap();
+        assert_eq!(todos.get().await.unwrap().len(), 2_000);
+    })
+    .await;
+}
