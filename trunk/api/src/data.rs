@@ -582,7 +582,7 @@ pub enum WatchEvent {
 
 /// Whether a number says nothing. Serde hands over references.
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks like this")]
-const fn is_none(number: &u64) -> bool {
+pub(crate) const fn is_none(number: &u64) -> bool {
     *number == 0
 }
 

@@ -107,6 +107,9 @@ pub struct ExportAnswer {
     /// How many attachments are damaged or missing here, and not in it.
     #[serde(default)]
     pub left_out: u64,
+    /// How many changes are set aside and wait for a decision: they are not in it.
+    #[serde(default, skip_serializing_if = "crate::data::is_none")]
+    pub set_aside: u64,
 }
 
 /// Drops the history below a checkpoint from this device.

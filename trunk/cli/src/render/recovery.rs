@@ -113,7 +113,7 @@ pub(crate) fn restored(answer: &RestoreAnswer, dry_run: bool, look: &Look) -> St
     let (size, took) = (bytes(answer.bytes), span(answer.took_ms));
     let mut out = done(&format!("{name} is back: {documents}, {size}, in {took}."), look);
     if answer.documents == 0 {
-        out += "  The host had no documents: the lost device had not handed them over yet.\n";
+        out += "  This copy has no documents: the lost device had not handed any over yet.\n";
         out += "  Other devices bring what they have as soon as they are online.\n";
     }
     out += &damaged(answer, "Keep a newer one: rhizome snapshot export FILE", look);

@@ -83,6 +83,10 @@ pub(crate) fn exported(answer: &ExportAnswer, look: &Look) -> String {
         let left_out = counted(answer.left_out, "attachment is", "attachments are");
         out += &format!("{left_out} not whole here and not in it: rhizome status\n");
     }
+    if answer.set_aside > 0 {
+        let set_aside = counted(answer.set_aside, "change is", "changes are");
+        out += &format!("{set_aside} set aside and not in it: rhizome quarantine list\n");
+    }
     out
 }
 

@@ -26,9 +26,8 @@ pub(super) fn named(
     keys: &ReplicaKeys,
     wanted: &[String],
 ) -> Result<Vec<(DeviceId, String)>, ApiError> {
-    let known: Vec<(DeviceId, String)> = found
-        .control
-        .state()
+    let state = found.control.state();
+    let known: Vec<(DeviceId, String)> = state
         .devices()
         .map(|(id, one)| {
             (id, keys.open_name(&one.certificate.body().name_sealed).unwrap_or_default())
@@ -36,7 +35,11 @@ pub(super) fn named(
         .collect();
     let mut named = Vec::new();
     for text in wanted {
-        let found = meant(known.iter(), text, ID_START_MIN, |(id, name)| (id, name));
+        let mut found = meant(known.iter(), text, ID_START_MIN, |(id, name)| (id, name));
+        // One that was removed and linked again goes by its old name.
+        if found.iter().any(|(id, _)| state.is_live(id)) {
+            found.retain(|(id, _)| state.is_live(id));
+        }
         match found.as_slice() {
             [one] => named.push((*one).clone()),
             several => {

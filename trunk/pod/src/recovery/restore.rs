@@ -205,7 +205,7 @@ async fn copy(
 
 /// When something in a checkpoint was changed last.
 fn newest_of(checkpoint: &Checkpoint) -> Option<u64> {
-    checkpoint.apps.iter().map(|(_, root)| root.newest).max()
+    checkpoint.apps.iter().map(|(_, root)| root.newest).max().filter(|ms| *ms > 0)
 }
 
 /// The folder of the identity: a new one, or that of a restore that was interrupted.

@@ -11,6 +11,7 @@ use crate::documents::totals::Totals;
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
 use crate::linking::control_log;
+use crate::local_api::methods::quarantine;
 use crate::pod::Pod;
 use crate::snapshot;
 use rhizome_api::snapshot::{ExportAnswer, ExportRequest};
@@ -56,7 +57,8 @@ pub async fn export(pod: &Pod, request: ExportRequest) -> Result<ExportAnswer, A
     let (blocks, bytes) = (writing.blocks, writing.bytes);
     block_in_place(|| writing.finish(path)).map_err(|error| unwritten(path, &error))?;
     let left_out = left_out + missing;
-    Ok(ExportAnswer { path: request.to, root: snapshot.id, blocks, bytes, left_out })
+    let set_aside = quarantine::summary(&identity, &facts).await?.waiting;
+    Ok(ExportAnswer { path: request.to, root: snapshot.id, blocks, bytes, left_out, set_aside })
 }
 
 /// Why not all there is can be exported, and how to export what was confirmed before.
