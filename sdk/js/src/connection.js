@@ -192,9 +192,14 @@ export class Connection {
     this.#pause = Math.min(this.#pause * 2, this.#pauseMaxMs);
   }
 
+  /** Apps and pages under development talk with their own computer, which says when it ends. */
+  get #isFar() {
+    return this.#path === undefined && this.#addresses[0] !== devServer()?.address;
+  }
+
   /** Tries at once, with a new connection: the old one may be dead without knowing. */
   #wake = () => {
-    if (this.#isClosed) return;
+    if (this.#isClosed || (!this.#isFar && this.#socket?.readyState === OPEN)) return;
     this.#hope();
     const old = this.#socket;
     this.#socket = undefined;
@@ -207,10 +212,8 @@ export class Connection {
   #look() {
     const slept = Date.now() - this.#looked > SLEPT_MS;
     this.#looked = Date.now();
-    // Apps and pages under development talk with their own computer, which says when it ends.
-    const isFar = this.#path === undefined && this.#addresses[0] !== devServer()?.address;
     if (slept) this.#wake();
-    else if (isFar && this.#socket && (this.#silentLooks += 1) > SILENT_LOOKS_MAX) drop(this.#socket);
+    else if (this.#isFar && this.#socket && (this.#silentLooks += 1) > SILENT_LOOKS_MAX) drop(this.#socket);
   }
 
   close() {

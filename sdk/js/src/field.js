@@ -3,6 +3,9 @@
 
 import { difference } from './text.js';
 
+/** How often, in milliseconds, it is asked what became of an edit while the pod does not answer. */
+const ASK_AGAIN_MS = 500;
+
 /**
  * Shows a text of a document in a `<textarea>` or an `<input>`, and keeps both the same; returns what ends that. The
  * first letter makes the document if it is missing. `fail` hears what is refused, which stays in the field; if nobody
@@ -20,9 +23,11 @@ class BoundField {
   /** The text when the field last showed it, and what others did since. */
   #shown = '';
   #news = [];
-  /** Edits that are under way, and why one of them was refused. */
+  /** Edits that are under way, and the first of them that failed, with its `error`. */
   #underWay = 0;
-  #refusal;
+  #failed;
+  /** An edit whose answer was lost: nothing is sent until it is known whether it was made. */
+  #unanswered;
   /** An input method puts letters together, and must find the field as it left it. */
   #isComposing = false;
   #over = new AbortController();
@@ -62,9 +67,12 @@ class BoundField {
       this.#opening ??= this.#open();
       await this.#opening;
       await this.#refresh();
-    } else if (!this.#text) {
-      this.#opening = undefined;
-      this.#isMissing = true;
+    } else {
+      // What was typed and not saved stays, and makes the document anew.
+      const isSaved = this.#text && this.#underWay === 0 && this.#seen(this.#shown) === this.field.value;
+      if (isSaved) this.field.value = '';
+      this.#text = this.#opening = this.#failed = this.#unanswered = undefined;
+      [this.#shown, this.#news, this.#underWay, this.#isMissing] = ['', [], 0, true];
       this.#sync();
     }
   }
@@ -85,14 +93,22 @@ class BoundField {
   }
 
   async #refresh() {
-    this.#news.push(...(await this.#text.refresh()));
-    if (this.#news.length > 0) this.#sync();
+    const text = this.#text;
+    let news = await text?.refresh();
+    if (!text || text !== this.#text) return;
+    const unanswered = this.#unanswered;
+    this.#unanswered = undefined;
+    if (unanswered && news.some((change) => contains(change, unanswered))) {
+      [this.#shown, news] = [unanswered.value, difference(unanswered.value, text.value)];
+    }
+    this.#news.push(...news);
+    if (unanswered || this.#news.length > 0) this.#sync();
   }
 
   /** What was typed becomes an edit, and what others wrote comes into the field. */
   #sync() {
     const { field } = this;
-    if (this.#isComposing && this.#news.length > 0) return;
+    if (this.#unanswered || (this.#isComposing && this.#news.length > 0)) return;
     const shown = this.#shown;
     const [typed] = difference(this.#seen(shown), field.value, field.selectionEnd);
     if (!this.#text) {
@@ -139,23 +155,41 @@ class BoundField {
   }
 
   #edit(at, length, insert) {
+    const text = this.#text;
     this.#underWay += 1;
-    this.#text.splice(at, length, insert).then(() => this.#edited(), (error) => this.#edited(error)).catch(this.fail);
+    const editing = text.splice(at, length, insert);
+    const edit = { delete: length, insert, value: text.value };
+    const failure = editing.then(() => undefined, (error) => ({ ...edit, error }));
+    failure.then((failed) => text === this.#text && this.#edited(failed)).catch(this.fail);
   }
 
   /** An edit has ended. Those that were made of a refused one are refused as well, so the last tells of it. */
-  async #edited(error) {
+  async #edited(failed) {
     this.#underWay -= 1;
-    this.#refusal ??= error;
-    if (this.#underWay > 0 || !this.#refusal) return;
-    const refusal = this.#refusal;
-    this.#refusal = undefined;
+    this.#failed ??= failed;
+    if (this.#underWay > 0 || !this.#failed) return;
+    const first = this.#failed;
+    this.#failed = undefined;
     // Whatever is typed next is sent with this.
     this.#shown = this.#text.value;
-    if (refusal.code !== 'aborted') throw refusal;
+    if (first.error.code === 'unavailable') return this.#findOut(first);
+    if (first.error.code !== 'aborted') throw first.error;
     // Somebody put another text in its place.
     await this.#refresh();
     this.#sync();
+  }
+
+  /** Waits for the pod to tell whether it made an edit; then all that it lacks is sent. */
+  async #findOut(edit) {
+    this.#unanswered = edit;
+    while (this.#unanswered === edit) {
+      try {
+        await this.#refresh();
+      } catch (error) {
+        if (error.code !== 'unavailable') throw error;
+        await new Promise((resolve) => setTimeout(resolve, ASK_AGAIN_MS));
+      }
+    }
   }
 
   /** Shows the text; `now` tells where a place is in it. */
@@ -168,6 +202,11 @@ class BoundField {
     field.setSelectionRange(now(selectionStart), now(selectionEnd), selectionDirection);
     field.scrollTop = scrollTop;
   }
+}
+
+/** Whether an edit is part of a change: those of neighbouring letters are told as one. */
+function contains(change, edit) {
+  return change.insert.includes(edit.insert) && (edit.insert !== '' || change.delete >= edit.delete);
 }
 
 /** Where a place is after a change; where that was made, it is before what came there, or behind it. */

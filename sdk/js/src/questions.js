@@ -160,8 +160,9 @@ export class Questions {
   #sentAway() {
     this.#connection.close();
     this.granted = undefined;
-    this.#fail(notAdmitted());
-    for (const id of [...this.#watched.keys()]) this.#endWatch(id, notAdmitted());
+    this.#fail(notAdmitted(' any more; what was under way may have been done'));
+    // Each by itself: one that has nobody to tell throws.
+    for (const id of this.#watched.keys()) queueMicrotask(() => this.#endWatch(id, notAdmitted()));
     this.changed();
   }
 }
@@ -174,7 +175,7 @@ function unreachable() {
   return new RhizomeError({ code: 'unavailable', id: 'RZ-0003', message, hint: 'rhizome status' });
 }
 
-function notAdmitted() {
-  const message = 'the person does not let this app in';
+function notAdmitted(more = '') {
+  const message = `the person does not let this app in${more}`;
   return new RhizomeError({ code: 'permission-denied', id: 'RZ-0102', message });
 }

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { test } from 'node:test';
+import { bindText } from '../src/field.js';
 import { requestAccess } from '../src/index.js';
 import { NativePod, ending, say, skip, until } from './native.js';
 
@@ -77,6 +78,51 @@ test('a transaction begins again on a new connection, which may be to another id
     transaction.set(one, { attempt });
   });
   assert.deepEqual((await one.get()).data, { attempt: 2 });
+});
+
+/** As much of a `<textarea>` as a text needs, once it shows that of a document. */
+async function bound(t, ref) {
+  await ref.set({ body: 'pay ' });
+  const field = Object.assign(new EventTarget(), { localName: 'textarea', value: '' });
+  t.after(bindText(field, ref, 'body', () => {}));
+  await until('it is shown', () => field.value === 'pay ');
+  const type = (letters) => {
+    field.selectionEnd = (field.value += letters).length;
+    field.dispatchEvent(new Event('input'));
+  };
+  const saved = (text) => until(`"${text}" is saved`, () => ref.get().then((doc) => doc?.data.body === text, () => false));
+  return { field, type, saved };
+}
+
+test('what is typed is saved once, though an answer is lost or the pod is away', { skip }, async (t) => {
+  const { pod, db } = await granted(t);
+  const { field, type, saved } = await bound(t, db.doc('todos/1'));
+  const { send } = WebSocket.prototype;
+  const sending = t.mock.method(WebSocket.prototype, 'send', function loseTheAnswer(text) {
+    send.call(this, text);
+    if (!text.includes('text.edit')) return;
+    sending.mock.restore();
+    this.onmessage = () => this.close();
+  });
+  type('100');
+  await until('it was sent', () => WebSocket.prototype.send === send);
+  await saved('pay 100');
+  type('!');
+  await saved('pay 100!');
+  await pod.stop();
+  type(' now');
+  await pod.run();
+  await saved('pay 100! now');
+  assert.equal(field.value, 'pay 100! now');
+});
+
+test('a field whose document was deleted is empty, and the next letter makes it anew', { skip }, async (t) => {
+  const ref = (await granted(t)).db.doc('todos/1');
+  const { field, type, saved } = await bound(t, ref);
+  await ref.delete();
+  await until('it is empty', () => field.value === '');
+  type('x');
+  await saved('x');
 });
 
 test('whoever asks in the name of an app does not know its code', { skip }, async (t) => {

@@ -2,20 +2,21 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Connection } from '../src/connection.js';
+import { Connection, OPEN } from '../src/connection.js';
 
 /** An open connection whose sockets never end by themselves, nor answer when they are closed. */
-function stalled(t) {
+function stalled(t, options) {
   const [sockets, heard, real] = [[], [], globalThis.WebSocket];
   globalThis.WebSocket = class {
     number = sockets.push(this);
+    readyState = OPEN;
     close = t.mock.fn();
   };
   let now = 1;
   t.mock.method(Date, 'now', () => now);
   t.mock.timers.enable({ apis: ['setInterval', 'setTimeout'] });
   const note = (what) => (socket) => heard.push(`${what} ${socket.number}`);
-  const connection = new Connection(['ws://127.0.0.1:1'], { opened: note('opened'), heard() {}, closed: note('closed') });
+  const connection = new Connection(['ws://127.0.0.1:1'], { opened: note('opened'), heard() {}, closed: note('closed') }, options);
   t.after(() => {
     connection.close();
     globalThis.WebSocket = real;
@@ -74,4 +75,11 @@ test('after a sleep the old socket counts as closed at once, and one new one is 
   sockets[0].onclose({ code: 1006 });
   talk(600);
   assert.deepEqual([sockets.length, heard], [2, ['opened 1', 'closed 1', 'opened 2']]);
+});
+
+test('a connection to the own computer outlasts a sleep, and what is under way with it', (t) => {
+  const { heard, sleep, wait } = stalled(t, { path: '/v1/socket' });
+  sleep(60);
+  wait(5);
+  assert.deepEqual(heard, ['opened 1']);
 });

@@ -255,6 +255,15 @@ test('a transaction begins again when somebody was in between, and passes errors
   await assert.rejects(runTransaction(db, absent), refused('invalid-argument'));
 });
 
+test('listeners hear of a transaction as confirmed', async (t) => {
+  const one = doc(instance(t), 'counts/one');
+  await setDoc(one, { n: 0 });
+  const heard = new Promise((resolve) => onSnapshot(one, (snapshot) => snapshot.get('n') && resolve(snapshot.metadata)));
+  await getDoc(one);
+  await runTransaction(one.firestore, async (transaction) => transaction.update(one, { n: 1 }));
+  assert.equal((await heard).hasPendingWrites, false);
+});
+
 test('thirty transactions at once all count', async (t) => {
   const one = doc(instance(t), 'counts/one');
   await setDoc(one, { n: 0 });

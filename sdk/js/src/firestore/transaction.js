@@ -53,7 +53,8 @@ export class Transaction extends Writes {
     if (source !== (await this._firestore._open()).source) throw reworded(wentOver());
     const reads = Array.from(this.#reads, ([path, version]) => ({ path, version }));
     const members = `"ops":[${this._ops.join()}],"reads":${JSON.stringify(reads)}`;
-    await this._firestore._write('data.batch', members, this._paths);
+    // It shows only once it is confirmed, so no document is pending for it.
+    await this._firestore._write('data.batch', members, []);
   }
 }
 

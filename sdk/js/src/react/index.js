@@ -56,7 +56,8 @@ function useWatched(asked, first, read) {
 }
 
 /** The first of equal questions: a component may write its query anew at each rendering. */
-function useSame(asked) {
+function useSame(given) {
+  const asked = given || undefined;
   const [kept, keep] = useState(asked);
   if (kept === asked || kept?.isEqual(asked)) return kept;
   keep(asked);

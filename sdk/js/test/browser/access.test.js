@@ -33,7 +33,7 @@ test('a person lets an app use some of what it asks for, and sends it away', { s
   const browser = await Browser.start(t);
   const page = await browser.tab();
   const asking = page.evaluate(async ([app, at]) => {
-    const asked = { app, write: ['todos'], read: ['friends'], address: at };
+    const asked = { app, write: ['todos'], read: ['friends', 'todos/1/steps'], address: at };
     globalThis.access = await sdk.requestAccess({ ...asked, showCommand: (_, code) => (globalThis.code = code) });
     return [access.may('todos'), access.may('todos/1/steps'), access.may('friends')];
   }, [APP, address]);
@@ -47,6 +47,8 @@ test('a person lets an app use some of what it asks for, and sends it away', { s
   await consent.getByRole('heading', { name: APP }).waitFor();
   if (process.env.RHIZOME_PICTURE) await consent.screenshot({ path: process.env.RHIZOME_PICTURE });
   assert.equal(new URL(consent.url()).hash, '', 'the key stays in no history');
+  const below = consent.getByLabel('todos/1/steps').getByRole('option', { name: 'no' });
+  assert.ok(await below.evaluate(({ disabled }) => disabled), 'what is allowed above cannot be refused below');
   await consent.getByLabel('friends').selectOption('no');
   await consent.getByRole('button', { name: 'Allow' }).click();
   await consent.getByText('It is let in').waitFor();
@@ -54,6 +56,8 @@ test('a person lets an app use some of what it asks for, and sends it away', { s
 
   await page.evaluate(async () => {
     globalThis.heard = [];
+    // Nobody hears when this one ends.
+    access.db.collection('todos').watch(() => {});
     access.db.collection('todos').watch(({ docs }) => (heard = docs.map(({ data }) => data.text)), () => (heard = 'over'));
     await access.db.collection('todos').add({ text: 'walk' });
     globalThis.refused = await access.db.collection('friends').get().catch(({ code }) => code);
@@ -61,7 +65,7 @@ test('a person lets an app use some of what it asks for, and sends it away', { s
   assert.equal(await page.evaluate(() => refused), 'permission-denied');
   await until('it hears of both', () => page.evaluate(() => heard.includes('buy milk') && heard.includes('walk')));
 
-  // A page that was asleep begins with a new connection, and the old one ends later.
+  // A page that was asleep goes on.
   await page.evaluate(() => dispatchEvent(new Event('online')));
   const write = () => access.db.doc('todos/awake').set({ text: 'awake' }).then(() => true, () => false);
   await until('it writes again', () => page.evaluate(write));

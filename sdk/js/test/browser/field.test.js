@@ -200,9 +200,10 @@ test('a field that was let go of is left alone, and shows another text', { skip 
   assert.equal(await page.evaluate(async () => (await db.doc('notes/1').get()).data.body), 'first');
 
   // What is refused stays in the field.
-  await page.evaluate(() => db.doc('notes/2').delete());
+  await page.evaluate(() => db.doc('notes/2').set({ body: 7 }));
+  await page.waitForFunction(() => failed.length > 0);
   await select(page, 6);
   await page.keyboard.type('!');
-  await page.waitForFunction(() => failed.length > 0);
-  assert.deepEqual(await page.evaluate(() => [field.value, failed]), ['second!', ['not-found']]);
+  await page.waitForFunction(() => failed.length > 1);
+  assert.equal(await page.evaluate(() => field.value), 'second!');
 });

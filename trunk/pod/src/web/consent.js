@@ -36,6 +36,18 @@ const READ = ['read', 'read'];
 const WRITE = ['write', 'read and change'];
 const NOTHING = ['nothing', 'no'];
 
+/** What is allowed for a collection is for all below it: those lines offer no less. */
+function followParents() {
+  const strength = ({ value }) => [NOTHING, READ, WRITE].findIndex(([one]) => one === value);
+  const lines = [...$('form').querySelectorAll('select')];
+  for (const select of lines) {
+    const parents = lines.filter(({ name }) => select.name.startsWith(`${name}/`));
+    const least = Math.min(Math.max(0, ...parents.map(strength)), strength(select.options[0]));
+    for (const option of select.options) option.disabled = strength(option) < least;
+    if (strength(select) < least) select.value = [NOTHING, READ, WRITE][least][0];
+  }
+}
+
 /** Says who used this name before: an app chooses its name, and may take another one's. */
 function warn({ documents, used_from: pages }) {
   const from = pages.map((page) => page || 'a program on this computer').join(' and ');
@@ -59,6 +71,8 @@ if (asked) {
     ...write.map((name) => line(name, [WRITE, READ, NOTHING])),
     ...read.map((name) => line(name, [READ, NOTHING])),
   );
+  followParents();
+  $('form').addEventListener('change', followParents);
   $('main').hidden = false;
 }
 
