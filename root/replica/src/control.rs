@@ -6,12 +6,14 @@
 //! - `genesis`: how an identity begins
 //! - `recovery`: what the recovery kit does
 //! - `reissue`: what this device decided on a branch that lost, said again where it counts
+//! - `lost_removal`: who belongs in spite of a removal that lost
 //! - `losing_branch`: records that lost, passed on to who still needs them
 //! - `newer_version`: records that only a later version of this program understands
 
 pub(crate) mod command;
 pub(crate) mod genesis;
 pub(crate) mod losing_branch;
+pub(crate) mod lost_removal;
 pub(crate) mod newer_version;
 pub(crate) mod recovery;
 pub(crate) mod reissue;

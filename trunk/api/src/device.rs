@@ -266,6 +266,9 @@ pub struct LostAnswer {
     pub done: bool,
     /// What will happen, or happened, a sentence each.
     pub steps: Vec<String>,
+    /// What to look at first, a sentence each: whom it let in, and who had its name before.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub cautions: Vec<String>,
     /// Why it takes the words of the recovery kit, if it does.
     #[serde(default)]
     pub needs_kit: Option<String>,

@@ -82,6 +82,11 @@ impl Replica {
                 }
                 Err(CommandError::Overrules)
             }
+            // This device contests it. Whoever knows that the other one wins says so again.
+            Ok(Inserted::Placed { .. }) if from.is_none() => {
+                self.beginning = self.beginning.map(|at| Beginning { is_overruled: false, ..at });
+                Ok(())
+            }
             // It would slip in with its parent, untried. Who has both sends it again after that.
             Ok(Inserted::Waiting { .. }) if self.goes_back_too_far(record) => {
                 self.keep_losing_record(record.clone(), from);

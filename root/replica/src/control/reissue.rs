@@ -30,6 +30,9 @@ pub(crate) const REISSUES_MAX: usize = 256;
 /// rest goes with the next one.
 const EPOCHS_ALONG_MAX: usize = 1;
 
+/// What the randomness of each repetition is derived with.
+const CONTEXT: &str = "rhizome said again v1";
+
 /// Records of this device that do not count, and may have to be said again.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Reissues {
@@ -129,41 +132,56 @@ impl Replica {
         for (key, record) in self.reissues.records.clone() {
             // To let somebody in changes no keys: every admin may, because one may have vanished.
             let lets_in = reformed && matches!(record.body(), ControlBody::AddDevice(_));
-            let is_owed = self.is_own(&record) || self.removed_by_kit(&record).is_some();
-            if !is_owed && !stands_in && !lets_in && !self.saves_epoch(&record) {
+            if !self.owes(&record) && !stands_in && !lets_in && !self.saves_epoch(&record) {
                 continue;
             }
-            let entropy = &tick.entropy;
-            let context = "rhizome said again v1";
-            let entropy = rhizome_seal::keyed_hash(entropy, context, key.1.digest());
-            let tick = Tick { entropy, ..tick };
-            let Some(body) = self.reissued(tick, &record) else {
-                let is_needed = |epoch: EpochId| self.is_lost(&epoch) || self.is_closed(&epoch);
-                if !lost_epoch(&record).is_some_and(is_needed) {
-                    self.reissues.records.remove(&key);
+            let mut entropy = rhizome_seal::keyed_hash(&tick.entropy, CONTEXT, key.1.digest());
+            while self.say_again(Tick { entropy, ..tick }, &record) {
+                self.control_changed(effects);
+                // A reform may have removed several devices; each takes a record of its own.
+                more |= matches!(record.body(), ControlBody::Reform(_));
+                // Nothing is to be written under keys that one of them is still given.
+                if self.still_belongs(&record).is_none() || !self.owes(&record) {
+                    break;
                 }
-                continue;
-            };
-            let is_reform = matches!(record.body(), ControlBody::Reform(_));
-            let signed = self.signed(tick, body);
-            let checked = self.control.check(&signed);
-            if let Err(error) = checked {
-                tracing::warn!(record = %key.1, %error, "a decision that lost cannot be repeated");
-                continue;
+                entropy = rhizome_seal::keyed_hash(&entropy, CONTEXT, key.1.digest());
             }
-            if let Err(error) = self.stage_control(signed, None) {
-                tracing::warn!(record = %key.1, %error, "a decision that lost is not repeated");
-                continue;
-            }
-            tracing::info!(record = %key.1, "a decision that lost is repeated");
-            self.control_changed(effects);
-            // A reform may have removed several devices; each takes a record of its own.
-            more |= is_reform;
         }
         self.reissues.done_at = Some(self.heads()).filter(|_| !more);
         if let Some(device) = self.stand_in() {
             self.show_lost_epochs(device, effects);
         }
+    }
+
+    /// Stages what a record that lost has to say, and says whether there was something that could
+    /// be. One that will never have anything to say is forgotten.
+    fn say_again(&mut self, tick: Tick, record: &ControlRecord) -> bool {
+        let cid = record.cid();
+        let Some(body) = self.reissued(tick, record) else {
+            let is_needed = |epoch: EpochId| self.is_lost(&epoch) || self.is_closed(&epoch);
+            if !lost_epoch(record).is_some_and(is_needed) {
+                self.reissues.records.remove(&(record.height(), cid));
+            }
+            return false;
+        };
+        let signed = self.signed(tick, body);
+        if let Err(error) = self.control.check(&signed) {
+            tracing::warn!(record = %cid, %error, "a decision that lost cannot be repeated");
+            return false;
+        }
+        if let Err(error) = self.stage_control(signed, None) {
+            tracing::warn!(record = %cid, %error, "a decision that lost is not repeated");
+            return false;
+        }
+        tracing::info!(record = %cid, "a decision that lost is repeated");
+        true
+    }
+
+    /// Whether this device says a record again. A removal by the kit every admin does that knows of
+    /// it: the record does not tell on which the words were typed.
+    fn owes(&self, record: &ControlRecord) -> bool {
+        self.is_own(record)
+            || (record.author() == Author::Recovery && self.still_belongs(record).is_some())
     }
 
     /// Whether this device says a record again if it loses: it wrote it, or speaks for who did.
@@ -184,30 +202,6 @@ impl Replica {
         last.map(|(id, _)| id)
     }
 
-    /// The other device that the kit removed by a record, if that belongs all the same. Every admin
-    /// that knows of it says so again: the record does not tell on which the words were typed.
-    fn removed_by_kit(&self, record: &ControlRecord) -> Option<DeviceId> {
-        self.still_belongs(record).filter(|_| record.author() == Author::Recovery)
-    }
-
-    /// The other device that a record removes, if that belongs all the same.
-    fn still_belongs(&self, record: &ControlRecord) -> Option<DeviceId> {
-        let ControlBody::RevokeDevice(revoke) = record.body() else { return None };
-        let belongs = self.control.state().is_live(&revoke.device);
-        (belongs && revoke.device != self.device()).then_some(revoke.device)
-    }
-
-    /// A device that this one or the kit removed on a branch that lost, and that was not removed
-    /// again: that may take the words once more.
-    #[must_use]
-    pub fn removal_undone(&self) -> Option<DeviceId> {
-        let ours = |record: &&ControlRecord| match record.author() {
-            Author::Device(author) => author == self.device(),
-            Author::Recovery | Author::Root => true,
-        };
-        self.reissues.records().filter(ours).find_map(|record| self.still_belongs(record))
-    }
-
     fn heads(&self) -> (Cid, Cid) {
         (self.control.head(), self.control.committed_head())
     }
@@ -215,17 +209,17 @@ impl Replica {
     /// What a record that lost has to say at the head; nothing if it holds there.
     fn reissued(&self, tick: Tick, record: &ControlRecord) -> Option<ControlBody> {
         let state = self.control.state();
-        let mine = self.is_own(record) || self.removed_by_kit(record).is_some();
+        let mine = self.owes(record);
         let said = match record.body() {
             ControlBody::AddDevice(add) if mine || self.stands_for(record, add) => {
                 self.admitted_again(tick, add)
             }
             _ if !mine => None,
-            ControlBody::RevokeDevice(revoke) if state.is_live(&revoke.device) => {
-                let RevokeDevice { device, last, reason, .. } = revoke.clone();
-                let epoch = self.epoch_change(tick, &[device]).ok()?;
-                Some(ControlBody::RevokeDevice(RevokeDevice { device, last, epoch, reason }))
-            }
+            ControlBody::RevokeDevice(revoke) => self.still_belongs(record).and_then(|device| {
+                let is_named = device == revoke.device;
+                let last = if is_named { revoke.last.clone() } else { self.heads_of(&device) };
+                self.removed_again(tick, &Removal { device, last }, revoke.reason)
+            }),
             ControlBody::Adopt(adopt) => {
                 let genesis = Cid::of(rhizome_block::Codec::DagCbor, &adopt.genesis);
                 let is_known = state.adopted().any(|(identity, _)| identity.0 == genesis);
@@ -284,7 +278,7 @@ impl Replica {
     }
 
     /// Whether the epoch that a record begins was wrapped for a device.
-    fn was_given(&self, record: &ControlRecord, device: &DeviceId) -> bool {
+    pub(super) fn was_given(&self, record: &ControlRecord, device: &DeviceId) -> bool {
         let device = self.control.state().device(device);
         let sealing = device.and_then(|one| one.certificate.body().sealing);
         let wraps = record.body().epoch().map(|change| &change.wraps);

@@ -167,7 +167,7 @@ fn a_removal_by_the_kit_that_lost_and_takes_the_words_is_told_until_it_holds() {
     world.disconnect(newcomer, stolen);
     world.disconnect(newcomer, cloud);
     world.remove_by_kit(newcomer, stolen);
-    world.link(stolen, Phone);
+    world.link(stolen, CloudPeer);
     world.settle();
     meet(&mut world, &[cloud, newcomer]);
     let undone = Some(world.nodes[stolen].replica.device());
@@ -179,4 +179,30 @@ fn a_removal_by_the_kit_that_lost_and_takes_the_words_is_told_until_it_holds() {
     }
     world.remove_by_kit(newcomer, stolen);
     assert_eq!(world.nodes[newcomer].replica.removal_undone(), None);
+}
+
+#[test]
+fn whom_a_device_let_in_while_its_removal_lost_goes_with_it() {
+    for by_kit in [false, true] {
+        let (mut world, phone) = two();
+        let (stolen, honest) = (LAPTOP, world.link(LAPTOP, Phone));
+        let cloud = world.link(stolen, CloudPeer);
+        meet(&mut world, &[stolen, phone, honest, cloud]);
+        world.plan(stolen);
+        world.settle();
+        for other in [stolen, honest, cloud] {
+            world.disconnect(phone, other);
+        }
+        if by_kit {
+            world.remove_by_kit(phone, stolen)
+        } else {
+            remove(&mut world, phone, stolen)
+        }
+        let planted = world.link(stolen, Phone);
+        world.settle();
+        assert!(belongs(&world, cloud, planted));
+        meet(&mut world, &[cloud, phone]);
+        let stay = [stolen, planted, honest].map(|device| belongs(&world, cloud, device));
+        assert_eq!(stay, [false, false, true], "by the kit: {by_kit}");
+    }
 }

@@ -197,6 +197,9 @@ pub(crate) fn lost(answer: &LostAnswer, look: &Look) -> String {
         let sign = if answer.done { look.paint(Tone::Good, "✔") } else { "•".to_owned() };
         out += &format!("  {sign} {}\n", clean_line(step));
     }
+    for caution in &answer.cautions {
+        out += &format!("{} {}.\n", look.paint(Tone::Attention, "Note:"), clean_line(caution));
+    }
     if let Some(why) = answer.needs_kit.as_ref().filter(|_| !answer.done) {
         out += &format!("{} {}.\n", look.paint(Tone::Attention, "Note:"), clean_line(why));
     }

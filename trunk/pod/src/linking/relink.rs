@@ -34,8 +34,8 @@ const EARLIER_NOTE: &str = "earlier-keys";
 const WAITS: &str = "the other one waits until `rhizome device link --cancel` is said there";
 
 /// Why a device cannot go on with the others.
-pub const OVERRULED: &str = "the identity was brought back from a copy that is older than the \
-                             history this device still has, whose documents are safe here";
+pub const OVERRULED: &str = "after a restore or a reform the identity goes on from before the \
+                             history that this device still has; its documents are safe here";
 
 /// What helps then.
 pub const CARRY_OVER: &str = "rhizome data export > FILE here, rhizome data import FILE on the \

@@ -71,7 +71,7 @@ async fn removed(identity: &Identity, address: &str) -> Result<(), ApiError> {
 
 /// A host that was replaced knows nothing newer, nor where its successors are.
 pub(super) fn replaced(address: &str, hosts: &[String]) -> ApiError {
-    let message = format!("{address} was removed from this identity, and has nothing newer");
+    let message = format!("{address} was removed from this identity, and has heard nothing since");
     let hint = match hosts {
         [] => {
             "another device, or a backup, may have the rest: rhizome recovery restore --file FILE"
@@ -114,6 +114,7 @@ async fn follow(
         let silent = last.1.elapsed();
         match now {
             Behind::By(0) => return Ok(()),
+            Behind::Removed if takes_less => return Ok(()),
             Behind::Removed => return removed(identity, address).await,
             Behind::Lacking if silent > LACKING_WAIT => {
                 return if takes_less { Ok(()) } else { Err(lacking(address)) };

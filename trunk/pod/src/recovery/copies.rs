@@ -46,7 +46,10 @@ impl Found {
         let names: Vec<String> = others.map(|one| one.name).collect();
         let refused = super::catch_up::replaced(address, &names);
         let hint = refused.hint.clone().unwrap_or_default();
-        Some(refused.hint(format!("{hint}; --incomplete brings back what this one has")))
+        Some(refused.hint(format!(
+            "{hint}; or go on from this one: restore with --incomplete, then rhizome cluster \
+             reform and rhizome peer add {address}"
+        )))
     }
 
     /// The devices of the identity, with the names the kit can open.

@@ -17,8 +17,9 @@ use rhizome_api::device::{
     RenameRequest,
 };
 use rhizome_api::{ApiError, Problem, word};
-use rhizome_identity::{ControlRecord, DeviceId, DeviceKind, EpochId};
+use rhizome_identity::{ControlBody, ControlRecord, DeviceId, DeviceKind, EpochId};
 use rhizome_replica::{Access, Command, CommandError, ReformPlan, Replica, RevokeReason};
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 use tokio::task::block_in_place;
 
@@ -95,6 +96,12 @@ pub async fn lost(pod: &Pod, request: LostRequest) -> Result<LostAnswer, ApiErro
         let message = "a device cannot remove itself; do it on another one";
         return Err(ApiError::new(Problem::PRECONDITION, message).hint("rhizome device list"));
     }
+    if facts.removed.is_some() {
+        let message = "this device was removed, and nobody hears what it decides";
+        let (name, restore) = (word(&member.name), "rhizome --dir NEW recovery restore");
+        let hint = format!("with the words: {restore} --retire {name}");
+        return Err(ApiError::new(Problem::NOT_PERMITTED, message).hint(hint));
+    }
     // Nobody else could confirm anything, not even that it is gone: this device orders then.
     let reform = leaves_no_order(&identity, &facts, member.id).await?.then(|| ReformPlan {
         voter: facts.me,
@@ -117,6 +124,7 @@ pub async fn lost(pod: &Pod, request: LostRequest) -> Result<LostAnswer, ApiErro
     }
     let mut answer = LostAnswer {
         steps,
+        cautions: cautions(&identity, &facts, &member).await?,
         device,
         done: false,
         needs_kit: alone.as_ref().err().map(|why| why.message.clone()),
@@ -192,15 +200,15 @@ async fn hand_over(identity: &Identity, leaving: DeviceId) -> Result<(), ApiErro
     Ok(())
 }
 
-/// Whether those that decide cannot go on without a device: too few are left, or it confirmed two
-/// orders, and others follow one each.
+/// Whether those that decide cannot go on without a device: too few are left, it confirmed two
+/// orders and others follow one each, or they follow a reform that this device cannot.
 async fn leaves_no_order(
     identity: &Identity,
     facts: &Facts,
     device: DeviceId,
 ) -> Result<bool, ApiError> {
     let confirmed_two = || confirmed_two_orders(identity, facts.generation, &device);
-    if facts.deciding.contains(&device) && confirmed_two() {
+    if facts.overruled || (facts.deciding.contains(&device) && confirmed_two()) {
         return Ok(true);
     }
     let lost = [device].into();
@@ -221,6 +229,41 @@ async fn takes_history_along(identity: &Identity, leaving: DeviceId) -> Result<b
         Some(keepers.map(|(id, _)| id).eq([leaving]))
     });
     Ok(look.await?.unwrap_or(false))
+}
+
+/// What a thief may have done with a device to outlast its removal: let another one in, or hand
+/// its name to an honest one.
+async fn cautions(
+    identity: &Identity,
+    facts: &Facts,
+    leaving: &Member,
+) -> Result<Vec<String>, ApiError> {
+    let (id, name) = (leaving.id, leaving.name.clone());
+    let look = identity.handle.look(move |replica, _| {
+        let state = replica.control().state();
+        let stays =
+            |other: &DeviceId| ![id, replica.device()].contains(other) && state.is_live(other);
+        let let_in = state.devices().filter(|(other, one)| {
+            stays(other) && one.holds_keys() && replica.admitter_of(one) == Some(id)
+        });
+        let named = replica.control().chain_from(1).into_iter().filter_map(|record| {
+            let ControlBody::AddDevice(add) = record.body() else { return None };
+            let called = replica.keys().open_name(&add.certificate.body().name_sealed)?;
+            (called == name).then(|| add.certificate.device())
+        });
+        let let_in: Vec<DeviceId> = let_in.map(|(other, _)| other).collect();
+        (let_in, named.filter(stays).collect::<BTreeSet<_>>())
+    });
+    let ((let_in, namesakes), name) = (look.await?, &leaving.name);
+    let renamed = namesakes.iter().map(|one| facts.name(one)).filter(|now| now != name);
+    let mut cautions: Vec<String> = renamed
+        .map(|now| format!("{now} was called {name} before, so see that this is the right one"))
+        .collect();
+    if !let_in.is_empty() {
+        let names = let_in.iter().map(|one| facts.name(one)).collect::<Vec<_>>().join(", ");
+        cautions.push(format!("whom {name} let in stays: {names}. Remove any that is not yours"));
+    }
+    Ok(cautions)
 }
 
 fn steps(device: &Device, facts: &Facts) -> Vec<String> {

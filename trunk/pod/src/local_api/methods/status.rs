@@ -226,6 +226,10 @@ fn wants_vote(facts: &Facts, voter: &DeviceId) -> String {
     let estranged = facts.estranged().filter(|(host, _)| host.id == *voter);
     let reach = match facts.is_connected(voter) {
         true if let Some(action) = wants_room(facts, voter) => return action,
+        true if facts.lacks_quorum() && !facts.deciding.contains(voter) => {
+            return "who must hand the order over is away; if for good: rhizome cluster reform"
+                .into();
+        }
         true => return format!("nothing: it is connected. If this lasts: {test}"),
         false if let Some((_, address)) = estranged => {
             return format!("rhizome recovery restore --peer {address}");
@@ -349,11 +353,12 @@ fn state(identity: &Identity, facts: &Facts, answer: &StatusAnswer) -> State {
         return attention(reason.to_owned(), "update rhizome on this device");
     }
     if facts.overruled {
-        return attention(OVERRULED.to_owned(), CARRY_OVER);
+        let contest = "if a thief did that: rhizome device lost NAME --words-file FILE";
+        return attention(OVERRULED.to_owned(), &format!("{CARRY_OVER}; {contest}"));
     }
     if let Some(device) = &facts.removal_undone {
         let name = facts.name(device);
-        let reason = format!("{name} belongs again: its removal lost to another decision");
+        let reason = format!("{name} still belongs: a removal lost to another decision");
         return attention(
             reason,
             &format!("rhizome device lost {} --words-file FILE", word(&name)),
