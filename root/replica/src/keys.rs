@@ -62,6 +62,9 @@ pub struct ReplicaKeys {
     event_keys: BTreeMap<(EpochId, LogTag), EventKey>,
     /// Epochs of branches that lost, by the epoch that took their secrets along.
     along: BTreeMap<EpochId, Vec<EpochId>>,
+    /// By an epoch whose secret is not known: the one before it, and what it holds of that. The
+    /// secret may come along with a later one, and open this then.
+    unopened: BTreeMap<EpochId, (EpochId, Vec<u8>)>,
 }
 
 kind! {
@@ -122,6 +125,7 @@ impl ReplicaKeys {
             borrowed: BTreeSet::new(),
             event_keys: BTreeMap::new(),
             along: BTreeMap::new(),
+            unopened: BTreeMap::new(),
         }
     }
 
@@ -178,6 +182,10 @@ impl ReplicaKeys {
         for pair in epochs.windows(2).rev() {
             self.learn_previous(pair[0].id, pair[1].id, &pair[1].previous);
         }
+        while let Some(newer) = self.unopened.keys().copied().find(|id| self.has_epoch(id)) {
+            let (older, sealed) = self.unopened.remove(&newer).expect("it was found");
+            self.learn_previous(older, newer, &sealed);
+        }
         for (identity, adopted) in state.adopted() {
             self.learn_adopted(identity, adopted.state.root(), &adopted.keys);
         }
@@ -214,7 +222,10 @@ impl ReplicaKeys {
         if self.along.contains_key(&newer) {
             return;
         }
-        let Some(secret) = self.secrets.get(&newer) else { return };
+        let Some(secret) = self.secrets.get(&newer) else {
+            self.unopened.entry(newer).or_insert_with(|| (older, sealed.to_vec()));
+            return;
+        };
         let key = EventKey::derive(secret, &PREVIOUS_TAG);
         let Ok(bytes) = key.open(&epoch_info(&self.root), sealed) else { return };
         let Some((secret, rest)) = bytes.split_first_chunk::<32>() else { return };
