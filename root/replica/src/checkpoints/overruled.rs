@@ -10,7 +10,7 @@ use crate::control::command::CommandError;
 use crate::order::reform::as_reform;
 use crate::replica::Replica;
 use rhizome_block::Cid;
-use rhizome_identity::{ControlLog, ControlRecord, DeviceId, Inserted};
+use rhizome_identity::{Author, ControlLog, ControlRecord, Device, DeviceId, Inserted};
 use rhizome_log::ChainPosition;
 
 /// What the checkpoint at which a journal begins takes for final.
@@ -18,13 +18,13 @@ use rhizome_log::ChainPosition;
 pub(crate) struct Beginning {
     seen: ChainPosition,
     control: Cid,
-    /// A reform is known that undoes it, and would count.
-    is_overruled: bool,
+    /// Who signed a reform that undoes it, and would count.
+    overruled_by: Option<Author>,
 }
 
 impl From<&Base> for Beginning {
     fn from(base: &Base) -> Self {
-        Self { seen: base.seen, control: base.control, is_overruled: false }
+        Self { seen: base.seen, control: base.control, overruled_by: None }
     }
 }
 
@@ -32,7 +32,13 @@ impl Replica {
     /// Whether others go on from before where this journal begins, as far as this run has heard.
     #[must_use]
     pub fn is_overruled(&self) -> bool {
-        self.beginning.is_some_and(|beginning| beginning.is_overruled)
+        self.beginning.and_then(|beginning| beginning.overruled_by).is_some_and(|by| match by {
+            // A reform does not undo the removal of who signed it.
+            Author::Device(id) => {
+                self.control.committed_state().device(&id).is_none_or(Device::is_live)
+            }
+            Author::Recovery | Author::Root => true,
+        })
     }
 
     /// Whether this replica can follow another control log of its identity: no reform that is news
@@ -61,7 +67,7 @@ impl Replica {
     pub(crate) fn note_overruled(&mut self, reform: &ControlRecord) {
         tracing::error!(reform = %reform.cid(), "a reform goes on from before this journal begins");
         if let Some(beginning) = &mut self.beginning {
-            beginning.is_overruled = true;
+            beginning.overruled_by = Some(reform.author());
         }
     }
 
@@ -82,9 +88,9 @@ impl Replica {
                 }
                 Err(CommandError::Overrules)
             }
-            // This device contests it. Whoever knows that the other one wins says so again.
-            Ok(Inserted::Placed { .. }) if from.is_none() => {
-                self.beginning = self.beginning.map(|at| Beginning { is_overruled: false, ..at });
+            // Somebody contests it. Whoever knows that the other one wins says so again.
+            Ok(Inserted::Placed { .. }) if tried.head() != self.control.head() => {
+                self.beginning = self.beginning.map(|at| Beginning { overruled_by: None, ..at });
                 Ok(())
             }
             // It would slip in with its parent, untried. Who has both sends it again after that.

@@ -1,34 +1,57 @@
 //! A removal that lost: who belongs, and should not.
 //!
-//! Until the removal is said again (`reissue`) the device is back, and may have let others in. A
-//! thief does just that. Whoever decided did not know of those, and they go with it.
+//! Until the removal is said again (`reissue`) the device is back, and may let others in. A thief
+//! does just that. Whoever decided did not know of those, so they go before it.
 
+use crate::input::{Effect, Tick};
 use crate::replica::Replica;
-use rhizome_identity::{Author, ControlBody, ControlRecord, Device, DeviceId};
+use rhizome_identity::{Author, ControlBody, ControlRecord, Device, DeviceId, RevokeDevice};
 
 impl Replica {
-    /// Another device that belongs in spite of a removal that lost: the one that it names, or else
-    /// one which that let in meanwhile.
+    /// The other device that a record removes, if that belongs all the same.
     pub(super) fn still_belongs(&self, record: &ControlRecord) -> Option<DeviceId> {
         let ControlBody::RevokeDevice(revoke) = record.body() else { return None };
+        let belongs = self.control.state().is_live(&revoke.device);
+        (belongs && revoke.device != self.device()).then_some(revoke.device)
+    }
+
+    /// Removes those whom the device of a removal that lost has let in, and of whom that did not
+    /// know. No keys of the lost branch go along yet: the device itself is still given them.
+    pub(super) fn remove_followers(
+        &mut self,
+        tick: Tick,
+        record: &ControlRecord,
+        effects: &mut Vec<Effect>,
+    ) {
+        let ControlBody::RevokeDevice(RevokeDevice { reason, .. }) = *record.body() else { return };
+        for device in self.followers(record) {
+            let entropy = rhizome_seal::keyed_hash(&tick.entropy, "rhizome follower v1", &device.0);
+            let tick = Tick { entropy, ..tick };
+            let Ok(epoch) = self.epoch_change_with(None, tick, &[device], &[]) else { return };
+            let removal = RevokeDevice { device, last: self.heads_of(&device), epoch, reason };
+            if self.say(tick, ControlBody::RevokeDevice(removal), record) {
+                self.control_changed(effects);
+            }
+        }
+    }
+
+    /// Who reads, is unknown to a removal, and came by the device that it names, or by such a one.
+    fn followers(&self, record: &ControlRecord) -> Vec<DeviceId> {
+        let is_known = |id: &DeviceId| self.was_given(record, id);
+        let judges = is_known(&self.device()) && !self.may_be_of_restore(record);
+        let Some(named) = self.still_belongs(record).filter(|_| judges) else { return Vec::new() };
         let state = self.control.state();
-        if revoke.device == self.device() {
-            return None;
-        }
-        if state.is_live(&revoke.device) {
-            return Some(revoke.device);
-        }
-        // A backup knows nothing of all who were linked after it, and honestly.
-        if record.author() == Author::Recovery && self.speaks_for_kit().is_some() {
-            return None;
-        }
-        let is_unknown = |id: &DeviceId| *id != self.device() && !self.was_given(record, id);
-        let came_by_it = |id: &DeviceId| {
-            let by = |id: &DeviceId| self.admitter_of(state.device(id)?).filter(|_| is_unknown(id));
-            std::iter::successors(by(id), by).any(|by| by == revoke.device)
-        };
+        let by = |id: &DeviceId| self.admitter_of(state.device(id)?).filter(|_| !is_known(id));
+        let follows = |id: &DeviceId| std::iter::successors(by(id), by).any(|by| by == named);
         let readers = state.devices().filter(|(_, one)| one.is_live() && one.holds_keys());
-        readers.map(|(id, _)| id).find(came_by_it)
+        readers.map(|(id, _)| id).filter(|id| *id != named && follows(id)).collect()
+    }
+
+    /// Whether the kit may have signed a record right after it let a device in. A backup knows
+    /// nothing of those who were linked after it, and they are no thief's.
+    fn may_be_of_restore(&self, record: &ControlRecord) -> bool {
+        let by_kit = |record: &ControlRecord| record.author() == Author::Recovery;
+        by_kit(record) && self.control.record(&record.prev()).is_none_or(by_kit)
     }
 
     /// The device that let another one in, unless the kit did.

@@ -30,9 +30,6 @@ pub(crate) const REISSUES_MAX: usize = 256;
 /// rest goes with the next one.
 const EPOCHS_ALONG_MAX: usize = 1;
 
-/// What the randomness of each repetition is derived with.
-const CONTEXT: &str = "rhizome said again v1";
-
 /// Records of this device that do not count, and may have to be said again.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Reissues {
@@ -135,16 +132,23 @@ impl Replica {
             if !self.owes(&record) && !stands_in && !lets_in && !self.saves_epoch(&record) {
                 continue;
             }
-            let mut entropy = rhizome_seal::keyed_hash(&tick.entropy, CONTEXT, key.1.digest());
-            while self.say_again(Tick { entropy, ..tick }, &record) {
+            let context = "rhizome said again v1";
+            let entropy = rhizome_seal::keyed_hash(&tick.entropy, context, key.1.digest());
+            let tick = Tick { entropy, ..tick };
+            if self.owes(&record) {
+                self.remove_followers(tick, &record, effects);
+            }
+            let Some(body) = self.reissued(tick, &record) else {
+                let is_needed = |epoch: EpochId| self.is_lost(&epoch) || self.is_closed(&epoch);
+                if !lost_epoch(&record).is_some_and(is_needed) {
+                    self.reissues.records.remove(&key);
+                }
+                continue;
+            };
+            if self.say(tick, body, &record) {
                 self.control_changed(effects);
                 // A reform may have removed several devices; each takes a record of its own.
                 more |= matches!(record.body(), ControlBody::Reform(_));
-                // Nothing is to be written under keys that one of them is still given.
-                if self.still_belongs(&record).is_none() || !self.owes(&record) {
-                    break;
-                }
-                entropy = rhizome_seal::keyed_hash(&entropy, CONTEXT, key.1.digest());
             }
         }
         self.reissues.done_at = Some(self.heads()).filter(|_| !more);
@@ -153,17 +157,9 @@ impl Replica {
         }
     }
 
-    /// Stages what a record that lost has to say, and says whether there was something that could
-    /// be. One that will never have anything to say is forgotten.
-    fn say_again(&mut self, tick: Tick, record: &ControlRecord) -> bool {
-        let cid = record.cid();
-        let Some(body) = self.reissued(tick, record) else {
-            let is_needed = |epoch: EpochId| self.is_lost(&epoch) || self.is_closed(&epoch);
-            if !lost_epoch(record).is_some_and(is_needed) {
-                self.reissues.records.remove(&(record.height(), cid));
-            }
-            return false;
-        };
+    /// Stages what this device has to say for a record that lost, and tells whether it may.
+    pub(super) fn say(&mut self, tick: Tick, body: ControlBody, lost: &ControlRecord) -> bool {
+        let cid = lost.cid();
         let signed = self.signed(tick, body);
         if let Err(error) = self.control.check(&signed) {
             tracing::warn!(record = %cid, %error, "a decision that lost cannot be repeated");
@@ -215,11 +211,10 @@ impl Replica {
                 self.admitted_again(tick, add)
             }
             _ if !mine => None,
-            ControlBody::RevokeDevice(revoke) => self.still_belongs(record).and_then(|device| {
-                let is_named = device == revoke.device;
-                let last = if is_named { revoke.last.clone() } else { self.heads_of(&device) };
-                self.removed_again(tick, &Removal { device, last }, revoke.reason)
-            }),
+            ControlBody::RevokeDevice(revoke) if state.is_live(&revoke.device) => {
+                let RevokeDevice { device, last, reason, .. } = revoke.clone();
+                self.removed_again(tick, &Removal { device, last }, reason)
+            }
             ControlBody::Adopt(adopt) => {
                 let genesis = Cid::of(rhizome_block::Codec::DagCbor, &adopt.genesis);
                 let is_known = state.adopted().any(|(identity, _)| identity.0 == genesis);

@@ -34,6 +34,7 @@ mod reform;
 mod repair;
 mod salvage;
 mod sealed;
+mod stolen;
 mod support;
 mod transact;
 mod voters;

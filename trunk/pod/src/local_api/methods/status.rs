@@ -358,7 +358,7 @@ fn state(identity: &Identity, facts: &Facts, answer: &StatusAnswer) -> State {
     }
     if let Some(device) = &facts.removal_undone {
         let name = facts.name(device);
-        let reason = format!("{name} still belongs: a removal lost to another decision");
+        let reason = format!("{name} belongs again: its removal lost to another decision");
         return attention(
             reason,
             &format!("rhizome device lost {} --words-file FILE", word(&name)),
