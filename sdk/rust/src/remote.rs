@@ -30,6 +30,11 @@ use std::time::Duration;
 /// How often it is looked whether the devices that decide can be reached again.
 const MEETING_PAUSE: Duration = Duration::from_millis(300);
 
+/// A method that another task can ask.
+trait Spawned: Method<Request: Send + Sync, Answer: Send> + 'static {}
+
+impl<M: Method<Request: Send + Sync, Answer: Send> + 'static> Spawned for M {}
+
 /// The documents of an app.
 pub(crate) struct Remote {
     client: Client,
@@ -58,18 +63,23 @@ impl Remote {
     }
 
     /// Asks what waits for nobody.
-    async fn look<M: Method>(&self, request: &M::Request) -> Result<M::Answer, ApiError> {
-        self.successor.calls.read(self.ask::<M>(request)).await
+    async fn look<M: Spawned>(&self, request: M::Request) -> Result<M::Answer, ApiError> {
+        self.successor.calls.make(self.call::<M>(request)?).await
     }
 
     /// Asks for a write.
-    async fn change<M>(&self, request: M::Request) -> Result<M::Answer, ApiError>
-    where
-        M: Method<Request: Send + Sync, Answer: Send> + 'static,
-    {
+    async fn change<M: Spawned>(&self, request: M::Request) -> Result<M::Answer, ApiError> {
+        self.successor.calls.write(self.call::<M>(request)?).await
+    }
+
+    /// A call that borrows nothing.
+    fn call<M: Spawned>(
+        &self,
+        request: M::Request,
+    ) -> Result<impl Future<Output = Result<M::Answer, ApiError>> + use<M>, ApiError> {
         self.successor.check()?;
         let client = self.client.clone();
-        self.successor.calls.write(async move { Ok(client.call::<M>(&request).await?.0) }).await
+        Ok(async move { Ok(client.call::<M>(&request).await?.0) })
     }
 
     pub(crate) async fn read(
@@ -79,7 +89,7 @@ impl Remote {
     ) -> Result<Option<Arc<Doc>>, Error> {
         let request = GetRequest { app: self.app(), path: path.as_str().to_owned(), level };
         let answer = match level {
-            ReadLevel::Local | ReadLevel::Committed => self.look::<DataGet>(&request).await,
+            ReadLevel::Local | ReadLevel::Committed => self.look::<DataGet>(request).await,
             ReadLevel::Latest => self.ask::<DataGet>(&request).await,
         };
         match answer {
@@ -92,7 +102,7 @@ impl Remote {
     pub(crate) async fn query(&self, query: &Query) -> Result<Vec<Arc<Doc>>, Error> {
         let (collection, selection) = shapes::selection(query);
         let request = QueryRequest { app: self.app(), collection, selection, explain: false };
-        let found = self.look::<DataQuery>(&request).await?.documents;
+        let found = self.look::<DataQuery>(request).await?.documents;
         found.iter().map(|document| Ok(Arc::new(shapes::doc(document)?))).collect()
     }
 
@@ -104,14 +114,14 @@ impl Remote {
         let (collection, selection) = shapes::selection(query);
         let numbers = numbers.iter().map(shapes::aggregate).collect();
         let request = AggregateRequest { app: self.app(), collection, selection, numbers };
-        let values = self.look::<DataAggregate>(&request).await?.values;
+        let values = self.look::<DataAggregate>(request).await?.values;
         values.iter().map(|value| Ok(json::from_tree(value)?)).collect()
     }
 
     pub(crate) async fn explain(&self, query: &Query) -> Result<Option<Explain>, Error> {
         let (collection, selection) = shapes::selection(query);
         let request = QueryRequest { app: self.app(), collection, selection, explain: true };
-        Ok(self.look::<DataQuery>(&request).await?.explain)
+        Ok(self.look::<DataQuery>(request).await?.explain)
     }
 
     pub(crate) async fn write(self: &Arc<Self>, ops: Vec<Mutation>) -> Result<Written, Error> {

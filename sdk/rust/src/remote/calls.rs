@@ -7,13 +7,12 @@
 use crate::error::Error;
 use rhizome_api::{ApiError, Problem};
 use rhizome_schema::Code;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::{Semaphore, watch};
 
 /// Most reads and writes under way: each takes a descriptor here and one in the pod.
-const AT_ONCE_MAX: u32 = 128;
+const AT_ONCE_MAX: usize = 128;
 
 /// How much longer than it was asked to wait a pod may take to say that it did.
 const GRACE: Duration = Duration::from_secs(1);
@@ -21,64 +20,71 @@ const GRACE: Duration = Duration::from_secs(1);
 /// What is under way.
 pub(crate) struct Calls {
     room: Arc<Semaphore>,
-    /// Whether a write may be under way that nobody waits for.
-    has_abandoned: AtomicBool,
+    /// Writes that nobody waits for; each ends with its sender.
+    abandoned: Mutex<Vec<watch::Receiver<()>>>,
 }
 
 impl Default for Calls {
     fn default() -> Self {
-        let room = Arc::new(Semaphore::new(AT_ONCE_MAX as usize));
-        Self { room, has_abandoned: AtomicBool::new(false) }
+        Self { room: Arc::new(Semaphore::new(AT_ONCE_MAX)), abandoned: Mutex::default() }
     }
 }
 
 impl Calls {
-    /// Makes a call that changes nothing and waits for nobody, once there is room for it.
-    pub(super) async fn read<T>(&self, call: impl Future<Output = T>) -> T {
-        let _room = self.room(1).await;
-        call.await
+    /// Makes a call that waits for nobody else, once there is room for it. It is a task of its own:
+    /// one that its caller does not poll for a while would keep that room from others.
+    pub(super) async fn make<T: Send + 'static>(
+        &self,
+        call: impl Future<Output = Result<T, ApiError>> + Send + 'static,
+    ) -> Result<T, ApiError> {
+        let room = Arc::clone(&self.room);
+        let answer = tokio::spawn(async move {
+            let _room = room.acquire().await;
+            call.await
+        });
+        answer.await.map_err(|error| ApiError::from_error(Problem::POD_UNREACHABLE, &error))?
     }
 
-    /// Makes a call that writes, behind all that were given up. Once begun it goes on to its end.
+    /// Makes a call that writes, behind all that were given up.
     pub(super) async fn write<T: Send + 'static>(
         &self,
         call: impl Future<Output = Result<T, ApiError>> + Send + 'static,
     ) -> Result<T, ApiError> {
         self.behind_abandoned().await;
-        let room = self.room(1).await;
-        let awaited = Awaited(Some(self));
-        let answer = tokio::spawn(async move { (call.await, room).0 }).await;
-        awaited.answered();
-        answer.map_err(|error| ApiError::from_error(Problem::POD_UNREACHABLE, &error))?
+        let (under_way, ended) = watch::channel(());
+        let _awaited = Awaited { calls: self, ended };
+        let writing = async move {
+            let _under_way = under_way;
+            call.await
+        };
+        self.make(writing).await
     }
 
     /// Waits until no write is under way that was given up.
     pub(super) async fn behind_abandoned(&self) {
-        if self.has_abandoned.load(Ordering::SeqCst) {
-            let _all = self.room(AT_ONCE_MAX).await;
-            self.has_abandoned.store(false, Ordering::SeqCst);
+        let abandoned = self.abandoned().clone();
+        for mut write in abandoned {
+            // Nothing is ever sent: this ends with an error.
+            let _ = write.changed().await;
         }
     }
 
-    async fn room(&self, calls: u32) -> OwnedSemaphorePermit {
-        Arc::clone(&self.room).acquire_many_owned(calls).await.expect("nobody closes it")
+    fn abandoned(&self) -> MutexGuard<'_, Vec<watch::Receiver<()>>> {
+        self.abandoned.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// Notes that a write was given up, if it is dropped before the answer.
-struct Awaited<'a>(Option<&'a Calls>);
-
-impl Awaited<'_> {
-    fn answered(mut self) {
-        self.0 = None;
-    }
+/// Notes a write that has not ended when its caller goes.
+struct Awaited<'a> {
+    calls: &'a Calls,
+    ended: watch::Receiver<()>,
 }
 
 impl Drop for Awaited<'_> {
     fn drop(&mut self) {
-        if let Some(calls) = self.0 {
-            calls.has_abandoned.store(true, Ordering::SeqCst);
-        }
+        let mut abandoned = self.calls.abandoned();
+        abandoned.push(self.ended.clone());
+        abandoned.retain(|write| write.has_changed().is_ok());
     }
 }
 

@@ -15,7 +15,7 @@ impl Remote {
         place: &Place,
         since: Option<&SharedVersion>,
     ) -> Result<TextRead, Error> {
-        let answer = self.look::<AskText>(&self.question(place, since)).await?;
+        let answer = self.look::<AskText>(self.question(place, since)).await?;
         let marks = answer.marks.into_iter().map(mark).collect::<Result<_, _>>()?;
         let changes = answer.changes.into_iter().map(splice).collect();
         Ok(TextRead { text: answer.text, marks, version: answer.version.parse()?, changes })
@@ -26,7 +26,7 @@ impl Remote {
         place: &Place,
         since: Option<&SharedVersion>,
     ) -> Result<ListRead, Error> {
-        let answer = self.look::<AskList>(&self.question(place, since)).await?;
+        let answer = self.look::<AskList>(self.question(place, since)).await?;
         let changes = answer.changes.iter().map(list_splice).collect::<Result<_, _>>()?;
         let values = answer.values.iter().map(value).collect::<Result<_, _>>()?;
         Ok(ListRead { values, version: answer.version.parse()?, changes })

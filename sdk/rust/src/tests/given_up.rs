@@ -63,6 +63,10 @@ async fn thousands_of_writes_at_once_are_all_done() {
         let add = async |n| todos.add(&json!({ "n": n })).await.map(drop);
         join_all((0..2_000).map(add)).await.into_iter().collect::<Result<(), _>>().unwrap();
         assert_eq!(todos.get().await.unwrap().len(), 2_000);
+        // Those that are begun and not looked at meanwhile keep nobody else waiting.
+        let mut added = futures_util::stream::iter(0..300).map(add).buffered(300);
+        added.next().await.unwrap().unwrap();
+        tokio::time::timeout(TIMEOUT, add(0)).await.unwrap().unwrap();
     })
     .await;
 }
