@@ -98,7 +98,7 @@ class BoundField {
     if (!text || text !== this.#text) return;
     const unanswered = this.#unanswered;
     this.#unanswered = undefined;
-    if (unanswered && news.some((change) => contains(change, unanswered))) {
+    if (unanswered && isAmong(unanswered, news)) {
       [this.#shown, news] = [unanswered.value, difference(unanswered.value, text.value)];
     }
     this.#news.push(...news);
@@ -158,7 +158,7 @@ class BoundField {
     const text = this.#text;
     this.#underWay += 1;
     const editing = text.splice(at, length, insert);
-    const edit = { delete: length, insert, value: text.value };
+    const edit = { at, delete: length, insert, value: text.value };
     const failure = editing.then(() => undefined, (error) => ({ ...edit, error }));
     failure.then((failed) => text === this.#text && this.#edited(failed)).catch(this.fail);
   }
@@ -204,9 +204,14 @@ class BoundField {
   }
 }
 
-/** Whether an edit is part of a change: those of neighbouring letters are told as one. */
-function contains(change, edit) {
-  return change.insert.includes(edit.insert) && (edit.insert !== '' || change.delete >= edit.delete);
+/** Whether an edit is among changes, where those of neighbouring letters are told as one. */
+function isAmong(edit, changes) {
+  let { at } = edit;
+  return changes.some((change) => {
+    const isThere = change.at <= at && at <= change.at + change.delete;
+    at = moved(at, change);
+    return isThere && change.insert.includes(edit.insert) && (edit.insert !== '' || change.delete >= edit.delete);
+  });
 }
 
 /** Where a place is after a change; where that was made, it is before what came there, or behind it. */

@@ -114,6 +114,15 @@ test('what is typed is saved once, though an answer is lost or the pod is away',
   await pod.run();
   await saved('pay 100! now');
   assert.equal(field.value, 'pay 100! now');
+  // The same letters of somebody else are not those that were typed.
+  const losing = t.mock.method(WebSocket.prototype, 'send', function loseTheEdit(text) {
+    if (!text.includes('text.edit')) return send.call(this, text);
+    losing.mock.restore();
+    const changes = [{ at: 0, delete: 0, insert: '?' }];
+    return pod.ask('text.edit', { app: APP, path: 'todos/1', field: 'body', changes }).then(() => this.close());
+  });
+  type('?');
+  await saved('?pay 100! now?');
 });
 
 test('a field whose document was deleted is empty, and the next letter makes it anew', { skip }, async (t) => {
