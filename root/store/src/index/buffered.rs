@@ -68,13 +68,6 @@ impl Layers {
     fn take(&mut self, batch: WriteBatch, control: &mut Control) {
         let top = Arc::make_mut(&mut self.top);
         let bytes = |value: &Option<Vec<u8>>| value.as_ref().map_or(0, Vec::len);
-        if top.is_empty() {
-            // A large batch comes sorted and is a layer by itself: no place is searched for.
-            *top = batch.changes.into_iter().collect();
-            let sizes = top.iter().map(|(key, value)| key.len() + CHANGE_BYTES + bytes(value));
-            control.top_bytes = sizes.sum();
-            return;
-        }
         for (key, value) in batch.changes {
             control.top_bytes += bytes(&value);
             match top.entry(key) {
