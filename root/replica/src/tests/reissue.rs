@@ -194,9 +194,9 @@ fn whom_a_device_let_in_while_its_removal_lost_goes_with_it() {
             world.disconnect(phone, other);
         }
         if by_kit {
-            world.remove_by_kit(phone, stolen)
+            world.remove_by_kit(phone, stolen);
         } else {
-            remove(&mut world, phone, stolen)
+            remove(&mut world, phone, stolen);
         }
         let planted = world.link(stolen, Phone);
         world.settle();

@@ -92,16 +92,7 @@ pub async fn lost(pod: &Pod, request: LostRequest) -> Result<LostAnswer, ApiErro
     let identity = pod.current()?;
     let facts = Facts::of(&identity).await?;
     let member = facts.find(&request.device)?.clone();
-    if member.id == facts.me {
-        let message = "a device cannot remove itself; do it on another one";
-        return Err(ApiError::new(Problem::PRECONDITION, message).hint("rhizome device list"));
-    }
-    if facts.removed.is_some() {
-        let message = "this device was removed, and nobody hears what it decides";
-        let (name, restore) = (word(&member.name), "rhizome --dir NEW recovery restore");
-        let hint = format!("with the words: {restore} --retire {name}");
-        return Err(ApiError::new(Problem::NOT_PERMITTED, message).hint(hint));
-    }
+    check_removable(&facts, &member)?;
     // Nobody else could confirm anything, not even that it is gone: this device orders then.
     let reform = leaves_no_order(&identity, &facts, member.id).await?.then(|| ReformPlan {
         voter: facts.me,
@@ -163,6 +154,21 @@ pub async fn lost(pod: &Pod, request: LostRequest) -> Result<LostAnswer, ApiErro
     answer.done = true;
     answer.key_after = Some(key_name(&Facts::of(&identity).await?.epoch));
     Ok(answer)
+}
+
+/// Refuses what no words make possible from here.
+fn check_removable(facts: &Facts, member: &Member) -> Result<(), ApiError> {
+    if member.id == facts.me {
+        let message = "a device cannot remove itself; do it on another one";
+        return Err(ApiError::new(Problem::PRECONDITION, message).hint("rhizome device list"));
+    }
+    if facts.removed.is_some() {
+        let message = "this device was removed, and nobody hears what it decides";
+        let (name, restore) = (word(&member.name), "rhizome --dir NEW recovery restore");
+        let hint = format!("with the words: {restore} --retire {name}");
+        return Err(ApiError::new(Problem::NOT_PERMITTED, message).hint(hint));
+    }
+    Ok(())
 }
 
 /// Removes a device in the name of this one, which may do so without the words.
