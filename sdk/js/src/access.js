@@ -32,10 +32,16 @@ const newCode = () => String(crypto.getRandomValues(new Uint32Array(1))[0] % 1_0
 export async function requestAccess({ app, read, write, address = ADDRESS, token, renew, showCommand }) {
   if (!URL.canParse(address)) throw RhizomeError.invalid(`\`${address}\` is no address`);
   const known = token ?? (renew ? undefined : kept(app));
-  const access = known && (await Access.open(app, address, known));
-  if (access) return access;
   const code = newCode();
-  showCommand?.(COMMAND, code);
+  let isShown = false;
+  const show = () => {
+    if (!isShown) showCommand?.(COMMAND, code);
+    isShown = true;
+  };
+  // A pod that is down, or lets no app in any more, does not answer: the command helps with both.
+  const access = known && (await Access.open(app, address, known, show));
+  if (access) return access;
+  show();
   const granted = await ask(address, { app, read, write, code });
   keep(app, granted.token);
   const opened = await Access.open(app, granted.address, granted.token);
@@ -90,9 +96,9 @@ export class Access {
     tell();
   }
 
-  /** @private `undefined`: the pod does not let this token in. */
-  static async open(app, address, token) {
-    const questions = new Questions(address, token);
+  /** @private `undefined`: the pod does not let this token in. `unanswered` is called if it has to be waited for. */
+  static async open(app, address, token, unanswered) {
+    const questions = new Questions(address, token, unanswered);
     return (await questions.ready) ? new Access(app, token, questions) : undefined;
   }
 

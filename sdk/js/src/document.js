@@ -1,5 +1,6 @@
 // One document: where it is, and what it holds.
 
+import { RhizomeError } from './error.js';
 import { changeOf, lostOf } from './history.js';
 import { List } from './list.js';
 import { opaque } from './opaque.js';
@@ -146,6 +147,8 @@ export class DocumentRef {
    * or `fail` with an error; returns what ends that.
    */
   watch(listener, fail) {
+    // The pod would follow the collection of that name.
+    if (this.path.split('/').length % 2 === 1) throw RhizomeError.invalid(`\`${this.path}\` names no document`);
     return this.#db.watch({ path: this.path }, ({ docs }) => listener(docs[0]), fail);
   }
 }

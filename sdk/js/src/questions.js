@@ -13,6 +13,9 @@ const NOT_ADMITTED = 4403;
 /** A pod that closes may say so of what is followed before the connection ends: it goes on with the next one. */
 const INTERRUPTED = 'RZ-0004';
 
+/** Longest pause between two tries, in milliseconds: the pod is on this computer, and a person may wait for it. */
+const PAUSE_MAX_MS = 2_000;
+
 /** So many questions are under way at once; the pod takes a few more. */
 const AT_ONCE = 200;
 
@@ -28,11 +31,12 @@ export class Questions {
   /** Who waits for an answer, and who listens, by the number of the question. */
   #asked = new Map();
   #watched = new Map();
-  /** Questions that wait until others are answered. */
+  /** Questions that wait until others are answered, each with what began to be followed behind it. */
   #waiting = [];
   #isClosed = false;
 
-  constructor(address, token) {
+  /** `unanswered` is called if nobody answers before it was ever let in. */
+  constructor(address, token, unanswered) {
     /** What the pod lets this app do; `undefined` before it said so, and once it sent it away. */
     this.granted = undefined;
     /** Called when that changes. */
@@ -63,8 +67,9 @@ export class Questions {
             this.#fail(unreachable());
           }
         },
+        despaired: () => this.source === 0 && unanswered?.(),
       };
-      this.#connection = new Connection([address], told, { path: PATH, isAwaited: true });
+      this.#connection = new Connection([address], told, { path: PATH, pauseMaxMs: PAUSE_MAX_MS, isAwaited: true });
     });
   }
 
@@ -79,7 +84,7 @@ export class Questions {
       const id = (this.#last += 1);
       const say = () => this.#say(id, method, request);
       this.#asked.set(id, { resolve, reject });
-      if (this.#asked.size > AT_ONCE) this.#waiting.push(say);
+      if (this.#asked.size > AT_ONCE) this.#waiting.push([say]);
       else say();
     });
   }
@@ -89,7 +94,10 @@ export class Questions {
     const id = (this.#last += 1);
     this.#watched.set(id, { request, hear, fail, again: false });
     const refusal = this.#refusal();
-    if (this.#socket) this.#say(id, 'data.watch', request);
+    const say = () => this.#watched.has(id) && this.#say(id, 'data.watch', request);
+    // Its first result has what was written before.
+    if (this.#waiting.length > 0) this.#waiting.at(-1).push(say);
+    else if (this.#socket) say();
     else if (refusal) queueMicrotask(() => this.#endWatch(id, refusal));
     return () => {
       if (this.#watched.delete(id)) this.#socket?.send(JSON.stringify({ id, cancel: true }));
@@ -126,7 +134,7 @@ export class Questions {
   #hear({ id, answer, line }) {
     if (answer) {
       const { resolve, reject } = this.#asked.get(id) ?? {};
-      if (this.#asked.delete(id)) this.#waiting.shift()?.();
+      if (this.#asked.delete(id)) this.#waiting.shift()?.forEach((say) => say());
       if (answer.ok) resolve?.(answer.data);
       // A question that could not be followed is answered at once.
       else if (!reject) this.#endWatch(id, new RhizomeError(answer.error));

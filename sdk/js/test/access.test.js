@@ -46,6 +46,31 @@ async function granted(t) {
   return { pod, db: access.db };
 }
 
+test('the last app that was sent away says what lets it in again', { skip }, async (t) => {
+  const pod = await NativePod.start(t);
+  const { address, token } = await pod.ask('app.grant', { app: APP });
+  await pod.ask('app.revoke', { which: APP });
+  await pod.stop();
+  await pod.run();
+  await assert.rejects(fetch(address), 'it does not listen');
+  const codes = [];
+  const asking = requestAccess({ app: APP, write: ['todos'], address, token, showCommand: (_, code) => codes.push(code) });
+  await until('the command is shown', () => codes.length > 0);
+  const { apps } = await pod.ask('app.connect', { code: codes[0] });
+  await say('decided', apps[0].page, { write: ['todos'] });
+  (await asking).close();
+  assert.equal(codes.length, 1);
+});
+
+test('a listener begins behind the writes that wait for their turn', { skip }, async (t) => {
+  const { db } = await granted(t);
+  const writes = Array.from({ length: 300 }, (_, n) => db.doc('todos/1').set({ n }));
+  const first = await new Promise((resolve) => t.after(db.doc('todos/1').watch(resolve)));
+  await Promise.all(writes);
+  assert.equal(first.data.n, 299);
+  assert.throws(() => db.doc('todos').watch(() => {}), { code: 'invalid-argument' });
+});
+
 test('a request that is too long is refused alone', { skip }, async (t) => {
   const { db } = await granted(t);
   const [long, short] = [db.doc('todos/1').set({ text: '€'.repeat(3e6) }), db.doc('todos/2').set({})];
