@@ -111,14 +111,38 @@ test('what needs the others waits until a device that was just opened is connect
   assert.deepEqual([read.get('n'), counted.data().count], [2, 1]);
 });
 
-test('a transaction waits for the others, too', { skip }, async (t) => {
-  const db = (await behind(t)).open();
+test('a transaction waits for the others, too, and reads what they had when it began', { skip }, async (t) => {
+  const { open, put } = await behind(t);
+  const db = open();
   const add = async (transaction) => {
     const n = (await transaction.get(doc(db, 'notes/old'))).get('n') + 1;
     transaction.update(doc(db, 'notes/old'), { n });
     return n;
   };
   assert.equal(await runTransaction(db, add), 3);
+  // Without a second attempt: an app that throws because of what it read gets none.
+  for (const n of [10, 20, 30]) {
+    await put('notes/old', n);
+    assert.equal(await runTransaction(db, add, { maxAttempts: 1 }), n + 1);
+  }
+});
+
+test('waitForPendingWrites waits for what an earlier instance wrote, not for later writes', { skip }, async (t) => {
+  const { pod, open } = await behind(t);
+  const before = open('before a reload', LOCAL);
+  await firestore.disableNetwork(before);
+  await firestore.setDoc(doc(before, 'notes/own'), { n: 1 });
+  await firestore.terminate(before);
+
+  const db = open('after a reload', LOCAL);
+  // So stands a device that always writes again before its last write is confirmed.
+  const device = await db._open();
+  const watch = device._watchStatus.bind(device);
+  device._watchStatus = (hear, keepsAlive) => watch((status) => hear({ ...status, settled: false }), keepsAlive);
+  const written = firestore.waitForPendingWrites(db).then(() => 'confirmed');
+  assert.equal(await Promise.race([written, pause(10_000, 'waits', { ref: false })]), 'confirmed');
+  const asked = { app: 'firestore/behind/(default)', path: 'notes/own', level: 'committed' };
+  assert.deepEqual((await pod.ask('data.get', asked)).document.fields, { n: 1 });
 });
 
 test('a transaction never begins with a state that is older than what was written here', { skip }, async (t) => {

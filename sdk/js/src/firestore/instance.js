@@ -50,6 +50,8 @@ export class Firestore {
   _serverTimestamps = new ServerTimestamps((path) => this._get(path));
   #pod;
   #commits;
+  /** As `#commits`, but Node goes on for it whatever `writeAck` says. */
+  #pendingWrites;
   #standing;
   #ended;
 
@@ -78,7 +80,9 @@ export class Firestore {
     if (!this._living.#pod) {
       this.#pod = share(this._storage, this).then((pod) => {
         this.#standing = new Standing(pod);
-        this.#commits = new Commits(this.#standing, async () => this._barrier(), this._settings.writeAck !== 'local');
+        const barrier = async () => this._barrier();
+        this.#commits = new Commits(this.#standing, barrier, this._settings.writeAck !== 'local');
+        this.#pendingWrites = new Commits(this.#standing, barrier);
         return pod;
       });
       this.#pod.catch(() => (this.#pod = undefined));
@@ -120,11 +124,6 @@ export class Firestore {
   /** Waits until nothing newer is known elsewhere, or that cannot be known. */
   _caughtUp() {
     return this.#once(() => this.#standing.caughtUp());
-  }
-
-  /** Whether all that was written on this device is confirmed, by whichever page or program. */
-  _hasSettled() {
-    return this.#once(() => this.#standing.hasSettled());
   }
 
   /** Does something once the pod is open. */
@@ -194,10 +193,12 @@ export class Firestore {
     for (const listener of this._listeners) listener.metadataChanged();
   }
 
-  /** Waits until the other devices confirmed what was written. */
+  /** Waits until the other devices confirmed what was written so far, by whichever page or program. */
   async _written() {
     await Promise.allSettled(this.#writes);
-    await this.#once(() => this.#standing.settled());
+    await this.#once(async () => {
+      if (!(await this.#standing.hasSettled())) await this.#pendingWrites.wait();
+    });
   }
 
   /** For what only those that decide can say: waits for them while they may still answer. */

@@ -67,12 +67,6 @@ export class Standing {
     return (await this.#pod.status()).settled;
   }
 
-  /** Waits until that is so. */
-  async settled() {
-    const status = await this.until(({ settled, removed }) => settled || removed);
-    if (!status.settled) checkBelongs(status);
-  }
-
   /** Resolves with the status once it is so, or with nothing once that took too long. */
   until(isSo, withinMs, keepsAlive = true) {
     if (this.#ended) return Promise.reject(this.#ended);

@@ -65,8 +65,8 @@ export function runTransaction(db, update, { maxAttempts = ATTEMPTS } = {}) {
 }
 
 async function run(db, update, maxAttempts) {
-  // What was written on this device can be read once it is confirmed, also what an earlier page wrote.
-  if (!(await db._hasSettled())) await catchUp(db, 'run a transaction');
+  // It reads all that was written here or confirmed anywhere: what an app throws because of less is not tried again.
+  await catchUp(db, 'run a transaction');
   for (let attempt = 1; ; attempt += 1) {
     await db._needOthers('run a transaction');
     const [transaction, { source }] = [new Transaction(db), await db._open()];
