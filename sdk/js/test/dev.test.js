@@ -9,6 +9,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { createServer } from 'vite';
+import { rhizome } from '../src/dev/vite.js';
 import { ending, program, skip } from './native.js';
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
@@ -70,6 +72,9 @@ test('a project that knows nothing of devices has them, and keys for each', { sk
   await terminal.until(/press h/);
   const names = Array.from(terminal.said.matchAll(/(\w+): +http:..\1\.localhost/g), ([, name]) => name);
   assert.deepEqual(names, ['laptop', 'phone', 'tablet']);
+  const second = new Terminal(folder, `'${program}' dev`);
+  assert.deepEqual(await once(second.process, 'close'), [1, null]);
+  assert.match(second.said.trim(), /^error: another dev server has this project's devices: .* process \d+.*$/);
   await terminal.press('2', /phone is offline/);
   await terminal.press('s2', /phone is offline, 300 ms away/);
   await terminal.press('2', /phone is online, 300 ms away/);
@@ -83,7 +88,7 @@ test('a project that knows nothing of devices has them, and keys for each', { sk
 
 test('what the settings say of devices counts, and they are there once', { skip: needs }, async (t) => {
   const settings = `import { rhizome } from '@rhizome/sdk/vite';
-    export default { server: { port: 0 }, plugins: [rhizome({ devices: ['till', 'kitchen'] })] };`;
+    export default { server: { port: 0 }, plugins: [rhizome({ devices: ['Till', 'kitchen'] })] };`;
   for (const [asked, wanted] of [['', ['till', 'kitchen']], ['--devices 3', ['till', 'kitchen', 'laptop']]]) {
     const terminal = new Terminal(project(t, settings), `'${program}' dev ${asked}`);
     const [, address] = await terminal.until(/Local: +(http\S+)[^]*press h/);
@@ -95,5 +100,30 @@ test('what the settings say of devices counts, and they are there once', { skip:
     await terminal.press('1', /till is offline/);
     terminal.process.stdin.write('q\r');
     assert.deepEqual(await once(terminal.process, 'exit'), [0, null]);
+  }
+});
+
+test('a device is not called what no address can be', () => {
+  for (const name of ['my phone', 'my.phone', 'küche']) {
+    assert.throws(() => rhizome({ devices: [name] }), /letters a to z/);
+  }
+});
+
+test('other sites get neither the keys, nor what vite denies, nor the tools in a frame', async (t) => {
+  for (const [fs, secret] of [[{}, '.env'], [{ deny: ['own.txt'] }, 'own.txt']]) {
+    const root = project(t, '');
+    writeFileSync(join(root, secret), 'SECRET=1');
+    const settings = { root, configFile: false, logLevel: 'silent', server: { port: 0, fs } };
+    const server = await createServer({ ...settings, plugins: [rhizome()] });
+    try {
+      const [address] = (await server.listen()).resolvedUrls.local;
+      const pod = 'node_modules/.vite/rhizome';
+      const ways = [`${pod}/keys?url&inline`, `${pod}/keys`, `@fs${root}/${pod}/keys?raw`];
+      for (const path of [secret, ...ways]) assert.equal((await fetch(address + path)).status, 403, path);
+      const { headers } = await fetch(`${address}__rhizome/`);
+      assert.equal(headers.get('content-security-policy'), "frame-ancestors 'self'");
+    } finally {
+      await server.close();
+    }
   }
 });

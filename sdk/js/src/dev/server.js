@@ -2,6 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { RhizomeError } from '../error.js';
 import { Hub } from './hub.js';
 
 /** Where the page lies that shows devices and network. */
@@ -18,6 +19,9 @@ const SLOW_MS = 300;
 
 /** How soon who throws everything away says so again, in milliseconds. */
 const SURE_MS = 5_000;
+
+/** The error of a folder that another program has open. */
+const IN_USE = 'RZ-0305';
 
 const file = (name) => readFileSync(new URL(name, import.meta.url), 'utf8');
 
@@ -46,7 +50,10 @@ export class DevServer {
   }
 
   async open() {
-    this.#hub = await Hub.open(this.#folder);
+    this.#hub = await Hub.open(this.#folder).catch((error) => {
+      if (error.id !== IN_USE) throw error;
+      throw RhizomeError.precondition(`another dev server has this project's devices: ${error.message}`, error.hint);
+    });
     const { hot } = this.#server.environments.client;
     for (const [event, hear] of Object.entries(this.#heard)) hot.on(event, hear);
     this.#server.middlewares.use(TOOLS.slice(0, -1), (request, response) => this.#answer(request, response));
@@ -256,5 +263,11 @@ async function read(request) {
 }
 
 function say(response, body, type, status = 200) {
-  response.writeHead(status, { 'content-type': `${type}; charset=utf-8`, 'cache-control': 'no-store' }).end(body);
+  const headers = {
+    'content-type': `${type}; charset=utf-8`,
+    'cache-control': 'no-store',
+    // In a frame that nobody sees, another site would have the person click the switches.
+    'content-security-policy': "frame-ancestors 'self'",
+  };
+  response.writeHead(status, headers).end(body);
 }

@@ -14,7 +14,12 @@ const devices = values.devices && Number(values.devices);
 const project = createRequire(join(process.cwd(), 'package.json'));
 const { createServer } = await import(pathToFileURL(project.resolve('vite')).href);
 
-const server = await createServer({ plugins: [rhizome({ devices })] });
+const server = await createServer({ plugins: [rhizome({ devices })] }).catch((error) => {
+  // By its name: the project's settings may have another copy of this package.
+  if (error.name !== 'RhizomeError') throw error;
+  console.error(`error: ${error.message}${error.hint ? ` (${error.hint})` : ''}`);
+  process.exit(1);
+});
 await server.listen();
 server.config.logger.info(`\n  RHIZOME  ready in ${Math.ceil(performance.now())} ms\n`);
 server.printUrls();

@@ -2,8 +2,9 @@
 // between them can be cut; nothing of that is part of what is built, which opens `offline`.
 
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { RhizomeError } from '../error.js';
 import { offline } from '../offline/plugin.js';
 import { DevServer } from './server.js';
 
@@ -16,6 +17,9 @@ const PACKAGE = fileURLToPath(new URL('../..', import.meta.url));
 const NAMES = ['laptop', 'phone', 'tablet', 'desktop', 'watch'];
 const USUAL = 2;
 
+/** Where the dev server's pod lies, in vite's folder of caches. */
+const POD = 'rhizome';
+
 /**
  * Serves the app to several devices: `http://laptop.localhost:5173`, `http://phone.localhost:5173`.
  * `devices` says how many there are, or what they are called. What they write is kept in vite's
@@ -23,7 +27,7 @@ const USUAL = 2;
  * false.
  */
 export function rhizome({ devices, offline: opens = true } = {}) {
-  return [oneReact, development(devices), opens && offline()];
+  return [oneReact, development(Array.isArray(devices) ? devices.map(asHost) : devices), opens && offline()];
 }
 
 /** A package that is linked from a clone would bring the clone's own React along. */
@@ -31,6 +35,23 @@ const oneReact = {
   name: 'rhizome:react',
   config: () => ({ resolve: { dedupe: ['react', 'react-dom'] } }),
 };
+
+/** A page knows its device by the address, which browsers write in lower case. */
+function asHost(name) {
+  if (/^[\w-]+$/.test(name)) return name.toLowerCase();
+  throw RhizomeError.invalid(`a device cannot be called "${name}": its address takes letters a to z, digits, - and _`);
+}
+
+/**
+ * Vite gives files to the pages of any `localhost`, also those of other projects in a workspace; a pod's are its keys
+ * and documents. `server.fs.deny` would replace what vite denies by itself, so this adds to what vite made of it.
+ */
+function denyPods(config) {
+  const { cacheDir, fsDenyGlob: isDenied } = config;
+  const folders = [cacheDir, '/.vite'].map((caches) => `${caches}/${POD}/`.toLowerCase());
+  const isOfPod = (path) => folders.some((folder) => posix.normalize(path).toLowerCase().includes(folder));
+  config.fsDenyGlob = (path) => isDenied(path) || isOfPod(path);
+}
 
 /** What all settings together ask for: names, a number, or nothing. The last one counts. */
 function named(settings) {
@@ -56,10 +77,11 @@ function development(devices) {
       settings = all.at(-1) === plugin ? all.map(({ api }) => api.devices) : undefined;
       // A package that is linked from elsewhere is served, too.
       config.server.fs.allow.push(PACKAGE);
+      denyPods(config);
     },
     async configureServer(server) {
       if (!server.httpServer || !settings) return;
-      dev = new DevServer(server, named(settings), join(server.config.cacheDir, 'rhizome'));
+      dev = new DevServer(server, named(settings), join(server.config.cacheDir, POD));
       servers.set(server.environments.client, dev);
       await dev.open();
     },

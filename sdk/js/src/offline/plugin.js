@@ -1,7 +1,7 @@
 // Vite's plugin for apps that are built: they open without a network, and can be installed.
 
 import { createHash } from 'node:crypto';
-import { readFileSync, readdirSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 
 /** What it adds to the app. */
@@ -23,7 +23,7 @@ const file = (name) => readFileSync(new URL(name, import.meta.url), 'utf8');
 
 /** Keeps all files of the app on the device, each checked by its hash. */
 export function offline() {
-  let base;
+  let config;
   /** What the app calls itself, if it is a page and describes itself nowhere else. */
   let title;
   let isPage = false;
@@ -31,30 +31,40 @@ export function offline() {
     name: 'rhizome:offline',
     apply: 'build',
     enforce: 'post',
-    configResolved: (config) => void (base = config.base),
+    configResolved: (resolved) => void (config = resolved),
     transformIndexHtml(html) {
       isPage = true;
-      const script = REGISTER.replace('__WORKER__', JSON.stringify(base + WORKER));
+      const { base } = config;
+      const script = REGISTER.replace('__WORKER__', () => JSON.stringify(base + WORKER));
       const tags = [{ tag: 'script', attrs: { type: 'module' }, children: script, injectTo: 'body' }];
       if (/<link[^>]*\brel=["']?manifest/i.test(html)) return tags;
       title = /<title>([^<]*)/i.exec(html)?.[1].trim() || 'App';
       return [...tags, { tag: 'link', attrs: { rel: 'manifest', href: base + MANIFEST } }];
     },
-    writeBundle({ dir }) {
+    writeBundle({ dir }, bundle) {
       if (!isPage) return;
-      if (title) describe(dir, title);
+      // Not whatever lies in `dir`: that may be of the build before.
+      const isOwn = (name) => name in bundle || isPublic(config, name);
+      if (isOwn(WORKER)) this.error(`the app has an ${WORKER} of its own: rename it, or set \`offline: false\``);
+      if (title) describe(dir, title, isOwn);
       const files = Object.fromEntries(filesIn(dir).map((path) => [path, hashOf(join(dir, path))]));
-      writeFileSync(join(dir, WORKER), file('worker.js').replace('__FILES__', JSON.stringify(files, null, 2)));
+      // A function, because `$` means something in a text that replaces.
+      writeFileSync(join(dir, WORKER), file('worker.js').replace('__FILES__', () => JSON.stringify(files, null, 2)));
     },
   };
 }
 
-/** Tells systems what they install. */
-function describe(dir, name) {
+/** Whether vite copies such a file into what is built. */
+function isPublic({ publicDir, build }, name) {
+  return Boolean(publicDir) && build.copyPublicDir && existsSync(join(publicDir, name));
+}
+
+/** Tells systems what they install, with the app's own files where it has them. */
+function describe(dir, name, isOwn) {
   const icons = [{ src: ICON, sizes: 'any', type: 'image/svg+xml' }];
   const about = { name, short_name: name, start_url: '.', display: 'standalone', icons };
-  writeFileSync(join(dir, MANIFEST), `${JSON.stringify(about, null, 2)}\n`);
-  writeFileSync(join(dir, ICON), file('app.svg'));
+  if (!isOwn(MANIFEST)) writeFileSync(join(dir, MANIFEST), `${JSON.stringify(about, null, 2)}\n`);
+  if (!isOwn(ICON)) writeFileSync(join(dir, ICON), file('app.svg'));
 }
 
 function filesIn(dir) {

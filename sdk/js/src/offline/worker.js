@@ -6,9 +6,9 @@ const FILES = __FILES__;
 
 const SCOPE = new URL('./', location.href);
 
-/** The files by where pages look for them. */
-const PLACES = new Map(Object.keys(FILES).map((file) => [new URL(file, SCOPE).pathname, file]));
-PLACES.set(SCOPE.pathname, 'index.html');
+/** The files by where pages look for them: an `index.html` also at its folder. */
+const PLACES = new Map(Object.keys(FILES).map((file) => [placeOf(urlOf(file)), file]));
+for (const [place, file] of [...PLACES]) PLACES.set(place.replace(/\/index\.html$/, '/'), file);
 
 const PREFIX = `rhizome-app ${SCOPE.pathname} `;
 
@@ -21,11 +21,25 @@ addEventListener('fetch', (event) => {
   const { request } = event;
   const url = new URL(request.url);
   if (request.method !== 'GET' || url.origin !== SCOPE.origin) return;
-  const file = PLACES.get(url.pathname);
+  const file = PLACES.get(placeOf(url));
   if (file) event.respondWith(kept(file).then((found) => found ?? fetch(request)));
   // A place within the app, which it shows itself.
   else if (request.mode === 'navigate') event.respondWith(page(request));
 });
+
+/** Where a file is fetched. No more is escaped than must be: not every server reads `%40` as `@`. */
+function urlOf(path) {
+  return new URL(`./${encodeURI(path).replace(/[#?]/g, encodeURIComponent)}`, SCOPE);
+}
+
+/** The path of an address, however it was escaped. */
+function placeOf({ pathname }) {
+  try {
+    return decodeURIComponent(pathname);
+  } catch {
+    return pathname;
+  }
+}
 
 async function page(request) {
   const found = await fetch(request).catch(() => {});
@@ -36,7 +50,7 @@ async function page(request) {
 async function keep() {
   const cache = await caches.open(await version);
   await Promise.all(Object.entries(FILES).map(async ([path, hash]) => {
-    const url = new URL(path, SCOPE);
+    const url = urlOf(path);
     // Most files of a new version are those of the last one.
     const known = await caches.match(url, { ignoreVary: true });
     const file = (known && (await checked(known, hash))) ?? (await checked(await fetch(url, { cache: 'no-cache' }), hash));
@@ -62,7 +76,7 @@ async function hashOf(bytes) {
 
 async function kept(path) {
   const cache = await caches.open(await version);
-  return cache.match(new URL(path, SCOPE), { ignoreVary: true });
+  return cache.match(urlOf(path), { ignoreVary: true });
 }
 
 /** Nobody uses the version before any more. */

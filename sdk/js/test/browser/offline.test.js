@@ -1,8 +1,8 @@
 // A built app without whoever serves it: it opens, and what is not as it was built is never kept.
 
 import assert from 'node:assert/strict';
-import { appendFileSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { appendFileSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { NativePod, skip as lacks, until } from '../native.js';
@@ -18,9 +18,22 @@ const worker = (page) =>
     return (active ?? waiting ?? installing)?.state;
   });
 
+/** The example with more files, which are served as they are. */
+function withPublic(t, files) {
+  const folder = project(t, 'todo');
+  for (const [name, text] of Object.entries(files)) {
+    const path = join(folder, 'public', name);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, text);
+  }
+  return folder;
+}
+
 test('an app that a pod serves opens and works without it, and can be installed', { skip: skip || lacks }, async (t) => {
   const pod = await NativePod.empty(t);
-  const { address } = await pod.ask('app.install', { name: 'todo', folder: await vite(project(t, 'todo')) });
+  const odd = ['C#.txt', 'a$$b.txt', '100%.txt', 'é ?.txt'];
+  const files = { ...Object.fromEntries(odd.map((name) => [name, name])), 'about/index.html': '<h1>About</h1>' };
+  const { address } = await pod.ask('app.install', { name: 'todo', folder: await vite(withPublic(t, files)) });
   const browser = await Browser.start(t);
   const page = await browser.context.newPage();
   await page.goto(address);
@@ -36,6 +49,19 @@ test('an app that a pod serves opens and works without it, and can be installed'
   await page.waitForSelector('li:has-text("buy milk")');
   await page.goto(`${address}/lists/today`);
   await page.waitForSelector('h1:has-text("Todo")');
+  const fetched = (name) => page.evaluate(async (path) => (await fetch(path)).text(), `/${encodeURIComponent(name)}`);
+  assert.deepEqual(await Promise.all(odd.map(fetched)), odd);
+  await page.goto(new URL('/about/', address).href);
+  assert.equal(await page.innerText('h1'), 'About');
+});
+
+test('no file of the app is written over', async (t) => {
+  const own = { 'app.svg': '<svg></svg>', 'app.webmanifest': '{}' };
+  const folder = withPublic(t, own);
+  const built = await vite(folder);
+  for (const [name, text] of Object.entries(own)) assert.equal(readFileSync(join(built, name), 'utf8'), text);
+  writeFileSync(join(folder, 'public/offline.js'), '');
+  await assert.rejects(vite(folder), /offline\.js of its own/);
 });
 
 test('a file that is not as it was built is not kept', { skip }, async (t) => {
