@@ -12,7 +12,7 @@ use rhizome_doc::{
 };
 use rhizome_log::Position;
 use rhizome_request::{fields_json, operation_json, value_json};
-use rhizome_schema::{DocPath, FieldPath, json};
+use rhizome_schema::{DocPath, FieldPath, Fields, Value, json};
 use serde_json::{Map, Value as Json};
 use std::sync::Arc;
 
@@ -112,6 +112,16 @@ pub(super) fn writes(ops: Vec<Mutation>) -> Result<Vec<Write>, Error> {
     Ok(batch.ops.into_iter().map(write).collect())
 }
 
+/// Puts a map in the place of each value that a field to be written lies below.
+fn make_way(fields: &mut Fields, names: &[String]) {
+    let [name, below @ ..] = names else { return };
+    match fields.get_mut(name).filter(|_| !below.is_empty()) {
+        Some(Value::Map(inner)) => make_way(inner, below),
+        Some(other) => *other = Value::Map(Fields::new()),
+        None => {}
+    }
+}
+
 /// Says of a field that is to be written and has no value that it goes.
 fn remove_missing(fields: &mut Json, names: &[String]) {
     let (Some((name, below)), Json::Object(fields)) = (names.split_first(), fields) else { return };
@@ -129,8 +139,11 @@ fn write(mutation: Mutation) -> Write {
         Op::Set { value, .. } if mutation.exists == Some(false) => {
             Write::Create { path, fields: fields_json(&value) }
         }
-        Op::Set { value, merge, ops } => {
+        Op::Set { mut value, merge, ops } => {
             debug_assert!(ops.is_empty(), "operations of a set would be lost");
+            if let Merge::Fields(fields) = &merge {
+                fields.iter().for_each(|field| make_way(&mut value, field.names()));
+            }
             let mut written = fields_json(&value);
             let merge = match merge {
                 Merge::None => Asked::All(false),

@@ -157,3 +157,16 @@ async fn batches_and_transactions_create_and_merge_fields() {
     })
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_field_to_be_merged_goes_if_a_number_stands_where_its_map_would() {
+    use serde_json::{Value, json};
+    here_and_there(async |rhizome| {
+        let all = rhizome.connect(app()).unwrap().collection::<Value>("todos").unwrap();
+        let one = all.doc("one").unwrap();
+        one.set(&json!({ "size": { "wide": 1, "high": 2 } })).await.unwrap();
+        one.merge_fields(&json!({ "size": 3 }), &["size.wide"]).await.unwrap();
+        assert_eq!(one.get().await.unwrap().unwrap().data, json!({ "size": { "high": 2 } }));
+    })
+    .await;
+}
