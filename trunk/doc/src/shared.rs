@@ -266,7 +266,10 @@ impl Shared {
             return Err(SharedError::Replaced);
         }
         let now = self.version();
-        Ok(self.doc.diff(&version.0, &now.0).into_iter().map(|patch| patch.action))
+        // automerge goes through the whole text also to find nothing, and whoever types alone asks
+        // after each letter.
+        let patches = if now == *version { Vec::new() } else { self.doc.diff(&version.0, &now.0) };
+        Ok(patches.into_iter().map(|patch| patch.action))
     }
 
     /// Keeps it at hand for whoever opens it next: loading takes a while.

@@ -4,8 +4,8 @@ use crate::shared::{Edited, number, version};
 use crate::{api_error, name, tell};
 use rhizome_api::text::{EditRequest, Mark as ToldMark, ReadAnswer, Splice as ToldSplice};
 use rhizome_api::{ApiError, Problem};
-use rhizome_doc::{Mark, MarkEnd, Record, SharedVersion, Splice};
-use rhizome_schema::FieldPath;
+use rhizome_doc::{Mark, MarkEnd, Record, SharedVersion, Splice, find};
+use rhizome_schema::{FieldPath, Value};
 
 /// Tells a text, and what changed since a version of it.
 pub fn read_text(
@@ -17,8 +17,10 @@ pub fn read_text(
     let mut text = record.text(field).map_err(|error| api_error::shared(&error))?;
     let changes = since.map(|since| text.since(&since)).transpose();
     let changes = changes.map_err(|error| api_error::shared(&error))?.unwrap_or_default();
+    // The record has the string, which takes long to put together from its letters.
+    let shown = record.value.as_deref().and_then(|fields| find(fields, field.names()));
     let answer = ReadAnswer {
-        text: text.value(),
+        text: if let Some(Value::Text(shown)) = shown { shown.clone() } else { String::new() },
         marks: text.marks().iter().map(mark_json).collect(),
         version: text.version().to_string(),
         changes: changes.iter().map(splice_json).collect(),
