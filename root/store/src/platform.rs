@@ -64,6 +64,21 @@ pub(crate) fn total_bytes(folder: &Path) -> io::Result<u64> {
     fs4::total_space(folder)
 }
 
+/// Whether an open file is in some folder, as far as the system says.
+pub(crate) fn has_name(file: &File) -> bool {
+    // Whoever is told a file's times has Linux note them at the next write: 60 µs for each sync.
+    #[cfg(target_os = "linux")]
+    let names = {
+        use rustix::fs::{AtFlags, StatxFlags, statx};
+        statx(file, c"", AtFlags::EMPTY_PATH, StatxFlags::NLINK).ok().map(|found| found.stx_nlink)
+    };
+    #[cfg(all(unix, not(target_os = "linux")))]
+    let names = file.metadata().ok().map(|found| std::os::unix::fs::MetadataExt::nlink(&found));
+    #[cfg(not(unix))]
+    let names = file.metadata().ok().map(|_| 1);
+    names != Some(0)
+}
+
 /// Fills as much of `buffer` as the file holds from `offset` on; returns how much that was.
 pub(crate) fn read_at(file: &File, mut offset: u64, buffer: &mut [u8]) -> io::Result<usize> {
     let mut filled = 0;

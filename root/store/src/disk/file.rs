@@ -38,9 +38,20 @@ struct Opened {
     file: Arc<File>,
     /// Where what was appended ends, if the file is longer.
     end: Option<u64>,
+    /// Whether the system said that it has a name: some never do.
+    had_name: bool,
 }
 
 impl Opened {
+    /// What is written to a file that lost its name is gone when the process ends.
+    fn check_name(&self) -> io::Result<()> {
+        if self.had_name && !platform::has_name(&self.file) {
+            let what = "a file was removed or replaced while it was in use; stop the pod";
+            return Err(io::Error::other(what));
+        }
+        Ok(())
+    }
+
     fn len(&self) -> io::Result<u64> {
         match self.end {
             Some(end) => Ok(end),
@@ -116,7 +127,7 @@ impl FileDisk {
                 files.remove(&closes);
             }
         }
-        let opened = Opened { file, end: None };
+        let opened = Opened { had_name: platform::has_name(&file), file, end: None };
         files.insert(name.to_owned(), opened.clone());
         Ok(opened)
     }
@@ -167,7 +178,7 @@ impl Disk for FileDisk {
         let started = Instant::now();
         opened.file.sync_data()?;
         metrics::histogram!("rhizome_store_fsync_seconds").record(started.elapsed());
-        Ok(())
+        opened.check_name()
     }
 
     fn read_at(&self, name: &str, offset: u64, buffer: &mut [u8]) -> io::Result<usize> {

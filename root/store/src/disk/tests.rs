@@ -169,3 +169,17 @@ fn a_lost_sector_before_a_kept_one_reads_as_zeros() {
     assert_eq!(bytes[..9], *b"aaaa\0\0\0\0\x07");
     assert_eq!(bytes.len(), 512);
 }
+
+#[cfg(unix)]
+#[test]
+fn nothing_is_durable_in_a_file_that_a_backup_took_the_place_of() {
+    let folder = tempfile::tempdir().unwrap();
+    let disk = FileDisk::open(folder.path()).unwrap();
+    disk.create("a").unwrap();
+    disk.append("a", b"kept").unwrap();
+    disk.sync("a").unwrap();
+    std::fs::write(folder.path().join("backup"), b"").unwrap();
+    std::fs::rename(folder.path().join("backup"), folder.path().join("a")).unwrap();
+    disk.append("a", b"lost").unwrap();
+    assert!(disk.sync("a").unwrap_err().to_string().contains("replaced"));
+}
