@@ -113,8 +113,11 @@ pub(crate) fn load(origin: &Origin<'_>, path: &str) -> Result<Table, ItemError> 
         for (kind, cell) in kinds.iter_mut().zip(&record) {
             narrow(kind, cell);
         }
-        let at = record.position().cloned().unwrap_or_else(Position::new);
-        rows.push(ids.name(&record, at));
+        rows.push(ids.name(&record, start_of(&record, reader.get_ref().get_ref())));
+    }
+    let last = rows.last().map(|row| &row.at).filter(|_| rows.len() < ITEMS_MAX);
+    if let Some(at) = last.filter(|at| is_open(from(reader.get_ref().get_ref(), at), delimiter)) {
+        losses.push(LossKind::OpenQuote { line: at.line() });
     }
     let kinds = kinds.into_iter().map(|kind| kind.unwrap_or(Kind::Text));
     Ok(Table {
@@ -125,6 +128,23 @@ pub(crate) fn load(origin: &Origin<'_>, path: &str) -> Result<Table, ItemError> 
         rows,
         losses,
     })
+}
+
+/// Where a row starts. The reader counts from before the line ends that it skips.
+fn start_of(record: &StringRecord, text: &[u8]) -> Position {
+    let mut at = record.position().cloned().unwrap_or_else(Position::new);
+    let skipped = from(text, &at).iter().take_while(|byte| matches!(byte, b'\r' | b'\n'));
+    at.set_line(at.line() + skipped.filter(|byte| **byte == b'\n').count() as u64);
+    at
+}
+
+fn from<'a>(text: &'a [u8], at: &Position) -> &'a [u8] {
+    usize::try_from(at.byte()).ok().and_then(|at| text.get(at..)).unwrap_or_default()
+}
+
+/// Whether the last row ends within quotes: then it takes in another line, too.
+fn is_open(last: &[u8], delimiter: u8) -> bool {
+    reader(io::Read::chain(last, &b"\nmore"[..]), delimiter).byte_records().count() == 1
 }
 
 /// The collection that the table at `path` becomes.

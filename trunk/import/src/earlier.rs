@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::item::Known;
+use crate::csv_table;
+use crate::item::{Importer, Known};
+use crate::plan::NOTES;
 
 /// What the pod remembers of the imports of one source, as far as it is still there.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
@@ -12,6 +14,9 @@ pub struct Earlier {
     /// The columns of tables: each with the file that it is in.
     pub columns: BTreeSet<(String, String)>,
 }
+
+/// Columns, each with the file that it is in.
+type FileColumns = BTreeSet<(String, String)>;
 
 /// The columns of tables, told by the fields of the documents that their rows became.
 #[derive(Clone, Debug, Default)]
@@ -23,8 +28,7 @@ pub struct Columns {
 impl Columns {
     /// Adds the fields of one document, which was the row called `name`.
     pub fn add<'a>(&mut self, name: &str, fields: impl Iterator<Item = &'a str>) {
-        let end = ["#id=", "#row="].iter().filter_map(|mark| name.find(mark)).min();
-        let file = name.get(..end.unwrap_or(name.len())).unwrap_or(name);
+        let file = file_of(name);
         if !self.tables.contains_key(file) {
             self.tables.insert(file.to_owned(), (0, BTreeMap::new()));
         }
@@ -47,6 +51,23 @@ impl Columns {
             columns.map(|(name, _)| (file.clone(), name.clone())).collect::<Vec<_>>()
         };
         self.tables.iter().flat_map(of_table).collect()
+    }
+}
+
+/// The file of the row that is called `name`.
+fn file_of(name: &str) -> &str {
+    let end = ["#id=", "#row="].iter().filter_map(|mark| name.find(mark)).min();
+    name.get(..end.unwrap_or(name.len())).unwrap_or(name)
+}
+
+impl Importer {
+    /// Where the item that is called `name` goes, unless somebody names a collection.
+    #[must_use]
+    pub fn collection(self, name: &str) -> String {
+        match self {
+            Self::Csv => csv_table::collection(file_of(name)),
+            Self::Markdown | Self::Keep => NOTES.to_owned(),
+        }
     }
 }
 
@@ -73,6 +94,24 @@ pub(crate) struct Common {
     pub(crate) equal: usize,
 }
 
+impl Common {
+    /// Of the columns of tables. Where most rows are as they were, a table that came or went says
+    /// nothing, and only the files count that both have.
+    pub(crate) fn of_columns(ours: &FileColumns, theirs: &FileColumns, rows: Self) -> Self {
+        let named = ours.intersection(theirs).count();
+        let count = |these: &FileColumns, others: &FileColumns| {
+            let files: BTreeSet<&String> = others.iter().map(|(file, _)| file).collect();
+            let counts = |file| named == 0 || !rows.is_mostly_equal() || files.contains(file);
+            these.iter().filter(|(file, _)| counts(file)).count()
+        };
+        Self { ours: count(ours, theirs), theirs: count(theirs, ours), named, equal: 0 }
+    }
+
+    fn is_mostly_equal(self) -> bool {
+        most(self.equal, self.ours.min(self.theirs))
+    }
+}
+
 /// Whether a source continues an earlier import: what both hold decides. Half of the notes must
 /// have the same names, or most of those that have must be equal; tables must have the same
 /// columns, or most of them where they lay before. On another device a file of the same name says
@@ -82,7 +121,7 @@ pub(crate) fn continues(place: Place, items: Common, columns: Option<Common>) ->
         return false;
     }
     let smaller = items.ours.min(items.theirs);
-    let equal = most(items.equal, smaller);
+    let equal = items.is_mostly_equal();
     // Names alone say little: journals are called after their days, and rows are counted.
     let is_known = place == Place::Same || items.equal > 0 || items.named <= NAMED_ALONE_MAX;
     match columns {

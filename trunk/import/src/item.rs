@@ -356,6 +356,12 @@ pub enum LossKind {
         /// How many the header has.
         columns: usize,
     },
+    /// A quote is never closed, so all that follows is one cell.
+    #[error("row on line {line} opens a quote and never closes it: all that follows is in it")]
+    OpenQuote {
+        /// Where the row starts.
+        line: u64,
+    },
     /// A row repeats another row's id and is named after its content instead.
     #[error("row on line {line} repeats an id and is named after its content")]
     RepeatedId {

@@ -85,12 +85,8 @@ impl Survey {
                 items.equal += usize::from(known.content_hash == item.content_hash);
             }
         }
-        let columns = (self.importer == Importer::Csv).then(|| Common {
-            ours: self.columns.len(),
-            theirs: earlier.columns.len(),
-            named: self.columns.intersection(&earlier.columns).count(),
-            equal: 0,
-        });
+        let is_table = self.importer == Importer::Csv;
+        let columns = is_table.then(|| Common::of_columns(&self.columns, &earlier.columns, items));
         continues(place, items, columns)
     }
 }

@@ -22,7 +22,10 @@ pub(crate) fn parse(text: &str) -> Option<i64> {
     let rest = rest.trim_start();
     let offset_at = rest.find(['Z', 'z', '+', '-']).unwrap_or(rest.len());
     let (clock, offset) = rest.split_at_checked(offset_at)?;
-    Some(midnight + clock_micros(clock.trim_end())? - offset_micros(offset)?)
+    let micros = midnight + clock_micros(clock.trim_end())? - offset_micros(offset)?;
+    // Documents have no other years, and some programs write the first moment for "none".
+    let end = from_civil(9_999, 12, 31)? + 86_400 * SECOND;
+    (from_civil(1, 1, 1)?..end).contains(&micros).then_some(micros)
 }
 
 /// Microseconds of a calendar day's start, for years 1 to 9999.
@@ -158,5 +161,12 @@ mod tests {
         fn any_text_is_a_time_or_none(text in "\\PC{0,40}") {
             let _ = parse(&text);
         }
+    }
+
+    #[test]
+    fn an_offset_that_leads_out_of_the_calendar_makes_no_time() {
+        assert_eq!(parse("0001-01-01T00:00:00+01:00"), None);
+        assert_eq!(parse("9999-12-31T23:30:00-01:00"), None);
+        assert!(parse("0001-01-01T00:00:00Z").and(parse("9999-12-31T23:59:59Z")).is_some());
     }
 }

@@ -147,8 +147,20 @@ fn tables_that_cannot_be_read_fail_with_a_reason() {
         note.txt: skip, not a file that this importer reads
         unclosed.csv: fail, cell on line 2 is larger than 1048576 bytes: is a quote missing?
         wide.csv: fail, table has more than 2000 columns
+        ! row on line 2 opens a quote and never closes it: all that follows is in it
     "#]]
     .assert_eq(&outcome(&source, Options::default()));
+}
+
+#[test]
+fn a_quote_that_is_never_closed_is_reported_with_its_line() {
+    let said = |text: &str| outcome(&MemorySource::new().with("a.csv", text), Options::default());
+    for end in ["\n", "\r\n"] {
+        let open = said(&["id,size", "1,4", "", "2,\"5 inch", "3,6", ""].join(end));
+        assert!(open.contains("row on line 4 opens a quote"), "{open}");
+        let closed = said(&["id,size", "1,\"5", "inch\""].join(end));
+        assert!(!closed.contains("quote"), "{closed}");
+    }
 }
 
 #[test]

@@ -135,14 +135,6 @@ impl Job {
         Ok(Self { identity, kind, path, collection, runtime })
     }
 
-    fn importer(&self) -> Importer {
-        match self.kind {
-            ImportKind::Markdown => Importer::Markdown,
-            ImportKind::Keep => Importer::Keep,
-            ImportKind::Csv => Importer::Csv,
-        }
-    }
-
     fn source(&self) -> Result<Box<dyn Source>, ApiError> {
         let failed = |error: &(dyn std::error::Error + 'static)| {
             let message = format!("cannot read {}", self.path.display());
@@ -160,7 +152,7 @@ impl Job {
 
     fn open<'s>(&self, source: &'s dyn Source) -> Result<Import<'s>, ApiError> {
         let options = Options { attachment_bytes_max: ATTACHMENT_BYTES_MAX, ..Options::default() };
-        let opened = Import::open(source, self.importer(), options);
+        let opened = Import::open(source, importer(self.kind), options);
         opened.map_err(|error| match error {
             OpenError::TooManyEntries { .. } => ApiError::from_error(Problem::TOO_LARGE, &error),
             _ => ApiError::from_error(Problem::IMPORT_SOURCE, &error),
@@ -249,6 +241,14 @@ pub async fn follow(identity: &Arc<Identity>, earlier: &DeviceId) -> Result<(), 
         }
     }
     Ok(())
+}
+
+const fn importer(kind: ImportKind) -> Importer {
+    match kind {
+        ImportKind::Markdown => Importer::Markdown,
+        ImportKind::Keep => Importer::Keep,
+        ImportKind::Csv => Importer::Csv,
+    }
 }
 
 fn is_zip(path: &Path) -> io::Result<bool> {

@@ -396,3 +396,61 @@ async fn a_plan_says_what_the_import_then_does() {
     assert_eq!(planned.losses, done.losses);
     assert_eq!(done.losses[0].path, "source.md");
 }
+
+/// A folder with one note, and the document that its import made.
+async fn one_note(pod: &TestPod) -> (tempfile::TempDir, String, String) {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("a.md"), "first").unwrap();
+    let (kind, path) = (ImportKind::Markdown, dir.path().display().to_string());
+    let plan = pod.call::<ImportPlan>(&PlanRequest { kind, path, collection: None }).await.unwrap();
+    let batch = apply(pod, dir.path()).await.1.batch;
+    (dir, plan.sample[0].path.clone(), batch)
+}
+
+/// Writes a note by hand, imports its folder, and finds the note as it was written.
+async fn is_left_alone(pod: &TestPod, folder: &Path, path: String) {
+    let fields = json!({ "body": "my own" });
+    let set = SetRequest { path: path.clone(), fields: fields.clone(), ..SetRequest::default() };
+    pod.call::<DataSet>(&set).await.unwrap();
+    let (_, done) = apply(pod, folder).await;
+    assert_eq!((done.imported, done.updated, done.skipped.len()), (0, 0, 1));
+    let found = pod.call::<DataGet>(&GetRequest { path, ..GetRequest::default() }).await.unwrap();
+    assert_eq!(found.document.fields, fields);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_edit_stays_though_its_source_went_into_another_collection_too() {
+    let pod = TestPod::new().await;
+    let (dir, path, _) = one_note(&pod).await;
+    let aside = ApplyRequest { collection: Some("archive".into()), ..request(dir.path()) };
+    pod.stream::<ImportApply>(&aside).await.all().await.unwrap();
+    std::fs::write(dir.path().join("a.md"), "second").unwrap();
+    is_left_alone(&pod, dir.path(), path).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_document_of_which_no_import_knows_is_not_overwritten() {
+    let pod = TestPod::new().await;
+    let (dir, path, batch) = one_note(&pod).await;
+    undo(&pod, &batch).await;
+    is_left_alone(&pod, dir.path(), path).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn tables_are_known_again_when_another_one_lies_beside_them() {
+    let pod = TestPod::new().await;
+    let dir = tempfile::tempdir().unwrap();
+    let tables = ApplyRequest { kind: ImportKind::Csv, ..request(dir.path()) };
+    for (there, name) in (0..).zip(["people.csv", "books.csv"]) {
+        std::fs::write(dir.path().join(name), "id,name\n1,Ana\n").unwrap();
+        let (_, done) = pod.stream::<ImportApply>(&tables).await.all().await.unwrap();
+        assert_eq!((done.imported, done.unchanged), (1, there));
+    }
+    // Another program's folder in the same place, with one table of the same kind.
+    std::fs::remove_file(dir.path().join("books.csv")).unwrap();
+    for name in ["people.csv", "albums.csv"] {
+        std::fs::write(dir.path().join(name), "id,name\n1,Ben\n").unwrap();
+    }
+    let (_, done) = pod.stream::<ImportApply>(&tables).await.all().await.unwrap();
+    assert_eq!((done.imported, done.updated), (2, 0));
+}

@@ -2,7 +2,7 @@
 
 use super::attachments::Attachments;
 use super::ledger::{self, BatchRow, ItemRow, Ledger};
-use super::{Job, LISTED_MAX, fields_of, fingerprint, losses, other_kind, scope, value};
+use super::{Job, LISTED_MAX, fields_of, fingerprint, importer, losses, other_kind, scope, value};
 use crate::DEFAULT_APP;
 use crate::clock;
 use crate::error_chain::error_chain;
@@ -146,7 +146,7 @@ fn begin(job: &Job, scope: &str, name: Option<String>) -> Result<BatchRow, ApiEr
         return Ok(row);
     }
     let id = HEXLOWER.encode(&clock::random::<4>());
-    Ok(fresh(format!("{}-{id}", job.importer())))
+    Ok(fresh(format!("{}-{id}", importer(job.kind))))
 }
 
 /// A batch being written.
@@ -181,8 +181,9 @@ impl Writing<'_> {
             self.report.kept(source, SkipReason::Edited.to_string());
             return Ok(());
         }
-        match self.mutations(&item) {
-            Ok(mutations) => {
+        match self.mutations(action, &item) {
+            Ok(None) => self.report.kept(source, SkipReason::Edited.to_string()),
+            Ok(Some(mutations)) => {
                 let bytes = size(&mutations);
                 let full = self.bytes + bytes > EVENT_BYTES || self.ready.len() >= ITEMS_PER_EVENT;
                 if full {
@@ -200,8 +201,13 @@ impl Writing<'_> {
         Ok(())
     }
 
-    /// The document of an item and what is noted of it, or why it cannot be written.
-    fn mutations(&mut self, item: &ImportedItem) -> Result<Vec<Mutation>, String> {
+    /// The document of an item and what is noted of it, or why it cannot be written. Nothing if
+    /// another document is in its place of which no import knows.
+    fn mutations(
+        &mut self,
+        action: &Action,
+        item: &ImportedItem,
+    ) -> Result<Option<Vec<Mutation>>, String> {
         for attachment in &item.attachments {
             self.attachments.store(attachment).map_err(|error| error_chain(&error))?;
         }
@@ -219,6 +225,9 @@ impl Writing<'_> {
             }
         }
         let before = fields_of(&self.job.identity, &path).map_err(|error| error.message)?;
+        if *action == Action::New && before.as_deref().is_some_and(|before| *before != fields) {
+            return Ok(None);
+        }
         let note = self.items.doc(item.id.as_str()).map_err(|error| error_chain(&error))?;
         let mut row = ItemRow {
             document: path.clone(),
@@ -242,7 +251,7 @@ impl Writing<'_> {
         }
         Batch::new(both.clone()).to_body().map_err(|error| error_chain(&error))?;
         self.collection.get_or_insert(collection);
-        Ok(both)
+        Ok(Some(both))
     }
 
     /// A value that fits an event: a long text becomes an attachment.

@@ -1,6 +1,6 @@
 //! What imports know of themselves: documents `imports/<batch>` and `imports/<batch>/items/<id>`.
 
-use super::{fields_of, fingerprint, value};
+use super::{fields_of, fingerprint, importer, value};
 use crate::DEFAULT_APP;
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
@@ -230,6 +230,15 @@ struct Entry {
     known: Known,
     document: DocPath,
     fingerprint: String,
+    /// Whether it is where an import puts it that is told no collection.
+    is_usual: bool,
+}
+
+impl Entry {
+    /// Whether it is in a collection, or without one in the usual one.
+    fn is_in(&self, collection: Option<&str>) -> bool {
+        collection.map_or(self.is_usual, |wanted| self.document.collection().as_str() == wanted)
+    }
 }
 
 impl Ledger {
@@ -276,7 +285,9 @@ impl Ledger {
             Some((text(fields, "originalId")?.to_owned(), known))
         };
         let Some((name, known)) = fields.and_then(read) else { return Ok(()) };
-        let entry = Entry { name, known, document: row.document, fingerprint: row.fingerprint };
+        let ItemRow { document, fingerprint, .. } = row;
+        let is_usual = document.collection().as_str() == importer(batch.kind).collection(&name);
+        let entry = Entry { name, known, document, fingerprint, is_usual };
         if batch.kind == ImportKind::Csv {
             self.columns.add(&entry.name, now.keys().map(String::as_str));
         }
@@ -286,9 +297,18 @@ impl Ledger {
         Ok(())
     }
 
-    /// What the last imports of all items wrote: into a collection, if one is given.
+    /// What the last imports of all items wrote into a collection, or into the usual one.
     pub fn earlier(&self, collection: Option<&str>) -> Earlier {
-        let last = self.known.values().filter_map(|of_item| last(of_item, collection));
+        self.last_of(|entry| entry.is_in(collection))
+    }
+
+    /// The same, wherever it went.
+    pub fn earlier_anywhere(&self) -> Earlier {
+        self.last_of(|_| true)
+    }
+
+    fn last_of(&self, counts: impl Fn(&&Entry) -> bool) -> Earlier {
+        let last = self.known.values().filter_map(|of_item| of_item.iter().rfind(&counts));
         let items = last.map(|entry| (entry.name.clone(), entry.known.clone())).collect();
         Earlier { items, columns: self.columns.most() }
     }
@@ -307,18 +327,9 @@ impl Ledger {
         id: &DocumentId,
         collection: Option<&str>,
     ) -> Result<bool, ApiError> {
-        let of_item = self.known.get(id.as_str());
-        let Some(entry) = of_item.and_then(|of_item| last(of_item, collection)) else {
-            return Ok(false);
-        };
+        let mut of_item = self.known.get(id.as_str()).into_iter().flatten();
+        let Some(entry) = of_item.find(|entry| entry.is_in(collection)) else { return Ok(false) };
         let now = fields_of(identity, &entry.document)?;
         Ok(now.is_some_and(|now| fingerprint(&now) != entry.fingerprint))
     }
-}
-
-/// What the last import of an item wrote: into a collection, if one is given.
-fn last<'a>(of_item: &'a [Entry], collection: Option<&str>) -> Option<&'a Entry> {
-    of_item.iter().rfind(|entry| {
-        collection.is_none_or(|wanted| entry.document.collection().as_str() == wanted)
-    })
 }

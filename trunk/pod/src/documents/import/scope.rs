@@ -33,7 +33,7 @@ pub fn find(job: &Job, survey: &Survey) -> Result<(String, Ledger), ApiError> {
     let mut emptied = None;
     for (place, row) in placed {
         let ledger = read(&row.scope)?;
-        let earlier = ledger.earlier(None);
+        let earlier = ledger.earlier_anywhere();
         if survey.continues(&earlier, place) {
             return Ok((row.scope.clone(), ledger));
         }
