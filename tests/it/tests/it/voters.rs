@@ -59,6 +59,21 @@ async fn three_devices_vote_and_any_one_may_stop() {
     desktop.stop().await;
 }
 
+/// The third one does not administer, and it is the one that dials.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn three_computers_vote_as_soon_as_the_third_is_linked() {
+    let world = World::new();
+    let mut all = [world.node("a").await, world.node("b").await, world.node("c").await];
+    for node in &mut all {
+        node.start().await;
+    }
+    let [a, b, c] = &all;
+    a.create("Ana", DeviceKind::Desktop).await;
+    link(a, b, DeviceKind::Desktop).await;
+    link(a, c, DeviceKind::Desktop).await;
+    a.ordered_by(&["a", "b", "c"]).await;
+}
+
 /// The other computer is off meanwhile: what is left of the old voters would confirm nothing.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cloud_peer_that_is_replaced_hands_its_vote_over() {

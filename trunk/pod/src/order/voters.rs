@@ -10,7 +10,7 @@ use crate::identity::Identity;
 use crate::identity::facts::Facts;
 use crate::peers::is_trusted;
 use rhizome_cluster::VoterPolicy;
-use rhizome_identity::{Device, DeviceId, DeviceKind};
+use rhizome_identity::{Capability, Device, DeviceId, DeviceKind};
 use rhizome_replica::{Command, Replica};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -41,6 +41,20 @@ pub async fn plan_voters(identity: &Arc<Identity>) {
             plan(&identity, connected(&identity), VoterPolicy::default()).await;
         }
     });
+}
+
+/// Plans for a device that dialled this one and may not do it itself. One end of a link plans:
+/// of two records that are written at once, one is in vain.
+pub async fn plan_in_place_of(identity: Arc<Identity>, device: DeviceId) {
+    let is_ours = identity.handle.look(move |replica, _| {
+        let state = replica.control().state();
+        let administers = |one: &DeviceId| state.may(one, Capability::Admin);
+        let may_vote = state.may(&device, Capability::Sequencer);
+        may_vote && !administers(&device) && administers(&replica.device())
+    });
+    if is_ours.await.unwrap_or(false) {
+        plan_voters(&identity).await;
+    }
 }
 
 /// Lets it choose among the person's own devices that are connected at this moment.

@@ -154,7 +154,9 @@ pub async fn keep_connected(pod: Pod, identity: Arc<Identity>) {
         is_fresh = false;
         tokio::select! {
             () = tokio::time::sleep(next) => {}
-            Some(Ok((device, link))) = dials.join_next() => {
+            Some(tried) = dials.join_next() => {
+                // One that was given up must not keep the others from being waited for.
+                let Ok((device, link)) = tried else { continue };
                 dialled.remove(&device);
                 let now = Instant::now();
                 let pause = pauses.entry(device).or_insert_with(|| Pause::new(now));

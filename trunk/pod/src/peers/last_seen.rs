@@ -6,7 +6,7 @@ use crate::clock;
 use crate::identity::Identity;
 use crate::pod::Pod;
 use rhizome_identity::DeviceId;
-use rhizome_net::ConnectError;
+use rhizome_net::{ConnectError, NetConfig};
 use std::time::Duration;
 
 /// How often it is written down who is connected: what a crash forgets stays below a minute. Each
@@ -102,10 +102,19 @@ pub async fn note(identity: &Identity) {
 
 /// Notes that devices were heard just now.
 pub fn write(identity: &Identity, devices: &[DeviceId]) {
+    write_at(identity, devices, clock::now_ms());
+}
+
+/// Notes that a device fell silent: its link has ended only after waiting for it.
+pub fn fell_silent(identity: &Identity, device: DeviceId) {
+    let waited_ms = NetConfig::default().idle_timeout.as_secs() * 1_000;
+    write_at(identity, &[device], clock::now_ms().saturating_sub(waited_ms));
+}
+
+fn write_at(identity: &Identity, devices: &[DeviceId], heard: u64) {
     if devices.is_empty() {
         return;
     }
-    let heard = clock::now_ms();
     let noted = identity.home.change_meta(|meta| {
         meta.heard_ms.extend(devices.iter().map(|device| (device.to_string(), heard)));
     });

@@ -129,11 +129,12 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
     let stranger = tokio::spawn(part_from_stranger(Arc::clone(&identity), device, connection));
     let mut standing = Standing { connection, live: false };
     let mut hearing = tokio::spawn(async {});
-    let mut missed = None;
+    let mut why = None;
     while session {
         match link.accept_stream().await {
             Ok((SESSION_STREAM, sender, receiver)) if !dialled => {
                 begin(&pod, &identity, device, connection, (sender, receiver)).await;
+                tokio::spawn(voters::plan_in_place_of(Arc::clone(&identity), device));
             }
             Ok((ORDER_STREAM, sender, receiver)) => {
                 if standing.holds(&identity, device).await {
@@ -151,7 +152,7 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
             Ok(_) => session = false,
             Err(error) => {
                 tracing::debug!(peer = %device.short(), %error, "link ended");
-                missed = told_why(&error);
+                why = Some(error);
                 session = false;
             }
         }
@@ -159,11 +160,14 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
     hearing.abort();
     stranger.abort();
     // Strangers who dial are not noted: there may be any number.
-    match missed.filter(|_| dialled) {
+    match why.as_ref().and_then(told_why).filter(|_| dialled) {
         Some(missed) => identity.missed().insert(device, missed),
         None => identity.missed().remove(&device),
     };
     end(&identity, device, connection).await;
+    if matches!(why, Some(LinkError::Silent)) && is_live(&identity, device).await {
+        last_seen::fell_silent(&identity, device);
+    }
 }
 
 /// What keeps the other device from taking part, if it closed the link for that.
