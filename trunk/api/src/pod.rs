@@ -16,4 +16,7 @@ pub struct PingAnswer {
     /// When it started, in milliseconds since 1970.
     #[serde(default)]
     pub started_ms: u64,
+    /// Its folder is not there any more: it must be stopped.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub moved: bool,
 }

@@ -8,7 +8,13 @@ use rhizome_api::{ApiError, Envelope, Method, Problem, StreamLine};
 use rhizome_pod::{Client, Events, Next, usual_folder};
 use std::io::{ErrorKind, IsTerminal, Write};
 use std::path::PathBuf;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use tokio::time::timeout;
+
+/// How long a pod may be silent before people are told, which is longer than it may take to start,
+/// and how much longer it is waited for.
+const SILENT_UNTIL_TOLD: Duration = Duration::from_secs(7);
+const SILENT_MAX: Duration = Duration::from_secs(60);
 
 /// Everything about this run of the command that does not depend on which command it is.
 #[derive(Clone, Debug)]
@@ -129,7 +135,11 @@ impl Context {
 
     /// A client of the pod, which is started if need be.
     pub(crate) async fn client(&self) -> Result<Client, ApiError> {
-        let (client, ping) = daemon::reach(&self.dir, self.start).await?;
+        let (client, ping) = self.patiently(daemon::reach(&self.dir, self.start)).await??;
+        if ping.moved {
+            let message = format!("{} was moved while its pod ran; nothing is damaged", ping.dir);
+            return Err(ApiError::new(Problem::PRECONDITION, message).hint("rhizome stop"));
+        }
         if self.verbose > 0 {
             self.say(&format!("pod {} of version {}", ping.pid, ping.version));
         }
@@ -140,8 +150,26 @@ impl Context {
     }
 
     /// A client of the pod if one runs; none is started.
-    pub(crate) async fn running_client(&self) -> Result<Client, ApiError> {
-        Ok(daemon::reach(&self.dir, false).await?.0)
+    pub(crate) async fn running_client(&self) -> Result<Option<Client>, ApiError> {
+        match self.patiently(daemon::reach(&self.dir, false)).await? {
+            Ok((client, _)) => Ok(Some(client)),
+            Err(error) if error.id == Problem::POD_UNREACHABLE.id => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Waits for a pod's first answer. One that is suspended takes connections, and says nothing.
+    async fn patiently<T>(&self, answer: impl Future<Output = T>) -> Result<T, ApiError> {
+        let mut answer = std::pin::pin!(answer);
+        if let Ok(answer) = timeout(SILENT_UNTIL_TOLD, &mut answer).await {
+            return Ok(answer);
+        }
+        self.say("The pod runs, and has not answered yet …");
+        timeout(SILENT_MAX, answer).await.map_err(|_| {
+            let message = "the pod runs, and does not answer";
+            let hint = "if it was suspended with Ctrl-Z, let it go on: fg";
+            ApiError::new(Problem::POD_UNREACHABLE, message).hint(hint)
+        })
     }
 
     /// Asks `M` and prints the answer: as its envelope, or as `render` shows it.

@@ -2,9 +2,7 @@
 //! begins at the checkpoint: a phone that was away with writes of its own, and another cloud peer.
 
 use crate::support::folder::{files, lay_out};
-use crate::support::{
-    Node, PATIENCE, World, add_peer, agree, household, laptop_and_phone, link, until,
-};
+use crate::support::{Node, World, add_peer, agree, household, laptop_and_phone, link};
 use rhizome_api::cluster::ReformRequest;
 use rhizome_api::device::{AwayRequest, LostRequest};
 use rhizome_api::snapshot::PruneRequest;
@@ -52,11 +50,7 @@ async fn history_goes_and_who_lacks_it_begins_at_the_checkpoint_with_what_it_wro
     laptop.ask::<SnapshotCreate>(&Empty {}).await;
     assert!(!is_warned(&laptop).await);
     let before = segment_bytes(&laptop).await;
-    let pruned = async || {
-        let answer = laptop.ask::<SnapshotPrune>(&prune).await;
-        answer.needed.map_or(Ok(answer.freed_bytes), Err)
-    };
-    let freed = until("the cloud peer holds the history", PATIENCE, pruned).await;
+    let freed = laptop.prune(false).await;
     let after = segment_bytes(&laptop).await;
     assert!(freed > before / 2 && after < before / 2, "{before} became {after}");
     assert_eq!(laptop.get("notes/changed").await.unwrap()["n"], json!(CHANGES - 1));
@@ -101,11 +95,7 @@ async fn a_device_that_was_put_back_keeps_what_it_wrote_under_numbers_that_a_che
             phone.commit(&format!("notes/copy-{n}"), json!({})).await;
         }
         laptop.ask::<SnapshotCreate>(&Empty {}).await;
-        let pruned = async || {
-            let answer = laptop.ask::<SnapshotPrune>(&PruneRequest { forget: true }).await;
-            answer.needed.map_or(Ok(()), Err)
-        };
-        until("both have sealed it", PATIENCE, pruned).await;
+        laptop.prune(true).await;
         phone.stop().await;
         laptop.stop().await;
 

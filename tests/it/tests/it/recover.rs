@@ -10,11 +10,11 @@ use rhizome_api::device::LostRequest;
 use rhizome_api::peer::TestRequest;
 use rhizome_api::quarantine::{AcceptRequest, ListRequest};
 use rhizome_api::recovery::{KitAnswer, RestoreAnswer, RestoreEvent, RestoreRequest};
-use rhizome_api::snapshot::{ExportRequest, PruneRequest};
+use rhizome_api::snapshot::ExportRequest;
 use rhizome_api::{
     ApiError, ClusterReform, DeviceKind, DeviceLost, Durability, Empty, InviteCreate, PeerTest,
     QuarantineAccept, QuarantineList, RecoveryKit, RecoveryRestore, Secret, SnapshotCreate,
-    SnapshotExport, SnapshotPrune,
+    SnapshotExport,
 };
 use serde_json::json;
 use std::time::Duration;
@@ -367,11 +367,7 @@ async fn a_device_that_cannot_go_back_to_a_backup_keeps_its_documents() {
     let (words, file) = back_up(&world, &laptop).await;
     laptop.commit("notes/late", json!({ "n": 2 })).await;
     laptop.ask::<SnapshotCreate>(&Empty {}).await;
-    let pruned = async || {
-        let answer = laptop.ask::<SnapshotPrune>(&PruneRequest { forget: true }).await;
-        answer.needed.map_or(Ok(()), Err)
-    };
-    until("it is sealed", PATIENCE, pruned).await;
+    laptop.prune(true).await;
     laptop.stop().await;
     other.start().await;
     restore_file(&other, &words, &file, &["laptop"]).await;

@@ -283,7 +283,7 @@ async fn watch(args: WatchArgs, context: &Context) -> Result<(), ApiError> {
 }
 
 /// A pod that closes interrupts whoever follows something. Nobody interrupted this command.
-fn closed(error: ApiError) -> ApiError {
+pub(super) fn closed(error: ApiError) -> ApiError {
     match error.id == Problem::INTERRUPTED.id {
         true => ApiError::new(Problem::POD_UNREACHABLE, "the pod was stopped").hint("rhizome run"),
         false => error,

@@ -279,6 +279,24 @@ async fn may_bring(client: &Client, context: &Context) -> Result<(), ApiError> {
     prompt::confirm(context, &question).await.map_err(|error| error.hint(hint))
 }
 
+/// The other device may be letting this one in already, so the pod does not give up by itself.
+const GOES_ON: &str = "This device still joins if its digits are typed on the other one. \
+                       To end that, there: rhizome device link --cancel";
+
+/// Says what the pod goes on with, when Ctrl-C ends the command.
+struct Unattended<'a> {
+    context: &'a Context,
+    says: Option<&'static str>,
+}
+
+impl Drop for Unattended<'_> {
+    fn drop(&mut self) {
+        if let Some(says) = self.says {
+            self.context.say(says);
+        }
+    }
+}
+
 async fn join(args: JoinArgs, context: &Context) -> Result<(), ApiError> {
     let client = context.client().await?;
     if !args.apart {
@@ -290,14 +308,16 @@ async fn join(args: JoinArgs, context: &Context) -> Result<(), ApiError> {
     let JoinArgs { name, kind, at, apart, .. } = args;
     let request = JoinRequest { code, name, kind: kind.map(Into::into), at, apart };
     let mut events = client.stream::<DeviceJoin>(&request).await?;
+    let mut unattended = Unattended { context, says: Some(GOES_ON) };
     let progress = Progress::new(context, "changes");
     loop {
-        match context.next(&mut events).await? {
+        match context.next(&mut events).await.inspect_err(|_| unattended.says = None)? {
             Next::Event(JoinEvent::Digits { digits }) => {
                 let shown = render::device::digits(&digits, &context.errors);
                 progress.aside(|| context.say(&shown));
             }
             Next::Event(JoinEvent::Joined { identity }) => {
+                unattended.says = Some("This device is linked; its documents go on arriving.");
                 let shown = render::device::joined(&identity, &context.errors);
                 progress.aside(|| context.say(&shown));
             }
@@ -305,6 +325,7 @@ async fn join(args: JoinArgs, context: &Context) -> Result<(), ApiError> {
                 progress.set(changes, Some(total), 0);
             }
             Next::Done(answer) => {
+                unattended.says = None;
                 progress.finish();
                 if !context.json {
                     context.print(&render::device::join_done(&answer, &context.data));

@@ -13,6 +13,7 @@ mod tables;
 mod target;
 
 use crate::context::Context;
+use crate::platform::asked_to_end;
 use crate::progress::Progress;
 use crate::render;
 use clap::Args;
@@ -75,8 +76,16 @@ pub(crate) struct Exported {
 
 /// Writes everything, or what was asked for.
 pub(super) async fn perform(args: ExportArgs, context: &Context) -> Result<Exit, ApiError> {
+    // What is unfinished lies there unsealed, and goes when this is dropped.
+    tokio::select! {
+        done = export(args, context) => done,
+        Ok(()) = asked_to_end() => Err(ApiError::new(Problem::INTERRUPTED, "interrupted")),
+    }
+}
+
+async fn export(args: ExportArgs, context: &Context) -> Result<Exit, ApiError> {
     let mut target = Target::begin(&args.to)?;
-    let client = context.client().await?;
+    let client = context.client().await?.staying().await?;
     let origins = Origins::read(&client).await?;
     let (status, _) = client.call::<Status>(&Empty {}).await?;
     if status.storage.damaged {
@@ -109,13 +118,16 @@ pub(super) async fn perform(args: ExportArgs, context: &Context) -> Result<Exit,
         let document: ExportDocument = serde_json::from_str(&line)
             .map_err(|error| ApiError::from_error(Problem::INTERNAL, &error))?;
         let is_ours = document.app == DEFAULT_APP && document.path.starts_with(IMPORTS);
-        if !is_ours && !tables.write(&mut target, &document)? {
+        let may_be_row = !is_ours && !notes.was_imported(&document);
+        let is_row = may_be_row && tables.write(&mut target, &document)?;
+        if !is_ours && !is_row {
             notes.write(&mut target, &document, &mut done).await?;
         }
         progress.set(at, Some(done.documents), 0);
         // Ctrl-C is heard between two documents.
         tokio::task::yield_now().await;
     }
+    tables.warn_of_unfit(context);
     done.tables = tables.finish()?;
     readme::write(&mut target, &done, &notes.vaults())?;
     target.finish().await?;

@@ -1,5 +1,6 @@
 //! `rhizome log`: events and segments as they are.
 
+use super::data::closed;
 use crate::context::Context;
 use crate::progress::Progress;
 use crate::render;
@@ -54,7 +55,9 @@ pub(super) async fn perform(command: LogCommand, context: &Context) -> Result<Ex
         LogCommand::Tail(args) => {
             let request = TailRequest { follow: args.follow, limit: Some(args.limit) };
             let mut events = context.client().await?.stream::<LogTail>(&request).await?;
-            while let Next::Event(TailEvent::Entry(entry)) = context.next(&mut events).await? {
+            while let Next::Event(TailEvent::Entry(entry)) =
+                context.next(&mut events).await.map_err(closed)?
+            {
                 if !context.json {
                     context.print(&render::log::entry(&entry, &context.data));
                 }

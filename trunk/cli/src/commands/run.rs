@@ -6,7 +6,7 @@ use crate::daemon::is_started_by_hand;
 use crate::format::counted;
 use crate::platform;
 use clap::Args;
-use rhizome_api::{ApiError, Empty, Exit, PodStop, Problem};
+use rhizome_api::{ApiError, Empty, Exit, PodStop};
 use rhizome_pod::{Pod, PodOptions};
 use std::net::SocketAddr;
 use tracing_subscriber::EnvFilter;
@@ -114,14 +114,10 @@ fn greet(pod: &Pod, is_host: bool, context: &Context) {
 
 /// Asks the pod that runs to end. If none does, that is what was wanted.
 pub(super) async fn stop(context: &Context) -> Result<Exit, ApiError> {
-    let client = match context.running_client().await {
-        Ok(client) => client,
-        Err(error) if error.id == Problem::POD_UNREACHABLE.id => {
-            context.say("No pod is running.");
-            context.show::<PodStop>(&Empty {}, &[], |_, _| String::new());
-            return Ok(Exit::Ok);
-        }
-        Err(error) => return Err(error),
+    let Some(client) = context.running_client().await? else {
+        context.say("No pod is running.");
+        context.show::<PodStop>(&Empty {}, &[], |_, _| String::new());
+        return Ok(Exit::Ok);
     };
     let (answer, warnings) = client.call::<PodStop>(&Empty {}).await?;
     context.show::<PodStop>(&answer, &warnings, |_, _| String::new());

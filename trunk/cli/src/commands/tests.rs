@@ -484,6 +484,11 @@ async fn an_import_of_documents_leaves_what_differs_here() {
         &[r#"{"schema":"rhizome.data.batch/1","ok":true,"data":{"paths":["x/2"],"event":"b",
             "durability":"local"}}"#],
     );
+    const CURRENT: Served = (
+        "identity.current",
+        JSON,
+        &[r#"{"schema":"rhizome.identity.current/1","ok":true,"data":{"id":"b"}}"#],
+    );
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("export");
     let (same, other) = (
@@ -493,7 +498,7 @@ async fn an_import_of_documents_leaves_what_differs_here() {
     std::fs::write(&file, format!("{same}\n{other}\n")).unwrap();
     let file = file.to_str().unwrap();
     check(
-        &[PING, GET, BATCH],
+        &[PING, CURRENT, GET, BATCH],
         &["data", "import", file],
         &expect![[r#"
             ✔ 0 documents written, 1 unchanged, 1 different here.
@@ -503,7 +508,7 @@ async fn an_import_of_documents_leaves_what_differs_here() {
     )
     .await;
     check(
-        &[PING, GET, BATCH],
+        &[PING, CURRENT, GET, BATCH],
         &["data", "import", "--replace", file],
         &expect![[r#"
             ✔ 1 document written, 1 unchanged.

@@ -23,6 +23,7 @@ use rhizome_store::{
 };
 use std::collections::BTreeSet;
 use std::io;
+use std::path::Path;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use tokio::sync::{Notify, Semaphore};
@@ -95,11 +96,23 @@ pub fn open(
             Err(error) if error.is_of_index() && failures < INDEX_FAILURES_MAX => error,
             opened => return opened,
         };
+        check_writable(&home.store_dir())?;
         tracing::warn!(error = &error as &dyn std::error::Error, "opening another index");
         failures += 1;
         if let (Some(shared), Some(part)) = (shared, &part) {
             shared.give_up(part);
         }
+    }
+}
+
+/// An index does not open where nothing may be written, and is not damaged for that.
+fn check_writable(folder: &Path) -> io::Result<()> {
+    use io::ErrorKind::{PermissionDenied, ReadOnlyFilesystem};
+    match tempfile::tempfile_in(folder) {
+        Err(error) if matches!(error.kind(), PermissionDenied | ReadOnlyFilesystem) => {
+            Err(io::Error::new(error.kind(), format!("{} cannot be written", folder.display())))
+        }
+        _ => Ok(()),
     }
 }
 

@@ -10,11 +10,11 @@ mod world;
 pub use client::Client;
 pub use dice::Dice;
 pub use people::{
-    add_peer, agree, begin_join, export, household, laptop_and_phone, link, show_code,
+    add_peer, agree, begin_join, export, household, laptop_and_phone, link, lone_laptop, show_code,
     three_that_order, try_link,
 };
 pub use small_disk::SmallDisk;
-pub use world::{Node, PATIENCE, World, binary, is_long, until};
+pub use world::{Node, PATIENCE, World, binary, is_long, rhizome, until};
 
 /// A file or folder among the fixtures beside the repository. Says so if it is not there.
 pub fn shared(fixture: &str) -> Option<std::path::PathBuf> {

@@ -14,11 +14,12 @@ use rhizome_api::device::{
 use rhizome_api::identity::{CreateAnswer, CreateRequest};
 use rhizome_api::log::VerifyAnswer;
 use rhizome_api::peer::{AddAnswer, AddRequest};
+use rhizome_api::snapshot::PruneRequest;
 use rhizome_api::status::StatusAnswer;
 use rhizome_api::{
     ApiError, DataExport, DataGet, DataHash, DataSet, DataSettle, DeviceJoin, DeviceKind,
     DeviceLink, DeviceLinkConfirm, DeviceList, Durability, Empty, IdentityCreate, InviteCreate,
-    LogRepair, PeerAdd, Status,
+    LogRepair, PeerAdd, SnapshotPrune, Status,
 };
 use serde_json::Value as Json;
 use std::collections::BTreeMap;
@@ -94,6 +95,15 @@ impl Node {
         self.client.ask::<DataHash>(&Empty {}).await
     }
 
+    /// Drops the history below the newest checkpoint, once it may; says how many bytes that freed.
+    pub async fn prune(&self, forget: bool) -> u64 {
+        let pruned = async || {
+            let answer = self.ask::<SnapshotPrune>(&PruneRequest { forget }).await;
+            answer.needed.map_or(Ok(answer.freed_bytes), Err)
+        };
+        until("history may be dropped", PATIENCE, pruned).await
+    }
+
     /// Reads everything again and gets good copies of what is damaged.
     pub async fn repair(&self) -> VerifyAnswer {
         self.stream::<LogRepair>(&Empty {}).await.finish(|_| {}).await.unwrap()
@@ -115,6 +125,14 @@ impl Node {
         };
         until(&what, PATIENCE, look).await;
     }
+}
+
+/// Ana's laptop, which runs and has no other device.
+pub async fn lone_laptop(world: &World) -> Node {
+    let mut laptop = world.node("laptop").await;
+    laptop.start().await;
+    laptop.create("Ana", DeviceKind::Laptop).await;
+    laptop
 }
 
 /// A laptop with an identity, a phone without one, and a host.

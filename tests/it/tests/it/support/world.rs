@@ -328,3 +328,10 @@ pub fn binary() -> PathBuf {
     assert!(binary.exists(), "no {}: cargo build -p rhizome-cli", binary.display());
     binary
 }
+
+/// A command for the pod that runs in a folder; what it says to people is kept.
+pub fn rhizome(dir: &Path, words: &[&str]) -> Command {
+    let mut command = Command::new(binary());
+    command.arg("--no-start").arg("--dir").arg(dir).args(words).stderr(Stdio::piped());
+    command
+}

@@ -60,7 +60,7 @@ pub(crate) struct Refused {
 /// Reads the file to its end.
 pub(super) async fn import(args: ImportArgs, context: &Context) -> Result<Exit, ApiError> {
     let lines = lines(&args.from)?;
-    let client = context.client().await?;
+    let client = context.client().await?.staying().await?;
     let mut import = Import {
         client,
         replace: args.replace,

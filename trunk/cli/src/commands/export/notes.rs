@@ -11,7 +11,7 @@ use rhizome_api::{ApiError, FileSave, Problem};
 use rhizome_import::{Field, Fields, NOTE_BYTES_MAX, disk_name, note_path, note_text, safe_path};
 use rhizome_pod::{Client, Next};
 use rhizome_schema::{BlobRef, Value, json};
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::fs::{self, File};
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -30,6 +30,8 @@ pub(super) struct Notes {
     origins: Origins,
     /// The files that have their places. Many notes show one picture.
     placed: HashMap<String, BlobRef>,
+    /// The folders of documents that refer to files.
+    with_files: HashSet<String>,
 }
 
 /// A file that the pod wrote for a document.
@@ -41,12 +43,19 @@ struct Arrived {
 
 impl Notes {
     pub(super) fn new(client: Client, origins: Origins) -> Self {
-        Self { client, origins, placed: HashMap::new() }
+        Self { client, origins, placed: HashMap::new(), with_files: HashSet::new() }
     }
 
-    /// The folders that an import knows again.
+    /// The folders that an import knows again, as far as they have more than the lines do.
     pub(super) fn vaults(&self) -> Vec<String> {
-        self.origins.vaults()
+        let mut vaults = self.origins.vaults();
+        vaults.retain(|vault| self.with_files.contains(vault));
+        vaults
+    }
+
+    /// Whether a document came in as a note.
+    pub(super) fn was_imported(&self, document: &ExportDocument) -> bool {
+        self.origins.is_note(&document.app, &document.path)
     }
 
     /// Writes whatever a document is beside its line of JSON.
@@ -64,6 +73,9 @@ impl Notes {
             return Ok(());
         }
         let folder = self.origins.folder(&document.app, &document.path).to_owned();
+        if !blobs.is_empty() {
+            self.with_files.insert(folder.clone());
+        }
         let folder = format!("{}/{folder}", if is_note { NOTES } else { FILES });
         let shown = shown(document, &folder);
         let is_new = blobs.iter().any(|blob| !shown.iter().any(|(_, known)| known == blob))

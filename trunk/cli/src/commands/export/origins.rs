@@ -91,6 +91,11 @@ impl Origins {
         &self.folders[source]
     }
 
+    /// Whether a document came in as a note, whatever else its collection holds.
+    pub(super) fn is_note(&self, app: &str, path: &str) -> bool {
+        app == DEFAULT_APP && self.notes.contains_key(&hash(path))
+    }
+
     /// The folders of Markdown vaults.
     pub(super) fn vaults(&self) -> Vec<String> {
         let vaults = self.sources.iter().filter(|(key, _)| key.starts_with("markdown:"));

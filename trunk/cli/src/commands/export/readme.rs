@@ -67,7 +67,7 @@ fn text(
     let mut parts: String = others.map(|folder| import("markdown", folder)).collect();
     parts.extend(tables.iter().map(|table| import("csv", table)));
     if !parts.is_empty() {
-        out += "\nThe first command names documents that it left out: their attachments are not\n\
+        out += "\nThe first command names any document that it leaves out: attachments are not\n\
                 in its file, but in these folders. To import only a part, as new documents:\n\n";
         out += &format!("```sh\n{parts}```\n");
     }
@@ -105,7 +105,7 @@ mod tests {
             rhizome import markdown 'notes/my vault'
             ```
 
-            The first command names documents that it left out: their attachments are not
+            The first command names any document that it leaves out: attachments are not
             in its file, but in these folders. To import only a part, as new documents:
 
             ```sh

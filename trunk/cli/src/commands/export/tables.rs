@@ -1,8 +1,10 @@
 //! Tables: collections that were imported from one, as CSV files.
 
-use super::fields;
 use super::origins::Origins;
 use super::target::{Target, unwritten};
+use super::{DOCUMENTS, fields};
+use crate::context::Context;
+use crate::format::counted;
 use rhizome_api::ApiError;
 use rhizome_api::data::ExportDocument;
 use rhizome_import::{TableWriter, disk_name};
@@ -20,6 +22,8 @@ pub(super) struct Tables {
     tables: BTreeMap<String, Table>,
     /// The one that is being written. A computer opens only so many files at once.
     open: Option<(String, BufWriter<File>)>,
+    /// How many documents of their collections fit no row.
+    unfit: u64,
 }
 
 #[derive(Debug, Default)]
@@ -40,7 +44,7 @@ impl Tables {
         let (collection, _) = document.path.rsplit_once('/').unwrap_or_default();
         let Some(name) = origins.table(&document.app, collection) else { return Ok(()) };
         let (fields, files) = fields::of(document)?;
-        if files.is_empty() {
+        if files.is_empty() && !origins.is_note(&document.app, &document.path) {
             let table = self.tables.entry(collection.to_owned()).or_default();
             table.columns.add(&fields);
             name.clone_into(&mut table.name);
@@ -60,6 +64,7 @@ impl Tables {
         let Some(table) = table else { return Ok(false) };
         let (fields, files) = fields::of(document)?;
         if !files.is_empty() || !table.columns.fit(&fields) {
+            self.unfit += 1;
             return Ok(false);
         }
         let failed = |error| unwritten(table.name.as_ref(), &error);
@@ -81,6 +86,14 @@ impl Tables {
             file.write_all(table.columns.row(&fields).as_bytes()).map_err(failed)?;
         }
         Ok(true)
+    }
+
+    /// Says so if a table lacks documents of its collection.
+    pub(super) fn warn_of_unfit(&self, context: &Context) {
+        if self.unfit > 0 {
+            let some = counted(self.unfit, "document has", "documents have");
+            context.warn(&format!("{some} no row: lists, maps and files are in {DOCUMENTS} alone"));
+        }
     }
 
     /// How many were written.

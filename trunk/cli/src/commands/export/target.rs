@@ -52,7 +52,7 @@ impl Target {
             Err(_) => !exists,
         };
         if !is_free {
-            return Err(taken(&to, is_archive));
+            return Err(left_over(&to).unwrap_or_else(|| taken(&to, is_archive)));
         }
         let place = if is_archive { to.parent().unwrap_or(&to) } else { &to };
         let begun = fs::create_dir_all(place)
@@ -99,19 +99,9 @@ impl Target {
 
     fn try_create(&mut self, wanted: &str) -> io::Result<(File, String)> {
         let (folder, name) = wanted.rsplit_once('/').unwrap_or(("", wanted));
-        let mut folder = folder.to_owned();
-        // A file may have the name of this folder.
-        while let Err(error) = fs::create_dir_all(self.place(&folder)) {
-            let is_file =
-                matches!(error.kind(), ErrorKind::AlreadyExists | ErrorKind::NotADirectory);
-            if !is_file || folder.ends_with("___") {
-                return Err(error);
-            }
-            folder.push('_');
-        }
+        let within = self.make_folder(folder)?;
         let dot = name.rfind('.').filter(|dot| *dot > 0).unwrap_or(name.len());
         let (stem, ending) = name.split_at(dot);
-        let within = if folder.is_empty() { String::new() } else { format!("{folder}/") };
         let number = self.numbers.get(&wanted.to_lowercase()).copied().unwrap_or(1);
         for number in number.. {
             let name = match number {
@@ -130,6 +120,20 @@ impl Target {
             }
         }
         Err(ErrorKind::AlreadyExists.into())
+    }
+
+    /// Makes a folder and those above it, each under another name if a file has its own. Returns
+    /// what the paths in it begin with.
+    fn make_folder(&self, wanted: &str) -> io::Result<String> {
+        let mut folder = String::new();
+        for part in wanted.split_terminator('/') {
+            folder += part;
+            while self.place(&folder).is_file() {
+                folder.push('_');
+            }
+            folder.push('/');
+        }
+        fs::create_dir_all(self.place(&folder)).map(|()| folder)
     }
 
     /// Gives a file that is on this disk already its place. Returns what it is called there.
@@ -181,6 +185,15 @@ impl Drop for Target {
     }
 }
 
+/// An export that was killed, or is under way, has documents there that nobody would look for.
+fn left_over(to: &Path) -> Option<ApiError> {
+    let mut entries = fs::read_dir(to).ok()?.flatten();
+    let left = entries.find(|entry| entry.file_name().to_string_lossy().starts_with(PREFIX))?;
+    let message = format!("{} holds an export that was not finished", to.display());
+    let hint = format!("unless that still runs: rm -r {}", word(&left.path().to_string_lossy()));
+    Some(ApiError::new(Problem::EXISTS, message).hint(hint))
+}
+
 fn taken(to: &Path, is_archive: bool) -> ApiError {
     let (what, mut free) = match is_archive {
         true => ("exists already", to.with_extension("")),
@@ -228,19 +241,27 @@ mod tests {
             let (mut file, _) = target.create("a/b.md").unwrap();
             file.write_all(text.as_bytes()).unwrap();
         }
-        target.create("a/b.md/c").unwrap();
+        target.create("a/b.md/c/d").unwrap();
         assert_eq!(names(&to).len(), 1, "nothing has its name yet");
         target.finish().await.unwrap();
         assert_eq!(names(&to), ["a"]);
         assert_eq!(names(&to.join("a")), ["b (2).md", "b (3).md", "b.md", "b.md_"]);
         assert_eq!(fs::read_to_string(to.join("a/b.md")).unwrap(), "1");
         let renamed: Vec<_> = target.renamed.iter().map(|one| one.to.as_str()).collect();
-        assert_eq!(renamed, ["a/b (2).md", "a/b (3).md", "a/b.md_/c"]);
+        assert_eq!(renamed, ["a/b (2).md", "a/b (3).md", "a/b.md_/c/d"]);
         drop(target);
 
         let refused = Target::begin(&to).err().unwrap();
         assert_eq!((refused.exit, names(&to).len()), (6, 1));
         assert!(refused.hint.unwrap().ends_with("out-2"));
+    }
+
+    #[test]
+    fn what_a_killed_export_left_is_named() {
+        let dir = tempfile::tempdir().unwrap();
+        std::mem::forget(Target::begin(dir.path()).unwrap());
+        let refused = Target::begin(dir.path()).err().unwrap();
+        assert!(refused.hint.unwrap().contains(PREFIX), "{}", refused.message);
     }
 
     #[tokio::test]

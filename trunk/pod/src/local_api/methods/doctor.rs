@@ -36,6 +36,7 @@ pub async fn doctor(pod: &Pod, request: DoctorRequest) -> Result<DoctorAnswer, A
     if let Some(identity) = &identity {
         let facts = Facts::of(identity).await?;
         findings.push(indexes(identity, &facts)?);
+        findings.extend(writing(identity));
         findings.extend(clocks(facts.status.latest_ms, clock::now_ms()));
     }
     findings.extend(permissions(pod, identity.as_ref().map(|identity| &identity.home)));
@@ -134,6 +135,12 @@ fn permissions(pod: &Pod, home: Option<&IdentityHome>) -> Vec<Finding> {
         findings.push(ok(WHAT, "only their owner may read them"));
     }
     findings
+}
+
+/// A store that has failed looks whole, and takes nothing until it is opened again.
+fn writing(identity: &Identity) -> Option<Finding> {
+    let why = identity.handle.store.failed()?;
+    Some(bad(FindingLevel::Problem, "writing", why.to_string(), "rhizome stop"))
 }
 
 fn disk(pod: &Pod) -> Finding {

@@ -1,0 +1,79 @@
+//! Commands while something changes under them: the identity in use, the place of the folder, the
+//! address of a peer.
+
+use crate::support::{World, add_peer, folder, lone_laptop, rhizome};
+use rhizome_api::data::GetRequest;
+use rhizome_api::identity::UseRequest;
+use rhizome_api::peer::AddRequest;
+use rhizome_api::{DataGet, DeviceKind, IdentityUse, PeerAdd};
+use serde_json::json;
+use std::io::Write;
+use std::process::Stdio;
+use std::time::Duration;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn documents_that_are_imported_do_not_follow_into_another_identity() {
+    let world = World::new();
+    let laptop = lone_laptop(&world).await;
+    let mut command = rhizome(&laptop.dir, &["data", "import", "-"]);
+    let mut import = command.stdin(Stdio::piped()).spawn().unwrap();
+    let mut lines = import.stdin.take().unwrap();
+    // The second line about a document has the first one written.
+    for path in ["diary/1", "diary/1"] {
+        writeln!(lines, "{}", json!({ "path": path, "fields": {} })).unwrap();
+    }
+    laptop.hears("diary/1").await;
+    laptop.create("Work", DeviceKind::Laptop).await;
+    laptop.ask::<IdentityUse>(&UseRequest { id: "Work".to_owned() }).await;
+    drop(lines);
+    assert!(!import.wait().unwrap().success());
+    let request = GetRequest { path: "diary/1".to_owned(), ..GetRequest::default() };
+    assert!(laptop.client.ask::<DataGet>(&request).await.is_err());
+}
+
+#[cfg(unix)]
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_folder_that_was_moved_while_its_pod_ran_is_not_called_damaged() {
+    let world = World::new();
+    let laptop = lone_laptop(&world).await;
+    let moved = world.dir().join("moved");
+    std::fs::rename(&laptop.dir, &moved).unwrap();
+    let said = rhizome(&moved, &["status"]).output().unwrap().stderr;
+    let said = String::from_utf8_lossy(&said);
+    assert!(said.contains("was moved") && said.contains(" stop"), "{said}");
+    assert!(rhizome(&moved, &["stop"]).output().unwrap().status.success());
+}
+
+#[cfg(unix)]
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_pod_whose_segment_was_replaced_takes_no_write_and_the_doctor_says_why() {
+    let world = World::new();
+    let laptop = lone_laptop(&world).await;
+    laptop.set("notes/0", json!({})).await;
+    let (segment, backup) = (folder::segment(&laptop), world.dir().join("backup"));
+    std::fs::copy(&segment, &backup).unwrap();
+    std::fs::rename(backup, segment).unwrap();
+    let run = |words: &[&str]| rhizome(&laptop.dir, words).output().unwrap();
+    assert!(!run(&["data", "set", "notes/1", "n=1"]).status.success());
+    let found = String::from_utf8(run(&["doctor"]).stdout).unwrap();
+    assert!(found.contains("replaced"), "{found}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_host_is_reached_at_its_new_address_while_the_old_one_is_still_dialled() {
+    /// Less than the longest pause between two tries, after which it is reached anyway.
+    const SOON: Duration = Duration::from_secs(15);
+    let world = World::new();
+    let (mut laptop, mut cloud) = (lone_laptop(&world).await, world.host("cloud").await);
+    cloud.start().await;
+    add_peer(&laptop, &cloud).await;
+    laptop.ordered_by(&["cloud"]).await;
+    laptop.stop().await;
+    cloud.stop().await;
+    cloud.moves();
+    cloud.start().await;
+    laptop.start().await;
+    let address = format!("127.0.0.1:{}", cloud.listen.port());
+    laptop.ask::<PeerAdd>(&AddRequest { address }).await;
+    tokio::time::timeout(SOON, laptop.meets("cloud")).await.expect("they meet");
+}
