@@ -13,6 +13,8 @@ const DOCUMENTS = Number(process.argv[2] ?? 10_000);
 const WRITES = 300;
 const READS = 1_000;
 const BATCH = 500;
+const LETTERS = 100_000;
+const KEYS = 100;
 
 const folder = mkdtempSync(join(tmpdir(), 'rhizome-bench-'));
 
@@ -63,5 +65,12 @@ const page = (n) => notes.where('done', '==', true).orderBy('n', 'desc').limit(1
 await page(0);
 await pause(100 + DOCUMENTS / 10);
 await measure('ten documents: filter, order, limit', READS, page);
+await notes.doc('long').set({ body: 'ten words '.repeat(LETTERS / 10) });
+const text = await notes.doc('long').text('body');
+// As a text field does: it edits, and asks what others did.
+await measure(`a letter typed among ${LETTERS.toLocaleString('en')}`, KEYS, async (n) => {
+  await text.splice(LETTERS / 2 + n, 0, 'a');
+  await text.refresh();
+});
 await rhizome.close();
 rmSync(folder, { recursive: true });
