@@ -77,7 +77,7 @@ pub struct EditRequest {
     /// What changes, each after the one before.
     #[serde(default)]
     pub changes: Vec<Splice>,
-    /// What is marked, or no more.
+    /// What is marked, or no more; 1,000 at most.
     #[serde(default)]
     pub marks: Vec<Mark>,
     /// Marks grow where somebody types at their end, as bold should and a link should not. This

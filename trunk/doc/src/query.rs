@@ -16,6 +16,9 @@ use std::cmp::Ordering;
 /// Most filters of a query (Firestore: 100).
 const FILTERS_MAX: usize = 100;
 
+/// Most fields by which a query is ordered (Firestore: as many in an index).
+const ORDERS_MAX: usize = 100;
+
 /// Most alternatives that `or`, `in` and `array-contains-any` come to (Firestore: 30).
 const ALTERNATIVES_MAX: usize = 30;
 
@@ -115,6 +118,9 @@ pub enum QueryError {
     /// Too many filters.
     #[error("more than {FILTERS_MAX} filters")]
     Filters,
+    /// Too many orders.
+    #[error("ordered by more than {ORDERS_MAX} fields")]
+    Orders,
     /// A field is ordered twice.
     #[error("field {field} is ordered twice")]
     OrderedTwice {
@@ -285,6 +291,9 @@ impl Query {
     }
 
     fn check_order(&self) -> Result<(), QueryError> {
+        if self.order.len() > ORDERS_MAX {
+            return Err(QueryError::Orders);
+        }
         for (i, (field, _)) in self.order.iter().enumerate() {
             let before = &self.order[..i];
             if before.iter().any(|(other, _)| other == field) {

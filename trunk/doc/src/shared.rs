@@ -31,6 +31,9 @@ pub(crate) use stored::{Header, is_loose, upgrade};
 /// Most operations of one edit: a character is one, and an element of a list.
 pub const EDIT_OPS_MAX: usize = 250_000;
 
+/// Most marks of one edit: each takes the longer, the more there are.
+pub(crate) const EDIT_MARKS_MAX: usize = 1_000;
+
 /// Positions in texts count Unicode code points.
 const ENCODING: TextEncoding = TextEncoding::UnicodeCodePoint;
 
@@ -100,6 +103,9 @@ pub enum SharedError {
     /// The edit is so long that other devices would not take it.
     #[error("an edit changes {EDIT_OPS_MAX} characters or items at most; do it in parts")]
     Long,
+    /// The edit has so many marks that it would hold up all others.
+    #[error("an edit has {EDIT_MARKS_MAX} marks at most; do it in parts")]
+    Marks,
     /// A place lies outside.
     #[error("{length} places from {at} on lie outside of {of}")]
     Outside {
@@ -123,7 +129,7 @@ impl SharedError {
             Self::Stored => Code::DataLoss,
             Self::Other { .. } => Code::FailedPrecondition,
             Self::Replaced => Code::Aborted,
-            Self::Edit | Self::Long | Self::Outside { .. } | Self::Value(_) => {
+            Self::Edit | Self::Long | Self::Marks | Self::Outside { .. } | Self::Value(_) => {
                 Code::InvalidArgument
             }
         }

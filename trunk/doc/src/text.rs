@@ -4,7 +4,9 @@
 //! text merges is [`crate::shared`]'s affair.
 
 use crate::record::Record;
-use crate::shared::{EDIT_OPS_MAX, Shape, Shared, SharedEdit, SharedError, SharedVersion};
+use crate::shared::{
+    EDIT_MARKS_MAX, EDIT_OPS_MAX, Shape, Shared, SharedEdit, SharedError, SharedVersion,
+};
 use automerge::marks::{ExpandMark, Mark as Stored};
 use automerge::transaction::Transactable;
 use automerge::{PatchAction, ReadDoc, ScalarValue};
@@ -152,6 +154,9 @@ impl Text {
         marks: &[Mark],
         end: MarkEnd,
     ) -> Result<Option<SharedEdit>, SharedError> {
+        if marks.len() > EDIT_MARKS_MAX {
+            return Err(SharedError::Marks);
+        }
         let end = match end {
             MarkEnd::Grows => ExpandMark::After,
             MarkEnd::Stays => ExpandMark::None,

@@ -51,7 +51,8 @@ const LAST_CALLS: Duration = Duration::from_millis(20);
 /// What one line of a stream is.
 pub const LINES_TYPE: HeaderValue = HeaderValue::from_static("application/x-ndjson");
 
-const JSON_TYPE: HeaderValue = HeaderValue::from_static("application/json");
+/// The content type of an answer.
+pub const JSON_TYPE: HeaderValue = HeaderValue::from_static("application/json");
 
 /// The header that names the identity for which a request is meant.
 const IDENTITY_HEADER: &str = "rhizome-identity";

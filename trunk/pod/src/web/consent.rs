@@ -13,9 +13,8 @@
 use super::{Held, forbidden};
 use crate::clock;
 use crate::local_api::methods::app;
-use crate::local_api::{check_kind, read, read_json, refuse};
+use crate::local_api::{JSON_TYPE, check_kind, read, read_json, refuse};
 use crate::pod::Pod;
-use axum::Json;
 use axum::body::Body;
 use axum::extract::FromRequestParts;
 use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
@@ -298,7 +297,10 @@ pub async fn decide(pod: &Pod, name: &str, parts: &Parts, body: Body) -> Respons
         (&Verb::GET, "/page.js") => file(SCRIPT, "text/javascript; charset=utf-8"),
         (&Verb::POST, "/asked" | "/decided") if is_own(&parts.headers) => {
             match answer(pod, name == "/decided", &parts.headers, body).await {
-                Ok(told) => Json(json!({ "ok": true, "data": told })).into_response(),
+                Ok(told) => {
+                    let answer = json!({ "ok": true, "data": told }).to_string();
+                    ([(header::CONTENT_TYPE, JSON_TYPE)], answer).into_response()
+                }
                 Err(error) => refuse("", &error),
             }
         }

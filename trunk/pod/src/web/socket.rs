@@ -17,7 +17,7 @@
 
 use super::{admitted, ask, forbidden, is_stream};
 use crate::local_api::pipelining::Sequence;
-use crate::local_api::{REQUEST_BYTES_MAX, refuse};
+use crate::local_api::{REQUEST_BYTES_MAX, read_json, refuse};
 use crate::pod::Pod;
 use crate::web::apps::Admitted;
 use axum::body::Bytes;
@@ -28,9 +28,9 @@ use axum::http::request::Parts;
 use axum::response::Response;
 use futures_util::{SinkExt, StreamExt};
 use rhizome_api::{ApiError, DataDelete, DataSet, DataWatch, Method, Problem};
+use rhizome_schema::json::check_numbers;
 use serde::Deserialize;
-use serde_json::json;
-use serde_json::value::RawValue;
+use serde_json::{Value, json};
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -71,9 +71,20 @@ struct Question {
     #[serde(default)]
     method: String,
     #[serde(default)]
-    request: Option<Box<RawValue>>,
-    #[serde(default)]
     cancel: bool,
+}
+
+/// The request of a question. It is read apart, so that what is wrong with it is told under its id.
+fn body_of(question: &[u8]) -> Result<Bytes, ApiError> {
+    #[derive(Deserialize)]
+    struct Asked {
+        request: Option<Value>,
+    }
+    let Asked { request } = read_json(question)?;
+    // A whole number that is too large has been rounded by now.
+    check_numbers(&String::from_utf8_lossy(question))
+        .map_err(|error| ApiError::from_error(Problem::INVALID, &error))?;
+    Ok(request.map_or_else(Bytes::new, |request| request.to_string().into()))
 }
 
 /// Opens a WebSocket for a page or program; what it may ask is decided once it shows its token.
@@ -211,14 +222,17 @@ impl Desk<'_> {
         let Some(turn) = room.take().map(|room| self.sequence.next(room, depends)) else { return };
         let (pod, app, tell) = (self.pod.clone(), Arc::clone(self.app), self.tell.clone());
         let follows = question.as_ref().is_ok_and(|asked| asked.method == DataWatch::NAME);
+        let text = text.to_vec();
         let work = self.work.spawn(async move {
             let answered = turn.take(async {
-                let Question { method, request, .. } = match question {
-                    Ok(question) => question,
+                let method = match question {
+                    Ok(question) => question.method,
                     Err(error) => return refuse("", &error),
                 };
-                let body = request.map_or_else(Bytes::new, |body| body.get().to_owned().into());
-                ask(&pod, app, &method, &body).await
+                match body_of(&text) {
+                    Ok(body) => ask(&pod, app, &method, &body).await,
+                    Err(error) => refuse(&method, &error),
+                }
             });
             let response = answered.await;
             pass_on(id, response, &tell).await;

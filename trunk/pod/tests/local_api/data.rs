@@ -9,7 +9,7 @@ use rhizome_api::data::{
 use rhizome_api::{
     DataAggregate, DataBatch, DataDelete, DataExport, DataGet, DataHash, DataHistory, DataLs,
     DataQuery, DataRestore, DataSet, DataSettle, DataUpdate, DataWatch, Durability, Empty,
-    ReadLevel,
+    ReadLevel, TextEdit,
 };
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
@@ -383,4 +383,27 @@ async fn listeners_hear_whole_batches_and_only_what_they_changed() {
             assert!(n > std::mem::replace(&mut last, n));
         }
     }
+}
+
+/// With its feature `raw_value`, serde_json reads the text under this name as JSON again, with no
+/// limit of depth: any app could end the pod. This fails if a dependency turns that feature on.
+#[tokio::test(flavor = "multi_thread")]
+async fn no_name_of_a_field_means_anything_to_the_parser() {
+    let pod = TestPod::new().await;
+    let fields = json!({"$serde_json::private::RawValue": "[1]", "z": 1});
+    pod.set("notes/a", fields.clone()).await;
+    assert_eq!(get(&pod, "notes/a").await, fields);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_would_keep_the_pod_busy_for_minutes_is_refused() {
+    let pod = TestPod::new().await;
+    let order: Vec<_> = (0..101).map(|n| json!({"field": format!("f{n}")})).collect();
+    let ordered = query(json!({"collection": "notes", "order": order}));
+    assert_eq!(pod.call::<DataQuery>(&ordered).await.unwrap_err().id, "RZ-0104");
+    pod.set("notes/a", json!({"body": "a"})).await;
+    let marks = vec![json!({"at": 0, "length": 1, "name": "bold", "value": true}); 1_001];
+    let edit = json!({"path": "notes/a", "field": "body", "marks": marks});
+    let edit = serde_json::from_value(edit).unwrap();
+    assert_eq!(pod.call::<TextEdit>(&edit).await.unwrap_err().id, "RZ-0104");
 }
