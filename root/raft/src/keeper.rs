@@ -3,6 +3,7 @@
 
 use crate::bounds::{JOIN_LAG_MAX, SNAPSHOT_EVERY};
 use crate::log_storage::{Done, Job};
+use crate::payload::Members;
 use crate::shared::Shared;
 use crate::types::{Raft, Waiting, members};
 use crate::{NodeId, RaftEvent, RaftRecord};
@@ -133,10 +134,11 @@ impl Keeper {
 }
 
 /// One way from the present group to the wanted one: newcomers follow until they are near, then one
-/// joint change. What fails is tried again at the keeper's next round.
+/// joint change. A voter that stays may be off: the others count on the new group meanwhile. What
+/// fails is tried again at the keeper's next round.
 async fn change(raft: Raft, shared: Arc<Shared>, wanted: BTreeSet<NodeId>) {
     let config = raft.server_metrics().borrow().membership_config.clone();
-    let known = members(config.membership()).nodes;
+    let Members { configs, nodes: known } = members(config.membership());
     for node in wanted.difference(&known) {
         if let Err(error) = raft.add_learner(*node, EmptyNode::new(), false).await {
             tracing::debug!(%error, "voter cannot be added yet");
@@ -149,7 +151,13 @@ async fn change(raft: Raft, shared: Arc<Shared>, wanted: BTreeSet<NodeId>) {
         let matched = metrics.replication.as_ref().and_then(|all| all.get(node).copied());
         matched.is_some_and(|at| at.index().is_some_and(|i| i + JOIN_LAG_MAX > last))
     };
-    while !wanted.iter().all(|node| *node == raft.metrics().borrow().id || near(node)) {
+    let me = raft.metrics().borrow().id;
+    let is_ready = || {
+        let far: Vec<_> = wanted.iter().filter(|node| **node != me && !near(node)).collect();
+        let votes = |node: &&NodeId| configs.iter().any(|voters| voters.contains(node));
+        far.iter().all(votes) && far.len() * 2 < wanted.len()
+    };
+    while !is_ready() {
         let still_wanted = {
             let state = shared.state();
             state.leads() && state.voters.wanted().ids == wanted

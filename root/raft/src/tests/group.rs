@@ -2,6 +2,7 @@
 
 use super::world::{Log, PATIENCE, World, config};
 use crate::testing::voter_set;
+use rhizome_cluster::VoterSet;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +12,12 @@ impl World {
     /// Changes the group to `numbers`, as a control record would make every voter do, and goes on
     /// proposing until it is done. Every proposal must be committed on every remaining voter.
     async fn change_to(&mut self, numbers: &[u8], trusted: &[u8]) {
-        let (old, new) = (self.set.clone(), voter_set(numbers, trusted));
+        self.change_with(voter_set(numbers, trusted), numbers).await;
+    }
+
+    /// The same, where only `numbers` of the new voters run.
+    async fn change_with(&mut self, new: VoterSet, numbers: &[u8]) {
+        let old = self.set.clone();
         let first = self.voters.values().next().unwrap();
         let mut history = first.config.history.clone();
         history.push(old);
@@ -103,6 +109,18 @@ async fn a_newcomer_that_never_comes_holds_up_no_later_change() {
     }
     world.change_to(&[1, 2, 4], &[]).await;
     world.check_from_first();
+    world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_voter_that_stays_and_is_off_holds_up_no_change() {
+    let set = voter_set(&[1, 2, 3], &[]);
+    let mut world = World::empty(&set);
+    for n in [1, 2] {
+        world.start(n, config(n, &set), Arc::default(), Arc::default()).await;
+    }
+    world.commit(3).await;
+    world.change_with(voter_set(&[1, 2, 3, 4, 5], &[]), &[1, 2, 4, 5]).await;
     world.stop().await;
 }
 
