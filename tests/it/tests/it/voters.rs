@@ -74,6 +74,19 @@ async fn three_computers_vote_as_soon_as_the_third_is_linked() {
     a.ordered_by(&["a", "b", "c"]).await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nobody_is_made_a_voter_while_most_of_the_present_ones_are_off() {
+    let world = World::new();
+    let (laptop, mut desk, mut cloud) = three_that_order(&world).await;
+    desk.stop().await;
+    cloud.stop().await;
+    let mut next = world.node("next").await;
+    next.start().await;
+    link(&laptop, &next, DeviceKind::Desktop).await;
+    let voters = laptop.status().await.order.voters;
+    assert!(!voters.contains(&next.name), "{voters:?}");
+}
+
 /// The other computer is off meanwhile: what is left of the old voters would confirm nothing.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cloud_peer_that_is_replaced_hands_its_vote_over() {

@@ -30,6 +30,9 @@ const CURRENT_WITHIN: Duration = Duration::from_secs(60);
 
 /// Lets the replica choose voters for the devices that are there now.
 pub async fn plan_voters(identity: &Arc<Identity>) {
+    if !reaches_most(identity).await {
+        return;
+    }
     if !is_held_up(identity).await {
         return plan(identity, present(identity).await, VoterPolicy::default()).await;
     }
@@ -99,11 +102,24 @@ pub async fn relieve(identity: &Arc<Identity>) {
 }
 
 /// Plans anew where a host was full: it may have had room for a day by now, or hold everything, and
-/// nobody says so.
+/// nobody says so. Likewise where a voter was removed by a device that may not plan.
 pub async fn look_again(identity: &Arc<Identity>) {
-    if was_any_full(identity) {
+    let is_one_removed = identity.handle.look(|replica, _| {
+        let state = replica.control().state();
+        state.voters().iter().any(|voter| !state.is_live(voter))
+    });
+    if is_one_removed.await.unwrap_or(false) || was_any_full(identity) {
         plan_voters(identity).await;
     }
+}
+
+/// Whether most voters are connected. A change that is written otherwise takes effect when they are
+/// back, and may then leave the order to one that was here a moment ago and is off by now.
+async fn reaches_most(identity: &Identity) -> bool {
+    let (voters, connected) = (voters(identity).await, connected(identity));
+    let is_here =
+        |voter: &&DeviceId| **voter == identity.handle.device || connected.contains(voter);
+    voters.iter().filter(is_here).count() > voters.len() / 2
 }
 
 /// Whether a host that is full votes.

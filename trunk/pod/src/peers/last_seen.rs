@@ -72,8 +72,8 @@ impl Missed {
     }
 }
 
-/// Writes it down until the pod ends, and has hosts looked after that were full. Hosts write when a
-/// link ends: they may have thousands.
+/// Writes it down until the pod ends, and has the voters looked at again. Hosts write when a link
+/// ends: they may have thousands.
 pub async fn keep(pod: Pod) {
     loop {
         tokio::select! {
