@@ -2,7 +2,6 @@
 
 use serde::Serialize;
 
-use crate::csv_table;
 use crate::earlier::Earlier;
 use crate::item::{Action, DocumentId, Importer, ItemKey, Known, Loss, PlannedItem, SkipReason};
 use crate::report::REPORT_LINES_MAX;
@@ -188,10 +187,7 @@ impl Plan {
         self.totals.attachment_bytes += item.attachment_bytes;
         if self.sample.len() < SAMPLE_MAX {
             let path = planned.path.clone();
-            let collection = match self.importer {
-                Importer::Csv => csv_table::collection(&path),
-                Importer::Markdown | Importer::Keep => NOTES.to_owned(),
-            };
+            let collection = self.importer.collection(&path);
             self.sample.push(Sample { path, collection, id: planned.key.document_id() });
         }
     }

@@ -85,6 +85,14 @@ async fn nobody_is_made_a_voter_while_most_of_the_present_ones_are_off() {
     link(&laptop, &next, DeviceKind::Desktop).await;
     let voters = laptop.status().await.order.voters;
     assert!(!voters.contains(&next.name), "{voters:?}");
+
+    // One that is removed meanwhile still votes, but nobody is sent to look for it.
+    let device = "desk".to_owned();
+    let request = LostRequest { confirm: Some(device.clone()), device, ..LostRequest::default() };
+    laptop.ask::<DeviceLost>(&request).await;
+    let waiting = laptop.status().await.order.waiting;
+    let is_awaited = |name: &str| waiting.iter().any(|one| one.for_whom == name);
+    assert!(is_awaited("cloud") && !is_awaited("desk"), "{waiting:?}");
 }
 
 /// The other computer is off meanwhile: what is left of the old voters would confirm nothing.

@@ -9,7 +9,11 @@ pub(crate) fn reform(answer: &ReformAnswer, look: &Look) -> String {
     let name = clean_line(&answer.voter.name);
     let mut out = String::new();
     if !answer.done {
-        let before = names(&answer.voters_before);
+        let mut gone = answer.voters_before.clone();
+        if gone.len() > 1 {
+            gone.retain(|voter| *voter != answer.voter.name);
+        }
+        let before = names(&gone);
         out += &format!("{} without {before}:\n", look.paint(Tone::Attention, "Going on"));
     }
     for step in &answer.steps {

@@ -165,6 +165,14 @@ fn away_ms(facts: &Facts, device: &DeviceId, started_ms: u64, now_ms: u64) -> u6
     if facts.is_connected(device) { now_ms } else { facts.heard_ms(device).unwrap_or(started_ms) }
 }
 
+/// The other voters. One that was removed is named only if no other one is missed in its place.
+fn awaited_voters(facts: &Facts) -> Vec<DeviceId> {
+    let belongs = |voter: &DeviceId| facts.others().any(|one| one.id == *voter);
+    let is_missed = facts.voters.iter().any(|voter| belongs(voter) && !facts.is_connected(voter));
+    let others = facts.voters.iter().filter(|voter| **voter != facts.me);
+    others.filter(|voter| belongs(voter) || !is_missed).copied().collect()
+}
+
 fn waiting(facts: &Facts, started_ms: u64, now_ms: u64) -> Vec<Waiting> {
     let mut waiting = Vec::new();
     if facts.removed.is_some() {
@@ -177,7 +185,7 @@ fn waiting(facts: &Facts, started_ms: u64, now_ms: u64) -> Vec<Waiting> {
     };
     let unplaced = facts.unplaced();
     if unplaced > 0 {
-        for voter in facts.voters.iter().filter(|id| **id != facts.me) {
+        for voter in &awaited_voters(facts) {
             let action = wants_vote(facts, voter);
             add(format!("the place of {} in the order", changes(unplaced)), voter, action);
         }
