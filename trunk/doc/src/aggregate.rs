@@ -4,7 +4,7 @@ use crate::condition::{Branch, Condition, Demand};
 use crate::documents::{DocumentError, Documents};
 use crate::field_index::{self, Part, field};
 use crate::filter::{Operator, is_null_or_nan};
-use crate::plan::{Plan, Step, bounds};
+use crate::plan::{Keys, Plan, Step, bounds};
 use crate::query::Query;
 use crate::run_query::AnswerError;
 use rhizome_log::Index;
@@ -81,17 +81,22 @@ impl Documents {
             return Ok(None);
         }
         let prefix = field_index::entry_prefix(&self.keys, &query.scope, *number);
+        if count_keys(index, &Keys::overflow(&prefix), 1)? > 0 {
+            return Ok(None);
+        }
         let keys = bounds(query, branch, parts, prefix);
-        let (mut count, limit) = (0, query.limit.unwrap_or(usize::MAX));
-        let to = keys.to.as_deref().map_or(Bound::Unbounded, Bound::Excluded);
-        let mut one_more = |_: &[u8], _: &[u8]| {
-            count += 1;
-            if count < limit { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
-        };
-        let scanned = index.scan(Bound::Included(&keys.from), to, false, &mut one_more);
-        scanned.map_err(DocumentError::from)?;
-        Ok(i64::try_from(count).ok())
+        Ok(i64::try_from(count_keys(index, &keys, query.limit.unwrap_or(usize::MAX))?).ok())
     }
+}
+
+fn count_keys(index: &dyn Index, keys: &Keys, limit: usize) -> Result<usize, DocumentError> {
+    let mut count = 0;
+    let to = keys.to.as_deref().map_or(Bound::Unbounded, Bound::Excluded);
+    index.scan(Bound::Included(&keys.from), to, false, &mut |_, _| {
+        count += 1;
+        if count < limit { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+    })?;
+    Ok(count)
 }
 
 /// Whether all that a query asks for is in the range that is read for it: values that are equal,

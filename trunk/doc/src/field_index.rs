@@ -4,6 +4,9 @@
 //! step, and kept up to date with every write from the moment it is registered; queries use it once
 //! it is complete. A document is in it if it has every field the index names. Collections without
 //! indexes pay one look-up per write.
+//!
+//! Every element of an array repeats the other fields, so one document could have gigabytes of
+//! keys. Beyond [`KEY_BYTES_MAX`] it has one *overflow entry*, which all queries of the index read.
 
 use crate::documents::{DocumentError, damaged};
 use crate::keys::{self, Keys};
@@ -13,8 +16,14 @@ use rhizome_schema::binary::{self, BinaryError, Reader};
 use rhizome_schema::{DocPath, FieldPath, Fields, Value, push_order_bytes};
 use std::collections::BTreeSet;
 
-/// Version 1 does not say when an index was used.
-const VERSION: u8 = 2;
+/// Indexes of earlier versions have no overflow entries. They count as none, and are built again.
+const VERSION: u8 = 3;
+
+/// Most bytes of keys that a document has in one index.
+const KEY_BYTES_MAX: usize = 128 << 10;
+
+/// Stands in an overflow entry for the values. No value begins so, in either direction.
+pub(crate) const OVERFLOW: u8 = 0x00;
 
 /// Most indexes of one scope: each costs a key per document and write.
 pub const INDEXES_MAX: usize = 32;
@@ -102,17 +111,17 @@ pub(crate) fn usable(bytes: Option<&[u8]>) -> Vec<FieldIndex> {
 
 fn parse(bytes: &[u8]) -> Result<Vec<FieldIndex>, BinaryError> {
     let mut reader = Reader::new(bytes);
-    let version = reader.byte()?;
-    if !(1..=VERSION).contains(&version) {
-        return Err(BinaryError { what: "version" });
+    match reader.byte()? {
+        VERSION => {}
+        1..VERSION => return Ok(Vec::new()),
+        _ => return Err(BinaryError { what: "version" }),
     }
     let count = reader.count()?;
     let mut indexes = Vec::with_capacity(count.min(INDEXES_MAX));
     for _ in 0..count {
         let number = u32::try_from(reader.number()?).map_err(|_| BinaryError { what: "index" })?;
         let complete = reader.byte()? != 0;
-        let used_day = if version == 1 { 0 } else { reader.number()? };
-        let used_day = u32::try_from(used_day).map_err(|_| BinaryError { what: "day" })?;
+        let used_day = u32::try_from(reader.number()?).map_err(|_| BinaryError { what: "day" })?;
         let cursor = reader.bytes()?.to_vec();
         let parts = reader.count()?;
         let parts = (0..parts).map(|_| parse_part(&mut reader)).collect::<Result<_, _>>()?;
@@ -154,32 +163,31 @@ pub(crate) fn push_part(out: &mut Vec<u8>, kind: PartKind, value: &Value) {
     }
 }
 
-/// What stands between prefix and document id, for each entry the document has.
-fn entries(parts: &[Part], fields: &Fields) -> BTreeSet<Vec<u8>> {
-    let mut keys = vec![Vec::with_capacity(24)];
-    for part in parts {
-        match (field(fields, &part.field), part.kind) {
-            (Some(Value::Array(items)), PartKind::Contains) => {
-                let extend = |item: &Value| {
-                    keys.iter().map(move |key| (key.clone(), item.clone())).collect::<Vec<_>>()
-                };
-                let longer: BTreeSet<Vec<u8>> = items
-                    .iter()
-                    .flat_map(extend)
-                    .map(|(mut key, item)| {
-                        push_part(&mut key, part.kind, &item);
-                        key
-                    })
-                    .collect();
-                keys = longer.into_iter().collect();
-            }
-            (Some(value), PartKind::Ascending | PartKind::Descending) => {
-                keys.iter_mut().for_each(|key| push_part(key, part.kind, value));
-            }
-            _ => return BTreeSet::new(),
+/// What a field puts into entries: its value, or each distinct element of it.
+fn values(part: &Part, fields: &Fields) -> Vec<Vec<u8>> {
+    let bytes = |value: &Value| {
+        let mut out = Vec::with_capacity(16);
+        push_part(&mut out, part.kind, value);
+        out
+    };
+    match (field(fields, &part.field), part.kind) {
+        (Some(Value::Array(items)), PartKind::Contains) => {
+            items.iter().map(bytes).collect::<BTreeSet<_>>().into_iter().collect()
         }
+        (Some(value), PartKind::Ascending | PartKind::Descending) => vec![bytes(value)],
+        _ => Vec::new(),
     }
-    keys.into_iter().collect()
+}
+
+/// How long all keys are together that have `around` bytes and one value of each part.
+fn key_bytes(around: usize, parts: &[Vec<Vec<u8>>]) -> usize {
+    let (mut keys, mut bytes) = (1_usize, around);
+    for values in parts {
+        let added = keys.saturating_mul(values.iter().map(Vec::len).sum());
+        bytes = bytes.saturating_mul(values.len()).saturating_add(added);
+        keys = keys.saturating_mul(values.len());
+    }
+    bytes
 }
 
 /// All keys a document has in one index.
@@ -192,8 +200,17 @@ pub(crate) fn entry_keys(
 ) -> BTreeSet<Vec<u8>> {
     let prefix = entry_prefix(keys, scope, index.number);
     let tail = scope.tail(path);
-    let whole = |entry: Vec<u8>| [prefix.as_slice(), &entry, &tail].concat();
-    entries(&index.parts, fields).into_iter().map(whole).collect()
+    let parts: Vec<_> = index.parts.iter().map(|part| values(part, fields)).collect();
+    let mut begun = match key_bytes(prefix.len() + tail.len(), &parts) {
+        0 => return BTreeSet::new(),
+        1..=KEY_BYTES_MAX => vec![prefix],
+        _ => return [[prefix, vec![OVERFLOW], tail].concat()].into(),
+    };
+    for values in parts.iter().chain([&vec![tail]]) {
+        let longer = |key: Vec<u8>| values.iter().map(move |value| [&key[..], value].concat());
+        begun = begun.into_iter().flat_map(longer).collect();
+    }
+    begun.into_iter().collect()
 }
 
 /// Moves the entries of a document in the indexes of a scope from what it was to what it is.

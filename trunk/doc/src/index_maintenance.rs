@@ -136,7 +136,7 @@ fn until(enough: bool) -> ControlFlow<()> {
 /// Has queries stop reading indexes that nobody used for long, and takes those off the list that
 /// none read since two days.
 fn drop_unused(known: &mut Vec<FieldIndex>, wanted: &[Part], today: u32) {
-    // Those of a version that did not count begin to be counted.
+    // One that replaces another begins to be counted.
     known.iter_mut().filter(|one| one.used_day == 0).for_each(|one| one.used_day = today);
     // A second one of the same fields was damaged, and is replaced by the first.
     let wanted = known.iter().find(|one| one.parts == wanted).map(|one| one.number);

@@ -1,7 +1,7 @@
 //! How a query is answered: which ranges of which indexes, and between which keys.
 
 use crate::condition::{Branch, Demand, Edge};
-use crate::field_index::{Part, PartKind, push_part};
+use crate::field_index::{OVERFLOW, Part, PartKind, push_part};
 use crate::query::{Cursor, Direction, Query};
 use crate::scope::Scope;
 use rhizome_log::prefix_end;
@@ -134,6 +134,12 @@ pub(crate) struct Keys {
 }
 
 impl Keys {
+    /// The overflow entries of the index with this prefix.
+    pub fn overflow(prefix: &[u8]) -> Self {
+        let from = [prefix, &[OVERFLOW]].concat();
+        Self { to: prefix_end(&from), from }
+    }
+
     fn raise(&mut self, from: Option<Vec<u8>>) {
         // No key lies behind a prefix of nothing but the greatest bytes.
         let Some(from) = from else { return self.to = Some(Vec::new()) };
@@ -160,6 +166,7 @@ impl Keys {
 /// The keys behind `prefix` that hold every match of a branch: the values of the equalities, then
 /// the range of the first ordered field, then what the cursors leave.
 pub(crate) fn bounds(query: &Query, branch: &Branch, parts: &[Part], mut prefix: Vec<u8>) -> Keys {
+    let behind_overflow = Keys::overflow(&prefix).to.filter(|_| !parts.is_empty());
     let mut fixed = 0;
     for part in parts {
         let value = match part.kind {
@@ -170,7 +177,8 @@ pub(crate) fn bounds(query: &Query, branch: &Branch, parts: &[Part], mut prefix:
         push_part(&mut prefix, part.kind, value);
         fixed += 1;
     }
-    let mut keys = Keys { from: prefix.clone(), to: prefix_end(&prefix) };
+    let from = prefix.clone().max(behind_overflow.unwrap_or_default());
+    let mut keys = Keys { from, to: prefix_end(&prefix) };
     for demand in &branch.demands {
         narrow(&mut keys, query, demand, parts.get(fixed), &prefix);
     }

@@ -148,7 +148,11 @@ impl Documents {
             }
             Step::Range { number, parts, .. } => {
                 let prefix = field_index::entry_prefix(&self.keys, &query.scope, *number);
-                self.read_range(index, query, &bounds(query, branch, parts, prefix))
+                let mut docs = self.read_entries(index, query, &Keys::overflow(&prefix), None)?;
+                let range = bounds(query, branch, parts, prefix);
+                docs.extend(self.read_entries(index, query, &range, query.limit)?);
+                // One that is written meanwhile is newer than its entry, and may be met twice.
+                Ok(merged(query, docs))
             }
         }
     }
@@ -167,19 +171,19 @@ impl Documents {
         collect(index, query, keys, limit, &found)
     }
 
-    fn read_range(
+    fn read_entries(
         &self,
         index: &dyn Index,
         query: &Query,
         keys: &Keys,
+        limit: Option<usize>,
     ) -> Result<Vec<Arc<Doc>>, AnswerError> {
         let wrong = || damaged(INDEX_ENTRY)(rhizome_schema::binary::BinaryError { what: "id" });
         let found = |key: &[u8], entry: &[u8]| {
             let path = query.scope.document(key, entry).ok_or_else(wrong)?;
             self.get(index, &path)
         };
-        // A document that is written meanwhile is newer than its entry, and may be met twice.
-        Ok(merged(query, collect(index, query, keys, query.limit, &found)?))
+        collect(index, query, keys, limit, &found)
     }
 }
 

@@ -59,7 +59,7 @@ const OTHERS: &[(&str, &str)] = &[
     ("event.md", "root/log/fixtures/event-body-v1.bin"),
     ("frame.md", "root/net/fixtures/frames-v1.bin"),
     ("import.md", "trunk/import/fixtures/v1.json"),
-    ("index.md", "trunk/doc/fixtures/index-v3.bin"),
+    ("index.md", "trunk/doc/fixtures/index-v4.bin"),
     ("key-wrap.md", "root/seal/fixtures/key-wrap-v1.bin"),
     ("local-api.md", "trunk/api/fixtures/v1.json"),
     ("order.md", "root/cluster/fixtures/chain-v1.bin"),

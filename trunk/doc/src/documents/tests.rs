@@ -355,7 +355,7 @@ fn two_that_fill_a_document_apart_lose_nothing_and_may_make_it_smaller() {
 }
 
 #[test]
-fn version_3_of_every_space_is_as_its_fixture_says() {
+fn version_4_of_every_space_is_as_its_fixture_says() {
     let mut replica = Replica::default();
     replica.commit(&event(1, 1, 5, &[], body(&[set("n/a", "{\"t\":1}")])));
     replica.commit(&event(1, 2, 6, &[], b"bad".to_vec()));
@@ -375,26 +375,28 @@ fn version_3_of_every_space_is_as_its_fixture_says() {
     }
     let spaces: BTreeSet<u8> = replica.dump().iter().map(|(key, _)| key[0]).collect();
     assert_eq!(spaces.into_iter().collect::<Vec<_>>(), (0x10..=0x17).collect::<Vec<u8>>());
-    let at = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/index-v3.bin");
+    let at = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/index-v4.bin");
     assert_eq!(stored(at, || bytes.clone()), bytes);
 }
 
 #[test]
-fn version_2_is_read_from_its_fixture() {
-    let at = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/index-v2.bin");
-    let bytes = stored(at, Vec::new);
-    let mut reader = rhizome_schema::binary::Reader::new(&bytes);
-    let replica = Replica::default();
-    let mut overlay = Overlay::new(&replica.index);
-    while let Ok(key) = reader.bytes() {
-        overlay.put(key, reader.bytes().unwrap());
+fn earlier_versions_are_read_from_their_fixtures_but_for_field_indexes() {
+    for version in [2, 3] {
+        let at = format!("{}/fixtures/index-v{version}.bin", env!("CARGO_MANIFEST_DIR"));
+        let bytes = stored(&at, Vec::new);
+        let mut reader = rhizome_schema::binary::Reader::new(&bytes);
+        let replica = Replica::default();
+        let mut overlay = Overlay::new(&replica.index);
+        while let Ok(key) = reader.bytes() {
+            overlay.put(key, reader.bytes().unwrap());
+        }
+        let batch = overlay.into_batch();
+        replica.index.write(batch).unwrap();
+        let scope = Scope::Collection(rhizome_schema::CollectionPath::parse("n").unwrap());
+        assert_eq!(documents().indexes(&replica.index, &scope).unwrap(), []);
+        assert!(documents().check_indexes(&replica.index).unwrap().is_right());
+        assert!(documents().get(&replica.index, &path("n/a")).unwrap().is_some());
     }
-    let batch = overlay.into_batch();
-    replica.index.write(batch).unwrap();
-    let scope = Scope::Collection(rhizome_schema::CollectionPath::parse("n").unwrap());
-    let [index] = &documents().indexes(&replica.index, &scope).unwrap()[..] else { panic!("one") };
-    assert_eq!((index.complete, index.used_day, index.parts.len()), (true, 0, 1));
-    assert!(documents().get(&replica.index, &path("n/a")).unwrap().is_some());
 }
 
 /// `RHIZOME_LONG=1 cargo test --release -p rhizome-doc -- --nocapture measure` prints what a write

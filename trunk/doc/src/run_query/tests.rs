@@ -142,6 +142,34 @@ fn a_query_reads_no_more_than_its_result() {
 }
 
 #[test]
+fn a_document_with_too_many_keys_has_one_entry_and_is_found_in_its_place() {
+    let replica = Replica::default();
+    let tags: Vec<u32> = (0..200).collect();
+    let note = |id: &str, body: String| set(id, &format!(r#"{{"tags":{tags:?},"body":"{body}"}}"#));
+    write(&replica, 1, &[note("n/a", "a".into()), note("n/c", "c".into())]);
+    let tagged = |tag| Query::of(collection()).filter(name("tags"), Operator::ArrayContains, tag);
+    let by_body = |direction| tagged(Value::Int(5)).order_by(name("body"), direction);
+    let alone = Query::of(collection()).order_by(name("body"), Direction::Ascending);
+    build(&replica, &by_body(Direction::Ascending));
+    build(&replica, &alone);
+    write(&replica, 2, &[note("n/b", "b".repeat(200_000))]);
+    let check = documents().check_indexes(&replica.index).unwrap();
+    assert_eq!((check.right, check.is_right()), (2 * 200 + 1 + 3, true));
+
+    let found = |query: Query| ids(&documents().query(&replica.index, &query).unwrap()).concat();
+    assert_eq!(found(by_body(Direction::Ascending)), "abc");
+    assert_eq!(found(by_body(Direction::Descending).limit(2)), "cb");
+    assert_eq!(found(alone.limit(1)), "a");
+    assert_eq!(found(tagged(Value::Int(200)).order_by(name("body"), Direction::Ascending)), "");
+    let count = [crate::Aggregate::Count];
+    let counted = documents().aggregate(&replica.index, &by_body(Direction::Ascending), &count);
+    assert_eq!(counted.unwrap(), [Value::Int(3)]);
+
+    write(&replica, 3, &[note("n/b", "b".into())]);
+    assert!(documents().check_indexes(&replica.index).unwrap().is_right());
+}
+
+#[test]
 fn a_cursor_at_a_document_goes_on_behind_it() {
     let replica = Replica::default();
     let ops: Vec<_> = (0..6).map(|n| set(&format!("n/{n}"), "{\"a\":1}")).collect();
