@@ -67,7 +67,10 @@ impl List {
             let done = list.doc.splice(&list.at, *at, places, insert.iter().map(to_scalar));
             done.map_err(|_| SharedError::Stored)
         };
-        self.0.change(actor, version, |list| splices.iter().try_for_each(|one| splice(list, one)))
+        self.0.change(actor, version, |list| {
+            list.check_parts(splices.len())?;
+            splices.iter().try_for_each(|one| splice(list, one))
+        })
     }
 
     /// Takes an edit of another device. After an error the list is not to be used any more.

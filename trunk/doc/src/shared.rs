@@ -34,6 +34,10 @@ pub const EDIT_OPS_MAX: usize = 250_000;
 /// Most marks of one edit: each takes the longer, the more there are.
 pub(crate) const EDIT_MARKS_MAX: usize = 1_000;
 
+/// Most places that an edit of an earlier version goes through. Automerge goes through all of them
+/// for each part of such an edit, while other edits wait.
+const WALKED_MAX: usize = 100_000_000;
+
 /// Positions in texts count Unicode code points.
 const ENCODING: TextEncoding = TextEncoding::UnicodeCodePoint;
 
@@ -66,6 +70,8 @@ pub(crate) struct Shared {
     pub(crate) at: ObjId,
     shape: Shape,
     stored: Vec<u8>,
+    /// Whether the edit under way is one of an earlier version.
+    is_outdated: bool,
 }
 
 /// What a text or a list was made of at some moment: the changes that nothing else followed then.
@@ -106,6 +112,9 @@ pub enum SharedError {
     /// The edit has so many marks that it would hold up all others.
     #[error("an edit has {EDIT_MARKS_MAX} marks at most; do it in parts")]
     Marks,
+    /// The edit is of an earlier version, and has so many parts that it would hold up all others.
+    #[error("the field changed since it was read, and the edit has too many parts to be merged")]
+    Outdated,
     /// A place lies outside.
     #[error("{length} places from {at} on lie outside of {of}")]
     Outside {
@@ -128,7 +137,7 @@ impl SharedError {
         match self {
             Self::Stored => Code::DataLoss,
             Self::Other { .. } => Code::FailedPrecondition,
-            Self::Replaced => Code::Aborted,
+            Self::Replaced | Self::Outdated => Code::Aborted,
             Self::Edit | Self::Long | Self::Marks | Self::Outside { .. } | Self::Value(_) => {
                 Code::InvalidArgument
             }
@@ -154,7 +163,7 @@ impl Shared {
         }
         .expect("a new object takes its first value");
         doc.commit_with(at_no_time());
-        Some(Self { stored: stored::begin(&mut doc), doc, at, shape })
+        Some(Self { stored: stored::begin(&mut doc), doc, at, shape, is_outdated: false })
     }
 
     /// Reads stored bytes.
@@ -168,7 +177,7 @@ impl Shared {
             }
         });
         let (shape, at) = found.ok_or(SharedError::Stored)?;
-        Ok(Self { doc, at, shape, stored: bytes.to_vec() })
+        Ok(Self { doc, at, shape, stored: bytes.to_vec(), is_outdated: false })
     }
 
     /// What is stored: all changes there ever were.
@@ -203,7 +212,8 @@ impl Shared {
             return Err(SharedError::Replaced);
         }
         self.doc.set_actor(ActorId::from(actor));
-        if *seen != now {
+        self.is_outdated = *seen != now;
+        if self.is_outdated {
             self.doc.isolate(&seen.0);
         }
         let mut done = change(self);
@@ -224,6 +234,12 @@ impl Shared {
         stored::append(&mut self.stored, &mut self.doc, &[(&edit, marks)]);
         recent::note(before, &edit, self);
         Ok(Some(SharedEdit { change: edit, version: SharedVersion(vec![change.hash()]) }))
+    }
+
+    /// Refuses an edit of so many parts if it would take too long.
+    pub(crate) fn check_parts(&self, parts: usize) -> Result<(), SharedError> {
+        let walked = || parts.saturating_mul(self.doc.length(&self.at));
+        if self.is_outdated && walked() > WALKED_MAX { Err(SharedError::Outdated) } else { Ok(()) }
     }
 
     /// How many places from `at` on are there, if that many are.

@@ -122,11 +122,7 @@ impl Text {
         version: Option<&SharedVersion>,
         splices: &[Splice],
     ) -> Result<Option<SharedEdit>, SharedError> {
-        // What is too long takes long, too: that is said before it is tried.
-        if splices.iter().map(|one| one.insert.chars().count()).sum::<usize>() > EDIT_OPS_MAX {
-            return Err(SharedError::Long);
-        }
-        self.0.change(actor, version, |text| splices.iter().try_for_each(|one| splice(text, one)))
+        self.0.change(actor, version, |text| splice_all(text, splices))
     }
 
     /// Makes the text as it was at a version into `new`: the words that differ are the edit.
@@ -136,13 +132,8 @@ impl Text {
         version: Option<&SharedVersion>,
         new: &str,
     ) -> Result<Option<SharedEdit>, SharedError> {
-        let rewrite = |text: &mut Shared| {
-            let splices = crate::rewrite::splices(&string(text), new);
-            if splices.iter().map(|one| one.insert.chars().count()).sum::<usize>() > EDIT_OPS_MAX {
-                return Err(SharedError::Long);
-            }
-            splices.iter().try_for_each(|one| splice(text, one))
-        };
+        let rewrite =
+            |text: &mut Shared| splice_all(text, &crate::rewrite::splices(&string(text), new));
         self.0.change(actor, version, rewrite)
     }
 
@@ -167,8 +158,10 @@ impl Text {
             let mark = Stored::new(name.clone(), value, *at, at + length);
             text.doc.mark(&text.at, mark, end).map_err(|_| SharedError::Stored)
         };
-        let marks = marks.iter().filter(|mark| mark.length > 0);
-        self.0.change(actor, version, |text| marks.into_iter().try_for_each(|one| mark(text, one)))
+        self.0.change(actor, version, |text| {
+            text.check_parts(marks.len())?;
+            marks.iter().filter(|mark| mark.length > 0).try_for_each(|one| mark(text, one))
+        })
     }
 
     /// Takes an edit of another device. After an error the text is not to be used any more.
@@ -201,6 +194,15 @@ impl Record {
     pub fn text(&self, field: &FieldPath) -> Result<Text, SharedError> {
         self.shared(field, Shape::Text).map(Text)
     }
+}
+
+fn splice_all(text: &mut Shared, splices: &[Splice]) -> Result<(), SharedError> {
+    // What is too long takes long, too: that is said before it is tried.
+    if splices.iter().map(|one| one.insert.chars().count()).sum::<usize>() > EDIT_OPS_MAX {
+        return Err(SharedError::Long);
+    }
+    text.check_parts(splices.len())?;
+    splices.iter().try_for_each(|one| splice(text, one))
 }
 
 fn splice(text: &mut Shared, Splice { at, delete, insert }: &Splice) -> Result<(), SharedError> {
@@ -332,6 +334,16 @@ mod tests {
         assert_eq!((text.value(), text.version()), ("short".to_owned(), version));
         let fits = edit(&mut text, 1, &[splice(0, 0, &long[1..])]);
         Text::of("short").merge(&fits).unwrap();
+    }
+
+    #[test]
+    fn an_edit_of_an_earlier_version_that_would_take_minutes_is_refused() {
+        let mut text = Text::of(&"x".repeat(10_000));
+        let (earlier, nothing) = (text.version(), vec![splice(9_000, 0, ""); 10_001]);
+        edit(&mut text, 1, &[splice(0, 0, "y")]);
+        let refused = text.edit([2; 16], Some(&earlier), &nothing);
+        assert!(matches!(refused, Err(SharedError::Outdated)), "{refused:?}");
+        assert!(text.edit([2; 16], None, &nothing).unwrap().is_none());
     }
 
     #[test]
