@@ -99,5 +99,8 @@ pub const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(5);
 /// second try fit, lease included.
 pub const MAKE_WAY_HEARTBEATS: u32 = 30;
 
+/// After how many heartbeats without an answer a voter counts as off, where the group changes.
+pub const SILENT_HEARTBEATS: u32 = 20;
+
 /// How far a new voter may lag behind when it starts to vote (`security.md` 5.2).
 pub const JOIN_LAG_MAX: u64 = 100;

@@ -1,7 +1,7 @@
 //! The task that looks after what nobody waits for: the pipeline of proposals, membership,
 //! snapshots, and news about the lead.
 
-use crate::bounds::{JOIN_LAG_MAX, SNAPSHOT_EVERY};
+use crate::bounds::{JOIN_LAG_MAX, SILENT_HEARTBEATS, SNAPSHOT_EVERY};
 use crate::log_storage::{Done, Job};
 use crate::payload::Members;
 use crate::shared::Shared;
@@ -11,6 +11,7 @@ use openraft::{ChangeMembers, EmptyNode, LogIdOptionExt, ServerState};
 use rhizome_identity::DeviceId;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::task::JoinHandle;
 use tokio::time::MissedTickBehavior;
 
@@ -134,8 +135,8 @@ impl Keeper {
 }
 
 /// One way from the present group to the wanted one: newcomers follow until they are near, then one
-/// joint change. A voter that stays may be off: the others count on the new group meanwhile. What
-/// fails is tried again at the keeper's next round.
+/// joint change. Whoever is off is not waited for, as long as most are there: the devices count on
+/// the new group already. What fails is tried again at the keeper's next round.
 async fn change(raft: Raft, shared: Arc<Shared>, wanted: BTreeSet<NodeId>) {
     let config = raft.server_metrics().borrow().membership_config.clone();
     let Members { configs, nodes: known } = members(config.membership());
@@ -151,11 +152,17 @@ async fn change(raft: Raft, shared: Arc<Shared>, wanted: BTreeSet<NodeId>) {
         let matched = metrics.replication.as_ref().and_then(|all| all.get(node).copied());
         matched.is_some_and(|at| at.index().is_some_and(|i| i + JOIN_LAG_MAX > last))
     };
-    let me = raft.metrics().borrow().id;
+    let (me, begun_ms) = (raft.metrics().borrow().id, shared.now_ms());
     let is_ready = || {
-        let far: Vec<_> = wanted.iter().filter(|node| **node != me && !near(node)).collect();
-        let votes = |node: &&NodeId| configs.iter().any(|voters| voters.contains(node));
-        far.iter().all(votes) && far.len() * 2 < wanted.len()
+        let is_there = |node: &NodeId| near(node) && heard_ms(&shared, node) >= Some(begun_ms);
+        let lacking: Vec<_> = wanted.iter().filter(|it| **it != me && !is_there(it)).collect();
+        let is_spared = |node: &&NodeId| {
+            let last_ms = heard_ms(&shared, node).unwrap_or(0).max(begun_ms);
+            let silence = Duration::from_millis(shared.now_ms().saturating_sub(last_ms));
+            configs.iter().any(|voters| voters.contains(node))
+                || silence > shared.heartbeat * SILENT_HEARTBEATS
+        };
+        lacking.iter().all(is_spared) && lacking.len() * 2 < wanted.len()
     };
     while !is_ready() {
         let still_wanted = {
@@ -172,4 +179,10 @@ async fn change(raft: Raft, shared: Arc<Shared>, wanted: BTreeSet<NodeId>) {
         Ok(_) => metrics::counter!("rhizome_raft_membership_changes_total").increment(1),
         Err(error) => tracing::debug!(%error, "voters cannot be changed yet"),
     }
+}
+
+/// When a voter last answered this leader.
+fn heard_ms(shared: &Shared, node: &NodeId) -> Option<u64> {
+    let state = shared.state();
+    state.peers.get(&state.voters.device_of(node)?)?.heard_ms
 }

@@ -89,10 +89,10 @@ async fn a_voter_is_replaced_even_if_it_leads() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_newcomer_that_never_comes_holds_up_no_later_change() {
+async fn newcomers_that_never_come_hold_up_no_later_change() {
     let mut world = World::of(&[1, 2, 3], &[]).await;
     world.commit(3).await;
-    let (first, absent) = (world.set.clone(), voter_set(&[1, 2, 9], &[]));
+    let (first, absent) = (world.set.clone(), voter_set(&[1, 8, 9], &[]));
     for voter in world.voters.values_mut() {
         voter.order.reconcile(&[first.clone(), absent.clone()]);
         (voter.config.history, voter.config.voters) = (vec![first.clone()], absent.clone());
@@ -100,7 +100,7 @@ async fn a_newcomer_that_never_comes_holds_up_no_later_change() {
     world.set = absent;
     let waits = |world: &World, leader| {
         let state = world.voter(leader).order.shared.state();
-        state.raft_log.members().is_some_and(|members| members.nodes.len() == 4)
+        state.raft_log.members().is_some_and(|members| members.nodes.len() == 5)
     };
     let until = Instant::now() + PATIENCE;
     while !waits(&world, world.leader().await) {
@@ -109,6 +109,14 @@ async fn a_newcomer_that_never_comes_holds_up_no_later_change() {
     }
     world.change_to(&[1, 2, 4], &[]).await;
     world.check_from_first();
+    world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_newcomer_that_is_off_holds_up_no_change() {
+    let mut world = World::of(&[1, 2, 3], &[]).await;
+    world.commit(3).await;
+    world.change_with(voter_set(&[1, 2, 3, 4, 5], &[]), &[1, 2, 3, 4]).await;
     world.stop().await;
 }
 
