@@ -1,10 +1,13 @@
 //! A device that held data of its own joins, and its documents come along; one that was removed
 //! finds them set aside.
 
-use crate::support::{PATIENCE, World, add_peer, agree, export, household, link, until};
+use crate::support::{
+    PATIENCE, World, add_peer, agree, begin_join, export, household, laptop_and_phone, link,
+    show_code, until,
+};
 use rhizome_api::device::LostRequest;
 use rhizome_api::status::StateWord;
-use rhizome_api::{DeviceKind, DeviceLost, Durability};
+use rhizome_api::{DeviceKind, DeviceLost, Durability, Problem};
 use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -47,6 +50,16 @@ async fn a_device_that_joins_brings_its_own_documents_along() {
     phone.set("notes/phone-later", json!({ "n": 99 })).await;
     laptop.hears("notes/phone-later").await;
     agree(&[&laptop, &phone]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_device_that_belongs_is_told_so_before_it_is_let_in_again() {
+    let world = World::new();
+    let (laptop, phone) = laptop_and_phone(&world).await;
+    let (_shown, code) = show_code(&laptop).await.unwrap();
+    let mut joining = begin_join(&phone, code, DeviceKind::Phone).await.unwrap();
+    let refused = joining.event().await.expect_err("it shows no digits");
+    assert_eq!(refused.id, Problem::EXISTS.id, "{refused:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

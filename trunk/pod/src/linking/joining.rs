@@ -1,7 +1,7 @@
 //! Becoming a device of an identity that exists: drives the newcomer's machine of `root/identity`.
 
 use super::long_control::whole_admission;
-use super::{INPUTS_MAX, refused, unreadable, until};
+use super::{INPUTS_MAX, is_greeted_by, refused, unreadable, until};
 use crate::api_error;
 use crate::clock;
 use crate::device_kind;
@@ -329,11 +329,30 @@ impl JoiningTask<'_> {
                 Ok(())
             }
             NewcomerEffect::ShowDigits(digits) => {
+                self.refuse_if_linked().await?;
                 let _ = self.events.send(JoinEvent::Digits { digits }).await;
                 Ok(())
             }
             NewcomerEffect::Join(_) | NewcomerEffect::Finish(_) => Ok(()),
         }
+    }
+
+    /// Ends before this device is let in a second time, as one that would never come. What it
+    /// believes of itself counts only while the other is connected, who would tell of a removal.
+    async fn refuse_if_linked(&self) -> Result<(), ApiError> {
+        let Some(admitter) = self.machine.admitter() else { return Ok(()) };
+        for identity in self.pod.identities() {
+            let me = identity.handle.device;
+            let belongs = identity.handle.look(move |replica, _| {
+                replica.control().state().is_live(&me) && is_greeted_by(replica, admitter)
+            });
+            if !identity.hosted && belongs.await.unwrap_or_default() {
+                self.forget();
+                let message = "this device belongs to the identity already";
+                return Err(ApiError::new(Problem::EXISTS, message).hint("rhizome device list"));
+            }
+        }
+        Ok(())
     }
 
     /// Whether this answer is a stranger's, who shows no code: other pods of the network were found
