@@ -4,7 +4,7 @@
 
 use rhizome_store::sync_folder;
 use std::fs::File;
-use std::io::{self, ErrorKind};
+use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 use tempfile::{NamedTempFile, TempPath};
 
@@ -30,6 +30,14 @@ impl Draft {
         }
         let (file, path) = builder.tempfile_in(folder).map(NamedTempFile::into_parts)?;
         Ok(Self { file, path })
+    }
+
+    /// Whether the file at `other` holds what was written so far. One that cannot be read does not.
+    pub fn equals(&self, other: &Path) -> bool {
+        let (Ok(ours), Ok(theirs)) = (self.file.metadata(), other.symlink_metadata()) else {
+            return false;
+        };
+        theirs.is_file() && theirs.len() == ours.len() && begins_with(other, &self.path).is_ok()
     }
 
     /// Gives it the first of these names that is free, once all of it is on the disk. Returns that,
@@ -62,6 +70,21 @@ impl io::Write for Draft {
     fn flush(&mut self) -> io::Result<()> {
         self.file.flush()
     }
+}
+
+/// Fails unless the file at `path` begins with all that the one at `start` holds.
+fn begins_with(path: &Path, start: &Path) -> io::Result<()> {
+    let (mut file, mut start) = (File::open(path)?, BufReader::new(File::open(start)?));
+    let mut found = Vec::new();
+    while let expected @ [_, ..] = start.fill_buf()? {
+        found.resize(expected.len(), 0);
+        file.read_exact(&mut found)?;
+        if found != expected {
+            return Err(ErrorKind::InvalidData.into());
+        }
+        start.consume(found.len());
+    }
+    Ok(())
 }
 
 fn name_it(path: TempPath, name: &Path) -> Result<(), (io::Error, TempPath)> {

@@ -1,7 +1,8 @@
 //! Attachments as files again.
 //!
 //! What is not on this device is asked of the others. A file never takes the place of another, and
-//! its name, which came from wherever it was imported, leads nowhere else.
+//! its name, which came from wherever it was imported, leads nowhere else. One that is in the
+//! folder already is not there twice, so whoever was interrupted says the same again.
 
 mod patience;
 mod references;
@@ -53,7 +54,7 @@ pub async fn save(
     }
     std::fs::create_dir_all(&to).map_err(|error| unwritten(&to, &error))?;
     let mut answer = SaveAnswer::default();
-    let mut written = BTreeSet::new();
+    let (mut written, mut names) = (BTreeSet::new(), BTreeSet::new());
     for (path, fields) in documents(&identity, &request)? {
         for reference in references(&path, &fields) {
             // A picture that is shown twice is one file.
@@ -61,7 +62,7 @@ pub async fn save(
             if written.contains(&place) {
                 continue;
             }
-            match write(&identity, &to, &reference).await {
+            match write(&identity, &to, &reference, &mut names).await {
                 Ok(file) => {
                     written.insert(place);
                     let bytes = reference.front.len() as u64 + reference.blob.bytes;
@@ -133,11 +134,12 @@ impl From<io::Error> for Unsaved {
     }
 }
 
-/// Writes one file and returns where, below the folder.
+/// Writes one file and returns where, below the folder. `names` are those that others have got.
 async fn write(
     identity: &Identity,
     folder: &Path,
     reference: &Reference,
+    names: &mut BTreeSet<PathBuf>,
 ) -> Result<String, Unsaved> {
     let (inside, name) = reference.file.rsplit_once('/').unwrap_or(("", &reference.file));
     let place = folder.join(inside);
@@ -145,9 +147,14 @@ async fn write(
     let mut draft = Draft::begin(&place)?;
     draft.write_all(reference.front.as_bytes())?;
     fill(identity, &mut draft, &reference.blob).await?;
-    let kept = block_in_place(|| draft.keep(numbered(name).map(|name| place.join(name))))?;
-    let name = kept.file_name().unwrap_or_default().to_string_lossy();
-    Ok(if inside.is_empty() { name.into_owned() } else { format!("{inside}/{name}") })
+    let free = || numbered(name).map(|name| place.join(name)).filter(|it| !names.contains(it));
+    let kept = block_in_place(|| {
+        let earlier = free().take_while(|path| path.exists()).find(|path| draft.equals(path));
+        earlier.map_or_else(|| draft.keep(free()), Ok)
+    })?;
+    let name = kept.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    names.insert(kept);
+    Ok(if inside.is_empty() { name } else { format!("{inside}/{name}") })
 }
 
 async fn fill(identity: &Identity, file: &mut Draft, blob: &BlobRef) -> Result<(), Unsaved> {

@@ -97,14 +97,21 @@ async fn attachments_are_files_again() {
     apply(&pod, vault.path()).await;
     let to = out.path().join("files").display().to_string();
     let request = SaveRequest { to, ..SaveRequest::default() };
+    let (folder, photo) = (out.path().join("files"), vault.path().join("photo.png"));
+    let photo = std::fs::read(photo).unwrap();
+    // Somebody else's file of that name and length, which ends otherwise.
+    let mut other = photo.clone();
+    *other.last_mut().unwrap() ^= 1;
+    std::fs::create_dir(&folder).unwrap();
+    std::fs::write(folder.join("photo.png"), &other).unwrap();
     for round in 1..=2 {
         let (events, answer) = pod.stream::<FileSave>(&request).await.all().await.unwrap();
         // The photo, and the text that no document has room for.
         assert_eq!((events.len(), answer.files, answer.missing.len()), (2, 2, 0), "{round}");
     }
-    let read = |name: &str| std::fs::read(out.path().join("files").join(name)).unwrap();
-    let photo = std::fs::read(vault.path().join("photo.png")).unwrap();
-    assert!(read("photo.png") == photo && read("photo (2).png") == photo);
+    assert_eq!(std::fs::read_dir(&folder).unwrap().count(), 3, "the second round adds none");
+    let read = |name: &str| std::fs::read(folder.join(name)).unwrap();
+    assert!(read("photo.png") == other && read("photo (2).png") == photo);
     assert!(read("long.md") == std::fs::read(vault.path().join("long.md")).unwrap());
 }
 
