@@ -27,6 +27,9 @@ const TOKEN_PREFIX: &str = "rz_app_";
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
+/// How long at most an app goes on listening once its days are over.
+const EXPIRY_PAUSE: Duration = Duration::from_secs(1);
+
 /// The file.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Kept {
@@ -156,11 +159,11 @@ impl Apps {
     /// Resolves when an app is no longer let in.
     pub async fn gone(&self, app: &Admitted) {
         let mut kept = self.0.subscribe();
-        let left = app.grant.expires_ms.map(|end| end.saturating_sub(clock::now_ms()));
-        let left = left.map_or(Duration::MAX, Duration::from_millis);
-        let sent_away = kept.wait_for(|kept| !kept.apps.contains(app));
-        // Either way it is gone.
-        let _ = tokio::time::timeout(left, sent_away).await;
+        // Timers stand still while a computer sleeps, so the date is looked at again and again.
+        let pause = app.grant.expires_ms.map_or(Duration::MAX, |_| EXPIRY_PAUSE);
+        while self.lets_in(app) {
+            let _ = tokio::time::timeout(pause, kept.changed()).await;
+        }
     }
 }
 
