@@ -31,7 +31,6 @@ use crate::web::apps::Apps;
 use addresses::leads_somewhere;
 use key_ring::{Known, Ring};
 use rhizome_api::ApiError;
-use rhizome_api::admin::InviteRequest;
 use rhizome_channel::LINK_NAME;
 use rhizome_identity::{IdentityId, SigningKeys};
 use rhizome_net::{Endpoint, KeyRing, NetConfig};
@@ -219,14 +218,12 @@ impl Pod {
     }
 
     /// An invitation for the first who is hosted here, who mostly is whoever runs the host; none
-    /// once somebody is.
+    /// once somebody is, or others were made, or it was revoked.
     pub fn first_invitation(&self) -> Result<Option<String>, ApiError> {
         if self.tenants() > 0 {
             return Ok(None);
         }
-        let open = self.inner.invitations.all().into_iter().next();
-        let open = open.map_or_else(|| self.inner.invitations.create(InviteRequest::default()), Ok);
-        Ok(Some(self.invite(&open?.code)))
+        Ok(self.inner.invitations.first()?.map(|first| self.invite(&first.code)))
     }
 
     /// Its folder.

@@ -6,6 +6,7 @@
 
 use crate::identity::facts::Facts;
 use crate::pod::Pod;
+use crate::web::server::serve;
 use axum::Router;
 use axum::extract::State;
 use axum::http::header;
@@ -43,13 +44,7 @@ pub async fn start(pod: &Pod, address: SocketAddr) -> io::Result<SocketAddr> {
     let handle = record()?;
     let app = Router::new().route("/metrics", get(scrape)).with_state((pod.clone(), handle));
     let stopping = pod.clone();
-    let served = axum::serve(listener, app)
-        .with_graceful_shutdown(async move { stopping.asked_to_stop().await });
-    tokio::spawn(async move {
-        if let Err(error) = served.await {
-            tracing::error!(%error, "figures are no longer served");
-        }
-    });
+    tokio::spawn(serve(listener, app, async move { stopping.asked_to_stop().await }));
     tracing::info!(%listening, "figures are served");
     Ok(listening)
 }

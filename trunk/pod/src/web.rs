@@ -22,7 +22,7 @@ mod consent;
 mod device;
 mod pages;
 mod port;
-mod server;
+pub mod server;
 mod socket;
 
 pub use consent::Consent;

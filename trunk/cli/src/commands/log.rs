@@ -75,7 +75,7 @@ pub(super) async fn perform(command: LogCommand, context: &Context) -> Result<Ex
             match answer.away.as_slice() {
                 _ if rhizome_pod::is_host(&context.dir) => context.next_steps(&[
                     ("rhizome admin tenant list", "see whose it is"),
-                    ("rhizome admin tenant remove ID", "then invite them anew: they have it all"),
+                    ("rhizome log verify", "again once one of their devices is connected"),
                 ]),
                 [] if answer.damage.iter().any(|damage| damage.hides_changes) => {
                     let why = "give up the changes that are damaged, and get back all later ones";

@@ -104,6 +104,9 @@ fn greet(pod: &Pod, is_host: bool, context: &Context) {
             context.say(&format!("To keep an encrypted copy here:\n  rhizome peer add '{url}'"));
             context.say("It lets in one identity. For others: rhizome admin invite create");
         }
+        Ok(None) if pod.tenants() == 0 => {
+            context.say("Nobody is hosted here: rhizome admin invite create");
+        }
         Ok(None) => {
             let hosted = counted(pod.tenants() as u64, "identity is", "identities are");
             context.say(&format!("{hosted} hosted here: rhizome admin tenant list"));

@@ -90,6 +90,18 @@ impl Invitations {
         kept.invitations.iter().filter(|one| one.is_open(now_ms)).cloned().collect()
     }
 
+    /// The one that a host makes by itself when it is new, for as long as that is open.
+    pub fn first(&self) -> Result<Option<Invitation>, ApiError> {
+        self.check()?;
+        if !self.0.was_written() {
+            return self.create(InviteRequest::default()).map(Some);
+        }
+        let is_plain = |one: &Invitation| {
+            (one.left, &one.label, one.quota_bytes, one.expires_ms) == (1, &None, None, None)
+        };
+        Ok(self.all().into_iter().next().filter(is_plain))
+    }
+
     /// Makes one.
     pub fn create(&self, request: InviteRequest) -> Result<Invitation, ApiError> {
         check_quota(request.quota_bytes)?;
@@ -196,6 +208,17 @@ mod tests {
         let kept = Kept { invitations: vec![one], ..Kept::default() };
         let bytes = stored("invitations-v1.json", &serde_json::to_vec_pretty(&kept).unwrap());
         assert_eq!(Kept::read(&bytes).unwrap(), kept);
+    }
+
+    #[test]
+    fn the_first_is_made_once_and_no_other_is_taken_for_it() {
+        let (dir, invitations) = open();
+        let first = invitations.first().unwrap().unwrap();
+        assert_eq!(Invitations::open(dir.path()).first().unwrap().as_ref(), Some(&first));
+        invitations.revoke(&first.id).unwrap();
+        assert_eq!(Invitations::open(dir.path()).first().unwrap(), None);
+        invitations.create(InviteRequest { count: Some(20), ..InviteRequest::default() }).unwrap();
+        assert_eq!(invitations.first().unwrap(), None);
     }
 
     #[test]

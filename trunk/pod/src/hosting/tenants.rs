@@ -8,7 +8,6 @@ use crate::clock;
 use crate::disk_space::folder_bytes;
 use crate::home::{IdentityHome, Tenancy};
 use crate::identity::Identity;
-use crate::identity::close::close_and_wait;
 use crate::pod::{Pod, PodError, Unserved};
 use rhizome_api::admin::{REMOVED_KEPT_MS, Tenant};
 use rhizome_api::{ApiError, Problem};
@@ -95,13 +94,13 @@ pub fn check_quota(quota_bytes: Option<u64>) -> Result<(), ApiError> {
 }
 
 /// Sets how much somebody may store.
-pub async fn limit(pod: &Pod, who: &str, quota_bytes: Option<u64>) -> Result<Tenant, ApiError> {
+pub fn limit(pod: &Pod, who: &str, quota_bytes: Option<u64>) -> Result<Tenant, ApiError> {
     check_quota(quota_bytes)?;
     let home = find(hosted(pod)?, who)?;
     let held_bytes = quota_bytes.map(|_| block_in_place(|| folder_bytes(&home.store_dir())));
     change(&home, |tenancy| (tenancy.quota_bytes, tenancy.held_bytes) = (quota_bytes, held_bytes))?;
     // Their devices come back, and hear of it.
-    close(pod, &home).await?;
+    close(pod, &home)?;
     Ok(describe(pod, &home))
 }
 
@@ -114,7 +113,7 @@ pub fn rename(pod: &Pod, who: &str, name: &str) -> Result<Tenant, ApiError> {
 }
 
 /// Hosts somebody no more. What they stored is set aside, or goes `now`.
-pub async fn remove(pod: &Pod, who: &str, now: bool) -> Result<Tenant, ApiError> {
+pub fn remove(pod: &Pod, who: &str, now: bool) -> Result<Tenant, ApiError> {
     let home = match find(hosted(pod)?, who) {
         Ok(home) => home,
         // Who was removed before may have to go at once after all.
@@ -124,7 +123,7 @@ pub async fn remove(pod: &Pod, who: &str, now: bool) -> Result<Tenant, ApiError>
         Err(error) => return Err(error),
     };
     pod.expel(&home);
-    let aside = match expel(pod, &home).await {
+    let aside = match expel(pod, &home) {
         Ok(aside) => aside,
         Err(error) => {
             pod.admit(&home)?;
@@ -134,10 +133,10 @@ pub async fn remove(pod: &Pod, who: &str, now: bool) -> Result<Tenant, ApiError>
     if now { delete(pod, &aside) } else { Ok(describe(pod, &aside)) }
 }
 
-async fn expel(pod: &Pod, home: &IdentityHome) -> Result<IdentityHome, ApiError> {
+fn expel(pod: &Pod, home: &IdentityHome) -> Result<IdentityHome, ApiError> {
     // Whoever dialled in a moment ago may be opening it.
     pod.let_openings_end();
-    close(pod, home).await?;
+    close(pod, home)?;
     Ok(pod.inner.home.set_aside(home, clock::now_ms()).map_err(PodError::from)?)
 }
 
@@ -236,11 +235,9 @@ fn find_open(pod: &Pod, home: &IdentityHome) -> Option<Arc<Identity>> {
 }
 
 /// Closes an identity if it is open; the next connection opens it.
-async fn close(pod: &Pod, home: &IdentityHome) -> Result<(), ApiError> {
-    match find_open(pod, home) {
-        Some(identity) => close_and_wait(pod, &identity).await,
-        None => Ok(()),
-    }
+fn close(pod: &Pod, home: &IdentityHome) -> Result<(), ApiError> {
+    let id = find_open(pod, home).map(|open| open.id());
+    id.map_or(Ok(()), |id| pod.close_if(id, |_| true))
 }
 
 /// Whom a person means: whoever is called so, else whoever's id starts so.
@@ -278,7 +275,7 @@ mod tests {
         let identity = pod.create_identity("Ana", "laptop", DeviceKind::Laptop).unwrap();
         let home = identity.home.clone();
         drop(identity);
-        let aside = expel(&pod, &home).await.unwrap();
+        let aside = expel(&pod, &home).unwrap();
         // As if the date had jumped by half a century since.
         let long_ago = aside.dir().with_file_name(format!("{}-1", home.folder_name()));
         std::fs::rename(aside.dir(), &long_ago).unwrap();

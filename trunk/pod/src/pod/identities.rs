@@ -103,15 +103,24 @@ impl Pod {
         Ok(identity)
     }
 
-    /// Closes a hosted identity unless somebody holds it. Whoever asks for it meanwhile waits, and
-    /// opens it anew.
+    /// Closes a hosted identity unless somebody holds it.
     pub(crate) fn close_if_unused(&self, id: IdentityId) -> Result<(), ApiError> {
+        self.close_if(id, |one| Arc::strong_count(one) <= IDLE_HOLDERS)
+    }
+
+    /// Closes a hosted identity if it is open and `is_due`. Whoever asks for it meanwhile waits,
+    /// and opens it anew.
+    pub(crate) fn close_if(
+        &self,
+        id: IdentityId,
+        is_due: impl FnOnce(&Arc<Identity>) -> bool,
+    ) -> Result<(), ApiError> {
         let turn = Arc::clone(self.openings().entry(id).or_default());
         block_in_place(|| {
             let _alone = turn.lock().unwrap_or_else(PoisonError::into_inner);
             let mut open = self.opened();
-            let is_unused = open.get(&id).is_some_and(|one| Arc::strong_count(one) <= IDLE_HOLDERS);
-            let Some(identity) = is_unused.then(|| open.remove(&id)).flatten() else {
+            let is_due = open.get(&id).is_some_and(is_due);
+            let Some(identity) = is_due.then(|| open.remove(&id)).flatten() else {
                 return Ok(());
             };
             drop(open);

@@ -9,6 +9,7 @@ use crate::peers::conversation::{RecoverMessage, hear, say};
 use crate::pod::Pod;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{BLOCK_BYTES_MAX, Cid};
+use rhizome_channel::server_name;
 use rhizome_engine::BLOCKS_AT_ONCE;
 use rhizome_identity::{ControlRecord, SigningPublic, verify};
 use rhizome_net::{FRAME_BYTES_MAX, FrameReceiver, FrameSender, Incoming};
@@ -49,7 +50,11 @@ async fn converse(
         .map_err(|error| ApiError::from_error(Problem::PEER_REFUSED, &error))?;
     let identity = hosted_by(pod, &recovery, root)?;
     say(sender, &found(&identity).await?).await?;
+    // Not held while the other side thinks: whoever runs the host may have to close it.
+    let name = server_name(&identity.id());
+    drop(identity);
     while let Ok(message) = hear(receiver).await {
+        let identity = open(pod, &pod.by_name(&name).ok_or_else(not_hosted)?)?;
         match message {
             RecoverMessage::Want { cids } => {
                 let blocks = some_of(&identity, &cids).await?;
@@ -94,10 +99,15 @@ fn hosted_by(
             genesis.recovery_sign() == *recovery && root.is_none_or(|root| genesis.root() == root)
         })
     };
-    let home = homes.iter().find(is_theirs).ok_or_else(|| {
-        ApiError::new(Problem::KIT_OTHER, "no identity of this kit is hosted here")
-    })?;
+    open(pod, homes.iter().find(is_theirs).ok_or_else(not_hosted)?)
+}
+
+fn open(pod: &Pod, home: &IdentityHome) -> Result<Arc<Identity>, ApiError> {
     pod.open(home).map_err(|error| api_error::internal(&error))
+}
+
+fn not_hosted() -> ApiError {
+    ApiError::new(Problem::KIT_OTHER, "no identity of this kit is hosted here")
 }
 
 async fn found(identity: &Identity) -> Result<RecoverMessage, ApiError> {

@@ -4,7 +4,7 @@ use crate::client::TestPod;
 use crate::household::{has, invite, link, names, status, until};
 use rhizome_api::admin::{InviteRequest, QuotaRequest, RemoveTenantRequest, Tenant, TenantRequest};
 use rhizome_api::peer::{AddAnswer, AddRequest};
-use rhizome_api::recovery::RestoreRequest;
+use rhizome_api::recovery::{RestoreEvent, RestoreRequest};
 use rhizome_api::status::StateWord;
 use rhizome_api::{
     ApiError, DeviceKind, Empty, InviteCreate, InviteList, PeerAdd, PeerList, Problem, RecoveryKit,
@@ -150,6 +150,25 @@ async fn a_tenant_who_was_removed_is_told_and_can_be_brought_back() {
     let now = RemoveTenantRequest { now: true, ..remove };
     host.call::<TenantRemove>(&now).await.unwrap();
     assert!(tenants(&host).await.is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restore_that_stands_still_keeps_nobody_from_being_removed() {
+    let (ana, host) = (TestPod::new().await, TestPod::reachable(true).await);
+    add(&ana, &invite(&host).await).await.unwrap();
+    let at = host.listen.unwrap();
+    let cable = Cable::lay((Ipv4Addr::LOCALHOST, 0).into(), at).await.unwrap();
+    cable.delay(Duration::from_millis(50));
+    let words = ana.call::<RecoveryKit>(&Empty {}).await.unwrap().words;
+    let (other, peer) = (TestPod::reachable(false).await, Some(cable.local_addr().to_string()));
+    let restore = RestoreRequest { words, peer, ..RestoreRequest::default() };
+    let mut restoring = other.stream::<RecoveryRestore>(&restore).await;
+    while !matches!(restoring.event().await, RestoreEvent::Found { .. }) {}
+    cable.cut();
+    let tenant = tenants(&host).await.remove(0).id;
+    let remove = RemoveTenantRequest { tenant, now: true };
+    let removed = tokio::time::timeout(Duration::from_secs(20), host.call::<TenantRemove>(&remove));
+    removed.await.expect("nobody is waited for").unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]

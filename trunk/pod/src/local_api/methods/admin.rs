@@ -59,7 +59,7 @@ pub async fn tenants(pod: &Pod) -> Result<TenantsAnswer, ApiError> {
 /// Sets how much somebody may store.
 pub async fn quota(pod: &Pod, request: QuotaRequest) -> Result<Tenant, ApiError> {
     hosts(pod)?;
-    tenants::limit(pod, &request.tenant, request.quota_bytes).await
+    tenants::limit(pod, &request.tenant, request.quota_bytes)
 }
 
 /// Calls somebody otherwise.
@@ -71,11 +71,7 @@ pub async fn rename(pod: &Pod, request: RenameTenantRequest) -> Result<Tenant, A
 /// Hosts somebody no more.
 pub async fn remove(pod: &Pod, request: RemoveTenantRequest) -> Result<Tenant, ApiError> {
     hosts(pod)?;
-    // Whoever asks may go away in the middle of it.
-    let pod = pod.clone();
-    let removal =
-        tokio::spawn(async move { tenants::remove(&pod, &request.tenant, request.now).await });
-    removal.await.map_err(|error| ApiError::from_error(Problem::INTERNAL, &error))?
+    tenants::remove(pod, &request.tenant, request.now)
 }
 
 /// Hosts somebody again who was removed.
