@@ -2,8 +2,8 @@
 
 use rhizome_api::data::{CompareOp, Direction, Filter, OrderBy};
 use rhizome_api::select::Condition;
-use rhizome_schema::Timestamp;
 use rhizome_schema::json::check_numbers;
+use rhizome_schema::{FieldPath, Timestamp};
 use serde_json::{Map, Value, json};
 
 /// A value: JSON if it is JSON, text otherwise. `"5"` in quotes is text, 5 is a number. So are the
@@ -25,10 +25,15 @@ fn exact(json: &str) -> Result<(), String> {
 
 /// `FIELD=VALUE`.
 fn assignment(text: &str) -> Result<(String, Value), String> {
-    match text.split_once('=') {
-        Some((field, typed)) if !field.is_empty() => Ok((field.to_owned(), value(typed)?)),
-        _ => Err(format!("`{text}` is not FIELD=VALUE")),
+    let end = field_end(text, |character| character == '=').or_else(|| text.find('='));
+    match end.filter(|end| *end > 0 && !is_object(text)) {
+        Some(end) => Ok((text[..end].to_owned(), value(&text[end + 1..])?)),
+        None => Err(format!("`{text}` is not FIELD=VALUE")),
     }
+}
+
+fn is_object(text: &str) -> bool {
+    text.trim_start().starts_with('{')
 }
 
 /// `FIELD=VALUE` any number of times.
@@ -39,17 +44,26 @@ pub(crate) fn assignments(words: &[String]) -> Result<Vec<(String, Value)>, Stri
 /// Fields of a document: one JSON object, or `FIELD=VALUE` any number of times.
 pub(crate) fn fields(words: &[String]) -> Result<Value, String> {
     if let [only] = words
-        && only.trim_start().starts_with('{')
+        && is_object(only)
     {
         return object(only);
     }
     let mut out = Map::new();
     for (field, value) in assignments(words)? {
+        let field = unquoted(field);
         if out.insert(field.clone(), value).is_some() {
             return Err(format!("field `{field}` is given twice"));
         }
     }
     Ok(Value::Object(out))
+}
+
+/// A name as it is stored, if it was typed in backticks as conditions want it.
+fn unquoted(field: String) -> String {
+    match field.parse::<FieldPath>().as_ref().map(FieldPath::names) {
+        Ok([name]) if field.starts_with('`') => name.clone(),
+        _ => field,
+    }
 }
 
 /// A JSON object.
@@ -75,9 +89,9 @@ const OPS: [(&str, CompareOp); 10] = [
     (">", CompareOp::Greater),
 ];
 
-/// Where the path of a field ends that a condition begins with. Within backticks it may hold
-/// anything; there a backslash goes before a backtick.
-fn field_end(text: &str) -> Option<usize> {
+/// Where the path of a field ends that a text begins with. Within backticks it may hold anything;
+/// there a backslash goes before a backtick.
+fn field_end(text: &str, ends: impl Fn(char) -> bool) -> Option<usize> {
     let (mut quoted, mut escaped) = (false, false);
     text.find(|character: char| {
         if std::mem::take(&mut escaped) {
@@ -85,7 +99,7 @@ fn field_end(text: &str) -> Option<usize> {
         }
         escaped = quoted && character == '\\';
         quoted ^= character == '`';
-        !quoted && (character.is_whitespace() || "=!<>".contains(character))
+        !quoted && ends(character)
     })
 }
 
@@ -93,16 +107,38 @@ fn field_end(text: &str) -> Option<usize> {
 /// whichever the field holds: tables have the one, notes the other.
 pub(crate) fn condition(text: &str) -> Result<Condition, String> {
     let filter = filter(text)?;
-    let is_compared = !matches!(filter.op, CompareOp::NotEqual | CompareOp::NotIn | CompareOp::In);
-    let time = filter.value.as_str().filter(|_| is_compared && !text.ends_with('"')).and_then(time);
-    let Some(time) = time else { return Ok(Condition::Is(filter)) };
-    let as_time = Filter { value: json!({ "$timestamp": time.to_string() }), ..filter.clone() };
-    Ok(Condition::Any { any: vec![Condition::Is(filter), Condition::Is(as_time)] })
+    let may_be_time = filter.field != "__name__" && !text.ends_with('"');
+    let Some((begin, end)) = filter.value.as_str().filter(|_| may_be_time).and_then(span) else {
+        return Ok(Condition::Is(filter));
+    };
+    let as_text = |op| Condition::Is(Filter { op, ..filter.clone() });
+    let as_time = |op, time: Timestamp| {
+        let value = json!({ "$timestamp": time.to_string() });
+        Condition::Is(Filter { field: filter.field.clone(), op, value })
+    };
+    let before = |time| as_time(CompareOp::Less, time);
+    let since = |time| as_time(CompareOp::GreaterOrEqual, time);
+    let time = match filter.op {
+        CompareOp::Less => before(begin),
+        CompareOp::LessOrEqual => before(end),
+        CompareOp::GreaterOrEqual => since(begin),
+        CompareOp::Greater => since(end),
+        CompareOp::Equal => Condition::All { all: vec![since(begin), before(end)] },
+        CompareOp::NotEqual => {
+            let texts = [CompareOp::Less, CompareOp::Greater].map(as_text);
+            return Ok(Condition::Any { any: [texts, [before(begin), since(end)]].concat() });
+        }
+        op => as_time(op, begin),
+    };
+    Ok(Condition::Any { any: vec![as_text(filter.op), time] })
 }
 
-/// A moment, or the begin of a day (UTC).
-fn time(text: &str) -> Option<Timestamp> {
-    text.parse().or_else(|_| format!("{text}T00:00:00Z").parse()).ok()
+/// The first microsecond of a moment or a day (UTC), and the first behind it.
+fn span(text: &str) -> Option<(Timestamp, Timestamp)> {
+    const DAY_MICROS: i64 = 24 * 60 * 60 * 1_000_000;
+    let day = |_| format!("{text}T00:00:00Z").parse().map(|begin| (begin, DAY_MICROS));
+    let (begin, micros): (Timestamp, _) = text.parse().map(|at| (at, 1)).or_else(day).ok()?;
+    Some((begin, Timestamp { micros: begin.micros + micros }))
 }
 
 /// `FIELD OP VALUE`, each value as [`value`] reads it.
@@ -113,7 +149,8 @@ fn filter(text: &str) -> Result<Filter, String> {
         format!("`{text}` is not FIELD OP VALUE, `FIRST NAME` in backticks; OP is one of {ops}")
     };
     let text = text.trim();
-    let (field, rest) = text.split_at(field_end(text).ok_or_else(wrong)?);
+    let end = field_end(text, |character| character.is_whitespace() || "=!<>".contains(character));
+    let (field, rest) = text.split_at(end.ok_or_else(wrong)?);
     let rest = rest.trim_start();
     let found = OPS.iter().find_map(|(word, op)| {
         let after = rest.strip_prefix(word)?;
@@ -191,6 +228,8 @@ mod tests {
         assert!(words(&["=x"]).is_err());
         assert!(words(&["a=1", "a=2"]).unwrap_err().contains("twice"));
         assert!(words(&["{broken"]).is_err());
+        assert!(words(&[r#"{"url":"/?q=1"}"#, "b=1"]).is_err());
+        assert_eq!(words(&["`a = b`=1", "c.d=2"]).unwrap(), json!({ "a = b": 1, "c.d": 2 }));
     }
 
     #[test]
@@ -224,6 +263,12 @@ mod tests {
         let time = json!({ "field": "day", "op": ">=", "value": time });
         assert_eq!(read("day >= 2024-01-31"), json!({ "any": [text, time] }));
         assert_eq!(read("day >= \"2024-01-31\""), text);
+        assert_eq!(read("__name__ >= 2024-01-31")["value"], "2024-01-31");
+        let next = json!({ "$timestamp": "2024-02-01T00:00:00Z" });
+        let whole = json!({ "field": "day", "op": "<", "value": next });
+        assert_eq!(read("day <= 2024-01-31")["any"][1], whole);
+        assert_eq!(read("day == 2024-01-31")["any"][1], json!({ "all": [time, whole] }));
+        assert_eq!(read("day != 2024-01-31")["any"][3]["value"], next);
         assert_eq!(read("day >= 2024"), json!({ "field": "day", "op": ">=", "value": 2024 }));
     }
 

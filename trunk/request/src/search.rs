@@ -101,7 +101,16 @@ fn plain(text: &str) -> String {
 fn add_plain(letter: char, out: &mut String) {
     decompose_compatible(letter, |part| {
         if !ACCENTS.contains(&part) {
-            out.extend(part.to_lowercase());
+            part.to_lowercase().for_each(|small| match small {
+                // Their capitals are those of other letters.
+                'ß' => out.push_str("ss"),
+                'ς' => out.push('σ'),
+                // Unicode does not take a stroke for an accent.
+                'ł' => out.push('l'),
+                'ø' => out.push('o'),
+                'đ' => out.push('d'),
+                small => out.push(small),
+            });
         }
     });
 }
@@ -140,6 +149,7 @@ mod tests {
         assert_eq!(found("Crème brûlée", &["brulee"]).as_deref(), Some("Crème brûlée"));
         assert_eq!(found("cafe\u{301}", &["café"]).as_deref(), Some("cafe\u{301}"));
         assert_eq!(found("Oat milk", &["kuche", "oat"]).as_deref(), Some("Oat milk"));
+        assert!(found("οδός Straße Łódź Søren", &["ΟΔΟΣ", "STRASSE", "lodz", "soren"]).is_some());
         assert_eq!(found("Oat milk", &["oat", "bread"]), None);
         assert_eq!(found("बाल", &["बिल"]), None);
         assert!(found("बाल", &["बाल"]).is_some() && found("パン", &["パン"]).is_some());
