@@ -8,7 +8,7 @@ use rhizome_api::data::{
 };
 use rhizome_api::{ApiError, Durability, Problem};
 use rhizome_doc::{Doc, HistoryEntry as Change, Mutation};
-use rhizome_engine::{Opened, device_name, taken_in};
+use rhizome_engine::{Opened, device_name, record_at_start, taken_in};
 use rhizome_log::{LogId, OpenEvent};
 use rhizome_replica::Known;
 use rhizome_request::{Left, Past, document_json};
@@ -66,7 +66,9 @@ impl Replica {
         });
         let gone = || ApiError::new(Problem::DAMAGED, "a change cannot be read");
         let changes = Option::ok_or_else(changes, gone)?;
-        Ok((past, changes))
+        let start =
+            self.look(|_, access| record_at_start(replica, access, &app, past.path().key()));
+        Ok((past.starting_with(start), changes))
     }
 
     /// Lists documents with values that lost.
@@ -114,9 +116,10 @@ impl Replica {
     fn reviving(&self, asked: &ResolveRequest) -> Result<Option<Mutation>, ApiError> {
         let change = rhizome_request::reviving(&self.index, asked)?;
         let (Some(id), Some(change)) = (&asked.take, change) else { return Ok(None) };
-        match self.until(&change) {
-            Ok((past, changes)) => past.taking(&changes, id).map(Some),
-            // Its first changes are gone with a checkpoint: the value itself is left.
+        let (past, changes) = self.until(&change)?;
+        match past.taking(&changes, id) {
+            Ok(revived) => Ok(Some(revived)),
+            // What its author saw is gone with a checkpoint: the value itself is left.
             Err(error) if error.id == Problem::PRECONDITION.id => Ok(None),
             Err(error) => Err(error),
         }

@@ -163,7 +163,7 @@ pub struct Deleted {
     /// The change after which it was as shown here, for `data.restore`.
     #[serde(default)]
     pub change: Option<String>,
-    /// Its fields then; null where only a checkpoint is left of its changes.
+    /// Its fields then; null where it had none since the checkpoint at which this device begins.
     #[serde(default)]
     pub fields: Value,
 }
@@ -635,6 +635,9 @@ pub const HISTORY_DEFAULT: u64 = 50;
 /// See [`HISTORY_DEFAULT`].
 pub const HISTORY_MAX: u64 = 1_000;
 
+/// Stands for the last of the changes that are only left as a checkpoint.
+pub const CHECKPOINT: &str = "checkpoint";
+
 /// Asks for the history of a document.
 #[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
 pub struct HistoryRequest {
@@ -697,7 +700,7 @@ pub struct RestoreRequest {
     pub app: Option<String>,
     /// The path of the document.
     pub path: String,
-    /// The change: the Cid of its event, or the end of it.
+    /// The change: the Cid of its event, the end of that, or `checkpoint` for the last one in it.
     pub event: String,
     /// How far to wait; the disk of this device if not given.
     #[serde(default)]

@@ -9,10 +9,10 @@ use rhizome_log::OpenEvent;
 use rhizome_schema::DocPath;
 
 impl Record {
-    /// What these events left of a document: all that changed it up to some moment, in the order of
-    /// its history ([`crate::Documents::history`]).
-    pub fn after(path: &DocPath, events: &[OpenEvent]) -> Result<Self, BatchError> {
-        let mut records = Records::from([(path.clone(), Self::default())]);
+    /// What these events left of a document that was like this: all that changed it since, up to
+    /// some moment, in the order of its history ([`crate::Documents::history`]).
+    pub fn after(self, path: &DocPath, events: &[OpenEvent]) -> Result<Self, BatchError> {
+        let mut records = Records::from([(path.clone(), self)]);
         for event in events {
             let mut batch = Batch::from_body(&event.body)?;
             batch.ops.retain(|mutation| mutation.path == *path);
@@ -46,7 +46,7 @@ mod tests {
         for (n, event) in events.iter().enumerate() {
             replica.commit(event);
             let now = documents().record(&replica.index, &path("n/a")).unwrap().unwrap();
-            let then = Record::after(&path("n/a"), &events[..=n]).unwrap();
+            let then = Record::default().after(&path("n/a"), &events[..=n]).unwrap();
             assert_eq!((then.value, then.conflicts), (now.value, now.conflicts), "after {n}");
         }
     }

@@ -8,7 +8,7 @@
 
 use rhizome_block::prolly::{self, Reader, Root};
 use rhizome_block::{BLOCK_BYTES_MAX, Block, CborError, Cid, Link, Version, decode, encode, kind};
-use rhizome_doc::{DocumentError, Documents};
+use rhizome_doc::{DocumentError, Documents, Record};
 use rhizome_log::Index;
 use rhizome_replica::{
     Access, Base, Manifest, PinPurpose, PinSet, Replica, ReplicaError, ReplicaKeys,
@@ -260,6 +260,28 @@ pub(crate) fn take_in(
         }
     }
     outcome
+}
+
+/// A document, named by the key of its path, as it is in the checkpoint at which the journal
+/// begins. `None`: there is no such checkpoint, the document is not in it, or it cannot be read.
+#[must_use]
+pub fn record_at_start(
+    replica: &Replica,
+    access: &Access<'_, '_>,
+    app: &str,
+    path_key: Vec<u8>,
+) -> Option<Record> {
+    let block = |cid: &Cid| replica.block(access, cid).ok().flatten();
+    let manifest = Manifest::read(&block(&replica.standing(access).ok()??.manifest?)?).ok()?;
+    let apps = Checkpoint::open(replica.keys(), &manifest).ok()?.apps;
+    let (_, root) = apps.into_iter().find(|(name, _)| name == app)?;
+    let mut reader = Reader::of_key(root, path_key).ok()?;
+    loop {
+        let cid = reader.wanted(1).pop()?;
+        if let Some(found) = supply(&mut reader, &cid, &block(&cid)?).ok()?.pop() {
+            return Record::from_bytes(&found.value).ok();
+        }
+    }
 }
 
 #[cfg(test)]

@@ -23,7 +23,8 @@ mod sealing;
 mod tests;
 
 pub use checkpoint::{
-    BLOCKS_AT_ONCE, Checkpoint, CheckpointError, Cut, DOCUMENTS_MAX, StateHash, supply,
+    BLOCKS_AT_ONCE, Checkpoint, CheckpointError, Cut, DOCUMENTS_MAX, StateHash, record_at_start,
+    supply,
 };
 pub use device_name::{device_name, short_device_name};
 pub use engine::{Done, Edit, Edited, Engine, EngineError, Work};

@@ -4,7 +4,7 @@ use crate::api_error::{self, command_for, missing};
 use crate::conflict::id_of;
 use crate::{fields_json, operation_json, position, value_json};
 use rhizome_api::data::{
-    HISTORY_DEFAULT, HISTORY_MAX, HistoryEntry as Told, HistoryRequest, RestoreRequest,
+    CHECKPOINT, HISTORY_DEFAULT, HISTORY_MAX, HistoryEntry as Told, HistoryRequest, RestoreRequest,
 };
 use rhizome_api::{ApiError, Problem, word};
 use rhizome_doc::{Batch, Conflict, Documents, HistoryEntry, Merge, Mutation, Op, Record, find};
@@ -21,6 +21,8 @@ pub struct Past {
     app: String,
     path: DocPath,
     record: Record,
+    /// What it was before the changes that are here.
+    start: Record,
     /// Oldest first.
     changes: Vec<HistoryEntry>,
 }
@@ -36,7 +38,19 @@ impl Past {
         let record =
             documents.record(index, &path).map_err(|error| api_error::documents(&error))?;
         let record = record.ok_or_else(|| missing(&app, &path))?;
-        Ok(Self { app, path, record, changes })
+        Ok(Self { app, path, record, start: Record::default(), changes })
+    }
+
+    /// Its path.
+    #[must_use]
+    pub const fn path(&self) -> &DocPath {
+        &self.path
+    }
+
+    /// Goes on from what the document was in the checkpoint at which this device begins.
+    #[must_use]
+    pub fn starting_with(self, start: Option<Record>) -> Self {
+        Self { start: start.unwrap_or_default(), ..self }
     }
 
     /// The changes that a request asks for, newest first.
@@ -72,6 +86,9 @@ impl Past {
 
     /// The changes up to the one that a request names by its event, oldest first.
     pub fn until(&self, request: &RestoreRequest) -> Result<&[HistoryEntry], ApiError> {
+        if request.event == CHECKPOINT && self.earlier() > 0 {
+            return Ok(&[]);
+        }
         let is_meant = |change: &HistoryEntry| {
             request.event.len() >= NAME_MIN && change.id.to_string().ends_with(&request.event)
         };
@@ -81,10 +98,6 @@ impl Past {
             let hint = command_for(&self.app, &format!("rhizome data history {}", word(path)));
             ApiError::new(Problem::NOT_FOUND, message).hint(hint)
         })?;
-        if self.earlier() > 0 {
-            let message = "the first changes of this document are only left as a checkpoint";
-            return Err(ApiError::new(Problem::PRECONDITION, message));
-        }
         Ok(&self.changes[..=at])
     }
 
@@ -113,21 +126,31 @@ impl Past {
 
     /// The document after the last of these changes.
     fn seen_after(&self, changes: &[OpenEvent]) -> Result<Option<Arc<Fields>>, ApiError> {
-        let after = |changes: &[OpenEvent]| {
-            Record::after(&self.path, changes).map_err(|error| api_error::write(&error.into()))
+        let gone = || {
+            let message = "what that change was made to is only left as a checkpoint";
+            ApiError::new(Problem::PRECONDITION, message)
         };
-        let mut was = after(changes)?;
-        if let Some(last) = changes.last()
-            && was
-                .conflicts
-                .iter()
-                .any(|one| (one.stamp.log, one.stamp.seq) == (last.log, last.seq))
-        {
-            let seen = changes.iter().filter(|one| one.id == last.id || knows(last, one));
-            was = after(&seen.cloned().collect::<Vec<_>>())?;
+        if self.start.changes != self.earlier() {
+            return Err(gone());
         }
-        Ok(was.value)
+        let after = |changes: &[OpenEvent]| {
+            let record = self.start.clone().after(&self.path, changes);
+            record.map_err(|error| api_error::write(&error.into()))
+        };
+        let was = after(changes)?;
+        let Some(last) = changes.last().filter(|last| lost(last, &was)) else {
+            return Ok(was.value);
+        };
+        let seen = changes.iter().filter(|one| one.id == last.id || knows(last, one));
+        let was = after(&seen.cloned().collect::<Vec<_>>())?;
+        // It lost against something in the checkpoint, which cannot be left out.
+        if self.earlier() > 0 && lost(last, &was) { Err(gone()) } else { Ok(was.value) }
     }
+}
+
+/// Whether something that a change wrote lost in a document.
+fn lost(change: &OpenEvent, record: &Record) -> bool {
+    record.conflicts.iter().any(|one| (one.stamp.log, one.stamp.seq) == (change.log, change.seq))
 }
 
 /// Whether the author of a change had seen another.

@@ -89,6 +89,8 @@ pub struct Reader {
     /// Which work waits for a block. Equal blocks are fetched once.
     waiting: HashMap<Cid, BTreeSet<Rank>>,
     found: u64,
+    /// The only key that is looked for, if not all are.
+    only: Option<Vec<u8>>,
 }
 
 impl Reader {
@@ -101,11 +103,17 @@ impl Reader {
         if depth > DEPTH_MAX {
             return Err(ReadError::Depth { depth });
         }
-        let mut reader = Self { work: BTreeMap::new(), waiting: HashMap::new(), found: 0 };
+        let (work, waiting) = (BTreeMap::new(), HashMap::new());
+        let mut reader = Self { work, waiting, found: 0, only: None };
         let sum = Sum { count, newest };
         let place = Place { level: depth, first: None, before: None, sum };
         reader.add(newest, Work::Node { link, place });
         Ok(reader)
+    }
+
+    /// Begins to read the entry of one key, if `root` has it: one node of each level is wanted.
+    pub fn of_key(root: Root, key: Vec<u8>) -> Result<Self, ReadError> {
+        Ok(Self { only: Some(key), ..Self::new(root, u64::MAX)? })
     }
 
     /// The blocks to fetch next, at most `max`, newest first. A block stays wanted until it was
@@ -219,6 +227,9 @@ impl Reader {
             Rows::Leaves(leaves) => {
                 for leaf in leaves {
                     let (key, newest) = (leaf.key, leaf.newest);
+                    if self.only.as_ref().is_some_and(|only| *only != key) {
+                        continue;
+                    }
                     match leaf.value {
                         Value::Inline(value) => found.push(Found { key, value, newest }),
                         Value::Linked(tree) => {
@@ -234,6 +245,12 @@ impl Reader {
                 let befores: Vec<Option<Vec<u8>>> =
                     next_keys.chain([place.before.clone()]).collect();
                 for (child, before) in children.into_iter().zip(befores) {
+                    let is_elsewhere = |only: &Vec<u8>| {
+                        *only < child.key || before.as_ref().is_some_and(|before| only >= before)
+                    };
+                    if self.only.as_ref().is_some_and(is_elsewhere) {
+                        continue;
+                    }
                     let sum = Sum { count: child.count, newest: child.newest };
                     let first = Some(child.key);
                     let place = Place { level: place.level - 1, first, before, sum };

@@ -220,6 +220,24 @@ fn snapshots_cost_what_the_format_page_says() {
 }
 
 #[test]
+fn one_entry_is_read_by_one_node_of_each_level() {
+    let (state, mut shelf) = (state_of(1_000), Shelf::default());
+    let root = snapshot(&state, &mut shelf);
+    assert!(root.depth > 0);
+    for key in state.keys().cloned().chain([b"a".into(), b"notes/00000005x".into(), b"z".into()]) {
+        let mut reader = Reader::of_key(root, key.clone()).unwrap();
+        let (mut found, mut nodes) = (Vec::new(), 0);
+        while let Some(cid) = reader.wanted(1).pop() {
+            found.extend(reader.supply(&cid, &shelf.blocks[&cid], &mut open).unwrap());
+            nodes += 1;
+        }
+        let found: Vec<_> = found.into_iter().map(|one| (one.value, one.newest)).collect();
+        assert_eq!(found, Vec::from_iter(state.get(&key).cloned()));
+        assert!(nodes <= root.depth + 1);
+    }
+}
+
+#[test]
 fn the_newest_entries_are_read_first() {
     let mut state = state_of(20_000);
     for (i, value) in state.values_mut().enumerate() {

@@ -2,13 +2,16 @@
 //! begins at the checkpoint: a phone that was away with writes of its own, and another cloud peer.
 
 use crate::support::folder::{files, lay_out};
-use crate::support::{Node, World, add_peer, agree, household, laptop_and_phone, link};
+use crate::support::{
+    Node, World, add_peer, agree, household, laptop_and_phone, link, lone_laptop,
+};
 use rhizome_api::cluster::ReformRequest;
+use rhizome_api::data::{DeleteRequest, DeletedRequest, RestoreRequest};
 use rhizome_api::device::{AwayRequest, LostRequest};
 use rhizome_api::snapshot::PruneRequest;
 use rhizome_api::{
-    ClusterReform, DeviceAway, DeviceKind, DeviceLost, Durability, Empty, SnapshotCreate,
-    SnapshotPrune,
+    ClusterReform, DataDelete, DataDeleted, DataRestore, DataUpdate, DeviceAway, DeviceKind,
+    DeviceLost, Durability, Empty, SnapshotCreate, SnapshotPrune,
 };
 use serde_json::json;
 
@@ -23,6 +26,30 @@ async fn segment_bytes(node: &Node) -> u64 {
 async fn is_warned(node: &Node) -> bool {
     let plan = LostRequest { device: "cloud".to_owned(), dry_run: true, ..LostRequest::default() };
     node.ask::<DeviceLost>(&plan).await.steps.iter().any(|step| step.contains("earlier versions"))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_is_changed_and_deleted_after_history_went_comes_back_whole() {
+    let world = World::new();
+    let laptop = lone_laptop(&world).await;
+    for path in ["notes/changed", "notes/kept"] {
+        laptop.commit(path, json!({ "title": "old", "n": 1 })).await;
+    }
+    laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    laptop.prune(true).await;
+    let change = serde_json::from_value(json!({ "path": "notes/changed", "fields": { "n": 2 } }));
+    laptop.ask::<DataUpdate>(&change.unwrap()).await;
+    for path in ["notes/changed", "notes/kept"] {
+        laptop.ask::<DataDelete>(&DeleteRequest { path: path.into(), ..Default::default() }).await;
+    }
+
+    for deleted in laptop.ask::<DataDeleted>(&DeletedRequest::default()).await.documents {
+        let event = deleted.change.expect("a change that brings it back");
+        let request = RestoreRequest { path: deleted.path, event, ..RestoreRequest::default() };
+        laptop.ask::<DataRestore>(&request).await;
+    }
+    assert_eq!(laptop.get("notes/changed").await.unwrap(), json!({ "title": "old", "n": 2 }));
+    assert_eq!(laptop.get("notes/kept").await.unwrap(), json!({ "title": "old", "n": 1 }));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -117,9 +117,7 @@ async fn ls(args: LsArgs, context: &Context) -> Result<(), ApiError> {
 
 async fn ls_deleted(request: DeletedRequest, context: &Context) -> Result<(), ApiError> {
     let answer = context.answer::<DataDeleted>(&request, render::data::deleted).await?;
-    if answer.found > answer.documents.len() as u64 {
-        context.say(&format!("There are {}: --limit {}", answer.found, answer.found));
-    }
+    say_more(answer.found, answer.documents.len() as u64, request.limit, context);
     let first = answer.documents.iter().find_map(|one| Some((&one.path, one.change.as_ref()?)));
     if let Some((path, change)) = first {
         let of = request.app.map(|app| format!(" --app {}", word(&app))).unwrap_or_default();
@@ -128,6 +126,15 @@ async fn ls_deleted(request: DeletedRequest, context: &Context) -> Result<(), Ap
         context.next_steps(&[(&command, "bring the first one back")]);
     }
     Ok(())
+}
+
+/// Says how many were found, if they are not all shown, and what shows more.
+fn say_more(found: u64, shown: u64, limit: Option<u64>, context: &Context) {
+    if shown < found.min(limit.unwrap_or_default()) {
+        context.say(&format!("There are {found}; no more than {shown} are shown at once."));
+    } else if shown < found {
+        context.say(&format!("There are {found}: --limit {found}"));
+    }
 }
 
 /// How long to wait for a level if nobody said: a peer that answers at all answers within that.
@@ -249,8 +256,7 @@ async fn search(args: SearchArgs, context: &Context) -> Result<(), ApiError> {
     let (found, shown) = (answer.found, answer.documents.len() as u64);
     match found {
         0 => context.say("Nothing was found."),
-        _ if found > shown => context.say(&format!("There are {found}: --limit {found}")),
-        _ => {}
+        _ => say_more(found, shown, limit, context),
     }
     Ok(())
 }

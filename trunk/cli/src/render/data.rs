@@ -40,7 +40,7 @@ pub(crate) fn deleted(answer: &DeletedAnswer, look: &Look) -> String {
     for one in &answer.documents {
         let (when, change) = (look.when(one.deleted_ms), one.change.as_deref());
         let fields = match &one.fields {
-            Value::Null => "only left as a checkpoint".to_owned(),
+            Value::Null => "none on this device".to_owned(),
             fields => fields_line(fields, ROW_CHARACTERS, look),
         };
         table.row(&[&one.path, &when, &one.by, change.map_or("–", short), &fields]);
@@ -144,7 +144,8 @@ const SHORT: usize = 8;
 
 /// The name of a change as people type it.
 pub(crate) fn short(event: &str) -> &str {
-    event.get(event.len().saturating_sub(SHORT)..).unwrap_or(event)
+    let end = event.get(event.len().saturating_sub(SHORT)..);
+    end.filter(|_| event != rhizome_api::data::CHECKPOINT).unwrap_or(event)
 }
 
 /// The answer to `data history`.
@@ -166,7 +167,7 @@ pub(crate) fn history(answer: &HistoryAnswer, look: &Look) -> String {
     let mut out = table.text(look);
     if answer.earlier > 0 && !look.plain {
         let changes = counted(answer.earlier, "earlier change is", "earlier changes are");
-        out += &format!("{changes} not on this device, which began at a checkpoint.\n");
+        out += &format!("{changes} not on this device; `checkpoint` names the last.\n");
     }
     out
 }

@@ -3,7 +3,9 @@
 use crate::blocking::block_in_place;
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
-use rhizome_api::data::{Deleted, DeletedAnswer, DeletedRequest, HistoryRequest, RestoreRequest};
+use rhizome_api::data::{
+    CHECKPOINT, Deleted, DeletedAnswer, DeletedRequest, HistoryRequest, RestoreRequest,
+};
 use rhizome_api::{ApiError, Problem};
 use rhizome_doc::{Mutation, Op};
 use rhizome_request::walk::Walk;
@@ -43,7 +45,7 @@ impl Identity {
         Ok(answer)
     }
 
-    /// One of them, without its fields where a checkpoint is all that is left of its changes.
+    /// One of them, without its fields where it was gone already in the checkpoint.
     async fn before_deletion(
         &self,
         app: &str,
@@ -56,15 +58,16 @@ impl Identity {
         let mut changes = past.asked(&all);
         let Some(last) = changes.next() else { return Ok(deleted) };
         deleted.by = Facts::of(self).await?.name(&last.log.author);
-        for change in changes {
+        let checkpoint = (past.earlier() > 0).then(|| CHECKPOINT.to_owned());
+        for event in changes.map(|change| change.id.to_string()).chain(checkpoint) {
             let request = RestoreRequest {
                 app: Some(app.to_owned()),
                 path: deleted.path.clone(),
-                event: change.id.to_string(),
+                event,
                 ..RestoreRequest::default()
             };
             let Ok((past, changes)) = self.until(&request).await else { break };
-            if let Mutation { op: Op::Set { value, .. }, .. } = past.restoring(&changes)? {
+            if let Ok(Mutation { op: Op::Set { value, .. }, .. }) = past.restoring(&changes) {
                 (deleted.change, deleted.fields) = (Some(request.event), fields_json(&value));
                 break;
             }

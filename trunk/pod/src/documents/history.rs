@@ -11,7 +11,7 @@ use rhizome_api::conflict::{self, ResolveRequest};
 use rhizome_api::data::{HistoryAnswer, HistoryEntry, HistoryRequest, RestoreRequest, WriteAnswer};
 use rhizome_api::{ApiError, Durability, Problem};
 use rhizome_doc::{Batch, Mutation};
-use rhizome_engine::{Opened, taken_in};
+use rhizome_engine::{Opened, record_at_start, taken_in};
 use rhizome_log::{LogId, OpenEvent};
 use rhizome_replica::{Access, Known, Replica};
 use rhizome_request::{Left, Past};
@@ -72,7 +72,11 @@ impl Identity {
             changes.extend(taken.ok_or_else(|| gone().hint("rhizome doctor"))?);
             known = learned;
         }
-        Ok((past, changes))
+        let key = past.path().key();
+        let start = move |replica: &Replica, access: &Access<'_, '_>| {
+            record_at_start(replica, access, &app, key)
+        };
+        Ok((past.starting_with(self.handle.look(start).await?), changes))
     }
 
     /// Lists documents with values that lost.
@@ -141,9 +145,10 @@ impl Identity {
     async fn reviving(&self, request: &ResolveRequest) -> Result<Option<Mutation>, ApiError> {
         let change = rhizome_request::reviving(self.handle.index(), request)?;
         let (Some(id), Some(change)) = (&request.take, change) else { return Ok(None) };
-        match self.until(&change).await {
-            Ok((past, changes)) => past.taking(&changes, id).map(Some),
-            // Its first changes are gone with a checkpoint: the value itself is left.
+        let (past, changes) = self.until(&change).await?;
+        match past.taking(&changes, id) {
+            Ok(revived) => Ok(Some(revived)),
+            // What its author saw is gone with a checkpoint: the value itself is left.
             Err(error) if error.id == Problem::PRECONDITION.id => Ok(None),
             Err(error) => Err(error),
         }

@@ -382,7 +382,7 @@ pub(crate) struct HistoryArgs {
 pub(crate) struct RestoreArgs {
     /// The path of the document, which may be gone by now.
     pub(crate) path: String,
-    /// The change, as `rhizome data history` names it.
+    /// The change, as `rhizome data history` names it, or `checkpoint`.
     pub(crate) change: String,
     #[command(flatten)]
     pub(crate) app: AppFlag,
