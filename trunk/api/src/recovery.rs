@@ -85,6 +85,20 @@ pub struct TestAnswer {
     /// as far as they have reached it.
     #[serde(default)]
     pub newer_here: u64,
+    /// The attachments that the peer said it keeps, if there are any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub attachments: Option<TestedAttachments>,
+}
+
+/// What a rehearsal showed of attachments. It reads 256 MiB of them, each time others.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct TestedAttachments {
+    /// How many the peer keeps.
+    pub kept: u64,
+    /// How many were asked for.
+    pub asked: u64,
+    /// How many of those lack a part there.
+    pub damaged: u64,
 }
 
 /// Brings everything back.

@@ -60,13 +60,13 @@ pub struct VerifyRequest {
 pub struct VerifyAnswer {
     /// The checkpoint.
     pub snapshot: Snapshot,
-    /// Whether the state derived again from the log is the state that was sealed.
+    /// Whether its blocks are all here, and hold the documents that it was cut of.
     pub root_matches: bool,
     /// How many blocks were read and hashed again.
     pub blocks: u64,
     /// Blocks of it that are not here or are damaged.
     pub missing: Vec<String>,
-    /// What each holder answered when asked for random blocks.
+    /// What each holder that is connected answered when asked for random blocks.
     #[serde(default)]
     pub holders: Vec<Audit>,
 }

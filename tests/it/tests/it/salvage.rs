@@ -2,16 +2,20 @@
 //! it, or is given up alone while all that came after it is salvaged.
 
 use crate::support::folder::{ends_of_sections, files, lay_out, store};
-use crate::support::{Node, World, agree, binary, export, household, laptop_and_phone};
+use crate::support::{
+    Node, PATIENCE, World, add_peer, agree, binary, export, household, laptop_and_phone,
+    lone_laptop, until,
+};
 use rhizome_api::data::UpdateRequest;
 use rhizome_api::device::{AwayRequest, LostRequest};
 use rhizome_api::import::ApplyRequest;
 use rhizome_api::log::SalvageAnswer;
+use rhizome_api::recovery::TestRequest;
 use rhizome_api::snapshot::PruneRequest;
 use rhizome_api::status::{DoctorRequest, StateWord};
 use rhizome_api::{
     DataUpdate, DeviceAway, DeviceLost, Doctor, Durability, Empty, ImportApply, LogSalvage,
-    Problem, SnapshotCreate, SnapshotPrune,
+    Problem, RecoveryTest, SnapshotCreate, SnapshotPrune,
 };
 use rhizome_block::peek_kind;
 use serde_json::json;
@@ -263,6 +267,27 @@ async fn a_block_of_an_attachment_is_missed_and_comes_back() {
     phone.start().await;
     laptop.meets("phone").await;
     assert!(!is_told_damaged(&laptop).await);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_rehearsal_finds_an_attachment_that_is_damaged_at_the_host() {
+    let world = World::new();
+    let (laptop, mut cloud) = (lone_laptop(&world).await, world.host("cloud").await);
+    cloud.start().await;
+    add_peer(&laptop, &cloud).await;
+    import_picture(&world, &laptop).await;
+    laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    let rehearsed = async || {
+        let rehearsal = laptop.stream::<RecoveryTest>(&TestRequest::default()).await;
+        let answer = rehearsal.finish(|_| {}).await.map_err(|error| error.message)?;
+        assert_eq!(answer.documents, 1, "what an import notes is no document");
+        answer.attachments.map(|read| (read.asked, read.damaged)).ok_or("none is kept".to_owned())
+    };
+    assert_eq!(until("the host has all", PATIENCE, rehearsed).await, (1, 0));
+    cloud.stop().await;
+    damage_largest(&cloud);
+    cloud.start().await;
+    assert_eq!(rehearsed().await, Ok((1, 1)));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -173,6 +173,11 @@ async fn rehearse(args: TestArgs, context: &Context) -> Result<Exit, ApiError> {
     if !context.json {
         context.print(&render::recovery::tested(&answer, &context.data));
     }
+    if answer.attachments.is_some_and(|attachments| attachments.damaged > 0) {
+        let why = "again in a minute: the host gets good copies from your devices";
+        context.next_steps(&[("rhizome recovery test", why)]);
+        return Ok(Exit::Damaged);
+    }
     Ok(if answer.complete { Exit::Ok } else { Exit::Damaged })
 }
 

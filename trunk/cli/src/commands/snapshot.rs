@@ -26,7 +26,7 @@ pub(crate) enum SnapshotCommand {
     Create,
     /// List the checkpoints.
     List,
-    /// Derive a checkpoint again and compare; ask its holders for blocks.
+    /// Read a checkpoint whole and compare; ask its holders for blocks.
     Verify(VerifyArgs),
     /// Write a backup: a checkpoint and attachments in an encrypted file, which the words open.
     Export(ExportArgs),

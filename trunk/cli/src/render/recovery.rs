@@ -5,7 +5,9 @@ use crate::look::{Look, Tone, clean_line};
 use crate::render::{device, done};
 use crate::table::Table;
 use rhizome_api::device::Device;
-use rhizome_api::recovery::{ConfirmAnswer, KitAnswer, RestoreAnswer, TestAnswer};
+use rhizome_api::recovery::{
+    ConfirmAnswer, KitAnswer, RestoreAnswer, TestAnswer, TestedAttachments,
+};
 
 /// Words per line of the sheet.
 const WORDS_PER_LINE: usize = 4;
@@ -58,6 +60,17 @@ pub(crate) fn tested(answer: &TestAnswer, look: &Look) -> String {
             format!("{cross} {came} of {here} documents came back from {from} in {took}.\n")
         }
     };
+    if let Some(TestedAttachments { kept, asked, damaged }) = answer.attachments {
+        let of = counted(kept, "attachment", "attachments");
+        out += &match damaged {
+            0 => done(&format!("{} of {of} read, all whole.", count(asked)), look),
+            _ => format!(
+                "{} {} of {of} not whole there.\n",
+                look.paint(Tone::Bad, "✘"),
+                count(damaged)
+            ),
+        };
+    }
     if answer.newer_here > 0 {
         let changes = counted(answer.newer_here, "change", "changes");
         let rest = "a restore gets those that have reached the peer";

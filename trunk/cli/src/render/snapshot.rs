@@ -54,12 +54,12 @@ pub(crate) fn verified(answer: &VerifyAnswer, look: &Look) -> String {
     let id = short(&answer.snapshot.id);
     let blocks = counted(answer.blocks, "block", "blocks");
     let mut out = match (answer.root_matches, answer.missing.as_slice()) {
-        (true, []) => done(&format!("{id}: the log gives the same state; {blocks} whole."), look),
-        (false, _) => {
+        (true, []) => done(&format!("{id}: {blocks} whole, with what it was cut of."), look),
+        (false, []) => {
             let cross = look.paint(Tone::Bad, "✘");
-            format!("{cross} {id}: the log gives another state than was sealed.\n")
+            format!("{cross} {id}: its blocks hold other documents than it was cut of.\n")
         }
-        (true, _) => String::new(),
+        _ => String::new(),
     };
     for block in &answer.missing {
         out += &format!("{} {} is missing or damaged\n", look.paint(Tone::Bad, "✘"), short(block));
@@ -70,6 +70,11 @@ pub(crate) fn verified(answer: &VerifyAnswer, look: &Look) -> String {
         let name = clean_line(&holder.holder);
         let (had, asked) = (holder.had, holder.asked);
         out += &format!("{} {name} had {had} of {asked} blocks\n", look.paint(tone, sign));
+    }
+    for name in &answer.snapshot.pinned_by {
+        if answer.holders.iter().all(|asked| asked.holder != *name) {
+            out += &format!("  {} is not connected, and was not asked.\n", clean_line(name));
+        }
     }
     out
 }

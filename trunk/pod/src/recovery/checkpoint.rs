@@ -10,6 +10,8 @@ use rhizome_block::{Block, Cid};
 use rhizome_doc::{Documents, Record};
 use rhizome_engine::{BLOCKS_AT_ONCE, Checkpoint, DOCUMENTS_MAX, supply};
 use rhizome_log::Overlay;
+use rhizome_request::is_note;
+use rhizome_schema::DocPath;
 
 /// What came of a checkpoint.
 #[derive(Default)]
@@ -43,8 +45,9 @@ pub(super) async fn read_checkpoint(
                 records.extend(found.into_iter().map(|found| (found.key, found.value)));
             }
             came.records += records.len() as u64;
-            let exists = |(_, bytes): &&(Vec<u8>, Vec<u8>)| {
-                Record::from_bytes(bytes).is_ok_and(|record| record.value.is_some())
+            let exists = |(key, bytes): &&(Vec<u8>, Vec<u8>)| {
+                DocPath::from_key(key).is_some_and(|path| !is_note(app, &path))
+                    && Record::from_bytes(bytes).is_ok_and(|record| record.value.is_some())
             };
             came.documents += records.iter().filter(exists).count() as u64;
             if let Some(identity) = target {

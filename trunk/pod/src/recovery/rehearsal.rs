@@ -5,15 +5,24 @@ use super::copies::Found;
 use super::source::Source;
 use super::{hosts, kit_keys, parse_kit};
 use crate::documents::totals::Totals;
+use crate::identity::Identity;
 use crate::identity::facts::Facts;
 use crate::pod::Pod;
-use rhizome_api::recovery::{TestAnswer, TestEvent, TestRequest};
+use crate::{api_error, clock};
+use rhizome_api::recovery::{TestAnswer, TestEvent, TestRequest, TestedAttachments};
 use rhizome_api::{ApiError, Problem};
+use rhizome_engine::BLOCKS_AT_ONCE;
+use rhizome_identity::DeviceId;
+use rhizome_replica::{Manifest, PinPurpose, Replica};
+use std::collections::BTreeSet;
 use std::time::Instant;
 use tokio::sync::mpsc;
 use tokio::task::block_in_place;
 
-/// Rehearses a recovery: reads the newest checkpoint with the kit and compares, changing nothing.
+/// No other attachment is read once so many bytes of them were: the line may be slow, or dear.
+const ATTACHMENT_BYTES: usize = 256 << 20;
+
+/// Rehearses a recovery: reads the newest checkpoint, and attachments, with the kit.
 pub async fn test(
     pod: &Pod,
     request: TestRequest,
@@ -41,6 +50,7 @@ pub async fn test(
                 };
                 let read = read_checkpoint(&mut source, &checkpoint, None, &mut tell);
                 let came = read.await?;
+                let attachments = read_attachments(&identity, &mut source, &found).await?;
                 let facts = Facts::of(&identity).await?;
                 let here = block_in_place(|| Totals::of(&identity, &facts))?;
                 return Ok(TestAnswer {
@@ -50,6 +60,7 @@ pub async fn test(
                     from: address,
                     took_ms: u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX),
                     newer_here: facts.status.applied.i.saturating_sub(checkpoint.base.seen.i),
+                    attachments: Some(attachments).filter(|tested| tested.kept > 0),
                 });
             }
             Err(error) => last = Some(error),
@@ -57,6 +68,40 @@ pub async fn test(
     }
     let none = || ApiError::new(Problem::PEER_UNREACHABLE, "no cloud peer is known");
     Err(last.unwrap_or_else(|| none().hint("rhizome peer add ADDRESS")))
+}
+
+/// Reads attachments that the host said it keeps, beginning anywhere.
+async fn read_attachments(
+    identity: &Identity,
+    source: &mut Source,
+    found: &Found,
+) -> Result<TestedAttachments, ApiError> {
+    let pins = identity.handle.look(Replica::pins).await?;
+    let is_kept = |(list, holders): &(Manifest, BTreeSet<DeviceId>)| {
+        let is_there = found.host.as_ref().is_some_and(|(host, _)| holders.contains(host));
+        list.purpose == PinPurpose::Attachment && is_there
+    };
+    let pins = pins.map_err(|error| api_error::internal(&error))?;
+    let mut kept: Vec<_> = pins.into_values().filter(is_kept).collect();
+    let first = u32::from_le_bytes(clock::random()) as usize % kept.len().max(1);
+    kept.rotate_left(first);
+    let mut tested = TestedAttachments { kept: kept.len() as u64, ..TestedAttachments::default() };
+    let mut bytes = 0;
+    for (list, _) in kept {
+        let mut is_whole = true;
+        for cids in list.blocks.chunks(BLOCKS_AT_ONCE) {
+            let wanted = BTreeSet::from_iter(cids.iter().copied());
+            let blocks = source.blocks(wanted.iter().copied().collect()).await?;
+            is_whole &= blocks.len() == wanted.len();
+            bytes += blocks.iter().map(|block| block.bytes.len()).sum::<usize>();
+        }
+        tested.asked += 1;
+        tested.damaged += u64::from(!is_whole);
+        if bytes >= ATTACHMENT_BYTES {
+            break;
+        }
+    }
+    Ok(tested)
 }
 
 /// Why there is nothing to test with, and what helps.

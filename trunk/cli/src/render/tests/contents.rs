@@ -11,7 +11,7 @@ use rhizome_api::import::{
     ApplyAnswer, ImportKind, Item, Loss, PlanAnswer, SampleDocument, UndoAnswer,
 };
 use rhizome_api::log::{Damage, Entry, SalvageAnswer, VerifyAnswer as LogVerifyAnswer};
-use rhizome_api::recovery::{KitAnswer, RestoreAnswer, TestAnswer as Rehearsal};
+use rhizome_api::recovery::{KitAnswer, RestoreAnswer, TestAnswer as Rehearsal, TestedAttachments};
 use rhizome_api::snapshot::VerifyAnswer as SnapshotVerifyAnswer;
 use rhizome_api::snapshot::{Audit, CreateAnswer as Cut, ListAnswer as Snapshots};
 use rhizome_api::{Durability, Secret};
@@ -256,7 +256,7 @@ fn checkpoints() {
     check(
         &render::snapshot::verified(&verified, &LOOK),
         &expect![[r#"
-        ✔ bafyreiacig7: the log gives the same state; 312 blocks whole.
+        ✔ bafyreiacig7: 312 blocks whole, with what it was cut of.
         ✔ cloud had 8 of 8 blocks
         ✘ box had 7 of 8 blocks
     "#]],
@@ -266,7 +266,6 @@ fn checkpoints() {
     check(
         &render::snapshot::verified(&verified, &LOOK),
         &expect![[r#"
-        ✘ bafyreiacig7: the log gives another state than was sealed.
         ✘ bafyreia2x5m is missing or damaged
         ✔ cloud had 8 of 8 blocks
         ✘ box had 7 of 8 blocks
@@ -319,6 +318,7 @@ fn a_rehearsal_says_whether_all_came_back() {
         from: "cloud".into(),
         took_ms: 2_140,
         newer_here: 2,
+        attachments: None,
     };
     check(
         &render::recovery::tested(&test, &LOOK),
@@ -329,10 +329,12 @@ fn a_rehearsal_says_whether_all_came_back() {
     );
     test.complete = false;
     test.documents = 1_200;
+    test.attachments = Some(TestedAttachments { kept: 9, asked: 9, damaged: 1 });
     check(
         &render::recovery::tested(&test, &LOOK),
         &expect![[r#"
         ✘ 1 200 of 1 284 documents came back from cloud in 2.1 s.
+        ✘ 1 of 9 attachments not whole there.
           2 changes came after that checkpoint; a restore gets those that have reached the peer.
     "#]],
     );
