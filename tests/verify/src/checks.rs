@@ -20,6 +20,14 @@ pub struct Check {
     pub run: fn(&Path, Options) -> Outcome,
 }
 
+impl Check {
+    /// Whether it only computes, so that it can go on while the checks behind it wait for pods and
+    /// browsers. The long variant has no time to spare for others.
+    pub fn runs_beside(&self, options: Options) -> bool {
+        self.name == "sim" && !options.long && !options.stop
+    }
+}
+
 impl PartialEq for Check {
     fn eq(&self, other: &Self) -> bool {
         self.name == other.name

@@ -103,28 +103,42 @@ fn list() -> String {
     CHECKS.iter().map(line).collect()
 }
 
-fn run(checks: &[&Check], options: Options, root: &Path) -> ExitCode {
-    let mut outcomes = Vec::new();
-    for check in checks {
-        print!("{:<9} ", check.name);
-        // A line that is not seen early is only seen late.
-        let _ = std::io::stdout().flush();
-        let begun = Instant::now();
-        let outcome = (check.run)(root, options);
-        let seconds = begun.elapsed().as_secs_f64();
-        println!("{}", line(&outcome, seconds));
-        if let Outcome::Failed { output } = &outcome {
-            println!("{}", step::tail(output));
+fn run(checks: &[&'static Check], options: Options, root: &Path) -> ExitCode {
+    let (mut outcomes, mut beside) = (Vec::new(), Vec::new());
+    for &check in checks {
+        let root = root.to_owned();
+        let timed = move || {
+            let begun = Instant::now();
+            ((check.run)(&root, options), begun.elapsed().as_secs_f64())
+        };
+        if check.runs_beside(options) {
+            beside.push((check.name, std::thread::spawn(timed)));
+            continue;
         }
-        let failed = matches!(outcome, Outcome::Failed { .. });
-        outcomes.push((check.name, outcome));
-        if failed && options.stop {
+        outcomes.push(report(check.name, timed));
+        if options.stop && matches!(outcomes.last(), Some((_, Outcome::Failed { .. }))) {
             break;
         }
+    }
+    for (name, running) in beside {
+        outcomes.push(report(name, || running.join().expect("a check does not panic")));
     }
     println!("{}", summary(&outcomes));
     let failed = |(_, outcome): &(&str, Outcome)| matches!(outcome, Outcome::Failed { .. });
     if outcomes.iter().any(failed) { ExitCode::FAILURE } else { ExitCode::SUCCESS }
+}
+
+/// Prints the line of a check: its name, and then how it ended and how many seconds it took.
+fn report(name: &str, end: impl FnOnce() -> (Outcome, f64)) -> (&str, Outcome) {
+    print!("{name:<9} ");
+    // A line that is not seen early is only seen late.
+    let _ = std::io::stdout().flush();
+    let (outcome, seconds) = end();
+    println!("{}", line(&outcome, seconds));
+    if let Outcome::Failed { output } = &outcome {
+        println!("{}", step::tail(output));
+    }
+    (name, outcome)
 }
 
 fn line(outcome: &Outcome, seconds: f64) -> String {

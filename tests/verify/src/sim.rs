@@ -1,7 +1,8 @@
-//! Simulated worlds: the seeds that found something once, and as many others as the time allows.
+//! Simulated worlds: the seeds that found something once, and others of every kind.
 //!
 //! Daily they run in the profile of the tests, so that nothing is built twice, and take some three
-//! minutes on two cores; in the long variant they run in the release profile.
+//! minutes on two cores, of the time that nobody else wants; in the long variant they run in the
+//! release profile.
 
 use crate::Options;
 use crate::step::{Outcome, Step, all};
@@ -14,8 +15,6 @@ struct Worlds {
     flag: Option<&'static str>,
     /// How many seeds run daily.
     daily: u64,
-    /// After how many minutes no other begins then: a slow machine runs fewer.
-    minutes: Option<u64>,
     /// How many in the long variant.
     long: u64,
 }
@@ -23,16 +22,16 @@ struct Worlds {
 /// Plain ones are most; a world with registers takes as long as a hundred of them; scripts of
 /// hostile devices are twenty plays for each seed; groups of voters are quick.
 const WORLDS: &[Worlds] = &[
-    Worlds { flag: None, daily: 200, minutes: Some(6), long: 5_000 },
-    Worlds { flag: Some("--contested"), daily: 6, minutes: Some(1), long: 1_000 },
-    Worlds { flag: Some("--lost"), daily: 6, minutes: Some(1), long: 1_000 },
-    Worlds { flag: Some("--joined"), daily: 6, minutes: Some(1), long: 1_000 },
-    Worlds { flag: Some("--pruned"), daily: 6, minutes: Some(1), long: 1_000 },
-    Worlds { flag: Some("--damaged"), daily: 6, minutes: Some(1), long: 1_000 },
-    Worlds { flag: Some("--worn"), daily: 6, minutes: Some(1), long: 1_000 },
-    Worlds { flag: Some("--registers"), daily: 2, minutes: Some(1), long: 1_000 },
-    Worlds { flag: Some("--hostile"), daily: 1, minutes: None, long: 60 },
-    Worlds { flag: Some("--voters"), daily: 10, minutes: Some(1), long: 5_000 },
+    Worlds { flag: None, daily: 200, long: 5_000 },
+    Worlds { flag: Some("--contested"), daily: 6, long: 1_000 },
+    Worlds { flag: Some("--lost"), daily: 6, long: 1_000 },
+    Worlds { flag: Some("--joined"), daily: 6, long: 1_000 },
+    Worlds { flag: Some("--pruned"), daily: 6, long: 1_000 },
+    Worlds { flag: Some("--damaged"), daily: 6, long: 1_000 },
+    Worlds { flag: Some("--worn"), daily: 6, long: 1_000 },
+    Worlds { flag: Some("--registers"), daily: 2, long: 1_000 },
+    Worlds { flag: Some("--hostile"), daily: 1, long: 60 },
+    Worlds { flag: Some("--voters"), daily: 10, long: 5_000 },
 ];
 
 const PROGRAM: &str = "rhizome-sim";
@@ -73,16 +72,13 @@ fn steps(target: &OsString, options: Options) -> Vec<Step> {
         false => (build, "debug"),
     };
     let program = Path::new(target).join(profile).join(PROGRAM);
-    let mut steps = vec![build, Step::program(&program).with(&["--listed"])];
+    let program = Step::program(program).yielding();
+    let mut steps = vec![build, program.clone().with(&["--listed"])];
     for worlds in WORLDS {
         let many = if options.long { worlds.long } else { worlds.daily };
         let (from, to) = options.seeds.unwrap_or((0, many));
         let seeds = format!("{from}..{to}");
-        let step = Step::program(&program).with(&["--seeds", &seeds]);
-        let is_daily = !options.long && options.seeds.is_none();
-        let minutes = worlds.minutes.filter(|_| is_daily).map(|minutes| minutes.to_string());
-        let limit = minutes.iter().flat_map(|minutes| ["--minutes", minutes]);
-        steps.push(step.with(&limit.chain(worlds.flag).collect::<Vec<_>>()));
+        steps.push(program.clone().with(&["--seeds", &seeds]).with(worlds.flag.as_slice()));
     }
     steps
 }
@@ -100,7 +96,7 @@ mod tests {
     fn every_kind_of_world_runs_and_all_of_them_the_seeds_that_were_named() {
         let daily = lines(Options::default());
         assert!(daily[1].ends_with("rhizome-sim --listed"), "{daily:?}");
-        assert!(daily[2].ends_with("rhizome-sim --seeds 0..200 --minutes 6"), "{daily:?}");
+        assert!(daily[2].ends_with("rhizome-sim --seeds 0..200"), "{daily:?}");
         let options = Options { long: true, seeds: Some((3, 9)), ..Options::default() };
         let named = lines(options);
         assert!(named[0].contains("--release"), "{named:?}");

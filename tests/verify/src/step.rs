@@ -82,6 +82,16 @@ impl Step {
         self
     }
 
+    /// Runs in the time that other programs leave, where the system has a way to say so.
+    #[must_use]
+    pub fn yielding(mut self) -> Self {
+        if cfg!(unix) {
+            let program = std::mem::replace(&mut self.program, "nice".into());
+            self.arguments.splice(..0, ["-n".into(), "19".into(), program]);
+        }
+        self
+    }
+
     /// Fails if it has anything to say.
     #[must_use]
     pub fn silent(mut self) -> Self {
