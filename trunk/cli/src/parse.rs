@@ -106,9 +106,20 @@ fn field_end(text: &str, ends: impl Fn(char) -> bool) -> Option<usize> {
 /// `FIELD OP VALUE`; spaces may be left out around signs. A date without quotes is text or a time,
 /// whichever the field holds: tables have the one, notes the other.
 pub(crate) fn condition(text: &str) -> Result<Condition, String> {
+    dated(text, true)
+}
+
+/// A condition of which one is enough. There a day equals its midnight only: a range would leave
+/// out all documents that lack the field, whichever other condition they meet.
+pub(crate) fn alternative(text: &str) -> Result<Condition, String> {
+    dated(text, false)
+}
+
+fn dated(text: &str, equals_all_day: bool) -> Result<Condition, String> {
+    use CompareOp::{Equal, Greater, GreaterOrEqual, Less, LessOrEqual, NotEqual};
     let filter = filter(text)?;
     let may_be_time = filter.field != "__name__" && !text.ends_with('"');
-    let Some((begin, end)) = filter.value.as_str().filter(|_| may_be_time).and_then(span) else {
+    let Some((first, last)) = filter.value.as_str().filter(|_| may_be_time).and_then(span) else {
         return Ok(Condition::Is(filter));
     };
     let as_text = |op| Condition::Is(Filter { op, ..filter.clone() });
@@ -116,29 +127,24 @@ pub(crate) fn condition(text: &str) -> Result<Condition, String> {
         let value = json!({ "$timestamp": time.to_string() });
         Condition::Is(Filter { field: filter.field.clone(), op, value })
     };
-    let before = |time| as_time(CompareOp::Less, time);
-    let since = |time| as_time(CompareOp::GreaterOrEqual, time);
-    let time = match filter.op {
-        CompareOp::Less => before(begin),
-        CompareOp::LessOrEqual => before(end),
-        CompareOp::GreaterOrEqual => since(begin),
-        CompareOp::Greater => since(end),
-        CompareOp::Equal => Condition::All { all: vec![since(begin), before(end)] },
-        CompareOp::NotEqual => {
-            let texts = [CompareOp::Less, CompareOp::Greater].map(as_text);
-            return Ok(Condition::Any { any: [texts, [before(begin), since(end)]].concat() });
+    let any = match filter.op {
+        NotEqual => {
+            vec![as_text(Less), as_text(Greater), as_time(Less, first), as_time(Greater, last)]
         }
-        op => as_time(op, begin),
+        Equal if equals_all_day && first != last => {
+            let all = vec![as_time(GreaterOrEqual, first), as_time(LessOrEqual, last)];
+            vec![as_text(Equal), Condition::All { all }]
+        }
+        op @ (LessOrEqual | Greater) => vec![as_text(op), as_time(op, last)],
+        op => vec![as_text(op), as_time(op, first)],
     };
-    Ok(Condition::Any { any: vec![as_text(filter.op), time] })
+    Ok(Condition::Any { any })
 }
 
-/// The first microsecond of a moment or a day (UTC), and the first behind it.
+/// The first and the last microsecond of a moment or a day (UTC).
 fn span(text: &str) -> Option<(Timestamp, Timestamp)> {
-    const DAY_MICROS: i64 = 24 * 60 * 60 * 1_000_000;
-    let day = |_| format!("{text}T00:00:00Z").parse().map(|begin| (begin, DAY_MICROS));
-    let (begin, micros): (Timestamp, _) = text.parse().map(|at| (at, 1)).or_else(day).ok()?;
-    Some((begin, Timestamp { micros: begin.micros + micros }))
+    let at = |time: &str| format!("{text}{time}").parse::<Timestamp>().ok();
+    at("").zip(at("")).or_else(|| at("T00:00:00Z").zip(at("T23:59:59.999999Z")))
 }
 
 /// `FIELD OP VALUE`, each value as [`value`] reads it.
@@ -264,11 +270,13 @@ mod tests {
         assert_eq!(read("day >= 2024-01-31"), json!({ "any": [text, time] }));
         assert_eq!(read("day >= \"2024-01-31\""), text);
         assert_eq!(read("__name__ >= 2024-01-31")["value"], "2024-01-31");
-        let next = json!({ "$timestamp": "2024-02-01T00:00:00Z" });
-        let whole = json!({ "field": "day", "op": "<", "value": next });
+        let last = json!({ "$timestamp": "2024-01-31T23:59:59.999999Z" });
+        let whole = json!({ "field": "day", "op": "<=", "value": last });
         assert_eq!(read("day <= 2024-01-31")["any"][1], whole);
         assert_eq!(read("day == 2024-01-31")["any"][1], json!({ "all": [time, whole] }));
-        assert_eq!(read("day != 2024-01-31")["any"][3]["value"], next);
+        assert_eq!(read("day != 2024-01-31")["any"][3]["value"], last);
+        let among_others = serde_json::to_value(alternative("day == 2024-01-31").unwrap());
+        assert_eq!(among_others.unwrap()["any"][1]["op"], "==");
         assert_eq!(read("day >= 2024"), json!({ "field": "day", "op": ">=", "value": 2024 }));
     }
 

@@ -266,7 +266,7 @@ pub(crate) struct SelectArgs {
     #[arg(long = "where", value_name = "CONDITION", value_parser = parse::condition)]
     conditions: Vec<Condition>,
     /// A condition of which one is enough, where several are given.
-    #[arg(long = "any", value_name = "CONDITION", value_parser = parse::condition)]
+    #[arg(long = "any", value_name = "CONDITION", value_parser = parse::alternative)]
     any: Vec<Condition>,
     /// An order, FIELD or FIELD:desc; the first counts most.
     #[arg(long, value_name = "FIELD", value_parser = parse::order)]
