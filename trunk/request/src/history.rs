@@ -103,8 +103,10 @@ impl Past {
 
     /// The write that brings the document back as the last of these changes had left it. One that
     /// lost against another left nothing where both met: then it is as its author saw it.
+    /// Where what that was is gone with a checkpoint, it is what was left.
     pub fn restoring(self, changes: &[OpenEvent]) -> Result<Mutation, ApiError> {
-        Ok(match self.seen_after(changes)? {
+        let left = |gone| self.after(changes)?.value.map(Some).ok_or(gone);
+        Ok(match self.seen_after(changes).or_else(left)? {
             Some(fields) => Mutation::set(self.path, Arc::unwrap_or_clone(fields)),
             None => Mutation::delete(self.path),
         })
@@ -124,28 +126,31 @@ impl Past {
         whole.ok_or_else(odd)
     }
 
-    /// The document after the last of these changes.
-    fn seen_after(&self, changes: &[OpenEvent]) -> Result<Option<Arc<Fields>>, ApiError> {
-        let gone = || {
-            let message = "what that change was made to is only left as a checkpoint";
-            ApiError::new(Problem::PRECONDITION, message)
-        };
+    /// What these changes left.
+    fn after(&self, changes: &[OpenEvent]) -> Result<Record, ApiError> {
         if self.start.changes != self.earlier() {
             return Err(gone());
         }
-        let after = |changes: &[OpenEvent]| {
-            let record = self.start.clone().after(&self.path, changes);
-            record.map_err(|error| api_error::write(&error.into()))
-        };
-        let was = after(changes)?;
+        let record = self.start.clone().after(&self.path, changes);
+        record.map_err(|error| api_error::write(&error.into()))
+    }
+
+    /// The document as the author of the last of these changes saw it then.
+    fn seen_after(&self, changes: &[OpenEvent]) -> Result<Option<Arc<Fields>>, ApiError> {
+        let was = self.after(changes)?;
         let Some(last) = changes.last().filter(|last| lost(last, &was)) else {
             return Ok(was.value);
         };
         let seen = changes.iter().filter(|one| one.id == last.id || knows(last, one));
-        let was = after(&seen.cloned().collect::<Vec<_>>())?;
+        let was = self.after(&seen.cloned().collect::<Vec<_>>())?;
         // It lost against something in the checkpoint, which cannot be left out.
         if self.earlier() > 0 && lost(last, &was) { Err(gone()) } else { Ok(was.value) }
     }
+}
+
+fn gone() -> ApiError {
+    let message = "what that change was made to is only left as a checkpoint";
+    ApiError::new(Problem::PRECONDITION, message)
 }
 
 /// Whether something that a change wrote lost in a document.
