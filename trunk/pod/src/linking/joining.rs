@@ -1,6 +1,7 @@
 //! Becoming a device of an identity that exists: drives the newcomer's machine of `root/identity`.
 
 use super::long_control::whole_admission;
+use super::relink::WAITS;
 use super::{INPUTS_MAX, is_greeted_by, refused, unreadable, until};
 use crate::api_error;
 use crate::clock;
@@ -348,7 +349,7 @@ impl JoiningTask<'_> {
             });
             if !identity.hosted && belongs.await.unwrap_or_default() {
                 self.forget();
-                let message = "this device belongs to the identity already";
+                let message = format!("this device belongs to the identity already; {WAITS}");
                 return Err(ApiError::new(Problem::EXISTS, message).hint("rhizome device list"));
             }
         }

@@ -31,7 +31,7 @@ use tokio::task::block_in_place;
 const EARLIER_NOTE: &str = "earlier-keys";
 
 /// What becomes of the trusted device when this one refuses.
-const WAITS: &str = "the other one waits until `rhizome device link --cancel` is said there";
+pub const WAITS: &str = "the other one waits until `rhizome device link --cancel` is said there";
 
 /// Why a device cannot go on with the others.
 pub const OVERRULED: &str = "after a restore or a reform the identity goes on from before the \

@@ -3,7 +3,6 @@
 use super::{RECOVER_STREAM, SIGN_DOMAIN, proven};
 use crate::api_error;
 use crate::clock;
-use crate::home::IdentityHome;
 use crate::identity::Identity;
 use crate::peers::conversation::{RecoverMessage, hear, say};
 use crate::pod::Pod;
@@ -11,7 +10,7 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_block::{BLOCK_BYTES_MAX, Cid};
 use rhizome_channel::server_name;
 use rhizome_engine::BLOCKS_AT_ONCE;
-use rhizome_identity::{ControlRecord, SigningPublic, verify};
+use rhizome_identity::{ControlRecord, IdentityId, SigningPublic, verify};
 use rhizome_net::{FRAME_BYTES_MAX, FrameReceiver, FrameSender, Incoming};
 use rhizome_replica::{Command, PinPurpose};
 use serde_bytes::ByteBuf;
@@ -48,29 +47,31 @@ async fn converse(
     let host = pod.inner.transport.device_id();
     verify(&recovery.0, SIGN_DOMAIN, &proven(&nonce, &host), &signature)
         .map_err(|error| ApiError::from_error(Problem::PEER_REFUSED, &error))?;
-    let identity = hosted_by(pod, &recovery, root)?;
-    say(sender, &found(&identity).await?).await?;
-    // Not held while the other side thinks: whoever runs the host may have to close it.
-    let name = server_name(&identity.id());
-    drop(identity);
+    // It is never held while the other side is waited for: the host may have to close it.
+    let name = server_name(&hosted_by(pod, &recovery, root)?);
+    let first = found(&*open(pod, &name)?).await?;
+    say(sender, &first).await?;
     while let Ok(message) = hear(receiver).await {
-        let identity = open(pod, &pod.by_name(&name).ok_or_else(not_hosted)?)?;
-        match message {
-            RecoverMessage::Want { cids } => {
-                let blocks = some_of(&identity, &cids).await?;
-                say(sender, &RecoverMessage::Blocks { blocks }).await?;
-            }
-            RecoverMessage::Admit { record } => {
-                let record = ControlRecord::from_bytes(&record)
-                    .map_err(|error| api_error::record(&error, Problem::PEER_REFUSED))?;
-                let taken = identity.handle.command(Command::Take(Box::new(record))).await;
-                taken.map_err(|error| ApiError::from_error(Problem::PEER_REFUSED, &error))?;
-                say(sender, &RecoverMessage::Admitted).await?;
-            }
-            _ => return Err(ApiError::new(Problem::PEER_REFUSED, "that was not asked for")),
-        }
+        let answer = answer_to(&*open(pod, &name)?, message).await?;
+        say(sender, &answer).await?;
     }
     Ok(())
+}
+
+async fn answer_to(identity: &Identity, asked: RecoverMessage) -> Result<RecoverMessage, ApiError> {
+    match asked {
+        RecoverMessage::Want { cids } => {
+            Ok(RecoverMessage::Blocks { blocks: some_of(identity, &cids).await? })
+        }
+        RecoverMessage::Admit { record } => {
+            let record = ControlRecord::from_bytes(&record)
+                .map_err(|error| api_error::record(&error, Problem::PEER_REFUSED))?;
+            let taken = identity.handle.command(Command::Take(Box::new(record))).await;
+            taken.map_err(|error| ApiError::from_error(Problem::PEER_REFUSED, &error))?;
+            Ok(RecoverMessage::Admitted)
+        }
+        _ => Err(ApiError::new(Problem::PEER_REFUSED, "that was not asked for")),
+    }
 }
 
 /// The first of these blocks that are here, as many as a frame takes for sure.
@@ -92,18 +93,18 @@ fn hosted_by(
     pod: &Pod,
     recovery: &SigningPublic,
     root: Option<SigningPublic>,
-) -> Result<Arc<Identity>, ApiError> {
+) -> Result<IdentityId, ApiError> {
     let homes = pod.inner.home.identities()?;
-    let is_theirs = |home: &&IdentityHome| {
-        home.genesis().is_ok_and(|genesis| {
-            genesis.recovery_sign() == *recovery && root.is_none_or(|root| genesis.root() == root)
-        })
-    };
-    open(pod, homes.iter().find(is_theirs).ok_or_else(not_hosted)?)
+    let theirs = homes.iter().filter_map(|home| home.genesis().ok()).find(|genesis| {
+        genesis.recovery_sign() == *recovery && root.is_none_or(|root| genesis.root() == root)
+    });
+    theirs.map(|genesis| genesis.identity_id()).ok_or_else(not_hosted)
 }
 
-fn open(pod: &Pod, home: &IdentityHome) -> Result<Arc<Identity>, ApiError> {
-    pod.open(home).map_err(|error| api_error::internal(&error))
+/// Opens the identity that answers for a name, unless it was removed meanwhile.
+fn open(pod: &Pod, name: &str) -> Result<Arc<Identity>, ApiError> {
+    let home = pod.by_name(name).ok_or_else(not_hosted)?;
+    pod.open(&home).map_err(|error| api_error::internal(&error))
 }
 
 fn not_hosted() -> ApiError {
