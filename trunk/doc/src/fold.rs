@@ -32,6 +32,7 @@ use rhizome_block::planted::{Bug, planted};
 use rhizome_schema::{
     Code, DEPTH_MAX, DOCUMENT_BYTES_MAX, DocPath, Fields, Number, Value, compare, union_key,
 };
+use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -125,14 +126,12 @@ pub(crate) fn apply_batch(
     batch: &Batch,
     writer: Writer<'_>,
 ) -> Result<(), Refusal> {
-    let mut backup: Vec<(&DocPath, Record)> = Vec::with_capacity(batch.ops.len());
+    let mut backup: BTreeMap<&DocPath, Record> = BTreeMap::new();
     for mutation in &batch.ops {
         let record = records.get_mut(&mutation.path).expect("callers load what a batch names");
-        if !backup.iter().rev().take(1).any(|(path, _)| **path == mutation.path) {
-            backup.push((&mutation.path, record.clone()));
-        }
+        backup.entry(&mutation.path).or_insert_with(|| record.clone());
         if let Err(refusal) = apply(record, mutation, writer) {
-            for (path, before) in backup.into_iter().rev() {
+            for (path, before) in backup {
                 records.insert(path.clone(), before);
             }
             return Err(refusal);
@@ -168,8 +167,10 @@ fn apply(record: &mut Record, mutation: &Mutation, writer: Writer<'_>) -> Result
         Op::Set { value, merge: Merge::All, ops } => {
             let mut leaves = Vec::new();
             each_leaf(value, &mut Vec::new(), &mut leaves);
-            let leaves = leaves.iter().map(|(at, value)| (at.as_slice(), Leaf::Lay(Some(value))));
-            let ops = ops.iter().map(|(at, op)| (at.names(), op.into()));
+            // One path at a time: all of them together may be thousands of times the document.
+            let owned = |at: Vec<&String>| at.into_iter().cloned().collect::<Cow<'_, [String]>>();
+            let leaves = leaves.into_iter().map(|(at, value)| (owned(at), Leaf::Lay(Some(value))));
+            let ops = ops.iter().map(|(at, op)| (at.names().into(), op.into()));
             fold.fields(record, leaves.chain(ops));
         }
         Op::Set { value, merge: Merge::Fields(mask), ops } => {
@@ -224,11 +225,11 @@ fn keep_conflicts(record: &mut Record, lost: Vec<Conflict>) {
 /// The paths a merging set assigns: all that are not maps with something in them.
 fn each_leaf<'v>(
     fields: &'v Fields,
-    at: &mut Vec<String>,
-    leaves: &mut Vec<(Vec<String>, &'v Value)>,
+    at: &mut Vec<&'v String>,
+    leaves: &mut Vec<(Vec<&'v String>, &'v Value)>,
 ) {
     for (name, value) in fields {
-        at.push(name.clone());
+        at.push(name);
         match value {
             Value::Map(below) if !below.is_empty() && !below.contains_key("__blob__") => {
                 each_leaf(below, at, leaves);
@@ -304,7 +305,7 @@ impl Fold<'_> {
     fn fields<'v>(
         &mut self,
         record: &mut Record,
-        leaves: impl Iterator<Item = (&'v [String], Leaf<'v>)>,
+        leaves: impl Iterator<Item = (impl AsRef<[String]>, Leaf<'v>)>,
     ) {
         let mut current = take_value(record);
         if current.is_none() && record.stamps.own.is_none_or(|own| own <= self.writer.stamp) {
@@ -316,9 +317,9 @@ impl Fold<'_> {
         }
         for (path, leaf) in leaves {
             if let Leaf::Lay(_) = leaf {
-                self.settle(record, path);
+                self.settle(record, path.as_ref());
             }
-            current = self.assign(&mut record.stamps, None, current, path, leaf);
+            current = self.assign(&mut record.stamps, None, current, path.as_ref(), leaf);
         }
         put_value(record, current);
     }
