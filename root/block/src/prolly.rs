@@ -13,7 +13,7 @@ mod build;
 mod node;
 mod read;
 
-pub use build::{BuildError, Entry, build};
+pub use build::{BuildError, Entry, build, build_dense};
 pub use node::{NodeError, NodeLinks, ProllyKind, node_links};
 pub use read::{Found, ReadError, Reader};
 
@@ -28,10 +28,14 @@ pub const NODE_ENTRIES_MEAN: u32 = 16;
 /// Most entries of a node: ends the one run in sixty that finds no boundary before.
 pub const NODE_ENTRIES_MAX: usize = 64;
 
-/// Most bytes of a key: a document path of the greatest length, with its escapes.
-pub const KEY_BYTES_MAX: usize = 8 * 1024;
+/// Most bytes of a key and the value that stands beside it in a node.
+pub const ROW_BYTES_MAX: usize = 15 * 1024 + 512;
 
-/// Longest value that stands in its node; a longer one becomes blocks of its own.
+/// Most bytes of a key: a document path of the greatest length, with its escapes.
+pub const KEY_BYTES_MAX: usize = ROW_BYTES_MAX;
+
+/// Longest value that stands in its node, unless the tree is [dense](build_dense); a longer one
+/// becomes blocks of its own.
 pub const INLINE_BYTES_MAX: usize = 1024;
 
 /// Longest value: one document with the whole history of its collaborative values.
@@ -42,7 +46,7 @@ pub const VALUE_BYTES_MAX: u64 = 128 << 20;
 pub const DEPTH_MAX: u8 = 64;
 
 const _: () = assert!(
-    NODE_ENTRIES_MAX * (KEY_BYTES_MAX + INLINE_BYTES_MAX + 128) < tree::CHUNK_BYTES,
+    NODE_ENTRIES_MAX * (ROW_BYTES_MAX + 224) < tree::CHUNK_BYTES,
     "the largest node fits one sealed block"
 );
 

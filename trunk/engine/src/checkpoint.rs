@@ -11,7 +11,7 @@ use rhizome_block::{BLOCK_BYTES_MAX, Block, CborError, Cid, Link, Version, decod
 use rhizome_doc::{DocumentError, Documents, Record};
 use rhizome_log::Index;
 use rhizome_replica::{
-    Access, Base, Manifest, PinPurpose, PinSet, Replica, ReplicaError, ReplicaKeys,
+    Access, Base, Manifest, PIN_BLOCKS_MAX, PinPurpose, PinSet, Replica, ReplicaError, ReplicaKeys,
 };
 use rhizome_seal::{
     EpochSecret, SealedBlock, boundary_key, keyed_hash, open_block, seal_block,
@@ -26,6 +26,9 @@ pub const DOCUMENTS_MAX: u64 = 100_000_000;
 
 /// Most blocks asked for at once while a checkpoint is read.
 pub const BLOCKS_AT_ONCE: usize = 64;
+
+/// Beyond so many blocks the trees are dense, so that a manifest can list them.
+const SPARSE_BLOCKS_MAX: usize = PIN_BLOCKS_MAX / 10 * 9;
 
 kind! {
     /// Kind of where reading a checkpoint starts.
@@ -166,16 +169,25 @@ impl Cut {
             link
         };
         let (mut state, mut documents, mut apps) = (StateHash::default(), 0, Vec::new());
+        let is_dense = sparse_blocks(&self.apps) > SPARSE_BLOCKS_MAX;
+        let build = if is_dense { prolly::build_dense } else { prolly::build };
         for (app, entries) in self.apps {
             documents += entries.len() as u64;
             entries.iter().for_each(|(key, bytes, _)| state.put(key, bytes));
-            apps.push((app, prolly::build(entries.into_iter(), &self.boundary, &mut seal)?));
+            apps.push((app, build(entries.into_iter(), &self.boundary, &mut seal)?));
         }
         let (k, v, state) = (CheckpointKind, Version, state.0);
         let base = self.base;
         let checkpoint = Checkpoint { k, v, name, base, apps, state, documents, made_ms };
         Ok((blocks.into_values().collect(), checkpoint))
     }
+}
+
+/// About how many blocks the trees have where each long record has its own.
+fn sparse_blocks(apps: &[(String, Vec<prolly::Entry>)]) -> usize {
+    let records = || apps.iter().flat_map(|(_, entries)| entries);
+    let long = records().filter(|(_, bytes, _)| bytes.len() > prolly::INLINE_BYTES_MAX);
+    long.count() + records().count() / (prolly::NODE_ENTRIES_MEAN as usize - 1)
 }
 
 /// The hash over the records of a checkpoint: their order and bytes count.
@@ -290,12 +302,12 @@ mod tests {
     use rhizome_block::{Codec, peek_kind};
     use rhizome_log::ChainPosition;
     use rhizome_replica::BaseKind;
+    use rhizome_schema::{DocPath, PATH_BYTES_MAX};
 
     const STORED: &[u8] = include_bytes!("../fixtures/checkpoint-v1.cbor");
 
-    #[test]
-    fn a_checkpoint_of_version_1_reads_back_and_other_versions_are_refused_by_their_number() {
-        let base = Base {
+    fn base() -> Base {
+        Base {
             k: BaseKind,
             v: Version,
             seen: ChainPosition { g: 1, i: 300, c: [7; 32] },
@@ -303,14 +315,34 @@ mod tests {
             generations: vec![(1, ChainPosition { g: 0, i: 0, c: [1; 32] })],
             logs: Vec::new(),
             manifest: None,
-        };
+        }
+    }
+
+    #[test]
+    fn the_longest_path_is_a_key_of_a_tree() {
+        let path = vec!["\0"; PATH_BYTES_MAX / 2].join("/");
+        assert!(DocPath::parse(&path).unwrap().key().len() <= prolly::KEY_BYTES_MAX);
+    }
+
+    #[test]
+    fn more_long_documents_than_a_manifest_lists_blocks_fit_a_checkpoint() {
+        let record = |n: usize| format!("{n:>1100}").into_bytes();
+        let entries = (0..=PIN_BLOCKS_MAX).map(|n| (n.to_be_bytes().to_vec(), record(n), 0));
+        let (base, apps) = (base(), vec![("app".to_owned(), entries.collect())]);
+        let cut = Cut { base, secret: EpochSecret::from_bytes([1; 32]), boundary: [2; 32], apps };
+        let (blocks, _) = cut.seal_uncompressed(0).unwrap();
+        assert!(blocks.len() < PIN_BLOCKS_MAX / 10, "{}", blocks.len());
+    }
+
+    #[test]
+    fn a_checkpoint_of_version_1_reads_back_and_other_versions_are_refused_by_their_number() {
         let link = Link { cid: Cid::of(Codec::Raw, b"block"), key: [3; 32] };
         let root = Root { link, count: 2, newest: 1_700_000_000_000, depth: 0 };
         let checkpoint = Checkpoint {
             k: CheckpointKind,
             v: Version,
             name: "Ana".to_owned(),
-            base,
+            base: base(),
             apps: vec![("org.rhizome.pod".to_owned(), root)],
             state: [5; 32],
             documents: 2,

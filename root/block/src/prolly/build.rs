@@ -1,7 +1,10 @@
 //! Writes a prolly tree in one pass over sorted entries, holding one node per level.
 
 use super::node::{Child, Leaf, Node, Rows, Value};
-use super::{KEY_BYTES_MAX, NODE_ENTRIES_MAX, NODE_ENTRIES_MEAN, Root, VALUE_BYTES_MAX};
+use super::{
+    INLINE_BYTES_MAX, KEY_BYTES_MAX, NODE_ENTRIES_MAX, NODE_ENTRIES_MEAN, ROW_BYTES_MAX, Root,
+    VALUE_BYTES_MAX,
+};
 use crate::{Seal, tree};
 
 /// One entry: key, value, and the number by which newer entries are read first.
@@ -45,7 +48,26 @@ pub fn build(
     boundary_key: &[u8; 32],
     seal: &mut Seal<'_>,
 ) -> Result<Root, BuildError> {
-    let mut builder = Builder { boundary_key, seal, count: 0, leaves: Vec::new(), levels: vec![] };
+    build_with(INLINE_BYTES_MAX, entries, boundary_key, seal)
+}
+
+/// The same in fewer blocks: every value that fits stands in its node. So a change costs more.
+pub fn build_dense(
+    entries: impl Iterator<Item = Entry>,
+    boundary_key: &[u8; 32],
+    seal: &mut Seal<'_>,
+) -> Result<Root, BuildError> {
+    build_with(ROW_BYTES_MAX, entries, boundary_key, seal)
+}
+
+fn build_with(
+    inline_max: usize,
+    entries: impl Iterator<Item = Entry>,
+    boundary_key: &[u8; 32],
+    seal: &mut Seal<'_>,
+) -> Result<Root, BuildError> {
+    let (leaves, levels) = (Vec::new(), Vec::new());
+    let mut builder = Builder { inline_max, boundary_key, seal, count: 0, leaves, levels };
     let mut last: Option<Vec<u8>> = None;
     for (key, value, newest) in entries {
         let at = builder.count;
@@ -65,6 +87,7 @@ pub fn build(
 }
 
 struct Builder<'a> {
+    inline_max: usize,
     boundary_key: &'a [u8; 32],
     seal: &'a mut Seal<'a>,
     count: u64,
@@ -76,7 +99,7 @@ struct Builder<'a> {
 impl Builder<'_> {
     fn add_entry(&mut self, key: Vec<u8>, value: Vec<u8>, newest: u64) {
         let ends = self.ends_node(0, &key);
-        let value = if value.len() <= super::INLINE_BYTES_MAX {
+        let value = if value.len() <= self.inline_max.min(ROW_BYTES_MAX - key.len()) {
             Value::Inline(value)
         } else {
             Value::Linked(tree::build(&value, self.seal))

@@ -1,6 +1,6 @@
 //! The blocks of a prolly tree, and the checks that each one must pass.
 
-use super::{INLINE_BYTES_MAX, KEY_BYTES_MAX, NODE_ENTRIES_MAX, VALUE_BYTES_MAX};
+use super::{INLINE_BYTES_MAX, KEY_BYTES_MAX, NODE_ENTRIES_MAX, ROW_BYTES_MAX, VALUE_BYTES_MAX};
 use crate::tree::{TreeRef, Walk};
 use crate::{CborError, Link, Version, decode, encode};
 use serde::{Deserialize, Serialize};
@@ -164,10 +164,11 @@ impl Rows {
         match self {
             Self::Leaves(leaves) => leaves.iter().try_for_each(|leaf| match &leaf.value {
                 Value::Inline(bytes) => {
-                    must(bytes.len() <= INLINE_BYTES_MAX, "inline values are short")
+                    must(leaf.key.len() + bytes.len() <= ROW_BYTES_MAX, "inline values are short")
                 }
                 Value::Linked(tree) => must(
-                    tree.bytes > INLINE_BYTES_MAX as u64
+                    tree.bytes
+                        > INLINE_BYTES_MAX.min(ROW_BYTES_MAX.saturating_sub(leaf.key.len())) as u64
                         && Walk::new(*tree, VALUE_BYTES_MAX).is_ok(),
                     "linked values are trees of some length, within bounds",
                 ),

@@ -275,6 +275,18 @@ fn long_values_have_blocks_of_their_own() {
 }
 
 #[test]
+fn a_dense_tree_has_long_values_in_its_nodes_as_far_as_their_keys_leave_room() {
+    let entry = |i: u64| (i.to_be_bytes().to_vec(), (random(i, ROW_BYTES_MAX - 8), i));
+    let mut state: State = (0..200).map(entry).collect();
+    state.insert(vec![1; KEY_BYTES_MAX], (vec![7], 0));
+    let mut shelf = Shelf::default();
+    let entries = state.iter().map(|(key, (value, newest))| (key.clone(), value.clone(), *newest));
+    let root = build_dense(entries, &BOUNDARY_KEY, &mut |plain| shelf.seal(plain)).unwrap();
+    assert!(shelf.blocks.len() < 30, "{}", shelf.blocks.len());
+    assert!(read(&shelf, root).unwrap() == state);
+}
+
+#[test]
 fn every_block_of_a_tree_is_reached_by_its_links() {
     let mut state = state_of(900);
     state.insert(b"long".to_vec(), (random(1, tree::CHUNK_BYTES + 9), 7));

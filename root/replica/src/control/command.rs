@@ -173,7 +173,7 @@ pub enum CommandError {
     #[error("a replica that holds data cannot begin at a checkpoint")]
     NotEmpty,
     /// More blocks than a manifest may list.
-    #[error("set of {blocks} blocks is too large")]
+    #[error("{blocks} blocks, or the names of their apps, are more than one manifest lists")]
     TooManyBlocks {
         /// How many.
         blocks: usize,
