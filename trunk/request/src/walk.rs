@@ -14,8 +14,11 @@ use std::ops::{Bound, ControlFlow};
 /// Space of views, as documents are seen here.
 const VIEW: u8 = 0x10;
 
-/// Documents read at once: a few megabytes at most where documents are as large as usual.
+/// Documents read at once.
 const PAGE: usize = 256;
+
+/// A page ends once it has so many stored bytes: read, they may take a hundred times as many.
+const PAGE_BYTES: usize = 1 << 20;
 
 /// A walk over the documents of an app, or of one collection, in the order of their paths.
 pub struct Walk<'a> {
@@ -52,12 +55,15 @@ impl<'a> Walk<'a> {
             false => Bound::Included(self.from.as_slice()),
         };
         let to = self.end.as_deref().map_or(Bound::Unbounded, Bound::Excluded);
+        let (mut bytes, mut is_full) = (0, false);
         let scanned = self.index.scan(from, to, false, &mut |key, value| {
             rows.push((key.to_vec(), value.to_vec()));
-            if rows.len() < PAGE { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+            bytes += value.len();
+            is_full = rows.len() == PAGE || bytes >= PAGE_BYTES;
+            if is_full { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         });
         scanned.map_err(|error| api_error::index(&error))?;
-        self.done = rows.len() < PAGE;
+        self.done = !is_full;
         if let Some((last, _)) = rows.last() {
             self.from.clone_from(last);
             self.skip_first = true;
