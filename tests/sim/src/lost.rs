@@ -166,3 +166,18 @@ pub fn mend(world: &mut World, round: u64) {
         reform_by(world, at, at, BTreeSet::new());
     }
 }
+
+/// In a healed world of another kind: a device was removed by one that had not heard yet that the
+/// order depends on it. That takes a reform, as `status` says.
+pub fn replace_removed_voters(world: &mut World, round: u64) {
+    let is_left_without = |at: &usize| {
+        let Some(replica) = world.devices[*at].replica() else { return false };
+        let voters = replica.control().committed_state().voters();
+        voters.iter().filter(|id| !world.removed.contains(*id)).count() <= voters.len() / 2
+    };
+    if round == PATIENCE
+        && let Some(at) = survivors(world).into_iter().find(is_left_without)
+    {
+        reform_by(world, at, at, BTreeSet::new());
+    }
+}

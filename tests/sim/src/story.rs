@@ -469,8 +469,10 @@ pub fn heal(world: &mut World) {
     while world.now_ms < until {
         if world.kind == Kind::Lost {
             lost::mend(world, round);
-            round += 1;
+        } else {
+            lost::replace_removed_voters(world, round);
         }
+        round += 1;
         join::mend(world);
         dismiss(world);
         prune::welcome(world);
