@@ -2,7 +2,7 @@
 
 import { RhizomeError } from './error.js';
 import { opaque } from './opaque.js';
-import { encodeFields } from './values.js';
+import { encodeFields, encodeSet } from './values.js';
 
 /** Collects writes, for a batch or a transaction. */
 export class Writes {
@@ -31,7 +31,7 @@ export class Writes {
 
   /** Writes a document whole; with `merge`, only the fields that are given. */
   set(ref, fields, { merge = false } = {}) {
-    return this.#add('set', ref, `,"fields":${encodeFields(fields)},"merge":${merge}`);
+    return this.#add('set', ref, `,${encodeSet(fields, merge)}`);
   }
 
   /** Changes fields of a document that must exist. */

@@ -5,7 +5,7 @@ import { changeOf, lostOf } from './history.js';
 import { List } from './list.js';
 import { opaque } from './opaque.js';
 import { Text } from './text.js';
-import { TAGS, TO_TEXT, decodeFields, encodeFields, tagged } from './values.js';
+import { TAGS, TO_TEXT, decodeFields, encodeFields, encodeSet, tagged } from './values.js';
 
 /** How values are read; references lead to documents of the same pod. */
 const tagsOf = (db) => ({ ...TAGS, $reference: (path) => new DocumentRef(db, path) });
@@ -81,8 +81,7 @@ export class DocumentRef {
 
   /** Writes it whole; with `merge`, only the fields that are given. Durable here when it resolves. */
   async set(fields, { merge = false } = {}) {
-    const set = `"path":${JSON.stringify(this.path)},"fields":${encodeFields(fields)},"merge":${merge}`;
-    await this.#db.ask('data.set', set);
+    await this.#db.ask('data.set', `"path":${JSON.stringify(this.path)},${encodeSet(fields, merge)}`);
   }
 
   /** Changes fields, which are named with dots where they lie deeper. It must exist. */
@@ -115,13 +114,15 @@ export class DocumentRef {
    * was written offline may be older than the next.
    */
   async history({ limit } = {}) {
-    const some = limit === undefined ? '' : `,"limit":${limit}`;
+    const some = limit === undefined ? '' : `,"limit":${countOf(limit)}`;
     const { entries } = await this.#db.ask('data.history', `"path":${JSON.stringify(this.path)}${some}`);
     return entries.map((told) => changeOf(told, tagsOf(this.#db)));
   }
 
   /** Writes it as it was after one of the changes of its history, as a new change. */
-  async restore({ event }) {
+  async restore(change) {
+    const event = change?.event;
+    if (typeof event !== 'string') throw RhizomeError.invalid('a document is restored to a change of its history');
     const restore = `"path":${JSON.stringify(this.path)},"event":${JSON.stringify(event)}`;
     await this.#db.ask('data.restore', restore);
   }
@@ -151,4 +152,11 @@ export class DocumentRef {
     if (this.path.split('/').length % 2 === 1) throw RhizomeError.invalid(`\`${this.path}\` names no document`);
     return this.#db.watch({ path: this.path }, ({ docs }) => listener(docs[0]), fail);
   }
+}
+
+/** A limit as JSON can say it. The pod cuts one that is too high down to its own. */
+function countOf(limit) {
+  if (limit === Infinity) return Number.MAX_SAFE_INTEGER;
+  if (Number.isSafeInteger(limit) && limit >= 1) return limit;
+  throw RhizomeError.invalid(`a limit is 1 or more, not ${limit}`);
 }

@@ -120,7 +120,10 @@ export class Access {
   may(collection: string): 'read' | 'write' | undefined;
   /** Calls `listener` now and when the person sends the app away; returns what ends that. */
   watch(listener: () => void): () => void;
-  /** Ends the connection. The app stays let in. */
+  /**
+   * Ends the connection. The app stays let in. Unlike `Rhizome.close()` it finishes nothing: writes that are under way
+   * are rejected, done or not, so await them first.
+   */
   close(): void;
 }
 
@@ -265,7 +268,7 @@ export class Text {
    */
   refresh(): Promise<Splice[]>;
   /** Replaces `length` characters at a position. */
-  splice(at: number, length: number, insert: string): Promise<void>;
+  splice(at: number, length: number, insert?: string): Promise<void>;
   /** Makes the text into another one: where it differs is edited. */
   rewrite(text: string): Promise<void>;
   /** Marks characters, with `true` if no value is given. Unless `grows` is false, so is what is typed at their end. */
@@ -319,7 +322,7 @@ export class Transaction extends Writes {
   get<T>(ref: DocumentRef<T>): Promise<Document<T> | undefined>;
 }
 
-/** A date that knows its microseconds. */
+/** A date that knows its microseconds: 0 to 999 behind the milliseconds. */
 export class Timestamp extends Date {
   constructor(date: string | number | Date, microseconds?: number);
   readonly microseconds: number;

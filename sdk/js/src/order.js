@@ -8,11 +8,23 @@ export const INEQUALITIES = ['<', '<=', '!=', 'not-in', '>', '>='];
 /** The order with all that it implies: the fields of inequalities, each a `test`, then the name. */
 export function wholeOrder({ order = [], tests = [] }) {
   const dir = order.at(-1)?.dir ?? 'asc';
-  const ordered = new Set(order.map(({ field }) => field));
+  if (order.at(-1)?.field === NAME) return order;
+  const ordered = new Set([NAME, ...order.map(({ field }) => field)].map(keyOf));
   const unequal = tests.filter(({ op }) => INEQUALITIES.includes(op)).map(({ field }) => field);
-  const implied = [...new Set(unequal)].filter((field) => !ordered.has(field)).sort();
-  const whole = [...order, ...implied.map((field) => ({ field, dir }))];
+  const fields = new Map(unequal.map((field) => [keyOf(field), field]));
+  const implied = [...fields.keys()].filter((key) => !ordered.has(key)).sort();
+  const whole = [...order, ...implied.map((key) => ({ field: fields.get(key), dir }))];
   return whole.some(({ field }) => field === NAME) ? whole : [...whole, { field: NAME, dir }];
+}
+
+/**
+ * The same for every spelling of a field, and sorted as the pod sorts fields (`full_order` in
+ * `trunk/doc/src/query.rs`): name by name, each by its code points.
+ */
+function keyOf(field) {
+  const digits = (letter) => String(letter.codePointAt(0)).padStart(7, '0');
+  // A comma comes before every digit, so a name comes before those that begin with it.
+  return namesIn(field).map((name) => Array.from(name, digits).join('')).join();
 }
 
 /** The names in the path of a field: dots part them, and odd ones stand in backticks. */

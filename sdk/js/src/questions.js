@@ -81,6 +81,7 @@ export class Questions {
         return;
       }
       if (isTooLong(request)) throw RhizomeError.invalid(`request is longer than ${REQUEST_BYTES_MAX} bytes`);
+      if (!isJson(request)) throw unreadable();
       const id = (this.#last += 1);
       const say = () => this.#say(id, method, request);
       this.#asked.set(id, { resolve, reject });
@@ -93,12 +94,12 @@ export class Questions {
   watch(request, hear, fail) {
     const id = (this.#last += 1);
     this.#watched.set(id, { request, hear, fail, again: false });
-    const refusal = this.#refusal();
+    const refusal = this.#refusal() ?? (isJson(request) ? undefined : unreadable());
     const say = () => this.#watched.has(id) && this.#say(id, 'data.watch', request);
+    if (refusal) queueMicrotask(() => this.#endWatch(id, refusal));
     // Its first result has what was written before.
-    if (this.#waiting.length > 0) this.#waiting.at(-1).push(say);
+    else if (this.#waiting.length > 0) this.#waiting.at(-1).push(say);
     else if (this.#socket) say();
-    else if (refusal) queueMicrotask(() => this.#endWatch(id, refusal));
     return () => {
       if (this.#watched.delete(id)) this.#socket?.send(JSON.stringify({ id, cancel: true }));
     };
@@ -177,6 +178,18 @@ export class Questions {
 
 /** No unit of a string takes more than three bytes. */
 const isTooLong = (text) => text.length > REQUEST_BYTES_MAX / 3 && new Blob([text]).size > REQUEST_BYTES_MAX;
+
+/** In a message that is no JSON the pod finds no number to answer under: whoever asked would wait for ever. */
+function isJson(text) {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+const unreadable = () => RhizomeError.invalid('an argument is missing or of the wrong kind: the request is no JSON');
 
 function unreachable() {
   const message = 'the pod does not answer; what was under way may have been done';

@@ -41,7 +41,8 @@ export class Text {
   }
 
   /** Replaces `length` units at a position. */
-  async splice(at, length, insert) {
+  async splice(at, length, insert = '') {
+    checkString(insert);
     const [from, count] = inPoints(this.value, at, length);
     const text = spliced(this.value, { at, delete: length, insert });
     await this.#shared.edit(text, `"changes":[${JSON.stringify({ at: from, delete: count, insert })}]`);
@@ -49,6 +50,7 @@ export class Text {
 
   /** Makes the text into another one: where it differs is edited. */
   async rewrite(text) {
+    checkString(text);
     await this.#shared.edit(text, `"text":${JSON.stringify(text)}`);
   }
 
@@ -63,6 +65,11 @@ export class Text {
   unmark(at, length, name) {
     return this.mark(at, length, name, null);
   }
+}
+
+/** An edit is shown before the pod can refuse it. */
+function checkString(text) {
+  if (typeof text !== 'string') throw RhizomeError.invalid(`what is written in a text is a string, not ${text}`);
 }
 
 /** Where a range begins and how long it is, in code points. */

@@ -12,6 +12,9 @@ export class Timestamp extends Date {
   /** @param {string | number | Date} date @param {number} [microseconds] those behind the milliseconds */
   constructor(date, microseconds = 0) {
     super(date);
+    if (!Number.isInteger(microseconds) || microseconds < 0 || microseconds > 999) {
+      throw RhizomeError.invalid(`the microseconds behind the milliseconds are 0 to 999, not ${microseconds}`);
+    }
     this.microseconds = microseconds;
   }
 
@@ -50,6 +53,9 @@ export class Vector {
   }
 }
 
+/** The objects that are being written, each within the one before. */
+const entered = new Set();
+
 /** The JSON text of a document's fields, or of a value. */
 export function encode(value, at = '') {
   if (value === null || typeof value === 'boolean') return String(value);
@@ -57,13 +63,25 @@ export function encode(value, at = '') {
   if (typeof value === 'number') return number(value);
   if (typeof value === 'bigint') return integer(value, at);
   if (typeof value !== 'object') throw refused(value, at);
-  return special(value, at) ?? (Array.isArray(value) ? array(value, at) : map(value, at));
+  if (entered.has(value)) throw RhizomeError.invalid(`${named(at)} holds itself, which documents do not keep`);
+  entered.add(value);
+  try {
+    return special(value, at) ?? (Array.isArray(value) ? array(value, at) : map(value, at));
+  } finally {
+    entered.delete(value);
+  }
 }
 
 /** The JSON text of a document's fields, which are a map and nothing else. */
 export function encodeFields(fields) {
   if (fields === null || typeof fields !== 'object' || Array.isArray(fields)) throw refused(fields, '');
   return map(fields, '');
+}
+
+/** The members of a request that writes a document whole, or merges fields into it. */
+export function encodeSet(fields, merge) {
+  if (typeof merge !== 'boolean') throw RhizomeError.invalid(`\`merge\` is true or false, not ${merge}`);
+  return `"fields":${encodeFields(fields)},"merge":${merge}`;
 }
 
 function text(value, at) {
@@ -91,11 +109,13 @@ export const tagged = (tag, text) => `{"${tag}":${text}}`;
 /** Whatever is one value and not a map of its own. */
 function special(value, at) {
   if (typeof value[TO_TEXT] === 'function') return value[TO_TEXT](at);
-  if (value instanceof Date) {
+  // `instanceof` misses those of another realm: a frame, or the sandbox of a test runner.
+  const kind = Object.prototype.toString.call(value);
+  if (value instanceof Date || kind === '[object Date]') {
     if (Number.isNaN(value.getTime())) throw RhizomeError.invalid(`${named(at)} is no valid date`);
     return tagged('$timestamp', JSON.stringify(value.toISOString()));
   }
-  if (value instanceof Uint8Array) return tagged('$bytes', JSON.stringify(base64(value)));
+  if (kind === '[object Uint8Array]') return tagged('$bytes', JSON.stringify(base64(value)));
   return undefined;
 }
 
@@ -118,7 +138,7 @@ function map(fields, at) {
 
 /** Numbers as doubles, whole or not. */
 export function doubles(values) {
-  return `[${values.map((value) => (Number.isInteger(value) && !Object.is(value, -0) ? `${value}.0` : number(value))).join()}]`;
+  return `[${values.map((value) => number(value).replace(/^-?\d+$/, '$&.0')).join()}]`;
 }
 
 const named = (at) => (at ? `field \`${at}\`` : 'the document');

@@ -77,6 +77,16 @@ test('a request that is too long is refused alone', { skip }, async (t) => {
   await Promise.all([assert.rejects(long, { code: 'invalid-argument' }), short]);
 });
 
+test('a request that is no JSON is refused, and waits for no answer', { skip, timeout: 10_000 }, async (t) => {
+  const { db } = await granted(t);
+  const odd = db.collection('todos').where(undefined, '==', 1);
+  const followed = new Promise((resolve, reject) => odd.watch(resolve, reject));
+  const asked = [followed, odd.get(), db.doc('todos/1').resolve({})];
+  await Promise.all(asked.map((one) => assert.rejects(one, { code: 'invalid-argument' })));
+  await db.doc('todos/1').set({});
+  assert.equal((await db.doc('todos/1').history({ limit: Infinity })).length, 1);
+});
+
 test('a transaction writes nothing in an identity that was chosen meanwhile', { skip }, async (t) => {
   const { pod, db } = await granted(t);
   const moved = db.transaction(async (transaction) => {

@@ -5,12 +5,14 @@ import { mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { runInNewContext } from 'node:vm';
 import { MemoryDisk } from '../src/disks/memory.js';
 import { Pod } from '../src/pod.js';
 import {
   GeoPoint,
   Rhizome,
   RhizomeError,
+  Timestamp,
   Vector,
   arrayRemove,
   arrayUnion,
@@ -130,6 +132,20 @@ test('pages, last ones, alternatives, sums and averages', async (t) => {
   assert.equal(await ids(counts.orderBy('third').orderBy('n').startAfter(1, 4)), '7258');
   assert.equal(await ids(all.whereAny(['n', '<', 1], ['third', '==', 2])), '0258');
   assert.deepEqual([await all.sum('n'), await all.average('n'), await counts.average('none')], [45, 4.5, null]);
+});
+
+test('pages follow the order that inequalities imply, however their fields are spelled', async (t) => {
+  const db = await memory(t);
+  const pairs = [['age', '`zip-code`'], ['a.b', '`a-b`'], ['`ｚ`', '`🌱`'], ['age', '`age`'], ['age', '__name__']];
+  for (const [at, [first, second]] of pairs.entries()) {
+    const all = db.collection(`c${at}`);
+    for (let n = 0; n < 4; n += 1) {
+      await all.doc(`d${3 - n}`).set({ age: n, a: { b: n }, ｚ: n, 'zip-code': 9 - n, 'a-b': 9 - n, '🌱': 9 - n });
+    }
+    const some = all.where(second, '>=', second === '__name__' ? all.doc('d0') : 0).where(first, '>=', 0);
+    const rest = await some.startAfter((await some.get())[0]).get();
+    assert.deepEqual(rest.map(({ id }) => id), ['d2', 'd1', 'd0'], second);
+  }
 });
 
 test('listeners hear every change of their result until they end', async (t) => {
@@ -314,6 +330,58 @@ test('what is no map of fields, or half a character, is refused by its name', as
   await assert.rejects(note.set(increment(1)), { code: 'invalid-argument', message: /the document holds a Operation/ });
   const cut = 'party 🎉'.slice(0, 7);
   await assert.rejects(note.set({ title: cut }), { code: 'invalid-argument', message: /`title` is a text that was cut/ });
+});
+
+test('an argument of the wrong kind is refused by its name', async (t) => {
+  const db = await memory(t);
+  const doc = db.doc('notes/1');
+  await doc.set({ body: 'abc' });
+  const text = await doc.text('body');
+  for (const [wrong, message] of [
+    [() => doc.history({ limit: Number.NaN }), /a limit is/],
+    [() => doc.restore('checkpoint'), /a change of its history/],
+    [() => doc.set({}, { merge: 'yes' }), /`merge` is true or false/],
+    [() => db.batch().set(doc, {}, { merge: 'yes' }), /`merge` is true or false/],
+    [() => text.rewrite(undefined), /is a string/],
+    [() => text.splice(0, 0, null), /is a string/],
+  ]) {
+    await assert.rejects(async () => wrong(), { code: 'invalid-argument', message });
+  }
+  assert.equal(text.value, 'abc');
+});
+
+test('a splice that inserts nothing only removes', async (t) => {
+  const doc = (await memory(t)).doc('notes/1');
+  await doc.set({ body: 'abc' });
+  const text = await doc.text('body');
+  await text.splice(0, 1);
+  assert.deepEqual([text.value, (await doc.get()).data.body], ['bc', 'bc']);
+});
+
+test('a vector keeps numbers that are written with an exponent', async (t) => {
+  const doc = (await memory(t)).doc('all/kinds');
+  const fields = { many: new Vector([1e21, -1e300, 2 ** 60, 1e-7, 1, -0]) };
+  await doc.set(fields);
+  assert.deepEqual((await doc.get()).data, fields);
+});
+
+test('the microseconds of a timestamp are less than a millisecond', () => {
+  for (const wrong of [1_000, -1, 0.5]) assert.throws(() => new Timestamp(0, wrong), { code: 'invalid-argument' });
+});
+
+test('a value that holds itself is refused, one that is there twice is not', async (t) => {
+  const doc = (await memory(t)).doc('all/kinds');
+  const ring = { list: [] };
+  ring.list.push(ring);
+  await assert.rejects(doc.set({ ring }), { code: 'invalid-argument', message: /`ring.list\[0\]`/ });
+  ring.list.pop();
+  await doc.set({ ring, again: ring });
+});
+
+test('dates and bytes of another realm are dates and bytes', async (t) => {
+  const doc = (await memory(t)).doc('all/kinds');
+  await doc.set(runInNewContext('({ when: new Date(5), bytes: Uint8Array.of(1, 2) })'));
+  assert.deepEqual((await doc.get()).data, { when: new Timestamp(5), bytes: Uint8Array.of(1, 2) });
 });
 
 test('a batch is for the documents of one app', async (t) => {
