@@ -7,6 +7,7 @@
 //! `docs/format/checkpoint.md`.
 
 use rhizome_block::prolly::{self, Reader, Root};
+use rhizome_block::tree::CHUNK_BYTES;
 use rhizome_block::{BLOCK_BYTES_MAX, Block, CborError, Cid, Link, Version, decode, encode, kind};
 use rhizome_doc::{DocumentError, Documents, Record};
 use rhizome_log::Index;
@@ -17,7 +18,8 @@ use rhizome_seal::{
     EpochSecret, SealedBlock, boundary_key, keyed_hash, open_block, seal_block,
     seal_block_uncompressed,
 };
-use serde::{Deserialize, Serialize};
+use serde::de::IntoDeserializer;
+use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
@@ -30,16 +32,59 @@ pub const BLOCKS_AT_ONCE: usize = 64;
 /// Beyond so many blocks the trees are dense, so that a manifest can list them.
 const SPARSE_BLOCKS_MAX: usize = PIN_BLOCKS_MAX / 10 * 9;
 
+/// So they are with a longer key, which programs that know version 1 only do not read.
+const SPARSE_KEY_BYTES_MAX: usize = 8 * 1024;
+
 kind! {
     /// Kind of where reading a checkpoint starts.
     pub CheckpointKind = "checkpoint"
+}
+
+/// The version of a checkpoint says what its trees are. A program that cannot read them must find
+/// out at once, or it would drop the history that they stand for.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
+#[serde(into = "u8")]
+enum Trees {
+    Sparse = 1,
+    Dense = 2,
+}
+
+impl From<Trees> for u8 {
+    fn from(trees: Trees) -> Self {
+        trees as Self
+    }
+}
+
+impl<'de> Deserialize<'de> for Trees {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        match u64::deserialize(deserializer)? {
+            2 => Ok(Self::Dense),
+            other => Version::<1>::deserialize(other.into_deserializer()).map(|_| Self::Sparse),
+        }
+    }
+}
+
+impl Trees {
+    /// What suits these records.
+    fn of(apps: &[(String, Vec<prolly::Entry>)]) -> Self {
+        let records = || apps.iter().flat_map(|(_, entries)| entries);
+        let blocks = |(_, bytes, _): &prolly::Entry| match bytes.len() {
+            ..=prolly::INLINE_BYTES_MAX => 0,
+            long if long <= CHUNK_BYTES => 1,
+            long => long.div_ceil(CHUNK_BYTES) + 1,
+        };
+        let nodes = records().count() / (prolly::NODE_ENTRIES_MEAN as usize - 1);
+        let fits = nodes + records().map(blocks).sum::<usize>() <= SPARSE_BLOCKS_MAX
+            && records().all(|(key, ..)| key.len() <= SPARSE_KEY_BYTES_MAX);
+        if fits { Self::Sparse } else { Self::Dense }
+    }
 }
 
 /// Where reading a checkpoint starts; sealed inside its manifest.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize, Deserialize)]
 pub struct Checkpoint {
     k: CheckpointKind,
-    v: Version<1>,
+    v: Trees,
     /// What the person calls the identity.
     pub name: String,
     /// Where a replica goes on that takes it.
@@ -169,25 +214,18 @@ impl Cut {
             link
         };
         let (mut state, mut documents, mut apps) = (StateHash::default(), 0, Vec::new());
-        let is_dense = sparse_blocks(&self.apps) > SPARSE_BLOCKS_MAX;
-        let build = if is_dense { prolly::build_dense } else { prolly::build };
+        let trees = Trees::of(&self.apps);
+        let build = if trees == Trees::Dense { prolly::build_dense } else { prolly::build };
         for (app, entries) in self.apps {
             documents += entries.len() as u64;
             entries.iter().for_each(|(key, bytes, _)| state.put(key, bytes));
             apps.push((app, build(entries.into_iter(), &self.boundary, &mut seal)?));
         }
-        let (k, v, state) = (CheckpointKind, Version, state.0);
+        let (k, v, state) = (CheckpointKind, trees, state.0);
         let base = self.base;
         let checkpoint = Checkpoint { k, v, name, base, apps, state, documents, made_ms };
         Ok((blocks.into_values().collect(), checkpoint))
     }
-}
-
-/// About how many blocks the trees have where each long record has its own.
-fn sparse_blocks(apps: &[(String, Vec<prolly::Entry>)]) -> usize {
-    let records = || apps.iter().flat_map(|(_, entries)| entries);
-    let long = records().filter(|(_, bytes, _)| bytes.len() > prolly::INLINE_BYTES_MAX);
-    long.count() + records().count() / (prolly::NODE_ENTRIES_MEAN as usize - 1)
 }
 
 /// The hash over the records of a checkpoint: their order and bytes count.
@@ -305,6 +343,7 @@ mod tests {
     use rhizome_schema::{DocPath, PATH_BYTES_MAX};
 
     const STORED: &[u8] = include_bytes!("../fixtures/checkpoint-v1.cbor");
+    const STORED_DENSE: &[u8] = include_bytes!("../fixtures/checkpoint-v2.cbor");
 
     fn base() -> Base {
         Base {
@@ -330,17 +369,18 @@ mod tests {
         let entries = (0..=PIN_BLOCKS_MAX).map(|n| (n.to_be_bytes().to_vec(), record(n), 0));
         let (base, apps) = (base(), vec![("app".to_owned(), entries.collect())]);
         let cut = Cut { base, secret: EpochSecret::from_bytes([1; 32]), boundary: [2; 32], apps };
-        let (blocks, _) = cut.seal_uncompressed(0).unwrap();
+        let (blocks, checkpoint) = cut.seal_uncompressed(0).unwrap();
+        assert_eq!(checkpoint.v, Trees::Dense);
         assert!(blocks.len() < PIN_BLOCKS_MAX / 10, "{}", blocks.len());
     }
 
     #[test]
-    fn a_checkpoint_of_version_1_reads_back_and_other_versions_are_refused_by_their_number() {
+    fn checkpoints_of_versions_1_and_2_read_back_and_others_are_refused_by_their_number() {
         let link = Link { cid: Cid::of(Codec::Raw, b"block"), key: [3; 32] };
         let root = Root { link, count: 2, newest: 1_700_000_000_000, depth: 0 };
         let checkpoint = Checkpoint {
             k: CheckpointKind,
-            v: Version,
+            v: Trees::Sparse,
             name: "Ana".to_owned(),
             base: base(),
             apps: vec![("org.rhizome.pod".to_owned(), root)],
@@ -351,10 +391,13 @@ mod tests {
         assert_eq!(peek_kind(STORED), Some("checkpoint"));
         assert_eq!(checkpoint.to_bytes(), STORED);
         assert_eq!(Checkpoint::read(STORED).unwrap(), checkpoint);
+        let dense = Checkpoint { v: Trees::Dense, ..checkpoint };
+        assert_eq!(dense.to_bytes(), STORED_DENSE);
+        assert_eq!(Checkpoint::read(STORED_DENSE).unwrap(), dense);
         let mut newer = STORED.to_vec();
         let at = newer.windows(3).position(|three| three == b"\x61v\x01").unwrap();
-        newer[at + 2] = 2;
+        newer[at + 2] = 3;
         let newer = Checkpoint::read(&newer).unwrap_err();
-        assert!(matches!(newer, CheckpointError::Version { version: 2 }), "{newer}");
+        assert!(matches!(newer, CheckpointError::Version { version: 3 }), "{newer}");
     }
 }
