@@ -103,23 +103,32 @@ impl Past {
 
     /// The write that brings the document back as the last of these changes had left it. One that
     /// lost against another left nothing where both met: then it is as its author saw it.
-    /// Where what that was is gone with a checkpoint, it is what was left.
+    /// Where that is gone with a checkpoint, it is what was left, if a part of the change is in it.
     pub fn restoring(self, changes: &[OpenEvent]) -> Result<Mutation, ApiError> {
-        let left = |gone| self.after(changes)?.value.map(Some).ok_or(gone);
-        Ok(match self.seen_after(changes).or_else(left)? {
+        let left = |gone| {
+            let before = self.after(&changes[..changes.len().saturating_sub(1)])?.value;
+            let left = self.after(changes)?.value;
+            if left.is_some() && left != before { Ok(left) } else { Err(gone) }
+        };
+        let was = self.seen_after(changes).or_else(left)?;
+        Ok(self.writing(was))
+    }
+
+    fn writing(self, was: Option<Arc<Fields>>) -> Mutation {
+        match was {
             Some(fields) => Mutation::set(self.path, Arc::unwrap_or_clone(fields)),
             None => Mutation::delete(self.path),
-        })
+        }
     }
 
     /// The write that brings back a value, named by its id, that lost by the last of these changes:
     /// as its author saw it, and of a document that is deleted all there was.
     pub fn taking(self, changes: &[OpenEvent], id: &str) -> Result<Mutation, ApiError> {
+        let seen = self.seen_after(changes)?;
         let wanted = self.record.conflicts.iter().find(|conflict| id_of(conflict) == id);
         let Some(conflict) = wanted.filter(|_| self.record.value.is_some()) else {
-            return self.restoring(changes);
+            return Ok(self.writing(seen));
         };
-        let seen = self.seen_after(changes)?;
         let lost = seen.as_deref().and_then(|seen| find(seen, &conflict.field)).cloned();
         let whole = Conflict { lost, ..conflict.clone() }.taken(&self.path);
         let odd = || ApiError::new(Problem::DAMAGED, "a value that lost is no part of a document");

@@ -6,12 +6,12 @@ use crate::support::{
     Node, World, add_peer, agree, household, laptop_and_phone, link, lone_laptop,
 };
 use rhizome_api::cluster::ReformRequest;
-use rhizome_api::data::{DeleteRequest, DeletedRequest, RestoreRequest};
+use rhizome_api::data::{DeleteRequest, DeletedRequest, HistoryRequest, RestoreRequest};
 use rhizome_api::device::{AwayRequest, LostRequest};
 use rhizome_api::snapshot::PruneRequest;
 use rhizome_api::{
-    ClusterReform, DataDelete, DataDeleted, DataRestore, DataUpdate, DeviceAway, DeviceKind,
-    DeviceLost, Durability, Empty, SnapshotCreate, SnapshotPrune,
+    ClusterReform, DataDelete, DataDeleted, DataHistory, DataRestore, DataUpdate, DeviceAway,
+    DeviceKind, DeviceLost, Durability, Empty, Problem, SnapshotCreate, SnapshotPrune,
 };
 use serde_json::json;
 
@@ -50,6 +50,30 @@ async fn what_is_changed_and_deleted_after_history_went_comes_back_whole() {
     }
     assert_eq!(laptop.get("notes/changed").await.unwrap(), json!({ "title": "old", "n": 2 }));
     assert_eq!(laptop.get("notes/kept").await.unwrap(), json!({ "title": "old", "n": 1 }));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_lost_against_a_checkpoint_is_never_mistaken_for_what_won() {
+    let world = World::new();
+    let (mut laptop, mut phone) = laptop_and_phone(&world).await;
+    laptop.commit("notes/1", json!({ "title": "first" })).await;
+    phone.hears("notes/1").await;
+    laptop.stop().await;
+    phone.set("notes/1", json!({ "title": "lost" })).await;
+    phone.stop().await;
+    laptop.start().await;
+    laptop.ask::<DeviceAway>(&AwayRequest { device: "phone".to_owned(), back: false }).await;
+    laptop.commit("notes/1", json!({ "title": "won" })).await;
+    laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    laptop.prune(true).await;
+    phone.start().await;
+    phone.settle(Durability::Committed).await;
+
+    let history = HistoryRequest { path: "notes/1".to_owned(), ..HistoryRequest::default() };
+    let event = laptop.ask::<DataHistory>(&history).await.entries.remove(0).event;
+    let restore = RestoreRequest { path: history.path, event, ..RestoreRequest::default() };
+    let refused = laptop.client.ask::<DataRestore>(&restore).await.unwrap_err();
+    assert_eq!(refused.id, Problem::PRECONDITION.id);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
