@@ -80,8 +80,8 @@ export class Questions {
         reject(this.#refusal() ?? unreachable());
         return;
       }
-      if (isTooLong(request)) throw RhizomeError.invalid(`request is longer than ${REQUEST_BYTES_MAX} bytes`);
-      if (!isJson(request)) throw unreadable();
+      const fault = faultOf(request);
+      if (fault) throw fault;
       const id = (this.#last += 1);
       const say = () => this.#say(id, method, request);
       this.#asked.set(id, { resolve, reject });
@@ -94,7 +94,7 @@ export class Questions {
   watch(request, hear, fail) {
     const id = (this.#last += 1);
     this.#watched.set(id, { request, hear, fail, again: false });
-    const refusal = this.#refusal() ?? (isJson(request) ? undefined : unreadable());
+    const refusal = this.#refusal() ?? faultOf(request);
     const say = () => this.#watched.has(id) && this.#say(id, 'data.watch', request);
     if (refusal) queueMicrotask(() => this.#endWatch(id, refusal));
     // Its first result has what was written before.
@@ -179,17 +179,19 @@ export class Questions {
 /** No unit of a string takes more than three bytes. */
 const isTooLong = (text) => text.length > REQUEST_BYTES_MAX / 3 && new Blob([text]).size > REQUEST_BYTES_MAX;
 
-/** In a message that is no JSON the pod finds no number to answer under: whoever asked would wait for ever. */
-function isJson(text) {
+/**
+ * Why a request is not sent. The pod hangs up at one that is too long, and in one that is no JSON it finds no number to
+ * answer under: whoever asked would wait for ever.
+ */
+function faultOf(request) {
+  if (isTooLong(request)) return RhizomeError.invalid(`request is longer than ${REQUEST_BYTES_MAX} bytes`);
   try {
-    JSON.parse(text);
-    return true;
+    JSON.parse(request);
+    return undefined;
   } catch {
-    return false;
+    return RhizomeError.invalid('an argument is missing or of the wrong kind: the request is no JSON');
   }
 }
-
-const unreadable = () => RhizomeError.invalid('an argument is missing or of the wrong kind: the request is no JSON');
 
 function unreachable() {
   const message = 'the pod does not answer; what was under way may have been done';
