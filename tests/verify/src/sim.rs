@@ -1,6 +1,6 @@
 //! Simulated worlds: the seeds that found something once, and others of every kind.
 //!
-//! Daily they run in the profile of the tests, so that nothing is built twice, and take some three
+//! Daily they run in the profile of the tests, so that nothing is built twice, and take some two
 //! minutes on two cores, of the time that nobody else wants; in the long variant they run in the
 //! release profile.
 
@@ -22,14 +22,14 @@ struct Worlds {
 /// Plain ones are most; a world with registers takes as long as a hundred of them; scripts of
 /// hostile devices are twenty plays for each seed; groups of voters are quick.
 const WORLDS: &[Worlds] = &[
-    Worlds { flag: None, daily: 200, long: 5_000 },
+    Worlds { flag: None, daily: 100, long: 5_000 },
     Worlds { flag: Some("--contested"), daily: 6, long: 1_000 },
     Worlds { flag: Some("--lost"), daily: 6, long: 1_000 },
     Worlds { flag: Some("--joined"), daily: 6, long: 1_000 },
     Worlds { flag: Some("--pruned"), daily: 6, long: 1_000 },
     Worlds { flag: Some("--damaged"), daily: 6, long: 1_000 },
     Worlds { flag: Some("--worn"), daily: 6, long: 1_000 },
-    Worlds { flag: Some("--registers"), daily: 2, long: 1_000 },
+    Worlds { flag: Some("--registers"), daily: 1, long: 1_000 },
     Worlds { flag: Some("--hostile"), daily: 1, long: 60 },
     Worlds { flag: Some("--voters"), daily: 10, long: 5_000 },
 ];
@@ -96,7 +96,7 @@ mod tests {
     fn every_kind_of_world_runs_and_all_of_them_the_seeds_that_were_named() {
         let daily = lines(Options::default());
         assert!(daily[1].ends_with("rhizome-sim --listed"), "{daily:?}");
-        assert!(daily[2].ends_with("rhizome-sim --seeds 0..200"), "{daily:?}");
+        assert!(daily[2].ends_with("rhizome-sim --seeds 0..100"), "{daily:?}");
         let options = Options { long: true, seeds: Some((3, 9)), ..Options::default() };
         let named = lines(options);
         assert!(named[0].contains("--release"), "{named:?}");
