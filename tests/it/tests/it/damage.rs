@@ -319,12 +319,16 @@ async fn a_damaged_event_is_fetched_again_from_another_device() {
     phone.hears("notes/after").await;
 }
 
+/// A good copy comes unasked. Where it comes just after a check, the place counts as damaged until
+/// the next one, a minute or more later: so that is asked for.
 async fn is_repaired(node: &Node) {
     let look = || async {
         let VerifyAnswer { damage, .. } = node.ask::<LogVerify>(&Empty {}).await;
-        if damage.is_empty() { Ok(()) } else { Err(format!("{damage:?}")) }
+        if damage.iter().all(|one| one.repaired) { Ok(()) } else { Err(format!("{damage:?}")) }
     };
     until("what is damaged is fetched again", PATIENCE, look).await;
+    node.repair().await;
+    assert_eq!(node.ask::<LogVerify>(&Empty {}).await.damage, []);
 }
 
 /// Changes a bit in the body of an event, another one for each `place`, in every copy of it.
