@@ -72,6 +72,10 @@ impl Identity {
             changes.extend(taken.ok_or_else(|| gone().hint("rhizome doctor"))?);
             known = learned;
         }
+        if past.earlier() == 0 {
+            // Writers would wait for a look into the checkpoint, which has nothing of it.
+            return Ok((past, changes));
+        }
         let key = past.path().key();
         let start = move |replica: &Replica, access: &Access<'_, '_>| {
             record_at_start(replica, access, &app, key)
