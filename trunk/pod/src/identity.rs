@@ -52,7 +52,6 @@ use rhizome_store::{Report, StoreFolder};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
-use std::time::Instant;
 use tokio::sync::{Notify, Semaphore};
 
 /// Alarms kept for `status`; older ones are in the log.
@@ -90,7 +89,7 @@ pub struct Identity {
     /// The newest alarms that accuse nobody: what proves a lie is kept in the folder.
     pub alarms: Mutex<Vec<Alarm>>,
     /// When everything was last read and repaired; locked while that goes on.
-    pub checked: tokio::sync::Mutex<Option<Instant>>,
+    pub checked: tokio::sync::Mutex<Option<repair::Checked>>,
     damaged: AtomicBool,
     /// Holds the index's mark back for other appenders.
     pub fence: Fence,

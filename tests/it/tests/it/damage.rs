@@ -319,16 +319,27 @@ async fn a_damaged_event_is_fetched_again_from_another_device() {
     phone.hears("notes/after").await;
 }
 
-/// A good copy comes unasked. Where it comes just after a check, the place counts as damaged until
-/// the next one, a minute or more later: so that is asked for.
+/// The check at its start found nobody to ask. That is no reason to leave the damage for a minute.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_device_that_connects_just_after_a_check_is_asked_too() {
+    let world = World::new();
+    let (mut laptop, mut phone) = pair(&world).await;
+    phone.stop().await;
+    laptop.stop().await;
+    flip_in_an_event(&laptop, 0);
+    std::fs::remove_dir_all(store(&laptop.dir).join("index")).unwrap();
+    laptop.start().await;
+    assert!(laptop.repair().await.damage.iter().any(|one| !one.repaired));
+    phone.start().await;
+    is_repaired(&laptop).await;
+}
+
 async fn is_repaired(node: &Node) {
     let look = || async {
         let VerifyAnswer { damage, .. } = node.ask::<LogVerify>(&Empty {}).await;
-        if damage.iter().all(|one| one.repaired) { Ok(()) } else { Err(format!("{damage:?}")) }
+        if damage.is_empty() { Ok(()) } else { Err(format!("{damage:?}")) }
     };
     until("what is damaged is fetched again", PATIENCE, look).await;
-    node.repair().await;
-    assert_eq!(node.ask::<LogVerify>(&Empty {}).await.damage, []);
 }
 
 /// Changes a bit in the body of an event, another one for each `place`, in every copy of it.

@@ -37,8 +37,11 @@ const LOOK_PAUSE: Duration = Duration::from_millis(100);
 /// costs the disk some seconds, and what nobody had is rarely there a minute later.
 pub const READ_PAUSE: Duration = Duration::from_secs(600);
 
-/// The same for a device that connects, and may have what nobody had.
+/// The same at most for a device that connects, and may have what nobody had.
 pub const LINK_PAUSE: Duration = Duration::from_secs(60);
+
+/// Below that, the pause is so many times what reading took: a small pod need not wait a minute.
+const RESTS_PER_READING: u32 = 20;
 
 /// The same where a check left nothing: what it read itself is heard of a moment later.
 const WHOLE_PAUSE: Duration = Duration::from_secs(1);
@@ -57,6 +60,20 @@ const TOLD_BYTES: u64 = 16 << 20;
 
 /// Who hears how a repair goes.
 pub type Events = mpsc::Sender<RepairEvent>;
+
+/// The last check.
+#[derive(Clone, Copy, Debug)]
+pub struct Checked {
+    ended: Instant,
+    reading_took: Duration,
+}
+
+impl Checked {
+    /// How long after it a device that connects starts no other one.
+    fn link_pause(self) -> Duration {
+        (self.reading_took * RESTS_PER_READING).clamp(LINK_WAIT, LINK_PAUSE)
+    }
+}
 
 /// What reading everything found.
 pub struct Reading {
@@ -133,22 +150,28 @@ pub fn heal(identity: &Arc<Identity>, pause: Duration) {
 }
 
 /// The same for a device that connected. If it is too early, it is done later: the device may stay
-/// for days, and nothing else would have it asked.
+/// for days, and nothing else would have it asked. And once more, since what it sends unasked may
+/// come just after a check.
 pub fn heal_on_link(identity: &Arc<Identity>) {
-    heal(identity, LINK_PAUSE);
     let identity = Arc::downgrade(identity);
+    let damaged = move || identity.upgrade().filter(|identity| identity.is_damaged());
     tokio::spawn(async move {
-        tokio::time::sleep(LINK_PAUSE + LINK_WAIT).await;
-        if let Some(identity) = identity.upgrade().filter(|identity| identity.is_damaged()) {
-            heal_now(&identity, LINK_PAUSE).await;
+        for _ in 0..2 {
+            let last = *damaged()?.checked.lock().await;
+            let pause = last.map_or(LINK_WAIT, Checked::link_pause);
+            if let Some(last) = last {
+                tokio::time::sleep(pause.saturating_sub(last.ended.elapsed())).await;
+            }
+            heal_now(&*damaged()?, pause).await;
         }
+        Some(())
     });
 }
 
 async fn heal_now(identity: &Identity, pause: Duration) {
     let Ok(mut checked) = identity.checked.try_lock() else { return };
     let pause = if identity.is_damaged() { pause } else { WHOLE_PAUSE };
-    if checked.is_some_and(|at| at.elapsed() < pause) {
+    if checked.is_some_and(|last| last.ended.elapsed() < pause) {
         return;
     }
     match mend(identity, &mut checked, None).await {
@@ -163,11 +186,11 @@ async fn heal_now(identity: &Identity, pause: Duration) {
     }
 }
 
-/// Checks everything and gets good copies of what is damaged. One at a time: `checked` is when the
-/// last one ended.
+/// Checks everything and gets good copies of what is damaged. One at a time: `checked` is the
+/// last one.
 pub async fn mend(
     identity: &Identity,
-    checked: &mut Option<Instant>,
+    checked: &mut Option<Checked>,
     events: Option<&Events>,
 ) -> Result<VerifyAnswer, ApiError> {
     let since = Instant::now();
@@ -202,11 +225,12 @@ pub async fn mend(
         }
         repaired.extend(found.into_iter().filter(|one| one.repaired));
     };
+    let reading_took = Duration::from_millis(answer.took_ms);
     answer.damage.splice(0..0, repaired);
     answer.took_ms = u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX);
     let is_damaged = answer.damage.iter().any(|one| !one.repaired);
     identity.set_damaged(is_damaged);
-    *checked = Some(Instant::now());
+    *checked = Some(Checked { ended: Instant::now(), reading_took });
     note_check(identity, if is_damaged { NEVER_WHOLE_MS } else { clock::now_ms() });
     Ok(answer)
 }
