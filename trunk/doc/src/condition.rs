@@ -45,6 +45,16 @@ impl Condition {
         }
     }
 
+    /// Whether an `or` without a side is in it: that comes to no alternative, however many stand
+    /// beside it.
+    pub(crate) fn has_empty_any(&self) -> bool {
+        match self {
+            Self::Is(_) => false,
+            Self::All(inner) => inner.iter().any(Self::has_empty_any),
+            Self::Any(inner) => inner.is_empty() || inner.iter().any(Self::has_empty_any),
+        }
+    }
+
     /// Whether an `or` with more than one side is in it.
     pub(crate) fn has_any(&self) -> bool {
         match self {

@@ -281,12 +281,12 @@ impl Query {
     }
 
     fn check_alternatives(&self) -> Result<(), QueryError> {
-        let alternatives =
-            self.conditions.iter().map(Condition::alternatives).fold(1, usize::saturating_mul);
-        match alternatives {
-            0 => Err(QueryError::NoCondition),
-            1..=ALTERNATIVES_MAX => Ok(()),
-            _ => Err(QueryError::Alternatives { alternatives }),
+        if self.conditions.iter().any(Condition::has_empty_any) {
+            return Err(QueryError::NoCondition);
+        }
+        match self.conditions.iter().map(Condition::alternatives).fold(1, usize::saturating_mul) {
+            ..=ALTERNATIVES_MAX => Ok(()),
+            alternatives => Err(QueryError::Alternatives { alternatives }),
         }
     }
 

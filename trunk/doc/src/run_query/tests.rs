@@ -246,6 +246,7 @@ fn what_firestore_refuses_is_refused() {
         of(vec![is("a", "not-in", list(11))]),
         of(vec![is("a", "in", list(6)), is("b", "array-contains-any", list(6))]),
         of(any(vec![])),
+        of(any([vec![is("a", "==", one())], any(vec![])].concat())),
         of(by_name(one())),
         of(by_name(Value::Reference(path("m/1")))),
         of(vec![is("a", "in", list(30))]),
@@ -261,6 +262,7 @@ fn what_firestore_refuses_is_refused() {
         `in` needs an array of 1 to 30 values
         `not-in` needs an array of 1 to 10 values
         36 alternatives of or() and lists are more than 30
+        and() and or() need a condition
         and() and or() need a condition
         the document's name must be compared with a document of the collection
         the document's name must be compared with a document of the collection
