@@ -16,7 +16,7 @@ mod write;
 
 use crate::error::Error;
 use read::Reader;
-use rhizome_schema::{Code, DocPath, Fields, Value, json};
+use rhizome_schema::{Code, DEPTH_MAX, DocPath, Fields, READ_DEPTH_MAX, Value, json};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::fmt;
@@ -41,17 +41,29 @@ impl serde::de::Error for Unfit {
 
 /// A document's fields from an application's type.
 pub(crate) fn fields_of<T: Serialize + ?Sized>(value: &T) -> Result<Fields, Error> {
-    match value_of(value)? {
-        Value::Map(fields) => Ok(fields),
+    match write(value, Writer::Document)? {
+        Value::Map(fields) => {
+            Ok(fields.into_iter().map(|(name, value)| (name, json::meant(value))).collect())
+        }
         _ => Err(Error::new(Code::InvalidArgument, "a document has fields: a struct or a map")),
     }
 }
 
 /// One value from an application's type.
 pub(crate) fn value_of<T: Serialize + ?Sized>(value: &T) -> Result<Value, Error> {
-    value.serialize(Writer).map(json::meant).map_err(|source| {
+    write(value, Writer::Value).map(json::meant)
+}
+
+fn write<T: Serialize + ?Sized>(value: &T, writer: Writer) -> Result<Value, Error> {
+    let unfit = |source| {
         Error::caused(Code::InvalidArgument, "value has no form that can be stored", source)
-    })
+    };
+    let value = value.serialize(writer).map_err(unfit)?;
+    // The rule of documents is stricter. This one keeps what only compares within reach of JSON.
+    if value.levels() > READ_DEPTH_MAX + 1 {
+        return Err(unfit(Unfit(format!("it nests deeper than {DEPTH_MAX} levels"))));
+    }
+    Ok(value)
 }
 
 /// An application's type from a document's fields.

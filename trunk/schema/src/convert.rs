@@ -50,8 +50,8 @@ pub enum Packed<'a> {
 }
 
 impl Value {
-    /// The name by which [`Value`] asks serde for a value in the form that it is stored in. Only
-    /// who has other forms as well needs to know it.
+    /// The name by which [`Value`] asks serde for a value in the form that it is stored in, and
+    /// says of a map that it is no tag. Only who has other forms as well needs to know it.
     pub const SERDE_NAME: &'static str = "rhizome::Value";
 
     /// The reserved key of a value that DAG-CBOR has no form for, and what stands under it.
@@ -81,6 +81,9 @@ impl Serialize for Value {
             Self::Text(text) => s.serialize_str(text),
             Self::Bytes(bytes) => s.serialize_bytes(bytes),
             Self::Array(items) => s.collect_seq(items),
+            Self::Map(fields) if json::looks_tagged(fields.keys()) => {
+                s.serialize_newtype_struct(Self::SERDE_NAME, fields)
+            }
             Self::Map(fields) => s.collect_map(fields),
             other => match other.packed() {
                 Some((key, Packed::Int(int))) => tagged(s, key, &int),

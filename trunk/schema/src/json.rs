@@ -115,10 +115,22 @@ pub fn stands_for(fields: &Fields) -> Option<Value> {
     let (tag, value) = fields.first_key_value().filter(|_| looks_tagged(fields.keys()))?;
     match value {
         Value::Map(inner) if tag == "$map" => Some(meant_inside(inner.clone())),
+        // The other tags hold a text or numbers. To look deeper would have every level of a map
+        // that only looks tagged gone through twice.
+        Value::Array(items) if !items.iter().all(may_be_number) => None,
+        Value::Map(_) => None,
         _ => {
             let json = serde_json::from_str(&to_json(&meant(value.clone())));
             read_tagged(tag, &json.expect("it was written just now"), 0).ok()
         }
+    }
+}
+
+fn may_be_number(value: &Value) -> bool {
+    match value {
+        Value::Int(_) | Value::Double(_) => true,
+        Value::Map(one) => one.len() == 1 && matches!(one.get("$double"), Some(Value::Text(_))),
+        _ => false,
     }
 }
 
@@ -210,7 +222,8 @@ fn write(out: &mut String, value: &Value) {
     }
 }
 
-fn looks_tagged<'a>(mut keys: impl ExactSizeIterator<Item = &'a String>) -> bool {
+/// Whether a map with these keys would be taken for a tag.
+pub(crate) fn looks_tagged<'a>(mut keys: impl ExactSizeIterator<Item = &'a String>) -> bool {
     keys.len() == 1 && keys.next().is_some_and(|key| key.starts_with('$'))
 }
 

@@ -27,6 +27,6 @@ pub use path::{
 };
 pub use schema::{FieldType, Schema, SchemaError};
 pub use value::{
-    ARRAY_ITEMS_MAX, DEPTH_MAX, DOCUMENT_BYTES_MAX, Fields, Number, Reserved, Timestamp, Value,
-    ValueError,
+    ARRAY_ITEMS_MAX, DEPTH_MAX, DOCUMENT_BYTES_MAX, Fields, Number, READ_DEPTH_MAX, Reserved,
+    Timestamp, Value, ValueError,
 };

@@ -17,7 +17,7 @@ pub const DEPTH_MAX: usize = 20;
 /// more than [`DEPTH_MAX`] levels, but an edit of a list once put an element of almost as many into
 /// a list that lay as deep itself, and such documents must be read, mended and removed.
 /// An attachment, whose depth nobody counts, takes two levels more.
-pub(crate) const READ_DEPTH_MAX: usize = 2 * DEPTH_MAX + 2;
+pub const READ_DEPTH_MAX: usize = 2 * DEPTH_MAX + 2;
 
 /// Most bytes of one document, as [`Value::size`] counts them (Firestore: 1 MiB). Larger contents
 /// are blobs.

@@ -63,8 +63,12 @@ impl<'de> MapAccess<'de> for Entries<'_> {
     }
 }
 
-fn doubles<'de, V: Visitor<'de>>(numbers: &[f64], visitor: V) -> Result<V::Value, Unfit> {
-    visitor.visit_seq(SeqDeserializer::new(numbers.iter().copied()))
+/// Tells a list. A type that takes fewer items does not fit: written back, it would lose the rest.
+fn list<'de, V: Visitor<'de>>(
+    items: impl Iterator<Item: IntoDeserializer<'de, Unfit>>,
+    visitor: V,
+) -> Result<V::Value, Unfit> {
+    SeqDeserializer::new(items).deserialize_any(visitor)
 }
 
 impl<'a> Reader<'a> {
@@ -115,8 +119,7 @@ impl<'de> Deserializer<'de> for Reader<'_> {
             Value::Text(text) => visitor.visit_str(text),
             Value::Bytes(bytes) if !as_json => visitor.visit_bytes(bytes),
             Value::Array(items) => {
-                let items = items.iter().map(|item| Self { held: Held::One(item), ..self });
-                visitor.visit_seq(SeqDeserializer::new(items))
+                list(items.iter().map(|item| Self { held: Held::One(item), ..self }), visitor)
             }
             Value::Map(fields) if json::stands_for(fields).is_none() => {
                 visitor.visit_map(self.entries(fields))
@@ -185,12 +188,10 @@ impl<'de> Deserializer<'de> for Reader<'_> {
 
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Unfit> {
         match self.held {
-            Held::One(Value::Bytes(bytes)) => {
-                visitor.visit_seq(SeqDeserializer::new(bytes.iter().copied()))
-            }
-            Held::One(Value::Vector(numbers)) => doubles(numbers, visitor),
+            Held::One(Value::Bytes(bytes)) => list(bytes.iter().copied(), visitor),
+            Held::One(Value::Vector(numbers)) => list(numbers.iter().copied(), visitor),
             Held::One(Value::GeoPoint { latitude, longitude }) => {
-                doubles(&[*latitude, *longitude], visitor)
+                list([*latitude, *longitude].into_iter(), visitor)
             }
             _ => self.deserialize_any(visitor),
         }
@@ -237,10 +238,10 @@ impl<'de> Deserializer<'de> for Reader<'_> {
             Held::One(Value::Text(variant)) => {
                 visitor.visit_enum(variant.as_str().into_deserializer())
             }
-            Held::Fields(fields) | Held::One(Value::Map(fields)) => {
+            Held::Fields(fields) | Held::One(Value::Map(fields)) if fields.len() == 1 => {
                 visitor.visit_enum(MapAccessDeserializer::new(self.entries(fields)))
             }
-            Held::One(_) => Err(Unfit::custom("an enum is a text or a map of one key")),
+            _ => Err(Unfit::custom("an enum is a text or a map of one key")),
         }
     }
 
@@ -277,10 +278,7 @@ impl<'a, 'de> Deserializer<'de> for Stored<'a> {
             Held::One(value) => value,
         };
         match value {
-            Value::Array(items) => {
-                let items = items.iter().map(|item| Self(Held::One(item)));
-                visitor.visit_seq(SeqDeserializer::new(items))
-            }
+            Value::Array(items) => list(items.iter().map(|item| Self(Held::One(item))), visitor),
             Value::Bytes(bytes) => visitor.visit_bytes(bytes),
             other => match other.packed() {
                 Some((key, Packed::Int(int))) => one((key, int), visitor),
@@ -333,11 +331,17 @@ impl<'de> Deserializer<'de> for Name<'_> {
         deserialize_i16 visit_i16,
         deserialize_i32 visit_i32,
         deserialize_i64 visit_i64,
+        deserialize_i128 visit_i128,
         deserialize_u8 visit_u8,
         deserialize_u16 visit_u16,
         deserialize_u32 visit_u32,
-        deserialize_u64 visit_u64
+        deserialize_u64 visit_u64,
+        deserialize_u128 visit_u128
     );
+
+    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Unfit> {
+        visitor.visit_some(self)
+    }
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Unfit> {
         visitor.visit_str(self.0)
@@ -361,7 +365,7 @@ impl<'de> Deserializer<'de> for Name<'_> {
     }
 
     forward_to_deserialize_any! {
-        i128 u128 f32 f64 char str string bytes byte_buf option unit unit_struct seq tuple
-        tuple_struct map struct identifier ignored_any
+        f32 f64 char str string bytes byte_buf unit unit_struct seq tuple tuple_struct map struct
+        identifier ignored_any
     }
 }

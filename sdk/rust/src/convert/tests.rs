@@ -106,6 +106,9 @@ fn fields_that_look_reserved_stay_what_they_are() {
         let json: serde_json::Value = from_value(&path(), &value).unwrap();
         assert_eq!(value_of(&json).unwrap(), value, "{json}");
     }
+    let wrapping = Value::Map(Fields::from([("$map".to_owned(), Value::Bytes(vec![1]))]));
+    let json: serde_json::Value = from_value(&path(), &wrapping).unwrap();
+    assert_eq!(value_of(&json).unwrap(), wrapping, "{json}");
     let hash = Value::Map(Fields::from([("__hash".to_owned(), Value::Bytes(vec![1]))]));
     assert_eq!(value_of(&hash).unwrap(), hash);
 }
@@ -232,6 +235,43 @@ fn what_does_not_fit_is_named() {
     assert!(error.contains("`rest`: `deep`: invalid type: string \"x\""), "{error}");
 }
 
+/// Written back, either would lose what was not read.
+#[test]
+fn a_type_that_takes_only_a_part_does_not_fit() {
+    let merged = json::from_json(r#"{"Done":{"by":"Ana"},"Moved":3}"#).unwrap();
+    assert!(from_value::<State>(&path(), &merged).is_err());
+    let numbers = value_of(&[1, 2, 3]).unwrap();
+    for three in [numbers, Value::Bytes(vec![1, 2, 3]), Value::Vector(vec![1.0, 2.0, 3.0])] {
+        assert_eq!(from_value::<[f32; 3]>(&path(), &three).unwrap(), [1.0, 2.0, 3.0]);
+        assert!(from_value::<[f32; 2]>(&path(), &three).is_err(), "{three:?}");
+    }
+}
+
+#[test]
+fn keys_that_can_be_written_can_be_read() {
+    comes_back(&BTreeMap::from([(7_u128, true)]), r#"{"7":true}"#);
+    comes_back(&BTreeMap::from([(Some(-7_i128), true)]), r#"{"-7":true}"#);
+}
+
+#[test]
+fn a_document_is_never_a_tag() {
+    for text in [r#"{"$vector":[1.0]}"#, r#"{"$map":{"a":1}}"#] {
+        let fields = json::fields_from_json(text).unwrap();
+        let json: serde_json::Value = typed(&path(), &fields).unwrap();
+        assert_eq!(fields_of(&json).unwrap(), fields);
+        assert_eq!(fields_of(&Value::Map(fields.clone())).unwrap(), fields);
+    }
+}
+
+#[test]
+fn deep_json_that_looks_tagged_is_gone_through_once() {
+    let nested = |levels| {
+        (0..levels).fold(serde_json::json!(1), |inner, _| serde_json::json!({ "$a": inner }))
+    };
+    assert_eq!(value_of(&nested(40)).unwrap().levels(), 40);
+    assert!(value_of(&nested(200)).is_err());
+}
+
 fn doubles() -> impl Strategy<Value = f64> {
     prop_oneof![any::<f64>(), Just(f64::NAN), Just(f64::INFINITY), Just(-0.0), Just(2.0)]
 }
@@ -264,6 +304,7 @@ proptest! {
         let fields = Fields::from([("known".into(), Value::Int(1)), ("a".into(), value.clone())]);
         let read: Known<Fields> = typed(&path(), &fields).unwrap();
         prop_assert_eq!(&read.rest["a"], &value);
+        prop_assert_eq!(fields_of(&read).unwrap(), fields);
         let json: serde_json::Value = from_value(&path(), &value).unwrap();
         prop_assert_eq!(value_of(&json).unwrap(), value, "{}", json);
     }

@@ -9,7 +9,12 @@ use serde::ser::{
 use serde::{Deserialize, Serialize};
 
 /// Makes a value of whatever serde tells, for [`rhizome_schema::json::meant`] to look at.
-pub(super) struct Writer;
+pub(super) enum Writer {
+    /// Of any value.
+    Value,
+    /// Of a document, which stands for nothing else whatever its fields are called.
+    Document,
+}
 
 /// A list under way, and the name of the variant that it is of.
 pub(super) struct Items(Vec<Value>, Option<&'static str>);
@@ -136,10 +141,11 @@ impl Serializer for Writer {
 
     fn serialize_newtype_struct<T: Serialize + ?Sized>(
         self,
-        _: &'static str,
+        name: &'static str,
         value: &T,
     ) -> Result<Value, Unfit> {
-        value.serialize(self)
+        let looks_tagged = name == Value::SERDE_NAME && matches!(self, Self::Value);
+        Ok(of_variant(looks_tagged.then_some("$map"), value.serialize(self)?))
     }
 
     fn serialize_newtype_variant<T: Serialize + ?Sized>(
@@ -149,7 +155,7 @@ impl Serializer for Writer {
         variant: &'static str,
         value: &T,
     ) -> Result<Value, Unfit> {
-        Ok(of_variant(Some(variant), value.serialize(self)?))
+        Ok(of_variant(Some(variant), value.serialize(Self::Value)?))
     }
 
     fn serialize_seq(self, _: Option<usize>) -> Result<Items, Unfit> {
@@ -195,7 +201,7 @@ impl Serializer for Writer {
 
 impl Items {
     fn put<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Unfit> {
-        self.0.push(value.serialize(Writer)?);
+        self.0.push(value.serialize(Writer::Value)?);
         Ok(())
     }
 
@@ -206,7 +212,7 @@ impl Items {
 
 impl Entries {
     fn put<T: Serialize + ?Sized>(&mut self, name: &str, value: &T) -> Result<(), Unfit> {
-        self.fields.insert(name.to_owned(), value.serialize(Writer)?);
+        self.fields.insert(name.to_owned(), value.serialize(Writer::Value)?);
         Ok(())
     }
 
@@ -285,7 +291,7 @@ impl SerializeMap for Entries {
     type Error = Unfit;
 
     fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Result<(), Unfit> {
-        self.key = Some(match key.serialize(Writer)? {
+        self.key = Some(match key.serialize(Writer::Value)? {
             Value::Text(text) => text,
             Value::Int(int) => int.to_string(),
             Value::Bool(bool) => bool.to_string(),
