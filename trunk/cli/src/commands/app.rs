@@ -11,7 +11,7 @@ use rhizome_api::{
     ApiError, AppConnect, AppGrant, AppInstall, AppList, AppRevoke, AppUninstall, Empty, Exit,
     Method, word,
 };
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 /// What builds call the folder that they fill: the app is called after the one around it.
 const BUILT: &[&str] = &["dist", "build", "out", "public", "web"];
@@ -145,6 +145,8 @@ pub(super) async fn perform(command: AppCommand, context: &Context) -> Result<Ex
         }
         AppCommand::Install(args) => {
             let folder = std::path::absolute(&args.folder).unwrap_or(args.folder);
+            let goes_up = folder.components().any(|part| part == Component::ParentDir);
+            let folder = folder.canonicalize().ok().filter(|_| goes_up).unwrap_or(folder);
             let name = args.name.unwrap_or_else(|| name_of(&folder));
             let request = InstallRequest { name, folder: folder.to_string_lossy().into_owned() };
             let answer = context.answer::<AppInstall>(&request, render::app::installed).await?;

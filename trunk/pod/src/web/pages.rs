@@ -64,8 +64,12 @@ async fn file_of(pod: &Pod, name: &str, parts: Parts) -> Response {
         let message = format!("No app {name} is installed here: rhizome app list\n");
         return (StatusCode::NOT_FOUND, message).into_response();
     }
-    let is_place = wants_page(&parts);
+    let (is_place, names_host) = (wants_page(&parts), parts.uri.path().starts_with("//"));
     let response = find(name, &folder, Request::from_parts(parts, Body::empty())).await;
+    // A browser that is sent to `//folder/` takes the folder for a host.
+    if names_host && response.headers().contains_key(header::LOCATION) {
+        return StatusCode::NOT_FOUND.into_response();
+    }
     if is_place && response.status() == StatusCode::NOT_FOUND {
         return find(name, &folder, Request::new(Body::empty())).await;
     }

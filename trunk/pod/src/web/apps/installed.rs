@@ -99,13 +99,32 @@ pub fn install(dir: &Path, name: &str, from: &Path) -> Result<Installed, ApiErro
         let message = format!("no {INDEX} in {}", from.display());
         return Err(ApiError::new(Problem::INVALID, message).hint("npm run build"));
     }
-    let found = measured(from, name.to_owned()).map_err(|error| unreadable(from, &error))?;
+    let is_inside = |from| dir.canonicalize().is_ok_and(|dir| dir.starts_with(from));
+    if from.canonicalize().is_ok_and(is_inside) {
+        let message = format!("{} holds the pod's own folder, with its keys", from.display());
+        return Err(ApiError::new(Problem::INVALID, message));
+    }
+    let found = walk(from, &mut refuse_link).and_then(|()| measured(from, name.to_owned()));
+    let found = found.map_err(|error| unreadable(from, &error))?;
     if found.files > FILES_MAX || found.bytes > BYTES_MAX {
         let message = format!("an app has at most {FILES_MAX} files and {BYTES_MAX} bytes");
         return Err(ApiError::new(Problem::TOO_LARGE, message));
     }
-    replace(dir, name, from).map_err(|error| ApiError::from_error(Problem::DISK, &error))?;
+    let _alone = REPLACING.lock().unwrap_or_else(PoisonError::into_inner);
+    replace(dir, name, from).map_err(|error| {
+        let _ = remove(&folder(dir, NEW));
+        ApiError::from_error(Problem::DISK, &error)
+    })?;
     Ok(found)
+}
+
+/// A link may lead anywhere, and without it the app would lack a part.
+fn refuse_link(file: &fs::DirEntry, path: &Path) -> io::Result<()> {
+    if file.file_type()?.is_symlink() {
+        let what = format!("{} is a link; put a copy in its place", path.display());
+        return Err(io::Error::other(what));
+    }
+    Ok(())
 }
 
 fn unreadable(from: &Path, error: &io::Error) -> ApiError {
@@ -113,10 +132,10 @@ fn unreadable(from: &Path, error: &io::Error) -> ApiError {
 }
 
 fn replace(dir: &Path, name: &str, from: &Path) -> io::Result<()> {
-    let _alone = REPLACING.lock().unwrap_or_else(PoisonError::into_inner);
     let (new, old) = (folder(dir, NEW), folder(dir, &format!("{OLD}{name}")));
     remove(&new)?;
     walk(from, &mut |file, path| {
+        refuse_link(file, path)?;
         let to = new.join(path);
         fs::create_dir_all(to.parent().unwrap_or(&new))?;
         fs::copy(file.path(), &to)?;
@@ -156,8 +175,7 @@ fn remove(folder: &Path) -> io::Result<()> {
     }
 }
 
-/// Visits the files below a folder, with their paths there. Links are passed over: they may lead
-/// anywhere.
+/// Visits the files and links below a folder, with their paths there. No link is followed.
 fn walk(
     folder: &Path,
     visit: &mut impl FnMut(&fs::DirEntry, &Path) -> io::Result<()>,
@@ -169,7 +187,7 @@ fn walk(
             let (kind, path) = (entry.file_type()?, below.join(entry.file_name()));
             if kind.is_dir() {
                 folders.push(path);
-            } else if kind.is_file() {
+            } else if kind.is_file() || kind.is_symlink() {
                 visit(&entry, &path)?;
             }
         }
@@ -211,6 +229,14 @@ mod tests {
         assert_eq!(uninstall(dir.path(), "todo").unwrap(), told);
         assert!(installed(dir.path()).unwrap().is_empty());
         assert!(uninstall(dir.path(), "todo").is_err() && uninstall(dir.path(), "..").is_err());
+    }
+
+    #[test]
+    fn a_folder_that_holds_the_pod_is_no_app() {
+        let from = tempfile::tempdir().unwrap();
+        write(from.path(), &[(INDEX, "one"), ("pod/keys", "secret")]);
+        let refused = install(&from.path().join("pod"), "todo", from.path()).unwrap_err();
+        assert!(refused.message.contains("own folder"), "{refused}");
     }
 
     #[test]
