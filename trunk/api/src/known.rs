@@ -75,7 +75,8 @@ fn unknown(value: &Value, schema: &Value, named: &Value) -> Option<UnknownField>
     if let Some(forms) = forms {
         let forms = forms.iter().filter(|form| may_be(value, form, named));
         let found: Option<Vec<_>> = forms.map(|form| unknown(value, form, named)).collect();
-        return found?.into_iter().next();
+        // What one form knows is no mistake where another form finds one further inside.
+        return found?.into_iter().min_by_key(|unknown| value.get(&unknown.name).is_some());
     }
     let none = Map::new();
     // Of a map and of any JSON, the schema says that there may be more.
@@ -119,7 +120,7 @@ mod tests {
         let order = r#"{"collection":"a","order":[{"field":"n","direction":"desc"}]}"#;
         check::<DataQuery>(order, Some("direction"));
         let deep = r#"{"collection":"a","where":[{"any":[{"field":"n","op":"==","valu":1}]}]}"#;
-        check::<DataQuery>(deep, Some("any"));
+        check::<DataQuery>(deep, Some("valu"));
         check::<DataBatch>(r#"{"ops":[],"read":[]}"#, Some("read"));
         check::<DataBatch>(r#"{"ops":[{"op":"set","path":"a/b","Merge":true}]}"#, Some("Merge"));
         check::<DataSet>(r#"{"path":"a/b","fields":{},"Merge":true}"#, Some("Merge"));
