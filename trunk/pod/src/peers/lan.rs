@@ -1,12 +1,15 @@
 //! The local network: devices of one identity find each other, and newcomers find who shows a code.
 //!
-//! What is announced is a keyed hash that only the identity's own devices can compute; a network
+//! What is announced only the identity's own devices can open ([`HintKey`]); a network
 //! without multicast costs a line in the log and nothing else.
 
+use crate::clock;
 use crate::home::IdentityHome;
 use crate::pod::Pod;
-use rhizome_identity::DeviceId;
+use data_encoding::BASE32_NOPAD;
+use rhizome_identity::{DeviceId, IdentityId};
 use rhizome_net::{Announcement, Found, Lan};
+use rhizome_seal::HintKey;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -24,33 +27,52 @@ const KNOWN_MAX: usize = 32;
 /// Most devices of strangers that are remembered, because one of them may turn out to be ours.
 const SEEN_MAX: usize = 256;
 
-/// Characters of a hint; enough that two identities never share one.
-const HINT_CHARS: usize = 24;
+/// How long a pod keeps its name and its hints: strangers cannot follow it by them for longer.
+const RENEW_EVERY: Duration = Duration::from_secs(15 * 60);
 
 /// Announces this pod and listens for others, if the options ask for it.
 pub fn start(pod: &Pod) {
     if !pod.inner.options.lan {
         return;
     }
-    match Lan::start() {
-        Ok(lan) => {
-            tokio::spawn(run(pod.clone(), lan));
+    let pod = pod.clone();
+    tokio::spawn(async move {
+        loop {
+            let renewal = tokio::time::sleep(RENEW_EVERY);
+            let lan = Lan::start();
+            let taking_part = async {
+                match &lan {
+                    Ok(lan) => take_part(&pod, lan).await,
+                    Err(error) => tracing::info!(%error, "no discovery on this network"),
+                }
+                std::future::pending().await
+            };
+            let goes_on = tokio::select! {
+                never = taking_part => never,
+                () = renewal => true,
+                () = pod.asked_to_stop() => false,
+            };
+            if let Ok(lan) = lan {
+                lan.stop().await;
+            }
+            if !goes_on {
+                return;
+            }
         }
-        Err(error) => tracing::info!(%error, "no discovery on this network"),
-    }
+    });
 }
 
-async fn run(pod: Pod, lan: Lan) {
+async fn take_part(pod: &Pod, lan: &Lan) {
     let Ok(mut sightings) = lan.browse() else { return };
     let mut announced = BTreeMap::new();
     // A device is told of once, perhaps before its identity is known here.
     let mut seen: BTreeMap<String, Found> = BTreeMap::new();
-    announce(&pod, &lan, &mut announced).await;
+    announce(pod, lan, &mut announced).await;
     loop {
         tokio::select! {
             found = sightings.next() => match found {
                 Some(found) => {
-                    note(&pod, &announced, &found);
+                    note(pod, &announced, &found);
                     if seen.len() < SEEN_MAX || seen.contains_key(&found.hint) {
                         seen.insert(found.hint.clone(), found);
                     }
@@ -59,59 +81,46 @@ async fn run(pod: Pod, lan: Lan) {
             },
             () = pod.inner.identities_moved.notified() => {
                 let before = announced.len();
-                announce(&pod, &lan, &mut announced).await;
+                announce(pod, lan, &mut announced).await;
                 if announced.len() > before {
-                    seen.values().for_each(|found| note(&pod, &announced, found));
+                    seen.values().for_each(|found| note(pod, &announced, found));
                 }
             }
-            () = pod.asked_to_stop() => break,
         }
     }
-    drop(announced);
-    lan.stop().await;
 }
 
-/// Identities by what their devices recognise each other by, each announced.
-type Announced = BTreeMap<String, (IdentityHome, Announcement)>;
+/// Identities that are announced, each with what its devices recognise each other by.
+type Announced = BTreeMap<IdentityId, (HintKey, IdentityHome, Announcement)>;
 
 /// Announces the identities that are not announced yet; one that was just joined tells its secret
 /// only once its first records are here.
 async fn announce(pod: &Pod, lan: &Lan, announced: &mut Announced) {
     for identity in pod.identities() {
-        let Some(hint) = hint(&identity).await else { continue };
-        if announced.contains_key(&hint) {
+        if announced.contains_key(&identity.id()) {
             continue;
         }
-        let text = format!("{hint}-{}", identity.handle.device);
-        match lan.announce(&text, pod.listening().port()) {
+        let key =
+            identity.handle.look(|replica, _| replica.keys().fixed_secret().map(HintKey::derive));
+        let Ok(Some(key)) = key.await else { continue };
+        let hint = BASE32_NOPAD.encode(&key.seal(clock::random(), identity.handle.device.0));
+        match lan.announce(&hint, pod.listening().port()) {
             Ok(announcement) => {
-                announced.insert(hint, (identity.home.clone(), announcement));
+                announced.insert(identity.id(), (key, identity.home.clone(), announcement));
             }
             Err(error) => tracing::info!(%error, "cannot announce on this network"),
         }
     }
 }
 
-/// What devices of an identity recognise each other by on a network.
-async fn hint(identity: &crate::identity::Identity) -> Option<String> {
-    let look = identity.handle.look(|replica, _| {
-        let secret = replica.keys().fixed_secret()?;
-        let hash = rhizome_seal::keyed_hash(secret.as_bytes(), "rhizome lan hint v1", &[]);
-        Some(DeviceId(hash).to_string()[..HINT_CHARS].to_owned())
-    });
-    look.await.ok().flatten()
-}
-
 /// Notes where a device of ours was seen. Whoever answers there must still prove its key.
 fn note(pod: &Pod, announced: &Announced, found: &Found) {
-    let Some((hint, device)) = found.hint.split_once('-') else { return };
-    let Some((home, _)) = announced.get(hint) else { return };
-    if device.parse::<DeviceId>().is_err() {
-        return;
-    }
+    let Ok(hint) = BASE32_NOPAD.decode(found.hint.as_bytes()) else { return };
+    let ours = announced.values().find_map(|(key, home, _)| Some((key.open(&hint)?, home)));
+    let Some((device, home)) = ours else { return };
     let addresses: Vec<String> = found.addresses.iter().map(ToString::to_string).collect();
     let noted = home.change_meta(|meta| {
-        let known = meta.addresses.entry(device.to_owned()).or_default();
+        let known = meta.addresses.entry(DeviceId(device).to_string()).or_default();
         for address in addresses.into_iter().rev() {
             // The newest is tried first. What a person told stands behind all that was seen.
             known.retain(|one| *one != address);
