@@ -30,6 +30,12 @@ pub trait Disk: Send + Sync {
     /// Writes `bytes` after the last byte. After an error any part of them may be there.
     fn append(&self, name: &str, bytes: &[u8]) -> io::Result<()>;
 
+    /// The same for a file that takes the place of larger ones: a disk that keeps room in reserve
+    /// lends some of it, or no room could be made once it is full.
+    fn append_to_free_room(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
+        self.append(name, bytes)
+    }
+
     /// Lets the file end at `len` already, with zeros behind what is appended. An append within
     /// them changes bytes alone and not how long the file is, so that a sync writes less. Nobody
     /// sees them before a crash; then they are part of the file. [`Disk::truncate`] takes them

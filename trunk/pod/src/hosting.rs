@@ -59,8 +59,9 @@ const KNOCK_PAUSE: Duration = Duration::from_secs(3);
 const FREE_BYTES_FULL: u64 = 1 << 20;
 
 /// What somebody is told who brings no invitation that is open.
-const NOT_INVITED: &str = "it takes in only whom it invited, and this invitation is none or was \
-                           used. Whoever runs it makes one: rhizome admin invite create";
+const NOT_INVITED: &str = "it takes in only whom it invited, and this invitation is none, was \
+                           used, has expired or was revoked. Whoever runs it makes one: \
+                           rhizome admin invite create";
 
 /// What a host says then.
 const DISK_FULL: &str = "its disk is full; only who runs it can make room";

@@ -85,12 +85,23 @@ impl FileDisk {
         Ok(Self { reserve_bytes: 0, ..Self::open(folder)? })
     }
 
-    fn check_room(&self, bytes: usize) -> io::Result<()> {
+    fn append_leaving(&self, reserve_bytes: u64, name: &str, bytes: &[u8]) -> io::Result<()> {
+        let opened = self.file(name)?;
+        self.check_room(reserve_bytes, bytes.len())?;
+        let end = opened.len()?;
+        platform::write_at(&opened.file, end, bytes)?;
+        if opened.end.is_some() {
+            self.ends_at(name, Some(end + bytes.len() as u64));
+        }
+        Ok(())
+    }
+
+    fn check_room(&self, reserve_bytes: u64, bytes: usize) -> io::Result<()> {
         let free = platform::free_bytes(&self.folder)?;
-        if free >= self.reserve_bytes.saturating_add(bytes as u64) {
+        if free >= reserve_bytes.saturating_add(bytes as u64) {
             return Ok(());
         }
-        let (free, kept) = (free >> 10, self.reserve_bytes >> 10);
+        let (free, kept) = (free >> 10, reserve_bytes >> 10);
         let what = format!("{free} KiB are free, and {kept} KiB are kept for the index");
         Err(io::Error::new(io::ErrorKind::StorageFull, what))
     }
@@ -101,7 +112,7 @@ impl FileDisk {
         if bytes > FILLED_BYTES_MAX {
             return Ok(());
         }
-        self.check_room(bytes as usize)?;
+        self.check_room(self.reserve_bytes, bytes as usize)?;
         platform::write_at(file, offset, &vec![0; bytes as usize])
     }
 
@@ -150,14 +161,11 @@ impl Disk for FileDisk {
     }
 
     fn append(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
-        let opened = self.file(name)?;
-        self.check_room(bytes.len())?;
-        let end = opened.len()?;
-        platform::write_at(&opened.file, end, bytes)?;
-        if opened.end.is_some() {
-            self.ends_at(name, Some(end + bytes.len() as u64));
-        }
-        Ok(())
+        self.append_leaving(self.reserve_bytes, name, bytes)
+    }
+
+    fn append_to_free_room(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
+        self.append_leaving(self.reserve_bytes / 2, name, bytes)
     }
 
     fn preallocate(&self, name: &str, len: u64) -> io::Result<()> {

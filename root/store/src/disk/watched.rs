@@ -54,6 +54,11 @@ impl Disk for WatchedDisk {
         self.below.append(name, bytes)
     }
 
+    fn append_to_free_room(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
+        (self.watch)(Change::Append)?;
+        self.below.append_to_free_room(name, bytes)
+    }
+
     fn preallocate(&self, name: &str, len: u64) -> io::Result<()> {
         (self.watch)(Change::Preallocate)?;
         self.below.preallocate(name, len)

@@ -378,7 +378,7 @@ impl<'a> Output<'a> {
     }
 
     fn write(&mut self) -> io::Result<()> {
-        self.disk.append(&car::segment_name(self.next - 1), &self.buffer)?;
+        self.disk.append_to_free_room(&car::segment_name(self.next - 1), &self.buffer)?;
         self.buffer.clear();
         Ok(())
     }

@@ -9,7 +9,9 @@ use crate::support::{
 };
 use crate::voters::votes;
 use rhizome_api::data::SetRequest;
-use rhizome_api::{ApiError, DataSet, DeviceKind, Durability, Empty, ErrorCode, LogVerify};
+use rhizome_api::{
+    ApiError, DataSet, DeviceKind, Durability, Empty, ErrorCode, LogVerify, SnapshotCreate,
+};
 use serde_json::json;
 use std::sync::Arc;
 use std::time::Duration;
@@ -164,12 +166,15 @@ async fn when_others_take_all_room_reads_go_on_and_so_does_a_restart() {
     all_there(&laptop, &written).await;
 
     laptop.kill();
+    // What a pod has to say goes to the same disk, unless somebody says otherwise.
+    let log = std::mem::replace(&mut laptop.log, "/dev/full".into());
     laptop.start().await;
     all_there(&laptop, &written).await;
     is_refused(&laptop, 2000).await;
     all_there(&laptop, &written).await;
 
     disk.free();
+    laptop.log = log;
     write(&laptop, 3000, 1000).await.unwrap();
     written.push(3000);
     all_there(&laptop, &written).await;
@@ -251,4 +256,20 @@ async fn a_device_without_room_for_the_documents_is_told_when_it_joins() {
     assert_eq!(refused.code, ErrorCode::ResourceExhausted, "{refused:?}");
     disk.free();
     phone.hears("notes/0").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn history_that_has_filled_the_disk_can_be_dropped() {
+    let world = World::new();
+    let Some((disk, mut laptop)) = on_small_disk(&world, DISK_MIB).await else { return };
+    for _ in 0..100 {
+        write(&laptop, 1, 20_000).await.unwrap();
+    }
+    laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    disk.fill((DISK_MIB as usize) << 20 >> 4);
+    while write(&laptop, 2, 20_000).await.is_ok() {}
+    assert!(laptop.prune(true).await > 1 << 20);
+    write(&laptop, 3, 20_000).await.unwrap();
+    all_there(&laptop, &[1, 3]).await;
+    laptop.stop().await;
 }

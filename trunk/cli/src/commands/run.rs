@@ -145,6 +145,8 @@ fn log_to_stderr(context: &Context) {
     let subscriber = tracing_subscriber::fmt()
         .with_env_filter(filter.add_directive(sled_from_info()))
         .with_writer(std::io::stderr)
+        // That a line cannot be written would be said in the same place, and panic on a full disk.
+        .log_internal_errors(false)
         .with_ansi(context.errors.color);
     // Fails only if somebody set one before, which then is the one to keep.
     drop(if context.json { subscriber.json().try_init() } else { subscriber.try_init() });

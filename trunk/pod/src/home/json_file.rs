@@ -93,7 +93,7 @@ impl<T: Content> JsonFile<T> {
         let text = serde_json::to_vec_pretty(&content).expect("the content has a JSON form");
         write_private(&self.path, &text).map_err(|error| {
             let message = format!("{} cannot be written", self.path.display());
-            ApiError::new(Problem::LOCAL_FILE, message).caused_by(&error)
+            ApiError::new(Problem::of_unwritten(&error), message).caused_by(&error)
         })?;
         self.content.send_replace(Arc::new(content));
         Ok(changed)

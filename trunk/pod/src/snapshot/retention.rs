@@ -48,6 +48,11 @@ pub async fn prune(pod: &Pod, request: PruneRequest) -> Result<PruneAnswer, ApiE
             let needed = Some(obstacle.to_string());
             Ok(PruneAnswer { bytes, needed, waiting_for, ..PruneAnswer::default() })
         }
+        PruneOutcome::NoRoom => {
+            let message = "history cannot be dropped now: the disk has no room for a copy of what \
+                           stays, the checkpoint and attachments; make some, and try again";
+            Err(ApiError::new(Problem::DISK, message).hint("rhizome snapshot list"))
+        }
         PruneOutcome::Refused(what) => {
             let message = format!("history cannot be dropped now: {what}");
             Err(ApiError::new(Problem::DISK, message).hint("rhizome log verify"))

@@ -9,7 +9,7 @@ use crate::order;
 use rhizome_block::{Cid, Codec};
 use rhizome_engine::EngineError;
 use rhizome_replica::{Input, JournalStart, PruneObstacle, Pruned};
-use rhizome_store::{CompactError, Compacted, Mended, Section};
+use rhizome_store::{CompactError, Compacted, Mended, Section, StoreError};
 use std::io;
 use std::sync::Arc;
 
@@ -20,6 +20,8 @@ pub enum PruneOutcome {
     Pruned(Compacted),
     /// It is still needed.
     Needed(PruneObstacle),
+    /// The disk has no room for what stays, beside all that is there; nothing has changed.
+    NoRoom,
     /// The disk did not allow it; nothing has changed.
     Refused(Arc<str>),
 }
@@ -48,7 +50,10 @@ impl Actor {
             Ok(compacted) => compacted,
             Err(error) => {
                 tracing::warn!(error = &error as &dyn std::error::Error, "history stays");
-                return Ok(PruneOutcome::Refused(error.to_string().into()));
+                return Ok(match error {
+                    CompactError::Write { source: StoreError::Full { .. } } => PruneOutcome::NoRoom,
+                    _ => PruneOutcome::Refused(error.to_string().into()),
+                });
             }
         };
         tracing::info!(at = journal_start.seen.i, ?compacted, "begins at a checkpoint");
