@@ -27,6 +27,8 @@ pub struct LogStatus {
     /// Devices that said they hold all of it. Those that are away since may hold less only if their
     /// disks were restored.
     pub held_by: Vec<DeviceId>,
+    /// Last event that any of the others said it holds.
+    pub copied: u64,
 }
 
 /// One connected device.
@@ -138,7 +140,8 @@ impl Replica {
         let held = self.counting(log);
         let here = self.peers.iter().map(|(device, peer)| (device, peer.session.theirs(log)));
         let away = self.away().map(|(device, all)| (device, *all.get(log).unwrap_or(&0)));
-        let holders = here.chain(away).filter(|(_, theirs)| *theirs >= held);
+        let others: Vec<(&DeviceId, u64)> = here.chain(away).collect();
+        let holders = others.iter().filter(|(_, theirs)| *theirs >= held);
         LogStatus {
             log: *log,
             app: state.row.app.clone(),
@@ -146,7 +149,8 @@ impl Replica {
             quarantined: state.row.held_seq() - held,
             placed: state.row.placed.min(held),
             effective: state.row.effective,
-            held_by: holders.map(|(device, _)| *device).collect(),
+            held_by: holders.map(|(device, _)| **device).collect(),
+            copied: others.iter().map(|(_, theirs)| held.min(*theirs)).max().unwrap_or(0),
         }
     }
 

@@ -213,18 +213,23 @@ fn waiting(facts: &Facts, started_ms: u64, now_ms: u64) -> Vec<Waiting> {
         let fetches = |one: &&Member| one.kind != DeviceKind::Browser && is_away(facts, one);
         for member in facts.others().filter(fetches) {
             let what = format!("a copy of {}", attachments(facts.attachments_only_here));
-            add(what, &member.id, format!("bring \"{}\" online", member.name));
+            add(what, &member.id, wants_presence(facts, member));
         }
     }
     let only_here = only_here(facts);
     if only_here > 0 {
         for member in facts.others().filter(|one| is_away(facts, one)) {
-            let action = format!("bring \"{}\" online", member.name);
+            let action = wants_presence(facts, member);
             add(format!("a copy of {}", changes(only_here)), &member.id, action);
         }
     }
     waiting.sort_by_key(|one| one.since_ms);
     waiting
+}
+
+/// What helps where a device is not connected.
+fn wants_presence(facts: &Facts, member: &Member) -> String {
+    wants_room(facts, &member.id).unwrap_or_else(|| format!("bring \"{}\" online", member.name))
 }
 
 /// What helps where a voter is waited for.
@@ -233,7 +238,7 @@ fn wants_vote(facts: &Facts, voter: &DeviceId) -> String {
     let test = format!("rhizome peer test {}", word(&name));
     let estranged = facts.estranged().filter(|(host, _)| host.id == *voter);
     let reach = match facts.is_connected(voter) {
-        true if let Some(action) = wants_room(facts, voter) => return action,
+        _ if let Some(action) = wants_room(facts, voter) => return action,
         true if facts.lacks_quorum() && !facts.deciding.contains(voter) => {
             return "who must hand the order over is away; if for good: rhizome cluster reform"
                 .into();
@@ -265,9 +270,8 @@ fn is_away(facts: &Facts, member: &Member) -> bool {
 
 /// How many events nobody else acknowledged, neither by holding nor by placing them.
 fn only_here(facts: &Facts) -> u64 {
-    let logs = facts.status.logs.iter().filter(|log| log.held_by.is_empty());
     let placed = |placed: u64| if facts.voted_elsewhere() { placed } else { 0 };
-    logs.map(|log| log.held.saturating_sub(placed(log.placed))).sum()
+    facts.status.logs.iter().map(|log| log.held - log.copied.max(placed(log.placed))).sum()
 }
 
 fn storage(
