@@ -31,12 +31,29 @@ pub fn where_field(field: &str, operator: Operator, value: impl Serialize) -> Wh
 
 /// All of these hold.
 pub fn all(conditions: impl IntoIterator<Item = Where>) -> Where {
-    Where(conditions.into_iter().map(|one| one.0).collect::<Result<_, _>>().map(Made::All))
+    let parts = |made| match made {
+        Made::All(inner) => inner,
+        other => vec![other],
+    };
+    Where(flat(conditions, parts).map(Made::All))
 }
 
 /// One of these holds.
 pub fn any(conditions: impl IntoIterator<Item = Where>) -> Where {
-    Where(conditions.into_iter().map(|one| one.0).collect::<Result<_, _>>().map(Made::Any))
+    let parts = |made| match made {
+        Made::Any(inner) => inner,
+        other => vec![other],
+    };
+    Where(flat(conditions, parts).map(Made::Any))
+}
+
+/// The parts of conditions side by side: those that were joined two by two would lie too deep.
+fn flat(
+    conditions: impl IntoIterator<Item = Where>,
+    parts: impl Fn(Made) -> Vec<Made>,
+) -> Result<Vec<Made>, Error> {
+    let made: Vec<Made> = conditions.into_iter().map(|one| one.0).collect::<Result<_, _>>()?;
+    Ok(made.into_iter().flat_map(parts).collect())
 }
 
 impl Made {

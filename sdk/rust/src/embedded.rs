@@ -126,7 +126,7 @@ impl Embedded {
 
     /// Writes one event, durably. `None`: the documents live on in another identity.
     async fn put(&self, batch: &Batch) -> Result<Option<WriteDone>, Error> {
-        self.documents.admit(self.handle.index(), batch)?;
+        self.handle.admit(&self.documents, batch)?;
         // A look at a few rows, mostly in memory: handing it to another thread would cost more.
         let body = self.documents.check(&Overlay::new(self.handle.index()), batch)?;
         let echo = self.handle.echo(&self.documents, batch);

@@ -10,10 +10,10 @@ use rhizome_api::{ConflictList, ConflictResolve, DataHistory, DataRestore};
 
 /// Asks a replica of this process or the pod of another one, which answer alike.
 macro_rules! ask {
-    ($this:ident, $method:ident, $marker:ident, $request:expr) => {
+    ($this:ident, $method:ident, $how:ident::<$marker:ident>, $request:expr) => {
         match $this.database().source() {
             Source::Embedded(chosen) => chosen.embedded()?.identity()?.$method($request).await,
-            Source::Remote(remote) => remote.ask::<$marker>(&$request).await,
+            Source::Remote(remote) => remote.$how::<$marker>($request).await,
         }
     };
 }
@@ -25,7 +25,7 @@ impl<T> DocumentRef<T> {
         self.may(Verb::Read)?;
         let (app, path) = self.named();
         let request = HistoryRequest { app, path, limit: Some(limit.min(u32::MAX.into())) };
-        Ok(ask!(self, history, DataHistory, request)?.entries)
+        Ok(ask!(self, history, look::<DataHistory>, request)?.entries)
     }
 
     /// Writes the document as it was after one of its changes, as a new change; durable here once
@@ -34,7 +34,7 @@ impl<T> DocumentRef<T> {
         self.may(Verb::Write)?;
         let ((app, path), event) = (self.named(), change.event.clone());
         let request = RestoreRequest { app, path, event, ..RestoreRequest::default() };
-        ask!(self, restore, DataRestore, request)?;
+        ask!(self, restore, change::<DataRestore>, request)?;
         Ok(())
     }
 
@@ -43,7 +43,7 @@ impl<T> DocumentRef<T> {
         self.may(Verb::Read)?;
         let (app, path) = self.named();
         let request = ListRequest { app, path: Some(path), limit: None };
-        let found = ask!(self, conflicts, ConflictList, request)?.documents;
+        let found = ask!(self, conflicts, look::<ConflictList>, request)?.documents;
         Ok(found.into_iter().flat_map(|document| document.lost).collect())
     }
 
@@ -52,7 +52,7 @@ impl<T> DocumentRef<T> {
         self.may(Verb::Write)?;
         let ((app, path), take) = (self.named(), lost.map(|lost| lost.id.clone()));
         let request = ResolveRequest { app, path, take, ..ResolveRequest::default() };
-        ask!(self, resolve, ConflictResolve, request)?;
+        ask!(self, resolve, change::<ConflictResolve>, request)?;
         Ok(())
     }
 

@@ -31,7 +31,7 @@ use std::time::Duration;
 const MEETING_PAUSE: Duration = Duration::from_millis(300);
 
 /// A method that another task can ask.
-trait Spawned: Method<Request: Send + Sync, Answer: Send> + 'static {}
+pub(crate) trait Spawned: Method<Request: Send + Sync, Answer: Send> + 'static {}
 
 impl<M: Method<Request: Send + Sync, Answer: Send> + 'static> Spawned for M {}
 
@@ -63,12 +63,18 @@ impl Remote {
     }
 
     /// Asks what waits for nobody.
-    async fn look<M: Spawned>(&self, request: M::Request) -> Result<M::Answer, ApiError> {
+    pub(crate) async fn look<M: Spawned>(
+        &self,
+        request: M::Request,
+    ) -> Result<M::Answer, ApiError> {
         self.successor.calls.make(self.call::<M>(request)?).await
     }
 
     /// Asks for a write.
-    async fn change<M: Spawned>(&self, request: M::Request) -> Result<M::Answer, ApiError> {
+    pub(crate) async fn change<M: Spawned>(
+        &self,
+        request: M::Request,
+    ) -> Result<M::Answer, ApiError> {
         self.successor.calls.write(self.call::<M>(request)?).await
     }
 
@@ -170,17 +176,14 @@ impl Remote {
 
     /// What has its place has it behind everything that this device wrote before.
     pub(crate) async fn prepare(&self) -> Result<(), Error> {
-        let now =
-            SettleRequest { app: self.app(), level: Durability::Committed, timeout_ms: Some(1) };
-        match self.ask::<DataSettle>(&now).await {
-            Ok(_) => Ok(()),
-            // Waiting behind it takes an event, and says at once if nobody else is there.
-            Err(error) if error.id == Problem::NOT_CONFIRMED.id => {
-                self.put(Reads::new(), Vec::new()).await?;
-                Ok(())
-            }
-            Err(error) => Err(error.into()),
+        match self.ask::<DataSettle>(&own_writes(Duration::from_millis(1))).await {
+            Ok(settled) if !settled.is_cut_off => return Ok(()),
+            Err(error) if error.id != Problem::NOT_CONFIRMED.id => return Err(error.into()),
+            _ => {}
         }
+        // Waiting behind it takes an event, and says at once if nobody else is there.
+        self.put(Reads::new(), Vec::new()).await?;
+        Ok(())
     }
 
     pub(crate) async fn meet_others(&self) -> Result<(), Error> {
@@ -196,9 +199,7 @@ impl Remote {
     }
 
     pub(crate) async fn settled(&self, timeout: Duration) -> Result<(), Error> {
-        let (level, timeout_ms) = (Durability::Committed, Some(ms(timeout)));
-        let request = SettleRequest { app: None, level, timeout_ms };
-        within(timeout, self.ask::<DataSettle>(&request)).await?;
+        within(timeout, self.ask::<DataSettle>(&own_writes(timeout))).await?;
         Ok(())
     }
 
@@ -218,6 +219,12 @@ impl Remote {
         within(timeout, self.ask::<DataWait>(&request)).await?;
         Ok(())
     }
+}
+
+/// Asks to wait until what this device wrote has taken effect.
+fn own_writes(timeout: Duration) -> SettleRequest {
+    let (level, timeout_ms) = (Durability::Committed, Some(ms(timeout)));
+    SettleRequest { app: None, own: true, level, timeout_ms }
 }
 
 fn ms(time: Duration) -> u64 {

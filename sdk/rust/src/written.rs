@@ -48,7 +48,7 @@ impl Written {
     }
 
     /// The same for any level. `deadline-exceeded` comes at once where nobody could do it: `Copied`
-    /// needs another device, `Pinned` a host.
+    /// needs another device, `Pinned` a host. It may come after an hour, whatever `timeout` says.
     pub async fn reached(&self, level: Durability, timeout: Duration) -> Result<(), Error> {
         match &self.place {
             Place::Embedded(embedded, done) => embedded.reached(done, level, timeout).await,

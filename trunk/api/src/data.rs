@@ -1,6 +1,10 @@
 //! Documents: reading, writing, finding, watching. Values are JSON in the loss-free form of
 //! `rhizome_schema::json`.
 
+mod wait;
+
+pub use wait::{SettleAnswer, SettleRequest, WaitAnswer, WaitRequest};
+
 use crate::select::Selection;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -383,28 +387,6 @@ pub struct WriteAnswer {
     pub receipt: String,
 }
 
-/// Waits for one write.
-#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
-pub struct WaitRequest {
-    /// The app; the pod's own if not given.
-    #[serde(default)]
-    pub app: Option<String>,
-    /// Which write.
-    pub receipt: String,
-    /// How far.
-    pub level: Durability,
-    /// How long; then the error `RZ-0107`.
-    #[serde(default)]
-    pub timeout_ms: Option<u64>,
-}
-
-/// It has travelled that far. If it took no effect, that is the error `RZ-0108` instead.
-#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
-pub struct WaitAnswer {
-    /// How far it is at least.
-    pub level: Durability,
-}
-
 /// How a field compares.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, JsonSchema, PartialEq, Serialize)]
 pub enum CompareOp {
@@ -757,30 +739,6 @@ pub struct ExportAnswer {
     pub documents: u64,
     /// The SHA-256 of the lines, in hexadecimal.
     pub hash: String,
-}
-
-/// Waits until everything written here has travelled far enough.
-#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
-pub struct SettleRequest {
-    /// Only what this app wrote; everything if not given.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub app: Option<String>,
-    /// How far: copied, committed or pinned.
-    pub level: Durability,
-    /// How long to wait; then the error `RZ-0107`.
-    #[serde(default)]
-    pub timeout_ms: Option<u64>,
-}
-
-/// It has.
-#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
-pub struct SettleAnswer {
-    /// How far everything is at least.
-    pub level: Durability,
-    /// How many events that is.
-    pub events: u64,
-    /// How long it took.
-    pub waited_ms: u64,
 }
 
 /// Hashes of what this device holds. Devices with the same events and the same committed order

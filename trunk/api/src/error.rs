@@ -122,6 +122,9 @@ pub struct ApiError {
     /// Whether the change that was asked for is saved on this device nevertheless.
     #[serde(default)]
     pub saved: bool,
+    /// Names that change for `data.wait`, where waiting for it ended early.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub receipt: Option<Box<str>>,
     /// A command that helps.
     #[serde(default, rename = "try", skip_serializing_if = "Option::is_none")]
     pub hint: Option<String>,
@@ -139,6 +142,7 @@ impl ApiError {
             message: message.into(),
             causes: Vec::new(),
             saved: false,
+            receipt: None,
             hint: None,
             exit: problem.exit.number(),
         }
@@ -160,6 +164,13 @@ impl ApiError {
     #[must_use]
     pub fn saved(mut self) -> Self {
         self.saved = true;
+        self
+    }
+
+    /// Names the change that is saved.
+    #[must_use]
+    pub fn receipt(mut self, receipt: String) -> Self {
+        self.receipt = Some(receipt.into());
         self
     }
 

@@ -8,7 +8,8 @@ use rhizome_api::data::{
 };
 use rhizome_api::select::{Condition as ApiCondition, Cursor as ApiCursor, Selection};
 use rhizome_doc::{
-    Aggregate, Batch, Condition, Cursor, Direction, Doc, FieldOp, Merge, Mutation, Op, Query, Scope,
+    Aggregate, Batch, Condition, Cursor, Direction, Doc, FieldOp, Merge, Mutation, Op, Query,
+    Scope, find,
 };
 use rhizome_log::Position;
 use rhizome_request::{fields_json, operation_json, value_json};
@@ -127,9 +128,14 @@ fn remove_missing(fields: &mut Json, names: &[String]) {
     let (Some((name, below)), Json::Object(fields)) = (names.split_first(), fields) else { return };
     if below.is_empty() {
         fields.entry(name).or_insert_with(|| operation_json(&FieldOp::DeleteField));
-    } else {
-        remove_missing(fields.entry(name).or_insert_with(|| Json::Object(Map::new())), below);
+        return;
     }
+    let inner = fields.entry(name).or_insert_with(|| Json::Object(Map::new()));
+    // A map that looked like a tag does not once it has another key.
+    if inner.as_object().is_some_and(|one| one.len() == 1 && one.contains_key("$map")) {
+        *inner = inner["$map"].take();
+    }
+    remove_missing(inner, below);
 }
 
 /// A mutation as this library makes them: operations stand in updates only.
@@ -149,7 +155,9 @@ fn write(mutation: Mutation) -> Write {
                 Merge::None => Asked::All(false),
                 Merge::All => Asked::All(true),
                 Merge::Fields(fields) => {
-                    fields.iter().for_each(|field| remove_missing(&mut written, field.names()));
+                    let missing =
+                        fields.iter().filter(|field| find(&value, field.names()).is_none());
+                    missing.for_each(|field| remove_missing(&mut written, field.names()));
                     Asked::Fields(fields.iter().map(ToString::to_string).collect())
                 }
             };

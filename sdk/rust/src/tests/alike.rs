@@ -1,8 +1,9 @@
 //! A replica of this process and the pod of another one answer alike, also what is seldom asked.
 
 use super::*;
-use rhizome_api::{ApiError, Problem};
-use rhizome_pod::{PodOptions, PodServer};
+use rhizome_api::import::ApplyRequest;
+use rhizome_api::{ApiError, ImportApply, Problem};
+use rhizome_pod::{Client, DEFAULT_APP, Next, PodOptions, PodServer};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn whoever_follows_hears_that_this_program_closed_the_folder() {
@@ -169,4 +170,50 @@ async fn a_field_to_be_merged_goes_if_a_number_stands_where_its_map_would() {
         assert_eq!(one.get().await.unwrap().unwrap().data, json!({ "size": { "high": 2 } }));
     })
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn fields_are_merged_in_a_map_that_looks_like_a_tag() {
+    here_and_there(async |rhizome| {
+        let doc = rhizome.connect(app()).unwrap().collection("todos").unwrap().doc("a").unwrap();
+        let price = serde_json::json!({ "price": { "$eur": 5 } });
+        for fields in [&["price.`$eur`"][..], &["price.`$eur`", "price.old"]] {
+            doc.set(&serde_json::json!({ "price": { "$eur": 1 } })).await.unwrap();
+            doc.merge_fields(&price, fields).await.unwrap();
+            assert_eq!(doc.get().await.unwrap().unwrap().data, price);
+        }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn conditions_may_be_joined_two_by_two() {
+    here_and_there(async |rhizome| {
+        let todos = rhizome.connect(app()).unwrap().collection::<Todo>("todos").unwrap();
+        todos.add(&todo("milk", 1)).await.unwrap();
+        let ranks = (0..25).map(|rank| where_field("rank", Operator::Equal, rank));
+        let one_of = ranks.reduce(|some, another| any([some, another])).unwrap();
+        assert_eq!(todos.query().and(one_of).count().await.unwrap(), 1);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_document_with_an_attachment_can_be_moved() {
+    let (dir, source) = (folder(), folder());
+    std::fs::write(source.path().join("note.md"), "![](sea.png)").unwrap();
+    std::fs::write(source.path().join("sea.png"), [7; 2_000]).unwrap();
+    let (here, there) = (open(&dir).await.0, open(&dir).await.0);
+    let path = source.path().to_string_lossy().into_owned();
+    let import = ApplyRequest { path, ..ApplyRequest::default() };
+    let mut events = Client::new(dir.path()).stream::<ImportApply>(&import).await.unwrap();
+    while let Next::Event(_) = events.next().await.unwrap() {}
+    for (rhizome, name) in [(here, "here"), (there, "there")] {
+        let db = rhizome.connect(App::new(DEFAULT_APP).read_write("notes")).unwrap();
+        let notes = db.collection::<serde_json::Value>("notes").unwrap();
+        let note = notes.get().await.unwrap().remove(0);
+        assert!(note.data.to_string().contains("image/png"), "{}", note.data);
+        notes.doc(&note.id).unwrap().delete().await.unwrap();
+        notes.doc(name).unwrap().set(&note.data).await.unwrap();
+    }
 }

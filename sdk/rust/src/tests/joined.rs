@@ -269,3 +269,24 @@ async fn listeners_and_writers_hear_how_far_a_write_has_travelled() {
         assert!(pinned.to_string().contains("no cloud peer"), "{pinned}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_transaction_is_not_answered_from_what_a_device_knew_when_it_was_cut_off() {
+    let (laptop, phone) = (folder(), folder());
+    let (deciding, here, there) = (open(&laptop).await, open(&phone).await, open(&phone).await);
+    join(&phone, &laptop).await;
+    write(&here.1, "milk").await;
+    here.1.settled(TIMEOUT).await.unwrap();
+    deciding.0.close().await;
+    let code = async |db: &Database| {
+        let body = |_| async { Err::<(), _>(Error::new(Code::NotFound, "as far as it knows")) };
+        db.transaction(body).await.unwrap_err().code()
+    };
+    let noticed = async {
+        while code(&here.1).await != Code::Unavailable {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    };
+    tokio::time::timeout(TIMEOUT, noticed).await.unwrap();
+    assert_eq!(code(&there.1).await, Code::Unavailable);
+}

@@ -24,7 +24,8 @@ async fn a_device_that_joins_makes_nothing_less_safe_and_a_new_note_waits_for_a_
     assert_eq!(later.durability.pinned, 1, "{:?}", later.durability);
 
     laptop.commit("notes/two", json!({ "n": 2 })).await;
-    let soon = SettleRequest { app: None, level: Durability::Pinned, timeout_ms: Some(100) };
+    let soon =
+        SettleRequest { app: None, own: false, level: Durability::Pinned, timeout_ms: Some(100) };
     let refused = laptop.client.ask::<DataSettle>(&soon).await.unwrap_err();
     assert_eq!(refused.code, ErrorCode::DeadlineExceeded, "{refused:?}");
     assert_eq!(laptop.status().await.durability.pinned, 1);

@@ -1,8 +1,10 @@
 //! Transactions of several devices at once count as if one ran after the other.
 
-use crate::support::{Node, PATIENCE, World, add_peer, agree, household, link, until};
-use rhizome_api::data::{BatchRequest, GetRequest, Merge, Read, Write};
-use rhizome_api::{DataBatch, DataGet, DeviceKind, Durability, ReadLevel};
+use crate::support::{
+    Node, PATIENCE, World, add_peer, agree, household, laptop_and_phone, link, until,
+};
+use rhizome_api::data::{BatchRequest, GetRequest, Merge, Read, WaitRequest, Write};
+use rhizome_api::{DataBatch, DataGet, DataWait, DeviceKind, Durability, ReadLevel};
 use rhizome_pod::{DEFAULT_APP, Pod};
 use rhizome_sdk::{App, Code, Collection, Database, Error, Rhizome, Transaction};
 use serde_json::{Value as Json, json};
@@ -150,4 +152,34 @@ async fn a_transaction_that_waits_for_its_place_when_the_pod_ends_is_undecided()
         let (sum, ()) = tokio::join!(db.transaction(add_in_the_dark), end);
         assert_eq!(sum.unwrap_err().code(), Code::DeadlineExceeded, "embedded: {is_embedded}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn whoever_waits_for_a_batch_hears_that_the_order_refused_it() {
+    let world = World::new();
+    let (mut laptop, mut phone) = laptop_and_phone(&world).await;
+    agree(&[&laptop, &phone]).await;
+    phone.stop().await;
+    laptop.commit("seats/1", json!({})).await;
+    laptop.commit("seats/2", json!({})).await;
+    laptop.stop().await;
+    phone.start().await;
+    let take = |seat: &str, patience: Duration| BatchRequest {
+        ops: vec![Write::Create { path: seat.to_owned(), fields: json!({ "by": "phone" }) }],
+        wait: Some(Durability::Committed),
+        timeout_ms: Some(patience.as_millis() as u64),
+        ..BatchRequest::default()
+    };
+    let early = phone.client.ask::<DataBatch>(&take("seats/1", Duration::ZERO)).await.unwrap_err();
+    let (patient, returns) = (take("seats/2", PATIENCE), async {
+        phone.hears("seats/2").await;
+        laptop.start().await;
+    });
+    let (late, ()) = tokio::join!(phone.client.ask::<DataBatch>(&patient), returns);
+    assert_eq!(late.unwrap_err().code, Code::FailedPrecondition);
+
+    let (receipt, level) = (early.receipt.unwrap().into(), Durability::Committed);
+    let verdict = WaitRequest { app: None, receipt, level, timeout_ms: None };
+    let verdict = phone.client.ask::<DataWait>(&verdict).await;
+    assert_eq!(verdict.unwrap_err().code, Code::FailedPrecondition);
 }

@@ -82,7 +82,8 @@ pub(super) async fn perform(command: DataCommand, context: &Context) -> Result<E
         DataCommand::Files(args) => return files(args, context).await,
         DataCommand::Settle(args) => {
             let timeout_ms = args.timeout.map(millis);
-            let request = SettleRequest { app: None, level: args.level.into(), timeout_ms };
+            let request =
+                SettleRequest { app: None, own: false, level: args.level.into(), timeout_ms };
             context.answer::<DataSettle>(&request, render::data::settled).await?;
         }
         DataCommand::Hash => {

@@ -224,7 +224,8 @@ impl Place {
     /// Waits until everything it knows has its place in the order; whether it came to that.
     async fn settled(&self) -> Result<bool, ApiError> {
         let timeout_ms = u64::try_from(SETTLE_LIMIT.as_millis()).ok();
-        let request = SettleRequest { app: None, level: Durability::Committed, timeout_ms };
+        let request =
+            SettleRequest { app: None, own: false, level: Durability::Committed, timeout_ms };
         match self.call::<DataSettle>(&request).await {
             Ok(_) => Ok(true),
             Err(error) if error.id == Problem::NOT_CONFIRMED.id => Ok(false),

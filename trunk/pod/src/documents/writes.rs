@@ -7,13 +7,13 @@ use crate::documents::linearizable_read;
 use crate::documents::receipt;
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
-use crate::identity::handle::WriteDone;
+use crate::identity::handle::{Handle, WriteDone};
 use crate::identity::pins;
 use crate::local_api::pipelining;
 use futures_util::FutureExt;
 use rhizome_api::data::{Read, WriteAnswer};
 use rhizome_api::{ApiError, Durability, Problem};
-use rhizome_doc::{Batch, BatchError, Mutation, READS_MAX, Terms};
+use rhizome_doc::{Batch, BatchError, Documents, Mutation, READS_MAX, Terms};
 use rhizome_log::{LogId, Overlay};
 use rhizome_replica::{Access, Replica};
 use rhizome_schema::{BlobRef, DocPath};
@@ -57,18 +57,23 @@ pub async fn write(
     batch: &Batch,
     wait: Wait,
 ) -> Result<WriteAnswer, ApiError> {
-    let documents = identity.handle.documents(app);
-    let index = identity.handle.index();
-    let unknown =
-        documents.unknown_blobs(index, batch).map_err(|error| api_error::write(&error))?;
-    if !unknown.is_empty() {
-        let kept =
-            block_in_place(|| pins::kept_of(index, unknown.iter().map(|(_, blob)| blob.link)))?;
-        if let Some((_, blob)) = unknown.iter().find(|(_, blob)| !kept.contains(&blob.link)) {
-            return Err(not_here(blob));
-        }
-    }
+    identity.handle.admit(&identity.handle.documents(app), batch)?;
     write_own(identity, app, batch, wait).await
+}
+
+impl Handle {
+    /// Checks that what a batch refers to is what its documents have, or is stored here.
+    pub fn admit(&self, documents: &Documents, batch: &Batch) -> Result<(), ApiError> {
+        let unknown = documents.unknown_blobs(self.index(), batch);
+        let unknown = unknown.map_err(|error| api_error::write(&error))?;
+        if unknown.is_empty() {
+            return Ok(());
+        }
+        let links = unknown.iter().map(|(_, blob)| blob.link);
+        let kept = block_in_place(|| pins::kept_of(self.index(), links))?;
+        let missing = unknown.iter().find(|(_, blob)| !kept.contains(&blob.link));
+        missing.map_or(Ok(()), |(_, blob)| Err(not_here(blob)))
+    }
 }
 
 /// What somebody is told who writes a document without the file that it refers to.
@@ -158,10 +163,13 @@ pub async fn write_own(
     if wait.level == Durability::Local {
         return Ok(reached_now(identity, batch, &done).await);
     }
-    let facts = travelled(identity, place, wait).await?;
+    let facts = travelled(identity, place, wait).await;
+    let facts = facts.map_err(|error| error.receipt(receipt::of(&done)))?;
     if batch.terms.is_some() {
         took_effect(identity, app, place, Problem::ABORTED)?;
         rhizome_request::check_verdict_known(identity.handle.index(), &done.log, done.seq)?;
+    } else {
+        took_effect(identity, app, place, Problem::PRECONDITION)?;
     }
     let reached = facts.durability_of(&done.log, done.seq);
     let pinned = wait.level == Durability::Pinned;

@@ -130,7 +130,8 @@ async fn a_transaction_takes_effect_only_if_what_it_read_is_still_so() {
         level: ReadLevel::Committed,
         ..GetRequest::default()
     };
-    let settled = SettleRequest { app: None, level: Durability::Committed, timeout_ms: None };
+    let settled =
+        SettleRequest { app: None, own: false, level: Durability::Committed, timeout_ms: None };
     pod.call::<DataSettle>(&settled).await.unwrap();
     let version = pod.call::<DataGet>(&committed).await.unwrap().document.version;
     assert!(version.is_some());
@@ -316,10 +317,15 @@ async fn waiting_for_what_nobody_acknowledges_says_that_the_write_is_saved() {
     for level in [Durability::Copied, Durability::Pinned] {
         let error = pod.call::<DataSet>(&request(level)).await.unwrap_err();
         assert_eq!((error.id.as_str(), error.exit, error.saved), ("RZ-0107", 7, true));
-        let settle = SettleRequest { app: None, level, timeout_ms: Some(20) };
+        let settle = SettleRequest { app: None, own: false, level, timeout_ms: Some(20) };
         assert_eq!(pod.call::<DataSettle>(&settle).await.unwrap_err().id, "RZ-0107");
     }
-    let settle = SettleRequest { app: None, level: Durability::Committed, timeout_ms: Some(5_000) };
+    let settle = SettleRequest {
+        app: None,
+        own: false,
+        level: Durability::Committed,
+        timeout_ms: Some(5_000),
+    };
     assert_eq!(pod.call::<DataSettle>(&settle).await.unwrap().events, 3);
 }
 

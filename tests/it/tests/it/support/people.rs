@@ -68,7 +68,7 @@ impl Node {
     /// Waits until everything here has travelled that far.
     pub async fn settle(&self, level: Durability) {
         let timeout_ms = Some(PATIENCE.as_millis() as u64);
-        self.ask::<DataSettle>(&SettleRequest { app: None, level, timeout_ms }).await;
+        self.ask::<DataSettle>(&SettleRequest { app: None, own: false, level, timeout_ms }).await;
     }
 
     /// Waits until the devices of those names order, which are given in alphabetical order, and

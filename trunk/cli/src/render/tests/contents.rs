@@ -78,7 +78,12 @@ fn documents_and_writes() {
         &render::data::explain(&explain),
         &expect!["scan of the collection: 1 284 looked at, 2 matched, 310 µs"],
     );
-    let settled = SettleAnswer { level: Durability::Committed, events: 84, waited_ms: 1_234 };
+    let settled = SettleAnswer {
+        level: Durability::Committed,
+        events: 84,
+        waited_ms: 1_234,
+        is_cut_off: false,
+    };
     check(
         &render::data::settled(&settled, &LOOK),
         &expect![[r#"

@@ -231,23 +231,28 @@ pub async fn settle(pod: &Pod, request: SettleRequest) -> Result<SettleAnswer, A
     let since = Instant::now();
     let wait = Wait::of(Some(request.level), request.timeout_ms);
     let app = request.app.map(|app| rhizome_request::app(Some(app))).transpose()?;
-    let is_meant = |log: &&LogStatus| app.is_none() || log.app == app;
+    let (own, me) = (request.own, identity.handle.device);
+    let is_all = app.is_none() && !own;
+    let is_meant =
+        |log: &&LogStatus| (app.is_none() || log.app == app) && (!own || log.log.author == me);
     let mut certified = None;
     let far_enough = |facts: &Facts| {
         let logs = || facts.status.logs.iter().filter(is_meant);
-        let committed = match app {
-            Some(_) => logs().all(|log| log.effective >= log.held),
-            None => facts.all_committed && facts.status.control_waiting == 0,
+        let committed = match is_all {
+            false => logs().all(|log| log.effective >= log.held),
+            true => facts.all_committed && facts.status.control_waiting == 0,
         };
         // An app does not wait for what others write meanwhile.
-        if certified.is_none() || app.is_none() {
+        if certified.is_none() || is_all {
             certified = committed.then_some(facts.status.applied.i);
         }
         let is_copied = logs().all(|log| facts.copies(&log.log, log.held) > 0);
         writes::has_reached(request.level, facts, is_copied, certified)
     };
-    let facts = writes::wait_until(&identity, wait, Replica::all_committed, far_enough).await?;
+    let is_near = if own { Replica::has_settled } else { Replica::all_committed };
+    let facts = writes::wait_until(&identity, wait, is_near, far_enough).await?;
     Ok(SettleAnswer {
+        is_cut_off: !identity.handle.look(|replica, _| replica.may_order()).await?,
         level: request.level,
         events: facts.status.logs.iter().filter(is_meant).map(|log| log.held).sum(),
         waited_ms: u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX),
