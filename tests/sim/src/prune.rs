@@ -26,7 +26,7 @@ fn trusted(world: &mut World) -> Option<usize> {
     world.dice.pick(&able)
 }
 
-/// A device cuts a checkpoint, if all it holds has taken effect, and says what the state is.
+/// A device cuts a checkpoint, if all that has a place took effect, and says what the state is.
 pub fn checkpoint(world: &mut World) {
     if let Some(at) = trusted(world) {
         checkpoint_of(world, at);

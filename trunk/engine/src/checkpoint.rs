@@ -1,6 +1,6 @@
 //! Checkpoints: the committed documents of all apps as trees of sealed blocks.
 //!
-//! One is cut where everything held has taken effect ([`Cut::of`]), so that it is a function of the
+//! One is cut where all that has a place took effect ([`Cut::of`]), so that it is a function of the
 //! committed prefix, and sealed apart from the replica ([`Cut::seal`]), which may take a while. An
 //! index that is built anew reads its documents back from one ([`take_in`]). Manifests and bases
 //! are `root/replica`'s; when a checkpoint is cut, and who keeps it, is the driver's. Drawn in
@@ -163,8 +163,8 @@ pub struct Cut {
 }
 
 impl Cut {
-    /// What a checkpoint cut now holds. `None` while something held has not taken effect, or
-    /// without keys.
+    /// What a checkpoint cut now holds. `None` while something with a place has not taken effect,
+    /// or without keys.
     pub fn of(replica: &Replica, access: &Access<'_, '_>, index: &dyn Index) -> Option<Self> {
         let base = replica.base(access).ok()??;
         let secret = replica.keys().newest_secret()?.clone();

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 /// The state at the place that the replica has applied: a keyed hash over the place, the control
 /// record that is final there, and the committed documents of every app. A function of the
-/// committed prefix where everything held has taken effect. `None`: no keys here. Drawn in
+/// committed prefix where all that has a place took effect. `None`: no keys here. Drawn in
 /// `docs/format/seal.md`.
 pub fn state_root(replica: &Replica, index: &dyn Index) -> Result<Option<[u8; 32]>, DocumentError> {
     if !replica.keys().can_read() {

@@ -1,7 +1,7 @@
 //! Checkpoints: the committed state of all apps as one tree of sealed blocks, kept on cloud peers.
 //!
-//! A checkpoint is cut when everything held has taken effect, so that it is a function of the
-//! committed prefix. Its manifest lists ciphertext blocks and is signed by this device; where
+//! A checkpoint is cut once all that was held when it was asked for has taken effect; writing goes
+//! on meanwhile. Its manifest lists ciphertext blocks and is signed by this device; where
 //! reading starts is sealed inside. What a checkpoint is made of is `trunk/engine`'s.
 //!
 //! In this folder:
@@ -40,6 +40,9 @@ use std::time::Duration;
 /// How long a checkpoint waits for the order before it says who is waited for.
 const SETTLE_WAIT: Duration = Duration::from_secs(10);
 
+/// How often it is tried to cut one, where a place arrives each time before its change.
+const CUT_TRIES: usize = 8;
+
 /// How long a checkpoint waits for connected devices to say that they come to the same documents.
 const SEAL_WAIT: Duration = Duration::from_secs(2);
 
@@ -56,17 +59,12 @@ pub async fn create(pod: &Pod) -> Result<CreateAnswer, ApiError> {
 
 /// Cuts a checkpoint of one identity.
 pub async fn cut(identity: &Identity) -> Result<CreateAnswer, ApiError> {
-    let settled = identity.handle.until(rhizome_replica::Replica::is_settled);
-    if tokio::time::timeout(SETTLE_WAIT, settled).await.is_err() {
-        let message = "order not confirmed: a checkpoint holds confirmed changes only";
-        return Err(ApiError::new(Problem::NOT_CONFIRMED, message).saved().hint("rhizome status"));
-    }
-    let index = Arc::clone(&identity.handle.index);
-    let cut = identity.handle.look(move |replica, access| Cut::of(replica, access, &*index));
-    // Devices seal the place at which they stand, so they are asked before they move on.
-    let (cut, asked) = tokio::join!(biased; cut, identity.handle.command(Command::Seal));
-    asked?;
-    let cut = cut?.ok_or_else(|| ApiError::new(Problem::ABORTED, "a change came in between"))?;
+    let held = identity.handle.look(|replica, _| replica.status().logs).await?;
+    let due = cut_above(identity, held.into()).await?;
+    let cut = due.ok_or_else(|| {
+        let message = "a change came in between, each time";
+        ApiError::new(Problem::ABORTED, message).hint("rhizome snapshot create")
+    })?;
     let (set, checkpoint) = seal(identity, cut).await?;
     let outcome = identity.handle.pin(set).await?;
     let Outcome::Pinned { manifest } = outcome else {
@@ -78,6 +76,31 @@ pub async fn cut(identity: &Identity) -> Result<CreateAnswer, ApiError> {
     let waiting_for =
         if snapshot.pinned_by.is_empty() { cloud_peers(identity).await } else { Vec::new() };
     Ok(CreateAnswer { snapshot, waiting_for, unsealed_by })
+}
+
+/// Cuts where these logs have taken effect.
+async fn cut_above(identity: &Identity, held: Arc<[LogStatus]>) -> Result<Option<Cut>, ApiError> {
+    for _ in 0..CUT_TRIES {
+        let held = Arc::clone(&held);
+        let is_due = identity.handle.until(move |replica| {
+            let has_all = || held.iter().all(|one| replica.is_committed(&one.log, one.held));
+            replica.is_settled() || replica.has_applied_all() && has_all()
+        });
+        if tokio::time::timeout(SETTLE_WAIT, is_due).await.is_err() {
+            let message = "order not confirmed: a checkpoint holds confirmed changes only";
+            let waits = ApiError::new(Problem::NOT_CONFIRMED, message);
+            return Err(waits.saved().hint("rhizome status"));
+        }
+        let index = Arc::clone(&identity.handle.index);
+        let cut = identity.handle.look(move |replica, access| Cut::of(replica, access, &*index));
+        // Devices seal the place at which they stand, so they are asked before they move on.
+        let (cut, asked) = tokio::join!(biased; cut, identity.handle.command(Command::Seal));
+        asked?;
+        if let Some(cut) = cut? {
+            return Ok(Some(cut));
+        }
+    }
+    Ok(None)
 }
 
 /// What there is to say of an identity's history, but for what lies on the disk.

@@ -90,8 +90,8 @@ impl Base {
 }
 
 impl Replica {
-    /// Whether everything held that counts has taken effect: only then is the state a function of
-    /// the committed prefix. What strangers wrote does not count.
+    /// Whether everything held that counts has taken effect: then a checkpoint holds all there
+    /// is. What strangers wrote does not count.
     #[must_use]
     pub fn is_settled(&self) -> bool {
         let known = self.control.state();
@@ -106,9 +106,20 @@ impl Replica {
             && self.logs.iter().all(settled)
     }
 
-    /// Where a checkpoint cut now would begin, if [`Self::is_settled`].
+    /// Whether all that has a place took effect: then the committed state is a function of the
+    /// order, whatever waits for a place above it.
+    #[must_use]
+    pub fn has_applied_all(&self) -> bool {
+        let applied =
+            |(log, state): (&LogId, &LogState)| state.row.effective == self.countable(log);
+        let is_whole = self.unread.is_none() && !self.lacks_base_record();
+        is_whole && self.order.applied == self.order.end && self.logs.iter().all(applied)
+            || self.is_settled()
+    }
+
+    /// Where a checkpoint cut now would begin, if [`Self::has_applied_all`].
     pub fn base(&self, access: &Access<'_, '_>) -> Result<Option<Base>, ReplicaError> {
-        if !self.is_settled() {
+        if !self.has_applied_all() {
             return Ok(None);
         }
         let logs = self.logs.iter().filter(|(_, state)| state.row.placed > 0);
@@ -131,7 +142,7 @@ impl Replica {
         row: &LogRow,
     ) -> Result<BaseLog, ReplicaError> {
         let (placed, allowed, app) = (row.placed, row.allowed, row.app.clone());
-        if row.effective == row.opened {
+        if row.effective == row.opened && row.effective == row.held_seq() {
             let (head, clock, knows) = (row.held, row.clock, row.knows.clone());
             return Ok(BaseLog { log, head, placed, allowed, clock, knows, app });
         }

@@ -207,7 +207,7 @@ impl Replica {
             counts && !self.folds_otherwise()
         };
         let done = || self.seals.has(&me, at.i).is_some();
-        (asked && at.i > 0 && may() && !done() && self.is_settled()).then_some(at)
+        (asked && at.i > 0 && may() && !done() && self.has_applied_all()).then_some(at)
     }
 
     /// The state at a place, derived by the driver.

@@ -171,3 +171,34 @@ fn the_same_events_in_any_order_with_duplicates_and_gaps_give_equal_state_hashes
     }
     assert_eq!(met, ["conflict", "list", "pending", "text", "tombstone", "transaction"].into());
 }
+
+impl Device {
+    /// Where a checkpoint cut now begins, what it holds, and what a seal of it says.
+    fn cut(&self) -> impl PartialEq + std::fmt::Debug + use<> {
+        let access = Access { index: &mut Overlay::new(&self.index), blocks: &self.shelf };
+        let cut = Cut::of(self.engine.replica(), &access, &self.index).unwrap();
+        let (_, checkpoint) = cut.seal("Ana".to_owned(), 5).unwrap();
+        let sealed = crate::sealing::state_root(self.engine.replica(), &self.index).unwrap();
+        (checkpoint.base, checkpoint.state, checkpoint.apps, sealed)
+    }
+}
+
+#[test]
+fn a_checkpoint_is_the_same_whatever_waits_for_a_place_above_it() {
+    let mut settled = 0;
+    for seed in 0..HISTORIES.0 / 4 {
+        let (writer, sent) = history(&mut Dice(seed));
+        let is_run = |one: &&Sent| matches!(one.1, Message::Run { .. });
+        let (mut in_step, mut ahead) = (writer.newcomer(keys(3)), writer.newcomer(keys(3)));
+        ahead.hear(&sent[..1]);
+        ahead.hear(&sent.iter().filter(is_run).cloned().collect::<Vec<_>>());
+        for one in sent.chunks(1) {
+            in_step.hear(one);
+            ahead.hear(one);
+            assert_eq!(ahead.cut(), in_step.cut(), "seed {seed}");
+            let is_settled = |device: &Device| device.engine.replica().is_settled();
+            settled += usize::from(is_settled(&in_step) && !is_settled(&ahead));
+        }
+    }
+    assert!(settled > 10, "{settled} were compared with a device where nothing waits");
+}

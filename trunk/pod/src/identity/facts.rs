@@ -271,6 +271,12 @@ impl Facts {
         (is_host && is_gone).then_some(missed)
     }
 
+    /// Whether a device said that its copy does not open.
+    #[must_use]
+    pub fn is_unopened(&self, member: &Member) -> bool {
+        self.missed(&member.id).is_some_and(|missed| missed.instead == Instead::Unopened)
+    }
+
     /// Whether a device has no room for what it lacks.
     #[must_use]
     pub fn is_full(&self, member: &Member) -> bool {
@@ -335,7 +341,9 @@ impl Facts {
         self.voters != [self.me]
     }
 
-    fn log(&self, log: &LogId) -> Option<&LogStatus> {
+    /// How far a log is.
+    #[must_use]
+    pub fn log(&self, log: &LogId) -> Option<&LogStatus> {
         self.logs.get(log).map(|at| &self.status.logs[*at])
     }
 
@@ -349,7 +357,7 @@ impl Facts {
     #[must_use]
     pub fn copies(&self, log: &LogId, seq: u64) -> u64 {
         let Some(log) = self.log(log).filter(|log| seq <= log.held) else { return 0 };
-        let held = log.held_by.len() as u64;
+        let held = (log.held_by.len() as u64).max(u64::from(log.copied >= seq.max(1)));
         if log.placed < seq || !self.have_signed() {
             return held;
         }

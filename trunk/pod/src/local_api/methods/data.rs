@@ -16,6 +16,7 @@ use rhizome_api::data::{
 };
 use rhizome_api::{ApiError, Durability, Problem, ReadLevel};
 use rhizome_doc::{Batch, Doc, Record};
+use rhizome_log::LogId;
 use rhizome_replica::{Access, LogStatus, Replica};
 use rhizome_request::hash::{self, ExportHash, Held};
 use rhizome_request::walk::{self, Walk};
@@ -235,21 +236,32 @@ pub async fn settle(pod: &Pod, request: SettleRequest) -> Result<SettleAnswer, A
     let is_all = app.is_none() && !own;
     let is_meant =
         |log: &&LogStatus| (app.is_none() || log.app == app) && (!own || log.log.author == me);
+    // Nobody waits for what is written meanwhile: that may never end.
+    let then = identity.handle.look(|replica, _| replica.status()).await?;
+    let heads: Vec<_> = then.logs.iter().filter(is_meant).map(|one| (one.log, one.held)).collect();
+    let near = heads.clone();
+    let is_near =
+        move |replica: &Replica| near.iter().all(|(log, seq)| replica.is_committed(log, *seq));
     let mut certified = None;
     let far_enough = |facts: &Facts| {
-        let logs = || facts.status.logs.iter().filter(is_meant);
-        let committed = match is_all {
-            false => logs().all(|log| log.effective >= log.held),
-            true => facts.all_committed && facts.status.control_waiting == 0,
+        let status = &facts.status;
+        // What was held then may have been set aside since.
+        let heads = || {
+            let left = |(log, seq): &(LogId, u64)| Some((*log, facts.log(log)?.held.min(*seq)));
+            heads.iter().filter_map(left)
         };
-        // An app does not wait for what others write meanwhile.
-        if certified.is_none() || is_all {
-            certified = committed.then_some(facts.status.applied.i);
-        }
-        let is_copied = logs().all(|log| facts.copies(&log.log, log.held) > 0);
+        let in_effect = heads().all(|(log, seq)| facts.is_committed(&log, seq));
+        let committed = match is_all {
+            false => in_effect,
+            true => {
+                let has_all = facts.all_committed || in_effect && status.applied.i >= then.end.i;
+                has_all && status.control_waiting == 0
+            }
+        };
+        certified = certified.or(committed.then_some(status.applied.i));
+        let is_copied = heads().all(|(log, seq)| facts.copies(&log, seq) > 0);
         writes::has_reached(request.level, facts, is_copied, certified)
     };
-    let is_near = if own { Replica::has_settled } else { Replica::all_committed };
     let facts = writes::wait_until(&identity, wait, is_near, far_enough).await?;
     Ok(SettleAnswer {
         is_cut_off: !identity.handle.look(|replica, _| replica.may_order()).await?,
@@ -295,5 +307,5 @@ pub async fn hash(pod: &Pod) -> Result<HashAnswer, ApiError> {
         before = after;
     }
     Err(ApiError::new(Problem::ABORTED, "something was written each time hashes were taken")
-        .hint("rhizome data settle"))
+        .hint("pause what writes, then: rhizome data settle"))
 }
