@@ -124,11 +124,11 @@ pub fn scrub(identity: &Arc<Identity>) {
     });
 }
 
-/// Whether the last check was long ago. What was never checked is new.
+/// Whether the last check was long ago, or by a clock far ahead. What was never checked is new.
 fn is_due(identity: &Arc<Identity>) -> bool {
     let now_ms = clock::now_ms();
     match identity.home.meta().map_or(Some(now_ms), |meta| meta.checked_ms) {
-        Some(at) => now_ms.saturating_sub(at) >= SCRUB_EVERY_MS,
+        Some(at) => now_ms.abs_diff(at) >= SCRUB_EVERY_MS,
         None => {
             note_check(identity, now_ms);
             false

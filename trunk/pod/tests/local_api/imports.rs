@@ -461,3 +461,16 @@ async fn tables_are_known_again_when_another_one_lies_beside_them() {
     let (_, done) = pod.stream::<ImportApply>(&tables).await.all().await.unwrap();
     assert_eq!((done.imported, done.updated), (2, 0));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_import_by_a_clock_that_was_ahead_hides_no_later_one() {
+    let (pod, vault) = (TestPod::new().await, tempfile::tempdir().unwrap());
+    let import = async |text: &str| {
+        std::fs::write(vault.path().join("note.md"), text).unwrap();
+        apply(&pod, vault.path()).await.1
+    };
+    let path = format!("imports/{}", import("one").await.batch);
+    let fields = [("at".to_owned(), json!({ "$timestamp": "2999-01-01T00:00:00Z" }))].into();
+    pod.call::<DataUpdate>(&UpdateRequest { path, fields, ..Default::default() }).await.unwrap();
+    assert_eq!((import("two!").await.updated, import("three").await.updated), (1, 1));
+}

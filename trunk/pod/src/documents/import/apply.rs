@@ -112,6 +112,8 @@ fn tell(events: &mpsc::Sender<ApplyEvent>, event: ApplyEvent) -> Result<(), ApiE
 /// a new one.
 fn begin(job: &Job, scope: &str, name: Option<String>) -> Result<BatchRow, ApiError> {
     let path = job.path.display().to_string();
+    let (at_ms, earlier) = (clock::now_ms(), ledger::batches(&job.identity)?);
+    let rank = earlier.iter().map(|row| row.rank + 1).fold(at_ms, u64::max);
     let fresh = |id: String| BatchRow {
         id,
         kind: job.kind,
@@ -119,7 +121,8 @@ fn begin(job: &Job, scope: &str, name: Option<String>) -> Result<BatchRow, ApiEr
         device: job.identity.handle.device.to_string(),
         scope: scope.to_owned(),
         collection: job.collection.clone(),
-        at_ms: clock::now_ms(),
+        at_ms,
+        rank,
         ..BatchRow::default()
     };
     if let Some(name) = name {
@@ -142,7 +145,7 @@ fn begin(job: &Job, scope: &str, name: Option<String>) -> Result<BatchRow, ApiEr
             && !row.undone
             && row.is_here(&job.identity)
     };
-    if let Some(row) = ledger::batches(&job.identity)?.into_iter().find(same) {
+    if let Some(row) = earlier.into_iter().find(same) {
         return Ok(row);
     }
     let id = HEXLOWER.encode(&clock::random::<4>());

@@ -31,6 +31,8 @@ pub struct BatchRow {
     pub collection: Option<String>,
     /// When it began.
     pub at_ms: u64,
+    /// What orders it: that time, unless a batch known then says a later one.
+    pub rank: u64,
     /// Documents that were new.
     pub imported: u64,
     /// Documents that were changed.
@@ -62,6 +64,7 @@ impl BatchRow {
             ("kind".to_owned(), Value::Text(self.kind.name().to_owned())),
             ("device".to_owned(), Value::Text(self.device.clone())),
             ("path".to_owned(), Value::Text(self.path.clone())),
+            ("rank".to_owned(), int(self.rank)),
             ("scope".to_owned(), Value::Text(self.scope.clone())),
             ("undone".to_owned(), Value::Bool(self.undone)),
             ("updated".to_owned(), int(self.updated)),
@@ -76,6 +79,7 @@ impl BatchRow {
         let flag = |name: &str| matches!(fields.get(name), Some(Value::Bool(true)));
         let word = text(fields, "kind")?;
         let Some(Value::Timestamp(at)) = fields.get("at") else { return None };
+        let at_ms = u64::try_from(at.micros / 1_000).unwrap_or(0);
         Some(Self {
             id: id.to_owned(),
             kind: ImportKind::ALL.into_iter().find(|kind| kind.name() == word)?,
@@ -83,7 +87,8 @@ impl BatchRow {
             device: text(fields, "device").unwrap_or_default().to_owned(),
             scope: text(fields, "scope").unwrap_or_default().to_owned(),
             collection: text(fields, "collection").map(str::to_owned),
-            at_ms: u64::try_from(at.micros / 1_000).unwrap_or(0),
+            at_ms,
+            rank: int("rank").max(at_ms),
             imported: int("imported"),
             updated: int("updated"),
             failed: int("failed"),
@@ -246,7 +251,7 @@ impl Ledger {
     pub fn read(identity: &Identity, kind: ImportKind, scope: &str) -> Result<Self, ApiError> {
         let mut rows = batches(identity)?;
         rows.retain(|row| row.kind == kind && row.scope == scope);
-        rows.sort_by(|a, b| (a.at_ms, &a.id).cmp(&(b.at_ms, &b.id)));
+        rows.sort_by(|a, b| (a.rank, &a.id).cmp(&(b.rank, &b.id)));
         let mut ledger = Self { known: BTreeMap::new(), columns: Columns::default() };
         for row in rows {
             let collection = items(&row.document()?);

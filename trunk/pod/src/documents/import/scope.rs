@@ -24,7 +24,7 @@ pub fn find(job: &Job, survey: &Survey) -> Result<(String, Ledger), ApiError> {
     rows.retain(|row| row.kind == job.kind && !row.undone && !row.scope.is_empty());
     let taken: BTreeSet<String> = rows.iter().map(|row| row.scope.clone()).collect();
     // Where a device imported a scope from last is where it has the source.
-    rows.sort_by_key(|row| Reverse(row.at_ms));
+    rows.sort_by_key(|row| Reverse(row.rank));
     let mut seen = BTreeSet::new();
     rows.retain(|row| seen.insert((row.scope.clone(), row.device.clone())));
     let placed = rows.iter().filter_map(|row| Some((place_of(job, row)?, row)));
