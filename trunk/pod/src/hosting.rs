@@ -24,6 +24,7 @@ use crate::identity::Identity;
 use crate::identity::close::close_and_wait;
 use crate::identity::device::describe;
 use crate::identity::facts::Facts;
+use crate::identity::handle::AskError;
 use crate::linking::control_log;
 use crate::peers::addresses::tell_all;
 use crate::peers::conversation::{HostMessage, hear, say};
@@ -144,6 +145,8 @@ fn note_address(
         meta.addresses.insert(device.to_string(), vec![address.to_string()]);
     });
     noted?;
+    // It was missed for want of this.
+    identity.missed().remove(&device);
     identity.wake.notify_one();
     Ok(())
 }
@@ -392,9 +395,12 @@ async fn take(identity: &Identity, records: &[ByteBuf]) -> Result<(), ApiError> 
     for bytes in records {
         let record = ControlRecord::from_bytes(bytes)
             .map_err(|error| api_error::record(&error, Problem::PEER_REFUSED))?;
-        let taken = identity.handle.command(Command::Take(Box::new(record))).await;
-        if let Err(error) = taken {
-            tracing::debug!(error = &error as &dyn std::error::Error, "a record is not taken");
+        match identity.handle.command(Command::Take(Box::new(record))).await {
+            Ok(_) => {}
+            Err(error @ AskError::Disk { .. }) => return Err(error.into()),
+            Err(error) => {
+                tracing::debug!(error = &error as &dyn std::error::Error, "a record is not taken");
+            }
         }
     }
     Ok(())

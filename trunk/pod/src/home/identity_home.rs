@@ -52,9 +52,12 @@ impl IdentityHome {
     }
 
     /// Removes everything it has. What says whose it is goes last, so that an interrupted removal
-    /// is found again.
+    /// is found again; the store loses its name first, so that half of one is never opened.
     pub fn delete(&self) -> Result<(), HomeError> {
-        for path in [&self.store_dir(), &self.dir] {
+        let dropped = self.dir.join("store.dropped");
+        // There may be none any more.
+        let _ = fs::rename(self.store_dir(), &dropped);
+        for path in [&dropped, &self.store_dir(), &self.dir] {
             match fs::remove_dir_all(path) {
                 Err(source) if source.kind() != io::ErrorKind::NotFound => {
                     return Err(HomeError::File { path: path.clone(), source });

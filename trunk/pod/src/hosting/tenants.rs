@@ -10,7 +10,7 @@ use crate::home::{IdentityHome, Tenancy};
 use crate::identity::Identity;
 use crate::pod::{Pod, PodError, Unserved};
 use rhizome_api::admin::{REMOVED_KEPT_MS, Tenant};
-use rhizome_api::{ApiError, Problem};
+use rhizome_api::{ApiError, Problem, word};
 use rhizome_identity::IdentityId;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -176,6 +176,11 @@ pub fn restore(pod: &Pod, who: &str) -> Result<Tenant, ApiError> {
     if hosted(pod)?.iter().any(|home| is_of(home, &id)) {
         let message = format!("`{who}` was hosted here anew since");
         return Err(ApiError::new(Problem::EXISTS, message).hint("rhizome admin tenant list"));
+    }
+    if !aside.store_dir().is_dir() {
+        let message = format!("what `{who}` stored is gone: its removal for good was begun");
+        let finish = format!("rhizome admin tenant remove {} --now", word(who));
+        return Err(ApiError::new(Problem::PRECONDITION, message).hint(finish));
     }
     if aside.meta().map_err(PodError::from)?.tenancy.is_some_and(|one| one.indexed_anew) {
         // Before it is back: nobody may open it with the rows of another store.

@@ -29,6 +29,8 @@ pub enum Instead {
     Stranger,
     /// The device itself, which has no room for what it was sent.
     Full,
+    /// The device itself, which cannot open what it keeps of this identity.
+    Unopened,
 }
 
 /// Why a device was not reached the last time it was tried.
@@ -54,6 +56,11 @@ impl Missed {
     /// It has no room left.
     pub fn full() -> Self {
         Self { why: "it has no room for more".to_owned(), instead: Instead::Full }
+    }
+
+    /// Its copy does not open.
+    pub fn unopened() -> Self {
+        Self { why: "it cannot open its copy".to_owned(), instead: Instead::Unopened }
     }
 
     /// One address led nowhere.

@@ -32,6 +32,9 @@ const NOT_ADMITTED: u32 = 3;
 /// With this one it closes them while it has no room for what it is sent.
 const NO_ROOM: u32 = 4;
 
+/// With this one it closes them while its copy of the identity does not open.
+pub const NOT_OPENED: u32 = 5;
+
 /// How long whoever ended a session is given to say why, before the link is closed for it.
 const LAST_WORD: Duration = Duration::from_millis(250);
 
@@ -129,7 +132,7 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
     let stranger = tokio::spawn(part_from_stranger(Arc::clone(&identity), device, connection));
     let mut standing = Standing { connection, live: false };
     let mut hearing = tokio::spawn(async {});
-    let mut why = None;
+    let mut why = if session { None } else { link.ended() };
     while session {
         match link.accept_stream().await {
             Ok((SESSION_STREAM, sender, receiver)) if !dialled => {
@@ -176,6 +179,7 @@ fn told_why(error: &LinkError) -> Option<Missed> {
     match u32::try_from(*code) {
         Ok(NOT_ADMITTED) => Some(Missed::estranged()),
         Ok(NO_ROOM) => Some(Missed::full()),
+        Ok(NOT_OPENED) => Some(Missed::unopened()),
         _ => None,
     }
 }

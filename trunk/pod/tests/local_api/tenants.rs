@@ -246,3 +246,22 @@ async fn a_tenant_with_a_damaged_file_is_named_and_keeps_nobody_else_out() {
     add(&ana, &invite(&host).await).await.unwrap();
     assert!(tenants(&host).await.iter().all(|one| one.unserved.is_none()));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_that_does_not_open_is_no_comfort_and_does_not_come_back() {
+    let (ana, mut host) = (TestPod::new().await, TestPod::reachable(true).await);
+    add(&ana, &invite(&host).await).await.unwrap();
+    is_safe(&ana, 1).await;
+    let tenant = tenants(&host).await.remove(0).id;
+    host.stop().await;
+    let store = host.dir.path().join("identities").join(&tenant).join("store");
+    std::fs::remove_dir_all(&store).unwrap();
+    std::fs::write(&store, "no folder").unwrap();
+    host.start().await;
+    wants(&ana, "cloud cannot open its copy").await;
+
+    let remove = RemoveTenantRequest { tenant: tenant.clone(), now: false };
+    host.call::<TenantRemove>(&remove).await.unwrap();
+    let refused = host.call::<TenantRestore>(&TenantRequest { tenant }).await.unwrap_err();
+    assert!(refused.message.contains("is gone"), "{refused:?}");
+}

@@ -76,6 +76,10 @@ pub async fn test(pod: &Pod, request: TestRequest) -> Result<TestAnswer, ApiErro
         Err(unknown) => stranger(pod, text).ok_or(unknown)?,
     };
     trial.dial(pod, dial).await;
+    if facts.find(text).is_ok_and(|member| facts.is_unopened(member)) {
+        trial.step("its copy", false, Missed::unopened().why);
+        trial.answer.reachable = false;
+    }
     Ok(trial.answer)
 }
 

@@ -343,7 +343,8 @@ fn state(identity: &Identity, facts: &Facts, answer: &StatusAnswer) -> State {
     if let Some(removed) = &facts.removed {
         return left(facts, removed);
     }
-    if facts.meta.restoring.is_some() {
+    // On a disk that has refused, saying it again would not help.
+    if facts.meta.restoring.is_some() && identity.handle.store.failed().is_none() {
         let reason = "bringing everything back was interrupted, or goes on";
         return attention(reason.to_owned(), "rhizome recovery restore, as before");
     }
@@ -377,8 +378,18 @@ fn state(identity: &Identity, facts: &Facts, answer: &StatusAnswer) -> State {
         );
     }
     let trouble = trouble(identity, facts, answer.storage.free_bytes);
-    let host = || replaced(facts).or_else(|| estranged(facts)).or_else(|| full(facts));
-    trouble.or_else(host).unwrap_or_else(|| travelling(facts, answer))
+    let others = || [replaced, estranged, unopened, full].into_iter().find_map(|is| is(facts));
+    trouble.or_else(others).unwrap_or_else(|| travelling(facts, answer))
+}
+
+/// A device answers, and what it was said to hold is of no use.
+fn unopened(facts: &Facts) -> Option<State> {
+    let member = facts.others().find(|one| facts.is_unopened(one))?;
+    let action = match member.kind {
+        DeviceKind::CloudPeer => "tell whoever runs it: rhizome admin tenant list says why",
+        _ => "rhizome doctor, on that device",
+    };
+    Some(attention(format!("{} cannot open its copy", member.name), action))
 }
 
 /// A host that was away while this device was restored from a backup is there again.
