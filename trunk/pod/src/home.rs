@@ -178,12 +178,16 @@ impl Home {
         if home.genesis().is_ok() {
             return Err(HomeError::Exists { path: home.dir });
         }
+        let is_new = !home.is_begun();
         create_private_folder(&home.dir)
             .map_err(|source| HomeError::File { path: home.dir.clone(), source })?;
-        home.write_keys(keys)?;
-        home.write_meta(meta)?;
-        home.write_twice("genesis", &genesis.to_bytes())?;
-        Ok(home)
+        let written = home.write_keys(keys).and_then(|()| home.write_meta(meta));
+        let written = written.and_then(|()| home.write_twice("genesis", &genesis.to_bytes()));
+        if written.is_err() && is_new {
+            // One copy of the genesis would make it an identity, of which nobody was told.
+            let _ = home.delete();
+        }
+        written.map(|()| home)
     }
 
     /// The identity that commands speak about.

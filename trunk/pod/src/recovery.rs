@@ -103,10 +103,10 @@ pub async fn confirm(pod: &Pod, request: ConfirmRequest) -> Result<ConfirmAnswer
         return Err(ApiError::new(Problem::KIT_ANSWERS, message).hint("rhizome recovery kit"));
     }
     let confirmed_ms = clock::now_ms();
+    // The words go last: until then it can be said again.
+    identity.home.change_meta(|meta| meta.kit_confirmed_ms = Some(confirmed_ms))?;
     keys.kit = None;
     identity.home.write_keys(&keys)?;
-    let noted = identity.home.change_meta(|meta| meta.kit_confirmed_ms = Some(confirmed_ms));
-    noted?;
     Ok(ConfirmAnswer { key_id: kit.key_id().to_string(), confirmed_ms })
 }
 

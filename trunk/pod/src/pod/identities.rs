@@ -301,8 +301,10 @@ impl Pod {
         };
         let keys = KeyFile { device, kit: Some(*kit.entropy()) };
         let home = self.inner.home.create(&genesis, &keys, &meta)?;
-        self.choose(&genesis.identity_id())?;
+        // It is there from now on, so it must be answered for, whatever else fails.
+        let chosen = self.choose(&genesis.identity_id());
         self.admit(&home)?;
+        chosen?;
         self.open(&home)
     }
 }

@@ -182,8 +182,10 @@ async fn documents_survive_a_restart_and_an_index_made_anew() {
     let healthy = pod.call::<Doctor>(&DoctorRequest::default()).await.unwrap();
     let wrong = healthy.findings.iter().filter(|one| one.level == FindingLevel::Problem);
     assert_eq!(wrong.count(), 0, "{:?}", healthy.findings);
-    let rebuilt = pod.call::<Doctor>(&DoctorRequest { rebuild: true }).await.unwrap();
-    assert!(rebuilt.rebuilt);
+    // Also where two people ask at once.
+    let rebuild = async || pod.call::<Doctor>(&DoctorRequest { rebuild: true }).await.unwrap();
+    let (one, other) = tokio::join!(rebuild(), rebuild());
+    assert!(one.rebuilt && other.rebuilt);
     assert_eq!(pod.call::<DataHash>(&Empty {}).await.unwrap(), before);
     pod.set("notes/50", json!({"n": 50})).await;
     assert_eq!(pod.call::<DataHash>(&Empty {}).await.unwrap().documents, 51);

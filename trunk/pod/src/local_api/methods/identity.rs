@@ -124,13 +124,14 @@ pub async fn describe(pod: &Pod, home: &IdentityHome) -> Result<ApiIdentity, Api
         Some(open) => is_locked(open).await,
         None => false,
     };
+    let kit_here = home.keys().is_ok_and(|keys| keys.kit.is_some());
     Ok(ApiIdentity {
         id: id.to_string(),
         name: meta.name,
         current: pod.current().is_ok_and(|current| current.id() == id),
         kit_key_id: meta.kit_key_id,
-        kit_confirmed: meta.kit_confirmed_ms.is_some(),
-        kit_here: home.keys().is_ok_and(|keys| keys.kit.is_some()),
+        kit_confirmed: meta.kit_confirmed_ms.is_some() && !kit_here,
+        kit_here,
         locked,
     })
 }
