@@ -130,9 +130,12 @@ impl Link {
         }
     }
 
-    /// Ends the link. The peer learns `code` and `reason`; frames under way may be lost.
+    /// Ends the link, unless it has. The peer learns `code` and `reason`; frames under way may be lost.
     pub fn close(&self, code: u32, reason: &str) {
-        self.inner.connection.close(VarInt::from_u32(code), reason.as_bytes());
+        // quinn would forget why it ended, which somebody may be about to ask.
+        if self.ended().is_none() {
+            self.inner.connection.close(VarInt::from_u32(code), reason.as_bytes());
+        }
     }
 
     /// Waits until the link has ended and says how.

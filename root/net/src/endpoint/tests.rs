@@ -328,6 +328,8 @@ async fn closing_tells_the_peer_why() {
         LinkError::ClosedByPeer { code: 42, reason } => assert_eq!(reason, "movinghouse"),
         other => panic!("{other:?}"),
     }
+    accepted.close(0, "too late");
+    assert!(matches!(accepted.ended(), Some(LinkError::ClosedByPeer { code: 42, .. })));
     assert!(matches!(dialled.ended(), Some(LinkError::ClosedHere)));
     client.close().await;
     assert!(client.accept().await.is_none());

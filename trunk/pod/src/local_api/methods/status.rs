@@ -343,8 +343,11 @@ fn state(identity: &Identity, facts: &Facts, answer: &StatusAnswer) -> State {
     if let Some(removed) = &facts.removed {
         return left(facts, removed);
     }
-    // On a disk that has refused, saying it again would not help.
-    if facts.meta.restoring.is_some() && identity.handle.store.failed().is_none() {
+    // Nothing else that it could ask for would be written.
+    if let Some(what) = identity.handle.store.failed() {
+        return attention(format!("the disk refused: {what}"), "rhizome doctor");
+    }
+    if facts.meta.restoring.is_some() {
         let reason = "bringing everything back was interrupted, or goes on";
         return attention(reason.to_owned(), "rhizome recovery restore, as before");
     }
@@ -490,9 +493,6 @@ fn low_disk(free_bytes: Option<u64>, enough_bytes: u64) -> Option<State> {
 }
 
 fn trouble(identity: &Identity, facts: &Facts, free_bytes: Option<u64>) -> Option<State> {
-    if let Some(what) = identity.handle.store.failed() {
-        return Some(attention(format!("the disk refused: {what}"), "rhizome doctor"));
-    }
     if let Some(low) = low_disk(free_bytes, FREE_BYTES_LOW) {
         return Some(low);
     }
