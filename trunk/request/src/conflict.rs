@@ -121,7 +121,7 @@ pub(crate) fn id_of_change(log: &LogId, seq: u64, field: &[String]) -> String {
 }
 
 /// The change whose author knows more than the value that lost: all of a document that is deleted,
-/// or the text or list that an edit was made to. `None`: the value says it all.
+/// or the text or list after the last of the edits that lost. `None`: the value says it all.
 pub fn reviving(
     index: &dyn Index,
     request: &ResolveRequest,
@@ -138,6 +138,12 @@ pub fn reviving(
     let knows_more = |conflict: &&Conflict| record.value.is_none() || may_be_edit(conflict);
     let taken = record.conflicts.iter().find(wanted).filter(knows_more);
     let Some(taken) = taken else { return Ok(None) };
+    // Each letter that was typed loses by itself, and taking one settles all: so the last is taken.
+    let goes_on = |later: &&Conflict| {
+        may_be_edit(later) && (later.stamp.log, &later.field) == (taken.stamp.log, &taken.field)
+    };
+    let last = record.conflicts.iter().rfind(goes_on).filter(|_| may_be_edit(taken));
+    let taken = last.unwrap_or(taken);
     let changes = documents.history(index, &path).map_err(|error| api_error::documents(&error))?;
     let by = (taken.stamp.log, taken.stamp.seq);
     let change = changes.iter().find(|change| (change.log, change.seq) == by);

@@ -78,6 +78,33 @@ async fn a_value_that_lost_against_a_deletion_brings_the_whole_document_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn all_that_was_typed_comes_back_with_its_first_letter() {
+    let (mut desk, mut tablet) = linked_late().await;
+    let path = "notes/typed".to_owned();
+    desk.set(&path, json!({ "text": ">" })).await;
+    has(&tablet, &path).await;
+    tablet.stop().await;
+    desk.set(&path, json!({ "text": "replaced" })).await;
+    desk.stop().await;
+    tablet.start().await;
+    for text in [">H", ">Hi", ">Hi!"] {
+        let edit = json!({ "path": path, "field": "text", "text": text }).to_string();
+        tablet.ask("text.edit", &edit).await.unwrap();
+    }
+    desk.start().await;
+    let request = ListRequest { path: Some(path.clone()), ..ListRequest::default() };
+    let mut lost = until("three edits lost", || async {
+        let listed = desk.call::<ConflictList>(&request).await.ok()?.documents.pop()?;
+        Some(listed.lost).filter(|lost| lost.len() == 3)
+    })
+    .await;
+    let take = Some(lost.remove(0).id);
+    let take = ResolveRequest { path: path.clone(), take, ..Default::default() };
+    desk.call::<ConflictResolve>(&take).await.unwrap();
+    assert_eq!(fields(&desk, &path).await.unwrap()["text"], ">Hi!");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn what_a_batch_said_that_did_not_count_can_be_written_after_all() {
     let (mut desk, mut tablet) = linked_late().await;
     desk.stop().await;
