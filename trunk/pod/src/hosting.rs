@@ -143,12 +143,26 @@ fn note_address(
 ) -> Result<(), ApiError> {
     let noted = identity.home.change_meta(|meta| {
         meta.addresses.insert(device.to_string(), vec![address.to_string()]);
+        meta.unanswered.remove(&device.to_string());
     });
     noted?;
     // It was missed for want of this.
     identity.missed().remove(&device);
     identity.wake.notify_one();
     Ok(())
+}
+
+/// Has the hosts dialled that were being added when the pod ended. One that took the identity in is
+/// a cloud peer like any; of another, status says that it keeps no copy, and what helps.
+pub fn dial_unanswered(identity: &Identity) {
+    let noted = identity.home.change_meta(|meta| {
+        for (device, address) in std::mem::take(&mut meta.unanswered) {
+            meta.addresses.entry(device).or_insert_with(|| vec![address]);
+        }
+    });
+    if let Err(error) = noted {
+        tracing::warn!(%error, "cannot note an address");
+    }
 }
 
 /// Hears what a host says next, for as long as it is there: a link takes a minute to notice that
@@ -204,6 +218,8 @@ async fn ask(
         let acceptance =
             Acceptance { root, signing: device, sealing: None, kind: DeviceKind::CloudPeer };
         let name = free_name(identity).await?;
+        let asked = (device.to_string(), host.to_string());
+        identity.home.change_meta(|meta| meta.unanswered.extend([asked]))?;
         let command = Command::Admit { acceptance, signature, name };
         let admitted = identity.handle.command(command).await;
         admitted.map_err(|error| ApiError::from_error(Problem::NOT_PERMITTED, &error))?;

@@ -73,6 +73,9 @@ async fn look_after_earlier(pod: &Pod, identity: &Arc<Identity>) {
 
 /// Looks after an open identity: hears its notices and keeps its links up.
 pub fn attend(pod: Pod, identity: Arc<Identity>, mut notices: NoticeReceiver) {
+    if !identity.hosted {
+        crate::hosting::dial_unanswered(&identity);
+    }
     let (hearing_pod, hearing) = (pod.clone(), Arc::clone(&identity));
     tokio::spawn(async move {
         expect_browsers(&hearing_pod, &hearing).await;

@@ -13,6 +13,9 @@ use std::time::Duration;
 /// time costs one small file, and only where somebody is connected.
 const NOTE_PAUSE: Duration = Duration::from_secs(45);
 
+/// A host writes it down when a link begins, too, unless it did within this time.
+const STALE_MS: u64 = 60 * 60 * 1_000;
+
 /// What was there instead of a device.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Instead {
@@ -92,6 +95,12 @@ pub async fn keep(pod: Pod) {
             crate::order::voters::look_again(&identity).await;
         }
     }
+}
+
+/// Whether a crash now would have a device look as if it had been away for long, or for ever.
+pub fn is_stale(identity: &Identity, device: &DeviceId) -> bool {
+    let heard = identity.home.meta().unwrap_or_default().heard_ms;
+    heard.get(&device.to_string()).is_none_or(|then| clock::now_ms().abs_diff(*then) > STALE_MS)
 }
 
 /// Notes that every device with a link was heard just now, as far as it belongs to the identity.

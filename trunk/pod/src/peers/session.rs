@@ -212,7 +212,7 @@ async fn begin(
     if identity.handle.peer_up(device, connection, outbox).await.is_ok() {
         let reading = read_frames(pod.clone(), Arc::clone(identity), device, connection, receiver);
         tokio::spawn(reading);
-        if !identity.hosted {
+        if !identity.hosted || last_seen::is_stale(identity, &device) {
             let identity = Arc::clone(identity);
             tokio::spawn(async move { last_seen::note(&identity).await });
         }

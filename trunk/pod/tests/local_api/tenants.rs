@@ -11,6 +11,7 @@ use rhizome_api::{
     RecoveryRestore, TenantList, TenantQuota, TenantRemove, TenantRestore,
 };
 use rhizome_net::Cable;
+use rhizome_pod::{Home, IdentityMeta};
 use serde_json::json;
 use std::net::Ipv4Addr;
 use std::time::Duration;
@@ -191,6 +192,25 @@ async fn a_host_that_vanishes_while_it_is_added_leaves_no_device() {
     tokio::time::timeout(Duration::from_secs(30), gone).await.unwrap();
     add(&ana, &invite(&host).await).await.unwrap();
     assert_eq!(names(&ana).await, ["cloud", "laptop"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_pod_that_ended_before_a_host_answered_finds_it_again() {
+    let (mut ana, host) = (TestPod::new().await, TestPod::reachable(true).await);
+    add(&ana, &invite(&host).await).await.unwrap();
+    let home = |pod: &TestPod| Home::open(pod.dir.path()).unwrap().identities().unwrap().remove(0);
+    let is_noted = || async { home(&host).meta().unwrap().heard_ms.pop_first() };
+    until("a crash of the host would not forget that she was there", is_noted).await;
+    ana.stop().await;
+    let unanswered = |meta: &mut IdentityMeta| {
+        let (device, _) = meta.addresses.pop_first().unwrap();
+        meta.unanswered.insert(device, host.listen.unwrap().to_string());
+    };
+    home(&ana).change_meta(unanswered).unwrap();
+    ana.start().await;
+    ana.set("notes/after", json!({})).await;
+    is_safe(&ana, 1).await;
+    assert!(home(&ana).meta().unwrap().unanswered.is_empty());
 }
 
 /// Leaves nothing in a file of a tenant, nor in its copy.
