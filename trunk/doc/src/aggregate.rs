@@ -2,7 +2,7 @@
 
 use crate::condition::{Branch, Condition, Demand};
 use crate::documents::{DocumentError, Documents};
-use crate::field_index::{self, Part, field};
+use crate::field_index::{self, Part, PartKind, field};
 use crate::filter::{Operator, is_null_or_nan};
 use crate::plan::{Keys, Plan, Step, bounds};
 use crate::query::Query;
@@ -102,10 +102,9 @@ fn count_keys(index: &dyn Index, keys: &Keys, limit: usize) -> Result<usize, Doc
 /// Whether all that a query asks for is in the range that is read for it: values that are equal,
 /// and edges of the field behind them. From above alone a range would let NaN in.
 fn is_exact(query: &Query, branch: &Branch, parts: &[Part]) -> bool {
-    let next = parts.iter().find(|part| {
-        let contained = branch.contains().is_some_and(|(field, _)| *field == part.field);
-        !contained && branch.equal(&part.field).is_none()
-    });
+    let is_open =
+        |part: &&Part| part.kind != PartKind::Contains && branch.equal(&part.field).is_none();
+    let next = parts.iter().find(is_open);
     let mut low_edge = false;
     let mut is_in_range = |demand: &Demand| match demand {
         Demand::Equal(field, value) => branch.equal(field) == Some(value),
@@ -125,9 +124,9 @@ fn is_exact(query: &Query, branch: &Branch, parts: &[Part]) -> bool {
     };
     // A condition that no range could meet demands nothing.
     query.conditions.iter().all(is_plain)
-        && branch.demands.len() == query.conditions.len()
-        && branch.demands.iter().all(&mut is_in_range)
-        && (low_edge || !branch.demands.iter().any(|one| matches!(one, Demand::Between { .. })))
+        && branch.demands().len() == query.conditions.len()
+        && branch.demands().all(&mut is_in_range)
+        && (low_edge || !branch.demands().any(|one| matches!(one, Demand::Between { .. })))
 }
 
 /// The numbers of a field so far.

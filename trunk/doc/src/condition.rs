@@ -3,6 +3,7 @@
 
 use crate::filter::{Filter, Operator, is_null_or_nan};
 use rhizome_schema::{DocPath, FieldPath, Value};
+use std::rc::Rc;
 
 /// What a document must meet.
 #[derive(Clone, Debug, PartialEq)]
@@ -69,7 +70,7 @@ impl Condition {
         match self {
             Self::Is(filter) => demands(filter, ranged)
                 .into_iter()
-                .map(|demand| Branch { demands: demand.into_iter().collect() })
+                .map(|demand| Branch { demands: demand.into_iter().map(Rc::new).collect() })
                 .collect(),
             Self::All(inner) => all(inner, ranged),
             Self::Any(inner) => inner.iter().flat_map(|one| one.branches(ranged)).collect(),
@@ -110,17 +111,23 @@ pub(crate) enum Demand {
 /// Demands that all hold.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Branch {
-    pub demands: Vec<Demand>,
+    /// Shared with the other branches: a value may be large, and stand in thirty.
+    demands: Vec<Rc<Demand>>,
 }
 
 impl Branch {
+    /// What it demands.
+    pub(crate) fn demands(&self) -> impl ExactSizeIterator<Item = &Demand> {
+        self.demands.iter().map(Rc::as_ref)
+    }
+
     fn and(&self, other: &Self) -> Self {
         Self { demands: self.demands.iter().chain(&other.demands).cloned().collect() }
     }
 
     /// The document it names, if it names one.
     pub(crate) fn name(&self) -> Option<&DocPath> {
-        self.demands.iter().find_map(|demand| match demand {
+        self.demands().find_map(|demand| match demand {
             Demand::Equal(field, Value::Reference(path)) if field.is_document_id() => Some(path),
             _ => None,
         })
@@ -128,7 +135,7 @@ impl Branch {
 
     /// The value a field must equal.
     pub(crate) fn equal(&self, field: &FieldPath) -> Option<&Value> {
-        self.demands.iter().find_map(|demand| match demand {
+        self.demands().find_map(|demand| match demand {
             Demand::Equal(other, value) if other == field => Some(value),
             _ => None,
         })
@@ -136,7 +143,7 @@ impl Branch {
 
     /// The first element that is asked for.
     pub(crate) fn contains(&self) -> Option<(&FieldPath, &Value)> {
-        self.demands.iter().find_map(|demand| match demand {
+        self.demands().find_map(|demand| match demand {
             Demand::Contains(field, value) => Some((field, value)),
             _ => None,
         })

@@ -62,7 +62,7 @@ impl List {
         splices: &[ListSplice],
     ) -> Result<Option<SharedEdit>, SharedError> {
         let splice = |list: &mut Shared, ListSplice { at, delete, insert }: &ListSplice| {
-            let places = list.places(*at, *delete)?;
+            let places = list.deleting(*at, *delete)?;
             Value::Array(insert.clone()).validate(Reserved::Blobs)?;
             let done = list.doc.splice(&list.at, *at, places, insert.iter().map(to_scalar));
             done.map_err(|_| SharedError::Stored)

@@ -100,7 +100,7 @@ fn list(parts: &[Part]) -> String {
 /// collection itself does: no equality, nothing ordered but names.
 pub(crate) fn index_parts(query: &Query, branch: &Branch) -> Option<Vec<Part>> {
     let mut parts: Vec<Part> = Vec::new();
-    let demanded = branch.demands.iter().filter_map(|demand| match demand {
+    let demanded = branch.demands().filter_map(|demand| match demand {
         Demand::Equal(field, _) if !field.is_document_id() => Some(field),
         _ => None,
     });
@@ -179,7 +179,7 @@ pub(crate) fn bounds(query: &Query, branch: &Branch, parts: &[Part], mut prefix:
     }
     let from = prefix.clone().max(behind_overflow.unwrap_or_default());
     let mut keys = Keys { from, to: prefix_end(&prefix) };
-    for demand in &branch.demands {
+    for demand in branch.demands() {
         narrow(&mut keys, query, demand, parts.get(fixed), &prefix);
     }
     let reverse = query.name_direction() == Direction::Descending;

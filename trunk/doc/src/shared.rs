@@ -34,6 +34,9 @@ pub const EDIT_OPS_MAX: usize = 250_000;
 /// Most marks of one edit: each takes the longer, the more there are.
 pub(crate) const EDIT_MARKS_MAX: usize = 1_000;
 
+/// Most bytes of the name and the value of a mark: each piece that it is cut into tells them again.
+pub(crate) const MARK_BYTES_MAX: usize = 8 << 10;
+
 /// Most places that an edit of an earlier version goes through. Automerge goes through all of them
 /// for each part of such an edit, while other edits wait.
 const WALKED_MAX: usize = 100_000_000;
@@ -112,6 +115,9 @@ pub enum SharedError {
     /// The edit has so many marks that it would hold up all others.
     #[error("an edit has {EDIT_MARKS_MAX} marks at most; do it in parts")]
     Marks,
+    /// A mark is too long.
+    #[error("a mark has {MARK_BYTES_MAX} bytes at most; keep more in a document that it names")]
+    LongMark,
     /// The edit is of an earlier version, and has so many parts that it would hold up all others.
     #[error("the field changed since it was read, and the edit has too many parts to be merged")]
     Outdated,
@@ -138,9 +144,12 @@ impl SharedError {
             Self::Stored => Code::DataLoss,
             Self::Other { .. } => Code::FailedPrecondition,
             Self::Replaced | Self::Outdated => Code::Aborted,
-            Self::Edit | Self::Long | Self::Marks | Self::Outside { .. } | Self::Value(_) => {
-                Code::InvalidArgument
-            }
+            Self::Edit
+            | Self::Long
+            | Self::Marks
+            | Self::LongMark
+            | Self::Outside { .. }
+            | Self::Value(_) => Code::InvalidArgument,
         }
     }
 }
@@ -248,6 +257,14 @@ impl Shared {
         let end = at.checked_add(length).filter(|end| *end <= of);
         let fits = end.and_then(|_| isize::try_from(length).ok());
         fits.ok_or(SharedError::Outside { at, length, of })
+    }
+
+    /// The same for places that are to be deleted. What is too long takes long, too: that is said
+    /// before it is tried.
+    pub(crate) fn deleting(&self, at: usize, length: usize) -> Result<isize, SharedError> {
+        let places = self.places(at, length)?;
+        let fits = self.doc.pending_ops() + length <= EDIT_OPS_MAX;
+        fits.then_some(places).ok_or(SharedError::Long)
     }
 
     /// Takes edits of other devices, each into what the ones before left: automerge goes through

@@ -5,7 +5,8 @@
 
 use crate::record::Record;
 use crate::shared::{
-    EDIT_MARKS_MAX, EDIT_OPS_MAX, Shape, Shared, SharedEdit, SharedError, SharedVersion,
+    EDIT_MARKS_MAX, EDIT_OPS_MAX, MARK_BYTES_MAX, Shape, Shared, SharedEdit, SharedError,
+    SharedVersion,
 };
 use automerge::marks::{ExpandMark, Mark as Stored};
 use automerge::transaction::Transactable;
@@ -148,6 +149,9 @@ impl Text {
         if marks.len() > EDIT_MARKS_MAX {
             return Err(SharedError::Marks);
         }
+        if marks.iter().any(|mark| mark.name.len() + mark.value.size() > MARK_BYTES_MAX) {
+            return Err(SharedError::LongMark);
+        }
         let end = match end {
             MarkEnd::Grows => ExpandMark::After,
             MarkEnd::Stays => ExpandMark::None,
@@ -206,7 +210,7 @@ fn splice_all(text: &mut Shared, splices: &[Splice]) -> Result<(), SharedError> 
 }
 
 fn splice(text: &mut Shared, Splice { at, delete, insert }: &Splice) -> Result<(), SharedError> {
-    let places = text.places(*at, *delete)?;
+    let places = text.deleting(*at, *delete)?;
     let done = text.doc.splice_text(&text.at, *at, places, insert);
     done.map_err(|_| SharedError::Stored)
 }
@@ -252,6 +256,17 @@ mod tests {
 
     fn edit(text: &mut Text, who: u8, splices: &[Splice]) -> Vec<u8> {
         text.edit([who; 16], None, splices).unwrap().unwrap().change
+    }
+
+    #[test]
+    fn a_mark_holds_a_link_and_no_book() {
+        let marked = |bytes| {
+            let value = Value::Text("x".repeat(bytes));
+            let mark = Mark { at: 0, length: 2, name: "link".to_owned(), value };
+            Text::of("milk").mark([1; 16], None, &[mark], MarkEnd::Stays)
+        };
+        marked(8_000).unwrap();
+        assert!(matches!(marked(MARK_BYTES_MAX), Err(SharedError::LongMark)));
     }
 
     #[test]

@@ -215,6 +215,19 @@ fn what_is_no_number_is_not_counted_among_the_small_ones() {
 }
 
 #[test]
+fn a_range_counts_also_behind_the_order_of_an_array() {
+    let replica = Replica::default();
+    write(&replica, 1, &[set("n/1", r#"{"a":[7],"n":1}"#), set("n/2", r#"{"a":[7],"n":2}"#)]);
+    let query = Query::of(collection())
+        .filter(name("a"), Operator::ArrayContains, Value::Int(7))
+        .filter(name("n"), Operator::Greater, Value::Int(1))
+        .order_by(name("a"), Direction::Ascending);
+    build(&replica, &query);
+    let count = documents().aggregate(&replica.index, &query, &[crate::Aggregate::Count]);
+    assert_eq!(count.unwrap(), [Value::Int(1)]);
+}
+
+#[test]
 fn what_firestore_refuses_is_refused() {
     let is = |field: &str, sign: &str, value: Value| {
         let operator = Operator::parse(sign).unwrap();
