@@ -15,7 +15,7 @@ use crate::written::Written;
 use calls::within;
 use rhizome_api::data::{
     AggregateRequest, BatchRequest, Explain, GetRequest, Position, QueryRequest, Read,
-    SettleRequest, WaitRequest, Write, WriteAnswer,
+    SettleAnswer, SettleRequest, WaitRequest, Write, WriteAnswer,
 };
 use rhizome_api::{
     ApiError, DataAggregate, DataBatch, DataGet, DataQuery, DataSettle, DataWait, Durability,
@@ -176,7 +176,7 @@ impl Remote {
 
     /// What has its place has it behind everything that this device wrote before.
     pub(crate) async fn prepare(&self) -> Result<(), Error> {
-        match self.ask::<DataSettle>(&own_writes(Duration::from_millis(1))).await {
+        match self.settle(Duration::from_millis(1)).await {
             Ok(settled) if !settled.is_cut_off => return Ok(()),
             Err(error) if error.id != Problem::NOT_CONFIRMED.id => return Err(error.into()),
             _ => {}
@@ -198,8 +198,21 @@ impl Remote {
         }
     }
 
+    /// Asks to wait until what this device wrote has taken effect.
+    async fn settle(&self, timeout: Duration) -> Result<SettleAnswer, ApiError> {
+        let (level, timeout_ms) = (Durability::Committed, Some(ms(timeout)));
+        let request = |own| SettleRequest { app: None, own, level, timeout_ms };
+        match self.ask::<DataSettle>(&request(true)).await {
+            // An earlier pod can only wait for the writes of all devices.
+            Err(error) if error.id == Problem::USAGE.id => {
+                self.ask::<DataSettle>(&request(false)).await
+            }
+            answer => answer,
+        }
+    }
+
     pub(crate) async fn settled(&self, timeout: Duration) -> Result<(), Error> {
-        within(timeout, self.ask::<DataSettle>(&own_writes(timeout))).await?;
+        within(timeout, self.settle(timeout)).await?;
         Ok(())
     }
 
@@ -219,12 +232,6 @@ impl Remote {
         within(timeout, self.ask::<DataWait>(&request)).await?;
         Ok(())
     }
-}
-
-/// Asks to wait until what this device wrote has taken effect.
-fn own_writes(timeout: Duration) -> SettleRequest {
-    let (level, timeout_ms) = (Durability::Committed, Some(ms(timeout)));
-    SettleRequest { app: None, own: true, level, timeout_ms }
 }
 
 fn ms(time: Duration) -> u64 {

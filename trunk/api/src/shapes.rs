@@ -15,7 +15,7 @@ const FIXTURE: &str = include_str!("../fixtures/v1.json");
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/format/local-api.md");
 
 /// The modules whose types travel, in the order of the page.
-const SOURCES: [(&str, &str); 23] = [
+const SOURCES: [(&str, &str); 24] = [
     ("", include_str!("method.rs")),
     ("", include_str!("envelope.rs")),
     ("", include_str!("error.rs")),
@@ -29,6 +29,7 @@ const SOURCES: [(&str, &str); 23] = [
     ("app", include_str!("app.rs")),
     ("conflict", include_str!("conflict.rs")),
     ("data", include_str!("data.rs")),
+    ("data", include_str!("data/wait.rs")),
     ("select", include_str!("select.rs")),
     ("text", include_str!("text.rs")),
     ("list", include_str!("list.rs")),

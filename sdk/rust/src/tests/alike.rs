@@ -199,6 +199,7 @@ async fn conditions_may_be_joined_two_by_two() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[expect(clippy::disallowed_methods, reason = "test")]
 async fn a_document_with_an_attachment_can_be_moved() {
     let (dir, source) = (folder(), folder());
     std::fs::write(source.path().join("note.md"), "![](sea.png)").unwrap();
