@@ -25,7 +25,7 @@ use crate::identity::notices::{Notice, NoticeReceiver};
 use crate::identity::{membership, repair};
 use crate::linking::relink;
 use crate::order::voters;
-use crate::pod::{HOST_NAME, Pod, PodError, RECOVER_NAME};
+use crate::pod::{HOST_NAME, Pod, RECOVER_NAME};
 use addresses::tell_all;
 use rhizome_channel::LINK_NAME;
 use rhizome_identity::{DeviceId, DeviceKind};
@@ -56,7 +56,7 @@ async fn answer(pod: Pod, incoming: Incoming) {
     let Some(home) = pod.by_name(&incoming.name) else { return };
     match pod.open(&home) {
         Ok(identity) => serve(pod, identity, incoming.link, false).await,
-        Err(PodError::Closing) => incoming.link.close(1, "the pod is closing"),
+        Err(error) if error.is_passing() => incoming.link.close(1, "identity is closing"),
         Err(_) => incoming.link.close(NOT_OPENED, "identity is not available"),
     }
 }

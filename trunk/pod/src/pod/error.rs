@@ -6,7 +6,7 @@ use crate::identity::handle::AskError;
 use rhizome_api::{ApiError, Problem};
 use rhizome_identity::GenesisError;
 use rhizome_net::BindError;
-use rhizome_store::FolderError;
+use rhizome_store::{FolderError, LockError};
 use std::net::SocketAddr;
 
 /// Why a pod could not be started or asked.
@@ -68,6 +68,16 @@ pub enum PodError {
         /// What was asked for.
         name: String,
     },
+}
+
+impl PodError {
+    /// Whether an identity does not open only because it is being closed, as for a new index.
+    pub(crate) const fn is_passing(&self) -> bool {
+        let Self::Identity(OpenIdentityError::Folder(error)) = self else {
+            return matches!(self, Self::Closing);
+        };
+        matches!(error, FolderError::Locked { source: LockError::Held, .. })
+    }
 }
 
 impl PodError {
