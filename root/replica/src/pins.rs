@@ -23,6 +23,7 @@ use crate::rows::{self, BlockRow, space};
 use crate::stage::Staged;
 use rhizome_block::{BLOCK_BYTES_READ_MAX, Block, Cid, Codec};
 use rhizome_identity::{DeviceId, DeviceKind};
+use rhizome_log::ChainPosition;
 use serde_bytes::ByteBuf;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -47,12 +48,22 @@ pub(crate) const WANTED_MAX: usize = 65_536;
 pub struct PinSet {
     /// What the set is for.
     pub purpose: PinPurpose,
+    /// The place at which a checkpoint was cut: the order may have gone on while it was sealed.
+    pub cut_at: Option<ChainPosition>,
     /// Where reading starts, sealed for devices.
     pub root: Vec<u8>,
     /// All blocks of the set, also those already stored.
     pub cids: Vec<Cid>,
     /// Those that may be missing here.
     pub blocks: Vec<Block>,
+}
+
+impl PinSet {
+    /// The set of an attachment: where reading starts, its document says.
+    #[must_use]
+    pub const fn attachment(cids: Vec<Cid>, blocks: Vec<Block>) -> Self {
+        Self { purpose: PinPurpose::Attachment, cut_at: None, root: Vec::new(), cids, blocks }
+    }
 }
 
 /// A set on its way here.
@@ -123,8 +134,9 @@ impl Replica {
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
         let blocks = set.cids.len();
-        let manifest = Manifest::new(set.purpose, self.order.applied, set.cids, set.root)
-            .sign(self.keys.signing());
+        let seen = set.cut_at.unwrap_or(self.order.applied);
+        let manifest =
+            Manifest::new(set.purpose, seen, set.cids, set.root).sign(self.keys.signing());
         if blocks > PIN_BLOCKS_MAX || manifest.bytes.len() > BLOCK_BYTES_READ_MAX {
             let refused = crate::CommandError::TooManyBlocks { blocks };
             effects.push(Effect::Rejected(ticket, refused));

@@ -329,7 +329,8 @@ fn a_set_of_blocks_is_acknowledged_only_once_the_peer_holds_all_of_it() {
     world.connect(0, cloud);
     let blocks: Vec<Block> = (0..300u32).map(|n| Block::raw(n.to_be_bytes().to_vec())).collect();
     let cids = blocks.iter().map(|block| block.cid).collect();
-    let set = PinSet { purpose: PinPurpose::Snapshot, root: Vec::new(), cids, blocks };
+    let set =
+        PinSet { purpose: PinPurpose::Snapshot, cut_at: None, root: Vec::new(), cids, blocks };
     world.pin(0, set);
     world.settle();
     let pins = world.pins(0);
@@ -346,7 +347,7 @@ fn large_blocks_are_sent_once_and_a_few_at_a_time() {
     world.connect(0, cloud);
     let blocks: Vec<Block> = (0..80).map(|n| Block::raw(vec![n; BYTES])).collect();
     let cids = blocks.iter().map(|block| block.cid).collect();
-    world.pin(0, PinSet { purpose: PinPurpose::Attachment, root: Vec::new(), cids, blocks });
+    world.pin(0, PinSet::attachment(cids, blocks));
     world.settle();
     assert_eq!(world.pins(0).values().next().unwrap().1.len(), 1, "the peer holds all of it");
     let (mut sent, mut asked) = (0, 0);
@@ -364,7 +365,7 @@ fn large_blocks_are_sent_once_and_a_few_at_a_time() {
 fn attachment(n: u8) -> PinSet {
     let blocks: Vec<Block> = (0..50).map(|m| Block::raw(vec![n, m])).collect();
     let cids = blocks.iter().map(|block| block.cid).collect();
-    PinSet { purpose: PinPurpose::Attachment, root: Vec::new(), cids, blocks }
+    PinSet::attachment(cids, blocks)
 }
 
 #[test]

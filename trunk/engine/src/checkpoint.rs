@@ -150,7 +150,13 @@ impl Checkpoint {
     ) -> Option<PinSet> {
         let root = keys.seal_root(&self.to_bytes(), nonce)?;
         let cids = blocks.iter().map(|block| block.cid).collect();
-        Some(PinSet { purpose: PinPurpose::Snapshot, root, cids, blocks })
+        Some(PinSet {
+            purpose: PinPurpose::Snapshot,
+            cut_at: Some(self.base.seen),
+            root,
+            cids,
+            blocks,
+        })
     }
 }
 

@@ -11,8 +11,8 @@ use rhizome_doc::{Batch, Documents, Mutation};
 use rhizome_identity::{DeviceKeys, DeviceKind, Genesis, RecoveryKit};
 use rhizome_log::{BlockLocation, Blocks, Index, MemoryIndex, Overlay, ReadError};
 use rhizome_replica::{
-    Access, Command, Effect, Founding, Input, PinPurpose, PinSet, PruneObstacle, Pruned,
-    ReformPlan, ReplicaError, ReplicaKeys, RevokeReason, Tick, Ticket, Write, found, space,
+    Access, Command, Effect, Founding, Input, PinSet, PruneObstacle, Pruned, ReformPlan,
+    ReplicaError, ReplicaKeys, RevokeReason, Tick, Ticket, Write, found, space,
 };
 use rhizome_schema::{DocPath, Fields, Value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -124,15 +124,18 @@ impl Device {
 }
 
 impl Device {
-    /// Cuts a checkpoint, keeps it and seals its place.
-    fn checkpoint(&mut self) {
+    /// Cuts a checkpoint.
+    fn cut_set(&self) -> PinSet {
         let mut overlay = Overlay::new(&self.index);
         let access = Access { index: &mut overlay, blocks: &self.shelf };
         let cut = Cut::of(self.engine.replica(), &access, &self.index).unwrap();
         let (blocks, checkpoint) = cut.seal("Ana".to_owned(), 5).unwrap();
-        let root = self.engine.replica().keys().seal_root(&checkpoint.to_bytes(), [4; 24]).unwrap();
-        let cids = blocks.iter().map(|block| block.cid).collect();
-        let set = PinSet { purpose: PinPurpose::Snapshot, root, cids, blocks };
+        checkpoint.pin_set(blocks, self.engine.replica().keys(), [4; 24]).unwrap()
+    }
+
+    /// Cuts a checkpoint, keeps it and seals its place.
+    fn checkpoint(&mut self) {
+        let set = self.cut_set();
         self.work(Input::Pin(Ticket(2), set)).unwrap();
         self.work(Input::Command(Ticket(3), Command::Seal)).unwrap();
     }
@@ -270,6 +273,17 @@ fn an_edit_is_told_once_its_rows_are_written() {
     device.engine.batch(&mut tick, &device.index, &device.shelf, vec![edit]).unwrap();
     told.recv().unwrap();
     assert_eq!(device.index.get(b"\xf0row").unwrap(), Some(b"here".to_vec()));
+}
+
+#[test]
+fn a_checkpoint_does_not_claim_what_was_written_while_it_was_sealed() {
+    let mut device = Device::new();
+    device.set("notes/in", "it").unwrap();
+    let (set, cut_at) = (device.cut_set(), device.engine.replica().applied());
+    device.set("notes/meanwhile", "not in it").unwrap();
+    device.work(Input::Pin(Ticket(2), set)).unwrap();
+    let access = Access { index: &mut Overlay::new(&device.index), blocks: &device.shelf };
+    assert_eq!(device.engine.replica().checkpoints(&access).unwrap()[0].1.seen, cut_at);
 }
 
 #[test]

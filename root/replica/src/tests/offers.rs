@@ -13,7 +13,7 @@ fn picture(n: u16, blocks: u8) -> PinSet {
     let block = |m| Block::raw([&n.to_be_bytes()[..], &[m]].concat());
     let blocks: Vec<Block> = (0..blocks).map(block).collect();
     let cids = blocks.iter().map(|block| block.cid).collect();
-    PinSet { purpose: PinPurpose::Attachment, root: Vec::new(), cids, blocks }
+    PinSet::attachment(cids, blocks)
 }
 
 fn said(world: &World, at: usize) -> impl Iterator<Item = &Message> {

@@ -1,9 +1,7 @@
 //! Damaged blocks, and who has good copies of them.
 
 use super::world::{Node, World};
-use crate::{
-    Effect, Input, Inventory, Lost, Message, Outcome, PinPurpose, PinSet, Repair, Source, Ticket,
-};
+use crate::{Effect, Input, Inventory, Lost, Message, Outcome, PinSet, Repair, Source, Ticket};
 use rhizome_block::Block;
 use rhizome_identity::DeviceKind::{CloudPeer, Laptop, Phone};
 use std::collections::BTreeMap;
@@ -62,7 +60,7 @@ fn household() -> World {
     }
     let blocks: Vec<Block> = (0..5u32).map(|n| Block::raw(vec![n as u8; 100])).collect();
     let cids = blocks.iter().map(|block| block.cid).collect();
-    let set = PinSet { purpose: PinPurpose::Attachment, root: Vec::new(), cids, blocks };
+    let set = PinSet::attachment(cids, blocks);
     world.pin(0, set);
     world.settle();
     world
@@ -254,7 +252,7 @@ fn a_block_is_missed_if_a_set_lists_it_or_may_yet() {
     let mut world = World::new(Laptop);
     let listed = Block::raw(vec![1; rhizome_seal::body_bytes(100)]);
     let (cids, blocks) = (vec![listed.cid], vec![listed]);
-    world.pin(0, PinSet { purpose: PinPurpose::Attachment, root: Vec::new(), cids, blocks });
+    world.pin(0, PinSet::attachment(cids, blocks));
     let secret = rhizome_seal::EpochSecret::from_bytes([7; 32]);
     let sealed = |n: u32| {
         let plain = (0..n * n).flat_map(|at| *Block::raw(at.to_le_bytes().to_vec()).cid.digest());

@@ -4,7 +4,7 @@ use super::super::script::Script;
 use crate::world::World;
 use rhizome_block::{Block, Cid, Codec};
 use rhizome_identity::DeviceId;
-use rhizome_replica::{Input, Message, PinPurpose, PinSet, Ticket};
+use rhizome_replica::{Input, Message, PinSet, Ticket};
 use serde_bytes::ByteBuf;
 
 /// Tickets of what is pinned here: nobody else uses them.
@@ -24,7 +24,7 @@ impl CorruptBlocks {
         let bytes = [world.dice.bytes32(), world.dice.bytes32()].concat();
         let block = Block { cid: Cid::of(Codec::Raw, &bytes), bytes };
         let (cids, blocks) = (vec![block.cid], vec![block.clone()]);
-        let set = PinSet { purpose: PinPurpose::Attachment, root: vec![0; 40], cids, blocks };
+        let set = PinSet { root: vec![0; 40], ..PinSet::attachment(cids, blocks) };
         let ticket = Ticket(TICKETS + self.pinned.len() as u64);
         self.pinned.push(block);
         world.step(0, vec![Input::Pin(ticket, set)]);

@@ -4,7 +4,7 @@ use super::Job;
 use rhizome_api::ApiError;
 use rhizome_block::{Block, Cid, Link, tree};
 use rhizome_import::{Attachment, AttachmentId, Source, SourceError};
-use rhizome_replica::{PinPurpose, PinSet};
+use rhizome_replica::PinSet;
 use rhizome_schema::BlobRef;
 use rhizome_seal::{EpochSecret, seal_block};
 use sha2::{Digest, Sha256};
@@ -154,12 +154,7 @@ impl<'a> Sealing<'a> {
         let mut cids = self.shelf.cids;
         cids.sort_unstable();
         cids.dedup();
-        let set = PinSet {
-            purpose: PinPurpose::Attachment,
-            root: Vec::new(),
-            cids,
-            blocks: self.shelf.blocks,
-        };
+        let set = PinSet::attachment(cids, self.shelf.blocks);
         self.job.runtime.block_on(self.job.identity.handle.pin(set))?;
         let media_type = match media_type.len() <= TEXT_BYTES_MAX {
             true => media_type.to_owned(),

@@ -47,7 +47,6 @@ async fn keep(earlier: &Identity, to: &Identity, cids: Vec<Cid>) -> Result<(), A
             size = 0;
         }
     }
-    let (purpose, root) = (PinPurpose::Attachment, Vec::new());
-    to.handle.pin(PinSet { purpose, root, cids, blocks }).await?;
+    to.handle.pin(PinSet::attachment(cids, blocks)).await?;
     Ok(())
 }
