@@ -95,18 +95,20 @@ fn two_states_at_one_place_are_an_alarm_that_names_both() {
 }
 
 #[test]
-fn what_waits_for_its_place_is_not_sealed_and_a_stored_seal_is_known_again() {
+fn a_seal_is_of_the_place_beneath_what_waits_and_a_stored_seal_is_known_again() {
     let (mut world, phone, cloud) = three();
     world.disconnect(LAPTOP, cloud);
+    let before = world.nodes[LAPTOP].replica.applied();
     world.write(LAPTOP, "notes", b"two");
     world.command(LAPTOP, Command::Seal);
     derive(&mut world, None);
-    assert_eq!(status(&world, LAPTOP).newest, None);
+    assert_eq!(status(&world, LAPTOP).newest, Some(before));
     world.connect(LAPTOP, cloud);
     world.settle();
+    world.command(LAPTOP, Command::Seal);
     derive(&mut world, None);
     let sealed = status(&world, LAPTOP);
-    assert!(sealed.sealed.is_some());
+    assert!(sealed.sealed.is_some_and(|(at, _)| at.i > before.i));
     for (at, keep_rows) in [(LAPTOP, true), (phone, false), (cloud, false)] {
         world.reopen(at, keep_rows);
         assert_eq!(status(&world, at).sealed, sealed.sealed, "device {at}");
