@@ -1,12 +1,12 @@
 //! Folding: the rows and documents that the journal's blocks stand for, when the index lacks them.
 
-use crate::checkpoint;
+use crate::checkpoint::{self, TakeInError};
 use crate::engine::{Engine, EngineError, split};
 use crate::journal::Journal;
 use rhizome_block::planted::{Bug, planted};
 use rhizome_block::{Codec, peek_kind};
 use rhizome_log::{BlockLocation, Index, Overlay};
-use rhizome_replica::{Access, Base, Replay, Replica, Stored, space};
+use rhizome_replica::{Access, Base, Replay, Replica, ReplicaError, Stored, space};
 
 /// Folds blocks that lie in the same journal and are not the replica's: the log of a group of
 /// voters.
@@ -80,7 +80,7 @@ impl Engine {
                 continue;
             }
             if peek_kind(bytes) == Some("base") && self.replica.keys().can_read() {
-                take_base(&mut self.replica, &mut access, bytes);
+                take_base(&mut self.replica, &mut access, bytes)?;
             }
             others(&self.replica, &mut access, *place, bytes);
         }
@@ -92,12 +92,22 @@ impl Engine {
 }
 
 /// Reads the documents of the checkpoint at which the journal begins.
-fn take_base(replica: &mut Replica, access: &mut Access<'_, '_>, bytes: &[u8]) {
+fn take_base(
+    replica: &mut Replica,
+    access: &mut Access<'_, '_>,
+    bytes: &[u8],
+) -> Result<(), ReplicaError> {
     let base = Base::read(bytes).ok().filter(|base| base.seen == replica.applied());
-    let Some(manifest) = base.and_then(|base| base.manifest) else { return };
-    if let Err(error) = checkpoint::take_in(replica, access, manifest) {
-        let error = &error as &dyn std::error::Error;
-        tracing::error!(error, "the checkpoint at which this journal begins is not whole");
-        replica.note_unread(access, manifest);
+    let Some(manifest) = base.and_then(|base| base.manifest) else { return Ok(()) };
+    match checkpoint::take_in(replica, access, manifest) {
+        Ok(()) => {}
+        // That is no damage that a repair would find: the next fold reads it again.
+        Err(TakeInError::Replica(error)) => return Err(error),
+        Err(error) => {
+            let error = &error as &dyn std::error::Error;
+            tracing::error!(error, "the checkpoint at which this journal begins is not whole");
+            replica.note_unread(access, manifest);
+        }
     }
+    Ok(())
 }

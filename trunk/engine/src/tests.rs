@@ -30,6 +30,8 @@ struct Shelf {
     reads: AtomicUsize,
     /// How many appends it takes before it is full; zero for as many as come.
     left: AtomicUsize,
+    /// A block that it does not hand over the next time.
+    refuses: Mutex<Option<Cid>>,
 }
 
 impl Shelf {
@@ -47,6 +49,9 @@ fn place(n: usize, block: &Block) -> BlockLocation {
 impl Blocks for Shelf {
     fn read(&self, place: BlockLocation, cid: &Cid) -> Result<Vec<u8>, ReadError> {
         self.reads.fetch_add(1, Ordering::Relaxed);
+        if self.refuses.lock().unwrap().take_if(|one| one == cid).is_some() {
+            return Err(ReadError::Disk { cid: *cid, what: "input/output error".to_owned() });
+        }
         let blocks = self.blocks.lock().unwrap();
         let found = blocks.get(place.offset as usize).filter(|block| block.cid == *cid);
         found.map(|block| block.bytes.clone()).ok_or(ReadError::Damaged { cid: *cid })
@@ -142,15 +147,16 @@ impl Device {
 
     /// Opens the engine over the journal alone.
     fn fold_anew(&mut self) {
+        self.try_fold_anew().unwrap();
+    }
+
+    fn try_fold_anew(&mut self) -> Result<(), EngineError> {
         forget(&self.index).unwrap();
         self.engine = open(&self.genesis, &self.keys, &self.index);
-        let mut fold = Fold::default();
-        let blocks = self.shelf.all();
-        let folded =
-            self.engine.fold(&mut fold, &self.index, &self.shelf, &blocks, &mut |_, _, _, _| {});
-        folded.unwrap();
-        self.engine.finish_fold(fold, &self.index, &self.shelf).unwrap();
-        self.work(Input::Opened).unwrap();
+        let (mut fold, blocks) = (Fold::default(), self.shelf.all());
+        self.engine.fold(&mut fold, &self.index, &self.shelf, &blocks, &mut |_, _, _, _| {})?;
+        self.engine.finish_fold(fold, &self.index, &self.shelf)?;
+        self.work(Input::Opened).map(drop)
     }
 }
 
@@ -307,7 +313,10 @@ fn a_pruned_journal_holds_the_same_documents_in_less_room_and_goes_on() {
     let Pruned { mut first, mut keep, .. } = pruned.unwrap();
     let old = device.shelf.blocks.lock().unwrap().clone();
     first.extend(old.into_iter().filter(|block| keep.wants(&block.cid, &block.bytes)));
-    device.shelf = Shelf { blocks: Mutex::new(first), ..Shelf::default() };
+    let is_sealed = |cid: &Cid| cid.codec() == rhizome_block::Codec::Raw;
+    let refuses = first.iter().map(|block| block.cid).find(is_sealed).into();
+    device.shelf = Shelf { blocks: Mutex::new(first), refuses, ..Shelf::default() };
+    assert!(device.try_fold_anew().is_err(), "it goes on without the documents of the checkpoint");
     device.fold_anew();
 
     assert!(device.shelf.all().len() * 3 < blocks, "{} of {blocks}", device.shelf.all().len());
