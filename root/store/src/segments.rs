@@ -381,7 +381,8 @@ impl Segments {
             true => Ok(()),
             false => Err(error),
         });
-        synced.map_err(|error| self.fail(&format!("{name} cannot be synced: {error}")))?;
+        let doubt = "what was written last may be there all the same";
+        synced.map_err(|error| self.fail(&format!("{name} cannot be synced: {error}; {doubt}")))?;
         self.active = Mark { offset: next.offset + bytes.len() as u64, ..next };
         self.active_exists = true;
         self.sealed = false;

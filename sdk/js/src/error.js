@@ -48,7 +48,7 @@ export function isWriteProtected(error) {
 /** What browsers and systems throw when they do not keep something. */
 function isStorage(error) {
   // Of a read-only disk Node says that a folder which it was to make is not there.
-  if (error?.syscall) return error.syscall === 'mkdir' || isFull(error) || isWriteProtected(error);
+  if (error?.syscall) return error.syscall === 'mkdir' || error.code === 'EIO' || isFull(error) || isWriteProtected(error);
   return typeof DOMException === 'function' && error instanceof DOMException;
 }
 

@@ -44,16 +44,17 @@ test('a pod on a full disk opens for one program, and takes writes when there is
     t,
     `visit pod before; cat /dev/zero > ballast 2> /dev/null
      visit pod full; visit pod still; visit new full
-     rm ballast; visit pod later; visit new later`,
+     rm ballast; visit pod later; visit new later; printf '"%s"' "$(cat new/.gitignore)"`,
   );
   if (!told) return;
-  const [, full, still, founding, later, founded] = told;
+  const [, full, still, founding, later, founded, ignored] = told;
   for (const { refusal, there, isHeld } of [full, still]) {
     assert.deepEqual([refusal?.id, there, isHeld], ['RZ-0302', ['before'], true]);
   }
   assert.equal(founding.id, 'RZ-0302');
   assert.match(founding.hint, /^make room/);
   assert.deepEqual([later.there, founded.there], [['before', 'later'], ['later']]);
+  assert.equal(ignored, '*', 'git would take its keys');
 });
 
 test('a pod on a read-only disk is read', (t) => {

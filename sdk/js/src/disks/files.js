@@ -69,7 +69,10 @@ class FileDisk extends Host {
     const disk = new FileDisk(folder);
     const made = mkdirSync(disk.#store, { recursive: true, mode: FOLDER_MODE });
     // A folder of our own may lie within a project, and it has secrets.
-    if (made && resolve(made) !== resolve(disk.#store)) writeFileSync(join(folder, '.gitignore'), '*\n');
+    const ignore = join(folder, '.gitignore');
+    // A full disk leaves the file empty.
+    const isOurs = made ? resolve(made) !== resolve(disk.#store) : readIfThere(ignore)?.length === 0;
+    if (isOurs) writeFileSync(ignore, '*\n');
     try {
       disk.#unlock = await lock(folder);
     } catch (error) {
