@@ -31,6 +31,9 @@ pub const CELL_BYTES_MAX: usize = 1 << 20;
 /// Most columns; spreadsheets end at 16,384, but a document that wide is a mistake.
 pub const COLUMNS_MAX: usize = 2_000;
 
+/// A row of more cells fails its table, not only itself: reading it takes 16 bytes for each.
+const CELLS_READ_MAX: usize = 1 << 20;
+
 /// Extensions of tables.
 pub(crate) const EXTENSIONS: [&str; 2] = ["csv", "tsv"];
 
@@ -92,6 +95,9 @@ pub(crate) fn load(origin: &Origin<'_>, path: &str) -> Result<Table, ItemError> 
     }
     let (delimiter, start) = dialect(&text, &extension(path));
     text.drain(..start);
+    if widest_row(text.as_bytes(), delimiter) > CELLS_READ_MAX {
+        return Err(ItemError::TooManyColumns { columns_max: COLUMNS_MAX });
+    }
     let mut reader = reader(Cursor::new(text.into_bytes()), delimiter);
     let mut record = StringRecord::new();
     if !reader.read_record(&mut record)? {
@@ -128,6 +134,22 @@ pub(crate) fn load(origin: &Origin<'_>, path: &str) -> Result<Table, ItemError> 
         rows,
         losses,
     })
+}
+
+/// The most delimiters in one row, by the reader's rules of quotes.
+fn widest_row(text: &[u8], delimiter: u8) -> usize {
+    let (mut widest, mut count, mut is_quoted, mut may_open) = (0, 0, false, true);
+    for &byte in text {
+        let ends_row = matches!(byte, b'\n' | b'\r');
+        if byte == b'"' && (is_quoted || may_open) {
+            // One that follows a closing one stands for itself, and the quotes go on.
+            (is_quoted, may_open) = (!is_quoted, true);
+        } else if !is_quoted {
+            count = if ends_row { 0 } else { count + usize::from(byte == delimiter) };
+            (widest, may_open) = (widest.max(count), ends_row || byte == delimiter);
+        }
+    }
+    widest
 }
 
 /// Where a row starts. The reader counts from before the line ends that it skips.
@@ -190,8 +212,8 @@ impl Table {
             let (name, field) = match self.columns.get(index) {
                 Some((name, kind)) => (name.clone(), value(*kind, cell)),
                 None => {
-                    let names = draft.fields.keys().map(String::as_str);
-                    let name = unused(&format!("column {}", index + 1), &names.collect());
+                    let is_taken = |name: &str| draft.fields.contains_key(name);
+                    let name = unused(&format!("column {}", index + 1), is_taken);
                     (name, value(Kind::Text, cell))
                 }
             };
@@ -253,12 +275,13 @@ fn fitness(sample: &str, delimiter: u8) -> (usize, usize) {
 
 /// Names for all columns, each once.
 fn header(record: &StringRecord, losses: &mut Vec<LossKind>) -> Vec<String> {
-    let mut names: Vec<String> = Vec::new();
+    let (mut names, mut taken) = (Vec::new(), BTreeSet::<String>::new());
     for (index, cell) in record.iter().enumerate() {
         let plain = cell.trim();
         let wanted =
             if plain.is_empty() { format!("column {}", index + 1) } else { field_name(plain) };
-        let name = unused(&wanted, &names.iter().map(String::as_str).collect());
+        let name = unused(&wanted, |name| taken.contains(name));
+        taken.insert(name.clone());
         if name != plain {
             let from = cut(plain, 200).to_owned();
             losses.push(LossKind::Renamed { from, to: name.clone() });
@@ -268,10 +291,10 @@ fn header(record: &StringRecord, losses: &mut Vec<LossKind>) -> Vec<String> {
     names
 }
 
-fn unused(wanted: &str, taken: &BTreeSet<&str>) -> String {
+fn unused(wanted: &str, is_taken: impl Fn(&str) -> bool) -> String {
     let mut name = wanted.to_owned();
     let mut count = 1;
-    while taken.contains(name.as_str()) {
+    while is_taken(&name) {
         count += 1;
         name = format!("{wanted} {count}");
     }

@@ -26,7 +26,7 @@ pub(crate) struct Library {
     by_name: BTreeMap<String, Vec<String>>,
     /// Files whose paths are spelled in another way than notes spell them, by [`composed`].
     by_spelling: BTreeMap<String, String>,
-    hashed: BTreeMap<String, Hashed>,
+    hashed: BTreeMap<String, Result<Hashed, String>>,
     referenced: BTreeSet<String>,
 }
 
@@ -125,9 +125,9 @@ impl Library {
         if !options.attachments {
             return Ok(None);
         }
-        let hashed = self.hash(source, &path, options.attachment_bytes_max).map_err(|error| {
-            LossKind::AttachmentLeftOut { target: target(), reason: ItemError::from(error).chain() }
-        })?;
+        let hashed = self
+            .hash(source, &path, options.attachment_bytes_max)
+            .map_err(|reason| LossKind::AttachmentLeftOut { target: target(), reason })?;
         let stated = reference.media_type.clone();
         let attachment = Attachment {
             id: AttachmentId::of(&hashed.sha256),
@@ -144,20 +144,15 @@ impl Library {
         Ok(Some(field))
     }
 
-    fn hash(
-        &mut self,
-        source: &dyn Source,
-        path: &str,
-        bytes_max: u64,
-    ) -> Result<Hashed, SourceError> {
-        if let Some(hashed) = self.hashed.get(path) {
-            return Ok(hashed.clone());
-        }
-        let mut hash = Sha256::new();
-        let bytes = source.stream(path, bytes_max, &mut |piece| hash.update(piece))?;
-        let hashed = Hashed { sha256: hash.finalize().into(), bytes };
-        self.hashed.insert(path.to_owned(), hashed.clone());
-        Ok(hashed)
+    /// What a file holds, or why it is not taken. Either may take a gigabyte to find out, once.
+    fn hash(&mut self, source: &dyn Source, path: &str, bytes_max: u64) -> Result<Hashed, String> {
+        let read = || {
+            let mut hash = Sha256::new();
+            let bytes = source.stream(path, bytes_max, &mut |piece| hash.update(piece));
+            let bytes = bytes.map_err(|error| ItemError::from(error).chain())?;
+            Ok(Hashed { sha256: hash.finalize().into(), bytes })
+        };
+        self.hashed.entry(path.to_owned()).or_insert_with(read).clone()
     }
 
     /// Every path that has one of `extensions`, in order.

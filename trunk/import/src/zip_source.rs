@@ -26,6 +26,9 @@ pub const ZIP_RATIO_MAX: u64 = 200;
 /// Entries up to this length are taken whatever their ratio: they hurt nobody.
 pub const ZIP_RATIO_SLACK_BYTES: u64 = 1 << 20;
 
+/// Unless they are many: so much may all of them together inflate beyond the ratio.
+const SLACK_TOTAL_BYTES: u64 = 8 * ZIP_RATIO_SLACK_BYTES;
+
 /// Where the end of the directory can be: a record of 22 bytes and a comment of at most 65,535.
 const TAIL_BYTES: u64 = 22 + 65_535;
 
@@ -105,7 +108,7 @@ impl<R: Read + Seek> ZipSource<R> {
 
     fn list(&mut self, length: u64, repeated: &BTreeSet<Vec<u8>>) -> Result<(), ZipOpenError> {
         let archive = self.archive.get_mut().unwrap_or_else(PoisonError::into_inner);
-        let mut compressed_total = 0_u64;
+        let (mut compressed_total, mut slack_total) = (0_u64, 0);
         let mut taken: BTreeMap<String, (usize, u64)> = BTreeMap::new();
         let mut twice: BTreeSet<String> = BTreeSet::new();
         for index in 0..archive.len() {
@@ -116,7 +119,12 @@ impl<R: Read + Seek> ZipSource<R> {
             }
             let outcome = match checked(&file) {
                 Ok(_) if repeated.contains(file.name_raw()) => Err(Refusal::Duplicate),
-                other => other,
+                Ok(entry) if slack_total + slack(&file) <= SLACK_TOTAL_BYTES => {
+                    slack_total += slack(&file);
+                    Ok(entry)
+                }
+                Ok(_) => Err(Refusal::Bomb),
+                refused => refused,
             };
             match outcome {
                 Ok(entry) => {
@@ -193,6 +201,11 @@ fn hand_out(
         }
         take(piece.get(..count).unwrap_or_default());
     }
+}
+
+/// By how much an entry is longer than its ratio allows.
+fn slack(file: &ZipFileEntry<'_>) -> u64 {
+    file.size().saturating_sub(file.compressed_size().saturating_mul(ZIP_RATIO_MAX))
 }
 
 fn is_bomb(inflated: u64, compressed: u64) -> bool {

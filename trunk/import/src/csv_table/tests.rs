@@ -153,6 +153,12 @@ fn tables_that_cannot_be_read_fail_with_a_reason() {
 }
 
 #[test]
+fn delimiters_are_counted_where_they_part_cells() {
+    assert_eq!(widest_row(b"a,b\n\",,\"\",,,\",c", b','), 1);
+    assert_eq!(widest_row(b"5\",,\"\n\",,\nz", b','), 4);
+}
+
+#[test]
 fn a_quote_that_is_never_closed_is_reported_with_its_line() {
     let said = |text: &str| outcome(&MemorySource::new().with("a.csv", text), Options::default());
     for end in ["\n", "\r\n"] {

@@ -14,6 +14,9 @@ use super::list_cut;
 /// How many tags, links or files of one note are taken; more is generated, not written.
 const LIST_MAX: usize = 10_000;
 
+/// Most signs of markup that the parser is given at once: it keeps some 160 bytes for each.
+const SIGNS_AT_ONCE: usize = 500_000;
+
 /// Longest title taken from a heading.
 const TITLE_BYTES_MAX: usize = 1_000;
 
@@ -57,12 +60,33 @@ pub(super) enum EmbedKind {
 
 /// Reads `body`.
 pub(super) fn scan(body: &str) -> Scan {
+    let mut scan = Scan::default();
+    let mut rest = body;
+    while !rest.is_empty() {
+        let (part, behind) = rest.split_at(part_end(rest));
+        scan_part(part, &mut scan);
+        rest = behind;
+    }
+    scan.limit();
+    scan
+}
+
+/// Where the part ends that is parsed at once: with the text, unless that is of many megabytes.
+/// Then it ends between paragraphs, if there are any.
+fn part_end(text: &str) -> usize {
+    let is_sign = |(_, byte): &(usize, u8)| b"[]*_~`<>!|&#-\\\n".contains(byte);
+    let Some((end, _)) = text.bytes().enumerate().filter(is_sign).nth(SIGNS_AT_ONCE) else {
+        return text.len();
+    };
+    text[..end].rfind("\n\n").map_or(end, |paragraph| paragraph + 2)
+}
+
+fn scan_part(body: &str, scan: &mut Scan) {
     let options = Options::ENABLE_WIKILINKS
         | Options::ENABLE_TABLES
         | Options::ENABLE_FOOTNOTES
         | Options::ENABLE_STRIKETHROUGH
         | Options::ENABLE_TASKLISTS;
-    let mut scan = Scan::default();
     let mut heading: Option<String> = None;
     let mut prose: Option<Range<usize>> = None;
     let (mut in_code, mut in_link) = (false, 0_usize);
@@ -76,7 +100,7 @@ pub(super) fn scan(body: &str) -> Scan {
             Event::End(TagEnd::Heading(HeadingLevel::H1)) => {
                 let text = heading.take().unwrap_or_default();
                 let title = cut(text.trim(), TITLE_BYTES_MAX).to_owned();
-                scan.title = scan.title.or(Some(title)).filter(|title| !title.is_empty());
+                scan.title = scan.title.take().or(Some(title)).filter(|title| !title.is_empty());
             }
             Event::Start(Tag::Link { link_type, dest_url, .. }) => {
                 in_link += 1;
@@ -102,8 +126,6 @@ pub(super) fn scan(body: &str) -> Scan {
         }
     }
     scan.take_tags(body, prose);
-    scan.limit();
-    scan
 }
 
 fn push_heading(heading: &mut Option<String>, text: &str) {
@@ -209,6 +231,13 @@ mod tests {
         assert_eq!(scan("## Two\n\n# A `b` *c*\n\n# D").title.as_deref(), Some("A b c"));
         assert_eq!(scan("#tag\n\n## Two").title, None);
         assert_eq!(scan("# \n\n# Later").title.as_deref(), Some("Later"));
+    }
+
+    #[test]
+    fn a_note_of_nothing_but_markup_is_read_in_parts() {
+        let body = format!("#first\n\n{}\n\n#last", "]".repeat(SIGNS_AT_ONCE + 9));
+        assert_eq!((part_end(&body), part_end(&body[8..])), (8, SIGNS_AT_ONCE));
+        assert_eq!(scan(&body).tags, ["first", "last"]);
     }
 
     #[test]

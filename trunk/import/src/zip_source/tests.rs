@@ -146,6 +146,18 @@ fn a_bomb_that_admits_its_size_is_refused_when_listed() {
 }
 
 #[test]
+fn many_small_bombs_are_one() {
+    let mut writer = ZipWriter::new(Cursor::new(Vec::new()));
+    let options = SimpleFileOptions::default().compression_method(zip::CompressionMethod::Deflated);
+    for n in 10..22 {
+        writer.start_file(n.to_string(), options).unwrap();
+        writer.write_all(&vec![0; 1 << 20]).unwrap();
+    }
+    let listed = listing(&open(writer.finish().unwrap().into_inner()));
+    assert!(!listed[0].contains("bomb") && listed[11].contains("bomb"), "{listed:?}");
+}
+
+#[test]
 fn a_bomb_that_lies_about_its_size_is_stopped_while_it_inflates() {
     let mut bytes = deflated("bomb", &vec![0; 64 << 20]);
     for (signature, at) in [(b"PK\x03\x04", 22), (b"PK\x01\x02", 24)] {
