@@ -16,7 +16,7 @@ use rhizome_schema::json::check_numbers;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::fs::File;
-use std::io::{BufRead, BufReader};
+use std::io::{self, BufRead, BufReader, Read};
 use std::path::Path;
 
 /// What `--json` calls the answer.
@@ -99,15 +99,23 @@ pub(super) async fn import(args: ImportArgs, context: &Context) -> Result<Exit, 
     Ok(if done.refused.is_empty() { Exit::Ok } else { Exit::Partial })
 }
 
-fn lines(from: &Path) -> Result<Box<dyn Iterator<Item = std::io::Result<String>>>, ApiError> {
-    if from == Path::new("-") {
-        return Ok(Box::new(std::io::stdin().lines()));
-    }
-    let file = File::open(from).map_err(|error| unreadable(from, &error))?;
-    Ok(Box::new(BufReader::new(file).lines()))
+/// Longest line: a document has a mebibyte, and its JSON up to six.
+const LINE_BYTES_MAX: u64 = 64 << 20;
+
+fn lines(from: &Path) -> Result<impl Iterator<Item = io::Result<String>> + use<>, ApiError> {
+    let mut reader: BufReader<Box<dyn Read>> = BufReader::new(match from == Path::new("-") {
+        true => Box::new(io::stdin()),
+        false => Box::new(File::open(from).map_err(|error| unreadable(from, &error))?),
+    });
+    Ok(std::iter::from_fn(move || {
+        let mut limited = reader.by_ref().take(LINE_BYTES_MAX);
+        let line = limited.by_ref().lines().next()?;
+        let too_long = || io::Error::other("a line is longer than any document");
+        Some(if limited.limit() == 0 { Err(too_long()) } else { line })
+    }))
 }
 
-fn unreadable(from: &Path, error: &std::io::Error) -> ApiError {
+fn unreadable(from: &Path, error: &io::Error) -> ApiError {
     let message = format!("file {} cannot be read", from.display());
     ApiError::new(Problem::LOCAL_FILE, message).caused_by(error)
 }

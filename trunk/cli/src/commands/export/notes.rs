@@ -226,7 +226,9 @@ fn place_of(folder: &str, fields: &Fields, document: &ExportDocument) -> String 
     if let Some(path) = note_path(fields) {
         return format!("{folder}/{path}");
     }
-    let title = fields.get("title").and_then(Field::as_text).filter(|title| !title.is_empty());
+    let names =
+        |title: &&str| title.contains(|letter: char| letter != '.' && !letter.is_whitespace());
+    let title = fields.get("title").and_then(Field::as_text).filter(names);
     let id = document.path.rsplit('/').next().unwrap_or_default();
     // What looks like an ending of the title is none.
     let name = disk_name(&format!("{}.md", title.unwrap_or(id)));

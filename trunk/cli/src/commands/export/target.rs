@@ -90,6 +90,17 @@ impl Target {
             let plain = disk_path(&wanted);
             if plain == wanted { Err(error) } else { self.try_create(&plain) }
         });
+        let made = made.or_else(|error| {
+            // Or shorter paths.
+            let parts: Vec<&str> = wanted.split('/').collect();
+            let [top, source, _, .., name] = parts[..] else { return Err(error) };
+            match error.kind() {
+                ErrorKind::InvalidFilename => {
+                    self.try_create(&disk_path(&[top, source, name].join("/")))
+                }
+                _ => Err(error),
+            }
+        });
         let (file, name) = made.map_err(|error| unwritten(&self.to.join(path), &error))?;
         if name != path {
             self.renamed.push(Renamed { from: path.to_owned(), to: name.clone() });
@@ -254,6 +265,15 @@ mod tests {
         let refused = Target::begin(&to).err().unwrap();
         assert_eq!((refused.exit, names(&to).len()), (6, 1));
         assert!(refused.hint.unwrap().ends_with("out-2"));
+    }
+
+    #[tokio::test]
+    async fn a_path_that_is_too_long_fails_no_export() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut target = Target::begin(&dir.path().join("out.zip")).unwrap();
+        let deep = format!("notes/vault/{}/a.md", vec!["d".repeat(200); 21].join("/"));
+        assert_eq!(target.create(&deep).unwrap().1, "notes/vault/a.md");
+        target.finish().await.unwrap();
     }
 
     #[test]

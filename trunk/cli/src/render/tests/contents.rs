@@ -78,12 +78,8 @@ fn documents_and_writes() {
         &render::data::explain(&explain),
         &expect!["scan of the collection: 1 284 looked at, 2 matched, 310 µs"],
     );
-    let settled = SettleAnswer {
-        level: Durability::Committed,
-        events: 84,
-        waited_ms: 1_234,
-        is_cut_off: false,
-    };
+    let (level, is_cut_off) = (Durability::Committed, false);
+    let settled = SettleAnswer { level, events: 84, waited_ms: 1_234, is_cut_off };
     check(
         &render::data::settled(&settled, &LOOK),
         &expect![[r#"
