@@ -6,7 +6,7 @@
 use crate::pod::Pod;
 use axum::body::{Body, Bytes};
 use axum::response::Response;
-use rhizome_api::{ApiError, Method, Problem, StreamLine};
+use rhizome_api::{ApiError, DataWatch, Method, Problem, StreamLine};
 use std::convert::Infallible;
 use std::future::Future;
 use std::pin::pin;
@@ -14,6 +14,10 @@ use tokio::sync::mpsc;
 
 /// Most lines, and most events before them, that wait for a slow reader.
 const LINES_MAX: usize = 64;
+
+/// The same for a listener: there may be thousands, their lines hold documents, and what waits
+/// behind them is folded into one.
+const SNAPSHOTS_MAX: usize = 1;
 
 /// Starts the work of a stream and returns what its caller reads.
 pub fn start<M, W>(pod: Pod, work: impl FnOnce(mpsc::Sender<M::Event>) -> W) -> Response
@@ -23,8 +27,8 @@ where
     M::Answer: Send + 'static,
     W: Future<Output = Result<M::Answer, ApiError>> + Send + 'static,
 {
-    let (lines, read) = mpsc::channel(LINES_MAX);
-    let (events, heard) = mpsc::channel(LINES_MAX);
+    let most = if M::NAME == DataWatch::NAME { SNAPSHOTS_MAX } else { LINES_MAX };
+    let ((lines, read), (events, heard)) = (mpsc::channel(most), mpsc::channel(most));
     tokio::spawn(run::<M, W>(pod, work(events), heard, lines));
     let read = futures_util::stream::unfold(read, |mut read| async {
         let line: Bytes = read.recv().await?;
