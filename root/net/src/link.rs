@@ -130,7 +130,7 @@ impl Link {
         }
     }
 
-    /// Ends the link, unless it has. The peer learns `code` and `reason`; frames under way may be lost.
+    /// Ends a link that lives. The peer learns `code` and `reason`; frames under way may be lost.
     pub fn close(&self, code: u32, reason: &str) {
         // quinn would forget why it ended, which somebody may be about to ask.
         if self.ended().is_none() {

@@ -110,8 +110,8 @@ pub(crate) struct Inner {
     open: Mutex<BTreeMap<IdentityId, Arc<Identity>>>,
     /// Held while an identity is opened: it may have to read all it has, and others go on.
     opening: Mutex<BTreeMap<IdentityId, Arc<Mutex<()>>>>,
-    /// Held while somebody has an index made anew.
-    pub rebuilding: tokio::sync::Mutex<()>,
+    /// Held while `doctor` is at work.
+    pub doctoring: tokio::sync::Mutex<()>,
     /// Found last; holds nobody, so that an identity can be closed.
     chosen: Mutex<Weak<Identity>>,
     /// Counts how often another one may have been chosen.
@@ -173,7 +173,7 @@ impl Pod {
             ring,
             open: Mutex::default(),
             opening: Mutex::default(),
-            rebuilding: tokio::sync::Mutex::default(),
+            doctoring: tokio::sync::Mutex::default(),
             chosen: Mutex::default(),
             choices: watch::channel(0).0,
             names: RwLock::new(names),

@@ -44,7 +44,7 @@ pub struct IdentityMeta {
     /// When its hosts said last that they are full, by device id.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub full_ms: BTreeMap<String, u64>,
-    /// Addresses of hosts that were let in and have not said yet that they take it in, by device id.
+    /// Addresses of hosts that were let in and have not answered yet, by device id.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub unanswered: BTreeMap<String, String>,
     /// What it is as a tenant of this pod.

@@ -13,8 +13,6 @@ use tokio::task::block_in_place;
 
 /// Makes the index of the identity in use anew. What cannot be opened is made anew as well.
 pub async fn rebuild_current(pod: &Pod) -> Result<(), ApiError> {
-    // Two at once would each wait for the other to let go of the identity.
-    let _alone = pod.inner.rebuilding.lock().await;
     let error = match pod.current() {
         Ok(identity) => {
             repair_first(&identity).await?;

@@ -21,6 +21,8 @@ const HOUR_MS: u64 = 60 * 60 * 1000;
 /// Checks everything; makes the index anew first if asked.
 pub async fn doctor(pod: &Pod, request: DoctorRequest) -> Result<DoctorAnswer, ApiError> {
     let since = Instant::now();
+    // Making an index anew closes the identity beneath whoever else looks at it.
+    let _alone = pod.inner.doctoring.lock().await;
     if request.rebuild {
         rebuild_current(pod).await?;
     }
