@@ -28,6 +28,7 @@ use crate::identity::handle::AskError;
 use crate::linking::control_log;
 use crate::peers::addresses::tell_all;
 use crate::peers::conversation::{HostMessage, hear, say};
+use crate::peers::is_live;
 use crate::pod::{HOST_NAME, Pod, PodError};
 use rhizome_api::peer::{AddAnswer, Peer};
 use rhizome_api::{ApiError, Problem, word};
@@ -154,14 +155,20 @@ fn note_address(
 
 /// Has the hosts dialled that were being added when the pod ended. One that took the identity in is
 /// a cloud peer like any; of another, status says that it keeps no copy, and what helps.
-pub fn dial_unanswered(identity: &Identity) {
-    let noted = identity.home.change_meta(|meta| {
-        for (device, address) in std::mem::take(&mut meta.unanswered) {
-            meta.addresses.entry(device).or_insert_with(|| vec![address]);
+pub async fn dial_unanswered(identity: &Identity) {
+    for (name, address) in identity.home.meta().unwrap_or_default().unanswered {
+        let Ok(device) = name.parse() else { continue };
+        // Whoever has an address counts as a device that may know what this disk forgot.
+        let belongs = is_live(identity, device).await;
+        let noted = identity.home.change_meta(|meta| {
+            if meta.unanswered.remove(&name).is_some() && belongs {
+                meta.addresses.entry(name).or_insert_with(|| vec![address]);
+            }
+        });
+        if let Err(error) = noted {
+            tracing::warn!(%error, "cannot note an address");
         }
-    });
-    if let Err(error) = noted {
-        tracing::warn!(%error, "cannot note an address");
+        identity.wake.notify_one();
     }
 }
 

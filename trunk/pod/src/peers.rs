@@ -61,11 +61,12 @@ async fn answer(pod: Pod, incoming: Incoming) {
     }
 }
 
-/// What this device was and wrote before it was linked again.
+/// What was left half done, and what this device was and wrote before it was linked again.
 async fn look_after_earlier(pod: &Pod, identity: &Arc<Identity>) {
     if identity.hosted {
         return;
     }
+    crate::hosting::dial_unanswered(identity).await;
     if let Err(error) = relink::bring_along(pod, identity).await {
         tracing::warn!(%error, "what this device wrote before waits");
     }
@@ -73,9 +74,6 @@ async fn look_after_earlier(pod: &Pod, identity: &Arc<Identity>) {
 
 /// Looks after an open identity: hears its notices and keeps its links up.
 pub fn attend(pod: Pod, identity: Arc<Identity>, mut notices: NoticeReceiver) {
-    if !identity.hosted {
-        crate::hosting::dial_unanswered(&identity);
-    }
     let (hearing_pod, hearing) = (pod.clone(), Arc::clone(&identity));
     tokio::spawn(async move {
         expect_browsers(&hearing_pod, &hearing).await;

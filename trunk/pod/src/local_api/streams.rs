@@ -50,23 +50,25 @@ async fn run<M, W>(
 {
     let mut work = pin!(work);
     let mut stopped = pin!(pod.asked_to_stop());
+    let mut next = None;
+    // The work goes on while a line waits: it may hold a lock that others need.
     let end = loop {
         tokio::select! {
             biased;
             () = lines.closed() => return,
-            Some(event) = heard.recv() => {
-                let text = text_of::<M>(&StreamLine::Event(event));
-                if !say(&lines, text).await {
-                    return;
-                }
+            Ok(room) = lines.reserve(), if next.is_some() => {
+                let text = next.take().and_then(|event| text_of::<M>(&StreamLine::Event(event)));
+                let Some(text) = text else { return };
+                room.send(text.into());
             }
+            Some(event) = heard.recv(), if next.is_none() => next = Some(event),
             end = &mut work => break end,
             () = &mut stopped => {
                 break Err(ApiError::new(Problem::INTERRUPTED, "the pod is closing"));
             }
         }
     };
-    while let Ok(event) = heard.try_recv() {
+    while let Some(event) = next.take().or_else(|| heard.try_recv().ok()) {
         let text = text_of::<M>(&StreamLine::Event(event));
         if !say(&lines, text).await {
             return;
@@ -95,5 +97,35 @@ fn text_of<M: Method>(line: &StreamLine<M>) -> Option<String> {
             tracing::error!(%error, "a line of a stream cannot be written");
             None
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::PodOptions;
+    use rhizome_api::data::WatchEvent;
+    use std::time::Duration;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_listener_that_is_not_read_holds_few_snapshots_and_its_work_goes_on() {
+        let dir = tempfile::tempdir().unwrap();
+        let options = PodOptions { dir: dir.path().to_owned(), ..PodOptions::default() };
+        let pod = Pod::start(options).await.unwrap();
+        let (tell, told) = tokio::sync::oneshot::channel();
+        let _unread = start::<DataWatch, _>(pod.clone(), |events| async move {
+            let mut taken = 0;
+            for _ in 0..10 {
+                let (changes, pending, from_cache) = (Vec::new(), false, false);
+                let sent = events.try_send(WatchEvent::Snapshot { changes, pending, from_cache });
+                taken += usize::from(sent.is_ok());
+                tokio::task::yield_now().await;
+            }
+            tell.send(taken).unwrap();
+            std::future::pending().await
+        });
+        let taken = tokio::time::timeout(Duration::from_secs(30), told).await;
+        assert_eq!(taken.expect("the work stands still").unwrap(), 3);
+        pod.stop().await;
     }
 }

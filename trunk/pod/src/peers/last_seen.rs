@@ -98,7 +98,11 @@ pub async fn keep(pod: Pod) {
 }
 
 /// Whether a crash now would have a device look as if it had been away for long, or for ever.
-pub fn is_stale(identity: &Identity, device: &DeviceId) -> bool {
+/// Strangers have nothing written for them.
+pub async fn is_stale(identity: &Identity, device: DeviceId) -> bool {
+    if !super::is_live(identity, device).await {
+        return false;
+    }
     let heard = identity.home.meta().unwrap_or_default().heard_ms;
     heard.get(&device.to_string()).is_none_or(|then| clock::now_ms().abs_diff(*then) > STALE_MS)
 }

@@ -212,10 +212,12 @@ async fn begin(
     if identity.handle.peer_up(device, connection, outbox).await.is_ok() {
         let reading = read_frames(pod.clone(), Arc::clone(identity), device, connection, receiver);
         tokio::spawn(reading);
-        if !identity.hosted || last_seen::is_stale(identity, &device) {
-            let identity = Arc::clone(identity);
-            tokio::spawn(async move { last_seen::note(&identity).await });
-        }
+        let noting = Arc::clone(identity);
+        tokio::spawn(async move {
+            if !noting.hosted || last_seen::is_stale(&noting, device).await {
+                last_seen::note(&noting).await;
+            }
+        });
         if identity.is_damaged() {
             repair::heal_on_link(identity);
         } else {

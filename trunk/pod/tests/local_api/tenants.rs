@@ -10,6 +10,7 @@ use rhizome_api::{
     ApiError, DeviceKind, Empty, InviteCreate, InviteList, PeerAdd, PeerList, Problem, RecoveryKit,
     RecoveryRestore, TenantList, TenantQuota, TenantRemove, TenantRestore,
 };
+use rhizome_identity::DeviceId;
 use rhizome_net::Cable;
 use rhizome_pod::{Home, IdentityMeta};
 use serde_json::json;
@@ -204,13 +205,17 @@ async fn a_pod_that_ended_before_a_host_answered_finds_it_again() {
     ana.stop().await;
     let unanswered = |meta: &mut IdentityMeta| {
         let (device, _) = meta.addresses.pop_first().unwrap();
-        meta.unanswered.insert(device, host.listen.unwrap().to_string());
+        // The other one was never let in.
+        for device in [device, DeviceId([7; 32]).to_string()] {
+            meta.unanswered.insert(device, host.listen.unwrap().to_string());
+        }
     };
     home(&ana).change_meta(unanswered).unwrap();
     ana.start().await;
     ana.set("notes/after", json!({})).await;
     is_safe(&ana, 1).await;
-    assert!(home(&ana).meta().unwrap().unanswered.is_empty());
+    let noted = || async { home(&ana).meta().ok().filter(|meta| meta.unanswered.is_empty()) };
+    assert_eq!(until("nobody is waited for", noted).await.addresses.len(), 1);
 }
 
 /// Leaves nothing in a file of a tenant, nor in its copy.

@@ -29,10 +29,11 @@ pub async fn watch(
     let mut result = ResultSet::new(&app, &target).map_err(|error| api_error::query(&error))?;
     let mut is_first = true;
     loop {
+        let gone = |_| ApiError::new(Problem::INTERRUPTED, "nobody listens any more");
+        let room = events.reserve().await.map_err(gone)?;
         let is_news = result.stage(take(&mut subscription, &identity).await?, request.metadata);
         if std::mem::take(&mut is_first) || is_news {
-            let sent = events.send(snapshot(&mut result, request.metadata)).await;
-            sent.map_err(|_| ApiError::new(Problem::INTERRUPTED, "nobody listens any more"))?;
+            room.send(snapshot(&mut result, request.metadata));
         }
         tokio::select! {
             biased;
