@@ -5,8 +5,9 @@ use crate::engine::{Engine, EngineError, split};
 use crate::journal::Journal;
 use rhizome_block::planted::{Bug, planted};
 use rhizome_block::{Codec, peek_kind};
+use rhizome_doc::DocumentError;
 use rhizome_log::{BlockLocation, Index, Overlay};
-use rhizome_replica::{Access, Base, Replay, Replica, ReplicaError, Stored, space};
+use rhizome_replica::{Access, Base, Replay, Replica, Stored, space};
 
 /// Folds blocks that lie in the same journal and are not the replica's: the log of a group of
 /// voters.
@@ -96,13 +97,14 @@ fn take_base(
     replica: &mut Replica,
     access: &mut Access<'_, '_>,
     bytes: &[u8],
-) -> Result<(), ReplicaError> {
+) -> Result<(), EngineError> {
     let base = Base::read(bytes).ok().filter(|base| base.seen == replica.applied());
     let Some(manifest) = base.and_then(|base| base.manifest) else { return Ok(()) };
     match checkpoint::take_in(replica, access, manifest) {
         Ok(()) => {}
         // That is no damage that a repair would find: the next fold reads it again.
-        Err(TakeInError::Replica(error)) => return Err(error),
+        Err(TakeInError::Replica(error)) => return Err(error.into()),
+        Err(TakeInError::Document(error @ DocumentError::Index(_))) => return Err(error.into()),
         Err(error) => {
             let error = &error as &dyn std::error::Error;
             tracing::error!(error, "the checkpoint at which this journal begins is not whole");
