@@ -74,7 +74,7 @@ pub(super) fn scan(body: &str) -> Scan {
 /// Where the part ends that is parsed at once: with the text, unless that is of many megabytes.
 /// Then it ends between paragraphs, if there are any.
 fn part_end(text: &str) -> usize {
-    let is_sign = |(_, byte): &(usize, u8)| b"[]*_~`<>!|&#-\\\n".contains(byte);
+    let is_sign = |(_, byte): &(usize, u8)| byte.is_ascii_punctuation() || byte.is_ascii_control();
     let Some((end, _)) = text.bytes().enumerate().filter(is_sign).nth(SIGNS_AT_ONCE) else {
         return text.len();
     };
