@@ -70,8 +70,9 @@ class FileDisk extends Host {
     const made = mkdirSync(disk.#store, { recursive: true, mode: FOLDER_MODE });
     // A folder of our own may lie within a project, and it has secrets.
     const ignore = join(folder, '.gitignore');
-    // A full disk leaves the file empty.
-    const isOurs = made ? resolve(made) !== resolve(disk.#store) : readIfThere(ignore)?.length === 0;
+    // A full disk leaves the file empty, and no keys.
+    const wasCutShort = () => readIfThere(ignore)?.length === 0 && !readIfThere(join(folder, 'keys'));
+    const isOurs = made ? resolve(made) !== resolve(disk.#store) : wasCutShort();
     if (isOurs) writeFileSync(ignore, '*\n');
     try {
       disk.#unlock = await lock(folder);
