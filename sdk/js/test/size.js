@@ -9,7 +9,7 @@ const JAVASCRIPT_KB_MAX = 40;
 
 /** The replica misses its target (docs/decision/browsers.md); the limit keeps it from growing unseen. */
 const REPLICA_KB_TARGET = 450;
-const REPLICA_KB_MAX = 1_330;
+const REPLICA_KB_MAX = 1_300;
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 const kB = (bytes) => Math.ceil(bytes.length / 1_000);

@@ -1,9 +1,10 @@
 //! Writes what lies between JavaScript and the replica: `bindings REPLICA.wasm FOLDER`.
 //!
 //! It does what the program `wasm-bindgen` does, in the version that built the replica, and then
-//! puts the functions in an order that compresses well.
+//! drops functions that are there twice, and puts the others in an order that compresses well.
 #![expect(clippy::disallowed_methods, reason = "a tool of the build: reads and writes files")]
 
+mod duplicates;
 mod reorder;
 mod similarity;
 

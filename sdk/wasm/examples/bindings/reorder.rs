@@ -1,8 +1,9 @@
-//! The same module with its functions in another order.
+//! The same module with its functions in another order, and each of them once.
 //!
 //! Generic code leaves thousands of functions that are nearly alike, and gzip sees only 32 KiB
 //! back: side by side they cost little. Which are alike is left to `similarity`.
 
+use crate::duplicates::{self, Function};
 use crate::similarity;
 use std::convert::Infallible;
 use wasm_encoder::reencode::{Error, Reencode};
@@ -11,20 +12,31 @@ use wasmparser::{CodeSectionReader, FunctionSectionReader, Parser, Payload};
 
 /// Reorders a module; what comes of it is validated.
 pub fn functions(module: &[u8]) -> Result<Vec<u8>, Error> {
-    let mut bodies = Vec::new();
+    let (mut signatures, mut bodies) = (Vec::new(), Vec::new());
     for payload in Parser::new(0).parse_all(module) {
-        if let Payload::CodeSectionEntry(body) = payload? {
-            bodies.push(body.as_bytes());
+        match payload? {
+            Payload::FunctionSection(all) => signatures = all.into_iter().collect(),
+            Payload::CodeSectionEntry(body) => bodies.push(body),
+            _ => {}
         }
     }
-    let order = similarity::chain(&bodies);
+    let functions = signatures.into_iter().zip(&bodies);
+    let functions = functions.map(|(signature, body)| Function::read(signature?, body));
+    let functions = functions.collect::<Result<Vec<_>, _>>()?;
     // Imported functions are counted first, and stay where they are.
-    let mut indexes: Vec<u32> =
-        (0..wasmparser::validate(module)?.as_ref().function_count()).collect();
-    let imported = indexes.len() - bodies.len();
+    let imported = wasmparser::validate(module)?.as_ref().function_count() as usize - bodies.len();
+    let originals = duplicates::originals(imported, &functions);
+
+    let is_kept = |at: &usize| originals[imported + at] == imported + at;
+    let kept: Vec<usize> = (0..bodies.len()).filter(is_kept).collect();
+    let code: Vec<&[u8]> = kept.iter().map(|at| bodies[*at].as_bytes()).collect();
+    let order: Vec<usize> = similarity::chain(&code).into_iter().map(|at| kept[at]).collect();
+    let mut moved: Vec<usize> = (0..originals.len()).collect();
     for (new, old) in order.iter().enumerate() {
-        indexes[imported + old] = (imported + new) as u32;
+        moved[imported + old] = imported + new;
     }
+    let indexes = originals.iter().map(|original| moved[*original] as u32).collect();
+
     let mut reordered = Module::new();
     Reordering { order, indexes }.parse_core_module(&mut reordered, Parser::new(0), module)?;
     wasmparser::validate(reordered.as_slice())?;
@@ -32,7 +44,7 @@ pub fn functions(module: &[u8]) -> Result<Vec<u8>, Error> {
 }
 
 struct Reordering {
-    /// Where each body stood, in the new order.
+    /// Where each body that is kept stood, in the new order.
     order: Vec<usize>,
     /// The new index of each function.
     indexes: Vec<u32>,

@@ -1,49 +1,133 @@
-//! An order of strings of bytes in which each is followed by the most similar one that is left.
+//! An order of strings of bytes in which each has much in common with what stands just before it.
 //!
-//! Similar are those that share many shingles (stretches of eight bytes), of which a fixed quarter
-//! is looked at. Equal input gives an equal order.
+//! What strings have in common is counted in shingles (stretches of seven bytes). The next string
+//! is the one of which most stands in the window that gzip looks back on, among those that share
+//! something with the last. Equal input gives an equal order.
 
-use std::collections::HashMap;
+use std::collections::VecDeque;
+
+/// Bytes of a shingle.
+const SHINGLE: usize = 7;
+
+/// Shingles are told apart by this many bits of a hash. The few that collide are a little noise.
+const HASH_BITS: u32 = 24;
 
 /// A shingle that more strings have says nothing of any, and would take most of the time.
-const HOLDERS_MAX: usize = 200;
+const HOLDERS_MAX: usize = 150;
+
+/// Bytes that gzip looks back on, less those of the string that is to refer to them.
+const WINDOW: usize = 28_000;
+
+/// Shingles that every string is taken to have besides, so that a long one wins over a short one.
+const HANDICAP: usize = 20;
 
 /// The places of all strings, each once.
 pub fn chain(strings: &[&[u8]]) -> Vec<usize> {
-    let shingles: Vec<Vec<u64>> = strings.iter().copied().map(shingles_of).collect();
-    let mut holders: HashMap<u64, Vec<usize>> = HashMap::new();
-    for (at, shingles) in shingles.iter().enumerate() {
-        shingles.iter().for_each(|shingle| holders.entry(*shingle).or_default().push(at));
-    }
-    holders.retain(|_, holders| holders.len() <= HOLDERS_MAX);
     // Where nothing is similar, those that begin alike follow each other.
     let mut firsts: Vec<usize> = (0..strings.len()).collect();
     firsts.sort_by_key(|at| strings[*at]);
-    let (mut order, mut is_placed) = (Vec::new(), vec![false; strings.len()]);
+    let (mut window, mut order) = (Window::before(strings), Vec::new());
     for first in firsts {
-        let mut next = Some(first).filter(|first| !is_placed[*first]);
+        let mut next = Some(first).filter(|first| !window.is_placed[*first]);
         while let Some(last) = next {
-            is_placed[last] = true;
             order.push(last);
-            let others = shingles[last].iter().filter_map(|shingle| holders.get(shingle));
-            let mut shared: HashMap<usize, usize> = HashMap::new();
-            for other in others.flatten().filter(|other| !is_placed[**other]) {
-                *shared.entry(*other).or_default() += 1;
-            }
-            let per_mille = |(other, shared): (usize, usize)| {
-                (2_000 * shared / (shingles[last].len() + shingles[other].len()), other)
-            };
-            next = shared.into_iter().map(per_mille).max().map(|(_, other)| other);
+            window.place(last);
+            next = window.best_after(last);
         }
     }
     order
 }
 
-fn shingles_of(string: &[u8]) -> Vec<u64> {
-    let is_sampled = |shingle: &u64| shingle.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 62 == 0;
-    let all = string.array_windows().copied().map(u64::from_le_bytes);
-    let mut sampled: Vec<u64> = all.filter(is_sampled).collect();
-    sampled.sort_unstable();
-    sampled.dedup();
-    sampled
+#[derive(Default)]
+struct Shingle {
+    /// The strings that have it, and are not placed yet.
+    holders: Vec<usize>,
+    /// How many strings in the window have it.
+    in_window: usize,
+}
+
+/// The strings that were placed last, and what the others have in common with them.
+struct Window<'a> {
+    strings: &'a [&'a [u8]],
+    shingles: Vec<Shingle>,
+    /// For each string, where its shingles are among all.
+    shingles_of: Vec<Vec<usize>>,
+    is_placed: Vec<bool>,
+    /// For each string that is left, how many of its shingles are in the window.
+    shared: Vec<usize>,
+    within: VecDeque<usize>,
+    bytes: usize,
+}
+
+impl<'a> Window<'a> {
+    fn before(strings: &'a [&'a [u8]]) -> Window<'a> {
+        let (mut shingles, mut shingles_of) = (Vec::<Shingle>::new(), Vec::new());
+        let mut by_hash: Vec<Option<u32>> = vec![None; 1 << HASH_BITS];
+        for (at, string) in strings.iter().enumerate() {
+            let mut own = Vec::new();
+            for hash in hashes(string) {
+                let index = *by_hash[hash].get_or_insert_with(|| {
+                    shingles.push(Shingle::default());
+                    shingles.len() as u32 - 1
+                }) as usize;
+                if shingles[index].holders.last() != Some(&at) {
+                    shingles[index].holders.push(at);
+                    own.push(index);
+                }
+            }
+            shingles_of.push(own);
+        }
+        let common = shingles.iter_mut().filter(|shingle| shingle.holders.len() > HOLDERS_MAX);
+        common.for_each(|shingle| shingle.holders.clear());
+        let (is_placed, shared) = (vec![false; strings.len()], vec![0; strings.len()]);
+        let within = VecDeque::new();
+        Window { strings, shingles, shingles_of, is_placed, shared, within, bytes: 0 }
+    }
+
+    fn place(&mut self, string: usize) {
+        self.is_placed[string] = true;
+        for index in &self.shingles_of[string] {
+            let shingle = &mut self.shingles[*index];
+            shingle.holders.retain(|holder| *holder != string);
+            shingle.in_window += 1;
+            if shingle.in_window == 1 {
+                shingle.holders.iter().for_each(|holder| self.shared[*holder] += 1);
+            }
+        }
+        while self.bytes + self.strings[string].len() > WINDOW
+            && let Some(oldest) = self.within.pop_front()
+        {
+            self.forget(oldest);
+        }
+        self.bytes += self.strings[string].len();
+        self.within.push_back(string);
+    }
+
+    fn forget(&mut self, string: usize) {
+        self.bytes -= self.strings[string].len();
+        for index in &self.shingles_of[string] {
+            let shingle = &mut self.shingles[*index];
+            shingle.in_window -= 1;
+            if shingle.in_window == 0 {
+                shingle.holders.iter().for_each(|holder| self.shared[*holder] -= 1);
+            }
+        }
+    }
+
+    fn best_after(&self, last: usize) -> Option<usize> {
+        let shingles = self.shingles_of[last].iter().map(|index| &self.shingles[*index]);
+        shingles.flat_map(|shingle| &shingle.holders).copied().max_by_key(|other| {
+            10_000 * self.shared[*other] / (self.shingles_of[*other].len() + HANDICAP)
+        })
+    }
+}
+
+/// The hash of each shingle (Fibonacci hashing).
+fn hashes(string: &[u8]) -> impl Iterator<Item = usize> {
+    let shingles = string.iter().scan(0, |last: &mut u64, byte| {
+        *last = (*last << 8 | u64::from(*byte)) & ((1 << (8 * SHINGLE)) - 1);
+        Some(*last)
+    });
+    let hash = |shingle: u64| shingle.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (64 - HASH_BITS);
+    shingles.skip(SHINGLE - 1).map(move |shingle| hash(shingle) as usize)
 }
