@@ -52,6 +52,9 @@ export async function site(folder = PACKAGE) {
   return { origin: `http://localhost:${server.address().port}`, close };
 }
 
+/** Half of the time of a start goes into the pop-ups of an address bar that nobody sees. */
+const NO_OMNIBOX = '--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup';
+
 /** A browser with a profile of its own, which outlives it. */
 export class Browser {
   /** Starts one, for the pages of a folder. */
@@ -75,7 +78,8 @@ export class Browser {
     const names = `--host-resolver-rules=MAP ${FOREIGN_NAME} 127.0.0.1`;
     const args = ['--no-sandbox', '--headless', '--no-first-run', '--remote-debugging-port=0', data, names];
     // A group of its own, so that all of its processes end together.
-    this.process = spawn(program, [...args, 'about:blank'], { detached: true, stdio: 'ignore' });
+    const apart = { detached: true, stdio: 'ignore' };
+    this.process = spawn(program, [...args, NO_OMNIBOX, 'about:blank'], apart);
     let written;
     while (!(written = await readFile(port, 'utf8').catch(() => ''))) await pause(20);
     const [number] = written.split('\n');
