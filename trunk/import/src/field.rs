@@ -11,7 +11,7 @@ use data_encoding::HEXLOWER_PERMISSIVE;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use sha2::{Digest, Sha256};
 
-/// How deep lists and maps may nest. Documents allow no more, and recursion stays shallow.
+/// How deep lists and maps may nest in a document, itself included. Recursion stays shallow.
 pub const FIELD_DEPTH_MAX: usize = 20;
 
 /// Separates this hash from every other use of SHA-256.
@@ -55,6 +55,17 @@ impl Field {
         match self {
             Field::Text(text) => Some(text),
             _ => None,
+        }
+    }
+
+    /// How many levels it takes in a document, where a list in a list stands in a map.
+    #[must_use]
+    pub fn depth(&self) -> usize {
+        let in_list = |item: &Field| item.depth() + usize::from(matches!(item, Field::List(_)));
+        match self {
+            Field::List(items) => 1 + items.iter().map(in_list).max().unwrap_or(0),
+            Field::Map(fields) => 1 + fields.values().map(Field::depth).max().unwrap_or(0),
+            _ => 0,
         }
     }
 

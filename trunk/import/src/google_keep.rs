@@ -198,7 +198,9 @@ fn keep_rest(json: Map<String, Value>, draft: &mut Draft) {
         if MARKS.contains(&name.as_str()) || ["title", "color", "labels"].contains(&name.as_str()) {
             draft.losses.push(LossKind::Unexpected { name: name.clone() });
         }
-        let field = match to_field(&value, FIELD_DEPTH_MAX - 1) {
+        // Below the document and its properties.
+        let room = FIELD_DEPTH_MAX - 2;
+        let field = match to_field(&value, room).filter(|field| field.depth() <= room) {
             Some(field) => field,
             None => {
                 draft.losses.push(LossKind::Nested { name: name.clone() });

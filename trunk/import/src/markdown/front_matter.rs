@@ -26,6 +26,9 @@ const TEXT_BYTES_MAX: u64 = 4 * FRONT_MATTER_BYTES_MAX as u64;
 /// Longest message of the parser in a report.
 const REASON_BYTES_MAX: usize = 200;
 
+/// What is said of YAML that no document could hold.
+const TOO_DEEP: &str = "nests too deeply";
+
 /// A note, cut in two: `front` and `body` together are the note.
 pub(super) struct Split<'a> {
     /// The front matter with its lines of dashes; empty when there is none.
@@ -77,7 +80,9 @@ fn fences(text: &str) -> Option<(usize, usize, usize)> {
 fn parse(yaml: &str) -> Result<Field, serde_yaml_ng::Error> {
     let budget = Budget { values: Cell::new(VALUES_MAX), bytes: Cell::new(TEXT_BYTES_MAX) };
     let seed = Seed { budget: &budget, depth: FIELD_DEPTH_MAX };
-    seed.deserialize(serde_yaml_ng::Deserializer::from_str(yaml))
+    let properties = seed.deserialize(serde_yaml_ng::Deserializer::from_str(yaml))?;
+    // They are one field of a document.
+    if properties.depth() < FIELD_DEPTH_MAX { Ok(properties) } else { Err(Error::custom(TOO_DEEP)) }
 }
 
 struct Budget {
@@ -107,7 +112,7 @@ struct Seed<'a> {
 
 impl Seed<'_> {
     fn deeper<E: Error>(self) -> Result<Self, E> {
-        let depth = self.depth.checked_sub(1).ok_or_else(|| E::custom("nests too deeply"))?;
+        let depth = self.depth.checked_sub(1).ok_or_else(|| E::custom(TOO_DEEP))?;
         Ok(Seed { depth, ..self })
     }
 
@@ -267,8 +272,9 @@ mod tests {
         }
         let depth =
             |depth: usize| format!("---\na: {}{}\n---\n", "[".repeat(depth), "]".repeat(depth));
-        assert!(split(&depth(FIELD_DEPTH_MAX - 1)).loss.is_none());
-        assert!(loss(&depth(FIELD_DEPTH_MAX)).contains("nests too deeply"));
+        // A list in a list takes two levels; the document and its properties one each.
+        assert!(split(&depth(FIELD_DEPTH_MAX / 2 - 1)).loss.is_none());
+        assert!(loss(&depth(FIELD_DEPTH_MAX / 2)).contains("nests too deeply"));
         let large = format!("---\na: {}\n---\n", "x".repeat(33_000));
         assert!(loss(&large).contains("larger than"));
     }
