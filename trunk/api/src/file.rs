@@ -37,7 +37,19 @@ pub enum SaveEvent {
         /// there already.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         path: Option<String>,
+        /// What it holds.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        contents: Option<Contents>,
     },
+}
+
+/// The contents of an attachment. They are the end of its file: a note has its front matter before.
+#[derive(Clone, Debug, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct Contents {
+    /// The CID by which documents refer to them.
+    pub link: String,
+    /// Their SHA-256, in small hex.
+    pub sha256: String,
 }
 
 /// What was written.
@@ -49,4 +61,27 @@ pub struct SaveAnswer {
     pub bytes: u64,
     /// The documents whose files are not here and came from nobody, and why.
     pub missing: Vec<Item>,
+}
+
+/// Stores the end of a file on the pod's computer as an attachment, if it has this hash.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct StoreRequest {
+    /// The absolute path of the file.
+    pub from: String,
+    /// How many bytes at its end are the contents.
+    pub bytes: u64,
+    /// Their SHA-256, in small hex.
+    pub sha256: String,
+    /// What they are, such as `image/png`.
+    pub media_type: String,
+    /// What the file was called where it came from.
+    #[serde(default)]
+    pub name: Option<String>,
+}
+
+/// An attachment that is stored.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct StoreAnswer {
+    /// The value by which a document refers to it.
+    pub reference: serde_json::Value,
 }

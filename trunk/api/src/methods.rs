@@ -227,4 +227,6 @@ methods! {
     ImportList = "import.list": Empty => import::ListAnswer;
     /// Writes attachments into a folder on the pod's computer, as the files they were.
     FileSave = "file.save": file::SaveRequest => file::SaveAnswer, file::SaveEvent;
+    /// Stores a file that `file.save` wrote as an attachment again, here or in another pod.
+    FileStore = "file.store": file::StoreRequest => file::StoreAnswer;
 }

@@ -20,6 +20,53 @@ async fn notes_and_a_table_of_one_collection_are_exported_as_what_they_were() {
     assert_eq!(read("out/notes/a/a.md"), "a note");
     let back = read("out/README.md");
     let all = "```sh\nrhizome data import documents.jsonl\n```";
-    assert!(back.contains(all), "without attachments, the notes would be there twice: {back}");
+    assert!(back.contains(all), "{back}");
     assert!(said.contains("1 document has no row"), "{said}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_command_brings_all_of_an_export_into_another_pod_with_its_attachments() {
+    let (world, other_world) = (World::new(), World::new());
+    let (laptop, other) = tokio::join!(lone_laptop(&world), lone_laptop(&other_world));
+    let at = |name: &str| world.dir().join(name).display().to_string();
+    let run = |dir, words: &[&str]| {
+        String::from_utf8(rhizome(dir, words).output().unwrap().stdout).unwrap()
+    };
+    let long = format!("---\ntitle: Long\n---\n{}", "a line of it\n".repeat(90_000));
+    let keep = "long too\n".repeat(130_000);
+    let keep =
+        json!({ "title": "Kept", "textContent": keep, "createdTimestampUsec": 1 }).to_string();
+    let files = [
+        ("vault/a.md", "![](a.png)"),
+        ("vault/a.png", "first picture"),
+        ("vault/b.md", "![](b.png)"),
+        ("vault/b.png", "other picture"),
+        ("vault/long.md", &long),
+        ("keep/kept.json", &keep),
+    ];
+    for (name, text) in files {
+        std::fs::create_dir_all(std::path::Path::new(&at(name)).parent().unwrap()).unwrap();
+        std::fs::write(at(name), text).unwrap();
+    }
+    run(&laptop.dir, &["import", "markdown", &at("vault"), "--collection", "work"]);
+    run(&laptop.dir, &["import", "keep", &at("keep")]);
+    run(&laptop.dir, &["export", &at("out")]);
+
+    std::fs::write(at("out/notes/vault/b.png"), "OTHER picture").unwrap();
+    let import = ["data", "import", &at("out/documents.jsonl")];
+    let said = run(&other.dir, &import);
+    assert_eq!(said.matches("refused").count(), 1, "{said}");
+    assert!(said.contains("b.png is not what it was"), "{said}");
+    std::fs::write(at("out/notes/vault/b.png"), "other picture").unwrap();
+    let said = run(&other.dir, &import);
+    assert!(said.contains("1 document written") && !said.contains("differ"), "{said}");
+
+    run(&other.dir, &["export", &at("again")]);
+    let read = |name: String| std::fs::read_to_string(at(&name)).unwrap();
+    for (name, text) in &files[..5] {
+        assert!(read(format!("again/notes/{name}")) == *text, "{name}");
+    }
+    let kept = |folder: &str| read(format!("{folder}/notes/Keep/Kept.md"));
+    assert!(kept("again") == kept("out") && kept("out").len() > 1 << 20);
+    assert_eq!(run(&other.dir, &["data", "ls"]), run(&laptop.dir, &["data", "ls"]));
 }

@@ -5,6 +5,7 @@
 //! same moment and no more than a document is in memory.
 
 mod archive;
+pub(crate) mod attachments;
 mod fields;
 mod notes;
 mod origins;
@@ -129,7 +130,8 @@ async fn export(args: ExportArgs, context: &Context) -> Result<Exit, ApiError> {
     }
     tables.warn_of_unfit(context);
     done.tables = tables.finish()?;
-    readme::write(&mut target, &done, &notes.vaults())?;
+    notes.attachments.write(&mut target)?;
+    readme::write(&mut target, &done)?;
     target.finish().await?;
     progress.finish();
     done.renamed = std::mem::take(&mut target.renamed);
@@ -142,7 +144,7 @@ fn tell(done: &Exported, context: &Context) -> Exit {
         context.print_json(&Envelope { schema, ok: true, data, error: None, warnings: Vec::new() });
     } else {
         context.print(&render::export::exported(done, &context.data));
-        let why = "the same with its history, for another pod of yours";
+        let why = "a backup: encrypted, with your identity and its devices";
         context.next_steps(&[("rhizome snapshot export backup.car", why)]);
     }
     if done.missing.is_empty() { Exit::Ok } else { Exit::Partial }

@@ -1,4 +1,4 @@
-//! Attachments as files again.
+//! Attachments as files again; `sealing` and `store` go the other way.
 //!
 //! What is not on this device is asked of the others. A file never takes the place of another, and
 //! its name, which came from wherever it was imported, leads nowhere else. One that is in the
@@ -6,17 +6,22 @@
 
 mod patience;
 mod references;
+mod sealing;
+mod store;
 
 pub use patience::Patience;
+pub use sealing::Sealer;
+pub use store::store;
 
 use crate::api_error;
 use crate::atomic_file::Draft;
 use crate::clock;
 use crate::identity::Identity;
 use crate::pod::Pod;
+use data_encoding::HEXLOWER;
 use patience::PART_WAIT;
 use references::{Reference, numbered, references};
-use rhizome_api::file::{SaveAnswer, SaveEvent, SaveRequest};
+use rhizome_api::file::{Contents, SaveAnswer, SaveEvent, SaveRequest};
 use rhizome_api::import::Item;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::tree::{TreeError, TreeRef, Walk as Tree};
@@ -24,6 +29,7 @@ use rhizome_block::{BLOCK_BYTES_MAX, Link};
 use rhizome_request::walk::Walk;
 use rhizome_schema::{BlobRef, DocPath, Fields};
 use rhizome_seal::open_block;
+use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -47,11 +53,7 @@ pub async fn save(
     events: mpsc::Sender<SaveEvent>,
 ) -> Result<SaveAnswer, ApiError> {
     let identity = pod.current()?;
-    let to = PathBuf::from(&request.to);
-    if !to.is_absolute() {
-        let message = format!("`{}` is not an absolute path", request.to);
-        return Err(ApiError::new(Problem::USAGE, message));
-    }
+    let to = absolute(&request.to)?;
     std::fs::create_dir_all(&to).map_err(|error| unwritten(&to, &error))?;
     let mut answer = SaveAnswer::default();
     let (mut written, mut names) = (BTreeSet::new(), BTreeSet::new());
@@ -63,13 +65,14 @@ pub async fn save(
                 continue;
             }
             match write(&identity, &to, &reference, &mut names).await {
-                Ok(file) => {
+                Ok((file, sha256)) => {
                     written.insert(place);
                     let bytes = reference.front.len() as u64 + reference.blob.bytes;
                     (answer.files, answer.bytes) = (answer.files + 1, answer.bytes + bytes);
                     let document = path.as_str().to_owned();
-                    let Reference { field, path, .. } = reference;
-                    let told = SaveEvent::Saved { document, file, bytes, field, path };
+                    let Reference { field, path, blob, .. } = reference;
+                    let contents = Some(Contents { link: blob.link.to_string(), sha256 });
+                    let told = SaveEvent::Saved { document, file, bytes, field, path, contents };
                     let sent = events.send(told).await;
                     sent.map_err(|_| ApiError::new(Problem::INTERRUPTED, "saving was stopped"))?;
                 }
@@ -82,6 +85,12 @@ pub async fn save(
         }
     }
     Ok(answer)
+}
+
+/// The pod does not run where it is asked from.
+fn absolute(path: &str) -> Result<PathBuf, ApiError> {
+    let relative = || ApiError::new(Problem::USAGE, format!("`{path}` is not an absolute path"));
+    Some(PathBuf::from(path)).filter(|path| path.is_absolute()).ok_or_else(relative)
 }
 
 /// The documents that are meant and refer to something.
@@ -134,19 +143,20 @@ impl From<io::Error> for Unsaved {
     }
 }
 
-/// Writes one file and returns where, below the folder. `names` are those that others have got.
+/// Writes one file and returns where, below the folder, and the hash of its contents. `names` are
+/// those that others have got.
 async fn write(
     identity: &Identity,
     folder: &Path,
     reference: &Reference,
     names: &mut BTreeSet<PathBuf>,
-) -> Result<String, Unsaved> {
+) -> Result<(String, String), Unsaved> {
     let (inside, name) = reference.file.rsplit_once('/').unwrap_or(("", &reference.file));
     let place = folder.join(inside);
     std::fs::create_dir_all(&place)?;
     let mut draft = Draft::begin(&place)?;
     draft.write_all(reference.front.as_bytes())?;
-    fill(identity, &mut draft, &reference.blob).await?;
+    let sha256 = fill(identity, &mut draft, &reference.blob).await?;
     let free = || numbered(name).map(|name| place.join(name)).filter(|it| !names.contains(it));
     let kept = block_in_place(|| {
         let earlier = free().take_while(|path| path.exists()).find(|path| draft.equals(path));
@@ -154,10 +164,12 @@ async fn write(
     })?;
     let name = kept.file_name().unwrap_or_default().to_string_lossy().into_owned();
     names.insert(kept);
-    Ok(if inside.is_empty() { name } else { format!("{inside}/{name}") })
+    Ok((if inside.is_empty() { name } else { format!("{inside}/{name}") }, sha256))
 }
 
-async fn fill(identity: &Identity, file: &mut Draft, blob: &BlobRef) -> Result<(), Unsaved> {
+/// Returns the SHA-256 of what it wrote, in hex.
+async fn fill(identity: &Identity, file: &mut Draft, blob: &BlobRef) -> Result<String, Unsaved> {
+    let mut hash = Sha256::new();
     let link = Link { cid: blob.link, key: blob.key };
     let mut tree = Tree::new(TreeRef { link, bytes: blob.bytes, depth: blob.depth }, u64::MAX)?;
     // Nobody comes any more who was not found when the pod started.
@@ -184,10 +196,11 @@ async fn fill(identity: &Identity, file: &mut Draft, blob: &BlobRef) -> Result<(
             })?;
         }
         while let Some(chunk) = tree.next_chunk() {
+            hash.update(&chunk);
             block_in_place(|| file.write_all(&chunk))?;
         }
     }
-    Ok(())
+    Ok(HEXLOWER.encode(&hash.finalize()))
 }
 
 fn unwritten(path: &Path, error: &io::Error) -> ApiError {

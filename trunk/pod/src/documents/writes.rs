@@ -83,7 +83,7 @@ fn not_here(blob: &BlobRef) -> ApiError {
         None => "long text".to_owned(),
     };
     let message = format!("the {which} that it refers to is not in this pod");
-    let hint = "rhizome export and rhizome import bring them along, and so does a backup";
+    let hint = "the folder that rhizome export fills brings them along, and so does a backup";
     ApiError::new(Problem::INVALID, message).hint(hint)
 }
 
@@ -336,6 +336,9 @@ fn not_confirmed(facts: &Facts, wait: Wait, waited: Duration) -> ApiError {
             ("in a checkpoint elsewhere", why, "rhizome snapshot create")
         }
     };
-    let message = format!("not {what} within {} ms: {why}", waited.min(wait.limit).as_millis());
+    let message = match waited.min(wait.limit).as_millis() {
+        0 => format!("not {what}: {why}"),
+        waited_ms => format!("not {what} within {waited_ms} ms: {why}"),
+    };
     ApiError::new(Problem::NOT_CONFIRMED, message).saved().hint(hint)
 }

@@ -166,6 +166,7 @@ table! {
     plain ImportUndo => crate::documents::import::undo;
     bare ImportList => crate::documents::import::list;
     stream FileSave => crate::documents::attachments::save;
+    plain FileStore => crate::documents::attachments::store;
 }
 
 /// Answers the method called `name`. A bug in one answer ends that answer and nothing else.

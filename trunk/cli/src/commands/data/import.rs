@@ -2,9 +2,11 @@
 //! them and as scripts do.
 //!
 //! What is there already stays as it is unless it is to be replaced. So nothing is lost to a file
-//! that is older, a second run changes nothing, and an interrupted one goes on.
+//! that is older, a second run changes nothing, and an interrupted one goes on. Where the file
+//! lies in an export, attachments that the pod lacks are taken from there.
 
 use super::arguments::ImportArgs;
+use crate::commands::export::attachments::{Attachments, look_alike};
 use crate::context::Context;
 use crate::progress::Progress;
 use crate::render;
@@ -31,6 +33,9 @@ const ASKED_AT_ONCE: usize = 16;
 
 /// How the last line of `rhizome data export --json` begins, which is no document.
 const LAST_LINE: &str = r#"{"event":"done""#;
+
+/// What stands for it in place of a file.
+const STANDARD_INPUT: &str = "-";
 
 /// What became of the documents.
 #[derive(Debug, Default, Serialize)]
@@ -60,9 +65,14 @@ pub(crate) struct Refused {
 /// Reads the file to its end.
 pub(super) async fn import(args: ImportArgs, context: &Context) -> Result<Exit, ApiError> {
     let lines = lines(&args.from)?;
+    let attachments = match args.from == Path::new(STANDARD_INPUT) {
+        true => Attachments::default(),
+        false => Attachments::beside(&args.from)?,
+    };
     let client = context.client().await?.staying().await?;
     let mut import = Import {
         client,
+        attachments,
         replace: args.replace,
         batch: Vec::new(),
         bytes: 0,
@@ -103,10 +113,11 @@ pub(super) async fn import(args: ImportArgs, context: &Context) -> Result<Exit, 
 const LINE_BYTES_MAX: u64 = 64 << 20;
 
 fn lines(from: &Path) -> Result<impl Iterator<Item = io::Result<String>> + use<>, ApiError> {
-    let mut reader: BufReader<Box<dyn Read>> = BufReader::new(match from == Path::new("-") {
-        true => Box::new(io::stdin()),
-        false => Box::new(File::open(from).map_err(|error| unreadable(from, &error))?),
-    });
+    let mut reader: BufReader<Box<dyn Read>> =
+        BufReader::new(match from == Path::new(STANDARD_INPUT) {
+            true => Box::new(io::stdin()),
+            false => Box::new(File::open(from).map_err(|error| unreadable(from, &error))?),
+        });
     Ok(std::iter::from_fn(move || {
         let mut limited = reader.by_ref().take(LINE_BYTES_MAX);
         let line = limited.by_ref().lines().next()?;
@@ -147,6 +158,7 @@ fn read(line: &str, at: u64) -> Result<Option<Document>, ApiError> {
 /// Documents on their way.
 struct Import {
     client: Client,
+    attachments: Attachments,
     replace: bool,
     batch: Vec<Document>,
     bytes: usize,
@@ -187,8 +199,10 @@ impl Import {
         for (document, here) in batch.into_iter().zip(here) {
             match here {
                 Some(fields) if fields == document.fields => self.done.unchanged += 1,
-                Some(_) if !self.replace => self.done.left += 1,
-                _ => missing.push(document),
+                Some(_) if self.replace => missing.push(document),
+                Some(fields) if look_alike(&fields, &document.fields) => self.done.unchanged += 1,
+                Some(_) => self.done.left += 1,
+                None => missing.push(document),
             }
         }
         Ok(missing)
@@ -202,11 +216,11 @@ impl Import {
             Ok(()) => self.done.written += batch.len() as u64,
             Err(error) if !is_about_documents(&error) => return Err(error),
             Err(_) => {
-                for document in &batch {
-                    match self.send(std::slice::from_ref(document)).await {
+                for mut document in batch {
+                    match self.send_one(&mut document).await {
                         Ok(()) => self.done.written += 1,
                         Err(error) if is_about_documents(&error) => {
-                            let path = document.path.clone();
+                            let path = document.path;
                             let why = error.causes.into_iter().last().unwrap_or(error.message);
                             self.done.hint = self.done.hint.take().or(error.hint);
                             self.done.refused.push(Refused { path, why });
@@ -217,6 +231,17 @@ impl Import {
             }
         }
         Ok(())
+    }
+
+    /// Writes one, if need be with its attachments.
+    async fn send_one(&self, document: &mut Document) -> Result<(), ApiError> {
+        let sent = self.send(std::slice::from_ref(document)).await;
+        if sent.as_ref().is_err_and(|error| error.id == Problem::INVALID.id)
+            && self.attachments.bring(&self.client, &mut document.fields).await?
+        {
+            return self.send(std::slice::from_ref(document)).await;
+        }
+        sent
     }
 
     async fn send(&self, documents: &[Document]) -> Result<(), ApiError> {
@@ -234,5 +259,5 @@ impl Import {
 
 /// Whether an error is one of what was to be written, and not of the pod.
 fn is_about_documents(error: &ApiError) -> bool {
-    error.id == Problem::INVALID.id || error.id == Problem::TOO_LARGE.id
+    [Problem::INVALID, Problem::TOO_LARGE, Problem::LOCAL_FILE].iter().any(|one| one.id == error.id)
 }

@@ -1,17 +1,18 @@
 //! Notes as Markdown files with what is attached to them, and the files of all other documents.
 
 use super::Exported;
+use super::attachments::Attachments;
 use super::fields;
 use super::origins::Origins;
 use super::target::{Target, unwritten};
 use rhizome_api::data::ExportDocument;
-use rhizome_api::file::{SaveEvent, SaveRequest};
+use rhizome_api::file::{Contents, SaveEvent, SaveRequest};
 use rhizome_api::import::Item;
 use rhizome_api::{ApiError, FileSave, Problem};
 use rhizome_import::{Field, Fields, NOTE_BYTES_MAX, disk_name, note_path, note_text, safe_path};
 use rhizome_pod::{Client, Next};
 use rhizome_schema::{BlobRef, Value, json};
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::fs::{self, File};
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -30,8 +31,8 @@ pub(super) struct Notes {
     origins: Origins,
     /// The files that have their places. Many notes show one picture.
     placed: HashMap<String, BlobRef>,
-    /// The folders of documents that refer to files.
-    with_files: HashSet<String>,
+    /// Where each attachment went.
+    pub(super) attachments: Attachments,
 }
 
 /// A file that the pod wrote for a document.
@@ -39,18 +40,12 @@ struct Arrived {
     field: String,
     path: Option<String>,
     file: PathBuf,
+    contents: Option<Contents>,
 }
 
 impl Notes {
     pub(super) fn new(client: Client, origins: Origins) -> Self {
-        Self { client, origins, placed: HashMap::new(), with_files: HashSet::new() }
-    }
-
-    /// The folders that an import knows again, as far as they have more than the lines do.
-    pub(super) fn vaults(&self) -> Vec<String> {
-        let mut vaults = self.origins.vaults();
-        vaults.retain(|vault| self.with_files.contains(vault));
-        vaults
+        Self { client, origins, placed: HashMap::new(), attachments: Attachments::default() }
     }
 
     /// Whether a document came in as a note.
@@ -73,9 +68,6 @@ impl Notes {
             return Ok(());
         }
         let folder = self.origins.folder(&document.app, &document.path).to_owned();
-        if !blobs.is_empty() {
-            self.with_files.insert(folder.clone());
-        }
         let folder = format!("{}/{folder}", if is_note { NOTES } else { FILES });
         let shown = shown(document, &folder);
         let is_new = blobs.iter().any(|blob| !shown.iter().any(|(_, known)| known == blob))
@@ -95,7 +87,8 @@ impl Notes {
         match (is_note, long, body) {
             (true, false, _) => note(target, &folder, &fields, &files, document)?,
             (true, true, Some(body)) => {
-                long_note(target, &folder, &mut fields, &files, document, &body.file)?;
+                let name = long_note(target, &folder, &mut fields, &files, document, &body.file)?;
+                self.attachments.add(&name, body.contents.as_ref());
             }
             // It is among what is missing.
             _ => return clear(target),
@@ -127,8 +120,8 @@ impl Notes {
                 next => next?,
             };
             match next {
-                Next::Event(SaveEvent::Saved { file, field, path, .. }) => {
-                    arrived.push(Arrived { field, path, file: to.join(file) });
+                Next::Event(SaveEvent::Saved { file, field, path, contents, .. }) => {
+                    arrived.push(Arrived { field, path, file: to.join(file), contents });
                 }
                 Next::Done(answer) => {
                     done.missing.extend(answer.missing);
@@ -159,6 +152,7 @@ impl Notes {
             return Ok(None);
         }
         let name = target.take(&one.file, &wanted)?;
+        self.attachments.add(&name, one.contents.as_ref());
         if let Some(blob) = blob {
             self.placed.entry(wanted).or_insert_with(|| blob.clone());
         }
@@ -198,7 +192,8 @@ fn note(
     Ok(())
 }
 
-/// Writes a note whose text no document has room for: the pod wrote it to `from`.
+/// Writes a note whose text no document has room for: the pod wrote it to `from`. Returns the file
+/// that ends with that text.
 fn long_note(
     target: &mut Target,
     folder: &str,
@@ -206,19 +201,21 @@ fn long_note(
     files: &[String],
     document: &ExportDocument,
     from: &Path,
-) -> Result<(), ApiError> {
+) -> Result<String, ApiError> {
     let failed = |error| unwritten(from, &error);
     let is_whole = note_path(fields).is_some();
     if !is_whole && fs::metadata(from).map_err(failed)?.len() <= NOTE_BYTES_MAX {
         let text = fs::read(from).map_err(failed)?;
         let text = String::from_utf8_lossy(&text).into_owned();
         fields.insert("body".to_owned(), Field::Text(text));
-        return note(target, folder, fields, files, document);
+        note(target, folder, fields, files, document)?;
+        // The note has more around its text.
+        return target.take(from, &format!("{FILES}/{}.txt", disk_name(id_of(document))));
     }
     let name = target.take(from, &place_of(folder, fields, document))?;
     let file = File::options().append(true).open(target.place(&name)).map_err(failed)?;
     date(&file, fields);
-    Ok(())
+    Ok(name)
 }
 
 /// Where a note goes: where it was, else into its folder by its title.
@@ -229,10 +226,13 @@ fn place_of(folder: &str, fields: &Fields, document: &ExportDocument) -> String 
     let names =
         |title: &&str| title.contains(|letter: char| letter != '.' && !letter.is_whitespace());
     let title = fields.get("title").and_then(Field::as_text).filter(names);
-    let id = document.path.rsplit('/').next().unwrap_or_default();
     // What looks like an ending of the title is none.
-    let name = disk_name(&format!("{}.md", title.unwrap_or(id)));
+    let name = disk_name(&format!("{}.md", title.unwrap_or(id_of(document))));
     format!("{folder}/{name}")
+}
+
+fn id_of(document: &ExportDocument) -> &str {
+    document.path.rsplit('/').next().unwrap_or_default()
 }
 
 /// Gives a file the time of its note: it is all that many a note says of its age.

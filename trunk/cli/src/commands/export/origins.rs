@@ -96,12 +96,6 @@ impl Origins {
         app == DEFAULT_APP && self.notes.contains_key(&hash(path))
     }
 
-    /// The folders of Markdown vaults.
-    pub(super) fn vaults(&self) -> Vec<String> {
-        let vaults = self.sources.iter().filter(|(key, _)| key.starts_with("markdown:"));
-        vaults.map(|(_, source)| self.folders[*source].clone()).collect()
-    }
-
     /// The name of the file that a collection came from, if it was a table.
     pub(super) fn table(&self, app: &str, collection: &str) -> Option<&str> {
         self.tables.get(collection).filter(|_| app == DEFAULT_APP).map(String::as_str)
@@ -136,7 +130,6 @@ mod tests {
         let folders = ["notes/a", "notes/b", "notes/c", "notes/d", "todos/e"]
             .map(|path| origins.folder(DEFAULT_APP, path).to_owned());
         assert_eq!(folders, ["notes", "notes (2)", "Keep", "notes (3)", "todos"]);
-        assert_eq!(origins.vaults(), ["notes", "notes (2)"]);
         assert_eq!(origins.table(DEFAULT_APP, "people"), Some("people (1).csv"));
         assert_eq!(origins.table("org.example.people", "people"), None);
     }

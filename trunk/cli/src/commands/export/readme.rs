@@ -1,5 +1,6 @@
 //! The page in an export that says what is what, and how it comes back.
 
+use super::attachments::NAME as ATTACHMENTS;
 use super::notes::{FILES, NOTES};
 use super::tables::FOLDER as TABLES;
 use super::target::{Target, unwritten};
@@ -11,14 +12,10 @@ use std::io::Write;
 /// Its name.
 const NAME: &str = "README.md";
 
-/// Writes it. `vaults` are the folders of notes that the importer knows again.
-pub(super) fn write(
-    target: &mut Target,
-    done: &Exported,
-    vaults: &[String],
-) -> Result<(), ApiError> {
+/// Writes it.
+pub(super) fn write(target: &mut Target, done: &Exported) -> Result<(), ApiError> {
     let (notes, tables) = (inside(target, NOTES), inside(target, TABLES));
-    let text = text(done, &notes, &tables, vaults, target.place(FILES).exists());
+    let text = text(done, &notes, &tables, &|name| target.place(name).exists());
     let (mut file, name) = target.create(NAME)?;
     let written = file.write_all(text.as_bytes()).and_then(|()| file.sync_all());
     written.map_err(|error| unwritten(name.as_ref(), &error))
@@ -37,8 +34,7 @@ fn text(
     done: &Exported,
     notes: &[String],
     tables: &[String],
-    vaults: &[String],
-    has_files: bool,
+    has: &dyn Fn(&str) -> bool,
 ) -> String {
     let mut out =
         "# Exported from Rhizome\n\nAny program that knows these formats can read this.\n\n\
@@ -52,24 +48,18 @@ fn text(
     let in_notes = "notes as Markdown, with what is attached to them; a vault is as it was";
     row(!notes.is_empty(), "notes/", in_notes);
     row(!tables.is_empty(), "tables/", "tables as CSV");
-    row(has_files, "files/", "files that other documents refer to");
+    row(has(FILES), "files/", "files that other documents refer to");
     let all =
         format!("all {} documents, notes and tables too: one a line, as JSON", done.documents);
     row(true, DOCUMENTS, &all);
-    let is_vault =
-        |folder: &&String| vaults.iter().any(|vault| **folder == format!("{NOTES}/{vault}"));
+    row(has(ATTACHMENTS), ATTACHMENTS, "which file holds what a document refers to");
     let import = |kind: &str, path: &String| format!("rhizome import {kind} {}\n", word(path));
     out += "\n## Back into Rhizome\n\nAll of it, in this folder:\n\n```sh\n";
-    out += &format!("rhizome data import {DOCUMENTS}\n");
-    out.extend(notes.iter().filter(is_vault).map(|folder| import("markdown", folder)));
-    out += "```\n";
-    let others = notes.iter().filter(|folder| !is_vault(folder));
-    let mut parts: String = others.map(|folder| import("markdown", folder)).collect();
+    out += &format!("rhizome data import {DOCUMENTS}\n```\n");
+    let mut parts: String = notes.iter().map(|folder| import("markdown", folder)).collect();
     parts.extend(tables.iter().map(|table| import("csv", table)));
     if !parts.is_empty() {
-        out += "\nThe first command names any document that it leaves out: attachments are not\n\
-                in its file, but in these folders. To import only a part, as new documents:\n\n";
-        out += &format!("```sh\n{parts}```\n");
+        out += &format!("\nOr only a part, as new documents:\n\n```sh\n{parts}```\n");
     }
     out
 }
@@ -84,7 +74,7 @@ mod tests {
         let done = Exported { documents: 7, ..Exported::default() };
         let notes = ["notes/Keep".to_owned(), "notes/my vault".to_owned()];
         let tables = ["tables/people.csv".to_owned()];
-        let text = text(&done, &notes, &tables, &["my vault".to_owned()], false);
+        let text = text(&done, &notes, &tables, &|name| name == ATTACHMENTS);
         expect![[r#"
             # Exported from Rhizome
 
@@ -95,6 +85,7 @@ mod tests {
             | `notes/` | notes as Markdown, with what is attached to them; a vault is as it was |
             | `tables/` | tables as CSV |
             | `documents.jsonl` | all 7 documents, notes and tables too: one a line, as JSON |
+            | `attachments.jsonl` | which file holds what a document refers to |
 
             ## Back into Rhizome
 
@@ -102,14 +93,13 @@ mod tests {
 
             ```sh
             rhizome data import documents.jsonl
-            rhizome import markdown 'notes/my vault'
             ```
 
-            The first command names any document that it leaves out: attachments are not
-            in its file, but in these folders. To import only a part, as new documents:
+            Or only a part, as new documents:
 
             ```sh
             rhizome import markdown notes/Keep
+            rhizome import markdown 'notes/my vault'
             rhizome import csv tables/people.csv
             ```
         "#]]

@@ -1,0 +1,129 @@
+//! `attachments.jsonl`: which file of an export holds which attachment.
+//!
+//! A line of `documents.jsonl` refers to blocks that only its own pod has. With this list,
+//! `rhizome data import` gives another pod the files, and the document new references.
+
+use super::target::{Target, unwritten};
+use crate::commands::snapshot::absolute;
+use rhizome_api::file::{Contents, StoreRequest};
+use rhizome_api::{ApiError, FileStore, Problem};
+use rhizome_pod::Client;
+use rhizome_schema::{BLOB_KEY, BlobRef, json};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, BufReader, BufWriter, Write};
+use std::path::{Component, Path, PathBuf};
+
+/// Its name.
+pub(super) const NAME: &str = "attachments.jsonl";
+
+/// One attachment.
+#[derive(Deserialize, Serialize)]
+struct Line {
+    /// Below the folder of the list.
+    file: String,
+    #[serde(flatten)]
+    contents: Contents,
+}
+
+/// The list.
+#[derive(Default)]
+pub(crate) struct Attachments {
+    folder: PathBuf,
+    by_link: BTreeMap<String, Line>,
+}
+
+impl Attachments {
+    /// Notes a file. Of several with the same contents, the first will do.
+    pub(super) fn add(&mut self, file: &str, contents: Option<&Contents>) {
+        if let Some(contents) = contents {
+            let line = Line { file: file.to_owned(), contents: contents.clone() };
+            self.by_link.entry(contents.link.clone()).or_insert(line);
+        }
+    }
+
+    /// Writes it, unless it is empty.
+    pub(super) fn write(&self, target: &mut Target) -> Result<(), ApiError> {
+        if self.by_link.is_empty() {
+            return Ok(());
+        }
+        let write = |mut file: BufWriter<File>| {
+            for line in self.by_link.values() {
+                writeln!(file, "{}", serde_json::to_string(line)?)?;
+            }
+            file.into_inner()?.sync_all()
+        };
+        let file = BufWriter::new(target.create(NAME)?.0);
+        write(file).map_err(|error: io::Error| unwritten(NAME.as_ref(), &error))
+    }
+
+    /// The list that lies beside a file of documents; empty if there is none.
+    pub(crate) fn beside(documents: &Path) -> Result<Self, ApiError> {
+        let path = PathBuf::from(absolute(documents)?).with_file_name(NAME);
+        let unread = |error: io::Error| {
+            let message = format!("file {} cannot be read", path.display());
+            ApiError::new(Problem::LOCAL_FILE, message).caused_by(&error)
+        };
+        let mut list = Self { folder: path.with_file_name(""), ..Self::default() };
+        let file = match File::open(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(list),
+            file => BufReader::new(file.map_err(unread)?),
+        };
+        for line in serde_json::Deserializer::from_reader(file).into_iter() {
+            let line: Line = line.map_err(|error| unread(error.into()))?;
+            // Whoever made the list has no say over other folders.
+            if Path::new(&line.file).components().all(|part| matches!(part, Component::Normal(_))) {
+                list.add(&line.file, Some(&line.contents));
+            }
+        }
+        Ok(list)
+    }
+
+    /// Has the pod store the files that fields refer to, and puts its references in place of those.
+    /// Returns whether there were any.
+    pub(crate) async fn bring(
+        &self,
+        client: &Client,
+        fields: &mut Value,
+    ) -> Result<bool, ApiError> {
+        let mut any = false;
+        for (blob, place) in references(fields) {
+            let Some(line) = self.by_link.get(&blob.link.to_string()) else { continue };
+            let request = StoreRequest {
+                from: absolute(&self.folder.join(&line.file))?,
+                bytes: blob.bytes,
+                sha256: line.contents.sha256.clone(),
+                media_type: blob.media_type,
+                name: blob.name,
+            };
+            *place = client.call::<FileStore>(&request).await?.0.reference;
+            any = true;
+        }
+        Ok(any)
+    }
+}
+
+/// Whether fields are equal but for how their attachments are sealed, which is each pod's own.
+/// Contents are told apart by their length alone.
+pub(crate) fn look_alike(one: &Value, other: &Value) -> bool {
+    let unsealed = |mut fields: Value| {
+        for (blob, place) in references(&mut fields) {
+            *place = serde_json::json!({ BLOB_KEY: [blob.bytes, blob.media_type, blob.name] });
+        }
+        fields
+    };
+    unsealed(one.clone()) == unsealed(other.clone())
+}
+
+/// Each reference to an attachment, and where it stands.
+fn references(value: &mut Value) -> Vec<(BlobRef, &mut Value)> {
+    let reference = value.get(BLOB_KEY).and_then(|_| json::from_tree(value).ok());
+    match (reference.and_then(|reference| BlobRef::from_value(&reference).ok()), value) {
+        (Some(blob), place) => vec![(blob, place)],
+        (None, Value::Array(items)) => items.iter_mut().flat_map(references).collect(),
+        (None, Value::Object(fields)) => fields.values_mut().flat_map(references).collect(),
+        (None, _) => Vec::new(),
+    }
+}

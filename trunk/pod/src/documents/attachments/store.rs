@@ -1,0 +1,65 @@
+//! A file as an attachment, for a document that comes from another pod.
+
+use super::Sealer;
+use crate::api_error;
+use crate::pod::Pod;
+use data_encoding::HEXLOWER;
+use rhizome_api::file::{StoreAnswer, StoreRequest};
+use rhizome_api::{ApiError, Problem};
+use rhizome_schema::{BlobRef, json};
+use sha2::{Digest, Sha256};
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
+
+/// Bytes that are read at once.
+const PIECE_BYTES: usize = 256 << 10;
+
+/// Stores the end of a file, if that is what it is said to be.
+pub async fn store(pod: &Pod, request: StoreRequest) -> Result<StoreAnswer, ApiError> {
+    super::absolute(&request.from)?;
+    let (identity, runtime) = (pod.current()?, tokio::runtime::Handle::current());
+    let seal = move || seal(&Sealer::new(identity, runtime)?, request);
+    let blob = tokio::task::spawn_blocking(seal).await;
+    let blob = blob.map_err(|error| api_error::internal(&error))??;
+    let reference = serde_json::from_str(&json::to_json(&blob.to_value()));
+    Ok(StoreAnswer { reference: reference.map_err(|error| api_error::internal(&error))? })
+}
+
+fn seal(sealer: &Sealer, request: StoreRequest) -> Result<BlobRef, ApiError> {
+    // What was sealed stays on the disk, so a file that is another one is found out before.
+    read(&request, |_| {})?;
+    let mut sealing = sealer.begin();
+    read(&request, |piece| sealing.push(piece))?;
+    sealing.finish(&request.media_type, request.name)
+}
+
+/// Hands out the contents, and fails afterwards if they have another hash.
+fn read(request: &StoreRequest, mut take: impl FnMut(&[u8])) -> Result<(), ApiError> {
+    let unread = |error: io::Error| {
+        let message = format!("file {} cannot be read: {error}", request.from);
+        ApiError::new(Problem::LOCAL_FILE, message)
+    };
+    let (mut file, mut hash) = (end_of(request).map_err(unread)?, Sha256::new());
+    while let piece @ [_, ..] = file.fill_buf().map_err(unread)? {
+        hash.update(piece);
+        take(piece);
+        let bytes = piece.len();
+        file.consume(bytes);
+    }
+    if HEXLOWER.encode(&hash.finalize()) == request.sha256 {
+        return Ok(());
+    }
+    let message = format!("file {} is not what it was", request.from);
+    Err(ApiError::new(Problem::INVALID, message))
+}
+
+fn end_of(request: &StoreRequest) -> io::Result<impl BufRead> {
+    let about = fs::metadata(&request.from)?;
+    // Opening a pipe would wait for ever.
+    if !about.is_file() {
+        return Err(io::Error::other("it is no regular file"));
+    }
+    let mut file = File::open(&request.from)?;
+    file.seek(SeekFrom::Start(about.len().saturating_sub(request.bytes)))?;
+    Ok(BufReader::with_capacity(PIECE_BYTES, file.take(request.bytes)))
+}
