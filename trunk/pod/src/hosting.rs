@@ -33,7 +33,8 @@ use crate::pod::{HOST_NAME, Pod, PodError};
 use rhizome_api::peer::{AddAnswer, Peer};
 use rhizome_api::{ApiError, Problem, word};
 use rhizome_identity::{
-    Acceptance, ControlLog, ControlRecord, DeviceId, DeviceKeys, DeviceKind, Genesis, KeyFile,
+    Acceptance, ControlBody, ControlLog, ControlRecord, DeviceId, DeviceKeys, DeviceKind, Genesis,
+    KeyFile,
 };
 use rhizome_net::{
     Expect, FrameReceiver, FrameSender, Incoming, InviteError, Link, PeerAddress, PeerInvite,
@@ -436,7 +437,10 @@ async fn follow(
     device: DeviceId,
 ) -> Result<(), ApiError> {
     take(identity, records).await?;
-    let last = records.last().and_then(|bytes| ControlRecord::from_bytes(bytes).ok());
+    // A device that was away when another one added this host lets it in again, in vain.
+    let admits = |record: &ControlRecord| matches!(record.body(), ControlBody::AddDevice(add) if add.certificate.device() == device);
+    let mut newest_first = records.iter().rev().flat_map(|bytes| ControlRecord::from_bytes(bytes));
+    let last = newest_first.find(|record| !admits(record));
     let last = last.map(|record| (record.height(), record.cid()));
     let follows = move |replica: &Replica| {
         let chain = |height| replica.control().chain_from(height).first().map(|one| one.cid());
