@@ -138,6 +138,8 @@ pub(crate) fn load(origin: &Origin<'_>, path: &str) -> Result<Table, ItemError> 
 
 /// The most delimiters in one row, by the reader's rules of quotes.
 fn widest_row(text: &[u8], delimiter: u8) -> usize {
+    // The reader skips it, also where decoding has taken one away before.
+    let text = text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(text);
     let (mut widest, mut count, mut is_quoted, mut may_open) = (0, 0, false, true);
     for &byte in text {
         let ends_row = matches!(byte, b'\n' | b'\r');

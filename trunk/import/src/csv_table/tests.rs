@@ -156,6 +156,7 @@ fn tables_that_cannot_be_read_fail_with_a_reason() {
 fn delimiters_are_counted_where_they_part_cells() {
     assert_eq!(widest_row(b"a,b\n\",,\"\",,,\",c", b','), 1);
     assert_eq!(widest_row(b"5\",,\"\n\",,\nz", b','), 4);
+    assert_eq!(widest_row("\u{feff}\"a,\",,,".as_bytes(), b','), 3);
 }
 
 #[test]
