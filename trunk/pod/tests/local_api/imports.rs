@@ -453,6 +453,8 @@ async fn tables_are_known_again_when_another_one_lies_beside_them() {
         let (_, done) = pod.stream::<ImportApply>(&tables).await.all().await.unwrap();
         assert_eq!((done.imported, done.unchanged), (1, there));
     }
+    let (_, again) = pod.stream::<ImportApply>(&tables).await.all().await.unwrap();
+    assert_eq!((again.unchanged, again.collection.as_str()), (2, "books"));
     // Another program's folder in the same place, with one table of the same kind.
     std::fs::remove_file(dir.path().join("books.csv")).unwrap();
     for name in ["people.csv", "albums.csv"] {

@@ -65,6 +65,8 @@ pub fn apply(
     let writing_since = Instant::now();
     if total > 0 {
         writing.note_batch()?;
+    } else if let Some(Ok(there)) = plan.items.first().map(|item| import.read_item(item)) {
+        writing.collection = Some(job.collection_of(&there.collection));
     }
     for (at, item) in todo.iter().enumerate() {
         let before = writing.events;
