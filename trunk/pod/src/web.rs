@@ -273,7 +273,8 @@ fn admitted(pod: &Pod, token: &str, origin: Option<&HeaderValue>) -> Result<Admi
 }
 
 fn not_let_in() -> ApiError {
-    let message = "this token lets nobody in from there: it ended, or is for another page";
+    let message =
+        "this token lets nobody in from there: it ended, or was granted with another --origin";
     ApiError::new(Problem::NOT_PERMITTED, message).hint("rhizome app list")
 }
 

@@ -104,6 +104,11 @@ async fn ls(args: LsArgs, context: &Context) -> Result<(), ApiError> {
     }
     let request = LsRequest { app: app.app, collection, limit, after };
     let answer = context.answer::<DataLs>(&request, render::data::ls).await?;
+    if request.collection.is_some() && answer.documents.is_empty() && answer.collections.is_empty()
+    {
+        context.say("No documents are there.");
+        context.next_steps(&[("rhizome data ls", "see which collections and apps there are")]);
+    }
     if let Some(next) = answer.next {
         context.say(&format!("There is more: --after {}", word(&next)));
     }

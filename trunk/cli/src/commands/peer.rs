@@ -18,7 +18,7 @@ pub(crate) const EXAMPLES: &str = "Examples:
 pub(crate) enum PeerCommand {
     /// Add a cloud peer; it will hold an encrypted copy.
     Add(AddArgs),
-    /// List the cloud peers.
+    /// List the cloud peers, and other devices whose address is known.
     List,
     /// Try to reach a peer, step by step.
     Test(TestArgs),

@@ -99,10 +99,16 @@ pub(super) async fn perform(command: SnapshotCommand, context: &Context) -> Resu
         }
         SnapshotCommand::Export(args) => {
             let file = args.to.display().to_string();
+            let what = match args.id {
+                Some(_) => {
+                    "with the words: what was confirmed at that checkpoint, and nothing later"
+                }
+                None => "with the words: all documents, on any computer",
+            };
             let request = ExportRequest { to: absolute(&args.to)?, id: args.id };
             context.answer::<SnapshotExport>(&request, render::snapshot::exported).await?;
             let restore = format!("rhizome recovery restore --file {}", word(&file));
-            context.next_steps(&[(&restore, "with the words: all of it, on any computer")]);
+            context.next_steps(&[(&restore, what)]);
         }
         SnapshotCommand::Prune(PruneArgs { forget_history: forget }) => {
             if forget {

@@ -1,6 +1,6 @@
 //! Apps that are let in.
 
-use crate::format::{bytes, moment};
+use crate::format::{bytes, counted, moment};
 use crate::look::{Look, clean};
 use crate::table::Table;
 use rhizome_api::app::{
@@ -73,7 +73,8 @@ pub(crate) fn list(answer: &ListAnswer, look: &Look) -> String {
 pub(crate) fn installed(answer: &Installed, _look: &Look) -> String {
     let (name, size) = (clean(&answer.name), bytes(answer.bytes));
     let address = answer.address.as_deref().unwrap_or_default();
-    format!("{name} is installed, {} files and {size}.\nOpen it at  {address}\n", answer.files)
+    let files = counted(answer.files, "file", "files");
+    format!("{name} is installed, {files} and {size}.\nOpen it at  {address}\n")
 }
 
 /// The answer to `app uninstall`.

@@ -26,11 +26,11 @@ pub(crate) fn entry(entry: &Entry, look: &Look) -> String {
 /// The answer to `log verify`.
 pub(crate) fn verify(answer: &VerifyAnswer, look: &Look) -> String {
     let read = format!(
-        "{} segments, {} blocks, {} events, {} signatures, {} in {}",
-        count(answer.segments),
-        count(answer.blocks),
-        count(answer.events),
-        count(answer.signatures),
+        "{}, {}, {}, {}, {} in {}",
+        counted(answer.segments, "segment", "segments"),
+        counted(answer.blocks, "block", "blocks"),
+        counted(answer.events, "event", "events"),
+        counted(answer.signatures, "signature", "signatures"),
         bytes(answer.bytes),
         span(answer.took_ms),
     );

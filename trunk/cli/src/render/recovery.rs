@@ -54,6 +54,9 @@ pub(crate) fn tested(answer: &TestAnswer, look: &Look) -> String {
     let from = clean_line(&answer.from);
     let took = span(answer.took_ms);
     let mut out = match answer.complete {
+        true if answer.documents == 1 => {
+            done(&format!("The one document came back from {from} in {took}."), look)
+        }
         true => done(&format!("All {came} documents came back from {from} in {took}."), look),
         false => {
             let cross = look.paint(Tone::Bad, "✘");
