@@ -64,6 +64,7 @@ pub use equivocation::forked_order::{Proof, Story};
 pub use input::{Alarm, CloseReason, Effect, Input, OrderCommand, OrderNews, Tick, Ticket, Write};
 pub use keys::{ReplicaKeys, epoch_info};
 pub use order::past_control;
+pub use order::reform::fences::Fences;
 pub use order::reform::{ReformPlan, outlasts_rewind};
 pub use order::seal::{Seal, SealError, SealKind, SealStatus};
 pub use peers::message::{

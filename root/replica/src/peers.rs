@@ -83,7 +83,7 @@ pub(crate) struct Peer {
     /// How far it holds the order.
     pub order_at: u64,
     /// How far it said that it holds the order when it said hello.
-    pub order_end: u64,
+    pub order_end: ChainPosition,
     /// How far entries were sent.
     pub order_sent: u64,
     /// Its control head.
@@ -117,7 +117,7 @@ impl Peer {
             was_told: false,
             session: Session::default(),
             order_at: 0,
-            order_end: 0,
+            order_end: ChainPosition::default(),
             order_sent: 0,
             order_told: 0,
             enough: BTreeSet::new(),

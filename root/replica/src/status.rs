@@ -44,6 +44,8 @@ pub struct PeerStatus {
     pub ahead: u64,
     /// How far it holds the order.
     pub order_at: u64,
+    /// Whether it stands at a place that a reform made void.
+    pub is_left_behind: bool,
 }
 
 /// All of it.
@@ -91,6 +93,7 @@ impl Replica {
                 .map(|(log, seq)| seq.saturating_sub(self.held(log)))
                 .sum(),
             order_at: peer.order_at,
+            is_left_behind: self.is_left_behind(device),
         });
         let control = &self.control;
         Status {

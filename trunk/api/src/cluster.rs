@@ -21,7 +21,7 @@ pub struct ReformRequest {
     /// The words or the code of the recovery kit, where this device may not do it alone.
     #[serde(default)]
     pub words: Option<Secret>,
-    /// Goes on although the devices that order can be reached.
+    /// Goes on although the devices that order can be reached, or one that is connected knows more.
     #[serde(default)]
     pub anyway: bool,
     /// Only says what would happen.

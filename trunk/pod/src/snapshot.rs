@@ -21,7 +21,7 @@ use crate::pod::Pod;
 use rhizome_api::snapshot::{
     Audit, CreateAnswer, ListAnswer, Snapshot, VerifyAnswer, VerifyRequest,
 };
-use rhizome_api::{ApiError, Problem};
+use rhizome_api::{ApiError, DeviceKind, Problem};
 use rhizome_block::Cid;
 use rhizome_block::prolly::{Reader, Root};
 use rhizome_cluster::History;
@@ -143,12 +143,11 @@ async fn seal_now(identity: &Identity, seen: ChainPosition) -> Result<Vec<String
     identity.handle.command(Command::Seal).await?;
     let connected: BTreeSet<DeviceId> = identity.links().keys().copied().collect();
     let agreed = identity.handle.until(move |replica| {
-        let missing = replica.seal_status().missing;
-        replica.sealed_at(&seen).is_some() && missing.is_disjoint(&connected)
+        replica.sealed_at(&seen).is_some() && replica.silent_at(&seen).is_disjoint(&connected)
     });
     // Who does not answer is named.
     let _ = tokio::time::timeout(SEAL_WAIT, agreed).await;
-    let missing = identity.handle.look(|replica, _| replica.seal_status().missing).await;
+    let missing = identity.handle.look(move |replica, _| replica.silent_at(&seen)).await;
     let mut names = Vec::new();
     for device in missing? {
         names.push(device::describe(identity, device).await.name);
@@ -185,7 +184,9 @@ type Kept = (Cid, Manifest, Result<Checkpoint, CheckpointError>, Vec<String>);
 async fn manifests(identity: &Identity) -> Result<Vec<Kept>, ApiError> {
     let look = identity.handle.look(|replica, access| {
         let pins = replica.pins(access)?;
-        let snapshots = pins.into_iter().filter(|(_, (m, _))| m.purpose == PinPurpose::Snapshot);
+        let snapshots = pins.into_iter().filter(|(_, (manifest, _))| {
+            manifest.purpose == PinPurpose::Snapshot && !replica.is_fenced(&manifest.seen)
+        });
         let state = replica.control().state();
         let described = snapshots.map(|(cid, (manifest, mut holders))| {
             // What a removed device keeps helps nobody.
@@ -201,7 +202,10 @@ async fn manifests(identity: &Identity) -> Result<Vec<Kept>, ApiError> {
     for (cid, manifest, checkpoint, holders) in found {
         let mut names = Vec::new();
         for holder in holders {
-            names.push(device::describe(identity, holder).await.name);
+            let described = device::describe(identity, holder).await;
+            if described.kind != DeviceKind::CloudPeer || !identity.has_lost_copy(&holder) {
+                names.push(described.name);
+            }
         }
         named.push((cid, manifest, checkpoint, names));
     }

@@ -34,7 +34,10 @@ pub enum PruneObstacle {
     #[error("nothing lies below a checkpoint that this device holds; it needs a newer one")]
     Nothing,
     /// The disk may have forgotten something, or the order was redone not long ago.
-    #[error("this device is not certain of its own history yet")]
+    #[error(
+        "this device is not certain of its own history yet: its disk was put back, or the order \
+         has not grown past what a reform made void"
+    )]
     Uncertain,
     /// Too few devices came to the same documents there.
     #[error("the checkpoint is not sealed")]
@@ -144,15 +147,16 @@ impl Replica {
         Ok(bytes.map(|bytes| Base::read(&bytes)).transpose().map_err(rows::RowError::from)?)
     }
 
-    /// The checkpoints that are whole here, oldest first.
+    /// The checkpoints that are whole here and not void, oldest first.
     pub fn checkpoints(
         &self,
         access: &Access<'_, '_>,
     ) -> Result<Vec<(Cid, Manifest)>, ReplicaError> {
         let read = |(cid, bytes): (Cid, Vec<u8>)| Some((cid, Manifest::of_row(&bytes)?));
         let all = self.manifests(access)?.into_iter().filter_map(read);
-        let mut found: Vec<_> =
-            all.filter(|(_, manifest)| manifest.purpose == PinPurpose::Snapshot).collect();
+        let counts =
+            |one: &Manifest| one.purpose == PinPurpose::Snapshot && !self.is_fenced(&one.seen);
+        let mut found: Vec<_> = all.filter(|(_, manifest)| counts(manifest)).collect();
         found.sort_by_key(|(_, manifest)| manifest.seen.i);
         Ok(found)
     }
@@ -207,6 +211,7 @@ impl Replica {
         };
         let mut heads = base.logs.iter().filter_map(|one| Some((one.log, one.head?.seq)));
         peer.greeted
+            && !self.is_left_behind(device)
             && base.manifest.is_some_and(|manifest| peer.kept.contains(&manifest))
             && peer.order_at >= base.seen.i
             && heads.all(|(log, seq)| peer.session.theirs(&log) >= seq)

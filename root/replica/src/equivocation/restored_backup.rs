@@ -70,7 +70,7 @@ impl Replica {
 
     /// Whether more is on its way of what somebody shows.
     fn comes_more(&self, backup: &RestoredBackup) -> bool {
-        let end = self.peers.get(&backup.from).map_or(0, |peer| peer.order_end);
+        let end = self.peers.get(&backup.from).map_or(0, |peer| peer.order_end.i);
         let most = backup.after + ENTRIES_UNDER_WAY_MAX - ENTRIES_MAX as u64;
         backup.seen.i < end.min(most)
     }

@@ -10,6 +10,7 @@
 //! again. Who wins at a fork is the control log's, folding the driver's; branches that lost wait in
 //! `rivals`.
 
+pub(crate) mod fences;
 pub(crate) mod rivals;
 
 use self::rivals::LosingRecord;
@@ -19,7 +20,6 @@ use crate::input::{Effect, Tick};
 use crate::replica::{Replica, Role};
 use crate::rows::{self, EntryRow, EventRow, space};
 use rhizome_block::Cid;
-use rhizome_block::planted::{Bug, planted};
 use rhizome_cluster::{Certificate, EntryBody, OrderedEntry};
 use rhizome_identity::{
     Author, ControlBody, ControlLog, ControlRecord, DeviceId, RecoveryKit, Reform, Removal,
@@ -284,12 +284,6 @@ impl Replica {
     pub(crate) fn newest_reform(&self) -> Option<&ControlRecord> {
         let chain = self.control.chain_from(1).into_iter().rev();
         chain.into_iter().find(|record| as_reform(record).is_some())
-    }
-
-    /// Whether a place lies behind the base of a reform, in a generation before it.
-    pub(crate) fn is_fenced(&self, seen: &ChainPosition) -> bool {
-        let fenced = self.reforms.bases.iter().any(|(g, base)| seen.g < *g && seen.i > base.i);
-        fenced && !planted(Bug::FenceIgnored)
     }
 
     /// Whether two orders may differ at one place without anybody having lied: a reform lies

@@ -334,7 +334,8 @@ impl Replica {
     }
 
     /// Whose word counts and is missing at a place.
-    pub(crate) fn silent_at(&self, seen: &ChainPosition) -> BTreeSet<DeviceId> {
+    #[must_use]
+    pub fn silent_at(&self, seen: &ChainPosition) -> BTreeSet<DeviceId> {
         let silent = |voice: &DeviceId| self.seals.has(voice, seen.i).is_none();
         self.voices().into_iter().filter(silent).collect()
     }
@@ -343,8 +344,8 @@ impl Replica {
     /// all that was ordered up to there.
     pub(crate) fn not_sealed_since(&self, i: u64) -> BTreeSet<DeviceId> {
         let since = |voice: &DeviceId| {
-            let newest = self.seals.known.get(voice).and_then(|of| of.last_key_value());
-            newest.is_some_and(|(newest, _)| *newest >= i)
+            let mut later = self.seals.known.get(voice).into_iter().flat_map(|of| of.range(i..));
+            later.any(|(_, (seal, _))| !self.is_fenced(&seal.seen))
         };
         self.voices().into_iter().filter(|voice| !since(voice)).collect()
     }

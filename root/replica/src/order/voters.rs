@@ -155,7 +155,8 @@ impl Replica {
         let candidate = |(device, one): (DeviceId, &Device)| Candidate {
             device,
             kind: one.certificate.body().kind,
-            present: device == self.device() || present.contains(&device),
+            present: device == self.device()
+                || present.contains(&device) && !self.is_left_behind(&device),
             full: full.contains(&device),
         };
         let candidates: Vec<Candidate> = state

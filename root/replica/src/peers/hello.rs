@@ -132,7 +132,7 @@ impl Replica {
             peer.shown_base = false;
         }
         peer.control = Some(control);
-        (peer.order_at, peer.order_end, peer.order_sent) = (order.i, order.i, order.i);
+        (peer.order_at, peer.order_end, peer.order_sent) = (order.i, order, order.i);
         peer.kept = pins.iter().copied().collect();
         self.learn_sets(access, device, &pins, effects)?;
         if self.height_of(&control.record).is_some() {

@@ -1,10 +1,15 @@
 //! The only device that orders is wiped: the laptop goes on, the phone follows, and a device that
 //! had gone further comes back late and loses nothing.
 
-use crate::support::{Node, World, add_peer, agree, link};
+use crate::support::{Node, PATIENCE, World, add_peer, agree, household, link, until};
 use rhizome_api::cluster::ReformRequest;
+use rhizome_api::device::{AwayRequest, LostRequest};
+use rhizome_api::recovery::TestRequest;
 use rhizome_api::status::StateWord;
-use rhizome_api::{ClusterReform, DeviceKind, Durability, Problem};
+use rhizome_api::{
+    ClusterReform, DeviceAway, DeviceKind, DeviceLost, Durability, Empty, Problem, RecoveryKit,
+    RecoveryTest, Secret, SnapshotCreate, SnapshotList,
+};
 use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -83,4 +88,113 @@ async fn reform(laptop: &Node) {
     };
     let done = laptop.ask::<ClusterReform>(&request).await;
     assert!(done.done && done.committed, "{done:?}");
+}
+
+/// A laptop, its cloud peer, a phone that was switched off before the laptop's last change, and the
+/// words.
+async fn with_a_phone_that_slept(world: &World) -> (Node, Node, Node, Secret) {
+    let (laptop, mut phone, cloud) = household(world).await;
+    let words = laptop.ask::<RecoveryKit>(&Empty {}).await.words;
+    add_peer(&laptop, &cloud).await;
+    link(&laptop, &phone, DeviceKind::Phone).await;
+    laptop.commit("notes/first", json!({})).await;
+    phone.hears("notes/first").await;
+    phone.ordered_by(&["cloud"]).await;
+    phone.stop().await;
+    laptop.commit("notes/late", json!({})).await;
+    (laptop, phone, cloud, words)
+}
+
+fn by_the_phone(words: &Secret) -> ReformRequest {
+    let (confirm, words) = (Some("phone".to_owned()), Some(words.clone()));
+    ReformRequest { confirm, words, ..ReformRequest::default() }
+}
+
+async fn prune_without_the_phone(laptop: &Node) {
+    laptop.ask::<DeviceAway>(&AwayRequest { device: "phone".to_owned(), back: false }).await;
+    laptop.settle(Durability::Committed).await;
+    laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    laptop.prune(false).await;
+}
+
+/// Waits until status advises a restore, and no reform.
+async fn hears_of_more(phone: &Node) {
+    let look = || async {
+        let state = phone.status().await.state;
+        let is_so = state.action.as_ref().is_some_and(|told| told.contains("recovery restore"));
+        if is_so { Ok(()) } else { Err(format!("{state:?}")) }
+    };
+    until("the phone hears that the host knows more", PATIENCE, look).await;
+}
+
+async fn is_told(node: &Node, reason: &str) {
+    let look = || async {
+        let state = node.status().await.state;
+        let is_so = state.reason.as_ref().is_some_and(|told| told.starts_with(reason));
+        if is_so { Ok(()) } else { Err(format!("{state:?}")) }
+    };
+    until(reason, PATIENCE, look).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_device_that_cannot_follow_a_reform_is_named_and_gets_no_vote() {
+    let world = World::new();
+    let (mut laptop, mut phone, mut cloud, words) = with_a_phone_that_slept(&world).await;
+    prune_without_the_phone(&laptop).await;
+    tokio::join!(laptop.stop(), cloud.stop());
+    phone.start().await;
+    let request = ReformRequest { revoke: vec!["cloud".to_owned()], ..by_the_phone(&words) };
+    phone.ask::<ClusterReform>(&request).await;
+
+    laptop.start().await;
+    is_told(&phone, "laptop has not followed the reform").await;
+    is_told(&laptop, "after a restore or a reform").await;
+    phone.commit("notes/after", json!({})).await;
+    assert_eq!(phone.status().await.order.voters, ["phone"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_reform_that_a_cloud_peer_could_not_follow_is_refused_and_never_called_safe() {
+    let world = World::new();
+    let (mut laptop, mut phone, mut cloud, words) = with_a_phone_that_slept(&world).await;
+    prune_without_the_phone(&laptop).await;
+    // Another host takes the place of the first, and begins at the checkpoint.
+    let (device, confirm) = ("cloud".to_owned(), Some("cloud".to_owned()));
+    let lost = LostRequest { device, confirm, ..LostRequest::default() };
+    laptop.ask::<DeviceLost>(&lost).await;
+    laptop.ordered_by(&["laptop"]).await;
+    cloud.stop().await;
+    let mut other = world.host("other").await;
+    other.start().await;
+    add_peer(&laptop, &other).await;
+    laptop.ordered_by(&["cloud"]).await;
+    laptop.stop().await;
+
+    // The phone has not heard of this one.
+    phone.start().await;
+    add_peer(&phone, &other).await;
+    hears_of_more(&phone).await;
+    let refused = phone.client.ask::<ClusterReform>(&by_the_phone(&words)).await.unwrap_err();
+    assert_eq!(refused.message, "cloud holds confirmed changes that this device lacks");
+    phone.ask::<ClusterReform>(&ReformRequest { anyway: true, ..by_the_phone(&words) }).await;
+    is_told(&phone, "cloud has not followed the reform").await;
+    let test = phone.stream::<RecoveryTest>(&TestRequest { words: Some(words) }).await;
+    assert_eq!(test.finish(|_| {}).await.unwrap_err().id, Problem::PRECONDITION.id);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_checkpoint_that_a_reform_made_void_counts_for_nothing() {
+    let world = World::new();
+    let (mut laptop, mut phone, mut cloud, words) = with_a_phone_that_slept(&world).await;
+    laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    laptop.settle(Durability::Pinned).await;
+    tokio::join!(laptop.stop(), cloud.stop());
+    phone.start().await;
+    phone.ask::<ClusterReform>(&by_the_phone(&words)).await;
+
+    laptop.start().await;
+    phone.hears("notes/late").await;
+    agree(&[&laptop, &phone]).await;
+    assert_eq!(laptop.ask::<SnapshotList>(&Empty {}).await.snapshots, []);
+    assert_eq!(laptop.status().await.durability.pinned, 0);
 }

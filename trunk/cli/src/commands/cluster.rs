@@ -40,7 +40,7 @@ pub(crate) struct ReformArgs {
     /// A file with the words of the recovery kit, or - for standard input; asked for if needed.
     #[arg(long, value_name = "FILE")]
     words_file: Option<PathBuf>,
-    /// Do it although the devices that order can be reached.
+    /// Do it although the devices that order can be reached, or one that is connected knows more.
     #[arg(long)]
     anyway: bool,
     /// Only say what would happen.

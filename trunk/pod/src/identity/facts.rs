@@ -16,7 +16,7 @@ use rhizome_doc::Record;
 use rhizome_engine::{device_name, short_device_name};
 use rhizome_identity::{Author, ControlLog, DeviceId, EpochId};
 use rhizome_log::{ChainPosition, Index, LogId, Position};
-use rhizome_replica::{Access, LogStatus, PeerStatus, Replica, RevokeReason, Status};
+use rhizome_replica::{Access, Fences, LogStatus, PeerStatus, Replica, RevokeReason, Status};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::sync::Mutex;
@@ -103,6 +103,8 @@ pub struct Facts {
     pub pinned: Option<ChainPosition>,
     /// What people call things.
     pub meta: IdentityMeta,
+    /// What reforms made void.
+    pub fences: Fences,
     /// Who leads the voters, if there are several.
     leading: Option<DeviceId>,
     /// How many attachments nobody else acknowledged holding; counted on demand.
@@ -152,8 +154,9 @@ impl Facts {
         facts.connected = identity.links().keys().copied().collect();
         facts.missed = identity.missed().clone();
         let cloud = facts.others().filter(|one| one.kind == DeviceKind::CloudPeer);
-        let cloud = cloud.map(|one| one.id).collect();
-        facts.pinned = pins::frontier(identity.handle.index(), &cloud, facts.status.applied.i)?;
+        let cloud = cloud.map(|one| one.id).filter(|one| !identity.has_lost_copy(one)).collect();
+        let (index, applied) = (identity.handle.index(), facts.status.applied.i);
+        facts.pinned = pins::frontier(index, &cloud, applied, &facts.fences)?;
         Ok(facts)
     }
 
@@ -227,6 +230,7 @@ impl Facts {
             status,
             pinned: None,
             meta: IdentityMeta::default(),
+            fences: replica.fences(),
             leading: None,
             attachments_only_here: 0,
             attachments_lacking: BTreeMap::new(),
@@ -277,6 +281,22 @@ impl Facts {
         self.missed(&member.id).is_some_and(|missed| missed.instead == Instead::Unopened)
     }
 
+    /// A device that is connected and has not followed a reform.
+    #[must_use]
+    pub fn left_behind(&self) -> Option<&Member> {
+        let peers = self.status.peers.iter().filter(|peer| peer.is_left_behind);
+        peers.filter_map(|peer| self.members.get(&peer.device)).find(|one| one.live)
+    }
+
+    /// A device that is connected and holds more of the order than this one.
+    #[must_use]
+    pub fn ahead(&self) -> Option<&Member> {
+        let has_more =
+            |peer: &&PeerStatus| peer.order_at > self.status.end.i && !peer.is_left_behind;
+        let peers = self.status.peers.iter().filter(has_more);
+        peers.filter_map(|peer| self.members.get(&peer.device)).find(|one| one.live)
+    }
+
     /// Whether a device has no room for what it lacks.
     #[must_use]
     pub fn is_full(&self, member: &Member) -> bool {
@@ -309,7 +329,8 @@ impl Facts {
     }
 
     /// Where a device was last.
-    fn address(&self, member: &Member) -> Option<&str> {
+    #[must_use]
+    pub fn address(&self, member: &Member) -> Option<&str> {
         Some(self.meta.addresses.get(&member.id.to_string())?.first()?)
     }
 
@@ -444,6 +465,9 @@ impl Facts {
     /// signed, so it is asked of a lone one only.
     fn behind(&self, device: &DeviceId) -> Option<u64> {
         let peer = self.status.peers.iter().find(|peer| peer.device == *device);
+        if peer.is_some_and(|peer| peer.is_left_behind) {
+            return None;
+        }
         let said = peer.filter(|peer| peer.greeted).map(|peer| peer.lacking);
         let said = said.or_else(|| self.status.parted.get(device).copied());
         let signed = self.have_signed() && self.voters == [*device];

@@ -7,7 +7,7 @@ use rhizome_block::Cid;
 use rhizome_identity::DeviceId;
 use rhizome_log::{ChainPosition, Index, scan_prefix};
 use rhizome_replica::{
-    Manifest, PinPurpose, ReplicaError, block_bytes, event_bytes, past_control, space,
+    Fences, Manifest, PinPurpose, ReplicaError, block_bytes, event_bytes, past_control, space,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -59,6 +59,7 @@ pub fn frontier(
     index: &dyn Index,
     holders: &BTreeSet<DeviceId>,
     applied: u64,
+    fences: &Fences,
 ) -> Result<Option<ChainPosition>, ApiError> {
     let mut kept: BTreeMap<DeviceId, BTreeSet<Cid>> = BTreeMap::new();
     let scanned = scan_prefix(index, &[space::KEPT], false, &mut |key, _| {
@@ -78,7 +79,10 @@ pub fn frontier(
             (about.purpose == PinPurpose::Snapshot && is_whole).then_some(about.seen)
         })
     });
-    let Some(newest) = whole.max_by_key(|seen| seen.i) else { return Ok(None) };
+    let Some(newest) = whole.filter(|seen| !fences.make_void(seen)).max_by_key(|seen| seen.i)
+    else {
+        return Ok(None);
+    };
     let reached = past_control(index, newest, applied);
     reached.map(Some).map_err(|error| ApiError::from_error(Problem::DAMAGED, &error))
 }

@@ -28,6 +28,9 @@ const FULL_MS: u64 = 24 * 60 * 60 * 1000;
 /// How long a device may take to catch up with what was confirmed before it takes a vote over.
 const CURRENT_WITHIN: Duration = Duration::from_secs(60);
 
+/// How long a device that has connected may take to say where it stands.
+const HELLO_WITHIN: Duration = Duration::from_secs(5);
+
 /// Lets the replica choose voters for the devices that are there now.
 pub async fn plan_voters(identity: &Arc<Identity>) {
     if !reaches_most(identity).await {
@@ -66,6 +69,8 @@ pub async fn plan_own_voters(identity: &Identity) {
 }
 
 async fn plan(identity: &Identity, present: BTreeSet<DeviceId>, policy: VoterPolicy) {
+    // Whoever cannot follow a reform would confirm nothing.
+    let _ = timeout(HELLO_WITHIN, identity.handle.until(Replica::knows_who_follows)).await;
     let (full, unheard) = (without_room(identity).await, unheard(identity).await);
     let command = Command::PlanVoters { present, full, unheard, policy };
     if let Err(error) = identity.handle.command(command).await {

@@ -12,9 +12,8 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_block::Cid;
 use rhizome_cluster::Certificate;
 use rhizome_engine::Checkpoint;
-use rhizome_identity::{ControlBody, ControlLog, ControlRecord, DeviceId, Genesis, RecoveryKit};
-use rhizome_log::ChainPosition;
-use rhizome_replica::{Manifest, PinPurpose, ReplicaKeys};
+use rhizome_identity::{ControlLog, ControlRecord, DeviceId, Genesis, RecoveryKit};
+use rhizome_replica::{Fences, Manifest, PinPurpose, ReplicaKeys};
 use serde_bytes::ByteBuf;
 
 /// What a copy says of the kit's identity.
@@ -101,19 +100,9 @@ impl Found {
             let is_snapshot = list.purpose == PinPurpose::Snapshot;
             Some((*cid, Checkpoint::open(keys, &list).ok().filter(|_| is_snapshot)?))
         });
-        let counting = opened.filter(|(_, one)| !self.is_void(&one.base.seen));
+        let fences = Fences::of(&self.control);
+        let counting = opened.filter(|(_, one)| !fences.make_void(&one.base.seen));
         counting.max_by_key(|(_, one)| (one.base.seen.i, one.base.seen.g))
-    }
-
-    /// Whether a reform went on from before a place.
-    fn is_void(&self, seen: &ChainPosition) -> bool {
-        let chain = self.control.chain_from(1).into_iter();
-        chain
-            .filter_map(|record| match record.body() {
-                ControlBody::Reform(reform) => Some(reform),
-                _ => None,
-            })
-            .any(|reform| seen.g < reform.generation && seen.i > reform.base.i)
     }
 
     /// Makes final what the newest checkpoint says was: nothing that is heard later takes it back.

@@ -13,7 +13,7 @@ use rhizome_api::recovery::{TestAnswer, TestEvent, TestRequest, TestedAttachment
 use rhizome_api::{ApiError, Problem};
 use rhizome_engine::BLOCKS_AT_ONCE;
 use rhizome_identity::DeviceId;
-use rhizome_replica::{Manifest, PinPurpose, Replica};
+use rhizome_replica::{Fences, Manifest, PinPurpose, Replica};
 use std::collections::BTreeSet;
 use std::time::Instant;
 use tokio::sync::mpsc;
@@ -41,6 +41,7 @@ pub async fn test(
     for address in hosts(&identity).await?.into_values().flatten() {
         match Source::at_host(pod, &address, &kit).await {
             Ok((mut source, found)) => {
+                check_follows(&Facts::of(&identity).await?, &found)?;
                 let keys = kit_keys(&kit, &found.control);
                 let Some((_, checkpoint)) = found.newest(&keys) else {
                     return Err(no_checkpoint(&Facts::of(&identity).await?, &found));
@@ -68,6 +69,15 @@ pub async fn test(
     }
     let none = || ApiError::new(Problem::PEER_UNREACHABLE, "no cloud peer is known");
     Err(last.unwrap_or_else(|| none().hint("rhizome peer add ADDRESS")))
+}
+
+/// A host that has not followed a reform would give back another history than this one.
+fn check_follows(facts: &Facts, found: &Found) -> Result<(), ApiError> {
+    if Fences::of(&found.control) == facts.fences {
+        return Ok(());
+    }
+    let message = "the host and this device do not go on from the same reform";
+    Err(ApiError::new(Problem::PRECONDITION, message).hint("rhizome status"))
 }
 
 /// Reads attachments that the host said it keeps, beginning anywhere.

@@ -3,12 +3,14 @@
 use crate::client::TestPod;
 use crate::household::{has, invite, link, names, status, until};
 use rhizome_api::admin::{InviteRequest, QuotaRequest, RemoveTenantRequest, Tenant, TenantRequest};
+use rhizome_api::data::SettleRequest;
 use rhizome_api::peer::{AddAnswer, AddRequest};
 use rhizome_api::recovery::{RestoreEvent, RestoreRequest};
 use rhizome_api::status::StateWord;
 use rhizome_api::{
-    ApiError, DeviceKind, Empty, InviteCreate, InviteList, PeerAdd, PeerList, Problem, RecoveryKit,
-    RecoveryRestore, TenantList, TenantQuota, TenantRemove, TenantRestore,
+    ApiError, DataSettle, DeviceKind, Durability, Empty, InviteCreate, InviteList, PeerAdd,
+    PeerList, Problem, RecoveryKit, RecoveryRestore, SnapshotCreate, TenantList, TenantQuota,
+    TenantRemove, TenantRestore,
 };
 use rhizome_identity::DeviceId;
 use rhizome_net::Cable;
@@ -107,6 +109,9 @@ async fn a_tenant_who_was_removed_is_told_and_can_be_brought_back() {
     add(&ana, &invite(&host).await).await.unwrap();
     ana.set("notes/before", json!({ "n": 1 })).await;
     is_safe(&ana, 1).await;
+    ana.call::<SnapshotCreate>(&Empty {}).await.unwrap();
+    let pinned = SettleRequest { level: Durability::Pinned, ..SettleRequest::default() };
+    ana.call::<DataSettle>(&pinned).await.unwrap();
     let id = tenants(&host).await.remove(0).id;
     let tenant = id[..6].to_owned();
     let nobody = RemoveTenantRequest::default();
@@ -116,6 +121,8 @@ async fn a_tenant_who_was_removed_is_told_and_can_be_brought_back() {
     let who = TenantRequest { tenant };
     assert!(removed.removed_ms.is_some() && removed.bytes > 0, "{removed:?}");
     wants(&ana, "cloud no longer keeps a copy").await;
+    let told = status(&ana).await;
+    assert_eq!((told.durability.pinned, told.snapshot.unwrap().pinned_by.len()), (0, 0));
     ana.set("notes/meanwhile", json!({ "n": 2 })).await;
 
     host.stop().await;

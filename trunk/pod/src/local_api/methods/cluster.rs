@@ -1,5 +1,6 @@
 //! Who orders: a reform, when the devices that ordered are lost for good.
 
+use super::status::wants_catching_up;
 use crate::identity::facts::{Facts, Member};
 use crate::identity::membership::{may_reform_alone, reform_by_kit};
 use crate::pod::Pod;
@@ -27,6 +28,11 @@ pub async fn reform(pod: &Pod, request: ReformRequest) -> Result<ReformAnswer, A
     if !facts.lacks_quorum() && !request.anyway {
         let message = "the devices that order can be reached; nothing needs to begin anew";
         return Err(ApiError::new(Problem::PRECONDITION, message).hint("rhizome status"));
+    }
+    if let Some(ahead) = facts.ahead().filter(|_| !request.anyway) {
+        let message = format!("{} holds confirmed changes that this device lacks", ahead.name);
+        let hint = wants_catching_up(&facts, ahead);
+        return Err(ApiError::new(Problem::PRECONDITION, message).hint(hint));
     }
     let name = facts.name(&plan.voter);
     if request.confirm.as_deref().map(str::trim) != Some(name.as_str()) {
@@ -79,7 +85,9 @@ fn planned(facts: &Facts, plan: &ReformPlan) -> ReformAnswer {
         "what was confirmed up to here stays; what others confirmed behind it is ordered anew, \
          and no change is lost"
             .to_owned(),
-        "a device that comes back follows, and brings what it wrote".to_owned(),
+        "a device that comes back follows, and brings what it wrote; if it has pruned since this one \
+         heard of it, it cannot, and you carry its documents over"
+            .to_owned(),
     ];
     for device in &plan.revoked {
         steps.push(format!("{} is removed, and the keys change", facts.name(device)));

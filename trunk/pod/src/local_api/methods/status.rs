@@ -239,6 +239,9 @@ fn wants_vote(facts: &Facts, voter: &DeviceId) -> String {
     let estranged = facts.estranged().filter(|(host, _)| host.id == *voter);
     let reach = match facts.is_connected(voter) {
         _ if let Some(action) = wants_room(facts, voter) => return action,
+        _ if let Some(ahead) = facts.ahead().filter(|_| facts.lacks_quorum()) => {
+            return wants_catching_up(facts, ahead);
+        }
         true if facts.lacks_quorum() && !facts.deciding.contains(voter) => {
             return "who must hand the order over is away; if for good: rhizome cluster reform"
                 .into();
@@ -255,6 +258,19 @@ fn wants_vote(facts: &Facts, voter: &DeviceId) -> String {
     match facts.lacks_quorum() {
         true => format!("{reach}; if it is gone for good: rhizome cluster reform"),
         false => reach,
+    }
+}
+
+/// What helps where a device knows more of the order. A cloud peer that began at a checkpoint
+/// cannot hand that over, and could not follow a reform from here.
+pub(super) fn wants_catching_up(facts: &Facts, ahead: &Member) -> String {
+    let comes = format!("nothing: what {} knows is on its way", ahead.name);
+    match facts.address(ahead).filter(|_| ahead.kind == DeviceKind::CloudPeer) {
+        Some(address) => format!(
+            "{comes}. If this lasts, bring another of your devices online; if none is left: \
+             rhizome --dir NEW recovery restore --peer {address}"
+        ),
+        None => comes,
     }
 }
 
@@ -381,7 +397,8 @@ fn state(identity: &Identity, facts: &Facts, answer: &StatusAnswer) -> State {
         );
     }
     let trouble = trouble(identity, facts, answer.storage.free_bytes);
-    let others = || [replaced, estranged, unopened, full].into_iter().find_map(|is| is(facts));
+    let others =
+        || [replaced, estranged, unopened, left_behind, full].into_iter().find_map(|is| is(facts));
     trouble.or_else(others).unwrap_or_else(|| travelling(facts, answer))
 }
 
@@ -393,6 +410,22 @@ fn unopened(facts: &Facts) -> Option<State> {
         _ => "rhizome doctor, on that device",
     };
     Some(attention(format!("{} cannot open its copy", member.name), action))
+}
+
+/// A device holds what a reform went back on. Unless it is going back just now, it cannot.
+fn left_behind(facts: &Facts) -> Option<State> {
+    let member = facts.left_behind()?;
+    let reason =
+        format!("{} has not followed the reform, and may hold more documents", member.name);
+    let action = match facts.address(member).filter(|_| member.kind == DeviceKind::CloudPeer) {
+        Some(address) => format!(
+            "if this lasts: rhizome --dir NEW recovery restore --peer {address} --incomplete, \
+             export there and import here; then rhizome device lost {}",
+            word(&member.name)
+        ),
+        None => format!("if this lasts: rhizome status, on {}", member.name),
+    };
+    Some(attention(reason, &action))
 }
 
 /// A host that was away while this device was restored from a backup is there again.
