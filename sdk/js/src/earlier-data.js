@@ -176,10 +176,12 @@ function untilCurrent(pod, { awayMs, mostMs }) {
     };
     const late = setTimeout(end, mostMs, false);
     let away = setTimeout(end, awayMs, false);
-    const stop = pod.watchStanding(({ connected, current, removed }) => {
+    const stop = pod.watchStanding(async ({ connected, current, removed }) => {
       clearTimeout(away);
-      if (current || removed) end(!removed);
+      if (removed) end(false);
       else if (!connected) away = setTimeout(end, awayMs, false);
+      // What the disk does not keep is taken back, and the others send it again.
+      else if (current && (await pod.disk.settled())) end(true);
     });
   });
 }

@@ -27,6 +27,11 @@ export function told(error) {
   if (error instanceof RhizomeError) return error;
   if (typeof error === 'string') return new RhizomeError(JSON.parse(error));
   if (!isStorage(error)) return error;
+  if (error.name === 'VersionError') {
+    const message = "this pod's storage was written by a newer version";
+    const hint = 'load this page again';
+    return new RhizomeError({ code: 'failed-precondition', id: 'RZ-0304', message, hint });
+  }
   const [what, help] = isFull(error)
     ? ['took nothing more', 'make room on this device']
     : ['cannot be written', error.syscall ? 'look at the folder and its permissions' : 'load this page again'];

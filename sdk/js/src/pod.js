@@ -24,6 +24,8 @@ const ADDRESSES_MAX = 8;
 
 const DAMAGED = "Rhizome: this pod's storage is damaged, and a change or more is missing unless another device has it.";
 
+const KEYLESS = "Rhizome: this pod's storage has files without their keys; the pod begins anew.";
+
 /** The answer to who waits while the pod is closed. */
 const CLOSED = JSON.stringify({
   ok: false,
@@ -70,6 +72,8 @@ export class Pod {
       const { Index, Replica } = await loadReplica();
       let founded = await disk.identity();
       if (!founded) {
+        // It is not refused: linking that was cut short leaves the same, and nothing opens them.
+        if (disk.names()) console.error(KEYLESS);
         founded = Replica.found(disk, 'JavaScript');
         await disk.keepIdentity(founded.genesis, founded.keys);
       }

@@ -149,7 +149,7 @@ function refused(value, at) {
 }
 
 /** Stands before a long integer while JSON is parsed: no text in a document can begin with it. */
-const INTEGER = `${crypto.randomUUID()} `;
+const INTEGER = `${crypto.getRandomValues(new Uint32Array(4))} `;
 
 /** Parses JSON; integers that a number cannot hold become bigints. */
 export function parse(text) {

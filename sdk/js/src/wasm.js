@@ -1,5 +1,6 @@
 // Loads the replica once. Nothing happens at import.
 
+import { RhizomeError } from './error.js';
 import { platform } from './platform.js';
 
 let loading;
@@ -16,7 +17,9 @@ export async function init(source) {
 export function loadReplica(source) {
   loading ??= load(source).catch((error) => {
     loading = undefined;
-    throw error;
+    if (error instanceof RhizomeError) throw error;
+    const message = `the replica cannot be loaded: ${error?.message ?? error}`;
+    throw new RhizomeError({ code: 'unavailable', id: 'RZ-0003', message });
   });
   return loading;
 }

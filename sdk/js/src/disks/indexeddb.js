@@ -29,9 +29,8 @@ export class BrowserDisk extends Host {
   #name;
   #database;
   #writer = crypto.randomUUID();
-  /** Who wrote before, in case there was no room to say that this one does, and whether there was. */
-  #before;
-  #isSaid = false;
+  /** Whom the database names as its writer: another one until there is room to name this one. */
+  #named;
   /** Why nobody writes here any more, once the browser said so. */
   #gone;
   #isClosed = false;
@@ -49,18 +48,20 @@ export class BrowserDisk extends Host {
   #waiting = [];
   #isWriting = false;
 
-  /** Opens the files of a name, which are made if they are missing. */
-  static async open(name) {
+  /** Called when the files may be gone, or another page's. Opening them anew tells. */
+  doubted = () => {};
+
+  /**
+   * Opens the files of a name, which are made if they are missing. With a `mark`, files that have
+   * another one are left to whoever writes them.
+   */
+  static async open(name, mark) {
     const disk = new BrowserDisk();
     disk.#name = name;
     await disk.#connect();
-    // What is read from here on nobody else changes any more.
-    const [{ identity }, transaction] = transact(disk.#database, ['identity'], 'relaxed');
-    const last = identity.get('writer');
-    last.onsuccess = () => (disk.#before = last.result);
-    identity.put(disk.#writer, 'writer');
-    ended(transaction).then(() => (disk.#isSaid = true), () => {});
     try {
+      if (mark && mark !== markOf(await disk.note('this'))) throw cleared();
+      await disk.#claim();
       await disk.#load();
     } catch (error) {
       disk.close();
@@ -77,7 +78,22 @@ export class BrowserDisk extends Host {
     this.#database.onversionchange = ({ newVersion }) => {
       this.#gone = newVersion === null ? cleared() : taken();
       this.close();
+      this.doubted();
     };
+    // So a browser tells that it deleted the site's data, but also that it dropped the connection.
+    this.#database.onclose = () => this.doubted();
+  }
+
+  /** What is read after this nobody else changes any more. */
+  async #claim() {
+    const [{ identity }, transaction] = transact(this.#database, ['identity'], 'relaxed');
+    identity.put(this.#writer, 'writer');
+    this.#named = await ended(transaction).then(() => this.#writer, () => this.note('writer'));
+  }
+
+  /** Tells these files from those that are made under their name after they were deleted. */
+  get mark() {
+    return markOf(this.#identity);
   }
 
   /** The disk for an identity that this one joins. */
@@ -110,10 +126,11 @@ export class BrowserDisk extends Host {
       this.#lastNumber = Math.max(this.#lastNumber, number);
       byNumber.set(number, []);
     });
-    each(parts, ([number], bytes) => byNumber.get(number).push(bytes));
-    each(names, (name, number) => {
-      this.#memory.create(name, byNumber.get(number));
+    each(parts, ([number, offset], bytes) => {
+      if (!byNumber.has(number)) throw damaged('a file has no name');
+      byNumber.get(number).push([offset, bytes]);
     });
+    each(names, (name, number) => this.#memory.create(name, filled(byNumber.get(number))));
     const many = [...this.#numbers].filter(([, number]) => byNumber.get(number).length > PARTS_MAX);
     if (many.length > 0) setTimeout(() => this.#join(many), JOINED_AFTER_MS);
   }
@@ -137,7 +154,9 @@ export class BrowserDisk extends Host {
   async identity() {
     if (!this.#identity) return undefined;
     const { genesis, key, iv, sealed } = this.#identity;
-    const keys = await crypto.subtle.decrypt({ name: 'AES-GCM', iv }, key, sealed);
+    const keys = await crypto.subtle.decrypt({ name: 'AES-GCM', iv }, key, sealed).catch(() => {
+      throw damaged('its keys cannot be read');
+    });
     return { genesis, keys: new Uint8Array(keys) };
   }
 
@@ -376,17 +395,20 @@ export class BrowserDisk extends Host {
     const last = stores.identity.get('writer');
     let refused;
     last.onsuccess = () => {
-      if (last.result === undefined && this.#isSaid) refused = cleared();
-      else if (![this.#writer, this.#before].includes(last.result)) refused = taken();
-      if (refused) return transaction.abort();
+      if (![this.#writer, this.#named].includes(last.result)) {
+        refused = last.result ? taken() : cleared();
+        return transaction.abort();
+      }
       if (last.result !== this.#writer) stores.identity.put(this.#writer, 'writer');
       // By itself it would wait until the page has heard of each change.
       transaction.commit();
     };
     write(stores);
     await ended(transaction).catch((error) => {
+      if (refused) this.doubted();
       throw refused ?? error;
     });
+    this.#named = this.#writer;
   }
 
   /** What was not kept, and all that came behind it, never happened. */
@@ -406,10 +428,32 @@ export class BrowserDisk extends Host {
 const taken = () => RhizomeError.precondition('another page has this pod now', 'load this page again');
 
 /** The person did that, or the browser, which had no room. */
-function cleared() {
+export function cleared() {
   const message = "this site's data was deleted in this browser, and what the pod had here with it";
   const hint = 'load this page again: the pod begins anew, and can be linked with the devices that have its documents';
   return new RhizomeError({ code: 'data-loss', id: 'RZ-0301', message, hint });
+}
+
+function damaged(how) {
+  const message = `this pod's storage is damaged: ${how}`;
+  const hint = "once this site's data is deleted, the pod begins anew, and can be linked";
+  return new RhizomeError({ code: 'data-loss', id: 'RZ-0301', message, hint });
+}
+
+/** What the keys were sealed with is drawn once, and is no secret. */
+const markOf = (identity) => String(identity?.iv);
+
+/**
+ * The parts of a file, with zeros where one is missing: the replica finds that damage, and what is
+ * appended does not take the offset of a part that is there.
+ */
+function filled(parts) {
+  let size = 0;
+  return parts.flatMap(([offset, bytes]) => {
+    const gap = Math.max(0, offset - size);
+    size += gap + bytes.length;
+    return gap ? [new Uint8Array(gap), bytes] : [bytes];
+  });
 }
 
 const partsOf = (number) => IDBKeyRange.bound([number, 0], [number, Infinity]);

@@ -17,6 +17,9 @@ export async function openSeat(name, linking) {
   if (!globalThis.isSecureContext) {
     throw RhizomeError.precondition('browsers keep a pod only for pages from https: or localhost');
   }
+  if (!navigator.locks || !globalThis.indexedDB) {
+    throw RhizomeError.precondition('browsers keep a pod only with Web Locks and IndexedDB');
+  }
   const tabs = await Tabs.open(name, linking);
   devServer()?.opened(tabs);
   return tabs;

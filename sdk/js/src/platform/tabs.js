@@ -4,7 +4,7 @@
 // The browser's locks say who leads, and who still lives. A write that was done and not answered is
 // not done twice: its answer lies on the disk with it.
 
-import { BrowserDisk } from '../disks/indexeddb.js';
+import { BrowserDisk, cleared } from '../disks/indexeddb.js';
 import { joinPod, latest, openPod, outOfReach, prepare } from '../earlier-data.js';
 import { RhizomeError, told, wentOver } from '../error.js';
 import { joinDevServer } from '../linking.js';
@@ -28,6 +28,8 @@ export class Tabs {
   #channel;
   #closing;
   #closed = new AbortController();
+  /** Why this tab has no pod any more, though nobody closed it. */
+  #lost;
   /** Numbers of what this tab asked and what it listens to. */
   #last = 0;
   /** What this tab waits for, by number. */
@@ -40,10 +42,12 @@ export class Tabs {
   #term = 0;
   /** Tells the identity that it serves from those before and after it. */
   source;
+  /** Tells the pod that this tab knows from one that was made after the site's data was deleted. */
+  #mark;
   /** What makes the pod a device, until that is done. */
   #linking;
-  /** If this tab leads: lets another one lead. */
-  #giveWay;
+  /** Ends this tab's lead, or its wait for it. */
+  #turn;
   /** If this tab leads: the replica, its disk, and what ends the listeners of each tab. */
   #pod;
   #disk;
@@ -59,7 +63,7 @@ export class Tabs {
     const found = new Promise((resolve, reject) => (tabs.#found = { resolve, reject }));
     tabs.#channel = new BroadcastChannel(tabs.#name);
     tabs.#channel.onmessage = ({ data }) => tabs.#hear(data);
-    await tabs.#hold(tabs.#life(tabs.#me));
+    await tabs.#hold(tabs.#life(tabs.#me), tabs.#closed.signal);
     tabs.#linking = linking;
     tabs.#standBy();
     tabs.#leaveWithPage();
@@ -78,7 +82,7 @@ export class Tabs {
 
   /** Answers a request; what it wrote is durable when this resolves. */
   ask(method, request) {
-    if (this.#isClosed) return Promise.reject(closed());
+    if (this.#isClosed) return Promise.reject(this.#lost ?? closed());
     const n = (this.#last += 1);
     const asked = { method, request, source: this.source };
     asked.answer = new Promise((resolve, reject) => Object.assign(asked, { resolve, reject }));
@@ -111,7 +115,7 @@ export class Tabs {
   /** As [`Pod.watch`]. */
   watch(request, hear, fail) {
     if (this.#isClosed) {
-      queueMicrotask(() => fail(closed()));
+      if (!this.#lost) queueMicrotask(() => fail(closed()));
       return () => {};
     }
     const n = (this.#last += 1);
@@ -144,9 +148,19 @@ export class Tabs {
     const pod = this.#pod;
     this.#pod = undefined;
     await pod?.close();
-    this.#fail(closed());
+    this.#fail(closed('the pod was closed before it answered; a write may be kept all the same'));
     this.#closed.abort();
     this.#channel.close();
+  }
+
+  /**
+   * The pod that this tab knew is no more, and it does not go on with another. Whoever asks is
+   * told. Listeners hear nothing more: what a page shows may be the last copy.
+   */
+  #lose(error) {
+    this.#lost = error;
+    this.#fail(error);
+    this.close().catch(() => {});
   }
 
   /**
@@ -159,24 +173,31 @@ export class Tabs {
       this.#closed.abort();
       addEventListener('pageshow', () => location.reload(), { once: true });
     };
-    addEventListener('pagehide', leave, { signal: this.#closed.signal });
+    const { signal } = this.#closed;
+    addEventListener('pagehide', leave, { signal });
+    addEventListener('freeze', () => this.#freeze(), { signal, capture: true });
+    signal.addEventListener('abort', () => this.#turn.abort());
+  }
+
+  /** A frozen page answers nobody, so it neither leads nor stands by until it is resumed. */
+  #freeze() {
+    // No answer to itself is kept: asked of another tab, a write under way would be done twice.
+    if (this.#asked.size > 0 && (this.#leader ?? this.#me) === this.#me) return;
+    const once = { once: true, capture: true };
+    this.#yield(new Promise((resolve) => addEventListener('resume', resolve, once)));
   }
 
   #life(tab) {
     return `${this.#name}/${tab}`;
   }
 
-  /** Resolves once this tab has a lock and did `first`. It keeps the lock until it closes. */
-  #hold(lock, first = () => {}) {
-    const { signal } = this.#closed;
+  /** Resolves once this tab has a lock and did `first`. It keeps the lock until the `signal`. */
+  #hold(lock, signal, first = () => {}) {
     return new Promise((resolve, reject) => {
       const keep = async () => {
         await first();
         resolve();
-        await new Promise((end) => {
-          signal.addEventListener('abort', end, { once: true });
-          if (lock === this.#name) this.#giveWay = end;
-        });
+        await new Promise((end) => signal.addEventListener('abort', end));
       };
       navigator.locks.request(lock, { signal }, keep).catch(reject);
     });
@@ -184,15 +205,17 @@ export class Tabs {
 
   /** Leads as soon as nobody else does. If it cannot, those who wait are told, and it tries again. */
   async #standBy() {
-    const { signal } = this.#closed;
+    if (this.#closed.signal.aborted || this.#turn?.signal.aborted === false) return;
+    const { signal } = (this.#turn = new AbortController());
     while (!signal.aborted) {
       try {
-        await this.#hold(this.#name, () => this.#lead());
+        await this.#hold(this.#name, signal, () => this.#lead(signal));
         return;
       } catch (error) {
         if (signal.aborted) return;
         this.#leader = undefined;
-        this.#fail(error);
+        if (error?.code === 'data-loss') return this.#lose(error);
+        this.#fail(told(error));
       }
       await pause(TRY_AGAIN_MS);
     }
@@ -230,40 +253,64 @@ export class Tabs {
     return data;
   }
 
-  /** Lets another tab lead, and stands by. Whoever leads next goes over to an identity that was joined. */
-  async #yield() {
-    const pod = this.#pod;
-    if (!pod) return;
-    this.#leader = undefined;
+  /**
+   * Lets another tab lead, and stands by. Whoever leads next goes over to an identity that was
+   * joined. A page that freezes has no time to close the pod, and does so once it is `resumed`: its
+   * disk takes nothing after another tab has opened it.
+   */
+  async #yield(resumed) {
+    const [pod, turn] = [this.#pod, this.#turn];
+    if (pod) this.#leader = undefined;
+    else if (!resumed) return;
     this.#pod = undefined;
     // Should this tab lead again, all tell it anew what they want.
     this.#offline.clear();
-    for (const ends of this.#served.values()) ends.clear();
+    for (const ends of this.#served.values()) {
+      for (const end of ends.values()) end();
+      ends.clear();
+    }
+    if (resumed) {
+      turn.abort();
+      await resumed;
+      // Another tab may speak for this device by now.
+      pod?.setOnline(false);
+    }
     // Whatever fails here, the next one opens the disk anew, and all wait for that.
-    await pod.close().catch(() => {});
-    this.#giveWay();
+    await pod?.close().catch(() => {});
+    turn.abort();
     this.#standBy();
   }
 
-  /** Takes over. */
-  async #lead() {
+  /** Takes over, unless the `signal` comes first. */
+  async #lead(signal) {
     // The program comes while the files are read. If it does not, whoever needs it is told.
     loadReplica().catch(() => {});
-    const disk = await latest(await BrowserDisk.open(this.#name.slice('rhizome/'.length)));
-    const pod = await this.#openOn(disk);
-    if (this.#closed.signal.aborted) {
+    const first = await BrowserDisk.open(this.#name.slice('rhizome/'.length), this.#mark);
+    const pod = await this.#openOn(await latest(first));
+    if (signal.aborted) {
       await pod.close();
       throw closed();
     }
-    [this.#pod, this.#disk] = [pod, pod.disk];
+    [this.#pod, this.#disk, this.#mark] = [pod, pod.disk, first.mark];
+    this.#disk.doubted = () => this.#pod === pod && this.#yield();
     devServer()?.serves(pod);
     const waited = this.#disk.answered().map((key) => key.split(' ')[0]);
     for (const tab of new Set(waited)) this.#serveUntilGone(tab);
-    this.#post({ kind: 'leads', source: this.#disk.behind });
+    this.#announce();
     this.#follow(this.#me, this.#disk.behind);
   }
 
+  /** Tells a tab, or all, that this one leads. */
+  #announce(to) {
+    this.#post({ kind: 'leads', to, source: this.#disk.behind, mark: this.#mark });
+  }
+
   async #openOn(disk) {
+    // A tab that knew a pod founds no other.
+    if (this.source && !(await disk.identity())) {
+      disk.close();
+      throw cleared();
+    }
     if (this.#linking && !(await disk.identity())) {
       // Nobody has documents here yet, and there is nothing to go over from.
       const pod = await joinPod(async () => disk, this.#linking);
@@ -311,11 +358,9 @@ export class Tabs {
     const { kind, from, to } = message;
     if (to !== undefined && to !== this.#me) return;
     if (kind === 'hello') {
-      if (this.#pod) this.#post({ kind: 'leads', to: from, source: this.#disk.behind });
+      if (this.#pod) this.#announce(from);
     } else if (kind === 'leads') {
-      // Told to all, it is a new term, though the tab may have led before.
-      if (to === undefined) this.#leader = undefined;
-      this.#follow(from, message.source);
+      this.#hearLeader(message);
     } else if (kind === 'yield') {
       this.#yield();
     } else if (kind === 'answer' || kind === 'event' || kind === 'failure') {
@@ -323,6 +368,19 @@ export class Tabs {
     } else if (this.#pod) {
       this.#serve(from, message);
     }
+  }
+
+  /** Told to all, it is a new term, though the tab may have led before. */
+  #hearLeader({ from, to, source, mark }) {
+    // Tabs of an older version tell no mark.
+    this.#mark ??= mark;
+    if (mark && mark !== this.#mark) {
+      // With the site's data go its locks: tabs from before and from after hear each other.
+      if (!to) this.#lose(cleared());
+      return;
+    }
+    if (!to) this.#leader = undefined;
+    this.#follow(from, source);
   }
 
   /** What the leader says to this tab. */
@@ -427,4 +485,4 @@ export class Tabs {
 
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
-const closed = () => RhizomeError.precondition('the pod was closed');
+const closed = (message = 'the pod was closed') => RhizomeError.precondition(message);

@@ -246,3 +246,34 @@ test('transactions that read before the pod went over read again', { skip }, asy
   await page.evaluate(() => (release(), done));
   assert.deepEqual(await page.evaluate(() => reads), [[1, 100], [1, 100]]);
 });
+
+test('linking waits until the documents of the others are kept', { skip }, async (t) => {
+  const pod = await NativePod.start(t);
+  await pod.ask('data.set', { app: 'org.example.test', path: 'notes/1', fields: {} });
+  const browser = await Browser.start(t);
+  await browser.context.addInitScript(() => {
+    // There is no room for the first bytes that come once the device has its keys.
+    const { put } = IDBObjectStore.prototype;
+    let hasKeys = false;
+    IDBObjectStore.prototype.put = function (value, key) {
+      hasKeys ||= key === 'this';
+      if (hasKeys && this.name === 'parts' && !globalThis.wasFull) {
+        globalThis.wasFull = true;
+        const { transaction } = this;
+        const error = new DOMException('no room', 'QuotaExceededError');
+        Object.defineProperty(transaction, 'error', { value: error });
+        queueMicrotask(() => transaction.abort());
+      }
+      return put.call(this, value, key);
+    };
+  });
+  const page = await browser.tab();
+  const found = await pod.link(async ({ showDigits, ...options }) => {
+    await page.exposeFunction('showDigits', showDigits);
+    return page.evaluate(async (given) => {
+      const rhizome = await sdk.Rhizome.join('home', { ...given, showDigits });
+      return [await rhizome.connect('org.example.test').collection('notes').count(), wasFull];
+    }, options);
+  });
+  assert.deepEqual(found, [1, true]);
+});

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Browser, program } from './chromium.js';
+import { Browser, FOREIGN_NAME, program } from './chromium.js';
 
 const skip = program ? false : 'no Chromium';
 
@@ -158,27 +158,6 @@ test('a connection to the storage that the browser dropped is made again', { ski
   assert.equal(count, 2);
 });
 
-test('only who opened the files last writes them', { skip }, async (t) => {
-  const browser = await Browser.start(t);
-  const page = await browser.tab();
-  const told = await page.evaluate(async () => {
-    const { BrowserDisk } = await import('/src/disks/indexeddb.js');
-    const write = async (disk, text) => {
-      if (!disk.names().includes('file')) disk.create('file');
-      disk.append('file', new TextEncoder().encode(text));
-      return disk.kept().then(() => 'kept', ({ code }) => code);
-    };
-    const before = await BrowserDisk.open('two');
-    const said = [await write(before, 'one,')];
-    const now = await BrowserDisk.open('two');
-    said.push(await write(now, 'two,'), await write(before, 'lost,'), await write(now, 'three'));
-    const bytes = new Uint8Array(100);
-    const size = (await BrowserDisk.open('two')).readAt('file', 0, bytes);
-    return [...said, new TextDecoder().decode(bytes.slice(0, size))];
-  });
-  assert.deepEqual(told, ['kept', 'kept', 'failed-precondition', 'kept', 'one,two,three']);
-});
-
 test('an index comes back as it was saved, and a file of many parts becomes one', { skip }, async (t) => {
   const browser = await Browser.start(t);
   const page = await browser.tab();
@@ -255,4 +234,142 @@ test("whoever writes after the site's data was deleted hears that, and what help
     return db.collection('notes').count();
   });
   assert.equal(count, 1);
+});
+
+/** In a page: ways to damage a pod's database, to write notes, and to hear what is said. */
+function tools() {
+  globalThis.done = (request) => new Promise((resolve) => {
+    request.onsuccess = () => resolve(request.result);
+  });
+  globalThis.damage = async (name, store, change) => {
+    const database = await done(indexedDB.open(`rhizome/${name}`));
+    await change(database.transaction(store, 'readwrite').objectStore(store));
+    database.close();
+  };
+  globalThis.write = async (name, ...ids) => {
+    await open(name);
+    for (const id of ids) await db.doc(`notes/${id}`).set({ id });
+    const found = await db.collection('notes').get();
+    await rhizome.close();
+    return found.map(({ id }) => id).join();
+  };
+  globalThis.refusal = (name) => open(name).then(() => 'opened', ({ code, id }) => `${code} ${id}`);
+  globalThis.said = [];
+  console.error = (text) => said.push(text);
+}
+
+test('a storage that fails, or is damaged', { skip }, async (t) => {
+  const browser = await Browser.start(t);
+  const page = await browser.tab();
+  await page.evaluate(tools);
+
+  await t.test('a replica that cannot be fetched is unavailable, until it can', async () => {
+    await page.route('**/*.wasm', (route) => route.abort());
+    const told = await page.evaluate(() => refusal('fetched'));
+    await page.unrouteAll();
+    assert.equal(told, 'unavailable RZ-0003');
+    assert.equal(await page.evaluate(() => write('fetched', 1)), '1');
+  });
+
+  await t.test('a missing part is told, and costs no other write', async () => {
+    const found = await page.evaluate(async () => {
+      await write('part', 1, 2, 3, 4);
+      await damage('part', 'parts', async (parts) => {
+        parts.delete((await done(parts.getAllKeys())).at(-2));
+      });
+      await write('part', 5, 6);
+      await write('part', 7);
+      return write('part');
+    });
+    assert.equal(found, '1,2,4,5,6,7');
+    assert.match(await page.evaluate(() => said.splice(0).join()), /storage is damaged/);
+  });
+
+  await t.test('only who opened the files last writes them', async () => {
+    const told = await page.evaluate(async () => {
+      const { BrowserDisk } = await import('/src/disks/indexeddb.js');
+      const write = async (disk, text) => {
+        if (!disk.names().includes('file')) disk.create('file');
+        disk.append('file', new TextEncoder().encode(text));
+        return disk.kept().then(() => 'kept', ({ code }) => code);
+      };
+      const before = await BrowserDisk.open('two');
+      const said = [await write(before, 'one,')];
+      const now = await BrowserDisk.open('two');
+      said.push(await write(now, 'two,'), await write(before, 'lost,'), await write(now, 'three'));
+      const bytes = new Uint8Array(100);
+      const size = (await BrowserDisk.open('two')).readAt('file', 0, bytes);
+      return [...said, new TextDecoder().decode(bytes.slice(0, size))];
+    });
+    assert.deepEqual(told, ['kept', 'kept', 'failed-precondition', 'kept', 'one,two,three']);
+  });
+
+  await t.test('a disk that could not name its writer writes, unless it was deleted', async () => {
+    const told = await page.evaluate(async () => {
+      const { BrowserDisk } = await import('/src/disks/indexeddb.js');
+      const { transaction: begin } = IDBDatabase.prototype;
+      const opened = () => {
+        IDBDatabase.prototype.transaction = function (...how) {
+          IDBDatabase.prototype.transaction = begin;
+          const transaction = begin.apply(this, how);
+          queueMicrotask(() => transaction.abort());
+          return transaction;
+        };
+        return BrowserDisk.open('writer');
+      };
+      const keep = (disk) => disk.keepNote('note', 'text').then(() => 'kept', ({ code }) => code);
+      const first = await opened();
+      const told = [await keep(first), await keep(await opened())];
+      await damage('writer', 'identity', (identity) => identity.clear());
+      return [...told, await keep(first)];
+    });
+    assert.deepEqual(told, ['kept', 'kept', 'data-loss']);
+  });
+
+  await t.test('a pod that lost its keys says that it begins anew', async () => {
+    const said = await page.evaluate(async () => {
+      await write('keyless', 1);
+      await damage('keyless', 'identity', (identity) => identity.delete('this'));
+      await write('keyless');
+      return globalThis.said.splice(0).join();
+    });
+    assert.match(said, /without their keys/);
+  });
+
+  await t.test('damage and a newer version are called by their names', async () => {
+    const told = await page.evaluate(async () => {
+      for (const name of ['keys', 'names']) await write(name, 1);
+      await damage('keys', 'identity', async (identity) => {
+        const found = await done(identity.get('this'));
+        new Uint8Array(found.sealed)[3] ^= 1;
+        identity.put(found, 'this');
+      });
+      await damage('names', 'names', (names) => names.clear());
+      (await done(indexedDB.open('rhizome/newer', 2))).close();
+      return [await refusal('keys'), await refusal('names'), await refusal('newer')];
+    });
+    const damaged = 'data-loss RZ-0301';
+    assert.deepEqual(told, [damaged, damaged, 'failed-precondition RZ-0304']);
+  });
+
+  await t.test('a browser without a database or locks is told so', async () => {
+    const told = await page.evaluate(async () => {
+      const { indexedDB } = globalThis;
+      delete globalThis.indexedDB;
+      const first = await refusal('none');
+      globalThis.indexedDB = indexedDB;
+      delete Navigator.prototype.locks;
+      return [first, await refusal('none')];
+    });
+    assert.deepEqual(told, Array(2).fill('failed-precondition RZ-0108'));
+  });
+
+  await t.test('a page that is not secure loads the package, and is told why not', async () => {
+    await page.goto(browser.site.origin.replace('localhost', FOREIGN_NAME));
+    const told = await page.evaluate(async () => {
+      const { Rhizome } = await import('/src/index.js');
+      return Rhizome.open('test').catch(({ message }) => message);
+    });
+    assert.match(told, /https: or localhost/);
+  });
 });

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { until } from '../native.js';
 import { Browser, program } from './chromium.js';
 
 const skip = program ? false : 'no Chromium';
@@ -194,4 +195,89 @@ test('closing waits for whoever takes over, however long that takes', { skip }, 
     return written;
   });
   assert.equal(outcome, 'written');
+});
+
+/** Runs in a page: what comes of a write. */
+function write() {
+  const late = new Promise((resolve) => setTimeout(resolve, 5_000, 'nobody answers'));
+  const written = db.doc('counts/all').set({ n: sdk.increment(1) }, { merge: true });
+  return Promise.race([written.then(() => 'written', ({ code }) => code), late]);
+}
+
+test('tabs that the browser freezes, or whose data it deletes', { skip }, async (t) => {
+  const browser = await Browser.start(t);
+  const tabs = [await browser.tab(), await browser.tab(), await browser.tab()];
+  const [first, second, third] = tabs;
+  const openIn = async (some, name) => {
+    for (const tab of some) await tab.evaluate((given) => open(given), name);
+  };
+  const count = () => db.collection('counts').get().then((docs) => docs[0]?.data.n ?? 0);
+  const session = await browser.context.newCDPSession(third);
+  const { origin } = browser.site;
+  const clear = () => session.send('Storage.clearDataForOrigin', { origin, storageTypes: 'all' });
+
+  await t.test('a frozen tab neither leads nor takes over, until it is resumed', async () => {
+    // Pages under remote control stay visible, and never freeze: these only hear nothing meanwhile.
+    const tell = (tab, type) => tab.evaluate((given) => {
+      globalThis.isFrozen = given === 'freeze';
+      document.dispatchEvent(new Event(given));
+    }, type);
+    for (const tab of [first, second]) await tab.evaluate(() => {
+      globalThis.BroadcastChannel = class extends BroadcastChannel {
+        set onmessage(hear) {
+          const missed = [];
+          super.onmessage = (event) => (globalThis.isFrozen ? missed.push(event) : hear(event));
+          document.addEventListener('resume', () => missed.splice(0).forEach(hear));
+        }
+      };
+    });
+    await openIn(tabs, 'frozen');
+    for (const tab of [second, first]) await tell(tab, 'freeze');
+    const told = await third.evaluate(write);
+    for (const tab of [first, second]) await tell(tab, 'resume');
+    assert.equal(told, 'written');
+    await third.evaluate(() => rhizome.close());
+    for (const tab of [first, second]) assert.equal(await tab.evaluate(write), 'written');
+    assert.equal(await first.evaluate(count), 3);
+  });
+
+  await t.test('tabs from before the deletion fail, and leave a new tab alone', async () => {
+    await openIn([first, second], 'deleted');
+    assert.equal(await first.evaluate(write), 'written');
+    await clear();
+    const isTold = () => rhizome.status().then(() => false, ({ code }) => code === 'data-loss');
+    await until('the tab that led is told, though it writes nothing', () => first.evaluate(isTold));
+    await openIn([third], 'deleted');
+    assert.equal(await third.evaluate(count), 0);
+    for (const tab of [first, second]) assert.equal(await tab.evaluate(write), 'data-loss');
+    assert.equal(await third.evaluate(write), 'written');
+  });
+
+  await t.test('a tab that takes over after the deletion founds no other pod', async () => {
+    await openIn([first, second], 'founded');
+    await clear();
+    await first.close();
+    assert.equal(await second.evaluate(write), 'data-loss');
+  });
+
+  await t.test('a write that closing cuts short is said to be in doubt', async () => {
+    const told = await third.evaluate(async () => {
+      await open('doubt');
+      const leader = rhizome;
+      const { postMessage: post } = BroadcastChannel.prototype;
+      // The first answer does not arrive.
+      BroadcastChannel.prototype.postMessage = function (message) {
+        if (message.kind !== 'answer' || message.n > 1) post.call(this, message);
+      };
+      // Nobody waits for it here as long as a page does.
+      const { setTimeout: later } = globalThis;
+      globalThis.setTimeout = (turn, ms, ...rest) => later(turn, ms / 20, ...rest);
+      await open('doubt');
+      const written = db.doc('notes/1').set({}).catch(({ message }) => message);
+      await rhizome.close();
+      await leader.close();
+      return written;
+    });
+    assert.match(told, /may be kept/);
+  });
 });
