@@ -69,4 +69,10 @@ async fn one_command_brings_all_of_an_export_into_another_pod_with_its_attachmen
     let kept = |folder: &str| read(format!("{folder}/notes/Keep/Kept.md"));
     assert!(kept("again") == kept("out") && kept("out").len() > 1 << 20);
     assert_eq!(run(&other.dir, &["data", "ls"]), run(&laptop.dir, &["data", "ls"]));
+
+    std::fs::write(at("vault/a.png"), "FIRST picture").unwrap();
+    run(&laptop.dir, &["import", "markdown", &at("vault"), "--collection", "work"]);
+    run(&laptop.dir, &["export", &at("newer"), "--collection", "work"]);
+    let said = run(&other.dir, &["data", "import", &at("newer/documents.jsonl")]);
+    assert!(said.contains("2 unchanged, 1 different here"), "{said}");
 }

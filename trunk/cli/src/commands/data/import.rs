@@ -6,7 +6,7 @@
 //! lies in an export, attachments that the pod lacks are taken from there.
 
 use super::arguments::ImportArgs;
-use crate::commands::export::attachments::{Attachments, look_alike};
+use crate::commands::export::attachments::Attachments;
 use crate::context::Context;
 use crate::progress::Progress;
 use crate::render;
@@ -197,12 +197,14 @@ impl Import {
         let here: Vec<_> = here.buffered(ASKED_AT_ONCE).try_collect().await?;
         let mut missing = Vec::new();
         for (document, here) in batch.into_iter().zip(here) {
+            let (client, fields) = (&self.client, &document.fields);
             match here {
-                Some(fields) if fields == document.fields => self.done.unchanged += 1,
-                Some(_) if self.replace => missing.push(document),
-                Some(fields) if look_alike(&fields, &document.fields) => self.done.unchanged += 1,
-                Some(_) => self.done.left += 1,
-                None => missing.push(document),
+                Some(here) if here == *fields => self.done.unchanged += 1,
+                Some(here) if self.attachments.make_equal(client, fields, &here).await => {
+                    self.done.unchanged += 1;
+                }
+                Some(_) if !self.replace => self.done.left += 1,
+                _ => missing.push(document),
             }
         }
         Ok(missing)
@@ -234,7 +236,7 @@ impl Import {
     }
 
     /// Writes one, if need be with its attachments.
-    async fn send_one(&self, document: &mut Document) -> Result<(), ApiError> {
+    async fn send_one(&mut self, document: &mut Document) -> Result<(), ApiError> {
         let sent = self.send(std::slice::from_ref(document)).await;
         if sent.as_ref().is_err_and(|error| error.id == Problem::INVALID.id)
             && self.attachments.bring(&self.client, &mut document.fields).await?

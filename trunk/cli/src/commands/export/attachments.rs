@@ -11,9 +11,9 @@ use rhizome_pod::Client;
 use rhizome_schema::{BLOB_KEY, BlobRef, json};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use std::collections::BTreeMap;
+use std::collections::btree_map::{BTreeMap, Entry};
 use std::fs::File;
-use std::io::{self, BufReader, BufWriter, Write};
+use std::io::{self, BufRead, BufReader, BufWriter, Write};
 use std::path::{Component, Path, PathBuf};
 
 /// Its name.
@@ -33,6 +33,8 @@ struct Line {
 pub(crate) struct Attachments {
     folder: PathBuf,
     by_link: BTreeMap<String, Line>,
+    /// What the pod made of each reference. Many notes show one picture.
+    stored: BTreeMap<String, Value>,
 }
 
 impl Attachments {
@@ -59,7 +61,8 @@ impl Attachments {
         write(file).map_err(|error: io::Error| unwritten(NAME.as_ref(), &error))
     }
 
-    /// The list that lies beside a file of documents; empty if there is none.
+    /// The list that lies beside a file of documents; empty if there is none. Lines of another kind
+    /// are left out: the documents that lack them are named.
     pub(crate) fn beside(documents: &Path) -> Result<Self, ApiError> {
         let path = PathBuf::from(absolute(documents)?).with_file_name(NAME);
         let unread = |error: io::Error| {
@@ -67,13 +70,11 @@ impl Attachments {
             ApiError::new(Problem::LOCAL_FILE, message).caused_by(&error)
         };
         let mut list = Self { folder: path.with_file_name(""), ..Self::default() };
-        let file = match File::open(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(list),
-            file => BufReader::new(file.map_err(unread)?),
-        };
-        for line in serde_json::Deserializer::from_reader(file).into_iter() {
-            let line: Line = line.map_err(|error| unread(error.into()))?;
-            // Whoever made the list has no say over other folders.
+        if !path.is_file() {
+            return Ok(list);
+        }
+        for line in BufReader::new(File::open(&path).map_err(unread)?).split(b'\n') {
+            let Ok(line) = serde_json::from_slice::<Line>(&line.map_err(unread)?) else { continue };
             if Path::new(&line.file).components().all(|part| matches!(part, Component::Normal(_))) {
                 list.add(&line.file, Some(&line.contents));
             }
@@ -84,7 +85,7 @@ impl Attachments {
     /// Has the pod store the files that fields refer to, and puts its references in place of those.
     /// Returns whether there were any.
     pub(crate) async fn bring(
-        &self,
+        &mut self,
         client: &Client,
         fields: &mut Value,
     ) -> Result<bool, ApiError> {
@@ -98,16 +99,34 @@ impl Attachments {
                 media_type: blob.media_type,
                 name: blob.name,
             };
-            *place = client.call::<FileStore>(&request).await?.0.reference;
+            *place = match self.stored.entry(place.to_string()) {
+                Entry::Occupied(known) => known.get().clone(),
+                Entry::Vacant(new) => {
+                    new.insert(client.call::<FileStore>(&request).await?.0.reference).clone()
+                }
+            };
             any = true;
         }
         Ok(any)
     }
+
+    /// Whether fields would be those that are `here` once their attachments were brought. A pod
+    /// seals equal contents alike, so nothing is stored twice to find that out.
+    pub(crate) async fn make_equal(
+        &mut self,
+        client: &Client,
+        fields: &Value,
+        here: &Value,
+    ) -> bool {
+        let mut brought = fields.clone();
+        look_alike(fields, here)
+            && self.bring(client, &mut brought).await.is_ok()
+            && brought == *here
+    }
 }
 
-/// Whether fields are equal but for how their attachments are sealed, which is each pod's own.
-/// Contents are told apart by their length alone.
-pub(crate) fn look_alike(one: &Value, other: &Value) -> bool {
+/// Whether fields are equal but for the links and keys of their attachments.
+fn look_alike(one: &Value, other: &Value) -> bool {
     let unsealed = |mut fields: Value| {
         for (blob, place) in references(&mut fields) {
             *place = serde_json::json!({ BLOB_KEY: [blob.bytes, blob.media_type, blob.name] });
