@@ -33,8 +33,8 @@ use crate::pod::{HOST_NAME, Pod, PodError};
 use rhizome_api::peer::{AddAnswer, Peer};
 use rhizome_api::{ApiError, Problem, word};
 use rhizome_identity::{
-    Acceptance, ControlBody, ControlLog, ControlRecord, DeviceId, DeviceKeys, DeviceKind, Genesis,
-    KeyFile,
+    Acceptance, Author, ControlBody, ControlLog, ControlRecord, DeviceId, DeviceKeys, DeviceKind,
+    Genesis, KeyFile,
 };
 use rhizome_net::{
     Expect, FrameReceiver, FrameSender, Incoming, InviteError, Link, PeerAddress, PeerInvite,
@@ -437,20 +437,27 @@ async fn follow(
     device: DeviceId,
 ) -> Result<(), ApiError> {
     take(identity, records).await?;
-    // A device that was away when another one added this host lets it in again, in vain.
-    let admits = |record: &ControlRecord| matches!(record.body(), ControlBody::AddDevice(add) if add.certificate.device() == device);
-    let mut newest_first = records.iter().rev().flat_map(|bytes| ControlRecord::from_bytes(bytes));
-    let last = newest_first.find(|record| !admits(record));
-    let last = last.map(|record| (record.height(), record.cid()));
+    let last = records.last().and_then(|bytes| ControlRecord::from_bytes(bytes).ok());
     let follows = move |replica: &Replica| {
-        let chain = |height| replica.control().chain_from(height).first().map(|one| one.cid());
-        let agrees = last.is_none_or(|(height, cid)| chain(height) == Some(cid));
-        agrees && replica.control().state().is_live(&device)
+        let control = replica.control();
+        control.state().is_live(&device)
+            && last.as_ref().is_none_or(|it| fits(it, control, &device))
     };
     match tokio::time::timeout(TAKEN_WITHIN, identity.handle.until(follows)).await {
         Ok(Ok(())) => Ok(()),
         _ => Err(refused("this host knows another history of the identity, which counts more")),
     }
+}
+
+/// Whether the last record of whoever asks counts here, or lets the host in once more: its author
+/// was away when another device did that.
+fn fits(last: &ControlRecord, control: &ControlLog, host: &DeviceId) -> bool {
+    let at = |height| control.chain_from(height).first().map(|one| one.cid());
+    let admits =
+        matches!(last.body(), ControlBody::AddDevice(add) if add.certificate.device() == *host);
+    let belongs = matches!(last.author(), Author::Device(by) if control.state().is_live(&by));
+    let was_away = || at(last.height().saturating_sub(1)) == Some(last.prev());
+    at(last.height()) == Some(last.cid()) || admits && belongs && was_away()
 }
 
 /// A device that was removed never comes back. The host may, as a new one, and has what it kept.
