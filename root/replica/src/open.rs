@@ -57,6 +57,7 @@ impl Replica {
             cursors: EffectCursors::default(),
             peers: BTreeMap::new(),
             parted: BTreeMap::new(),
+            parted_behind: BTreeMap::new(),
             blocks: Vec::new(),
             staged: Vec::new(),
             dirty: BTreeSet::new(),

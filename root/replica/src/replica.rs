@@ -113,6 +113,8 @@ pub struct Replica {
     pub(crate) missing_tail: Option<crate::damage::missing_tail::MissingTail>,
     /// What devices held that are not connected any more, as far as they had said.
     pub(crate) parted: BTreeMap<DeviceId, BTreeMap<LogId, u64>>,
+    /// The void places at which others stood when their connections ended.
+    pub(crate) parted_behind: BTreeMap<DeviceId, ChainPosition>,
     /// Hashes of places and events over which an alarm was raised.
     pub(crate) disputed: BTreeSet<[u8; 32]>,
     /// The greatest clock known, whoever stamped it.

@@ -44,8 +44,6 @@ pub struct PeerStatus {
     pub ahead: u64,
     /// How far it holds the order.
     pub order_at: u64,
-    /// Whether it stands at a place that a reform made void.
-    pub is_left_behind: bool,
 }
 
 /// All of it.
@@ -67,6 +65,8 @@ pub struct Status {
     pub peers: Vec<PeerStatus>,
     /// Events we hold and devices do not that are away, as far as they had said.
     pub parted: BTreeMap<DeviceId, u64>,
+    /// Devices that have not followed a reform, connected or not. They count as holding nothing.
+    pub left_behind: Vec<DeviceId>,
     /// Control records without a place in the order.
     pub control_waiting: u64,
     /// Devices to be met before this one trusts its disk again.
@@ -93,9 +93,9 @@ impl Replica {
                 .map(|(log, seq)| seq.saturating_sub(self.held(log)))
                 .sum(),
             order_at: peer.order_at,
-            is_left_behind: self.is_left_behind(device),
         });
         let control = &self.control;
+        let devices = control.state().devices().filter(|(_, one)| one.is_live()).map(|(id, _)| id);
         Status {
             generation: self.order.generation,
             end: self.order.end,
@@ -111,6 +111,7 @@ impl Replica {
                     (*device, self.lacking(theirs))
                 })
                 .collect(),
+            left_behind: devices.filter(|one| self.is_left_behind(one)).collect(),
             control_waiting: control.state().height() - control.committed_state().height(),
             tail_witnesses: self.tail_witnesses(),
             latest_ms: self.clock.ms(),
@@ -123,6 +124,10 @@ impl Replica {
     /// Notes what a device holds that is not connected any more.
     pub(crate) fn part_from(&mut self, device: DeviceId) {
         let Some(peer) = self.peers.remove(&device).filter(|peer| peer.greeted) else { return };
+        if self.is_fenced(&peer.order_end) {
+            self.parted_behind.insert(device, peer.order_end);
+            return;
+        }
         let held = self.logs.keys().map(|log| (*log, peer.session.theirs(log)));
         self.parted.insert(device, held.collect());
     }
@@ -141,7 +146,8 @@ impl Replica {
     fn log_status(&self, log: &LogId) -> LogStatus {
         let state = &self.logs[log];
         let held = self.counting(log);
-        let here = self.peers.iter().map(|(device, peer)| (device, peer.session.theirs(log)));
+        let here = self.peers.iter().filter(|(_, peer)| !self.is_fenced(&peer.order_end));
+        let here = here.map(|(device, peer)| (device, peer.session.theirs(log)));
         let away = self.away().map(|(device, all)| (device, *all.get(log).unwrap_or(&0)));
         let others: Vec<(&DeviceId, u64)> = here.chain(away).collect();
         let holders = others.iter().filter(|(_, theirs)| *theirs >= held);

@@ -189,8 +189,8 @@ async fn manifests(identity: &Identity) -> Result<Vec<Kept>, ApiError> {
         });
         let state = replica.control().state();
         let described = snapshots.map(|(cid, (manifest, mut holders))| {
-            // What a removed device keeps helps nobody.
-            holders.retain(|holder| state.is_live(holder));
+            // What a removed device keeps helps nobody, nor one that goes on apart.
+            holders.retain(|holder| state.is_live(holder) && !replica.is_left_behind(holder));
             let checkpoint = Checkpoint::open(replica.keys(), &manifest);
             (cid, manifest, checkpoint, holders)
         });

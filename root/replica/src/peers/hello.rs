@@ -126,6 +126,7 @@ impl Replica {
         let ours = self.signed_heads();
         let Some(peer) = self.peers.get_mut(&device) else { return Ok(()) };
         self.parted.remove(&device);
+        self.parted_behind.remove(&device);
         if std::mem::replace(&mut peer.greeted, true) {
             // It can take now what it refused before: begin from what it holds.
             peer.session = Session::default();

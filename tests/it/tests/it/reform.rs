@@ -151,6 +151,15 @@ async fn a_device_that_cannot_follow_a_reform_is_named_and_gets_no_vote() {
     is_told(&laptop, "after a restore or a reform").await;
     phone.commit("notes/after", json!({})).await;
     assert_eq!(phone.status().await.order.voters, ["phone"]);
+
+    laptop.stop().await;
+    let is_gone = || async {
+        let devices = phone.devices().await;
+        let laptop = devices.into_iter().find(|one| one.name == "laptop").unwrap();
+        if laptop.connected { Err(format!("{laptop:?}")) } else { Ok(laptop) }
+    };
+    assert!(!until("the laptop is gone", PATIENCE, is_gone).await.holds_all);
+    is_told(&phone, "laptop has not followed the reform").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

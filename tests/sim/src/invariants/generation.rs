@@ -13,8 +13,9 @@ pub fn check(world: &World) {
     let alone = replicas.iter().filter(|replica| replica.status().sequencer).count();
     assert!(alone <= 1, "{alone} devices order, each alone");
     for replica in &replicas {
-        let peers = replica.status().peers;
-        assert!(peers.iter().all(|peer| !peer.is_left_behind), "one did not follow: {peers:?}");
+        for id in live.iter().map(|at| world.devices[*at].id()) {
+            assert!(!replica.is_left_behind(&id), "{id:?} is taken for left behind");
+        }
         for (id, device) in replica.control().committed_state().devices() {
             let named = world.named.contains(&id) || world.removed.contains(&id);
             assert!(device.is_live() || named, "a device is removed and nobody removed it");

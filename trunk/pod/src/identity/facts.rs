@@ -154,7 +154,9 @@ impl Facts {
         facts.connected = identity.links().keys().copied().collect();
         facts.missed = identity.missed().clone();
         let cloud = facts.others().filter(|one| one.kind == DeviceKind::CloudPeer);
-        let cloud = cloud.map(|one| one.id).filter(|one| !identity.has_lost_copy(one)).collect();
+        let keeps =
+            |one: &_| !identity.has_lost_copy(one) && !facts.status.left_behind.contains(one);
+        let cloud = cloud.map(|one| one.id).filter(keeps).collect();
         let (index, applied) = (identity.handle.index(), facts.status.applied.i);
         facts.pinned = pins::frontier(index, &cloud, applied, &facts.fences)?;
         Ok(facts)
@@ -281,20 +283,18 @@ impl Facts {
         self.missed(&member.id).is_some_and(|missed| missed.instead == Instead::Unopened)
     }
 
-    /// A device that is connected and has not followed a reform.
+    /// A device that has not followed a reform.
     #[must_use]
     pub fn left_behind(&self) -> Option<&Member> {
-        let peers = self.status.peers.iter().filter(|peer| peer.is_left_behind);
-        peers.filter_map(|peer| self.members.get(&peer.device)).find(|one| one.live)
+        self.members.get(self.status.left_behind.first()?)
     }
 
     /// A device that is connected and holds more of the order than this one.
     #[must_use]
     pub fn ahead(&self) -> Option<&Member> {
-        let has_more =
-            |peer: &&PeerStatus| peer.order_at > self.status.end.i && !peer.is_left_behind;
-        let peers = self.status.peers.iter().filter(has_more);
-        peers.filter_map(|peer| self.members.get(&peer.device)).find(|one| one.live)
+        let ahead = self.status.peers.iter().filter(|peer| peer.order_at > self.status.end.i);
+        let mut ahead = ahead.filter_map(|peer| self.members.get(&peer.device));
+        ahead.find(|one| one.live && !self.status.left_behind.contains(&one.id))
     }
 
     /// Whether a device has no room for what it lacks.
@@ -464,10 +464,10 @@ impl Facts {
     /// the place of each. The second outlives a session; of several voters it is not known who
     /// signed, so it is asked of a lone one only.
     fn behind(&self, device: &DeviceId) -> Option<u64> {
-        let peer = self.status.peers.iter().find(|peer| peer.device == *device);
-        if peer.is_some_and(|peer| peer.is_left_behind) {
+        if self.status.left_behind.contains(device) {
             return None;
         }
+        let peer = self.status.peers.iter().find(|peer| peer.device == *device);
         let said = peer.filter(|peer| peer.greeted).map(|peer| peer.lacking);
         let said = said.or_else(|| self.status.parted.get(device).copied());
         let signed = self.have_signed() && self.voters == [*device];

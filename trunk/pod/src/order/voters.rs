@@ -33,6 +33,7 @@ const HELLO_WITHIN: Duration = Duration::from_secs(5);
 
 /// Lets the replica choose voters for the devices that are there now.
 pub async fn plan_voters(identity: &Arc<Identity>) {
+    hear_who_follows(identity).await;
     if !reaches_most(identity).await {
         return;
     }
@@ -65,12 +66,16 @@ pub async fn plan_in_place_of(identity: Arc<Identity>, device: DeviceId) {
 
 /// Lets it choose among the person's own devices that are connected at this moment.
 pub async fn plan_own_voters(identity: &Identity) {
+    hear_who_follows(identity).await;
     plan(identity, connected(identity), VoterPolicy { private: true }).await;
 }
 
-async fn plan(identity: &Identity, present: BTreeSet<DeviceId>, policy: VoterPolicy) {
-    // Whoever cannot follow a reform would confirm nothing.
+/// Whoever cannot follow a reform would confirm nothing, and their hello tells.
+async fn hear_who_follows(identity: &Identity) {
     let _ = timeout(HELLO_WITHIN, identity.handle.until(Replica::knows_who_follows)).await;
+}
+
+async fn plan(identity: &Identity, present: BTreeSet<DeviceId>, policy: VoterPolicy) {
     let (full, unheard) = (without_room(identity).await, unheard(identity).await);
     let command = Command::PlanVoters { present, full, unheard, policy };
     if let Err(error) = identity.handle.command(command).await {

@@ -123,7 +123,8 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
     let mut session = match session {
         Some((sender, receiver)) => {
             begin(&pod, &identity, device, connection, (sender, receiver)).await;
-            voters::plan_voters(&identity).await;
+            let identity = Arc::clone(&identity);
+            tokio::spawn(async move { voters::plan_voters(&identity).await });
             true
         }
         None if dialled => false,

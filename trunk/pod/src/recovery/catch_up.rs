@@ -124,6 +124,7 @@ async fn follow(
                 let hint = "see that it runs, and restore again: it goes on from here";
                 return Err(ApiError::new(Problem::PEER_UNREACHABLE, message).hint(hint));
             }
+            Behind::By(_) if silent > SILENCE_MAX && takes_less => return Ok(()),
             Behind::By(changes) if silent > SILENCE_MAX => {
                 let message =
                     format!("{address} has {changes} more changes and does not send them");

@@ -42,10 +42,13 @@ impl Replica {
         is_behind(&self.reforms.bases, seen) && !planted(Bug::FenceIgnored)
     }
 
-    /// Whether a peer said hello from a void place. One that goes back connects anew, so this lasts
-    /// only for one that cannot ([`Replica::is_overruled`]).
-    pub(crate) fn is_left_behind(&self, device: &DeviceId) -> bool {
-        self.peers.get(device).is_some_and(|peer| self.is_fenced(&peer.order_end))
+    /// Whether a device said its last hello from a void place. One that goes back connects anew, so
+    /// this lasts only for one that cannot ([`Replica::is_overruled`]).
+    #[must_use]
+    pub fn is_left_behind(&self, device: &DeviceId) -> bool {
+        let connected = self.peers.get(device).filter(|peer| peer.greeted);
+        let end = connected.map(|peer| &peer.order_end).or(self.parted_behind.get(device));
+        end.is_some_and(|end| self.is_fenced(end))
     }
 
     /// Whether it is known of all devices that are connected if a reform left them behind.

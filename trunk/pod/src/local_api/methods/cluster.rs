@@ -29,9 +29,11 @@ pub async fn reform(pod: &Pod, request: ReformRequest) -> Result<ReformAnswer, A
         let message = "the devices that order can be reached; nothing needs to begin anew";
         return Err(ApiError::new(Problem::PRECONDITION, message).hint("rhizome status"));
     }
-    if let Some(ahead) = facts.ahead().filter(|_| !request.anyway) {
+    if let Some(ahead) =
+        facts.ahead().filter(|one| !request.anyway && !plan.revoked.contains(&one.id))
+    {
         let message = format!("{} holds confirmed changes that this device lacks", ahead.name);
-        let hint = wants_catching_up(&facts, ahead);
+        let hint = format!("{}. To go on without: --anyway", wants_catching_up(&facts, ahead));
         return Err(ApiError::new(Problem::PRECONDITION, message).hint(hint));
     }
     let name = facts.name(&plan.voter);

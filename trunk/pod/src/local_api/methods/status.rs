@@ -264,7 +264,7 @@ fn wants_vote(facts: &Facts, voter: &DeviceId) -> String {
 /// What helps where a device knows more of the order. A cloud peer that began at a checkpoint
 /// cannot hand that over, and could not follow a reform from here.
 pub(super) fn wants_catching_up(facts: &Facts, ahead: &Member) -> String {
-    let comes = format!("nothing: what {} knows is on its way", ahead.name);
+    let comes = format!("wait: what {} knows should be on its way", ahead.name);
     match facts.address(ahead).filter(|_| ahead.kind == DeviceKind::CloudPeer) {
         Some(address) => format!(
             "{comes}. If this lasts, bring another of your devices online; if none is left: \
