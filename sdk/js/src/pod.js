@@ -110,9 +110,10 @@ export class Pod {
       group[at].answered?.(awaits ? NOT_CONFIRMED : answer);
       return awaits && this.#await(Number(awaits[1]));
     });
+    // Before listeners wait for the disk: whoever comes second shares the fate of later writes.
+    const refused = this.#disk.kept().catch(refusal);
     this.#changed();
     this.#idle();
-    const refused = this.#disk.kept().catch(refusal);
     return answers.map((answer, at) => placed[at] ?? refused.then((refusal) => refusal ?? answer));
   }
 

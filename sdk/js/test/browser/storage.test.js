@@ -326,6 +326,25 @@ test('a storage that fails, or is damaged', { skip }, async (t) => {
     assert.deepEqual(told, ['kept', 'kept', 'data-loss']);
   });
 
+  await t.test('a write that was kept is not refused with the one behind it', async () => {
+    const told = await page.evaluate(async () => {
+      await open('behind');
+      await new Promise((heard) => db.collection('notes').watch(heard));
+      const { transaction: begin } = IDBDatabase.prototype;
+      const write = (id) => db.doc(`notes/${id}`).set({}).then(() => 'kept', () => 'refused');
+      let second;
+      IDBDatabase.prototype.transaction = function (...how) {
+        if (second) throw new DOMException('', 'QuotaExceededError');
+        second = Promise.resolve(2).then(write);
+        return begin.apply(this, how);
+      };
+      const both = [await write(1), await second];
+      IDBDatabase.prototype.transaction = begin;
+      return both;
+    });
+    assert.deepEqual(told, ['kept', 'refused']);
+  });
+
   await t.test('a pod that lost its keys says that it begins anew', async () => {
     const said = await page.evaluate(async () => {
       await write('keyless', 1);
