@@ -175,16 +175,7 @@ export class Tabs {
     };
     const { signal } = this.#closed;
     addEventListener('pagehide', leave, { signal });
-    addEventListener('freeze', () => this.#freeze(), { signal, capture: true });
     signal.addEventListener('abort', () => this.#turn.abort());
-  }
-
-  /** A frozen page answers nobody, so it neither leads nor stands by until it is resumed. */
-  #freeze() {
-    // No answer to itself is kept: asked of another tab, a write under way would be done twice.
-    if (this.#asked.size > 0 && (this.#leader ?? this.#me) === this.#me) return;
-    const once = { once: true, capture: true };
-    this.#yield(new Promise((resolve) => addEventListener('resume', resolve, once)));
   }
 
   #life(tab) {
@@ -253,15 +244,11 @@ export class Tabs {
     return data;
   }
 
-  /**
-   * Lets another tab lead, and stands by. Whoever leads next goes over to an identity that was
-   * joined. A page that freezes has no time to close the pod, and does so once it is `resumed`: its
-   * disk takes nothing after another tab has opened it.
-   */
-  async #yield(resumed) {
+  /** Lets another tab lead, and stands by. Whoever leads next goes over to an identity that was joined. */
+  async #yield() {
     const [pod, turn] = [this.#pod, this.#turn];
-    if (pod) this.#leader = undefined;
-    else if (!resumed) return;
+    if (!pod) return;
+    this.#leader = undefined;
     this.#pod = undefined;
     // Should this tab lead again, all tell it anew what they want.
     this.#offline.clear();
@@ -269,14 +256,8 @@ export class Tabs {
       for (const end of ends.values()) end();
       ends.clear();
     }
-    if (resumed) {
-      turn.abort();
-      await resumed;
-      // Another tab may speak for this device by now.
-      pod?.setOnline(false);
-    }
     // Whatever fails here, the next one opens the disk anew, and all wait for that.
-    await pod?.close().catch(() => {});
+    await pod.close().catch(() => {});
     turn.abort();
     this.#standBy();
   }
@@ -413,6 +394,8 @@ export class Tabs {
     if (kind === 'ask') {
       this.#answer(tab, message).then((answer) => say({ kind: 'answer', answer }));
     } else if (kind === 'watch') {
+      // A tab that slept through two terms of this one asks twice.
+      if (ends.has(n)) return;
       const hear = (event) => say({ kind: 'event', event });
       const fail = ({ code, id, message: what, hint }) => {
         say({ kind: 'failure', error: { code, id, message: what, hint } });

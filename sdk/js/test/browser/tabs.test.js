@@ -204,7 +204,7 @@ function write() {
   return Promise.race([written.then(() => 'written', ({ code }) => code), late]);
 }
 
-test('tabs that the browser freezes, or whose data it deletes', { skip }, async (t) => {
+test('tabs whose data the browser deletes', { skip }, async (t) => {
   const browser = await Browser.start(t);
   const tabs = [await browser.tab(), await browser.tab(), await browser.tab()];
   const [first, second, third] = tabs;
@@ -215,31 +215,6 @@ test('tabs that the browser freezes, or whose data it deletes', { skip }, async 
   const session = await browser.context.newCDPSession(third);
   const { origin } = browser.site;
   const clear = () => session.send('Storage.clearDataForOrigin', { origin, storageTypes: 'all' });
-
-  await t.test('a frozen tab neither leads nor takes over, until it is resumed', async () => {
-    // Pages under remote control stay visible, and never freeze: these only hear nothing meanwhile.
-    const tell = (tab, type) => tab.evaluate((given) => {
-      globalThis.isFrozen = given === 'freeze';
-      document.dispatchEvent(new Event(given));
-    }, type);
-    for (const tab of [first, second]) await tab.evaluate(() => {
-      globalThis.BroadcastChannel = class extends BroadcastChannel {
-        set onmessage(hear) {
-          const missed = [];
-          super.onmessage = (event) => (globalThis.isFrozen ? missed.push(event) : hear(event));
-          document.addEventListener('resume', () => missed.splice(0).forEach(hear));
-        }
-      };
-    });
-    await openIn(tabs, 'frozen');
-    for (const tab of [second, first]) await tell(tab, 'freeze');
-    const told = await third.evaluate(write);
-    for (const tab of [first, second]) await tell(tab, 'resume');
-    assert.equal(told, 'written');
-    await third.evaluate(() => rhizome.close());
-    for (const tab of [first, second]) assert.equal(await tab.evaluate(write), 'written');
-    assert.equal(await first.evaluate(count), 3);
-  });
 
   await t.test('tabs from before the deletion fail, and leave a new tab alone', async () => {
     await openIn([first, second], 'deleted');
