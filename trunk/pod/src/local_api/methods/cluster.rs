@@ -87,8 +87,8 @@ fn planned(facts: &Facts, plan: &ReformPlan) -> ReformAnswer {
         "what was confirmed up to here stays; what others confirmed behind it is ordered anew, \
          and no change is lost"
             .to_owned(),
-        "a device that comes back follows, and brings what it wrote; if it has pruned since this one \
-         heard of it, it cannot, and you carry its documents over"
+        "a device that comes back follows, and brings what it wrote; if it has pruned since this \
+         one heard of it, it cannot, and you carry its documents over"
             .to_owned(),
     ];
     for device in &plan.revoked {
