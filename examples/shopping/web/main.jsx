@@ -62,7 +62,6 @@ function List({ db, shop }) {
   const { docs, isLoading, error } = useQuery(things.where('shop', '==', shop).orderBy('at'));
   // Several people may write it at once.
   const note = useText(db.doc(`notes/${shop}`), 'text');
-  if (error) return <p role="alert">{error.message}</p>;
   if (isLoading) return null;
 
   function add(form) {
@@ -70,6 +69,7 @@ function List({ db, shop }) {
   }
   return (
     <>
+      {error && <p role="status">This list is not kept up to date: {error.message}</p>}
       <ul>{docs.map((doc) => <Thing key={doc.id} doc={doc} />)}</ul>
       <form action={add}>
         <input name="name" placeholder={`What do we need from the ${shop.toLowerCase()}?`} required autoFocus />

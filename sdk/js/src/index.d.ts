@@ -83,8 +83,11 @@ export class Rhizome {
   /** The documents of an app, named like a domain. */
   connect(app: string): Database;
   status(): Promise<Status>;
-  /** Calls `listener` with the status now and after each change; returns what ends that. */
-  watchStatus(listener: (status: Status) => void): () => void;
+  /**
+   * Calls `listener` with the status now and after each change; returns what ends that. `fail`
+   * hears that a browser has lost the pod.
+   */
+  watchStatus(listener: (status: Status) => void, fail?: (error: RhizomeError) => void): () => void;
   /** Drops all earlier versions, on a device that is not linked; resolves with how many bytes that gave back. */
   forgetHistory(): Promise<number>;
   close(): Promise<void>;

@@ -61,14 +61,17 @@ export class Rhizome {
     return JSON.parse(await this.#seat.standing());
   }
 
-  /** Calls `listener` with the status now and after each change; returns what ends that. */
-  watchStatus(listener) {
-    return this.#seat.watchStanding(listener);
+  /**
+   * Calls `listener` with the status now and after each change; returns what ends that. `fail`
+   * hears that a browser has lost the pod.
+   */
+  watchStatus(listener, fail) {
+    return this._watchStatus(listener, true, fail);
   }
 
   /** @private The same for who may not want Node to go on running for it. */
-  _watchStatus(listener, keepsAlive) {
-    return this.#seat.watchStanding(listener, keepsAlive);
+  _watchStatus(listener, keepsAlive, fail) {
+    return this.#seat.watchStanding(listener, keepsAlive, fail);
   }
 
   /**

@@ -80,7 +80,8 @@ export class Standing {
       };
       const timer = withinMs && setTimeout(end, withinMs);
       if (!keepsAlive) timer?.unref?.();
-      const stop = this.#pod._watchStatus((status) => isSo(status) && end(undefined, status), keepsAlive);
+      const hear = (status) => isSo(status) && end(undefined, status);
+      const stop = this.#pod._watchStatus(hear, keepsAlive, end);
       this.#waiting.add(end);
     });
   }

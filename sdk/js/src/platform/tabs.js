@@ -96,8 +96,8 @@ export class Tabs {
     return this.ask(STANDING, '');
   }
 
-  /** As [`Pod.watchStanding`]. */
-  watchStanding(hear) {
+  /** As [`Pod.watchStanding`]; `fail` hears that this tab has no pod any more. */
+  watchStanding(hear, _keepsAlive, fail = () => {}) {
     let last;
     const tell = ({ again, ...standing }) => {
       const text = JSON.stringify(standing);
@@ -105,7 +105,7 @@ export class Tabs {
       last = text;
       hear(standing);
     };
-    return this.watch(STANDING, tell, () => {});
+    return this.watch(STANDING, tell, fail);
   }
 
   get #isClosed() {
@@ -115,7 +115,7 @@ export class Tabs {
   /** As [`Pod.watch`]. */
   watch(request, hear, fail) {
     if (this.#isClosed) {
-      if (!this.#lost) queueMicrotask(() => fail(closed()));
+      queueMicrotask(() => fail(this.#lost ?? closed()));
       return () => {};
     }
     const n = (this.#last += 1);
@@ -153,13 +153,14 @@ export class Tabs {
     this.#channel.close();
   }
 
-  /**
-   * The pod that this tab knew is no more, and it does not go on with another. Whoever asks is
-   * told. Listeners hear nothing more: what a page shows may be the last copy.
-   */
+  /** The pod that this tab knew is no more, and it does not go on with another. All are told. */
   #lose(error) {
     this.#lost = error;
     this.#fail(error);
+    for (const n of this.#watched.keys()) {
+      // A listener that throws keeps no other from hearing.
+      queueMicrotask(() => this.#take({ kind: 'failure', n, error }));
+    }
     this.close().catch(() => {});
   }
 

@@ -4,7 +4,7 @@ import type { Access, Document, DocumentRef, Query, Rhizome, RhizomeError, Statu
 export interface Reading {
   /** Nothing was read yet. */
   isLoading: boolean;
-  /** Why nothing can be read. */
+  /** Why nothing can be read. With `data-loss`, what was read last stays. */
   error: RhizomeError | undefined;
 }
 
@@ -23,7 +23,7 @@ export function useText(
   name: string,
 ): (field: HTMLTextAreaElement | HTMLInputElement | null) => void;
 
-/** Follows how this device stands to the others of its identity; `undefined` until it is known. */
+/** Follows how this device stands to the others of its identity; `undefined`: it is not known. */
 export function useSyncStatus(rhizome: Rhizome | undefined): Status | undefined;
 
 /** Follows what the person lets an app do with a collection; `undefined`: nothing, or it is not known yet. */

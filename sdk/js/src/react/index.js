@@ -15,7 +15,8 @@ export function useQuery(query) {
 
 /** Follows how this device stands to the others: what `rhizome.status()` tells, once it is known. */
 export function useSyncStatus(rhizome) {
-  const store = useMemo(() => new Store((tell) => rhizome?.watchStatus(tell)), [rhizome]);
+  const watch = (tell) => rhizome?.watchStatus(tell, () => tell(undefined));
+  const store = useMemo(() => new Store(watch), [rhizome]);
   return useSyncExternalStore(store.subscribe, store.value, store.value);
 }
 
@@ -47,8 +48,12 @@ function useWatched(asked, first, read) {
   const same = useSame(asked);
   const store = useMemo(() => {
     const watch = (tell) => {
-      const hear = (news) => tell({ ...read(news), isLoading: false, error: undefined });
-      return same?.watch(hear, (error) => tell({ ...first, isLoading: false, error }));
+      let last = first;
+      const hear = (news) => tell((last = { ...read(news), isLoading: false, error: undefined }));
+      return same?.watch(hear, (error) => {
+        // What a page shows of a pod that is lost may be the last copy.
+        tell({ ...(error.code === 'data-loss' ? last : first), isLoading: false, error });
+      });
     };
     return new Store(watch, first);
   }, [same]);

@@ -203,6 +203,10 @@ test('components of React follow the pod, in every tab', { skip }, async (t) => 
   assert.equal(await page.textContent('small'), 'saved');
   const session = await page.context().newCDPSession(page);
   await session.send('Storage.clearDataForOrigin', { origin: new URL(page.url()).origin, storageTypes: 'all' });
+  // The hooks are told, and the list stays: it may be the last copy.
+  await page.waitForSelector('[role=status]:has-text("this site\'s data was deleted")');
+  assert.notEqual(await page.locator('li').count(), 0);
+  await page.waitForSelector('small', { state: 'detached' });
   await page.fill('input[name=name]', 'pears');
   await page.press('input[name=name]', 'Enter');
   await page.waitForSelector('[role=alert]:has-text("Not saved: this site\'s data was deleted")');

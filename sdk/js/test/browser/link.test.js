@@ -117,6 +117,28 @@ test('a page that was just loaded reads what the others have by now', { skip }, 
   assert.equal(await second.evaluate(() => read()), 3);
   await second.evaluate(() => firestore.enableNetwork(instance));
   assert.equal(await second.evaluate(() => read()), 4);
+
+  await t.test("whoever listens or waits is told when the site's data is deleted", async () => {
+    await second.evaluate(async () => {
+      const { disableNetwork, doc, onSnapshot, setDoc, waitForPendingWrites } = firestore;
+      await disableNetwork(instance);
+      const note = doc(instance, 'notes/unconfirmed');
+      const written = setDoc(note, {});
+      const listened = new Promise((_, fail) => onSnapshot(note, () => {}, fail));
+      globalThis.told = [];
+      for (const wait of [listened, written, waitForPendingWrites(instance)]) {
+        wait.catch(({ name, code }) => told.push(`${name} ${code}`));
+      }
+      // The write is kept, and only its commit is waited for.
+      await new Promise((heard) => onSnapshot(note, (found) => found.exists() && heard(), heard));
+      await read();
+    });
+    const session = await browser.context.newCDPSession(second);
+    const { origin } = browser.site;
+    await session.send('Storage.clearDataForOrigin', { origin, storageTypes: 'all' });
+    await until('all three are told', () => second.evaluate(() => told.length === 3));
+    assert.deepEqual(await second.evaluate(() => told), Array(3).fill('FirebaseError data-loss'));
+  });
 });
 
 /** A tab with a Firestore app that never ends its instance, and lists what it hears. */

@@ -228,6 +228,26 @@ test('tabs whose data the browser deletes', { skip }, async (t) => {
     assert.equal(await third.evaluate(write), 'written');
   });
 
+  await t.test('listeners are told, in each tab and also if they come later', async () => {
+    const listen = () => new Promise((heard) => {
+      const fail = ({ code }) => heard(told.push(code));
+      rhizome.watchStatus(() => {}, fail);
+      db.collection('counts').watch(() => heard(), fail);
+      setTimeout(heard, 5_000);
+    });
+    await openIn([first, second], 'listened');
+    for (const tab of [first, second]) {
+      await tab.evaluate(() => (globalThis.told = []));
+      await tab.evaluate(listen);
+    }
+    await clear();
+    for (const tab of [first, second]) {
+      await until('both listeners are told', () => tab.evaluate(() => told.length === 2));
+      await tab.evaluate(listen);
+      assert.deepEqual(await tab.evaluate(() => told), Array(4).fill('data-loss'));
+    }
+  });
+
   await t.test('a tab that takes over after the deletion founds no other pod', async () => {
     await openIn([first, second], 'founded');
     await clear();
