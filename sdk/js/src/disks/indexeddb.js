@@ -2,7 +2,8 @@
 // goes into the database in transactions, in the same order, and counts once they are durable.
 //
 //   identity   the genesis and the keys, which a key that never leaves the browser seals; notes; the
-//              index; `writer`, who opened the files last and alone may write them
+//              index; `writer`, who opened the files last and alone may write them; `begun`, once
+//              they had bytes
 //   names      number of each file, by name
 //   parts      bytes of the files, by number and offset
 //   answers    answers to other tabs that may not have arrived, by what was asked
@@ -24,6 +25,8 @@ const NEXT = '\nnext';
 
 const IV_BYTES = 12;
 
+const FILELESS = "Rhizome: this pod's storage lost its files; what no other device has is gone.";
+
 /** The files of one pod. */
 export class BrowserDisk extends Host {
   #name;
@@ -35,6 +38,8 @@ export class BrowserDisk extends Host {
   #gone;
   #isClosed = false;
   #identity;
+  /** Whether the files ever had bytes: a pod that nobody wrote to has none either. */
+  #isBegun;
   #index;
   #memory = new MemoryDisk();
   #numbers = new Map();
@@ -108,7 +113,8 @@ export class BrowserDisk extends Host {
 
   async #load() {
     let isPast;
-    [this.#identity, isPast] = await Promise.all([this.note('this'), this.note('joined')]);
+    const notes = ['this', 'joined', 'begun'].map((name) => this.note(name));
+    [this.#identity, isPast, this.#isBegun] = await Promise.all(notes);
     // Nobody reads the files of an earlier identity once the pod went over to the next.
     if (isPast) return;
     // It is opened while the files are read.
@@ -119,6 +125,7 @@ export class BrowserDisk extends Host {
       return Promise.all([done(found.getAllKeys()), done(found.getAll())]);
     };
     const [names, parts, answers] = await Promise.all([all('names'), all('parts'), all('answers')]);
+    if (this.#isBegun && parts[0].length === 0) console.error(FILELESS);
     each(answers, (key, answer) => this.#answers.set(key, answer));
     const byNumber = new Map();
     each(names, (name, number) => {
@@ -262,6 +269,9 @@ export class BrowserDisk extends Host {
       (stores) => stores.parts.put(part, [number, offset]),
       () => this.#memory.truncate(name, offset),
     );
+    if (this.#isBegun) return;
+    this.#isBegun = true;
+    this.#note((stores) => stores.identity.put(true, 'begun'), () => (this.#isBegun = false));
   }
 
   truncate(name, size) {

@@ -355,6 +355,18 @@ test('a storage that fails, or is damaged', { skip }, async (t) => {
     assert.match(said, /without their keys/);
   });
 
+  await t.test('a pod that lost its files says so, unlike one that had none', async () => {
+    const [unused, lost] = await page.evaluate(async () => {
+      for (const ids of [[], [], [1], []]) await write('fileless', ...ids);
+      const unused = said.splice(0).join();
+      for (const store of ['names', 'parts']) await damage('fileless', store, (all) => all.clear());
+      await write('fileless');
+      return [unused, said.splice(0).join()];
+    });
+    assert.equal(unused, '');
+    assert.match(lost, /lost its files/);
+  });
+
   await t.test('damage and a newer version are called by their names', async () => {
     const told = await page.evaluate(async () => {
       for (const name of ['keys', 'names']) await write(name, 1);
