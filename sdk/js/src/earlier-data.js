@@ -16,6 +16,9 @@ import { loadReplica } from './wasm.js';
 const JOINING = { awayMs: 8_000, mostMs: 300_000 };
 const OPENING = { awayMs: 3_000, mostMs: 30_000 };
 
+/** So often the disk may refuse what the others send: a browser may make room after the first. */
+const REFUSALS_MAX = 2;
+
 /** What a disk notes under `joins`: the pod joined an identity, and then it writes its documents there. */
 const LINKED = 'linked';
 const MOVING = 'moving';
@@ -165,14 +168,23 @@ async function bringAlong(disk, pod) {
   }
 }
 
-/** Waits until a device has all that the others confirmed; `false`: not in time. */
+/**
+ * Waits until a device has all that the others confirmed; `false`: not in time. Where its disk does
+ * not keep that, the pod is closed and this fails.
+ */
 function untilCurrent(pod, { awayMs, mostMs }) {
   return new Promise((resolve) => {
-    const end = (isCurrent) => {
+    const end = (outcome) => {
       stop();
       clearTimeout(away);
       clearTimeout(late);
-      resolve(isCurrent);
+      pod.refused = () => {};
+      resolve(outcome);
+    };
+    let refusals = 0;
+    pod.refused = (error) => {
+      refusals += 1;
+      if (refusals > REFUSALS_MAX) end(pod.close().then(() => Promise.reject(error)));
     };
     const late = setTimeout(end, mostMs, false);
     let away = setTimeout(end, awayMs, false);

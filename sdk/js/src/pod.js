@@ -65,6 +65,9 @@ export class Pod {
   /** Who waits for a transaction, by its number. */
   #awaits = new Map();
 
+  /** Hears why the disk did not keep something, also what other devices sent. */
+  refused = () => {};
+
   /** Opens what a disk holds; an empty one gets a new identity. Closes the disk if that fails. */
   static async open(disk) {
     const pod = new Pod();
@@ -81,7 +84,7 @@ export class Pod {
       const saved = await disk.savedIndex();
       const index = saved && Index.open(disk, saved);
       pod.#replica = Replica.open(disk, founded.genesis, founded.keys, index);
-      disk.lost = () => pod.#readAgain();
+      disk.lost = (error) => pod.#readAgain(error);
       await disk.kept();
       if (JSON.parse(pod.#replica.standing()).damaged) console.error(DAMAGED);
       pod.#reach(await peersOf(disk));
@@ -189,10 +192,11 @@ export class Pod {
   }
 
   /** The disk lost what it had taken: only what it still has counts. */
-  #readAgain() {
+  #readAgain(error) {
     if (!this.#replica) return;
     this.#replica.readAgain();
     this.#changed();
+    this.refused(told(error));
   }
 
   /** How this device stands to the others, as JSON. */

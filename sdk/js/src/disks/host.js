@@ -7,7 +7,7 @@ const RANDOM_BYTES = 1_024;
 export class Host {
   #random = new Uint8Array();
 
-  /** Called when the disk gave back what it had taken, and has less than the replica knows. */
+  /** Hears why the disk gave back what it had taken, and has less than the replica knows. */
   lost = () => {};
 
   /** Resolves once what was written since this was asked last is durable; mostly it is at once. */

@@ -426,7 +426,7 @@ export class BrowserDisk extends Host {
     for (const { undo } of [...changes, ...this.#changes].reverse()) undo();
     for (const { reject } of [...waiting, ...this.#waiting]) reject(error);
     [this.#changes, this.#waiting] = [[], []];
-    this.lost();
+    this.lost(error);
   }
 
   close() {

@@ -276,10 +276,10 @@ test('linking waits until the documents of the others are kept', { skip }, async
   await browser.context.addInitScript(() => {
     // There is no room for the first bytes that come once the device has its keys.
     const { put } = IDBObjectStore.prototype;
-    let hasKeys = false;
+    globalThis.hasKeys = false;
     IDBObjectStore.prototype.put = function (value, key) {
       hasKeys ||= key === 'this';
-      if (hasKeys && this.name === 'parts' && !globalThis.wasFull) {
+      if (hasKeys && this.name === 'parts' && (!globalThis.wasFull || globalThis.staysFull)) {
         globalThis.wasFull = true;
         const { transaction } = this;
         const error = new DOMException('no room', 'QuotaExceededError');
@@ -298,4 +298,23 @@ test('linking waits until the documents of the others are kept', { skip }, async
     }, options);
   });
   assert.deepEqual(found, [1, true]);
+
+  await t.test('where there stays no room it fails, and the pod opens once there is', async () => {
+    const told = await pod.link(async ({ showDigits, ...options }) => {
+      await page.exposeFunction('showOthers', showDigits);
+      return page.evaluate((given) => {
+        Object.assign(globalThis, { hasKeys: false, staysFull: true });
+        const late = new Promise((resolve) => setTimeout(resolve, 20_000, 'it still waits'));
+        const joined = sdk.Rhizome.join('full', { ...given, as: 'Full', showDigits: showOthers });
+        return Promise.race([joined.then(() => 'joined', ({ code }) => code), late]);
+      }, options);
+    });
+    assert.equal(told, 'resource-exhausted');
+    await page.evaluate(() => {
+      globalThis.staysFull = false;
+      return open('full');
+    });
+    const count = () => page.evaluate(() => db.collection('notes').count());
+    await until('the document comes', async () => (await count()) === 1);
+  });
 });
