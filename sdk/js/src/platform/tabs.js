@@ -46,8 +46,8 @@ export class Tabs {
   #mark;
   /** What makes the pod a device, until that is done. */
   #linking;
-  /** Ends this tab's lead, or its wait for it. */
-  #turn;
+  /** If this tab leads: lets another one lead. */
+  #giveWay;
   /** If this tab leads: the replica, its disk, and what ends the listeners of each tab. */
   #pod;
   #disk;
@@ -63,7 +63,7 @@ export class Tabs {
     const found = new Promise((resolve, reject) => (tabs.#found = { resolve, reject }));
     tabs.#channel = new BroadcastChannel(tabs.#name);
     tabs.#channel.onmessage = ({ data }) => tabs.#hear(data);
-    await tabs.#hold(tabs.#life(tabs.#me), tabs.#closed.signal);
+    await tabs.#hold(tabs.#life(tabs.#me));
     tabs.#linking = linking;
     tabs.#standBy();
     tabs.#leaveWithPage();
@@ -174,22 +174,23 @@ export class Tabs {
       this.#closed.abort();
       addEventListener('pageshow', () => location.reload(), { once: true });
     };
-    const { signal } = this.#closed;
-    addEventListener('pagehide', leave, { signal });
-    signal.addEventListener('abort', () => this.#turn.abort());
+    addEventListener('pagehide', leave, { signal: this.#closed.signal });
   }
 
   #life(tab) {
     return `${this.#name}/${tab}`;
   }
 
-  /** Resolves once this tab has a lock and did `first`. It keeps the lock until the `signal`. */
-  #hold(lock, signal, first = () => {}) {
+  /** Resolves once this tab has a lock and did `first`, with what lets go of it. Closing does. */
+  #hold(lock, first = () => {}) {
+    const { signal } = this.#closed;
     return new Promise((resolve, reject) => {
       const keep = async () => {
         await first();
-        resolve();
-        await new Promise((end) => signal.addEventListener('abort', end));
+        await new Promise((end) => {
+          signal.addEventListener('abort', end);
+          resolve(end);
+        });
       };
       navigator.locks.request(lock, { signal }, keep).catch(reject);
     });
@@ -197,11 +198,10 @@ export class Tabs {
 
   /** Leads as soon as nobody else does. If it cannot, those who wait are told, and it tries again. */
   async #standBy() {
-    if (this.#closed.signal.aborted || this.#turn?.signal.aborted === false) return;
-    const { signal } = (this.#turn = new AbortController());
+    const { signal } = this.#closed;
     while (!signal.aborted) {
       try {
-        await this.#hold(this.#name, signal, () => this.#lead(signal));
+        this.#giveWay = await this.#hold(this.#name, () => this.#lead());
         return;
       } catch (error) {
         if (signal.aborted) return;
@@ -247,7 +247,7 @@ export class Tabs {
 
   /** Lets another tab lead, and stands by. Whoever leads next goes over to an identity that was joined. */
   async #yield() {
-    const [pod, turn] = [this.#pod, this.#turn];
+    const pod = this.#pod;
     if (!pod) return;
     this.#leader = undefined;
     this.#pod = undefined;
@@ -259,17 +259,17 @@ export class Tabs {
     }
     // Whatever fails here, the next one opens the disk anew, and all wait for that.
     await pod.close().catch(() => {});
-    turn.abort();
+    this.#giveWay();
     this.#standBy();
   }
 
-  /** Takes over, unless the `signal` comes first. */
-  async #lead(signal) {
+  /** Takes over, unless this tab has closed by then. */
+  async #lead() {
     // The program comes while the files are read. If it does not, whoever needs it is told.
     loadReplica().catch(() => {});
     const first = await BrowserDisk.open(this.#name.slice('rhizome/'.length), this.#mark);
     const pod = await this.#openOn(await latest(first));
-    if (signal.aborted) {
+    if (this.#closed.signal.aborted) {
       await pod.close();
       throw closed();
     }
