@@ -33,8 +33,8 @@ use crate::pod::{HOST_NAME, Pod, PodError};
 use rhizome_api::peer::{AddAnswer, Peer};
 use rhizome_api::{ApiError, Problem, word};
 use rhizome_identity::{
-    Acceptance, Author, ControlBody, ControlLog, ControlRecord, DeviceId, DeviceKeys, DeviceKind,
-    Genesis, KeyFile,
+    Acceptance, Author, ControlLog, ControlRecord, DeviceId, DeviceKeys, DeviceKind, Genesis,
+    KeyFile,
 };
 use rhizome_net::{
     Expect, FrameReceiver, FrameSender, Incoming, InviteError, Link, PeerAddress, PeerInvite,
@@ -453,11 +453,9 @@ async fn follow(
 /// was away when another device did that.
 fn fits(last: &ControlRecord, control: &ControlLog, host: &DeviceId) -> bool {
     let at = |height| control.chain_from(height).first().map(|one| one.cid());
-    let admits =
-        matches!(last.body(), ControlBody::AddDevice(add) if add.certificate.device() == *host);
     let belongs = matches!(last.author(), Author::Device(by) if control.state().is_live(&by));
     let was_away = || at(last.height().saturating_sub(1)) == Some(last.prev());
-    at(last.height()) == Some(last.cid()) || admits && belongs && was_away()
+    at(last.height()) == Some(last.cid()) || last.admits(host) && belongs && was_away()
 }
 
 /// A device that was removed never comes back. The host may, as a new one, and has what it kept.

@@ -16,12 +16,13 @@ use crate::api_error;
 use crate::clock;
 use crate::identity::Identity;
 use crate::identity::device;
+use crate::identity::facts::Facts;
 use crate::identity::handle::AskError;
 use crate::pod::Pod;
 use rhizome_api::snapshot::{
     Audit, CreateAnswer, ListAnswer, Snapshot, VerifyAnswer, VerifyRequest,
 };
-use rhizome_api::{ApiError, DeviceKind, Problem};
+use rhizome_api::{ApiError, Problem};
 use rhizome_block::Cid;
 use rhizome_block::prolly::{Reader, Root};
 use rhizome_cluster::History;
@@ -187,10 +188,7 @@ async fn manifests(identity: &Identity) -> Result<Vec<Kept>, ApiError> {
         let snapshots = pins.into_iter().filter(|(_, (manifest, _))| {
             manifest.purpose == PinPurpose::Snapshot && !replica.is_fenced(&manifest.seen)
         });
-        let state = replica.control().state();
-        let described = snapshots.map(|(cid, (manifest, mut holders))| {
-            // What a removed device keeps helps nobody, nor one that goes on apart.
-            holders.retain(|holder| state.is_live(holder) && !replica.is_left_behind(holder));
+        let described = snapshots.map(|(cid, (manifest, holders))| {
             let checkpoint = Checkpoint::open(replica.keys(), &manifest);
             (cid, manifest, checkpoint, holders)
         });
@@ -198,16 +196,12 @@ async fn manifests(identity: &Identity) -> Result<Vec<Kept>, ApiError> {
     });
     let found = look.await.map_err(|error: AskError| api_error::internal(&error))?;
     let found = found.map_err(|error| api_error::internal(&error))?;
+    let facts = Facts::of(identity).await?;
     let mut named = Vec::new();
     for (cid, manifest, checkpoint, holders) in found {
-        let mut names = Vec::new();
-        for holder in holders {
-            let described = device::describe(identity, holder).await;
-            if described.kind != DeviceKind::CloudPeer || !identity.has_lost_copy(&holder) {
-                names.push(described.name);
-            }
-        }
-        named.push((cid, manifest, checkpoint, names));
+        let holders = holders.iter().filter_map(|holder| facts.members.get(holder));
+        let names = holders.filter(|one| facts.keeps_copy(one)).map(|one| one.name.clone());
+        named.push((cid, manifest, checkpoint, names.collect()));
     }
     named.sort_by_key(|(_, manifest, _, _)| manifest.seen);
     Ok(named)

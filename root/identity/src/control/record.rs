@@ -6,7 +6,7 @@
 use super::body::{ControlBody, KNOWN_BODIES};
 use crate::format::{Alg1, V1};
 use crate::keys::{Signature, SignatureError, SigningKeys, verify};
-use crate::{Author, ChainPosition, IdentityId};
+use crate::{Author, ChainPosition, DeviceId, IdentityId};
 use ipld_core::ipld::Ipld;
 use rhizome_block::{BLOCK_BYTES_MAX, CborError, Cid, Codec};
 use serde::{Deserialize, Serialize};
@@ -206,6 +206,12 @@ impl ControlRecord {
     #[must_use]
     pub const fn body(&self) -> &ControlBody {
         &self.body
+    }
+
+    /// Whether it lets this device in.
+    #[must_use]
+    pub fn admits(&self, device: &DeviceId) -> bool {
+        matches!(self.body(), ControlBody::AddDevice(add) if add.certificate.device() == *device)
     }
 
     /// Its signatures, the author's first.

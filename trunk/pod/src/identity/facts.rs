@@ -154,9 +154,7 @@ impl Facts {
         facts.connected = identity.links().keys().copied().collect();
         facts.missed = identity.missed().clone();
         let cloud = facts.others().filter(|one| one.kind == DeviceKind::CloudPeer);
-        let keeps =
-            |one: &_| !identity.has_lost_copy(one) && !facts.status.left_behind.contains(one);
-        let cloud = cloud.map(|one| one.id).filter(keeps).collect();
+        let cloud = cloud.filter(|one| facts.keeps_copy(one)).map(|one| one.id).collect();
         let (index, applied) = (identity.handle.index(), facts.status.applied.i);
         facts.pinned = pins::frontier(index, &cloud, applied, &facts.fences)?;
         Ok(facts)
@@ -281,6 +279,16 @@ impl Facts {
     #[must_use]
     pub fn is_unopened(&self, member: &Member) -> bool {
         self.missed(&member.id).is_some_and(|missed| missed.instead == Instead::Unopened)
+    }
+
+    /// Whether what a device acknowledged can still be had from it: it belongs, follows the order,
+    /// and its copy is neither gone nor closed.
+    #[must_use]
+    pub fn keeps_copy(&self, member: &Member) -> bool {
+        member.live
+            && !self.status.left_behind.contains(&member.id)
+            && self.replaced(member).is_none()
+            && !self.is_unopened(member)
     }
 
     /// A device that has not followed a reform.

@@ -11,7 +11,7 @@ use crate::pod::Pod;
 use rhizome_api::{ApiError, Problem};
 use rhizome_channel::SESSION_STREAM;
 use rhizome_identity::link::{Admission, Joining};
-use rhizome_identity::{CHAIN_MAX, ControlBody, ControlRecord, DeviceId, DeviceKeys};
+use rhizome_identity::{CHAIN_MAX, ControlRecord, DeviceId, DeviceKeys};
 use rhizome_net::Link;
 use rhizome_replica::Message;
 use serde_bytes::ByteBuf;
@@ -80,7 +80,5 @@ async fn ask(link: &Link, me: DeviceId) -> Option<Vec<ByteBuf>> {
 }
 
 fn admits(record: &[u8], device: DeviceId) -> bool {
-    ControlRecord::from_bytes(record).is_ok_and(|record| {
-        matches!(record.body(), ControlBody::AddDevice(add) if add.certificate.device() == device)
-    })
+    ControlRecord::from_bytes(record).is_ok_and(|record| record.admits(&device))
 }
