@@ -11,7 +11,7 @@ use crate::replica::{LogState, OrderState, Replica, Role};
 use crate::rows::{self, LogRow, OrderRow, space};
 use rhizome_cluster::{Chain, EffectCursors, genesis_chain};
 use rhizome_identity::{ControlLog, ControlRecord, Genesis, TENTATIVE_MAX};
-use rhizome_log::{Clock, LogId, LogTag};
+use rhizome_log::{Clock, IndexError, LogId, LogTag};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
@@ -150,8 +150,7 @@ fn open_control(
     let mut parents = BTreeMap::new();
     let mut read = Vec::new();
     for bytes in records {
-        let record = ControlRecord::from_bytes(&bytes)
-            .map_err(|error| ReplicaError::Open { what: error.to_string() })?;
+        let record = ControlRecord::from_bytes(&bytes).map_err(|error| unfit(&error))?;
         parents.insert(record.cid(), record.prev());
         read.push(record);
     }
@@ -168,7 +167,7 @@ fn open_control(
         if record.height() > committed_height(&control) + OPEN_AT_ONCE
             && let Some(cid) = committed.pop()
         {
-            control.commit(cid).map_err(|error| ReplicaError::Open { what: error.to_string() })?;
+            control.commit(cid).map_err(|error| unfit(&error))?;
         }
         let (cid, brings) = (record.cid(), brings_secrets(&record));
         if let Err(error) = control.insert(record) {
@@ -179,9 +178,12 @@ fn open_control(
         }
     }
     if let Some(row) = row {
-        control
-            .commit(row.control)
-            .map_err(|error| ReplicaError::Open { what: error.to_string() })?;
+        control.commit(row.control).map_err(|error| unfit(&error))?;
     }
     Ok(control)
+}
+
+/// Rows that are no control log of this identity are the index's fault: another one may help.
+fn unfit(error: &dyn std::error::Error) -> IndexError {
+    IndexError { what: format!("its control log does not fit: {error}") }
 }

@@ -34,7 +34,7 @@ pub mod resilient_index;
 pub mod salvage;
 pub mod shared_index;
 
-pub use open::{OpenIdentityError, open};
+pub use open::{Handover, OpenIdentityError, open};
 
 use crate::documents::attachments::Patience;
 use crate::documents::linearizable_read::Latest;
@@ -44,7 +44,7 @@ use crate::identity::facts::FactsCache;
 use crate::identity::handle::Handle;
 use crate::identity::journal::Fence;
 use crate::peers::connection::Connection;
-use crate::peers::last_seen::{Instead, Missed};
+use crate::peers::last_seen::Missed;
 use rhizome_identity::{DeviceId, IdentityId};
 use rhizome_net::Link;
 use rhizome_replica::{Alarm, Evidence};
@@ -126,13 +126,6 @@ impl Identity {
     /// Locks what is known of devices that were not reached.
     pub fn missed(&self) -> std::sync::MutexGuard<'_, BTreeMap<DeviceId, Missed>> {
         self.missed.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Whether a host said, or who answers in its place shows, that what it acknowledged is gone.
-    pub fn has_lost_copy(&self, host: &DeviceId) -> bool {
-        let instead = self.missed().get(host).map(|missed| missed.instead);
-        matches!(instead, Some(Instead::Another | Instead::Renewed | Instead::Unopened))
-            && !self.links().contains_key(host)
     }
 
     /// Locks what the hosts have said of their room.

@@ -1,10 +1,10 @@
 //! The index can be made anew from the segments: losing it loses nothing.
 
-use crate::support::folder::store;
-use crate::support::{Node, World, add_peer, agree, export, link};
+use crate::support::folder::{files, lay_out, store};
+use crate::support::{Node, World, add_peer, agree, export, laptop_and_phone, link};
 use rhizome_api::data::{GetRequest, HashAnswer, HistoryAnswer, HistoryRequest};
 use rhizome_api::status::DoctorRequest;
-use rhizome_api::{DataGet, DataHistory, DeviceKind, Doctor, Durability};
+use rhizome_api::{AlarmList, DataGet, DataHistory, DeviceKind, Doctor, Durability, Empty};
 use serde_json::json;
 
 /// Everything a person could notice.
@@ -67,6 +67,50 @@ async fn an_index_that_is_lost_is_made_anew_and_nothing_is_missing() {
     laptop.set("notes/after", json!({ "n": 1 })).await;
     phone.hears("notes/after").await;
     agree(&[&laptop, &phone]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_device_that_doubts_its_disk_does_so_with_a_new_index_too() {
+    let world = World::new();
+    let (mut laptop, mut phone) = laptop_and_phone(&world).await;
+    laptop.stop().await;
+    let segments = store(&laptop.dir).join("segments");
+    let older = files(&segments);
+    laptop.start().await;
+    laptop.commit("notes/forgotten", json!({})).await;
+    phone.hears("notes/forgotten").await;
+    phone.stop().await;
+    laptop.stop().await;
+    std::fs::remove_dir_all(store(&laptop.dir).join("index")).unwrap();
+    lay_out(&segments, &older);
+
+    laptop.start().await;
+    laptop.ask::<Doctor>(&DoctorRequest { rebuild: true }).await;
+    laptop.set("notes/alone", json!({})).await;
+    phone.start().await;
+    laptop.hears("notes/forgotten").await;
+    laptop.settle(Durability::Committed).await;
+    agree(&[&laptop, &phone]).await;
+    let alarms = phone.ask::<AlarmList>(&Empty {}).await.alarms;
+    assert!(alarms.is_empty(), "it signed a place twice: {alarms:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_index_of_another_identity_is_made_anew() {
+    let world = World::new();
+    let (mut ana, mut ben) = (world.node("ana").await, world.node("ben").await);
+    for (node, name) in [(&mut ana, "Ana"), (&mut ben, "Ben")] {
+        node.start().await;
+        node.create(name, DeviceKind::Laptop).await;
+        node.commit("notes/own", json!({ "by": name })).await;
+        node.stop().await;
+    }
+    let index = |node: &Node| store(&node.dir).join("index");
+    std::fs::remove_dir_all(index(&ana)).unwrap();
+    std::fs::rename(index(&ben), index(&ana)).unwrap();
+    ana.start().await;
+    let request = GetRequest { path: "notes/own".to_owned(), ..GetRequest::default() };
+    assert_eq!(json!(ana.ask::<DataGet>(&request).await.document.fields), json!({ "by": "Ana" }));
 }
 
 /// The index that all hosted identities share does not open any more.

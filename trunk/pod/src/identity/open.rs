@@ -16,7 +16,7 @@ use crate::identity::shared_index::SharedIndex;
 use rhizome_block::{Cid, Codec, peek_kind};
 use rhizome_engine::{Engine, EngineError, forget};
 use rhizome_identity::{DeviceId, Genesis};
-use rhizome_log::{BlockLocation, Index, IndexError, Spot};
+use rhizome_log::{BlockLocation, Index, IndexError, Spot, WriteBatch};
 use rhizome_replica::{Access, Mends, Replica, ReplicaError, ReplicaKeys, Stored, arranged, space};
 use rhizome_store::{
     FlushIndex, FolderError, Mark, OpenError, Report, SegmentsConfig, Store, StoreFolder,
@@ -79,20 +79,27 @@ impl OpenIdentityError {
     }
 }
 
+/// What an index that is made anew on purpose hands to the next: no segment says it.
+#[derive(Debug)]
+pub struct Handover {
+    /// How far the segments were seen to be whole.
+    pub whole: Mark,
+    /// The row which says that they may lack a tail all the same.
+    pub missing_tail: Option<Vec<u8>>,
+}
+
 /// Opens an identity and starts its actor. One that is hosted has its rows in the `shared` index.
-///
-/// `whole` is how far the segments were seen to be whole, when the index is made anew on purpose.
 pub fn open(
     home: &IdentityHome,
     shared: Option<&SharedIndex>,
-    whole: Option<Mark>,
+    handover: Option<&Handover>,
 ) -> Result<(Arc<Identity>, NoticeReceiver), OpenIdentityError> {
     let identity = home.genesis()?.identity_id();
     let mut failures = 0;
     loop {
         let part = shared.map(|shared| shared.part(&identity)).transpose()?;
         let rows = part.as_ref().map(|part| Arc::clone(&part.index));
-        let error = match open_over(home.clone(), rows, failures, whole) {
+        let error = match open_over(home.clone(), rows, failures, handover) {
             Err(error) if error.is_of_index() && failures < INDEX_FAILURES_MAX => error,
             opened => return opened,
         };
@@ -122,7 +129,7 @@ fn open_over(
     home: IdentityHome,
     rows: Option<Arc<dyn FlushIndex>>,
     failures: u32,
-    whole: Option<Mark>,
+    handover: Option<&Handover>,
 ) -> Result<(Arc<Identity>, NoticeReceiver), OpenIdentityError> {
     let genesis = home.genesis()?;
     let (identity, hosted) = (genesis.identity_id(), rows.is_some());
@@ -133,6 +140,7 @@ fn open_over(
         Some(rows) => (rows, None),
         None => open_index(&folder, failures)?,
     };
+    take_over(handover, &*index)?;
     let mut engine = Engine::open(keys, genesis, &*index)?;
     let (mark, fence) = (index.get(&[space::MARK])?, Fence::default());
     let since = mark.as_deref().and_then(Mark::from_bytes);
@@ -147,7 +155,7 @@ fn open_over(
     if report.torn.is_some() || report.damages_count > 0 {
         engine.start_new_incarnations();
     }
-    let whole = whole.map(|whole| journal.store().end() >= whole);
+    let whole = handover.map(|handover| journal.store().end() >= handover.whole);
     // An index that is older than damage has lost the doubt that it raised, mended or not.
     let met_damage = report.damages_count > 0 || (had_damage && mark.is_some());
     if met_damage || may_lack_end(&report, mark.is_some(), meta.begun, whole) {
@@ -186,6 +194,14 @@ fn open_over(
     });
     crate::listeners::durability::start(&open);
     Ok((open, notices))
+}
+
+/// A doubt that the index before this one had goes on.
+fn take_over(handover: Option<&Handover>, index: &dyn Index) -> Result<(), IndexError> {
+    let Some(row) = handover.and_then(|one| one.missing_tail.clone()) else { return Ok(()) };
+    let mut batch = WriteBatch::default();
+    batch.put([space::MISSING_TAIL], row);
+    index.write(batch)
 }
 
 /// Opens the engine again, over what is on the disk by then.

@@ -2,9 +2,10 @@
 
 use crate::home::IdentityHome;
 use crate::identity::close::close_and_wait;
-use crate::identity::{Identity, OpenIdentityError, repair};
+use crate::identity::{Handover, Identity, OpenIdentityError, repair};
 use crate::pod::Pod;
 use rhizome_api::{ApiError, Problem};
+use rhizome_replica::space;
 use rhizome_store::StoreFolder;
 use std::fs::File;
 use std::io;
@@ -16,7 +17,7 @@ pub async fn rebuild_current(pod: &Pod) -> Result<(), ApiError> {
     let error = match pod.current() {
         Ok(identity) => {
             repair_first(&identity).await?;
-            return rebuild_index(pod, identity).await.map(drop);
+            return rebuild_index(pod, identity).map(drop);
         }
         Err(error) => error,
     };
@@ -25,7 +26,7 @@ pub async fn rebuild_current(pod: &Pod) -> Result<(), ApiError> {
     let folder = StoreFolder::open(&home.store_dir());
     let folder = folder.map_err(OpenIdentityError::from)?;
     block_in_place(|| folder.wipe_index()).map_err(|error| failed(&error))?;
-    block_in_place(|| pod.open_again(&home, None))?;
+    block_in_place(|| pod.open(&home))?;
     Ok(())
 }
 
@@ -59,14 +60,21 @@ fn check_readable(home: &IdentityHome) -> Result<(), ApiError> {
 }
 
 /// Empties the index of an identity and folds into it what the segments hold.
-pub async fn rebuild_index(pod: &Pod, identity: Arc<Identity>) -> Result<Arc<Identity>, ApiError> {
-    let whole = (!identity.is_damaged()).then(|| identity.handle.store.end());
-    let home = identity.home.clone();
-    pod.forget_chosen();
-    close_and_wait(pod, &identity).await?;
-    block_in_place(|| identity.folder.wipe_index()).map_err(|error| failed(&error))?;
-    drop(identity);
-    Ok(block_in_place(|| pod.open_again(&home, whole))?)
+pub fn rebuild_index(pod: &Pod, identity: Arc<Identity>) -> Result<Arc<Identity>, ApiError> {
+    let (home, handover) = (identity.home.clone(), handover(&identity));
+    pod.reopen(&home, handover.as_ref(), async move {
+        pod.forget_chosen();
+        close_and_wait(pod, &identity).await?;
+        let wiped = identity.folder.wipe_index().map_err(|error| failed(&error));
+        drop(identity);
+        wiped
+    })
+}
+
+/// What an index vouches for. Nothing, if the segments are damaged or it cannot be read.
+fn handover(identity: &Identity) -> Option<Handover> {
+    let missing_tail = identity.handle.index().get(&[space::MISSING_TAIL]).ok()?;
+    (!identity.is_damaged()).then(|| Handover { whole: identity.handle.store.end(), missing_tail })
 }
 
 /// The identity in use, when it does not open.

@@ -7,14 +7,13 @@ use crate::clock;
 use crate::home::{HomeError, IdentityHome, IdentityMeta};
 use crate::identity::close::close_and_wait;
 use crate::identity::handle::Handle;
-use crate::identity::{self, Identity, OpenIdentityError};
+use crate::identity::{self, Handover, Identity, OpenIdentityError};
 use crate::peers;
 use crate::pod::{Pod, PodError};
 use rhizome_api::ApiError;
 use rhizome_channel::server_name;
 use rhizome_identity::{DeviceKeys, DeviceKind, IdentityId, KeyFile, RecoveryKit};
 use rhizome_replica::{Founding, found};
-use rhizome_store::Mark;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use tokio::task::block_in_place;
@@ -56,16 +55,27 @@ impl Pod {
 
     /// Opens an identity that is known, if it is not open yet.
     pub(crate) fn open(&self, home: &IdentityHome) -> Result<Arc<Identity>, PodError> {
-        self.open_again(home, None)
+        self.noting(home, self.open_alone(home))
     }
 
-    /// Opens an identity whose segments were seen to be whole up to a mark.
-    pub(crate) fn open_again(
+    /// Opens an identity that `close` has closed. Whoever asks for it meanwhile waits.
+    pub(crate) fn reopen(
         &self,
         home: &IdentityHome,
-        whole: Option<Mark>,
-    ) -> Result<Arc<Identity>, PodError> {
-        let opened = self.open_alone(home, whole);
+        handover: Option<&Handover>,
+        close: impl Future<Output = Result<(), ApiError>>,
+    ) -> Result<Arc<Identity>, ApiError> {
+        let id = home.genesis()?.identity_id();
+        let turn = Arc::clone(self.openings().entry(id).or_default());
+        block_in_place(|| {
+            let _alone = turn.lock().unwrap_or_else(PoisonError::into_inner);
+            tokio::runtime::Handle::current().block_on(close)?;
+            Ok(self.noting(home, self.open_in_turn(id, home, handover))?)
+        })
+    }
+
+    /// Keeps in mind whether an identity could be opened.
+    fn noting<T>(&self, home: &IdentityHome, opened: Result<T, PodError>) -> Result<T, PodError> {
         match &opened {
             Ok(_) => self.forget_unserved(home),
             Err(PodError::Closing) => {}
@@ -74,17 +84,22 @@ impl Pod {
         opened
     }
 
-    fn open_alone(
-        &self,
-        home: &IdentityHome,
-        whole: Option<Mark>,
-    ) -> Result<Arc<Identity>, PodError> {
+    fn open_alone(&self, home: &IdentityHome) -> Result<Arc<Identity>, PodError> {
         let id = home.genesis()?.identity_id();
         if let Some(identity) = self.find_open(&id) {
             return Ok(identity);
         }
         let turn = Arc::clone(self.openings().entry(id).or_default());
         let _alone = block_in_place(|| turn.lock().unwrap_or_else(PoisonError::into_inner));
+        self.open_in_turn(id, home, None)
+    }
+
+    fn open_in_turn(
+        &self,
+        id: IdentityId,
+        home: &IdentityHome,
+        handover: Option<&Handover>,
+    ) -> Result<Arc<Identity>, PodError> {
         if let Some(identity) = self.find_open(&id) {
             return Ok(identity);
         }
@@ -95,7 +110,7 @@ impl Pod {
         // One that stopped (its disk refused, say) gives its folder free before it opens again.
         self.opened().remove(&id);
         let shared = home.meta()?.hosted.then_some(&self.inner.shared);
-        let (identity, notices) = block_in_place(|| identity::open(home, shared, whole))?;
+        let (identity, notices) = block_in_place(|| identity::open(home, shared, handover))?;
         self.opened().insert(id, Arc::clone(&identity));
         peers::attend(self.clone(), Arc::clone(&identity), notices);
         crate::linking::earlier_data::resume(self, &identity);

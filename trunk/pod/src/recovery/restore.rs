@@ -94,7 +94,7 @@ async fn bring_back(
     // What is here since an earlier attempt began is newer than any checkpoint.
     let begun = has_begun(&identity).await?;
     if let Some((manifest, checkpoint)) = checkpoint.as_ref().filter(|_| !begun) {
-        identity = without_others(pod, identity, manifest).await?;
+        identity = without_others(pod, identity, manifest)?;
         let mut tell = |progress| {
             let _ = events.try_send(RestoreEvent::Progress(progress));
         };
@@ -242,7 +242,7 @@ async fn prepare(
 
 /// Notes which checkpoint is read. An earlier attempt may have brought documents of another one,
 /// which would count as if they were of this one: they go first.
-async fn without_others(
+fn without_others(
     pod: &Pod,
     mut identity: Arc<Identity>,
     manifest: &Cid,
@@ -251,7 +251,7 @@ async fn without_others(
     let meta = identity.home.meta()?;
     let read = meta.restoring.filter(|read| read != NO_CHECKPOINT);
     if read.is_some_and(|read| read != this) {
-        identity = rebuild_index(pod, identity).await?;
+        identity = rebuild_index(pod, identity)?;
     }
     let noted = identity.home.change_meta(|meta| meta.restoring = Some(this));
     noted?;
