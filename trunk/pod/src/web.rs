@@ -32,7 +32,7 @@ pub use port::{Door, Held};
 use crate::local_api::methods;
 use crate::local_api::{LINES_TYPE, REQUEST_BYTES_MAX, check_kind, read, refuse};
 use crate::pod::Pod;
-use crate::web::apps::{Admitted, confine, installed};
+use crate::web::apps::{Admitted, Fate, confine, installed};
 use axum::Router;
 use axum::body::{Body, BodyDataStream, Bytes};
 use axum::extract::{ConnectInfo, Request, State};
@@ -278,6 +278,17 @@ fn not_let_in() -> ApiError {
     ApiError::new(Problem::NOT_PERMITTED, message).hint("rhizome app list")
 }
 
+/// What an app is told that is no longer let in as it was.
+fn refusal(fate: Fate) -> ApiError {
+    match fate {
+        Fate::SentAway => not_let_in(),
+        Fate::Moved => ApiError::new(
+            Problem::ABORTED,
+            "the documents went over to another identity; ask again",
+        ),
+    }
+}
+
 /// Whether an app asks from where it was let in: one page, or a program that is none.
 fn is_origin(app: &Admitted, origin: Option<&HeaderValue>) -> bool {
     app.grant.origin.as_deref().map(str::as_bytes) == origin.map(HeaderValue::as_bytes)
@@ -301,14 +312,14 @@ async fn ask(pod: &Pod, app: Arc<Admitted>, name: &str, body: &Bytes) -> Respons
 /// The lines of a stream; once the app is sent away one that says so, and no other.
 fn until_gone(
     lines: BodyDataStream,
-    gone: impl Future<Output = ()> + Unpin,
+    gone: impl Future<Output = Fate> + Unpin,
 ) -> impl Stream<Item = Result<Bytes, axum::Error>> {
     stream::unfold(Some((lines, gone)), async |open| {
         let (mut lines, mut gone) = open?;
         tokio::select! {
             biased;
-            () = &mut gone => {
-                let last = StreamLine::<DataWatch>::Failed(not_let_in()).to_text();
+            fate = &mut gone => {
+                let last = StreamLine::<DataWatch>::Failed(refusal(fate)).to_text();
                 Some((Ok((last.expect("errors have a JSON form") + "\n").into()), None))
             }
             line = lines.next() => Some((line?, Some((lines, gone)))),
@@ -325,8 +336,8 @@ fn bearer(shown: &str) -> Option<&str> {
 /// The pod for an app that is still let in, by the identity that is spoken about now. It speaks of
 /// no other, whatever the person chooses while it answers.
 fn pod_of(pod: &Pod, app: &Admitted) -> Result<Pod, ApiError> {
-    if !pod.inner.apps.lets_in(app) {
-        return Err(not_let_in());
+    if let Some(fate) = pod.inner.apps.fate(app) {
+        return Err(refusal(fate));
     }
     let identity = pod.current()?;
     if identity.id().to_string() == app.identity {

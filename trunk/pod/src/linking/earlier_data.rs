@@ -240,8 +240,9 @@ async fn bring_from(
     };
     let outdated_kit = meta.kit_confirmed_ms.map(|_| meta.kit_key_id);
     let told = Earlier { adopted, apart, waits: None, left, outdated_kit };
-    pod.inner.apps.follow(&earlier.id(), &identity.id())?;
     crate::documents::import::follow(identity, &earlier.handle.device).await?;
+    // Last of all: apps that are connected come back at once, and ask the identity in use.
+    pod.inner.apps.follow(&earlier.id(), &identity.id())?;
     Ok(told)
 }
 

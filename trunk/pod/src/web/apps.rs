@@ -52,6 +52,15 @@ impl Content for Kept {
     const WAY_OUT: &'static str = "move it away, start the pod again, and let the apps in anew";
 }
 
+/// Why an app is no longer let in as it was.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Fate {
+    /// Its grant was revoked, or its days are over.
+    SentAway,
+    /// Its token holds, for the identity to which the documents went over.
+    Moved,
+}
+
 /// One app that is let in.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Admitted {
@@ -128,9 +137,15 @@ impl Apps {
         self.kept().apps.iter().find(|one| one.token == hash && !one.is_over(now_ms)).cloned()
     }
 
-    /// Whether an app that was found before is let in still: what it asks may come much later.
-    pub fn lets_in(&self, app: &Admitted) -> bool {
-        !app.is_over(clock::now_ms()) && self.kept().apps.contains(app)
+    /// What became of an app that was found before, unless it is let in as it was: what it asks may
+    /// come much later.
+    pub fn fate(&self, app: &Admitted) -> Option<Fate> {
+        let kept = self.kept();
+        let found = kept.apps.iter().find(|one| one.token == app.token);
+        match found.filter(|one| !one.is_over(clock::now_ms())) {
+            Some(one) => (one.identity != app.identity).then_some(Fate::Moved),
+            None => Some(Fate::SentAway),
+        }
     }
 
     /// Sends away those that `leaves` chooses.
@@ -156,12 +171,15 @@ impl Apps {
         })
     }
 
-    /// Resolves when an app is no longer let in.
-    pub async fn gone(&self, app: &Admitted) {
+    /// Resolves when an app is no longer let in as it was.
+    pub async fn gone(&self, app: &Admitted) -> Fate {
         let mut kept = self.0.subscribe();
         // Timers stand still while a computer sleeps, so the date is looked at again and again.
         let pause = app.grant.expires_ms.map_or(Duration::MAX, |_| EXPIRY_PAUSE);
-        while self.lets_in(app) {
+        loop {
+            if let Some(fate) = self.fate(app) {
+                return fate;
+            }
             let _ = tokio::time::timeout(pause, kept.changed()).await;
         }
     }

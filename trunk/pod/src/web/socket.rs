@@ -19,7 +19,7 @@ use super::{admitted, ask, forbidden, is_stream};
 use crate::local_api::pipelining::Sequence;
 use crate::local_api::{REQUEST_BYTES_MAX, read_json, refuse};
 use crate::pod::Pod;
-use crate::web::apps::Admitted;
+use crate::web::apps::{Admitted, Fate};
 use axum::body::Bytes;
 use axum::extract::FromRequestParts;
 use axum::extract::ws::{CloseFrame, Message, WebSocket, WebSocketUpgrade, close_code};
@@ -152,7 +152,10 @@ async fn converse(pod: &Pod, socket: &mut WebSocket, app: &Arc<Admitted>) -> Opt
     let (mut say, mut heard) = socket.split();
     let mut ended = std::pin::pin!(async {
         tokio::select! {
-            () = pod.inner.apps.gone(app) => Some((NOT_ADMITTED, "this app is no longer let in")),
+            fate = pod.inner.apps.gone(app) => Some(match fate {
+                Fate::SentAway => (NOT_ADMITTED, "this app is no longer let in"),
+                Fate::Moved => (close_code::AWAY, "the documents went over to another identity"),
+            }),
             () = pod.asked_to_stop() => Some(CLOSING),
         }
     });

@@ -212,23 +212,24 @@ async fn whoever_was_not_let_in_is_refused_before_anything_is_read() {
     assert!(!foreign.headers().contains_key("access-control-allow-origin"));
 }
 
+/// A WebSocket of the page, on which it has shown a token.
+async fn socket_of(page: &GrantAnswer, token: &str) -> WebSocketStream<TcpStream> {
+    let mut request = format!("ws://{}/v1/socket", host(page)).into_client_request().unwrap();
+    request.headers_mut().insert("origin", PAGE.parse().unwrap());
+    let stream = TcpStream::connect(host(page)).await.unwrap();
+    let (mut socket, _) = tokio_tungstenite::client_async(request, stream).await.unwrap();
+    socket.send(Message::text(json!({ "token": token }).to_string())).await.unwrap();
+    socket
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn many_questions_share_one_websocket() {
     let pod = TestPod::new().await;
     let page = grant(&pod, Some(PAGE)).await;
-    let open = async |token: &str| {
-        let mut request = format!("ws://{}/v1/socket", host(&page)).into_client_request().unwrap();
-        request.headers_mut().insert("origin", PAGE.parse().unwrap());
-        let stream = TcpStream::connect(host(&page)).await.unwrap();
-        let (mut socket, _) = tokio_tungstenite::client_async(request, stream).await.unwrap();
-        let greeting = json!({ "token": token }).to_string();
-        socket.send(Message::text(greeting)).await.unwrap();
-        socket
-    };
-    let mut stranger = open("rz_app_00").await;
+    let mut stranger = socket_of(&page, "rz_app_00").await;
     assert!(matches!(stranger.next().await, Some(Ok(Message::Close(Some(_))))));
 
-    let mut socket = open(page.token.expose()).await;
+    let mut socket = socket_of(&page, page.token.expose()).await;
     let mut say = async |text: Json| socket.send(Message::text(text.to_string())).await.unwrap();
     say(json!({ "id": 1, "method": "data.watch", "request": { "path": "todos" } })).await;
     // Who follows something under an id goes on hearing of it.
@@ -501,7 +502,12 @@ async fn an_app_goes_on_when_its_documents_go_over_to_the_identity_that_its_devi
     let page = grant(&phone, Some(PAGE)).await;
     let set = json!({ "path": "todos/1", "fields": { "text": "buy milk" } });
     assert_eq!(json_of(send(&page, question(&page, "data.set"), &set).await).await["ok"], true);
+    let mut socket = socket_of(&page, page.token.expose()).await;
+    assert!(socket.next().await.unwrap().unwrap().to_text().unwrap().contains("granted"));
     link(&laptop, &phone, "phone", DeviceKind::Phone).await;
+    let last = tokio::time::timeout(LIMIT, socket.next()).await.unwrap();
+    let Some(Ok(Message::Close(Some(closed)))) = last else { panic!("{last:?}") };
+    assert_eq!(u16::from(closed.code), 1001, "it is to come back, and is not sent away");
     until("it finds what it wrote", || async {
         let get = json!({ "path": "todos/1" });
         let answer = json_of(send(&page, question(&page, "data.get"), &get).await).await;
