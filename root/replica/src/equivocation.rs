@@ -4,6 +4,7 @@
 //!
 //! - `forked_log`: two events for one place of a log
 //! - `forked_order`: two entries for one place of the order
+//! - `padding`: what keeps events from waiting for a branch that does not stand
 //! - `restored_backup`: a device that did so because it was put back to an earlier state
 //! - `evidence`: the proof, in a form that anybody can check
 //!
@@ -13,4 +14,5 @@
 pub(crate) mod evidence;
 pub(crate) mod forked_log;
 pub(crate) mod forked_order;
+pub(crate) mod padding;
 pub(crate) mod restored_backup;

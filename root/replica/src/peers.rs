@@ -257,7 +257,8 @@ impl Replica {
         self.session_step(access, device, SessionInput::TheirsMoved(heads), effects)
     }
 
-    /// A run says of its sender what heads would.
+    /// A run says of its sender what heads would, unless its log was forked: then it may be shown as
+    /// a proof, by somebody who holds the other branch.
     fn run_said(
         &mut self,
         access: &mut Access<'_, '_>,
@@ -267,9 +268,14 @@ impl Replica {
     ) -> Result<(), ReplicaError> {
         let (log, head) = (run.log, run.signature.head);
         let heads = vec![(log, head.seq)];
-        self.note_forgotten(&heads);
+        if !self.forks.is_known(&log) {
+            self.note_forgotten(&heads);
+        }
         if !self.has_already(access, device, log, head, effects)? {
             self.take_run(access, device, run, effects)?;
+        }
+        if self.forks.is_known(&log) {
+            return Ok(());
         }
         self.session_step(access, device, SessionInput::TheirsMoved(heads), effects)
     }

@@ -366,15 +366,14 @@ impl Replica {
     }
 
     /// Whether another event was folded in the place of this one. A second one is stored only if it
-    /// stands: an index that was lost knew that.
+    /// stands, also in a log of this device: an index that was lost knew that.
     fn is_other_branch(
         &mut self,
         access: &Access<'_, '_>,
         event: &Event,
     ) -> Result<bool, ReplicaError> {
         let (log, seq) = (event.header.log, event.header.seq);
-        let other = |known: &EventId| *known != event.id && log.author != self.device();
-        let known = self.event_id(access, &log, seq)?.filter(other);
+        let known = self.event_id(access, &log, seq)?.filter(|known| *known != event.id);
         if let Some(known) = known {
             self.forks.drop_from(known);
             self.reforms.fold_anew();

@@ -219,6 +219,7 @@ impl Replica {
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
         self.save_branch(tick, access)?;
+        self.pad_forked_logs(tick, access)?;
         self.reissue(tick, effects);
         self.settle_unauthorized_newcomers(tick, effects);
         let unsigned: Vec<LogId> = self.unsigned.keys().copied().collect();

@@ -63,6 +63,9 @@ fn said(run: &Run) -> Option<BTreeMap<u64, EventId>> {
 pub(crate) struct Forks {
     /// The first event of each branch that does not stand.
     dropped: BTreeSet<EventId>,
+    /// Logs that still show a branch which was dropped, until the segments are folded anew. Other
+    /// runs show the same fork meanwhile, and nothing is to be written again twice.
+    falling: BTreeSet<LogId>,
     /// What the order names and is not here, where something else is or was.
     sought: BTreeMap<LogId, Head>,
     /// What proves that a log was forked. The person was told of each.
@@ -88,6 +91,11 @@ impl Forks {
     /// Whether the author of a log signed two events for one place of it.
     pub(crate) fn is_known(&self, log: &LogId) -> bool {
         self.known.contains_key(log)
+    }
+
+    /// The logs that one author forked.
+    pub(crate) fn forked_by(&self, author: DeviceId) -> Vec<LogId> {
+        self.known.keys().filter(|log| log.author == author).copied().collect()
     }
 
     /// Whether an event begins a branch that does not stand.
@@ -130,7 +138,10 @@ impl Replica {
                 Some(held) if seq <= held.seq => {
                     let known = self.event_id(access, log, seq)?;
                     if known.is_some_and(|known| known != event.id) {
-                        return Ok(Some(seq));
+                        // A run may begin behind the place where the branches part.
+                        let before = self.event_id(access, log, seq.saturating_sub(1))?;
+                        let parted = before.is_some() && before != prev;
+                        return Ok(Some(seq - u64::from(parted)));
                     }
                 }
                 _ => {}
@@ -175,7 +186,10 @@ impl Replica {
             effects.push(Effect::Alarm(alarm));
             self.greeted().into_iter().for_each(|device| self.show_forks(device, effects));
         }
-        if stands && let Some(ours) = self.event_id(access, &log, seq)? {
+        if stands
+            && let Some(ours) = self.event_id(access, &log, seq)?
+            && self.forks.falling.insert(log)
+        {
             tracing::warn!(author = %log.author.short(), seq, "another event stands there");
             self.forks.own.extend((log.author == self.device()).then_some((log, seq)));
             self.forks.drop_from(ours);

@@ -179,7 +179,12 @@ impl Replica {
                 || opened.is_some_and(|opened| seen.g >= opened)
         };
         let found: Vec<(Vec<u8>, EntryRow)> = rows::scan(access.index, &[space::ENTRY])?;
-        let rows = found.into_iter().map(|(_, row)| row).filter(|row| is_void(&row.seen));
+        // A reform overrules what is committed here, and voids no place by its base: so this order
+        // is not the one that leads there, and ends before that could be seen.
+        let is_all_void =
+            self.reforms.rival.is_some() && !found.iter().any(|(_, row)| is_void(&row.seen));
+        let rows =
+            found.into_iter().map(|(_, row)| row).filter(|row| is_all_void || is_void(&row.seen));
         let void =
             rows.map(|EntryRow { seen, body, location, .. }| VoidPlace { seen, body, location });
         Ok(void.skip_while(|one| self.is_shared(&one.seen, &one.body)).collect())

@@ -80,32 +80,67 @@ fn two_runs_of_one_log_prove_nothing() {
     assert_eq!(Fork { ours, theirs: forged }.at(), None, "nobody signed it");
 }
 
+/// A phone whose copy went on with "one" and "two". Put back, it told another story, and
+/// has not met the laptop since.
+fn put_back(other: &[&str]) -> (World, usize) {
+    let mut world = World::new(Laptop);
+    let phone = world.link(0, Phone);
+    meet(&mut world, phone);
+    world.write(phone, "notes", b"before");
+    world.settle();
+    let before = world.fork(phone);
+    world.write(phone, "notes", b"one");
+    world.write(phone, "notes", b"two");
+    world.settle();
+    world.disconnect(0, phone);
+    world.restore(phone, before);
+    world.reopen(phone, true);
+    for body in other {
+        world.write(phone, "notes", body.as_bytes());
+    }
+    (world, phone)
+}
+
+/// Both hold all that the phone ever wrote, once, and it goes on writing.
+fn assert_healed(world: &mut World, phone: usize, other: &[&str]) {
+    meet(world, phone);
+    world.write(phone, "notes", b"after");
+    meet(world, phone);
+    let all = [&["before", "one", "two"], other, &["after"]].concat();
+    for at in [0, phone] {
+        assert_eq!(world.effective(at), all, "on {at}");
+        assert_eq!(world.pending(at), 0);
+    }
+}
+
 #[test]
 fn a_device_that_was_put_back_keeps_what_it_wrote_since() {
     for other in STORIES {
-        let mut world = World::new(Laptop);
-        let phone = world.link(0, Phone);
+        let (mut world, phone) = put_back(other);
+        assert_healed(&mut world, phone, other);
+    }
+}
+
+#[test]
+fn a_device_that_was_put_back_knows_without_its_index_which_of_its_stories_stands() {
+    for other in STORIES {
+        let (mut world, phone) = put_back(other);
         meet(&mut world, phone);
-        world.write(phone, "notes", b"before");
-        world.settle();
-        let before = world.fork(phone);
-        world.write(phone, "notes", b"one");
-        world.write(phone, "notes", b"two");
-        world.settle();
         world.disconnect(0, phone);
-        world.restore(phone, before);
-        world.reopen(phone, true);
-        for body in other {
-            world.write(phone, "notes", body.as_bytes());
-        }
-        meet(&mut world, phone);
-        world.write(phone, "notes", b"after");
-        meet(&mut world, phone);
-        let all = [&["before", "one", "two"], other, &["after"]].concat();
-        for at in [0, phone] {
-            assert_eq!(world.effective(at), all, "on {at}");
-            assert_eq!(world.pending(at), 0);
-        }
+        world.reopen(phone, false);
+        assert_eq!(world.effective(phone), world.effective(0), "{other:?}");
+        assert_healed(&mut world, phone, other);
+    }
+}
+
+#[test]
+fn a_device_that_is_shown_its_fork_twice_at_once_writes_again_only_once() {
+    for other in STORIES {
+        let (mut world, phone) = put_back(other);
+        world.stall(0, phone);
+        world.connect(0, phone);
+        world.go_on_in_bursts(0, phone);
+        assert_healed(&mut world, phone, other);
     }
 }
 
@@ -141,6 +176,12 @@ fn a_device_that_orders_alone_and_was_put_back_keeps_all_of_it() {
             assert_eq!(world.pending(at), 0);
         }
         assert_eq!(world.effective(0), world.effective(phone));
+        world.disconnect(0, phone);
+        world.reopen(0, false);
+        assert_eq!(world.effective(0), world.effective(phone), "without its index");
+        world.write(0, "notes", b"last");
+        meet(&mut world, phone);
+        assert_eq!(world.effective(phone).len(), all.len() + 1, "it still orders");
     }
 }
 

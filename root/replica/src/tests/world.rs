@@ -419,6 +419,19 @@ impl World {
         self.settle();
     }
 
+    /// Does so again and again until no more is said: all answers arrive at once, too.
+    pub fn go_on_in_bursts(&mut self, from: usize, to: usize) {
+        let device = self.nodes[from].replica.device();
+        while let Some(held) = self.stalled.insert((from, to), VecDeque::new())
+            && !held.is_empty()
+        {
+            let said = held.into_iter().flatten().map(|message| Input::PeerSaid(device, message));
+            self.step_all(to, said.collect());
+            self.settle();
+        }
+        self.stalled.remove(&(from, to));
+    }
+
     pub fn write(&mut self, at: usize, app: &str, body: &[u8]) {
         let (ticket, app) = (Ticket(0), app.to_owned());
         let write = crate::Write { ticket, app, schema: None, body: body.to_vec() };
