@@ -9,6 +9,7 @@ mod bounds;
 mod causes;
 mod ciphertext;
 mod edits;
+mod effect;
 mod events;
 mod generation;
 mod nonces;
@@ -53,6 +54,11 @@ pub fn ordered(world: &mut World, from: DeviceId, command: &OrderCommand) {
     world.watch.voters.run(from, command);
 }
 
+/// A device was put back to an earlier state.
+pub fn put_back(world: &mut World, device: DeviceId) {
+    world.watch.voters.forget(device);
+}
+
 /// Bytes arrive at a device: asked with every message.
 pub fn arrived(world: &World, bytes: &[u8]) {
     ciphertext::said(world, bytes);
@@ -78,6 +84,7 @@ pub fn acted(world: &mut World) {
 pub fn check(world: &World) {
     agreement::check(world);
     generation::check(world);
+    effect::check(world);
     promises::check(world);
     once::check(world);
     edits::check(world);

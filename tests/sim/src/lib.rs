@@ -18,6 +18,7 @@ pub mod lost;
 pub mod network;
 pub mod planted;
 pub mod prune;
+pub mod put_back;
 pub mod registers;
 pub mod report;
 pub mod rot;

@@ -18,7 +18,7 @@ const NOTICED_MS: u64 = 25 * 60 * 60 * 1000;
 const PATIENCE: u64 = 40;
 
 /// Devices that hold keys and are there.
-fn survivors(world: &World) -> Vec<usize> {
+pub(crate) fn survivors(world: &World) -> Vec<usize> {
     let able = |at: &usize| {
         world.devices[*at].kind != DeviceKind::CloudPeer && world.devices[*at].takes_writes()
     };
@@ -79,7 +79,7 @@ pub fn reform(world: &mut World) {
 }
 
 /// One device reforms, by itself or with the words.
-fn reform_by(world: &mut World, at: usize, voter: usize, revoked: BTreeSet<DeviceId>) {
+pub(crate) fn reform_by(world: &mut World, at: usize, voter: usize, revoked: BTreeSet<DeviceId>) {
     let plan = ReformPlan {
         voter: world.devices[voter].id(),
         revoked: revoked.clone(),

@@ -70,6 +70,9 @@ struct Worlds {
     /// Let both happen at once.
     #[arg(long)]
     worn: bool,
+    /// Let a copy of its folder take the place of a device that had gone on.
+    #[arg(long)]
+    restored: bool,
     /// Let devices read and write registers through the order, and check their histories.
     #[arg(long)]
     registers: bool,
@@ -87,6 +90,7 @@ impl Worlds {
             (self.pruned, Kind::Pruned),
             (self.damaged, Kind::Damaged),
             (self.worn, Kind::Worn),
+            (self.restored, Kind::Restored),
             (self.registers, Kind::Registers),
         ];
         kinds.into_iter().find(|(is, _)| *is).map_or(Kind::Plain, |(_, kind)| kind)

@@ -28,6 +28,8 @@ pub struct Counts {
     pub rots: u64,
     /// Times that a device asked for good copies.
     pub repairs: u64,
+    /// Devices that were put back to an earlier state.
+    pub put_back: u64,
     /// Devices linked.
     pub links: u64,
     /// Earlier identities adopted.
@@ -79,6 +81,7 @@ impl AddAssign for Counts {
         self.refused_appends += other.refused_appends;
         self.rots += other.rots;
         self.repairs += other.repairs;
+        self.put_back += other.put_back;
         self.links += other.links;
         self.adoptions += other.adoptions;
         self.removals += other.removals;
@@ -125,6 +128,9 @@ impl fmt::Display for Counts {
         writeln!(f, "cuts            {:>10}", self.cuts)?;
         writeln!(f, "crashes         {:>10}  {} lost index", self.crashes, self.index_losses)?;
         writeln!(f, "disk faults     {:>10}  {} refused", self.disk_faults, self.refused_appends)?;
+        if self.put_back > 0 {
+            writeln!(f, "put back        {:>10}", self.put_back)?;
+        }
         write!(f, "gone bad        {:>10}  {} repairs", self.rots, self.repairs)
     }
 }

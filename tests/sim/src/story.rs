@@ -5,6 +5,7 @@ use crate::invariants;
 use crate::join;
 use crate::lost;
 use crate::prune;
+use crate::put_back;
 use crate::registers;
 use crate::rot;
 use crate::world::World;
@@ -40,13 +41,15 @@ pub enum Kind {
     Damaged,
     /// As [`Kind::Pruned`] and [`Kind::Damaged`] at once.
     Worn,
+    /// As [`Kind::Plain`], and a device is put back to an earlier state.
+    Restored,
     /// As [`Kind::Plain`], and devices read and write registers through the order.
     Registers,
 }
 
 impl Kind {
     /// All of them.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Plain,
         Self::Contested,
         Self::Lost,
@@ -54,6 +57,7 @@ impl Kind {
         Self::Pruned,
         Self::Damaged,
         Self::Worn,
+        Self::Restored,
         Self::Registers,
     ];
 
@@ -68,6 +72,7 @@ impl Kind {
             Self::Pruned => "pruned",
             Self::Damaged => "damaged",
             Self::Worn => "worn",
+            Self::Restored => "restored",
             Self::Registers => "registers",
         }
     }
@@ -118,6 +123,8 @@ enum Act {
     Rot,
     Check,
     Tend,
+    Copy,
+    PutBack,
 }
 
 /// Each act and how often it happens, in parts of their sum.
@@ -146,6 +153,8 @@ const ACTS: &[(u64, Act)] = &[
     (30, Act::Rot),
     (20, Act::Check),
     (20, Act::Tend),
+    (20, Act::Copy),
+    (15, Act::PutBack),
 ];
 
 fn draw(world: &mut World) -> Act {
@@ -157,6 +166,7 @@ fn draw(world: &mut World) -> Act {
         Act::Checkpoint | Act::Prune | Act::Season | Act::Away => kind.prunes(),
         Act::Rot | Act::Check => kind.rots(),
         Act::Tend => kind == Kind::Registers,
+        Act::Copy | Act::PutBack => kind == Kind::Restored,
         _ => true,
     };
     let acts = || ACTS.iter().filter(|(_, act)| possible(act));
@@ -265,6 +275,8 @@ fn perform(world: &mut World, act: Act) {
             mend(world);
             plan_voters(world);
         }
+        Act::Copy => put_back::copy(world),
+        Act::PutBack => put_back::put_back(world),
         Act::PlanVoters => plan_voters(world),
         Act::Depose => {
             for (voter, news) in world.groups.depose(&mut world.dice) {
@@ -472,6 +484,7 @@ pub fn heal(world: &mut World) {
         } else {
             lost::replace_removed_voters(world, round);
         }
+        put_back::mend(world, round);
         round += 1;
         join::mend(world);
         dismiss(world);

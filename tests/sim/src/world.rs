@@ -11,6 +11,7 @@ use crate::hostile::Stage;
 use crate::invariants::{self, Watch};
 use crate::join::Earlier;
 use crate::network::{Arrival, Flight, Network};
+use crate::put_back::Backup;
 use crate::registers::{self, Registers};
 use crate::report::Counts;
 use crate::story::Kind;
@@ -58,6 +59,8 @@ pub struct World {
     pub named: BTreeSet<DeviceId>,
     /// Identities that devices had before, and bring along.
     pub earlier: Vec<Earlier>,
+    /// The copy of a device, which may take its place.
+    pub backup: Backup,
     /// Who let each device in.
     admitters: BTreeMap<DeviceId, DeviceId>,
     /// What is on its way.
@@ -117,6 +120,7 @@ impl World {
             gone: BTreeSet::new(),
             named: BTreeSet::new(),
             earlier: Vec::new(),
+            backup: Backup::default(),
             admitters: BTreeMap::new(),
             network: Network::default(),
             groups: Groups::default(),
@@ -384,7 +388,9 @@ impl World {
             stage.alarms.push((at, alarm.clone()));
             return self.note("alarm", format!("{at}: {alarm:?}").as_bytes());
         }
-        panic!("device {at} raised an alarm and everybody is honest: {alarm:?}");
+        let is_explained = self.backup.explains(alarm);
+        assert!(is_explained, "device {at} raised an alarm and everybody is honest: {alarm:?}");
+        self.note("alarm", format!("{at}").as_bytes());
     }
 
     /// Something arrives.

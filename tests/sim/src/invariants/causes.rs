@@ -26,7 +26,9 @@ pub fn check(world: &mut World) {
         let status = replica.status();
         let effective: BTreeMap<LogId, u64> =
             status.logs.iter().map(|log| (log.log, log.effective)).collect();
-        for (log, to) in &effective {
+        // Who was put back has two events under one number.
+        let restored = world.backup.restored;
+        for (log, to) in effective.iter().filter(|(log, _)| Some(log.author) != restored) {
             let known = world.watch.causes.deps.entry(*log).or_default();
             if (known.len() as u64) < *to {
                 let after = known.len() as u64;

@@ -4,13 +4,14 @@
 //! The hash of a place covers all before it, so one place that two devices share vouches for
 //! everything below it. Worlds with a hostile device are left out: whoever is lied to may follow
 //! another order until the lie is found out, and what is owed then is asked by `hostile::scene`.
+//! So are those whose one voter was put back; they must agree in the end.
 
 use crate::world::World;
 use rhizome_identity::{ControlBody, ControlRecord};
 
 /// Everybody is where they are: asked after every step that anything brought about.
 pub fn check(world: &mut World) {
-    if world.hostile.is_some() {
+    if world.hostile.is_some() || world.backup.orders_twice() {
         return;
     }
     for (at, device) in world.devices.iter().enumerate() {

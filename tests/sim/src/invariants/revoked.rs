@@ -91,6 +91,10 @@ fn changes_nothing(world: &World, reader: usize) {
     let documents = Documents::new(APP);
     for (n, promise) in &world.book.promises {
         let Fate::Acknowledged { log, seq } = promise.fate else { continue };
+        if world.backup.restored == Some(log.author) {
+            // It may have been written again, under another number.
+            continue;
+        }
         let found = documents.get(device.index(), &mark(*n)).expect("documents can be read");
         let to = effective.get(&log).copied().unwrap_or(0);
         assert!(found.is_none() || seq <= to, "write {n} shows and took no effect");

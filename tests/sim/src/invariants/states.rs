@@ -54,7 +54,10 @@ pub fn check(world: &mut World) {
         let known = *states.committed.entry(whole.0.clone()).or_insert(committed);
         assert_eq!(known, committed, "device {at} made other documents of one order");
         let known = *states.views.entry(whole.clone()).or_insert(view);
-        assert_eq!(known, view, "device {at} shows other documents of the same events");
+        // Of a device that was put back, as many events need not be the same ones.
+        if world.backup.restored.is_none() {
+            assert_eq!(known, view, "device {at} shows other documents of the same events");
+        }
         states.asked.insert(device.id(), whole);
     }
 }

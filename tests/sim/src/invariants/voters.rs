@@ -17,6 +17,11 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Ids(BTreeMap<(u64, DeviceId, Cid), [u8; 32]>);
 
 impl Ids {
+    /// A device was put back, and remembers no group.
+    pub fn forget(&mut self, device: DeviceId) {
+        self.0.retain(|(_, voter, _), _| *voter != device);
+    }
+
     /// A device runs a group.
     pub fn run(&mut self, from: DeviceId, command: &OrderCommand) {
         let OrderCommand::Run { generation, base, sets, .. } = command else { return };

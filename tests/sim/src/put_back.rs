@@ -1,0 +1,98 @@
+//! Folders that are put back: a backup or a disk image takes the place of a device that had gone on.
+//!
+//! The device knows nothing of it, and signs other events and places where it had signed some
+//! before (`docs/decision/forked-logs.md`). What it had written is safe elsewhere by then: what
+//! nobody else had would go with the folder, and nobody promises otherwise.
+
+use crate::device::{Device, IndexLoss};
+use crate::invariants;
+use crate::lost;
+use crate::story;
+use crate::world::World;
+use rhizome_identity::DeviceId;
+use rhizome_replica::{Alarm, Input};
+use std::collections::BTreeSet;
+
+/// After so many rounds of a healed world that does not settle, its owner follows the guide.
+const PATIENCE: u64 = 40;
+
+/// The copy of a world, and what became of it.
+#[derive(Default)]
+pub struct Backup {
+    /// A device as it was, and which.
+    copy: Option<(usize, Device)>,
+    /// Who was put back.
+    pub restored: Option<DeviceId>,
+    /// If it was the one voter, and may give places twice: a device that holds keys and the order
+    /// as it was given first.
+    witness: Option<usize>,
+}
+
+impl Backup {
+    /// Whether the one voter was put back.
+    #[must_use]
+    pub const fn orders_twice(&self) -> bool {
+        self.witness.is_some()
+    }
+
+    /// Whether an alarm is about what the device that was put back did.
+    #[must_use]
+    pub fn explains(&self, alarm: &Alarm) -> bool {
+        match alarm {
+            Alarm::ForkedLog { log, .. } | Alarm::Misplaced { log, .. } => {
+                self.restored == Some(log.author)
+            }
+            Alarm::Equivocation { .. } => self.orders_twice(),
+            Alarm::SealsDiffer { .. } => false,
+        }
+    }
+}
+
+/// Somebody copies the folder of a device, as it is in that moment.
+pub fn copy(world: &mut World) {
+    if world.backup.copy.is_some() || world.backup.restored.is_some() {
+        return;
+    }
+    let live = world.live();
+    let Some(at) = world.dice.pick(&live) else { return };
+    world.note("copy", format!("{at}").as_bytes());
+    world.backup.copy = Some((at, world.devices[at].twin()));
+}
+
+/// Everybody catches up; then the copy takes the place of its device.
+pub fn put_back(world: &mut World) {
+    let Some((at, copy)) = world.backup.copy.take() else { return };
+    story::heal(world);
+    let (then, now) = (voters(&copy), voters(&world.devices[at]));
+    let id = copy.id();
+    // Raft promises nothing of a voter that forgets, and its model here does not either.
+    if then.iter().chain(&now).any(|voters| voters.len() > 1 && voters.contains(&id)) {
+        return;
+    }
+    let orders_twice = then.iter().chain(&now).any(|voters| *voters == [id]);
+    let witness = lost::survivors(world).into_iter().find(|other| *other != at);
+    if orders_twice && witness.is_none() {
+        return;
+    }
+    world.note("put back", format!("{at}").as_bytes());
+    world.switch_off(at, IndexLoss::Nothing);
+    world.backup =
+        Backup { copy: None, restored: Some(id), witness: witness.filter(|_| orders_twice) };
+    world.devices[at] = copy;
+    world.counts.put_back += 1;
+    invariants::put_back(world, id);
+    world.step(at, vec![Input::Opened]);
+}
+
+/// In a healed world: where two orders stay, the owner reforms on a device that was not put back.
+pub fn mend(world: &mut World, round: u64) {
+    if let Some(at) = world.backup.witness.filter(|_| round == PATIENCE) {
+        lost::reform_by(world, at, at, BTreeSet::new());
+    }
+}
+
+/// Who votes as a device sees it, and who is about to.
+fn voters(device: &Device) -> [Vec<DeviceId>; 2] {
+    let control = device.replica().expect("a copy is on, and so is a healed device").control();
+    [control.committed_state(), control.state()].map(|state| state.voters().to_vec())
+}
