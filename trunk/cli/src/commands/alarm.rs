@@ -69,15 +69,15 @@ pub(super) async fn perform(command: AlarmCommand, context: &Context) -> Result<
                         "Was a backup of all its files put back there? Then what it wrote before \
                          and since is kept. Does a copy of them run elsewhere? Stop that one.",
                     );
-                    // One that takes part in deciding the order may confirm nothing any more.
-                    let why = match alarm.lie {
-                        LieKind::Log => "if neither is so, remove it",
-                        LieKind::Order => {
-                            "if neither is so, or nothing is confirmed since: remove it. One that \
-                             is yours can be added again"
-                        }
-                    };
-                    context.next_steps(&[(&lost, why), (&export, "hand the proof to somebody")]);
+                    let mut steps = vec![
+                        (lost.as_str(), "if neither is so, remove it"),
+                        (&export, "hand the proof to somebody"),
+                    ];
+                    if alarm.lie == LieKind::Order {
+                        let why = "on another device, if changes stay unconfirmed somewhere";
+                        steps.insert(0, ("rhizome cluster reform --anyway", why));
+                    }
+                    context.next_steps(&steps);
                 }
             }
         }
