@@ -298,7 +298,7 @@ impl Replica {
     }
 
     /// A certified position below our end must be one we know. Only another one needs its proof.
-    fn compare_orders(
+    pub(crate) fn compare_orders(
         &mut self,
         access: &Access<'_, '_>,
         from: DeviceId,

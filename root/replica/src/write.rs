@@ -189,7 +189,7 @@ impl Replica {
     }
 
     /// Whether an event is the last of its log that a checkpoint stands for.
-    fn is_floor(&self, log: &LogId, seq: u64) -> bool {
+    pub(crate) fn is_floor(&self, log: &LogId, seq: u64) -> bool {
         seq > 0 && self.logs.get(log).is_some_and(|state| state.row.floor == seq)
     }
 

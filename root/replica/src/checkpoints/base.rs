@@ -15,6 +15,7 @@ use crate::stage::Staged;
 use crate::{CommandError, Outcome};
 use rhizome_block::{Block, CborError, Cid, Version, decode, kind};
 use rhizome_cluster::{Certificate, Chain};
+use rhizome_identity::DeviceId;
 use rhizome_log::{ChainPosition, Clock, Head, LogId};
 use serde::{Deserialize, Serialize};
 
@@ -86,6 +87,18 @@ impl Base {
             ..one.clone()
         };
         Self { logs: self.logs.iter().map(blind).collect(), manifest: None, ..self.clone() }
+    }
+
+    /// What a peer is shown of it: no more than a cloud peer, but for the clocks of its own logs.
+    /// By them it finds out what it wrote since, if it was put back.
+    pub(crate) fn shown_to(&self, device: &DeviceId) -> Self {
+        let mut shown = self.blinded();
+        for (blind, one) in shown.logs.iter_mut().zip(&self.logs) {
+            if one.log.author == *device {
+                blind.clock = one.clock;
+            }
+        }
+        shown
     }
 }
 

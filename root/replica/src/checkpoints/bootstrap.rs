@@ -61,7 +61,7 @@ impl Replica {
         if let Some(peer) = self.peers.get_mut(&device) {
             peer.shown_base = true;
         }
-        let base = base.blinded().block().bytes.into();
+        let base = base.shown_to(&device).block().bytes.into();
         let message = Message::Begin { base, manifest: manifest.into(), certificate };
         effects.push(Effect::Send(device, message));
         Ok(())
@@ -86,8 +86,12 @@ impl Replica {
             effects.push(Effect::Close(from, CloseReason::Misbehaved));
             return Ok(());
         };
-        if !self.wants_base(access, &base.seen)? || self.is_rewinding() {
+        if self.is_rewinding() {
             return Ok(());
+        }
+        if !self.wants_base(access, &base.seen)? {
+            // Of another order this may be all that the peer can still show.
+            return self.compare_orders(access, from, &[], &certificate, effects);
         }
         if self.is_fenced(&base.seen) {
             self.show_reform(from, effects);
@@ -101,7 +105,7 @@ impl Replica {
         let journal_base = if self.keys.can_read() {
             tracing::info!(peer = %from.short(), "history is only left as a checkpoint");
             let own = base.logs.iter().filter(|one| one.log.author == self.device());
-            self.forks.checkpointed = own.filter_map(|one| Some((one.log, one.head?))).collect();
+            self.forks.checkpointed = own.cloned().collect();
             let cid = Cid::of(Codec::DagCbor, manifest);
             self.fetch_set(access, from, Block { cid, bytes: manifest.to_vec() }, &list, effects)?;
             JournalBase::Checkpoint(cid)

@@ -11,6 +11,7 @@
 //! person to say.
 
 use crate::access::{Access, ReplicaError};
+use crate::checkpoints::base::BaseLog;
 use crate::equivocation::evidence::Evidence;
 use crate::input::{Alarm, Effect, Tick};
 use crate::peers::message::Message;
@@ -20,8 +21,9 @@ use crate::replica::Replica;
 use crate::rows;
 use crate::stage::Staged;
 use rhizome_block::BLOCK_BYTES_READ_MAX;
+use rhizome_cluster::EntryBody;
 use rhizome_identity::DeviceId;
-use rhizome_log::{Dep, Event, EventId, Head, LogId, Run, RunSignature};
+use rhizome_log::{Clock, Dep, Event, EventId, Head, LogId, Run, RunSignature};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -72,8 +74,10 @@ pub(crate) struct Forks {
     known: BTreeMap<LogId, Box<Fork>>,
     /// Logs of this device of which another branch stands, and where that begins.
     own: Vec<(LogId, u64)>,
+    /// Who said that it holds no more of a forked log of this device than is here.
+    pub(crate) heard: BTreeSet<(LogId, DeviceId)>,
     /// Where logs of this device end in the checkpoint at which it is to begin.
-    pub(crate) checkpointed: Vec<(LogId, Head)>,
+    pub(crate) checkpointed: Vec<BaseLog>,
 }
 
 impl Forks {
@@ -98,6 +102,12 @@ impl Forks {
         self.known.keys().filter(|log| log.author == author).copied().collect()
     }
 
+    /// How far the proof of a fork shows the longer branch to go.
+    pub(crate) fn proven_to(&self, log: &LogId) -> u64 {
+        let ends = |fork: &Fork| fork.ours.signature.head.seq.max(fork.theirs.signature.head.seq);
+        self.known.get(log).map_or(0, |fork| ends(fork))
+    }
+
     /// Whether an event begins a branch that does not stand.
     pub(crate) fn is_dropped(&self, id: &EventId) -> bool {
         self.dropped.contains(id)
@@ -120,6 +130,14 @@ impl Forks {
 }
 
 impl Replica {
+    /// Whether an event that lies in the segments is of a branch of a forked log that fell.
+    #[must_use]
+    pub fn has_fallen(&self, access: &Access<'_, '_>, event: &Event) -> bool {
+        let (log, seq) = (event.header.log, event.header.seq);
+        self.forks.is_known(&log)
+            && self.event_id(access, &log, seq).is_ok_and(|id| id != Some(event.id))
+    }
+
     /// The first place at which events are not one chain with what is held.
     pub(crate) fn fork_in(
         &self,
@@ -140,7 +158,8 @@ impl Replica {
                     if known.is_some_and(|known| known != event.id) {
                         // A run may begin behind the place where the branches part.
                         let before = self.event_id(access, log, seq.saturating_sub(1))?;
-                        let parted = before.is_some() && before != prev;
+                        let parted =
+                            before.is_some() && before != prev && !self.is_floor(log, seq - 1);
                         return Ok(Some(seq - u64::from(parted)));
                     }
                 }
@@ -291,17 +310,19 @@ impl Replica {
     /// Finds events of this device that a checkpoint would be taken to stand for by their numbers,
     /// though it ends in one that is not here: this device was put back, and its copy had gone on.
     ///
-    /// Nobody has the events that would show where the branches part. So all that has no place here
-    /// is written again, also what may have got one after the copy was made.
+    /// Nobody has the events that would show where the branches part ([`Self::surely_shared`]).
     pub(crate) fn note_overtaken(&mut self, access: &Access<'_, '_>) -> Result<(), ReplicaError> {
         if self.missing_tail.is_some() {
             // It knew that it may have forgotten events, and wrote under no old number since.
             return Ok(());
         }
-        for (log, head) in self.forks.checkpointed.clone() {
-            let first = self.logs.get(&log).map_or(0, |state| state.row.placed) + 1;
-            if self.event_id(access, &log, head.seq)? != Some(head.id)
-                && let Some(id) = self.event_id(access, &log, first)?
+        for BaseLog { log, head, clock, .. } in self.forks.checkpointed.clone() {
+            let Some(head) = head else { continue };
+            if self.event_id(access, &log, head.seq)? == Some(head.id) {
+                continue;
+            }
+            let first = self.surely_shared(access, &log, clock)? + 1;
+            if let Some(id) = self.event_id(access, &log, first)?
                 && !self.forks.is_dropped(&id)
             {
                 tracing::warn!(?log, first, "a checkpoint has other events of this device");
@@ -312,10 +333,35 @@ impl Replica {
         Ok(())
     }
 
-    /// Does the same before this device, which was removed, comes back as a new one. Its removal
-    /// names the last events that others hold: where those are not the ones here, it had been put
-    /// back, and what it wrote since stands where others hold something else. Written again, it is
-    /// set aside like all that a removed device wrote.
+    /// The last event of a log of this device that a checkpoint has, too, where the log ends in
+    /// another branch at `clock`. What has no place here is taken for new, though it may have got
+    /// one after the copy was made. What has one and is later than `clock` got it from this device.
+    fn surely_shared(
+        &self,
+        access: &Access<'_, '_>,
+        log: &LogId,
+        clock: Clock,
+    ) -> Result<u64, ReplicaError> {
+        let Some(row) = self.logs.get(log).map(|state| &state.row) else { return Ok(0) };
+        if clock == Clock::default() {
+            // An earlier version does not say it.
+            return Ok(row.placed);
+        }
+        let placed_once = self.reforms.void_bodies().filter_map(|body| match body {
+            EntryBody::Range { log: of, head, .. } if of == log => Some(head.seq),
+            _ => None,
+        });
+        let mut shared = placed_once.fold(row.placed, u64::max).min(row.held_seq());
+        while shared > row.floor && self.event_clock(access, log, shared)? > Some(clock) {
+            shared -= 1;
+        }
+        Ok(shared)
+    }
+
+    /// Does as [`Self::save_branch`] before this device, which was removed, comes back as a new
+    /// one. Its removal names the last events that others hold: where those are not the ones here,
+    /// it had been put back, and what it wrote since stands where others hold something else.
+    /// Written again, it is set aside like all that a removed device wrote.
     pub(crate) fn save_removed(
         &mut self,
         tick: Tick,

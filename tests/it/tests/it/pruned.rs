@@ -3,15 +3,17 @@
 
 use crate::support::folder::{files, lay_out};
 use crate::support::{
-    Node, World, add_peer, agree, household, laptop_and_phone, link, lone_laptop,
+    Node, PATIENCE, World, add_peer, agree, household, laptop_and_phone, link, lone_laptop, until,
 };
+use rhizome_api::alarm::LieKind;
 use rhizome_api::cluster::ReformRequest;
 use rhizome_api::data::{DeleteRequest, DeletedRequest, HistoryRequest, RestoreRequest};
 use rhizome_api::device::{AwayRequest, LostRequest};
 use rhizome_api::snapshot::PruneRequest;
 use rhizome_api::{
-    ClusterReform, DataDelete, DataDeleted, DataHistory, DataRestore, DataUpdate, DeviceAway,
-    DeviceKind, DeviceLost, Durability, Empty, Problem, SnapshotCreate, SnapshotPrune,
+    AlarmList, ClusterReform, DataDelete, DataDeleted, DataHistory, DataRestore, DataUpdate,
+    DeviceAway, DeviceKind, DeviceLost, Durability, Empty, Problem, RecoveryKit, SnapshotCreate,
+    SnapshotPrune,
 };
 use serde_json::json;
 
@@ -129,6 +131,64 @@ async fn history_goes_and_who_lacks_it_begins_at_the_checkpoint_with_what_it_wro
     assert!(!is_warned(&laptop).await, "this one never had that history");
     laptop.commit("notes/last", json!({ "n": 2 })).await;
     phone.hears("notes/last").await;
+    agree(&[&laptop, &phone]).await;
+}
+
+/// The laptop orders, and is put back after the phone has dropped the history of two more notes.
+/// Then it confirms so many notes by itself, and the phone is switched on.
+async fn orderer_put_back(world: &World, written: usize) -> (Node, Node) {
+    let (mut laptop, mut phone) = laptop_and_phone(world).await;
+    laptop.commit("notes/before", json!({})).await;
+    laptop.stop().await;
+    let backup = files(&laptop.dir);
+    laptop.start().await;
+    for n in 0..2 {
+        laptop.commit(&format!("notes/copy-{n}"), json!({})).await;
+    }
+    phone.hears("notes/copy-1").await;
+    agree(&[&laptop, &phone]).await;
+    phone.ask::<SnapshotCreate>(&Empty {}).await;
+    phone.prune(true).await;
+    phone.stop().await;
+    laptop.stop().await;
+
+    std::fs::remove_dir_all(laptop.dir.join("identities")).unwrap();
+    lay_out(&laptop.dir, &backup);
+    laptop.start().await;
+    for n in 0..written {
+        laptop.commit(&format!("notes/since-{n}"), json!({})).await;
+    }
+    phone.start().await;
+    (laptop, phone)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn who_was_put_back_keeps_what_it_confirmed_by_itself_below_a_checkpoint() {
+    let world = World::new();
+    let (laptop, phone) = orderer_put_back(&world, 1).await;
+    laptop.hears("notes/copy-1").await;
+    phone.hears("notes/since-0").await;
+    agree(&[&laptop, &phone]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn who_was_put_back_and_has_ordered_past_a_checkpoint_says_so_and_follows_a_reform() {
+    let world = World::new();
+    let (laptop, phone) = orderer_put_back(&world, 4).await;
+    let is_alarmed = async || {
+        let alarms = laptop.ask::<AlarmList>(&Empty {}).await.alarms;
+        let of_order = alarms.iter().any(|alarm| alarm.lie == LieKind::Order);
+        of_order.then_some(()).ok_or_else(|| format!("{alarms:?}"))
+    };
+    until("the laptop knows of two orders", PATIENCE, is_alarmed).await;
+    let confirm = Some("phone".to_owned());
+    let words = Some(laptop.ask::<RecoveryKit>(&Empty {}).await.words);
+    let reform = ReformRequest { anyway: true, confirm, words, ..ReformRequest::default() };
+    phone.ask::<ClusterReform>(&reform).await;
+    laptop.hears("notes/copy-1").await;
+    for n in 0..4 {
+        phone.hears(&format!("notes/since-{n}")).await;
+    }
     agree(&[&laptop, &phone]).await;
 }
 
