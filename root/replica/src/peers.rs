@@ -257,8 +257,8 @@ impl Replica {
         self.session_step(access, device, SessionInput::TheirsMoved(heads), effects)
     }
 
-    /// A run says of its sender what heads would, unless its log was forked: then it may be shown as
-    /// a proof, by somebody who holds the other branch.
+    /// A run says of its sender what heads would, unless it is of another branch of a forked log:
+    /// then it may be shown as a proof, by somebody who does not hold it either.
     fn run_said(
         &mut self,
         access: &mut Access<'_, '_>,
@@ -274,7 +274,7 @@ impl Replica {
         if !self.has_already(access, device, log, head, effects)? {
             self.take_run(access, device, run, effects)?;
         }
-        if self.forks.is_known(&log) {
+        if self.forks.is_known(&log) && self.event_id(access, &log, head.seq)? != Some(head.id) {
             return Ok(());
         }
         self.session_step(access, device, SessionInput::TheirsMoved(heads), effects)

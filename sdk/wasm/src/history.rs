@@ -88,7 +88,7 @@ impl Replica {
             let mut left = Vec::new();
             for one in refused {
                 let opened = Opened::read(self.engine().replica(), access, &one.log, one.seq);
-                let Some(Opened { at_ms, batch: Some(batch) }) = opened else { continue };
+                let Some(Opened { at_ms, batch: Some(batch), .. }) = opened else { continue };
                 let written = (at_ms, &*self.writer(&one.log));
                 left.extend(one.left((&self.index, &app), &batch, written)?);
             }

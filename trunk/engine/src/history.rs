@@ -12,6 +12,8 @@ use std::sync::Arc;
 pub struct Opened {
     /// When its author wrote it, by the author's clock, in milliseconds since 1970.
     pub at_ms: u64,
+    /// Whether it only fills a number of a log that was forked.
+    pub is_padding: bool,
     /// What it does, if it is a batch of mutations.
     pub batch: Option<Batch>,
 }
@@ -29,7 +31,8 @@ impl Opened {
         let secret = replica.keys().secret_of(&event.header.epoch)?;
         let key = EventKey::derive(secret, &event.header.log.tag.0);
         let payload = event.open(&key).ok()?;
-        Some(Self { at_ms: payload.hlc.ms(), batch: Batch::from_body(&payload.body).ok() })
+        let (at_ms, is_padding) = (payload.hlc.ms(), payload.body.is_empty());
+        Some(Self { at_ms, is_padding, batch: Batch::from_body(&payload.body).ok() })
     }
 }
 

@@ -3,8 +3,11 @@
 //! An event takes effect behind those that it builds on, which it names by their numbers. Some
 //! built on the branch that fell: this device itself in a later incarnation, and whoever had read
 //! it. Where the branch that stands is shorter they would wait for ever, and with them all that
-//! anybody wrote after seeing them. So the author, who has written that branch again elsewhere
-//! ([`super::forked_log`]), fills the numbers with events that say nothing.
+//! anybody wrote after seeing them. So the author
+//! fills the numbers with events that say nothing.
+//!
+//! It may have signed those numbers before it was put back, and what it wrote there would fall in
+//! turn. So it first hears every other device that is not dormant.
 
 use crate::access::{Access, ReplicaError};
 use crate::input::Tick;
@@ -21,6 +24,7 @@ impl Replica {
         access: &Access<'_, '_>,
     ) -> Result<(), ReplicaError> {
         for log in self.forks.forked_by(self.device()) {
+            self.note_heard(log);
             if self.has_all_of(&log) {
                 let missing = self.awaited(access, &log)?.saturating_sub(self.held(&log));
                 self.pad(tick, log, missing.min(REWRITE_EVENTS_MAX as u64));
@@ -29,27 +33,33 @@ impl Replica {
         Ok(())
     }
 
-    /// Whether no more is to come of a log of this device, as far as can be known.
+    /// Notes who holds no more of a log than is here.
+    fn note_heard(&mut self, log: LogId) {
+        let held = self.held(&log);
+        let heard =
+            self.peers.iter().filter(|(_, peer)| peer.greeted && peer.session.theirs(&log) <= held);
+        self.forks.heard.extend(heard.map(|(device, _)| (log, *device)));
+    }
+
+    /// Whether no more is to come of a log of this device.
     fn has_all_of(&self, log: &LogId) -> bool {
-        let (held, end) = (self.held(log), self.order.end);
-        let has_no_more = |peer: &crate::peers::Peer| {
-            peer.greeted && peer.order_at <= end.i && peer.session.theirs(log) <= held
-        };
-        held > 0
-            && self.order.applied == end
+        let devices = self.control.state().devices();
+        let mut others =
+            devices.filter(|(id, one)| *id != log.author && one.is_live() && !one.dormant);
+        self.held(log) > 0
+            && self.order.applied == self.order.end
             && self.missing_tail.is_none()
             && !self.is_rewinding()
             && self.may_write().is_ok()
-            && self.may_order()
-            && self.peers.values().all(has_no_more)
+            && others.all(|(id, _)| self.forks.heard.contains(&(*log, id)))
     }
 
     /// The last event of `log` on which one builds that has its place and has not taken effect.
     fn awaited(&self, access: &Access<'_, '_>, log: &LogId) -> Result<u64, ReplicaError> {
         let of_app = || self.tags.get(&log.tag).into_iter().flatten();
-        // What fell was written again. Whoever names more than this device wrote made that up.
-        let own = of_app().filter(|one| one.author == log.author);
-        let written: u64 = own.map(|one| self.held(one)).sum();
+        // What fell is in the proof or was written again. Whoever names more made that up.
+        let own = of_app().filter(|one| one.author == log.author && *one != log);
+        let written = self.forks.proven_to(log) + own.map(|one| self.held(one)).sum::<u64>();
         let mut awaited = 0;
         for (other, state) in of_app().filter_map(|one| self.logs.get_key_value(one)) {
             if state.row.effective < state.row.placed {

@@ -144,6 +144,38 @@ fn a_device_that_is_shown_its_fork_twice_at_once_writes_again_only_once() {
     }
 }
 
+/// What the phone wrote before it was put back is with the tablet alone, which built on it. The
+/// phone's shorter story is ordered first.
+#[test]
+fn a_forked_log_is_padded_for_who_built_on_the_longer_branch_once_all_were_heard() {
+    let mut world = World::new(Laptop);
+    let (phone, tablet, spare) = (world.link(0, Phone), world.link(0, Phone), world.link(0, Phone));
+    [tablet, spare, phone].into_iter().for_each(|at| meet(&mut world, at));
+    [tablet, spare, phone].into_iter().for_each(|at| world.disconnect(0, at));
+    let before = world.fork(phone);
+    world.connect(phone, tablet);
+    for body in [b"one", b"two", b"six"] {
+        world.write(phone, "notes", body);
+    }
+    world.settle();
+    world.disconnect(phone, tablet);
+    world.write(tablet, "notes", b"tablet");
+    world.restore(phone, before);
+    world.reopen(phone, true);
+    world.write(phone, "notes", b"ten");
+    [phone, tablet].into_iter().for_each(|at| meet(&mut world, at));
+    world.connect(phone, tablet);
+    assert_eq!(world.effective(0), ["ten"], "the spare one may hold more of the phone");
+    world.connect(phone, spare);
+    assert_eq!(world.effective(0), ["ten", "", "", "tablet"]);
+
+    // The log goes on, and what is written there is acknowledged as ever.
+    world.write(phone, "notes", b"after");
+    world.settle();
+    let peers = world.nodes[phone].replica.status().peers;
+    assert!(peers.iter().all(|peer| peer.lacking == 0), "{peers:?}");
+}
+
 #[test]
 fn a_device_that_orders_alone_and_was_put_back_keeps_all_of_it() {
     for other in STORIES {

@@ -106,7 +106,7 @@ impl Identity {
         let opened = self.opened(refused.iter().map(|one| (one.log, one.seq))).await?;
         let mut left = Vec::new();
         for (one, opened) in refused.into_iter().zip(opened) {
-            let Some(Opened { at_ms, batch: Some(batch) }) = opened else { continue };
+            let Some(Opened { at_ms, batch: Some(batch), .. }) = opened else { continue };
             let written = (at_ms, &*facts.name(&one.log.author));
             left.extend(one.left((index, &app), &batch, written)?);
         }

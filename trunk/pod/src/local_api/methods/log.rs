@@ -168,7 +168,11 @@ async fn tell(
     if found.is_empty() {
         return Ok(());
     }
-    let opened = identity.handle.look(move |replica, _| {
+    let opened = identity.handle.look(move |replica, access| {
+        let stands = |found: &Found| match found {
+            Found::Event(event) => !replica.has_fallen(access, event),
+            Found::Control(..) => true,
+        };
         let open = |found: Found| {
             let opened = match &found {
                 Found::Event(event) => Opened::of(replica, event),
@@ -176,7 +180,7 @@ async fn tell(
             };
             (found, opened)
         };
-        found.into_iter().map(open).collect::<Vec<_>>()
+        found.into_iter().filter(stands).map(open).collect::<Vec<_>>()
     });
     let opened = opened.await?;
     let facts = Facts::of(identity).await?;
@@ -205,7 +209,8 @@ fn event_entry(
         history.iter().find(|change| change.id == event.id)?.at
     });
     let index = identity.handle.index();
-    let refused = app.as_deref().and_then(|app| {
+    let is_padding = opened.is_some_and(|opened| opened.is_padding);
+    let refused = app.as_deref().filter(|_| !is_padding).and_then(|app| {
         let outcome = identity.handle.documents(app).outcome(index, &log, seq).ok()??;
         Some(format!(", which did not count: {}", outcome.reason))
     });
@@ -230,6 +235,9 @@ fn event_entry(
 
 /// What an event does, in a few words.
 fn summary(event: &Opened) -> String {
+    if event.is_padding {
+        return "padding of a forked log".to_owned();
+    }
     let Some(batch) = &event.batch else { return "not a batch of mutations".to_owned() };
     let ops: Vec<_> = batch.ops.iter().filter(|op| !quarantine::is_note(op)).collect();
     let named: Vec<String> = ops.iter().copied().take(NAMED_MAX).map(one).collect();
