@@ -199,7 +199,7 @@ impl Replica {
         news: &mut News,
     ) -> Result<(), ReplicaError> {
         if entry.i <= self.order.end.i {
-            if entry.i == 1 {
+            if entry.i == self.first_place() {
                 replay.order.restarted = true;
                 self.note_stray_order();
             }

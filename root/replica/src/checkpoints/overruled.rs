@@ -29,6 +29,11 @@ impl From<&Base> for Beginning {
 }
 
 impl Replica {
+    /// The first place of the order that this journal can hold.
+    pub(crate) fn first_place(&self) -> u64 {
+        self.beginning.map_or(0, |beginning| beginning.seen.i) + 1
+    }
+
     /// Whether others go on from before where this journal begins, as far as this run has heard.
     #[must_use]
     pub fn is_overruled(&self) -> bool {

@@ -213,8 +213,9 @@ impl Replica {
     /// place from which a reform goes on, it is taken anew.
     pub(crate) fn note_stray_order(&mut self) -> bool {
         let end = self.order.end;
-        let ahead = |(g, base): (&u64, &ChainPosition)| end.g < *g && base.i > end.i && end.i > 0;
-        let strays = self.reforms.bases.iter().any(ahead);
+        let ahead = |(g, base): (&u64, &ChainPosition)| end.g < *g && base.i > end.i;
+        // What a checkpoint stands for cannot be taken anew.
+        let strays = end.i >= self.first_place() && self.reforms.bases.iter().any(ahead);
         self.reforms.strayed |= strays;
         self.reforms.rewinds |= strays;
         strays
