@@ -73,6 +73,9 @@ struct Worlds {
     /// Let a copy of its folder take the place of a device that had gone on.
     #[arg(long)]
     restored: bool,
+    /// Let that happen while others drop history.
+    #[arg(long)]
+    overtaken: bool,
     /// Let devices read and write registers through the order, and check their histories.
     #[arg(long)]
     registers: bool,
@@ -91,6 +94,7 @@ impl Worlds {
             (self.damaged, Kind::Damaged),
             (self.worn, Kind::Worn),
             (self.restored, Kind::Restored),
+            (self.overtaken, Kind::Overtaken),
             (self.registers, Kind::Registers),
         ];
         kinds.into_iter().find(|(is, _)| *is).map_or(Kind::Plain, |(_, kind)| kind)

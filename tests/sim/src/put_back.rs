@@ -53,6 +53,10 @@ pub fn copy(world: &mut World) {
     if world.backup.copy.is_some() || world.backup.restored.is_some() {
         return;
     }
+    if world.kind.prunes() {
+        // What is unconfirmed in a copy and lies below a checkpoint later counts twice.
+        story::heal(world);
+    }
     let live = world.live();
     let Some(at) = world.dice.pick(&live) else { return };
     world.note("copy", format!("{at}").as_bytes());

@@ -43,13 +43,15 @@ pub enum Kind {
     Worn,
     /// As [`Kind::Plain`], and a device is put back to an earlier state.
     Restored,
+    /// As [`Kind::Pruned`] and [`Kind::Restored`] at once.
+    Overtaken,
     /// As [`Kind::Plain`], and devices read and write registers through the order.
     Registers,
 }
 
 impl Kind {
     /// All of them.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Plain,
         Self::Contested,
         Self::Lost,
@@ -58,6 +60,7 @@ impl Kind {
         Self::Damaged,
         Self::Worn,
         Self::Restored,
+        Self::Overtaken,
         Self::Registers,
     ];
 
@@ -73,6 +76,7 @@ impl Kind {
             Self::Damaged => "damaged",
             Self::Worn => "worn",
             Self::Restored => "restored",
+            Self::Overtaken => "overtaken",
             Self::Registers => "registers",
         }
     }
@@ -80,7 +84,7 @@ impl Kind {
     /// Whether devices drop history.
     #[must_use]
     pub const fn prunes(self) -> bool {
-        matches!(self, Self::Pruned | Self::Worn)
+        matches!(self, Self::Pruned | Self::Worn | Self::Overtaken)
     }
 
     /// Whether disks go bad.
@@ -166,7 +170,7 @@ fn draw(world: &mut World) -> Act {
         Act::Checkpoint | Act::Prune | Act::Season | Act::Away => kind.prunes(),
         Act::Rot | Act::Check => kind.rots(),
         Act::Tend => kind == Kind::Registers,
-        Act::Copy | Act::PutBack => kind == Kind::Restored,
+        Act::Copy | Act::PutBack => matches!(kind, Kind::Restored | Kind::Overtaken),
         _ => true,
     };
     let acts = || ACTS.iter().filter(|(_, act)| possible(act));
