@@ -1,4 +1,4 @@
-//! Folders that are put back: a backup or a disk image takes the place of a device that had gone on.
+//! Folders that are put back: a backup or a disk image replaces a device that had gone on.
 //!
 //! The device knows nothing of it, and signs other events and places where it had signed some
 //! before (`docs/decision/forked-logs.md`). What it had written is safe elsewhere by then: what

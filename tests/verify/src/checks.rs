@@ -24,7 +24,7 @@ impl Check {
     /// Whether it only computes, so that it can go on while the checks behind it wait for pods and
     /// browsers. The long variant has no time to spare for others.
     pub fn runs_beside(&self, options: Options) -> bool {
-        self.name == "sim" && !options.long && !options.stop
+        ["sim", "docs"].contains(&self.name) && !options.long && !options.stop
     }
 }
 
@@ -149,7 +149,7 @@ fn without_sealing() -> [Step; 2] {
 fn docs(root: &Path, options: Options) -> Outcome {
     let test = Step::cargo(&["test", "--locked", "--quiet", "--workspace", "--doc"]);
     if !options.long {
-        return test.run(root, options.long);
+        return test.yielding().run(root, options.long);
     }
     let doc = Step::cargo(&["doc", "--locked", "--quiet", "--workspace", "--no-deps"])
         .with(&["--document-private-items"])

@@ -52,8 +52,15 @@ export async function site(folder = PACKAGE) {
   return { origin: `http://localhost:${server.address().port}`, close };
 }
 
-/** Half of the time of a start goes into the pop-ups of an address bar that nobody sees. */
-const NO_OMNIBOX = '--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup';
+/**
+ * Half of the time of a start goes into the pop-ups of an address bar that nobody sees, and a tenth
+ * into a renderer that is kept in reserve. Nor is the network asked for updates.
+ */
+const FRUGAL = [
+  '--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,SpareRendererForSitePerProcess',
+  '--disable-background-networking',
+  '--disable-component-update',
+];
 
 /** A browser with a profile of its own, which outlives it. */
 export class Browser {
@@ -79,7 +86,7 @@ export class Browser {
     const args = ['--no-sandbox', '--headless', '--no-first-run', '--remote-debugging-port=0', data, names];
     // A group of its own, so that all of its processes end together.
     const apart = { detached: true, stdio: 'ignore' };
-    this.process = spawn(program, [...args, NO_OMNIBOX, 'about:blank'], apart);
+    this.process = spawn(program, [...args, ...FRUGAL, 'about:blank'], apart);
     let written;
     while (!(written = await readFile(port, 'utf8').catch(() => ''))) await pause(20);
     const [number] = written.split('\n');
