@@ -42,6 +42,11 @@ pub struct Fork {
 }
 
 impl Fork {
+    /// Where the longer of the two runs ends.
+    fn end(&self) -> u64 {
+        self.ours.signature.head.seq.max(self.theirs.signature.head.seq)
+    }
+
     /// The first place for which the author signed two events, if it did.
     #[must_use]
     pub fn at(&self) -> Option<u64> {
@@ -74,6 +79,8 @@ pub(crate) struct Forks {
     known: BTreeMap<LogId, Box<Fork>>,
     /// Logs of this device of which another branch stands, and where that begins.
     own: Vec<(LogId, u64)>,
+    /// How far logs of this device go in any proof that was shown; only the first is kept.
+    shown_to: BTreeMap<LogId, u64>,
     /// Who said that it holds no more of a forked log of this device than is here.
     pub(crate) heard: BTreeSet<(LogId, DeviceId)>,
     /// Where logs of this device end in the checkpoint at which it is to begin.
@@ -102,10 +109,10 @@ impl Forks {
         self.known.keys().filter(|log| log.author == author).copied().collect()
     }
 
-    /// How far the proof of a fork shows the longer branch to go.
+    /// How far any branch of a forked log was seen to go.
     pub(crate) fn proven_to(&self, log: &LogId) -> u64 {
-        let ends = |fork: &Fork| fork.ours.signature.head.seq.max(fork.theirs.signature.head.seq);
-        self.known.get(log).map_or(0, |fork| ends(fork))
+        let kept = self.known.get(log).map(|fork| fork.end());
+        kept.max(self.shown_to.get(log).copied()).unwrap_or(0)
     }
 
     /// Whether an event begins a branch that does not stand.
@@ -191,6 +198,9 @@ impl Replica {
         let stands = self.is_sought(&log, seq, &events);
         let proof = Fork { ours, theirs: Run::pack(events, signature) };
         let Some(at) = proof.at() else { return Ok(()) };
+        if log.author == self.device() {
+            self.forks.shown_to.insert(log, self.forks.proven_to(&log).max(proof.end()));
+        }
         if self.forks.known.len() < KNOWN_MAX && !self.forks.is_known(&log) {
             let alarm = Alarm::ForkedLog { log, seq: at, proof: Box::new(proof) };
             if let Some(evidence) = Evidence::of(&alarm) {
@@ -321,7 +331,8 @@ impl Replica {
             if self.event_id(access, &log, head.seq)? == Some(head.id) {
                 continue;
             }
-            let first = self.surely_shared(access, &log, clock)? + 1;
+            // Whatever clocks say, the head is not shared.
+            let first = (self.surely_shared(access, &log, clock)? + 1).min(head.seq);
             if let Some(id) = self.event_id(access, &log, first)?
                 && !self.forks.is_dropped(&id)
             {

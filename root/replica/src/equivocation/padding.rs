@@ -3,11 +3,10 @@
 //! An event takes effect behind those that it builds on, which it names by their numbers. Some
 //! built on the branch that fell: this device itself in a later incarnation, and whoever had read
 //! it. Where the branch that stands is shorter they would wait for ever, and with them all that
-//! anybody wrote after seeing them. So the author
-//! fills the numbers with events that say nothing.
+//! anybody wrote after seeing them. So the author fills the numbers with events that say nothing.
 //!
 //! It may have signed those numbers before it was put back, and what it wrote there would fall in
-//! turn. So it first hears every other device that is not dormant.
+//! turn. So it first hears every other device that is not dormant, all within one run.
 
 use crate::access::{Access, ReplicaError};
 use crate::input::Tick;

@@ -144,27 +144,34 @@ fn a_device_that_is_shown_its_fork_twice_at_once_writes_again_only_once() {
     }
 }
 
-/// What the phone wrote before it was put back is with the tablet alone, which built on it. The
+/// What the phone wrote before it was put back is with two others; one built on it. The
 /// phone's shorter story is ordered first.
 #[test]
 fn a_forked_log_is_padded_for_who_built_on_the_longer_branch_once_all_were_heard() {
     let mut world = World::new(Laptop);
-    let (phone, tablet, spare) = (world.link(0, Phone), world.link(0, Phone), world.link(0, Phone));
-    [tablet, spare, phone].into_iter().for_each(|at| meet(&mut world, at));
-    [tablet, spare, phone].into_iter().for_each(|at| world.disconnect(0, at));
+    let all @ [phone, early, tablet, spare] = [(); 4].map(|()| world.link(0, Phone));
+    all.into_iter().for_each(|at| meet(&mut world, at));
+    all.into_iter().for_each(|at| world.disconnect(0, at));
     let before = world.fork(phone);
     world.connect(phone, tablet);
-    for body in [b"one", b"two", b"six"] {
-        world.write(phone, "notes", body);
-    }
+    world.connect(phone, early);
+    world.write(phone, "notes", b"one");
+    world.write(phone, "notes", b"two");
+    world.settle();
+    world.disconnect(phone, early);
+    world.write(phone, "notes", b"six");
     world.settle();
     world.disconnect(phone, tablet);
     world.write(tablet, "notes", b"tablet");
     world.restore(phone, before);
     world.reopen(phone, true);
     world.write(phone, "notes", b"ten");
-    [phone, tablet].into_iter().for_each(|at| meet(&mut world, at));
-    world.connect(phone, tablet);
+    meet(&mut world, phone);
+    // The first proof that the phone keeps shows less than the tablet built on.
+    for other in [early, tablet] {
+        meet(&mut world, other);
+        world.connect(phone, other);
+    }
     assert_eq!(world.effective(0), ["ten"], "the spare one may hold more of the phone");
     world.connect(phone, spare);
     assert_eq!(world.effective(0), ["ten", "", "", "tablet"]);

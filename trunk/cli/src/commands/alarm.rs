@@ -66,9 +66,8 @@ pub(super) async fn perform(command: AlarmCommand, context: &Context) -> Result<
                     let lost = format!("rhizome device lost {}", word(name));
                     let export = format!("rhizome alarm export {} proof.cbor", alarm.id);
                     context.say(
-                        "Was a backup of all its files put back there? Then what was confirmed \
-                         before and what it wrote since are kept. Does a copy of them run \
-                         elsewhere? Stop that one.",
+                        "Was a backup of all its files put back there? That mostly mends itself: \
+                         docs/guide/lost.md. Does a copy of them run elsewhere? Stop that one.",
                     );
                     let mut steps = vec![
                         (lost.as_str(), "if neither is so, remove it"),
