@@ -188,7 +188,7 @@ impl Replica {
         if self.sealed_at(&base.seen).is_none() {
             return Ok(Err(PruneObstacle::Unsealed { missing: self.silent_at(&base.seen) }));
         }
-        let devices = self.not_sealed_since(base.seen.i);
+        let devices = self.not_sealed_since(access, &base.seen)?;
         if !devices.is_empty() {
             return Ok(Err(PruneObstacle::Behind { devices }));
         }

@@ -162,19 +162,18 @@ impl Seals {
     fn keep(&mut self, seal: Seal, bytes: Vec<u8>) -> Option<u64> {
         let of = self.known.entry(seal.author).or_default();
         of.insert(seal.seen.i, (seal, bytes));
-        (of.len() > SEALS_OF_ONE_MAX).then(|| of.pop_first()).flatten().map(|(i, _)| i)
+        let oldest = of.values().map(|(seal, _)| seal.seen).min()?.i;
+        (of.len() > SEALS_OF_ONE_MAX).then(|| of.remove(&oldest)).flatten().map(|_| oldest)
     }
 
-    /// Whether a seal is news: a place its author has not signed, and not older than all kept.
-    fn is_news(&self, seal: &Seal) -> bool {
-        let Some(of) = self.known.get(&seal.author) else { return true };
-        let room = of.len() < SEALS_OF_ONE_MAX;
-        let newer = || of.first_key_value().is_some_and(|(i, _)| *i < seal.seen.i);
-        !of.contains_key(&seal.seen.i) && (room || newer())
-    }
-
-    fn has(&self, author: &DeviceId, i: u64) -> Option<&Seal> {
-        self.known.get(author)?.get(&i).map(|(seal, _)| seal)
+    /// Whether a seal is news: of a place its author has not signed, and not older than all kept.
+    /// A reform gives indexes anew, so a later generation is newer whatever its index.
+    fn is_news(&self, author: &DeviceId, seen: &ChainPosition) -> bool {
+        let Some(of) = self.known.get(author) else { return true };
+        match of.get(&seen.i) {
+            Some((kept, _)) => kept.seen.g < seen.g,
+            None => of.len() < SEALS_OF_ONE_MAX || of.values().any(|(kept, _)| kept.seen < *seen),
+        }
     }
 
     /// Places that somebody signed, newest first.
@@ -206,8 +205,8 @@ impl Replica {
             let counts = self.control.committed_state().device(&me).is_some_and(counts);
             counts && !self.folds_otherwise()
         };
-        let done = || self.seals.has(&me, at.i).is_some();
-        (asked && at.i > 0 && may() && !done() && self.has_applied_all()).then_some(at)
+        let is_due = || self.seals.is_news(&me, &at) && self.has_applied_all();
+        (asked && at.i > 0 && may() && is_due()).then_some(at)
     }
 
     /// The state at a place, derived by the driver.
@@ -228,7 +227,7 @@ impl Replica {
     /// Notes a seal that is durable. Returns whether it was news.
     pub(crate) fn note_seal(&mut self, access: &mut Access<'_, '_>, bytes: Vec<u8>) -> bool {
         let Ok(seal) = Seal::read(&bytes) else { return false };
-        if !self.seals.is_news(&seal) {
+        if !self.seals.is_news(&seal.author, &seal.seen) {
             return false;
         }
         access.index.put(rows::seal_key(seal.seen.i, &seal.author), bytes.clone());
@@ -260,7 +259,7 @@ impl Replica {
                 }
             };
             let known = self.control.state().device(&seal.author).is_some_and(counts);
-            if known && self.seals.is_news(&seal) {
+            if known && self.seals.is_news(&seal.author, &seal.seen) {
                 self.stage_seal(Block {
                     cid: rhizome_block::Cid::of(rhizome_block::Codec::DagCbor, bytes),
                     bytes: bytes.to_vec(),
@@ -313,11 +312,10 @@ impl Replica {
         let voices = self.voices();
         let mut status = SealStatus::default();
         for std::cmp::Reverse(i) in self.seals.places() {
-            let words = || voices.iter().filter_map(|voice| self.seals.has(voice, i));
-            if let (None, Some(first)) = (&status.newest, words().next()) {
+            let mut words = voices.iter().filter_map(|voice| self.word(voice, i));
+            if let (None, Some(first)) = (&status.newest, words.next()) {
                 status.newest = Some(first.seen);
-                let silent = |voice: &&DeviceId| self.seals.has(voice, i).is_none();
-                status.missing = voices.iter().filter(silent).copied().collect();
+                status.missing = self.silent_at(&first.seen);
             }
             status.sealed = self.agreed(&voices, i);
             if status.sealed.is_some() {
@@ -336,18 +334,30 @@ impl Replica {
     /// Whose word counts and is missing at a place.
     #[must_use]
     pub fn silent_at(&self, seen: &ChainPosition) -> BTreeSet<DeviceId> {
-        let silent = |voice: &DeviceId| self.seals.has(voice, seen.i).is_none();
-        self.voices().into_iter().filter(silent).collect()
+        let said = |voice: &DeviceId| self.word(voice, seen.i).map(|seal| seal.seen);
+        self.voices().into_iter().filter(|voice| said(voice) != Some(*seen)).collect()
     }
 
-    /// Whose word counts and who did not seal the place `i` or a later one: it may not have merged
-    /// all that was ordered up to there.
-    pub(crate) fn not_sealed_since(&self, i: u64) -> BTreeSet<DeviceId> {
-        let since = |voice: &DeviceId| {
-            let mut later = self.seals.known.get(voice).into_iter().flat_map(|of| of.range(i..));
-            later.any(|(_, (seal, _))| !self.is_fenced(&seal.seen))
-        };
-        self.voices().into_iter().filter(|voice| !since(voice)).collect()
+    /// Whose word counts and who did not seal `seen` or a later place of the order that is held
+    /// here: it may not have merged all that was ordered up to there.
+    pub(crate) fn not_sealed_since(
+        &self,
+        access: &Access<'_, '_>,
+        seen: &ChainPosition,
+    ) -> Result<BTreeSet<DeviceId>, ReplicaError> {
+        let mut missing = self.voices();
+        for (seal, _) in self.seals.known.values().flat_map(BTreeMap::values) {
+            if seal.seen.i >= seen.i && self.place(access, seal.seen.i)? == Some(seal.seen) {
+                missing.remove(&seal.author);
+            }
+        }
+        Ok(missing)
+    }
+
+    /// What a device said of the place `i`, unless a reform made that void.
+    fn word(&self, author: &DeviceId, i: u64) -> Option<&Seal> {
+        let (seal, _) = self.seals.known.get(author)?.get(&i)?;
+        (!self.is_fenced(&seal.seen)).then_some(seal)
     }
 
     /// Whose word counts.
@@ -359,7 +369,7 @@ impl Replica {
     /// What most of those who count said of a place.
     fn agreed(&self, voices: &BTreeSet<DeviceId>, i: u64) -> Option<(ChainPosition, [u8; 32])> {
         let mut votes: BTreeMap<(ChainPosition, [u8; 32]), usize> = BTreeMap::new();
-        for seal in voices.iter().filter_map(|voice| self.seals.has(voice, i)) {
+        for seal in voices.iter().filter_map(|voice| self.word(voice, i)) {
             *votes.entry((seal.seen, seal.state)).or_default() += 1;
         }
         votes.into_iter().find(|(_, count)| *count > voices.len() / 2).map(|(sealed, _)| sealed)

@@ -1,6 +1,6 @@
 //! Trusted devices say what the state is: a majority seals a place, and two stories are heard.
 
-use super::reform::{LAPTOP, three};
+use super::reform::{LAPTOP, meet, part, three};
 use super::world::World;
 use crate::control::command::Command;
 use crate::{Alarm, Effect, Input, SealStatus};
@@ -13,7 +13,8 @@ fn derive(world: &mut World, lies: Option<usize>) {
         let asks = |at: &usize| world.nodes[*at].replica.seal_asked().is_some();
         (0..world.nodes.len()).find(asks)
     };
-    while let Some(at) = asked(world) {
+    for _ in 0..100 {
+        let Some(at) = asked(world) else { return };
         let seen = world.nodes[at].replica.seal_asked().unwrap();
         let told = world.effective(at).join(",");
         let state = rhizome_seal::keyed_hash(&[0; 32], "state", told.as_bytes());
@@ -22,6 +23,7 @@ fn derive(world: &mut World, lies: Option<usize>) {
         world.step(at, Input::Flush);
         world.settle();
     }
+    panic!("a device is asked for its seal without end");
 }
 
 fn status(world: &World, at: usize) -> SealStatus {
@@ -112,6 +114,34 @@ fn a_seal_is_of_the_place_beneath_what_waits_and_a_stored_seal_is_known_again() 
     for (at, keep_rows) in [(LAPTOP, true), (phone, false), (cloud, false)] {
         world.reopen(at, keep_rows);
         assert_eq!(status(&world, at).sealed, sealed.sealed, "device {at}");
+    }
+}
+
+#[test]
+fn seals_of_void_places_are_in_nobodys_way() {
+    let (mut world, phone, cloud) = three();
+    world.disconnect(LAPTOP, cloud);
+    // As many as are kept, each further than the next generation gets.
+    for n in 0..20u8 {
+        world.write(phone, "notes", &[b'a' + n]);
+        world.settle();
+        world.command(phone, Command::Seal);
+        derive(&mut world, None);
+    }
+    part(&mut world, &[LAPTOP, phone, cloud]);
+    world.reform(LAPTOP, LAPTOP, &[cloud]);
+    meet(&mut world, &[LAPTOP, phone]);
+    for _ in 0..6 {
+        world.write(LAPTOP, "notes", b"on");
+        world.settle();
+        world.command(LAPTOP, Command::Seal);
+        derive(&mut world, None);
+        world.reopen(phone, true);
+        meet(&mut world, &[LAPTOP, phone]);
+        let at = Some(world.nodes[LAPTOP].replica.applied());
+        for sealed in [status(&world, LAPTOP), status(&world, phone)] {
+            assert_eq!((sealed.sealed.map(|(seen, _)| seen), sealed.newest), (at, at));
+        }
     }
 }
 
