@@ -212,6 +212,8 @@ impl Replica {
             return Ok(());
         }
         if self.is_fenced(&certificate.seen) {
+            // A stronger reform may go on from behind them: then they are wanted after all.
+            self.retry_after_control.insert(from);
             self.show_reform(from, effects);
             return Ok(());
         }
@@ -229,7 +231,7 @@ impl Replica {
                 Ok(entry) => placed.push(entry),
                 Err(error) => {
                     tracing::debug!(peer = %from.short(), %error, "entries leave a gap");
-                    self.note_further(from, &certificate);
+                    self.note_further(from, entries, &certificate);
                     self.retry_after_control.insert(from);
                     return Ok(());
                 }

@@ -213,7 +213,7 @@ impl Replica {
             Input::PeerSaid(device, message) => {
                 self.peer_said(access, device, message, &mut effects)?;
                 self.save_branch(tick, access)?;
-                self.mend_restored_backup(tick, &mut effects);
+                self.mend_restored_backup(tick, access, &mut effects)?;
             }
             Input::Order(news) => self.order_news(access, news, &mut effects)?,
             Input::Graft(run) => {

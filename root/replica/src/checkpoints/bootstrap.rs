@@ -94,6 +94,7 @@ impl Replica {
             return self.compare_orders(access, from, &[], &certificate, effects);
         }
         if self.is_fenced(&base.seen) {
+            self.retry_after_control.insert(from);
             self.show_reform(from, effects);
             return Ok(());
         }

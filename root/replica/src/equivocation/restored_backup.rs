@@ -6,19 +6,24 @@
 //! those stand that it is shown, which somebody has: it begins the next generation behind them
 //! ([`crate::order::reform`]) and takes the order up to there from the others. What it placed since
 //! is placed again, and what it wrote for a place of its log that was taken it writes again
-//! ([`super::forked_log`]). Nothing is lost. Nothing is confirmed either before whoever showed the
-//! order has sent all of it; if that device is lost in between, a person reforms.
+//! ([`super::forked_log`]). So it is with the control log: the reform follows the records that it is
+//! shown, and those that it made since are said again. Nothing is lost. Nothing is confirmed either
+//! before whoever showed the order has sent all of it; if that device is lost in between, a person
+//! reforms.
 //!
 //! A folder that runs twice contradicts itself for as long as it does. So this happens once a day
 //! at most; the alarm names the device in any case.
 
+use crate::access::{Access, ReplicaError};
+use crate::control::command::CommandError;
 use crate::equivocation::forked_order::Proof;
 use crate::input::{Effect, Tick};
 use crate::order::ENTRIES_MAX;
 use crate::order::reform::as_reform;
 use crate::peers::ENTRIES_UNDER_WAY_MAX;
 use crate::replica::{Replica, Role};
-use rhizome_cluster::Certificate;
+use rhizome_block::Cid;
+use rhizome_cluster::{Certificate, Entry, EntryBody};
 use rhizome_identity::{
     Author, Capability, ControlBody, ControlRecord, DeviceId, NEWCOMER_WAIT_MS, Reform,
     RevokeReason,
@@ -36,6 +41,15 @@ pub(crate) struct RestoredBackup {
     after: u64,
     /// The last place so far.
     seen: ChainPosition,
+    /// The last control record that has a place there.
+    record: Option<Cid>,
+}
+
+fn last_record(entries: &[Entry]) -> Option<Cid> {
+    entries.iter().rev().find_map(|entry| match entry.body {
+        EntryBody::Control { record } => Some(record),
+        EntryBody::Range { .. } => None,
+    })
 }
 
 impl Replica {
@@ -46,12 +60,18 @@ impl Replica {
         let is_ours = self.is_own_order(ours) && self.is_own_order(theirs);
         if is_ours && self.restored_backup.is_none() && !proof.theirs.entries.is_empty() {
             let (after, seen) = (proof.theirs.after.i, theirs.seen);
-            self.restored_backup = Some(RestoredBackup { from, after, seen });
+            let record = last_record(&proof.theirs.entries);
+            self.restored_backup = Some(RestoredBackup { from, after, seen, record });
         }
     }
 
     /// Notes that the order which somebody shows goes on.
-    pub(crate) fn note_further(&mut self, by: DeviceId, certificate: &Certificate) {
+    pub(crate) fn note_further(
+        &mut self,
+        by: DeviceId,
+        entries: &[Entry],
+        certificate: &Certificate,
+    ) {
         let goes_on = self.is_own_order(certificate);
         if let Some(backup) = &mut self.restored_backup
             && goes_on
@@ -59,6 +79,7 @@ impl Replica {
             && certificate.seen.i > backup.seen.i
         {
             backup.seen = certificate.seen;
+            backup.record = last_record(entries).or(backup.record);
         }
     }
 
@@ -76,33 +97,62 @@ impl Replica {
     }
 
     /// Goes on behind the places that others know.
-    pub(crate) fn mend_restored_backup(&mut self, tick: Tick, effects: &mut Vec<Effect>) {
+    pub(crate) fn mend_restored_backup(
+        &mut self,
+        tick: Tick,
+        access: &Access<'_, '_>,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), ReplicaError> {
         // Nobody else may have what somebody showed who is gone again.
         self.restored_backup =
             self.restored_backup.filter(|backup| self.peers.contains_key(&backup.from));
         let Some(backup) = self.restored_backup.filter(|backup| !self.comes_more(backup)) else {
-            return;
+            return Ok(());
         };
         self.restored_backup = None;
-        let (base, state) = (backup.seen, self.control.state());
-        let me = self.device();
-        if self.is_rewinding() || !state.may(&me, Capability::Admin) || self.was_mended_lately(tick)
-        {
-            return;
+        if self.is_rewinding() || self.was_mended_lately(tick) {
+            return Ok(());
         }
-        let (generation, reason) = (state.generation() + 1, RevokeReason::Lost);
-        let began = self.epoch_change(tick, &[]).and_then(|epoch| {
-            let (voters, revoked) = (vec![me], Vec::new());
-            let reform = Reform { generation, voters, base, revoked, epoch, reason };
-            self.stage_control(self.signed(tick, ControlBody::Reform(reform)), None)
-        });
-        match began {
-            Ok(_) => {
-                tracing::warn!(i = base.i, "this device was put back: others say what it ordered");
-                self.control_changed(effects);
+        // A reform is refused that forgets a record which has its place before the base.
+        let theirs = backup.record.and_then(|record| self.log_ending_at(&record));
+        let ours = theirs.map(|theirs| std::mem::replace(&mut self.control, theirs));
+        let reform = self.reform_behind(tick, backup.seen);
+        let began = match ours {
+            Some(ours) => {
+                self.control = ours;
+                reform.map(|reform| self.keep_losing_record(reform, None))
             }
-            Err(error) => tracing::warn!(%error, "this device was put back, and cannot say so"),
+            None => reform.and_then(|reform| self.stage_control(reform, None)).map(drop),
+        };
+        if let Err(error) = began {
+            tracing::warn!(%error, "this device was put back, and cannot say so");
+            return Ok(());
         }
+        tracing::warn!(i = backup.seen.i, "this device was put back: others say what it ordered");
+        self.control_changed(effects);
+        self.weigh_losing_branches(access)
+    }
+
+    /// The record by which this device orders on from `base`. It takes no keys of lost branches
+    /// along: a removal that lost is to be said again first.
+    fn reform_behind(
+        &self,
+        tick: Tick,
+        base: ChainPosition,
+    ) -> Result<ControlRecord, CommandError> {
+        let (me, state) = (self.device(), self.control.state());
+        if !state.may(&me, Capability::Admin) {
+            return Err(CommandError::NoAdmin);
+        }
+        let reform = Reform {
+            generation: state.generation() + 1,
+            voters: vec![me],
+            base,
+            revoked: Vec::new(),
+            epoch: self.epoch_change_with(None, tick, &[], &[])?,
+            reason: RevokeReason::Lost,
+        };
+        Ok(self.signed(tick, ControlBody::Reform(reform)))
     }
 
     /// Whether this device did that a moment ago.

@@ -224,6 +224,32 @@ fn a_device_that_orders_alone_and_was_put_back_keeps_all_of_it() {
     }
 }
 
+#[test]
+fn a_device_that_was_put_back_and_decided_something_goes_on_behind_what_it_had_decided_before() {
+    let mut world = World::new(Laptop);
+    let (phone, thief) = (world.link(0, Phone), world.link(0, Phone));
+    meet(&mut world, phone);
+    let before = world.fork(0);
+    let tablet = world.link(0, Phone);
+    world.write(0, "notes", b"one");
+    world.settle();
+    world.disconnect(0, phone);
+    world.restore(0, before);
+    world.reopen(0, true);
+    let device = world.nodes[thief].replica.device();
+    world.command(0, Command::Revoke { device, reason: RevokeReason::Compromised });
+    world.write(0, "notes", b"ten");
+    for other in [phone, phone, phone, tablet] {
+        meet(&mut world, other);
+    }
+    world.write(0, "notes", b"after");
+    world.settle();
+    for at in [0, phone, tablet] {
+        assert_eq!(world.effective(at), ["one", "ten", "after"], "on {at}");
+        assert!(!world.nodes[at].replica.control().committed_state().is_live(&device), "on {at}");
+    }
+}
+
 /// The tablet heard the story that fell, and comes back when all that is long over.
 #[test]
 fn what_a_device_said_before_it_went_on_is_not_held_against_it_later() {

@@ -469,3 +469,27 @@ fn a_reform_from_before_where_a_journal_begins_is_not_followed() {
         assert!(!replica.rewinds() && replica.applied() == base.seen, "{decided_since}");
     }
 }
+
+#[test]
+fn places_that_came_while_a_weaker_reform_made_them_void_are_asked_for_again() {
+    let (mut world, phone, cloud) = three();
+    let tablet = world.link(LAPTOP, Phone);
+    meet(&mut world, &[LAPTOP, phone, cloud, tablet]);
+    part(&mut world, &[LAPTOP, phone, cloud, tablet]);
+    world.connect(LAPTOP, cloud);
+    world.connect(LAPTOP, tablet);
+    world.stall(LAPTOP, tablet);
+    world.stall(tablet, LAPTOP);
+    world.write(LAPTOP, "notes", b"two");
+    world.settle();
+    world.disconnect(LAPTOP, cloud);
+    world.reform(phone, cloud, &[]);
+    world.connect(phone, tablet);
+    world.disconnect(phone, tablet);
+    world.go_on(LAPTOP, tablet);
+    assert_eq!(world.effective(tablet), ["begin"]);
+    world.reform_by_kit(LAPTOP, cloud, &[]);
+    world.settle();
+    world.go_on(tablet, LAPTOP);
+    assert_eq!(world.effective(tablet), ["begin", "two"]);
+}

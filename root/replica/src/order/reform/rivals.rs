@@ -12,10 +12,10 @@ use crate::peers::in_messages;
 use crate::replica::Replica;
 use crate::rows::{self, EntryRow};
 use crate::stage::Staged;
-use rhizome_block::Block;
 use rhizome_block::planted::{Bug, planted};
+use rhizome_block::{Block, Cid};
 use rhizome_cluster::EntryBody;
-use rhizome_identity::{Author, ControlRecord, DeviceId, WAITING_BYTES_MAX};
+use rhizome_identity::{Author, ControlLog, ControlRecord, DeviceId, WAITING_BYTES_MAX};
 use serde_bytes::ByteBuf;
 use std::collections::BTreeMap;
 
@@ -167,6 +167,14 @@ impl Replica {
             }
         }
         Ok(())
+    }
+
+    /// The control log of somebody for whom a record that lost here is final.
+    pub(crate) fn log_ending_at(&self, lost: &Cid) -> Option<ControlLog> {
+        let (fork, path) = self.path_to(&self.reforms.losing.get(lost)?.record)?;
+        let mut log = self.control.reopened(fork);
+        let holds = path.into_iter().all(|record| log.insert(record).is_ok());
+        (holds && log.commit(*lost).is_ok()).then_some(log)
     }
 
     /// What earlier runs set aside: peers may need it.
