@@ -1,5 +1,6 @@
 //! Every device is lost; the words and a host that never could read bring everything back.
 
+use crate::support::folder::{contains, ends_of_sections, segment};
 use crate::support::{
     Dice, Node, PATIENCE, World, add_peer, agree, export, household, link, three_that_order,
     try_link, until,
@@ -21,6 +22,9 @@ use std::time::Duration;
 
 /// How many documents are as large as they may be: more than a message of the host takes.
 const LARGE: usize = 6;
+
+/// How the name of a raw block begins: version 1, codec `raw`.
+const RAW_CID: [u8; 2] = [0x01, 0x55];
 
 /// Writes texts that cannot be made much shorter.
 async fn fill(laptop: &Node) {
@@ -92,6 +96,33 @@ async fn has_heard(host: &Node, other: &Node, words: &Secret) {
         if names.contains(&host.name) { Err(format!("{names:?}")) } else { Ok(()) }
     };
     until("the host hears that it was removed", PATIENCE, look).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_checkpoint_that_went_bad_at_the_host_is_passed_over_for_the_history() {
+    let world = World::new();
+    let (mut laptop, mut cloud) = (world.node("laptop").await, world.host("cloud").await);
+    let kit = founded(&mut laptop, &mut cloud, false).await;
+    let before = std::fs::read(segment(&cloud)).unwrap().iter().rposition(|byte| *byte != 0);
+    laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    laptop.settle(Durability::Pinned).await;
+    let documents = export(&laptop).await.0;
+    laptop.stop().await;
+    cloud.stop().await;
+    // The longest sealed block that came since is the one with the documents.
+    let mut bytes = std::fs::read(segment(&cloud)).unwrap();
+    let mut ends = ends_of_sections(&bytes);
+    ends.retain(|end| Some(*end) > before);
+    let is_sealed = |ends: &&[usize]| contains(&bytes[ends[0]..ends[0] + 4], &RAW_CID);
+    let longest = ends.windows(2).filter(is_sealed).max_by_key(|ends| ends[1] - ends[0]).unwrap();
+    bytes[longest[1] - 1] ^= 1;
+    std::fs::write(segment(&cloud), bytes).unwrap();
+    cloud.start().await;
+
+    let mut new = world.node("new").await;
+    new.start().await;
+    assert_eq!(restore(&new, &cloud, &kit.words, &["laptop"]).await.bytes, 0, "of a checkpoint");
+    assert_eq!(export(&new).await.0, documents);
 }
 
 /// The kit names the host of its day, and the person has changed to another one since.

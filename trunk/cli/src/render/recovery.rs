@@ -122,7 +122,7 @@ fn damaged(answer: &RestoreAnswer, so: &str, look: &Look) -> String {
 pub(crate) fn restored(answer: &RestoreAnswer, dry_run: bool, look: &Look) -> String {
     let name = &answer.identity.name;
     if dry_run {
-        let can = done(&format!("{name} can be brought back; nothing was changed."), look);
+        let can = done(&format!("The words open the copy of {name}; nothing was changed."), look);
         return can + &damaged(answer, "Attachments may be missing.", look);
     }
     let documents = counted(answer.documents, "document", "documents");

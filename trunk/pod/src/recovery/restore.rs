@@ -92,15 +92,9 @@ async fn bring_back(
     let mut identity = prepare(pod, &kit, &found, &called).await?;
     let (mut bytes, mut base) = (0, None);
     // What is here since an earlier attempt began is newer than any checkpoint.
-    let begun = has_begun(&identity).await?;
-    if let Some((manifest, checkpoint)) = checkpoint.as_ref().filter(|_| !begun) {
-        identity = without_others(pod, identity, manifest)?;
-        let mut tell = |progress| {
-            let _ = events.try_send(RestoreEvent::Progress(progress));
-        };
-        let read = read_checkpoint(&mut source, checkpoint, Some(&identity), &mut tell);
-        bytes = read.await?.bytes;
-        base = Some(base_of(&identity, &found, *manifest, checkpoint).await?);
+    if !has_begun(&identity).await? {
+        let copy = (&mut source, &mut found);
+        (identity, bytes, base) = read_newest_whole(pod, identity, copy, &keys, &events).await?;
     }
     if base.is_some() {
         // Devices may have been linked or renamed while that was read.
@@ -125,6 +119,35 @@ async fn bring_back(
     let answer = restored(&identity, &kit, &found, &events).await?;
     let took_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
     Ok(RestoreAnswer { file_damaged: source.is_damaged(), bytes, retired, took_ms, ..answer })
+}
+
+/// Reads the newest checkpoint of which the copy has all blocks; says how many bytes that were, and
+/// where the journal begins then. A host keeps older ones and the history, so none may do, too.
+async fn read_newest_whole(
+    pod: &Pod,
+    mut identity: Arc<Identity>,
+    (source, found): (&mut Source, &mut Found),
+    keys: &ReplicaKeys,
+    events: &mpsc::Sender<RestoreEvent>,
+) -> Result<(Arc<Identity>, u64, Option<Base>), ApiError> {
+    let mut tell = |progress| {
+        let _ = events.try_send(RestoreEvent::Progress(progress));
+    };
+    while let Some((manifest, checkpoint)) = found.newest(keys) {
+        identity = without_others(pod, identity, manifest.to_string())?;
+        match read_checkpoint(source, &checkpoint, Some(&identity), &mut tell).await {
+            Ok(came) => {
+                let base = base_of(&identity, found, manifest, &checkpoint).await?;
+                return Ok((identity, came.bytes, Some(base)));
+            }
+            Err(error) if error.id == Problem::DAMAGED.id && found.host.is_some() => {
+                tracing::warn!(%error, %manifest, "going back to before a checkpoint");
+                found.manifests.retain(|(cid, _)| *cid != manifest);
+            }
+            Err(error) => return Err(error),
+        }
+    }
+    Ok((without_others(pod, identity, NO_CHECKPOINT.to_owned())?, 0, None))
 }
 
 /// Refuses a copy that lacks something which another one may have, unless that was asked for.
@@ -245,9 +268,8 @@ async fn prepare(
 fn without_others(
     pod: &Pod,
     mut identity: Arc<Identity>,
-    manifest: &Cid,
+    this: String,
 ) -> Result<Arc<Identity>, ApiError> {
-    let this = manifest.to_string();
     let meta = identity.home.meta()?;
     let read = meta.restoring.filter(|read| read != NO_CHECKPOINT);
     if read.is_some_and(|read| read != this) {

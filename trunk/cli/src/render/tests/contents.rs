@@ -372,14 +372,14 @@ fn what_is_found_and_what_is_back_after_a_loss() {
     check(
         &render::recovery::restored(&restored, true, &LOOK),
         &expect![[r#"
-        ✔ Ana can be brought back; nothing was changed.
+        ✔ The words open the copy of Ana; nothing was changed.
     "#]],
     );
     let cut = RestoreAnswer { file_damaged: true, ..restored };
     check(
         &render::recovery::restored(&cut, true, &LOOK),
         &expect![[r#"
-        ✔ Ana can be brought back; nothing was changed.
+        ✔ The words open the copy of Ana; nothing was changed.
         warning: The backup is cut off or damaged. Its documents lie in it twice, and are whole.
           Attachments may be missing.
     "#]],
