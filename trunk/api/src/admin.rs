@@ -90,6 +90,9 @@ pub struct Tenant {
     /// What to do about that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub action: Option<String>,
+    /// Whether some of what they store is damaged, and none of their devices has brought it again.
+    #[serde(default)]
+    pub damaged: bool,
 }
 
 /// Everybody who is hosted here, and who was until lately.

@@ -67,14 +67,16 @@ pub(super) async fn perform(command: AlarmCommand, context: &Context) -> Result<
                     let export = format!("rhizome alarm export {} proof.cbor", alarm.id);
                     context.say(
                         "Was a backup of all its files put back there? That mostly mends itself: \
-                         docs/guide/lost.md. Does a copy of them run elsewhere? Stop that one.",
+                         docs/guide/lost.md. Does a copy of them run elsewhere? Stop that one, and \
+                         keep its files until `rhizome data hash` says the same everywhere.",
                     );
                     let mut steps = vec![
                         (lost.as_str(), "if neither is so, remove it"),
                         (&export, "hand the proof to somebody"),
                     ];
-                    if alarm.lie == LieKind::Order {
-                        let why = "on another device, if changes stay unconfirmed somewhere";
+                    if answer.alarms.iter().any(|one| !one.removed && one.lie == LieKind::Order) {
+                        let why =
+                            "on another device, if devices differ or changes stay unconfirmed";
                         steps.insert(0, ("rhizome cluster reform --anyway", why));
                     }
                     context.next_steps(&steps);

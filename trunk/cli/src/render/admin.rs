@@ -55,8 +55,12 @@ pub(crate) fn tenants(answer: &TenantsAnswer, look: &Look) -> String {
     let mut text = table.text(look);
     // Programs get the rows alone.
     for one in answer.tenants.iter().filter(|_| !look.plain) {
-        let Some(why) = &one.unserved else { continue };
         let (sign, who) = (look.paint(Tone::Bad, "✘"), clean_line(name(one)));
+        if one.damaged {
+            text += &format!("\n{sign} {who} has damaged segments\n");
+            text += "  their devices bring that again when they connect; rhizome log verify says what\n";
+        }
+        let Some(why) = &one.unserved else { continue };
         text += &format!("\n{sign} {who} is not served: {}\n", clean_line(why));
         text +=
             &one.action.iter().map(|way| format!("  {}\n", clean_line(way))).collect::<String>();

@@ -8,6 +8,7 @@ use crate::clock;
 use crate::disk_space::folder_bytes;
 use crate::home::{IdentityHome, Tenancy};
 use crate::identity::Identity;
+use crate::identity::repair::NEVER_WHOLE_MS;
 use crate::pod::{Pod, PodError, Unserved};
 use rhizome_api::admin::{REMOVED_KEPT_MS, Tenant};
 use rhizome_api::{ApiError, Problem, word};
@@ -43,6 +44,7 @@ pub fn list(pod: &Pod) -> Result<Vec<Tenant>, ApiError> {
         Tenant {
             unserved: trouble.map(|one| one.why.clone()),
             action: trouble.map(way_out),
+            damaged: is_damaged(pod, home),
             ..describe(pod, home)
         }
     };
@@ -50,6 +52,12 @@ pub fn list(pod: &Pod) -> Result<Vec<Tenant>, ApiError> {
     tenants.extend(removed(pod)?.iter().map(|home| describe(pod, home)));
     tenants.sort_by_key(|one| (one.removed_ms.is_some(), std::cmp::Reverse(one.bytes)));
     Ok(tenants)
+}
+
+/// Whether segments of somebody are known to be damaged, also while none of their devices is here.
+pub fn is_damaged(pod: &Pod, home: &IdentityHome) -> bool {
+    let was = || home.meta().is_ok_and(|meta| meta.checked_ms == Some(NEVER_WHOLE_MS));
+    find_open(pod, home).map_or_else(was, |open| open.is_damaged())
 }
 
 /// What whoever runs the host can do for somebody who is not served.

@@ -50,6 +50,12 @@ pub fn confirmed_two_orders(identity: &Identity, generation: u64, device: &Devic
     kept.any(|one| one.generation() == Some(generation) && one.liars().contains(device))
 }
 
+/// Whether an alarm is about two orders of a generation.
+pub fn is_of_generation(identity: &Identity, alarm: &Alarm, generation: u64) -> bool {
+    let mut kept = identity.home.evidence().into_iter().map(|(_, evidence)| evidence);
+    kept.any(|one| one.generation() == Some(generation) && id(&one) == alarm.id)
+}
+
 /// Writes the evidence of one alarm to a file.
 pub async fn export(pod: &Pod, request: ExportRequest) -> Result<ExportAnswer, ApiError> {
     let wanted = request.id.trim().to_lowercase();

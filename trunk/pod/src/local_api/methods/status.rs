@@ -8,7 +8,7 @@ use crate::disk_space::{FREE_BYTES_LOW, folder_bytes};
 use crate::documents::totals::Totals;
 use crate::home::IdentityHome;
 use crate::hosting::FREE_BYTES_TAKEN_IN;
-use crate::hosting::tenants::hosted;
+use crate::hosting::tenants::{hosted, is_damaged};
 use crate::identity::Identity;
 use crate::identity::facts::{Facts, Member, Removed};
 use crate::identity::pins;
@@ -118,8 +118,12 @@ fn tenants_in_trouble(pod: &Pod) -> Option<State> {
         let reason = format!("{} is not served{others}: {}", called(&one.home), one.why);
         return Some(attention(reason, "rhizome admin tenant list"));
     }
-    let damaged = pod.identities().into_iter().find(|one| one.hosted && one.is_damaged())?;
-    let reason = format!("segments are damaged, of {}", called(&damaged.home));
+    let mut damaged = hosted(pod).ok()?.into_iter().filter(|home| is_damaged(pod, home));
+    let first = called(&damaged.next()?);
+    let reason = match damaged.count() {
+        0 => format!("segments are damaged, of {first}"),
+        others => format!("segments are damaged, of {first} and {others} more"),
+    };
     Some(attention(reason, "rhizome log verify"))
 }
 
@@ -246,7 +250,9 @@ fn wants_vote(facts: &Facts, voter: &DeviceId) -> String {
             return "who must hand the order over is away; if for good: rhizome cluster reform"
                 .into();
         }
-        true => return format!("nothing: it is connected. If this lasts: {test}"),
+        true => {
+            return format!("nothing: it is connected. If this lasts{}", if_stuck(facts, &test));
+        }
         false if let Some((_, address)) = estranged => {
             return format!("rhizome recovery restore --peer {address}");
         }
@@ -258,6 +264,18 @@ fn wants_vote(facts: &Facts, voter: &DeviceId) -> String {
     match facts.lacks_quorum() {
         true => format!("{reach}; if it is gone for good: rhizome cluster reform"),
         false => reach,
+    }
+}
+
+/// What helps where a voter is connected and confirms nothing. One that doubts its disk first hears
+/// every device, and does not say so to others.
+fn if_stuck(facts: &Facts, test: &str) -> String {
+    let reform = "rhizome cluster reform --anyway";
+    match facts.others().find(|one| is_away(facts, one)).filter(|_| facts.deciding.len() == 1) {
+        Some(away) => {
+            format!(", it may wait for \"{}\": bring that online, or {reform}", away.name)
+        }
+        None => format!(": {test}, then {reform}"),
     }
 }
 
@@ -533,7 +551,9 @@ fn trouble(identity: &Identity, facts: &Facts, free_bytes: Option<u64>) -> Optio
         return Some(attention("segments are damaged".to_owned(), "rhizome log verify"));
     }
     let since = clock::now_ms().saturating_sub(LIE_TOLD_MS);
-    let is_told = |one: &Alarm| !one.removed && one.at_ms > since;
+    // Two orders do not become one by waiting.
+    let lasts = |one: &Alarm| alarm::is_of_generation(identity, one, facts.status.generation);
+    let is_told = |one: &Alarm| !one.removed && (one.at_ms > since || lasts(one));
     if let Some(lie) = alarm::alarms(identity, facts).into_iter().find(is_told) {
         let who = lie.devices.join(" and ");
         let what = match lie.lie {
