@@ -141,6 +141,17 @@ impl ReplicaKeys {
         &self.signing
     }
 
+    /// The signing key of the device that this one was before, if that is `author`; else its own.
+    pub(crate) fn signing_as(&self, author: &DeviceId) -> &SigningKeys {
+        let earlier = self.earlier.as_ref().map(|keys| &keys.signing);
+        earlier.filter(|keys| keys.device_id() == *author).unwrap_or(&self.signing)
+    }
+
+    /// Whether `author` is this device, or the one that it was before.
+    pub(crate) fn is_or_was(&self, author: &DeviceId) -> bool {
+        self.signing_as(author).device_id() == *author
+    }
+
     /// Whether this device holds keys at all.
     #[must_use]
     pub fn can_read(&self) -> bool {

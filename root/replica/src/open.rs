@@ -67,6 +67,7 @@ impl Replica {
             vouched_at: None,
             next_incarnations_stored: !next_incarnations.is_empty(),
             next_incarnations,
+            first_incarnation: 0,
             missing_tail: MissingTail::open(access)?,
             disputed: BTreeSet::new(),
             clock: Clock::default(),

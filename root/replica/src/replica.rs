@@ -107,6 +107,8 @@ pub struct Replica {
     pub(crate) next_incarnations: BTreeMap<LogTag, u32>,
     /// A row of the index says what `next_incarnations` does.
     pub(crate) next_incarnations_stored: bool,
+    /// No log of this device goes on in an earlier incarnation: the journal is a copy.
+    pub(crate) first_incarnation: u32,
     /// What devices say the state is.
     pub(crate) seals: crate::order::seal::Seals,
     /// The disk may lack the last of what this device signed.

@@ -114,7 +114,7 @@ impl Replica {
             None if cut.is_some() => free,
             None => newest.unwrap_or(0),
         };
-        LogId { author, tag, incarnation }
+        LogId { author, tag, incarnation: incarnation.max(self.first_incarnation) }
     }
 
     /// The newest incarnation of this device's log of an app, if it has one.
@@ -236,7 +236,7 @@ impl Replica {
     pub(crate) fn sign(&mut self, log: LogId) {
         self.unsigned.remove(&log);
         if let Some(head) = self.logs.get(&log).and_then(|state| state.row.held) {
-            let signature = RunSignature::sign(self.keys.signing(), log, head);
+            let signature = RunSignature::sign(self.keys.signing_as(&log.author), log, head);
             self.stage_signature(signature);
         }
     }

@@ -12,6 +12,7 @@ use migrate::{STEPS, Step};
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
 
 /// The version of the folder that this program writes.
 pub const STORE_VERSION: u32 = 1;
@@ -29,6 +30,9 @@ const FORMAT_START: &str = "rhizome-store ";
 
 /// FORMAT is a line; whatever is longer is not ours.
 const FORMAT_BYTES_MAX: usize = 64;
+
+/// How far the times of a file may differ that was only written to: FAT counts in two seconds.
+const DATES_APART: Duration = Duration::from_secs(2);
 
 /// Why a store folder could not be opened.
 #[derive(Debug, thiserror::Error)]
@@ -134,6 +138,22 @@ impl StoreFolder {
     /// The disk that holds the segments.
     pub fn segments_disk(&self) -> io::Result<FileDisk> {
         FileDisk::open(&self.folder.join(SEGMENTS))
+    }
+
+    /// When its segments came to lie here, as far as the system says: when their folder was made, or
+    /// when the one that was written last was put there with its old date. A store that says a
+    /// later time than before is a copy; an image of the whole disk says the same as ever.
+    #[must_use]
+    pub fn arrived(&self) -> Option<SystemTime> {
+        let folder = self.folder.join(SEGMENTS);
+        let files = std::fs::read_dir(&folder).ok()?.flatten();
+        let dated = files.filter_map(|file| {
+            let file = file.metadata().ok()?;
+            Some((file.modified().ok()?, platform::handled(&file)?))
+        });
+        let put = dated.max().filter(|(written, handled)| *handled > *written + DATES_APART);
+        let made = std::fs::metadata(&folder).and_then(|folder| folder.created()).ok();
+        made.max(put.map(|(_, handled)| handled))
     }
 
     /// Forgets the index, which must be closed, so that it is built again from the segments.

@@ -4,9 +4,10 @@
 //! It leaves names, formats and order of writes to its callers.
 
 use crate::disk::is_write_protected;
-use std::fs::{File, OpenOptions};
+use std::fs::{File, Metadata, OpenOptions};
 use std::io;
 use std::path::Path;
+use std::time::SystemTime;
 
 /// Why a lock file could not be taken.
 #[derive(Debug, thiserror::Error)]
@@ -77,6 +78,18 @@ pub(crate) fn has_name(file: &File) -> bool {
     #[cfg(not(unix))]
     let names = file.metadata().ok().map(|_| 1);
     names != Some(0)
+}
+
+/// A time of a file that whoever copies it cannot set: when it was last changed in any way, or made.
+pub(crate) fn handled(file: &Metadata) -> Option<SystemTime> {
+    #[cfg(unix)]
+    {
+        use std::os::unix::fs::MetadataExt;
+        let (seconds, nanos) = (file.ctime().try_into().ok()?, file.ctime_nsec().try_into().ok()?);
+        SystemTime::UNIX_EPOCH.checked_add(std::time::Duration::new(seconds, nanos))
+    }
+    #[cfg(not(unix))]
+    file.created().ok()
 }
 
 /// Fills as much of `buffer` as the file holds from `offset` on; returns how much that was.

@@ -46,6 +46,8 @@ pub struct Device {
     pub peers: BTreeMap<DeviceId, u64>,
     /// Whom it ever met.
     pub met: BTreeSet<DeviceId>,
+    /// From which incarnation on it writes, since it noticed that it is a copy.
+    pub first_incarnation: u32,
     genesis: Genesis,
     memory: MemoryDisk,
     index: MemoryIndex,
@@ -100,6 +102,7 @@ impl Device {
             disk,
             peers: BTreeMap::new(),
             met: BTreeSet::new(),
+            first_incarnation: 0,
             genesis: genesis.clone(),
             memory,
             index: MemoryIndex::default(),
@@ -123,6 +126,7 @@ impl Device {
             disk,
             peers: BTreeMap::new(),
             met: self.met.clone(),
+            first_incarnation: self.first_incarnation,
             genesis: self.genesis.clone(),
             memory,
             index: index_of(&rows(&self.index)),
@@ -258,6 +262,7 @@ impl Device {
         let mut tick = || Tick { now_ms, entropy: dice.bytes32() };
         let engine = self.engine.as_mut().expect("only a device that is on does something");
         let store = self.store.as_ref().expect("a device that is on has a store");
+        engine.write_from(self.first_incarnation);
         let work = inputs.into_iter().map(Work::Input).collect();
         match engine.batch(&mut tick, &self.index, &SimJournal(store), work) {
             Ok(done) => Ok(done),

@@ -76,6 +76,9 @@ struct Worlds {
     /// Let that happen while others drop history.
     #[arg(long)]
     overtaken: bool,
+    /// The same, where the device notices that its files are a copy.
+    #[arg(long)]
+    copied: bool,
     /// Let devices read and write registers through the order, and check their histories.
     #[arg(long)]
     registers: bool,
@@ -95,6 +98,7 @@ impl Worlds {
             (self.worn, Kind::Worn),
             (self.restored, Kind::Restored),
             (self.overtaken, Kind::Overtaken),
+            (self.copied, Kind::Copied),
             (self.registers, Kind::Registers),
         ];
         kinds.into_iter().find(|(is, _)| *is).map_or(Kind::Plain, |(_, kind)| kind)

@@ -1,13 +1,13 @@
 //! Folders that are put back: a backup or a disk image replaces a device that had gone on.
 //!
-//! The device knows nothing of it, and signs other events and places where it had signed some
-//! before (`docs/decision/forked-logs.md`). What it had written is safe elsewhere by then: what
-//! nobody else had would go with the folder, and nobody promises otherwise.
+//! Unless the device notices, it signs other events where it had signed some before, and other
+//! places in any case (`docs/decision/forked-logs.md`). What it had written is safe elsewhere by
+//! then: what nobody else had would go with the folder, and nobody promises otherwise.
 
 use crate::device::{Device, IndexLoss};
 use crate::invariants;
 use crate::lost;
-use crate::story;
+use crate::story::{self, Kind};
 use crate::world::World;
 use rhizome_identity::DeviceId;
 use rhizome_replica::{Alarm, Input};
@@ -21,8 +21,10 @@ const PATIENCE: u64 = 40;
 pub struct Backup {
     /// A device as it was, and which.
     copy: Option<(usize, Device)>,
-    /// Who was put back.
-    pub restored: Option<DeviceId>,
+    /// Whether a device was put back.
+    is_used: bool,
+    /// Which, if it did not notice and may fork its logs.
+    pub forks_logs: Option<DeviceId>,
     /// If it was the one voter, and may give places twice: a device that holds keys and the order
     /// as it was given first.
     witness: Option<usize>,
@@ -40,7 +42,7 @@ impl Backup {
     pub fn explains(&self, alarm: &Alarm) -> bool {
         match alarm {
             Alarm::ForkedLog { log, .. } | Alarm::Misplaced { log, .. } => {
-                self.restored == Some(log.author)
+                self.forks_logs == Some(log.author)
             }
             Alarm::Equivocation { .. } => self.orders_twice(),
             Alarm::SealsDiffer { .. } => false,
@@ -50,7 +52,7 @@ impl Backup {
 
 /// Somebody copies the folder of a device, as it is in that moment.
 pub fn copy(world: &mut World) {
-    if world.backup.copy.is_some() || world.backup.restored.is_some() {
+    if world.backup.copy.is_some() || world.backup.is_used {
         return;
     }
     if world.kind.prunes() {
@@ -65,7 +67,7 @@ pub fn copy(world: &mut World) {
 
 /// Everybody catches up; then the copy takes the place of its device.
 pub fn put_back(world: &mut World) {
-    let Some((at, copy)) = world.backup.copy.take() else { return };
+    let Some((at, mut copy)) = world.backup.copy.take() else { return };
     story::heal(world);
     let (then, now) = (voters(&copy), voters(&world.devices[at]));
     let id = copy.id();
@@ -80,8 +82,13 @@ pub fn put_back(world: &mut World) {
     }
     world.note("put back", format!("{at}").as_bytes());
     world.switch_off(at, IndexLoss::Nothing);
-    world.backup =
-        Backup { copy: None, restored: Some(id), witness: witness.filter(|_| orders_twice) };
+    let notices = world.kind == Kind::Copied;
+    if let Some(replica) = copy.replica().filter(|_| notices) {
+        let chance = *world.dice.bytes32().first_chunk().expect("32 bytes hold four");
+        copy.first_incarnation = replica.incarnation_for_copy(u32::from_le_bytes(chance));
+    }
+    let (forks_logs, witness) = ((!notices).then_some(id), witness.filter(|_| orders_twice));
+    world.backup = Backup { copy: None, is_used: true, forks_logs, witness };
     world.devices[at] = copy;
     world.counts.put_back += 1;
     invariants::put_back(world, id);

@@ -45,13 +45,15 @@ pub enum Kind {
     Restored,
     /// As [`Kind::Pruned`] and [`Kind::Restored`] at once.
     Overtaken,
+    /// As [`Kind::Overtaken`], and the device notices that its files are a copy.
+    Copied,
     /// As [`Kind::Plain`], and devices read and write registers through the order.
     Registers,
 }
 
 impl Kind {
     /// All of them.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::Plain,
         Self::Contested,
         Self::Lost,
@@ -61,6 +63,7 @@ impl Kind {
         Self::Worn,
         Self::Restored,
         Self::Overtaken,
+        Self::Copied,
         Self::Registers,
     ];
 
@@ -77,6 +80,7 @@ impl Kind {
             Self::Worn => "worn",
             Self::Restored => "restored",
             Self::Overtaken => "overtaken",
+            Self::Copied => "copied",
             Self::Registers => "registers",
         }
     }
@@ -84,7 +88,7 @@ impl Kind {
     /// Whether devices drop history.
     #[must_use]
     pub const fn prunes(self) -> bool {
-        matches!(self, Self::Pruned | Self::Worn | Self::Overtaken)
+        matches!(self, Self::Pruned | Self::Worn | Self::Overtaken | Self::Copied)
     }
 
     /// Whether disks go bad.
@@ -170,7 +174,7 @@ fn draw(world: &mut World) -> Act {
         Act::Checkpoint | Act::Prune | Act::Season | Act::Away => kind.prunes(),
         Act::Rot | Act::Check => kind.rots(),
         Act::Tend => kind == Kind::Registers,
-        Act::Copy | Act::PutBack => matches!(kind, Kind::Restored | Kind::Overtaken),
+        Act::Copy | Act::PutBack => matches!(kind, Kind::Restored | Kind::Overtaken | Kind::Copied),
         _ => true,
     };
     let acts = || ACTS.iter().filter(|(_, act)| possible(act));

@@ -30,6 +30,7 @@ const WORLDS: &[Worlds] = &[
     Worlds { flag: Some("--damaged"), daily: 6, long: 1_000 },
     Worlds { flag: Some("--worn"), daily: 6, long: 1_000 },
     Worlds { flag: Some("--restored"), daily: 6, long: 1_000 },
+    Worlds { flag: Some("--copied"), daily: 4, long: 1_000 },
     Worlds { flag: Some("--registers"), daily: 1, long: 1_000 },
     Worlds { flag: Some("--hostile"), daily: 1, long: 60 },
     Worlds { flag: Some("--voters"), daily: 10, long: 5_000 },

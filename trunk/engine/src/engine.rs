@@ -181,6 +181,11 @@ impl Engine {
         self.replica.start_new_incarnations();
     }
 
+    /// Says from which incarnation on a journal writes that is a copy ([`Replica::write_from`]).
+    pub const fn write_from(&mut self, incarnation: u32) {
+        self.replica.write_from(incarnation);
+    }
+
     /// Says whether it drops the history that peers have dropped, as a page does.
     pub const fn prune_with_peers(&mut self, prunes: bool) {
         self.replica.prune_with_peers(prunes);

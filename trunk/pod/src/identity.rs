@@ -3,6 +3,7 @@
 //! In this folder:
 //!
 //! - `open`: opening one: its store, its index, the replay of what the index lacks, its actor
+//! - `copied`: noticing that its folder is a copy
 //! - `close`: closing one while the pod goes on
 //! - `actor`: does what is asked of the replica, batch by batch
 //! - `handle`: what the rest of the pod holds of it: a way to ask, and the index to read
@@ -20,6 +21,7 @@
 
 pub mod actor;
 pub mod close;
+mod copied;
 pub mod device;
 pub mod facts;
 pub mod handle;

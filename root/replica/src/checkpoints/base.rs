@@ -89,12 +89,12 @@ impl Base {
         Self { logs: self.logs.iter().map(blind).collect(), manifest: None, ..self.clone() }
     }
 
-    /// What a peer is shown of it: no more than a cloud peer, but for the clocks of its own logs.
-    /// By them it finds out what it wrote since, if it was put back.
-    pub(crate) fn shown_to(&self, device: &DeviceId) -> Self {
+    /// What a peer is shown of it: no more than a cloud peer, but for the clocks of logs that may
+    /// be its own. By them it finds out what it wrote since, if it was put back.
+    pub(crate) fn shown_with(&self, clocks_of: impl Fn(&DeviceId) -> bool) -> Self {
         let mut shown = self.blinded();
         for (blind, one) in shown.logs.iter_mut().zip(&self.logs) {
-            if one.log.author == *device {
+            if clocks_of(&one.log.author) {
                 blind.clock = one.clock;
             }
         }

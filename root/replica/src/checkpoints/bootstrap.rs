@@ -16,7 +16,7 @@ use crate::replica::Replica;
 use crate::rows;
 use rhizome_block::{Block, Cid, Codec};
 use rhizome_cluster::Certificate;
-use rhizome_identity::DeviceId;
+use rhizome_identity::{Device, DeviceId};
 use rhizome_log::ChainPosition;
 
 /// What a journal begins with.
@@ -61,7 +61,12 @@ impl Replica {
         if let Some(peer) = self.peers.get_mut(&device) {
             peer.shown_base = true;
         }
-        let base = base.shown_to(&device).block().bytes.into();
+        // It may have been linked again after it was removed.
+        let state = self.control.state();
+        let reads = state.device(&device).is_some_and(Device::holds_keys);
+        let may_be_its_own =
+            |author: &DeviceId| *author == device || reads && !state.is_live(author);
+        let base = base.shown_with(may_be_its_own).block().bytes.into();
         let message = Message::Begin { base, manifest: manifest.into(), certificate };
         effects.push(Effect::Send(device, message));
         Ok(())
@@ -91,7 +96,7 @@ impl Replica {
         }
         if !self.wants_base(access, &base.seen)? {
             // Of another order this may be all that the peer can still show.
-            return self.compare_orders(access, from, &[], &certificate, effects);
+            return self.compare_base(access, from, &certificate, effects);
         }
         if self.is_fenced(&base.seen) {
             self.retry_after_control.insert(from);
@@ -105,12 +110,16 @@ impl Replica {
         }
         let journal_base = if self.keys.can_read() {
             tracing::info!(peer = %from.short(), "history is only left as a checkpoint");
-            let own = base.logs.iter().filter(|one| one.log.author == self.device());
+            let own = base.logs.iter().filter(|one| self.keys.is_or_was(&one.log.author));
             self.forks.checkpointed = own.cloned().collect();
             let cid = Cid::of(Codec::DagCbor, manifest);
             self.fetch_set(access, from, Block { cid, bytes: manifest.to_vec() }, &list, effects)?;
             JournalBase::Checkpoint(cid)
         } else {
+            if self.order.applied.i > 0 {
+                let (held, begins) = (self.order.applied.i, base.seen.i);
+                tracing::warn!(held, begins, "history has a gap, and what lies before it goes");
+            }
             JournalBase::Blind(Box::new(base.blinded()))
         };
         self.journal_start =

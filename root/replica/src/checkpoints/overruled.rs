@@ -31,7 +31,12 @@ impl From<&Base> for Beginning {
 impl Replica {
     /// The first place of the order that this journal can hold.
     pub(crate) fn first_place(&self) -> u64 {
-        self.beginning.map_or(0, |beginning| beginning.seen.i) + 1
+        self.base_place().map_or(0, |seen| seen.i) + 1
+    }
+
+    /// The place of the checkpoint at which this journal begins.
+    pub(crate) fn base_place(&self) -> Option<ChainPosition> {
+        self.beginning.map(|beginning| beginning.seen)
     }
 
     /// Whether others go on from before where this journal begins, as far as this run has heard.

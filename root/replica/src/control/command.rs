@@ -79,9 +79,6 @@ pub enum Command {
     },
     /// Say what the state is, at the next place at which everything held has taken effect.
     Seal,
-    /// This device was removed and comes back as a new one: write again what would be taken for
-    /// what others hold in its place.
-    Return,
     /// Take a control record that somebody else signed (the recovery kit, say).
     Take(Box<ControlRecord>),
 }
@@ -230,10 +227,6 @@ impl Replica {
             Command::Take(record) => return Ok(Change::Signed(record)),
             Command::Seal => {
                 self.want_seal();
-                None
-            }
-            Command::Return => {
-                self.save_removed(tick, access).map_err(|error| unreadable(&error))?;
                 None
             }
             Command::PlanVoters { present, full, unheard, policy } => {

@@ -220,7 +220,7 @@ impl Replica {
             && self.forks.falling.insert(log)
         {
             tracing::warn!(author = %log.author.short(), seq, "another event stands there");
-            self.forks.own.extend((log.author == self.device()).then_some((log, seq)));
+            self.forks.own.extend(self.keys.is_or_was(&log.author).then_some((log, seq)));
             self.forks.drop_from(ours);
             self.reforms.fold_anew();
         }
@@ -305,7 +305,8 @@ impl Replica {
 
     /// What this device wrote on a branch of its own log that does not stand, it writes again
     /// before the segments are folded anew: it was put back to an earlier state, and its copy had
-    /// gone on.
+    /// gone on. What it wrote before it was removed and linked again it writes as the device that it
+    /// was, so that it is set aside like all that a removed device wrote.
     pub(crate) fn save_branch(
         &mut self,
         tick: Tick,
@@ -322,12 +323,10 @@ impl Replica {
     ///
     /// Nobody has the events that would show where the branches part ([`Self::surely_shared`]).
     pub(crate) fn note_overtaken(&mut self, access: &Access<'_, '_>) -> Result<(), ReplicaError> {
-        if self.missing_tail.is_some() {
-            // It knew that it may have forgotten events, and wrote under no old number since.
-            return Ok(());
-        }
         for BaseLog { log, head, clock, .. } in self.forks.checkpointed.clone() {
-            let Some(head) = head else { continue };
+            // It knew that it may have forgotten events, and wrote under no old number since.
+            let doubted = self.missing_tail.is_some() && log.author == self.device();
+            let Some(head) = head.filter(|_| !doubted) else { continue };
             if self.event_id(access, &log, head.seq)? == Some(head.id) {
                 continue;
             }
@@ -369,21 +368,6 @@ impl Replica {
         Ok(shared)
     }
 
-    /// Does as [`Self::save_branch`] before this device, which was removed, comes back as a new
-    /// one. Its removal names the last events that others hold: where those are not the ones here,
-    /// it had been put back, and what it wrote since stands where others hold something else.
-    /// Written again, it is set aside like all that a removed device wrote.
-    pub(crate) fn save_removed(
-        &mut self,
-        tick: Tick,
-        access: &Access<'_, '_>,
-    ) -> Result<(), ReplicaError> {
-        for (log, first) in self.unlike_removal(access)? {
-            self.save_from(tick, access, log, first)?;
-        }
-        Ok(())
-    }
-
     /// Writes the events of one log of this device again, from `first` on.
     fn save_from(
         &mut self,
@@ -402,7 +386,8 @@ impl Replica {
                 events.extend(self.payload(access, &log, seq)?.map(|payload| (seq, payload.body)));
             }
             let counting = first - 1;
-            let rewrite = |events, after| Rewrite { app: &app, from: log, counting, events, after };
+            let (app, by) = (app.as_str(), log.author);
+            let rewrite = |events, after| Rewrite { app, by, from: log, counting, events, after };
             if let Ok(to) = self.rewrite_events(tick, access, &rewrite(&events, after), None)? {
                 after = Some(to);
             } else {
@@ -435,6 +420,25 @@ impl Replica {
     /// What the order names is here.
     pub(crate) fn found_branch(&mut self, log: &LogId) {
         self.forks.sought.remove(log);
+    }
+
+    /// Shows somebody who said hello the last event of each log of this device that it is said to
+    /// hold, and that has no place. Heads are told by number: it may hold another one there.
+    pub(crate) fn show_unplaced_heads(
+        &self,
+        access: &Access<'_, '_>,
+        device: DeviceId,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), ReplicaError> {
+        let Some(peer) = self.peers.get(&device) else { return Ok(()) };
+        for (log, state) in self.logs.iter().filter(|(log, _)| log.author == self.device()) {
+            let head = state.row.signed;
+            if head > state.row.placed && peer.session.theirs(log) == head {
+                let run = self.pack_run(access, log, head - 1)?;
+                effects.extend(run.map(|run| Effect::Send(device, Message::Run { run })));
+            }
+        }
+        Ok(())
     }
 
     /// Asks somebody who said hello for what is sought.

@@ -10,12 +10,13 @@ use crate::access::{Access, ReplicaError};
 use crate::input::{Alarm, Effect};
 use crate::peers::message::Message;
 use crate::replica::Replica;
-use crate::rows::{self, EntryRow};
+use crate::rows::{self, EntryRow, space};
 use rhizome_cluster::{Ack, AckKind, Certificate, Chain, Entry, genesis_chain};
 use rhizome_identity::DeviceId;
 use rhizome_log::ChainPosition;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow;
 
 /// Most lies that the person is told of: one is enough to act upon.
 pub(crate) const DISPUTED_MAX: usize = 64;
@@ -94,7 +95,7 @@ impl Replica {
             return Ok(Some(genesis_chain(&self.control.genesis().identity_id())));
         }
         let row: Option<EntryRow> = rows::get(access.index, &rows::entry_key(i))?;
-        Ok(row.map(|row| row.seen))
+        Ok(row.map(|row| row.seen).or(self.base_place().filter(|base| base.i == i)))
     }
 
     /// Whether a place is another one here, and somebody must have lied.
@@ -155,6 +156,23 @@ impl Replica {
         Ok(true)
     }
 
+    /// Compares the place at which the journal of a peer begins. If that is another one here, the
+    /// peer cannot follow entries from where the two part: it is shown the nearest certificate.
+    pub(crate) fn compare_base(
+        &mut self,
+        access: &Access<'_, '_>,
+        from: DeviceId,
+        theirs: &Certificate,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), ReplicaError> {
+        if self.contradicts(access, &theirs.seen)?
+            && let Some(certificate) = first_certificate(access, theirs.seen.i)?
+        {
+            effects.push(Effect::Send(from, Message::Order { entries: Vec::new(), certificate }));
+        }
+        self.compare_orders(access, from, &[], theirs, effects)
+    }
+
     fn two_stories(
         &self,
         access: &Access<'_, '_>,
@@ -179,10 +197,37 @@ impl Replica {
             true => certificate.seen.i.saturating_sub(1),
             false => theirs.after.i,
         };
-        let Some(after) = self.place(access, from)? else { return Ok(None) };
-        let Some((packed, certificate)) = self.pack_order(access, from)? else { return Ok(None) };
-        let read = packed.iter().map(|bytes| Entry::read(bytes).ok()).collect::<Option<Vec<_>>>();
-        let ours = read.map(|entries| Story { after, entries, certificate });
-        Ok(ours.map(|ours| Proof { ours, theirs }))
+        Ok(self.story_from(access, from)?.map(|ours| Proof { ours, theirs }))
     }
+
+    /// What is held here behind the place `from`, or behind the checkpoint that stands for that.
+    fn story_from(
+        &self,
+        access: &Access<'_, '_>,
+        from: u64,
+    ) -> Result<Option<Story>, ReplicaError> {
+        let from = from.max(self.first_place() - 1);
+        let Some(after) = self.place(access, from)? else { return Ok(None) };
+        let Some((packed, certificate)) = self.pack_order(access, from)? else {
+            let certificate = self.certificate_at(access, from)?;
+            return Ok(certificate.map(|certificate| Story {
+                after,
+                entries: Vec::new(),
+                certificate,
+            }));
+        };
+        let read = packed.iter().map(|bytes| Entry::read(bytes).ok()).collect::<Option<Vec<_>>>();
+        Ok(read.map(|entries| Story { after, entries, certificate }))
+    }
+}
+
+/// The first certificate that covers the place `i`.
+fn first_certificate(access: &Access<'_, '_>, i: u64) -> Result<Option<Certificate>, ReplicaError> {
+    let mut first = None;
+    let end = [space::CERTIFICATE + 1];
+    access.index.scan(&rows::certificate_key(i), Some(&end), &mut |_, bytes| {
+        first = Some(rows::parse(bytes));
+        ControlFlow::Break(())
+    })?;
+    Ok(first.transpose()?)
 }

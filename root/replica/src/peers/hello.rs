@@ -148,6 +148,7 @@ impl Replica {
         self.want_again(device, effects);
         self.show_lost_epochs(device, effects);
         self.show_forks(device, effects);
+        self.show_unplaced_heads(access, device, effects)?;
         self.seek_from(access, device, effects)?;
         if self.votes_with(&device) || self.knows_newcomers(self.reforms.lost()) {
             self.show_losing_records(device, effects);

@@ -17,7 +17,7 @@ use crate::replica::Replica;
 use rhizome_block::Version;
 use rhizome_identity::DeviceId;
 use rhizome_log::{
-    DEPS_MAX, Dep, EVENT_BYTES_MAX, EventError, Knowledge, LogId, Payload, PayloadKind,
+    DEPS_MAX, Dep, EVENT_BYTES_MAX, EventError, Knowledge, LogId, LogTag, Payload, PayloadKind,
 };
 use rhizome_seal::EventKey;
 use std::sync::Arc;
@@ -58,6 +58,8 @@ pub struct BringBack {
 pub(crate) struct Rewrite<'a> {
     /// Name of the app.
     pub app: &'a str,
+    /// Who writes them: this device, or the one that it was before.
+    pub by: DeviceId,
     /// The log they stand in.
     pub from: LogId,
     /// The last event there that counts.
@@ -117,7 +119,8 @@ impl Replica {
             return Ok(());
         }
         let counting = self.counting(from).min(self.opened_to(from));
-        let rewrite = Rewrite { app, from: *from, counting, events, after: *after };
+        let rewrite =
+            Rewrite { app, by: self.device(), from: *from, counting, events, after: *after };
         let done = self.rewrite_events(tick, access, &rewrite, Some(*ticket))?;
         effects.extend(done.err().map(|error| Effect::Rejected(*ticket, error)));
         Ok(())
@@ -132,20 +135,12 @@ impl Replica {
         ticket: Option<Ticket>,
     ) -> Result<Result<(LogId, u64), CommandError>, ReplicaError> {
         let tag = self.keys.log_tag(rewrite.app);
-        let newest = self.newest_own(tag);
-        let goes_on = rewrite.after.filter(|(log, seq)| {
-            let is_newest = newest == Some(*log) && self.held(log) == *seq;
-            is_newest && self.missing_tail.is_none() && !self.next_incarnations.contains_key(&tag)
-        });
-        let goes_on = goes_on.map(|(log, _)| log);
+        let goes_on = self.rewriting_in(rewrite, tag);
         let payloads = match self.rewritten(tick, access, rewrite, goes_on)? {
             Ok(payloads) => payloads,
             Err(error) => return Ok(Err(error)),
         };
-        if goes_on.is_none() {
-            self.next_incarnations.entry(tag).or_default();
-        }
-        let log = self.own_log(&tick.entropy, tag);
+        let log = goes_on.unwrap_or_else(|| self.new_log(&tick.entropy, rewrite.by, tag));
         let last = payloads.len() - 1;
         for (n, payload) in payloads.into_iter().enumerate() {
             match self.seal(tick, log, &payload) {
@@ -159,6 +154,27 @@ impl Replica {
         // They are a run of their own, however much else this batch writes.
         self.sign(log);
         Ok(Ok((log, self.held(&log))))
+    }
+
+    /// The log in which the events before these were written again, if it can go on.
+    fn rewriting_in(&self, rewrite: &Rewrite<'_>, tag: LogTag) -> Option<LogId> {
+        let (log, seq) = rewrite.after?;
+        let is_open = self.newest_own(tag) == Some(log)
+            && log.incarnation >= self.first_incarnation
+            && self.missing_tail.is_none()
+            && !self.next_incarnations.contains_key(&tag);
+        (self.held(&log) == seq && (is_open || rewrite.by != self.device())).then_some(log)
+    }
+
+    /// A log in which nothing was written yet. Of the device that this one was, others may hold any.
+    fn new_log(&mut self, entropy: &[u8; 32], author: DeviceId, tag: LogTag) -> LogId {
+        if author == self.device() {
+            self.next_incarnations.entry(tag).or_default();
+            return self.own_log(entropy, tag);
+        }
+        let hash = rhizome_seal::keyed_hash(entropy, "rhizome incarnation v1", &tag.0);
+        let chance = u32::from_be_bytes(*hash.first_chunk().expect("a hash has 32 bytes"));
+        LogId { author, tag, incarnation: self.incarnation_beyond(author, chance) }
     }
 
     /// What is written for events that are set aside, if they are and open here.

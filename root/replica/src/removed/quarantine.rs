@@ -61,31 +61,6 @@ impl Replica {
             || !self.unauthorized_newcomers().is_empty()
     }
 
-    /// Logs of this device of which its removal names another last event than is here, and the
-    /// first place of each that may differ. No later incarnation is one that others know.
-    pub(crate) fn unlike_removal(
-        &mut self,
-        access: &Access<'_, '_>,
-    ) -> Result<Vec<(LogId, u64)>, ReplicaError> {
-        let me = self.device();
-        let Some(revoked) = removal(self.control.state(), &me) else { return Ok(Vec::new()) };
-        let mut unlike = Vec::new();
-        for (log, state) in self.logs.iter().filter(|(log, _)| log.author == me) {
-            let placed = state.row.placed;
-            let last = named(revoked, log).filter(|last| last.seq > placed);
-            if let Some(last) = last.filter(|_| state.row.held_seq() > placed)
-                && self.event_id(access, log, last.seq)? != Some(last.id)
-            {
-                unlike.push((*log, placed + 1));
-            }
-        }
-        for last in revoked.last.iter().filter(|last| last.author == me) {
-            let next = self.next_incarnations.entry(LogTag(last.tag)).or_default();
-            *next = (*next).max(last.incarnation.saturating_add(1));
-        }
-        Ok(unlike)
-    }
-
     /// How far a log takes effect by the committed prefix; `None` if its author was not removed.
     pub(crate) fn allowed(&self, log: &LogId) -> Option<u64> {
         let revoked = removal(self.control.committed_state(), &log.author)?;

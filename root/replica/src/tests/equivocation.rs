@@ -184,6 +184,28 @@ fn a_forked_log_is_padded_for_who_built_on_the_longer_branch_once_all_were_heard
 }
 
 #[test]
+fn two_branches_of_one_length_are_noticed_before_either_is_ordered() {
+    let mut world = World::new(Laptop);
+    let (phone, tablet) = (world.link(0, Phone), world.link(0, Phone));
+    for at in [phone, tablet] {
+        meet(&mut world, at);
+        world.disconnect(0, at);
+    }
+    let before = world.fork(phone);
+    world.write(phone, "notes", b"one");
+    world.connect(phone, tablet);
+    world.disconnect(phone, tablet);
+    world.restore(phone, before);
+    world.reopen(phone, true);
+    world.write(phone, "notes", b"ten");
+    world.connect(phone, tablet);
+    for at in [phone, tablet] {
+        let forked = |one: &Effect| matches!(one, Effect::Alarm(Alarm::ForkedLog { .. }));
+        assert!(world.nodes[at].log.iter().any(forked), "on {at}");
+    }
+}
+
+#[test]
 fn a_device_that_orders_alone_and_was_put_back_keeps_all_of_it() {
     for other in STORIES {
         let mut world = World::new(Laptop);

@@ -24,6 +24,21 @@ fn folder_of(version: u32) -> tempfile::TempDir {
 }
 
 #[test]
+fn a_segment_that_is_put_back_with_its_old_date_has_arrived_anew() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = StoreFolder::open(folder.path()).unwrap();
+    let before = store.arrived();
+    // Systems note times in ticks of some milliseconds.
+    std::thread::sleep(Duration::from_millis(20));
+    let segment = folder.path().join("segments/00000001.car");
+    std::fs::write(&segment, b"written here").unwrap();
+    assert_eq!(store.arrived(), before);
+    let file = File::options().write(true).open(&segment).unwrap();
+    file.set_modified(SystemTime::UNIX_EPOCH + Duration::from_secs(1 << 30)).unwrap();
+    assert!(store.arrived() > before);
+}
+
+#[test]
 fn a_new_folder_gets_its_files_and_opens_again() {
     let parent = tempfile::tempdir().unwrap();
     let folder = parent.path().join("a/b");

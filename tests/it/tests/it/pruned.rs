@@ -1,7 +1,7 @@
 //! Disk space comes back where a checkpoint stands for the history, and whoever lacks that history
 //! begins at the checkpoint: a phone that was away with writes of its own, and another cloud peer.
 
-use crate::support::folder::{files, lay_out};
+use crate::support::folder::{files, put_back};
 use crate::support::{
     Node, PATIENCE, World, add_peer, agree, household, laptop_and_phone, link, lone_laptop, until,
 };
@@ -134,27 +134,38 @@ async fn history_goes_and_who_lacks_it_begins_at_the_checkpoint_with_what_it_wro
     agree(&[&laptop, &phone]).await;
 }
 
-/// The laptop orders, and is put back after the phone has dropped the history of two more notes.
-/// Then it confirms so many notes by itself, and the phone is switched on.
+async fn knows_of_two_orders(node: &Node) {
+    let is_alarmed = async || {
+        let alarms = node.ask::<AlarmList>(&Empty {}).await.alarms;
+        let of_order = alarms.iter().any(|alarm| alarm.lie == LieKind::Order);
+        of_order.then_some(()).ok_or_else(|| format!("{alarms:?}"))
+    };
+    until("it knows of two orders", PATIENCE, is_alarmed).await;
+}
+
+/// `one` is put back after `other` has dropped the history of two more notes, and runs alone.
+async fn put_back_below_checkpoint(one: &mut Node, other: &mut Node) {
+    one.commit("notes/before", json!({})).await;
+    one.stop().await;
+    let backup = files(&one.dir);
+    one.start().await;
+    for n in 0..2 {
+        one.commit(&format!("notes/copy-{n}"), json!({})).await;
+    }
+    other.hears("notes/copy-1").await;
+    agree(&[one, other]).await;
+    other.ask::<SnapshotCreate>(&Empty {}).await;
+    other.prune(true).await;
+    other.stop().await;
+    one.stop().await;
+    put_back(one, &backup);
+    one.start().await;
+}
+
+/// That is the laptop, which orders. It confirms so many notes by itself before the phone is on.
 async fn orderer_put_back(world: &World, written: usize) -> (Node, Node) {
     let (mut laptop, mut phone) = laptop_and_phone(world).await;
-    laptop.commit("notes/before", json!({})).await;
-    laptop.stop().await;
-    let backup = files(&laptop.dir);
-    laptop.start().await;
-    for n in 0..2 {
-        laptop.commit(&format!("notes/copy-{n}"), json!({})).await;
-    }
-    phone.hears("notes/copy-1").await;
-    agree(&[&laptop, &phone]).await;
-    phone.ask::<SnapshotCreate>(&Empty {}).await;
-    phone.prune(true).await;
-    phone.stop().await;
-    laptop.stop().await;
-
-    std::fs::remove_dir_all(laptop.dir.join("identities")).unwrap();
-    lay_out(&laptop.dir, &backup);
-    laptop.start().await;
+    put_back_below_checkpoint(&mut laptop, &mut phone).await;
     for n in 0..written {
         laptop.commit(&format!("notes/since-{n}"), json!({})).await;
     }
@@ -175,12 +186,7 @@ async fn who_was_put_back_keeps_what_it_confirmed_by_itself_below_a_checkpoint()
 async fn who_was_put_back_and_has_ordered_past_a_checkpoint_says_so_and_follows_a_reform() {
     let world = World::new();
     let (laptop, phone) = orderer_put_back(&world, 4).await;
-    let is_alarmed = async || {
-        let alarms = laptop.ask::<AlarmList>(&Empty {}).await.alarms;
-        let of_order = alarms.iter().any(|alarm| alarm.lie == LieKind::Order);
-        of_order.then_some(()).ok_or_else(|| format!("{alarms:?}"))
-    };
-    until("the laptop knows of two orders", PATIENCE, is_alarmed).await;
+    knows_of_two_orders(&laptop).await;
     let confirm = Some("phone".to_owned());
     let words = Some(laptop.ask::<RecoveryKit>(&Empty {}).await.words);
     let reform = ReformRequest { anyway: true, confirm, words, ..ReformRequest::default() };
@@ -198,21 +204,7 @@ async fn a_device_that_was_put_back_keeps_what_it_wrote_under_numbers_that_a_che
     for written in 1..=3 {
         let world = World::new();
         let (mut laptop, mut phone) = laptop_and_phone(&world).await;
-        phone.commit("notes/before", json!({})).await;
-        phone.stop().await;
-        let backup = files(&phone.dir);
-        phone.start().await;
-        for n in 0..2 {
-            phone.commit(&format!("notes/copy-{n}"), json!({})).await;
-        }
-        laptop.ask::<SnapshotCreate>(&Empty {}).await;
-        laptop.prune(true).await;
-        phone.stop().await;
-        laptop.stop().await;
-
-        std::fs::remove_dir_all(phone.dir.join("identities")).unwrap();
-        lay_out(&phone.dir, &backup);
-        phone.start().await;
+        put_back_below_checkpoint(&mut phone, &mut laptop).await;
         for n in 0..written {
             phone.set(&format!("notes/since-{n}"), json!({})).await;
         }
@@ -224,4 +216,54 @@ async fn a_device_that_was_put_back_keeps_what_it_wrote_under_numbers_that_a_che
         phone.commit("notes/after", json!({})).await;
         agree(&[&laptop, &phone]).await;
     }
+}
+
+/// The two meet only at the cloud peer, and the laptop has dropped the place where the orders part.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn who_has_dropped_history_hears_that_its_cloud_peer_was_put_back_and_ordered_otherwise() {
+    let world = World::new();
+    let (mut laptop, mut phone, mut cloud) = household(&world).await;
+    add_peer(&laptop, &cloud).await;
+    link(&laptop, &phone, DeviceKind::Phone).await;
+    laptop.ordered_by(&["cloud"]).await;
+    agree(&[&laptop, &phone]).await;
+    phone.stop().await;
+    cloud.stop().await;
+    let backup = files(&cloud.dir);
+    cloud.start().await;
+    laptop.ask::<DeviceAway>(&AwayRequest { device: "phone".to_owned(), back: false }).await;
+    laptop.commit("notes/laptop", json!({})).await;
+    laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    laptop.prune(true).await;
+    laptop.stop().await;
+    cloud.stop().await;
+
+    put_back(&cloud, &backup);
+    cloud.start().await;
+    phone.start().await;
+    for n in 0..6 {
+        phone.commit(&format!("notes/phone-{n}"), json!({})).await;
+    }
+    phone.stop().await;
+    laptop.start().await;
+    knows_of_two_orders(&laptop).await;
+}
+
+/// It was removed, too, and is linked again: what it wrote since waits for a decision.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_a_removed_device_wrote_under_numbers_that_a_checkpoint_has_is_set_aside() {
+    let world = World::new();
+    let (mut laptop, mut phone) = laptop_and_phone(&world).await;
+    put_back_below_checkpoint(&mut phone, &mut laptop).await;
+    phone.set("notes/since", json!({})).await;
+    phone.stop().await;
+    laptop.start().await;
+    let device = "phone".to_owned();
+    let lost = LostRequest { confirm: Some(device.clone()), device, ..LostRequest::default() };
+    assert!(laptop.ask::<DeviceLost>(&lost).await.done);
+    phone.start().await;
+    link(&laptop, &phone, DeviceKind::Phone).await;
+    laptop.accepts(1).await;
+    laptop.hears("notes/since").await;
+    agree(&[&laptop, &phone]).await;
 }

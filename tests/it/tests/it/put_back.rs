@@ -1,23 +1,53 @@
 //! A device whose folder was put back from a copy while its writes since were known elsewhere: it
-//! signs other events in places that it had signed before, and means no harm.
+//! signs other events in places that it had signed before unless it notices, and means no harm.
 
-use crate::support::folder::{files, lay_out};
+use crate::support::folder::{files, lay_out, put_back};
 use crate::support::{
     Node, PATIENCE, World, agree, export, laptop_and_phone, link, three_that_order, until,
 };
 use rhizome_api::device::LostRequest;
-use rhizome_api::quarantine::{AcceptRequest, ListRequest};
-use rhizome_api::{
-    AlarmList, DeviceKind, DeviceLost, Durability, Empty, QuarantineAccept, QuarantineList,
-};
+use rhizome_api::{AlarmList, DeviceKind, DeviceLost, Durability, Empty, RecoveryKit, Secret};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::time::{Duration, UNIX_EPOCH};
 
-/// Makes the folder of a pod that stands still what it was.
-fn put_back(node: &Node, copy: &BTreeMap<PathBuf, Vec<u8>>) {
+/// Puts the folder of a pod back as a program for backups would, which gives files their old dates.
+fn restore_files(node: &Node, copy: &BTreeMap<PathBuf, Vec<u8>>) {
     std::fs::remove_dir_all(&node.dir).unwrap();
     lay_out(&node.dir, copy);
+    for path in copy.keys() {
+        let file = std::fs::File::options().write(true).open(node.dir.join(path)).unwrap();
+        file.set_modified(UNIX_EPOCH + Duration::from_secs(1 << 30)).unwrap();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn files_that_were_restored_go_on_in_logs_of_their_own() {
+    let world = World::new();
+    let (laptop, mut phone) = laptop_and_phone(&world).await;
+    phone.commit("notes/before", json!({ "n": 0 })).await;
+    phone.stop().await;
+    let copy = files(&phone.dir);
+    phone.start().await;
+    phone.commit("notes/since", json!({ "n": 1 })).await;
+    phone.stop().await;
+
+    restore_files(&phone, &copy);
+    [&laptop.cable, &phone.cable].iter().for_each(|cable| cable.cut());
+    // It remembers what it noticed.
+    phone.start().await;
+    phone.stop().await;
+    phone.start().await;
+    phone.set("notes/alone", json!({ "n": 2 })).await;
+    [&laptop.cable, &phone.cable].iter().for_each(|cable| cable.mend());
+    phone.hears("notes/since").await;
+    laptop.hears("notes/alone").await;
+    phone.settle(Durability::Committed).await;
+    agree(&[&laptop, &phone]).await;
+    for node in [&laptop, &phone] {
+        assert_eq!(node.ask::<AlarmList>(&Empty {}).await.alarms, []);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -130,41 +160,51 @@ async fn whoever_removes_a_host_that_was_put_back_goes_on() {
     agree(&[&laptop, &desk]).await;
 }
 
-/// It was removed while its older copy wrote: a person decides about what that wrote.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_a_removed_device_wrote_after_it_was_put_back_is_set_aside() {
     let world = World::new();
-    let (mut laptop, mut phone) = laptop_and_phone(&world).await;
-    phone.commit("notes/before", json!({ "n": 0 })).await;
-    phone.stop().await;
-    let copy = files(&phone.dir);
-    phone.start().await;
-    for n in 1..=2 {
-        phone.commit(&format!("notes/since-{n}"), json!({ "n": n })).await;
-    }
-    phone.stop().await;
-    let device = "phone".to_owned();
-    let lost = LostRequest { confirm: Some(device.clone()), device, ..LostRequest::default() };
-    assert!(laptop.ask::<DeviceLost>(&lost).await.done);
-    laptop.stop().await;
+    let (laptop, phone) = laptop_and_phone(&world).await;
+    let words = laptop.ask::<RecoveryKit>(&Empty {}).await.words;
+    removed_and_put_back(laptop, phone, words).await;
+}
 
-    put_back(&phone, &copy);
-    phone.start().await;
+/// It has confirmed all of it by itself, what others hold and what they do not.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn so_it_is_with_one_that_ordered_alone() {
+    let world = World::new();
+    let (laptop, phone) = laptop_and_phone(&world).await;
+    let words = laptop.ask::<RecoveryKit>(&Empty {}).await.words;
+    removed_and_put_back(phone, laptop, words).await;
+}
+
+/// `gone` is removed while its older copy writes: a person decides about that, and about no more.
+async fn removed_and_put_back(mut stays: Node, mut gone: Node, words: Secret) {
+    gone.commit("notes/before", json!({ "n": 0 })).await;
+    gone.stop().await;
+    let copy = files(&gone.dir);
+    gone.start().await;
+    for n in 1..=2 {
+        gone.commit(&format!("notes/since-{n}"), json!({ "n": n })).await;
+    }
+    stays.hears("notes/since-2").await;
+    stays.settle(Durability::Committed).await;
+    gone.stop().await;
+    let (device, words) = (gone.name.clone(), Some(words));
+
+    let lost = LostRequest { confirm: Some(device.clone()), device, words, ..Default::default() };
+    assert!(stays.ask::<DeviceLost>(&lost).await.done);
+    stays.stop().await;
+
+    put_back(&gone, &copy);
+    gone.start().await;
     for n in 1..=3 {
-        phone.set(&format!("notes/put-back-{n}"), json!({ "n": n })).await;
+        gone.set(&format!("notes/put-back-{n}"), json!({ "n": n })).await;
     }
-    laptop.start().await;
-    link(&laptop, &phone, DeviceKind::Phone).await;
-    let set_aside = async || {
-        let entries = laptop.ask::<QuarantineList>(&ListRequest::default()).await.entries;
-        let waiting: u64 = entries.iter().map(|entry| entry.waiting).sum();
-        if waiting == 3 { Ok(entries) } else { Err(format!("{waiting} changes wait")) }
-    };
-    for entry in until("all of them wait for a decision", PATIENCE, set_aside).await {
-        laptop.ask::<QuarantineAccept>(&AcceptRequest { id: entry.id }).await;
-    }
+    stays.start().await;
+    link(&stays, &gone, DeviceKind::Phone).await;
+    stays.accepts(3).await;
     for path in ["notes/since-2", "notes/put-back-1", "notes/put-back-2", "notes/put-back-3"] {
-        laptop.hears(path).await;
-        phone.hears(path).await;
+        stays.hears(path).await;
+        gone.hears(path).await;
     }
 }

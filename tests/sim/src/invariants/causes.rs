@@ -27,7 +27,7 @@ pub fn check(world: &mut World) {
         let effective: BTreeMap<LogId, u64> =
             status.logs.iter().map(|log| (log.log, log.effective)).collect();
         // Who was put back has two events under one number.
-        let restored = world.backup.restored;
+        let restored = world.backup.forks_logs;
         for (log, to) in effective.iter().filter(|(log, _)| Some(log.author) != restored) {
             let known = world.watch.causes.deps.entry(*log).or_default();
             if (known.len() as u64) < *to {

@@ -91,7 +91,7 @@ fn changes_nothing(world: &World, reader: usize) {
     let documents = Documents::new(APP);
     for (n, promise) in &world.book.promises {
         let Fate::Acknowledged { log, seq } = promise.fate else { continue };
-        if world.backup.restored == Some(log.author) {
+        if world.backup.forks_logs == Some(log.author) {
             // It may have been written again, under another number.
             continue;
         }

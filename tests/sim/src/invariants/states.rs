@@ -55,7 +55,7 @@ pub fn check(world: &mut World) {
         assert_eq!(known, committed, "device {at} made other documents of one order");
         let known = *states.views.entry(whole.clone()).or_insert(view);
         // Of a device that was put back, as many events need not be the same ones.
-        if world.backup.restored.is_none() {
+        if world.backup.forks_logs.is_none() {
             assert_eq!(known, view, "device {at} shows other documents of the same events");
         }
         states.asked.insert(device.id(), whole);

@@ -35,6 +35,12 @@ pub struct IdentityMeta {
     /// Its journal was opened here: if that is empty later, it was lost.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub begun: bool,
+    /// When its segments came to lie here, as the system said last: later in a copy of them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub arrived_ms: Option<u64>,
+    /// From which incarnation on it writes its logs, since it turned out to be a copy.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub first_incarnation: Option<u32>,
     /// When all that lies on the disk was checked last.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub checked_ms: Option<u64>,

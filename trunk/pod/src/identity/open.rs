@@ -7,6 +7,7 @@ use crate::home::{HomeError, IdentityHome, IdentityMeta};
 use crate::hosting::quota::Quota;
 use crate::identity::Identity;
 use crate::identity::actor::{self, Parts};
+use crate::identity::copied::first_incarnation;
 use crate::identity::facts::FactsCache;
 use crate::identity::journal::{Fence, Segments};
 use crate::identity::notices::NoticeReceiver;
@@ -136,6 +137,8 @@ fn open_over(
     let keys = keys_of(&home, &genesis, hosted)?;
     let meta = home.meta()?;
     let folder = open_folder(&home, &meta, hosted)?;
+    // Before a torn tail is cut. A cloud peer writes no log.
+    let arrived = (!hosted).then(|| folder.arrived()).flatten();
     let (index, renewal) = match rows {
         Some(rows) => (rows, None),
         None => open_index(&folder, failures)?,
@@ -162,8 +165,10 @@ fn open_over(
         tracing::warn!("this disk may have forgotten something: asking the other devices");
         engine.suspect_missing_tail(&*index, known_devices(&home))?;
     }
+    let first = first_incarnation(&home, &meta, arrived, engine.replica());
+    engine.write_from(first);
     note_begun(&home, &meta, &*index)?;
-    let reopen = reopening(home.clone(), hosted);
+    let reopen = reopening(home.clone(), hosted, first);
     let (handle, notices) =
         actor::start(Parts { identity, engine, index, renewal, journal, reopen });
     handle.refuse_writes(meta.adopted_by.is_some());
@@ -205,11 +210,12 @@ fn take_over(handover: Option<&Handover>, index: &dyn Index) -> Result<(), Index
 }
 
 /// Opens the engine again, over what is on the disk by then.
-fn reopening(home: IdentityHome, hosted: bool) -> actor::Reopen {
+fn reopening(home: IdentityHome, hosted: bool, first_incarnation: u32) -> actor::Reopen {
     Box::new(move |index, journal| {
         let open = || opened(&home, hosted, index, journal);
         let mut engine = open()?;
         engine.rewind_to_end(index, open)?;
+        engine.write_from(first_incarnation);
         Ok(engine)
     })
 }

@@ -13,7 +13,6 @@ use crate::clock;
 use crate::home::IdentityHome;
 use crate::identity::Identity;
 use crate::identity::close::close_and_wait;
-use crate::identity::facts::removed;
 use crate::local_api::methods::quarantine;
 use crate::pod::Pod;
 use rhizome_api::quarantine::AcceptRequest;
@@ -88,12 +87,6 @@ pub async fn renew(
         tracing::warn!(%error, "not all that the other device knows counts here");
     }
     tracing::info!(was = %earlier.short(), "this device was removed, and comes back as a new one");
-    let removed = identity.handle.look(move |replica, _| removed(replica.control(), &earlier));
-    let removed = removed.await?.is_some();
-    if removed {
-        // From here on it could say no more what it wrote where others hold something else.
-        identity.handle.command(Command::Return).await?;
-    }
     pod.forget_chosen();
     // As the device that it was it lets nobody in any more.
     crate::linking::cancel(pod).await?;

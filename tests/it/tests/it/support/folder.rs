@@ -94,3 +94,10 @@ pub fn segment(node: &Node) -> PathBuf {
 pub fn contains(hay: &[u8], needle: &[u8]) -> bool {
     hay.windows(needle.len()).any(|window| window == needle)
 }
+
+/// Makes the folder of a pod that stands still what it was, as an image of the disk would: the
+/// folders stay the same ones, so the pod cannot tell.
+pub fn put_back(node: &Node, copy: &BTreeMap<PathBuf, Vec<u8>>) {
+    files(&node.dir).keys().for_each(|path| std::fs::remove_file(node.dir.join(path)).unwrap());
+    lay_out(&node.dir, copy);
+}

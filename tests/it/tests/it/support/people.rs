@@ -14,12 +14,13 @@ use rhizome_api::device::{
 use rhizome_api::identity::{CreateAnswer, CreateRequest};
 use rhizome_api::log::VerifyAnswer;
 use rhizome_api::peer::{AddAnswer, AddRequest};
+use rhizome_api::quarantine::{AcceptRequest, ListRequest};
 use rhizome_api::snapshot::PruneRequest;
 use rhizome_api::status::StatusAnswer;
 use rhizome_api::{
     ApiError, DataExport, DataGet, DataHash, DataSet, DataSettle, DeviceJoin, DeviceKind,
     DeviceLink, DeviceLinkConfirm, DeviceList, Durability, Empty, IdentityCreate, InviteCreate,
-    LogRepair, PeerAdd, SnapshotPrune, Status,
+    LogRepair, PeerAdd, QuarantineAccept, QuarantineList, SnapshotPrune, Status,
 };
 use serde_json::Value as Json;
 use std::collections::BTreeMap;
@@ -107,6 +108,18 @@ impl Node {
     /// Reads everything again and gets good copies of what is damaged.
     pub async fn repair(&self) -> VerifyAnswer {
         self.stream::<LogRepair>(&Empty {}).await.finish(|_| {}).await.unwrap()
+    }
+
+    /// Waits until exactly so many changes are set aside, and brings them back.
+    pub async fn accepts(&self, changes: u64) {
+        let set_aside = async || {
+            let entries = self.ask::<QuarantineList>(&ListRequest::default()).await.entries;
+            let waiting: u64 = entries.iter().map(|entry| entry.waiting).sum();
+            if waiting == changes { Ok(entries) } else { Err(format!("{waiting} changes wait")) }
+        };
+        for entry in until("all of them wait for a decision", PATIENCE, set_aside).await {
+            self.ask::<QuarantineAccept>(&AcceptRequest { id: entry.id }).await;
+        }
     }
 
     /// The devices it knows.
