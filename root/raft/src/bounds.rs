@@ -89,6 +89,13 @@ pub const BYTES_PER_S: u64 = 64 << 20;
 /// Vote requests a peer may send per second, and at once: an election timeout is 80 ms at least.
 pub const VOTES_PER_S: u64 = 20;
 
+/// For how many heartbeats the answer to an append is waited for: about as long as a follower waits
+/// for its leader.
+pub const ANSWER_HEARTBEATS: u32 = 10;
+
+/// Most appends under way to one voter: entries, and a heartbeat that came between.
+pub const CALLS_UNDER_WAY_MAX: usize = 2;
+
 /// How long an announcement of a certificate may take before the next heartbeat replaces it.
 pub const ANNOUNCE_PATIENCE: Duration = Duration::from_secs(2);
 

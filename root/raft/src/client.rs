@@ -4,7 +4,8 @@
 //! and stop at an answer that makes no sense. So answers pass their own rules before openraft sees
 //! them; what breaks one counts as silence.
 
-use crate::bounds::{REPLY_BYTES_MAX, SNAPSHOT_PATIENCE};
+use crate::bounds::{ANSWER_HEARTBEATS, REPLY_BYTES_MAX, SNAPSHOT_PATIENCE};
+use crate::late::UnderWay;
 use crate::shared::Shared;
 use crate::types::{Types, ballot, log_at, log_id, raft_entry, vote};
 use crate::wire::{
@@ -80,7 +81,12 @@ impl RaftNetworkFactory<Types> for Clients {
 
     async fn new_client(&mut self, target: NodeId, _node: &EmptyNode) -> Client {
         let device = self.shared.state().voters.device_of(&target);
-        Client { shared: Arc::clone(&self.shared), node: target, device }
+        Client {
+            shared: Arc::clone(&self.shared),
+            node: target,
+            device,
+            under_way: UnderWay::default(),
+        }
     }
 }
 
@@ -89,6 +95,7 @@ pub(crate) struct Client {
     shared: Arc<Shared>,
     node: NodeId,
     device: Option<DeviceId>,
+    under_way: UnderWay,
 }
 
 type AppendError = RPCError<NodeId, EmptyNode, RaftError<NodeId>>;
@@ -98,11 +105,20 @@ fn unreachable_error(error: &CallError) -> AppendError {
 }
 
 /// An append on its way, with what its answer may say.
-struct Sent {
+#[derive(Clone)]
+pub(crate) struct Sent {
     device: DeviceId,
-    ballot: Ballot,
-    /// The places the follower may say it matches.
-    places: Vec<Option<LogAt>>,
+    pub(crate) ballot: Ballot,
+    /// The places the follower may say it matches: the one before the entries, and theirs.
+    pub(crate) places: Vec<Option<LogAt>>,
+}
+
+impl Sent {
+    fn of(device: DeviceId, call: &AppendEntriesRequest<Types>) -> Self {
+        let entries = call.entries.iter().map(|entry| Some(log_at(&entry.log_id)));
+        let places = [call.prev_log_id.as_ref().map(log_at)].into_iter().chain(entries).collect();
+        Self { device, ballot: ballot(&call.vote), places }
+    }
 }
 
 impl Client {
@@ -127,11 +143,10 @@ impl Client {
         &self,
         device: DeviceId,
         call: AppendEntriesRequest<Types>,
-    ) -> Result<(RequestEnvelope, Sent), CallError> {
+    ) -> Result<RequestEnvelope, CallError> {
         let prev = call.prev_log_id.as_ref().map(log_at);
         let ballot = ballot(&call.vote);
         let entries: Vec<_> = call.entries.into_iter().map(raft_entry).collect();
-        let places = [prev].into_iter().chain(entries.iter().map(|entry| Some(entry.at))).collect();
         let mut state = self.shared.state();
         let is_purged = prev.map(|prev| prev.index) <= state.raft_log.purged().map(|at| at.index);
         let chain = match state.raft_log.end_at(prev) {
@@ -146,23 +161,31 @@ impl Client {
         let append = Append { ballot, prev, chain, entries, commit };
         // openraft reads entries while the next leader may be replacing them.
         guard::sequence(&append).map_err(|_| CallError::Deposed)?;
-        let envelope = self.shared.envelope(certificate, Request::Append(append));
-        Ok((envelope, Sent { device, ballot, places }))
+        Ok(self.shared.envelope(certificate, Request::Append(append)))
     }
 
     async fn append(
-        &self,
+        &mut self,
         call_in: AppendEntriesRequest<Types>,
-        patience: Duration,
     ) -> Result<AppendEntriesResponse<NodeId>, CallError> {
         let device = self.device()?;
         if self.is_idle_talk(device, &call_in) {
             return Ok(AppendEntriesResponse::Success);
         }
-        let (envelope, sent) = self.prepare(device, call_in)?;
-        let reply = call(&self.shared, device, &envelope, patience).await?;
+        let asked = Sent::of(device, &call_in);
+        let last = asked.places.last().copied().flatten();
+        let at = match self.under_way.like(&asked) {
+            Some(at) => at,
+            None => {
+                let (shared, envelope) = (Arc::clone(&self.shared), self.prepare(device, call_in)?);
+                let patience = shared.heartbeat * ANSWER_HEARTBEATS;
+                let reply = async move { call(&shared, device, &envelope, patience).await };
+                self.under_way.begin(asked, reply)
+            }
+        };
+        let (sent, reply) = self.under_way.answer(at).await?;
         let answer =
-            self.judge(&sent, &reply.answer).map_err(|error| self.refuse(device, error))?;
+            self.judge(&sent, last, &reply.answer).map_err(|error| self.refuse(device, error))?;
         self.count(&sent, reply.acks).map_err(|error| self.refuse(device, error))?;
         self.shared.progress();
         let stuck = sent.places.len() > 1
@@ -181,10 +204,11 @@ impl Client {
         what
     }
 
-    /// Reads the answer to an append.
+    /// Reads the answer to an append, for openraft, which asks about entries up to `last` by now.
     fn judge(
         &self,
         sent: &Sent,
+        last: Option<LogAt>,
         answer: &Answer,
     ) -> Result<AppendEntriesResponse<NodeId>, GuardError> {
         let now_ms = self.shared.now_ms();
@@ -203,8 +227,7 @@ impl Client {
                 if same_lead && !state.elections.allowed && matched == state.raft_log.last() {
                     return Ok(self.give_up(&sent.ballot));
                 }
-                let all = sent.places.last().is_some_and(|last| *last == matched);
-                Ok(if all {
+                Ok(if matched == last {
                     AppendEntriesResponse::Success
                 } else {
                     AppendEntriesResponse::PartialSuccess(matched.map(log_id))
@@ -322,9 +345,9 @@ impl RaftNetwork<Types> for Client {
     async fn append_entries(
         &mut self,
         call: AppendEntriesRequest<Types>,
-        option: RPCOption,
+        _option: RPCOption,
     ) -> Result<AppendEntriesResponse<NodeId>, AppendError> {
-        let answer = self.append(call, option.hard_ttl()).await;
+        let answer = self.append(call).await;
         match answer {
             // openraft cannot take "nothing matches yet" for progress.
             Ok(AppendEntriesResponse::PartialSuccess(None)) => {
@@ -352,6 +375,8 @@ impl RaftNetwork<Types> for Client {
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<NodeId>, StreamingError<Types, Fatal<NodeId>>> {
+        // What the voter said it lacks, it may have after this.
+        self.under_way = UnderWay::default();
         tokio::select! {
             closed = cancel => Err(StreamingError::Closed(closed)),
             answer = self.send_base(by, snapshot) => {

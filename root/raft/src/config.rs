@@ -29,11 +29,12 @@ pub struct RaftConfig {
     pub may_lead: bool,
     /// The order is handed out from after this index on: what the replica has already.
     pub applied: u64,
-    /// Time between heartbeats, and the longest an append may take. Too low: slow followers time
+    /// Time between heartbeats; an append may take ten times as long. Too low: slow followers time
     /// out. Too high: a dead leader is noticed late.
     pub heartbeat_ms: u64,
     /// Bounds of the random election timeout. Too low: elections without need. Too high: the
-    /// order stands still longer after a crash, which is about twice this.
+    /// order stands still longer after a crash, which is about twice this. Nobody is elected over
+    /// lines that take longer there and back than the first.
     pub election_ms: (u64, u64),
 }
 
@@ -41,8 +42,9 @@ impl RaftConfig {
     /// Heartbeat and election times for one machine or one local network.
     pub const LOCAL_MS: (u64, (u64, u64)) = (150, (500, 1_000));
 
-    /// Heartbeat and election times across the internet (`security.md` 4.6).
-    pub const INTERNET_MS: (u64, (u64, u64)) = (300, (1_000, 3_000));
+    /// Heartbeat and election times across the internet (`security.md` 4.6). At the short end of
+    /// what that allows: openraft waits up to four times the greater one for a new leader.
+    pub const INTERNET_MS: (u64, (u64, u64)) = (300, (1_000, 1_500));
 
     /// A founding voter of a generation, with local times.
     #[must_use]

@@ -33,6 +33,7 @@ mod fixture;
 pub mod fuzz;
 mod guard;
 mod keeper;
+mod late;
 mod log_storage;
 mod node;
 mod payload;

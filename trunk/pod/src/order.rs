@@ -28,6 +28,7 @@ use rhizome_raft::{
 };
 use rhizome_replica::{OrderCommand, OrderNews};
 use std::pin::Pin;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, PoisonError, Weak};
 use std::time::{Duration, Instant};
 use tokio::sync::{Mutex, mpsc};
@@ -59,6 +60,8 @@ pub struct Slot {
     rested: std::sync::Mutex<Duration>,
     /// When it stopped here the last time.
     stopped: std::sync::Mutex<Option<Instant>>,
+    /// Whether other voters may be on other computers, and far away.
+    pub may_be_far: AtomicBool,
 }
 
 #[derive(Clone)]
@@ -230,6 +233,9 @@ async fn run(identity: &Arc<Identity>, group: OrderCommand, part: Part) -> bool 
     }
     let me = identity.handle.device;
     let mut config = RaftConfig::founder(identity.id(), me, generation, base, wanted.clone());
+    if identity.order.may_be_far.load(Ordering::Relaxed) {
+        (config.heartbeat_ms, config.election_ms) = RaftConfig::INTERNET_MS;
+    }
     config.history = history.to_vec();
     config.founding = sets.first().is_some_and(|set| set.admitted.contains_key(&me));
     config.may_lead = part == Part::Votes;

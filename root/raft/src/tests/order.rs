@@ -164,3 +164,21 @@ async fn a_witness_never_leads_and_never_founds() {
     world.check();
     world.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn voters_commit_over_lines_that_take_several_heartbeats() {
+    let mut world = World::of(&[1, 2, 3], &[1, 2, 3]).await;
+    world.commit(1).await;
+    *world.net.delay.lock().unwrap() = std::time::Duration::from_millis(100);
+    for _ in 0..5 {
+        world.commit(3).await;
+    }
+    // The next leader first has to find out how far each of the others is.
+    let leader = world.leader().await;
+    let crashed = world.crash(leader).await;
+    world.commit(3).await;
+    world.restart(crashed).await;
+    world.commit(3).await;
+    world.check();
+    world.stop().await;
+}

@@ -28,6 +28,8 @@ pub(super) struct Net {
     cut: Mutex<BTreeSet<DeviceId>>,
     /// Answers that are not given by the voter itself.
     lies: Mutex<BTreeMap<DeviceId, Vec<u8>>>,
+    /// How long every answer is on its way.
+    pub(super) delay: Mutex<Duration>,
 }
 
 impl Net {
@@ -69,7 +71,15 @@ impl RaftTransport for Line {
     ) -> Result<Vec<u8>, TransportError> {
         let down = || TransportError { what: "cut".to_owned() };
         let order = self.net.route(self.from, to).ok_or_else(down)?;
-        let answer = timeout(patience, order.handle(self.from, &request)).await;
+        let delay = *self.net.delay.lock().unwrap();
+        let answered = async {
+            let answer = order.handle(self.from, &request).await;
+            if !delay.is_zero() {
+                tokio::time::sleep(delay).await;
+            }
+            answer
+        };
+        let answer = timeout(patience, answered).await;
         let answer = answer.map_err(|_| TransportError { what: "late".to_owned() })?;
         self.net.route(to, self.from).ok_or_else(down)?;
         Ok(self.net.lies.lock().unwrap().get(&to).cloned().unwrap_or(answer))

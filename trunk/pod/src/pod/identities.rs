@@ -15,6 +15,7 @@ use rhizome_channel::server_name;
 use rhizome_identity::{DeviceKeys, DeviceKind, IdentityId, KeyFile, RecoveryKit};
 use rhizome_replica::{Founding, found};
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use tokio::task::block_in_place;
 
@@ -66,9 +67,7 @@ impl Pod {
         close: impl Future<Output = Result<(), ApiError>>,
     ) -> Result<Arc<Identity>, ApiError> {
         let id = home.genesis()?.identity_id();
-        let turn = Arc::clone(self.openings().entry(id).or_default());
-        block_in_place(|| {
-            let _alone = turn.lock().unwrap_or_else(PoisonError::into_inner);
+        self.in_turn(id, || {
             tokio::runtime::Handle::current().block_on(close)?;
             Ok(self.noting(home, self.open_in_turn(id, home, handover))?)
         })
@@ -111,6 +110,7 @@ impl Pod {
         self.opened().remove(&id);
         let shared = home.meta()?.hosted.then_some(&self.inner.shared);
         let (identity, notices) = block_in_place(|| identity::open(home, shared, handover))?;
+        identity.order.may_be_far.store(!self.listening().ip().is_loopback(), Ordering::Relaxed);
         self.opened().insert(id, Arc::clone(&identity));
         peers::attend(self.clone(), Arc::clone(&identity), notices);
         crate::linking::earlier_data::resume(self, &identity);
@@ -130,9 +130,7 @@ impl Pod {
         id: IdentityId,
         is_due: impl FnOnce(&Arc<Identity>) -> bool,
     ) -> Result<(), ApiError> {
-        let turn = Arc::clone(self.openings().entry(id).or_default());
-        block_in_place(|| {
-            let _alone = turn.lock().unwrap_or_else(PoisonError::into_inner);
+        self.in_turn(id, || {
             let mut open = self.opened();
             let is_due = open.get(&id).is_some_and(is_due);
             let Some(identity) = is_due.then(|| open.remove(&id)).flatten() else {
@@ -140,6 +138,15 @@ impl Pod {
             };
             drop(open);
             tokio::runtime::Handle::current().block_on(close_and_wait(self, &identity))
+        })
+    }
+
+    /// Does something while nobody else opens or closes an identity.
+    fn in_turn<T>(&self, id: IdentityId, work: impl FnOnce() -> T) -> T {
+        let turn = Arc::clone(self.openings().entry(id).or_default());
+        block_in_place(|| {
+            let _alone = turn.lock().unwrap_or_else(PoisonError::into_inner);
+            work()
         })
     }
 
