@@ -3,8 +3,11 @@
 use crate::support::{Node, PATIENCE, World, add_peer, agree, link, three_that_order, until};
 use rhizome_api::device::LostRequest;
 use rhizome_api::snapshot::PruneRequest;
-use rhizome_api::{DeviceKind, DeviceLost, Durability, Empty, SnapshotCreate, SnapshotPrune};
+use rhizome_api::{
+    DeviceKind, DeviceLost, Durability, Empty, RecoveryKit, SnapshotCreate, SnapshotPrune,
+};
 use serde_json::json;
+use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn three_devices_vote_and_any_one_may_stop() {
@@ -95,18 +98,28 @@ async fn nobody_is_made_a_voter_while_most_of_the_present_ones_are_off() {
     assert!(is_awaited("cloud") && !is_awaited("desk"), "{waiting:?}");
 }
 
-/// The other computer is off meanwhile: what is left of the old voters would confirm nothing.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cloud_peer_that_is_replaced_hands_its_vote_over() {
+    replace_cloud_peer(false).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn so_does_one_that_the_words_remove() {
+    replace_cloud_peer(true).await;
+}
+
+/// The other computer is off meanwhile: what is left of the old voters would confirm nothing.
+async fn replace_cloud_peer(by_words: bool) {
     let world = World::new();
     let (laptop, mut desk, cloud) = three_that_order(&world).await;
+    let words = by_words.then_some(laptop.ask::<RecoveryKit>(&Empty {}).await.words);
     desk.stop().await;
     let mut next = world.host("next").await;
     next.start().await;
     add_peer(&laptop, &next).await;
     laptop.settle(Durability::Committed).await;
     let device = "cloud".to_owned();
-    let request = LostRequest { confirm: Some(device.clone()), device, ..LostRequest::default() };
+    let request = LostRequest { confirm: Some(device.clone()), device, words, dry_run: false };
     let answer = laptop.ask::<DeviceLost>(&request).await;
     assert!(answer.committed, "{answer:?}");
     drop(cloud);
@@ -191,4 +204,16 @@ pub async fn votes(node: &Node, wanted: usize) {
         if order.voters.len() == wanted { Ok(()) } else { Err(format!("{order:?}")) }
     };
     until(&what, PATIENCE, look).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn three_voters_confirm_across_an_ocean() {
+    let world = World::new();
+    let (laptop, desk, cloud) = three_that_order(&world).await;
+    for node in [&laptop, &desk, &cloud] {
+        node.cable.delay(Duration::from_millis(120));
+    }
+    for (n, node) in [&laptop, &desk].into_iter().enumerate() {
+        node.commit(&format!("notes/{n}"), json!({ "n": n })).await;
+    }
 }

@@ -26,6 +26,9 @@ use tokio::task::block_in_place;
 /// How long removing a device waits for its place in the order before it answers without.
 const PLACE_WAIT: Duration = Duration::from_secs(2);
 
+/// The same, where the device may have led the voters, and the others elect one first.
+const ELECTION_WAIT: Duration = Duration::from_secs(6);
+
 /// How long others have to order before a cloud peer leaves, and how often it is looked.
 const HAND_OVER_WAIT: Duration = Duration::from_secs(10);
 const HAND_OVER_PAUSE: Duration = Duration::from_millis(200);
@@ -137,7 +140,10 @@ pub async fn lost(pod: &Pod, request: LostRequest) -> Result<LostAnswer, ApiErro
             let kit = recovery::parse_kit(words)?;
             match reform {
                 Some(plan) => reform_by_kit(&identity, plan, kit).await?,
-                None => remove_by_kit(&identity, member.id, &kit).await?,
+                None => {
+                    hand_over(&identity, &member).await?;
+                    remove_by_kit(&identity, member.id, &kit).await?;
+                }
             }
         }
         (None, Ok(())) => remove_alone(&identity, &member, reform).await?,
@@ -147,13 +153,19 @@ pub async fn lost(pod: &Pod, request: LostRequest) -> Result<LostAnswer, ApiErro
         }
     }
     plan_voters(&identity).await;
-    let gone = member.id;
-    let placed =
-        identity.handle.until(move |replica| !replica.control().committed_state().is_live(&gone));
-    answer.committed = matches!(tokio::time::timeout(PLACE_WAIT, placed).await, Ok(Ok(())));
+    answer.committed = is_removal_placed(&identity, &facts, member.id).await;
     answer.done = true;
     answer.key_after = Some(key_name(&Facts::of(&identity).await?.epoch));
     Ok(answer)
+}
+
+/// Waits a moment for the place of a removal; `facts` are of before it.
+async fn is_removal_placed(identity: &Identity, facts: &Facts, gone: DeviceId) -> bool {
+    let may_elect = facts.deciding.contains(&gone) && !facts.lacks_quorum();
+    let wait = if may_elect { ELECTION_WAIT } else { PLACE_WAIT };
+    let placed =
+        identity.handle.until(move |replica| !replica.control().committed_state().is_live(&gone));
+    matches!(tokio::time::timeout(wait, placed).await, Ok(Ok(())))
 }
 
 /// Refuses what no words make possible from here.
@@ -177,8 +189,8 @@ async fn remove_alone(
     member: &Member,
     reform: Option<ReformPlan>,
 ) -> Result<(), ApiError> {
-    if reform.is_none() && !member.trusted {
-        hand_over(identity, member.id).await?;
+    if reform.is_none() {
+        hand_over(identity, member).await?;
     }
     let revoke = Command::Revoke { device: member.id, reason: RevokeReason::Lost };
     identity.handle.command(reform.map_or(revoke, Command::Reform)).await?;
@@ -187,10 +199,10 @@ async fn remove_alone(
 
 /// Before a cloud peer leaves that is still there: if too few of those that decide are here without
 /// it to confirm anything, even that it is gone, the person's own devices order first.
-async fn hand_over(identity: &Identity, leaving: DeviceId) -> Result<(), ApiError> {
-    let (since, me) = (Instant::now(), identity.handle.device);
+async fn hand_over(identity: &Identity, member: &Member) -> Result<(), ApiError> {
+    let (since, me, leaving) = (Instant::now(), identity.handle.device, member.id);
     let is_linked = |device: &DeviceId| identity.links().contains_key(device);
-    while is_linked(&leaving) && since.elapsed() < HAND_OVER_WAIT {
+    while !member.trusted && is_linked(&leaving) && since.elapsed() < HAND_OVER_WAIT {
         let look = |replica: &Replica, _: &Access<'_, '_>| {
             replica.control().committed_state().voters().to_vec()
         };
