@@ -1,6 +1,6 @@
 //! Every device is lost; the words and a host that never could read bring everything back.
 
-use crate::support::folder::{contains, ends_of_sections, segment};
+use crate::support::folder::{contains, ends_of_sections, files, segment, store};
 use crate::support::{
     Dice, Node, PATIENCE, World, add_peer, agree, export, household, link, three_that_order,
     try_link, until,
@@ -14,8 +14,8 @@ use rhizome_api::recovery::{KitAnswer, RestoreAnswer, RestoreEvent, RestoreReque
 use rhizome_api::snapshot::ExportRequest;
 use rhizome_api::{
     ApiError, ClusterReform, DeviceKind, DeviceLost, Durability, Empty, InviteCreate, PeerTest,
-    QuarantineAccept, QuarantineList, RecoveryKit, RecoveryRestore, Secret, SnapshotCreate,
-    SnapshotExport,
+    Problem, QuarantineAccept, QuarantineList, RecoveryKit, RecoveryRestore, Secret,
+    SnapshotCreate, SnapshotExport,
 };
 use serde_json::json;
 use std::time::Duration;
@@ -98,6 +98,21 @@ async fn has_heard(host: &Node, other: &Node, words: &Secret) {
     until("the host hears that it was removed", PATIENCE, look).await;
 }
 
+/// Flips a bit in the longest sealed block behind the first so many bytes of a host's longest
+/// segment.
+async fn spoil_checkpoint(cloud: &mut Node, behind: usize) {
+    cloud.stop().await;
+    let folder = store(&cloud.dir).join("segments");
+    let (path, mut bytes) = files(&folder).into_iter().max_by_key(|(_, one)| one.len()).unwrap();
+    let mut ends = ends_of_sections(&bytes);
+    ends.retain(|end| *end > behind);
+    let is_sealed = |ends: &&[usize]| contains(&bytes[ends[0]..ends[0] + 4], &RAW_CID);
+    let longest = ends.windows(2).filter(is_sealed).max_by_key(|ends| ends[1] - ends[0]).unwrap();
+    bytes[longest[1] - 1] ^= 1;
+    std::fs::write(folder.join(path), bytes).unwrap();
+    cloud.start().await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_checkpoint_that_went_bad_at_the_host_is_passed_over_for_the_history() {
     let world = World::new();
@@ -108,21 +123,29 @@ async fn a_checkpoint_that_went_bad_at_the_host_is_passed_over_for_the_history()
     laptop.settle(Durability::Pinned).await;
     let documents = export(&laptop).await.0;
     laptop.stop().await;
-    cloud.stop().await;
-    // The longest sealed block that came since is the one with the documents.
-    let mut bytes = std::fs::read(segment(&cloud)).unwrap();
-    let mut ends = ends_of_sections(&bytes);
-    ends.retain(|end| Some(*end) > before);
-    let is_sealed = |ends: &&[usize]| contains(&bytes[ends[0]..ends[0] + 4], &RAW_CID);
-    let longest = ends.windows(2).filter(is_sealed).max_by_key(|ends| ends[1] - ends[0]).unwrap();
-    bytes[longest[1] - 1] ^= 1;
-    std::fs::write(segment(&cloud), bytes).unwrap();
-    cloud.start().await;
+    spoil_checkpoint(&mut cloud, before.unwrap()).await;
 
     let mut new = world.node("new").await;
     new.start().await;
     assert_eq!(restore(&new, &cloud, &kit.words, &["laptop"]).await.bytes, 0, "of a checkpoint");
     assert_eq!(export(&new).await.0, documents);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_host_without_the_history_says_at_once_that_its_checkpoint_went_bad() {
+    let world = World::new();
+    let (mut laptop, new, mut cloud) = household(&world).await;
+    let words = laptop.ask::<RecoveryKit>(&Empty {}).await.words;
+    laptop.commit("notes/one", json!({ "text": "a note" })).await;
+    laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    laptop.prune(true).await;
+    add_peer(&laptop, &cloud).await;
+    laptop.ordered_by(&["cloud"]).await;
+    laptop.settle(Durability::Pinned).await;
+    laptop.stop().await;
+    spoil_checkpoint(&mut cloud, 0).await;
+    let refused = try_restore(&new, &cloud, &words, &[]).await.unwrap_err();
+    assert_eq!(refused.id, Problem::DAMAGED.id, "{refused}");
 }
 
 /// The kit names the host of its day, and the person has changed to another one since.

@@ -13,7 +13,7 @@ use rhizome_block::Cid;
 use rhizome_cluster::Certificate;
 use rhizome_engine::Checkpoint;
 use rhizome_identity::{ControlLog, ControlRecord, DeviceId, Genesis, RecoveryKit};
-use rhizome_replica::{Fences, Manifest, PinPurpose, ReplicaKeys};
+use rhizome_replica::{Base, Fences, Manifest, PinPurpose, ReplicaKeys};
 use serde_bytes::ByteBuf;
 
 /// What a copy says of the kit's identity.
@@ -103,6 +103,13 @@ impl Found {
         let fences = Fences::of(&self.control);
         let counting = opened.filter(|(_, one)| !fences.make_void(&one.base.seen));
         counting.max_by_key(|(_, one)| (one.base.seen.i, one.base.seen.g))
+    }
+
+    /// Whether a host has the order and the changes from the place `i` on. One that was added after
+    /// history was dropped names the base at which it begins among its lists.
+    pub fn has_history_from(&self, i: u64) -> bool {
+        let mut bases = self.manifests.iter().filter_map(|(_, bytes)| Base::read(bytes).ok());
+        self.host.is_some() && bases.all(|base| base.seen.i <= i)
     }
 
     /// Makes final what the newest checkpoint says was: nothing that is heard later takes it back.

@@ -132,6 +132,9 @@ async fn found(identity: &Identity) -> Result<RecoverMessage, ApiError> {
     let proofs = look.await?.map_err(|error| api_error::internal(&error))?;
     let mut manifests: Vec<ByteBuf> =
         proofs.iter().map(|proof| ByteBuf::from(proof.block().bytes)).collect();
+    let base = identity.handle.look(|replica, access| replica.standing(access)).await?;
+    let base = base.map_err(|error| api_error::internal(&error))?;
+    manifests.extend(base.map(|base| ByteBuf::from(base.blinded().block().bytes)));
     for (_, cid) in snapshots.drain(..) {
         let block = identity.handle.block(cid).await?;
         manifests.extend(block.map(ByteBuf::from));

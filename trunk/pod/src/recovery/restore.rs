@@ -122,7 +122,8 @@ async fn bring_back(
 }
 
 /// Reads the newest checkpoint of which the copy has all blocks; says how many bytes that were, and
-/// where the journal begins then. A host keeps older ones and the history, so none may do, too.
+/// where the journal begins then. What a host has of the history makes up for an older one, or
+/// none.
 async fn read_newest_whole(
     pod: &Pod,
     mut identity: Arc<Identity>,
@@ -140,9 +141,13 @@ async fn read_newest_whole(
                 let base = base_of(&identity, found, manifest, &checkpoint).await?;
                 return Ok((identity, came.bytes, Some(base)));
             }
-            Err(error) if error.id == Problem::DAMAGED.id && found.host.is_some() => {
-                tracing::warn!(%error, %manifest, "going back to before a checkpoint");
+            Err(error) if error.id == Problem::DAMAGED.id => {
                 found.manifests.retain(|(cid, _)| *cid != manifest);
+                let before = found.newest(keys).map_or(0, |(_, older)| older.base.seen.i);
+                if !found.has_history_from(before) {
+                    return Err(error);
+                }
+                tracing::warn!(%error, %manifest, "going back to before a checkpoint");
             }
             Err(error) => return Err(error),
         }
