@@ -186,6 +186,9 @@ pub struct JoinAnswer {
     pub device: Device,
     /// How many documents came.
     pub documents: u64,
+    /// Whether more is to come, when another device is there again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub incomplete: bool,
     /// How many documents that were here before came along.
     pub adopted: u64,
     /// The identity in which others stay, if any do: other devices use it, or have documents of the

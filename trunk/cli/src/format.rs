@@ -71,8 +71,12 @@ pub(crate) fn span(ms: u64) -> String {
     }
 }
 
-/// How long ago: `now`, `2 min ago`.
+/// How long ago: `now`, `2 min ago`. What a clock said that ran well ahead is `3 days ahead`.
 pub(crate) fn ago(now_ms: u64, then_ms: u64) -> String {
+    // Changes are stamped up to ten minutes ahead when another device's clock is.
+    if let ahead @ 3_600_000.. = then_ms.saturating_sub(now_ms) {
+        return format!("{} ahead", span(ahead));
+    }
     match now_ms.saturating_sub(then_ms) {
         0..2_000 => "now".to_owned(),
         since => format!("{} ago", span(since)),
@@ -122,6 +126,7 @@ mod tests {
     fn times_are_said_in_the_unit_that_fits() {
         assert_eq!(ago(1_500, 0), "now");
         assert_eq!(ago(0, 99), "now");
+        assert_eq!(ago(0, 3 * 86_400_000), "3 days ahead");
         let shown = [340, 2_140, 42_000, 180_000, 90_000_000, 864_000_000].map(span);
         assert_eq!(shown, ["340 ms", "2.1 s", "42 s", "3 min", "25 h", "10 days"]);
     }

@@ -132,7 +132,13 @@ impl Replica {
     pub fn returned(&self) -> BTreeSet<DeviceId> {
         let state = self.control.state();
         let here = state.device(&self.device()).map(|here| &here.admitted);
-        let since = here.and_then(|here| Some((here.clock, self.height_of(&here.record)?)));
+        let since = here.and_then(|here| {
+            // A clock that says less than the record before was wrong, as that of a new machine may
+            // be. Then every such removal counts: nobody is to stay by it.
+            let before = self.control.record(&self.control.record(&here.record)?.prev());
+            let is_wrong = before.is_some_and(|before| before.clock() > here.clock);
+            Some((if is_wrong { u64::MAX } else { here.clock }, self.height_of(&here.record)?))
+        });
         let counts = |record: &&ControlRecord| match record.author() {
             Author::Device(author) => state.device(&author).is_some_and(|one| {
                 let removed = one.revoked.as_ref().and_then(|it| self.height_of(&it.record));

@@ -58,7 +58,7 @@ pub(crate) fn tenants(answer: &TenantsAnswer, look: &Look) -> String {
         let (sign, who) = (look.paint(Tone::Bad, "✘"), clean_line(name(one)));
         if one.damaged {
             text += &format!("\n{sign} {who} has damaged segments\n");
-            text += "  their devices bring that again when they connect; rhizome log verify says what\n";
+            text += "  their devices bring that again; rhizome log verify says what it is\n";
         }
         let Some(why) = &one.unserved else { continue };
         text += &format!("\n{sign} {who} is not served: {}\n", clean_line(why));

@@ -143,6 +143,10 @@ pub(crate) fn join_done(answer: &JoinAnswer, look: &Look) -> String {
     let documents = counted(answer.documents, "document", "documents");
     let (device, identity) = (&answer.device.name, &answer.identity.name);
     let mut out = done(&format!("{documents} here. {device} is a device of {identity}."), look);
+    if answer.incomplete {
+        out +=
+            "  Not all has come yet. The rest does when another device is there: rhizome status\n";
+    }
     if answer.adopted > 0 {
         let documents = counted(answer.adopted, "document", "documents");
         out += &format!("  {documents} that were here before came along.\n");

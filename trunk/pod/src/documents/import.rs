@@ -88,7 +88,7 @@ pub async fn list(pod: &Pod) -> Result<ListAnswer, ApiError> {
     let facts = Facts::of(&identity).await?;
     blocking(move || {
         let mut batches = ledger::batches(&identity)?;
-        batches.sort_by(|a, b| (b.at_ms, &b.id).cmp(&(a.at_ms, &a.id)));
+        batches.sort_by(|a, b| (b.rank, &b.id).cmp(&(a.rank, &a.id)));
         // One that was interrupted has not noted what it did.
         for row in batches.iter_mut().filter(|row| !row.finished) {
             (row.imported, row.updated) = ledger::counts(&identity, &row.id)?;

@@ -150,6 +150,10 @@ impl Facts {
     pub async fn of(identity: &Identity) -> Result<Self, ApiError> {
         let mut facts = identity.handle.look(Self::inside).await?;
         facts.meta = identity.home.meta().unwrap_or_default();
+        // What was noted by a clock that ran ahead was before this run, at the latest.
+        let now_ms = clock::now_ms();
+        let ahead = facts.meta.heard_ms.values_mut().filter(|heard_ms| **heard_ms > now_ms);
+        ahead.for_each(|heard_ms| *heard_ms = identity.opened_ms);
         facts.leading = identity.order.leader().await;
         facts.connected = identity.links().keys().copied().collect();
         facts.missed = identity.missed().clone();

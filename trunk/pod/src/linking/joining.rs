@@ -26,7 +26,7 @@ use rhizome_identity::link::{
 };
 use rhizome_identity::{ControlRecord, DeviceKeys, Genesis, IdentityId, KeyFile};
 use rhizome_net::{Expect, FrameSender, Link, PeerAddress};
-use rhizome_replica::Command;
+use rhizome_replica::{Command, Replica};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, oneshot};
@@ -197,7 +197,11 @@ async fn newcomer(
     if !crate::linking::earlier_data::brings(&identity) {
         pod.choose(&identity.id())?;
     }
+    let began = Instant::now();
     let earlier = crate::linking::earlier_data::settle_in(pod, &identity, &told).await;
+    // Whatever lacks sooner than that was written a moment ago.
+    let incomplete = began.elapsed() >= FIRST_SYNC
+        && !identity.handle.look(|replica, _| has_caught_up(replica)).await?;
     let Earlier { adopted, apart, waits, left, outdated_kit } = earlier;
     plan_voters(&identity).await;
     if let Err(error) = crate::linking::relink::bring_along(pod, &identity).await {
@@ -220,17 +224,21 @@ async fn newcomer(
         left,
         outdated_kit,
         quarantined,
+        incomplete,
     })
+}
+
+/// Whether all is here that a connected device said was ordered.
+fn has_caught_up(replica: &Replica) -> bool {
+    let status = replica.status();
+    status.peers.iter().any(|peer| peer.greeted && peer.order_at <= status.applied.i)
+        && status.applied == status.end
 }
 
 /// Waits until everything a connected device offers is here, nothing came for too long, or the disk
 /// is full.
 pub async fn first_sync(identity: &Identity, told: &mpsc::Sender<JoinEvent>) {
-    let synced = identity.handle.until(|replica| {
-        let status = replica.status();
-        status.peers.iter().any(|peer| peer.greeted && peer.order_at <= status.applied.i)
-            && status.applied == status.end
-    });
+    let synced = identity.handle.until(has_caught_up);
     let mut synced = std::pin::pin!(synced);
     let (me, mut since, mut before) = (identity.handle.device, Instant::now(), 0);
     while since.elapsed() < FIRST_SYNC && !identity.handle.store.is_full() {

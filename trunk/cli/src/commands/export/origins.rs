@@ -30,9 +30,8 @@ impl Origins {
     /// Reads them, the oldest first: what was imported again belongs to its newest source.
     pub(super) async fn read(client: &Client) -> Result<Self, ApiError> {
         let mut origins = Self::default();
-        let mut batches = client.call::<ImportList>(&Empty {}).await?.0.batches;
-        batches.sort_by_key(|batch| batch.at_ms);
-        for batch in batches.iter().filter(|batch| !batch.undone) {
+        let batches = client.call::<ImportList>(&Empty {}).await?.0.batches;
+        for batch in batches.iter().rev().filter(|batch| !batch.undone) {
             let collection = Some(format!("{IMPORTS}{}/items", batch.id));
             let request = ExportRequest { app: Some(DEFAULT_APP.to_owned()), collection };
             let mut events = client.stream::<DataExport>(&request).await?;

@@ -65,8 +65,9 @@ pub async fn export(pod: &Pod, request: ExportRequest) -> Result<ExportAnswer, A
     let message = match found.len() {
         1 => {
             let bytes = found.remove(0).block().bytes;
+            let message = format!("file {} cannot be written", request.to);
             fs::write(&request.to, &bytes)
-                .map_err(|error| ApiError::from_error(Problem::LOCAL_FILE, &error))?;
+                .map_err(|error| ApiError::new(Problem::LOCAL_FILE, message).caused_by(&error))?;
             return Ok(ExportAnswer { path: request.to, bytes: bytes.len() as u64 });
         }
         0 => format!("no alarm is called `{wanted}`"),
@@ -77,7 +78,10 @@ pub async fn export(pod: &Pod, request: ExportRequest) -> Result<ExportAnswer, A
 
 /// Says what the evidence in a file proves, whoever it is about.
 pub async fn check(_pod: &Pod, request: CheckRequest) -> Result<CheckAnswer, ApiError> {
-    let unread = |error: std::io::Error| ApiError::from_error(Problem::LOCAL_FILE, &error);
+    let unread = |error: std::io::Error| {
+        let message = format!("file {} cannot be read", request.from);
+        ApiError::new(Problem::LOCAL_FILE, message).caused_by(&error)
+    };
     let file = fs::File::open(&request.from).map_err(unread)?;
     let mut bytes = Vec::new();
     file.take(FILE_BYTES_MAX).read_to_end(&mut bytes).map_err(unread)?;
