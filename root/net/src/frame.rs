@@ -199,6 +199,15 @@ impl FrameReceiver {
     /// The next frame, or `None` once the peer finished. May be dropped while it waits; nothing is
     /// lost. After [`FrameError::TooLong`] the stream is given up.
     pub async fn receive(&mut self) -> Result<Option<Bytes>, FrameError> {
+        self.receive_with(|_| ()).await
+    }
+
+    /// The same, and tells how many bytes `arrived` whenever some do: a long frame takes minutes
+    /// over a slow line.
+    pub async fn receive_with(
+        &mut self,
+        mut arrived: impl FnMut(usize),
+    ) -> Result<Option<Bytes>, FrameError> {
         loop {
             match self.cutter.next() {
                 Ok(Some(frame)) => return Ok(Some(frame)),
@@ -210,7 +219,10 @@ impl FrameReceiver {
                 }
             }
             match self.stream.read_chunk(CHUNK_BYTES, true).await? {
-                Some(chunk) => self.cutter.put(chunk.bytes),
+                Some(chunk) => {
+                    arrived(chunk.bytes.len());
+                    self.cutter.put(chunk.bytes);
+                }
                 None => return self.cutter.end(),
             }
         }

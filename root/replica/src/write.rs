@@ -9,7 +9,7 @@ use crate::stage::{Staged, StagedEvent};
 use rhizome_block::Version;
 use rhizome_block::planted::{Bug, planted};
 use rhizome_log::{
-    Clock, Dep, Event, EventError, EventId, Head, LogId, LogTag, Payload, PayloadKind,
+    Clock, DEPS_MAX, Dep, Event, EventError, EventId, Head, LogId, LogTag, Payload, PayloadKind,
     RUN_BYTES_MAX, RunSignature, Slot,
 };
 use std::sync::Arc;
@@ -111,7 +111,7 @@ impl Replica {
         let free = newest.map_or(0, |newest| newest.saturating_add(1)).max(cut.unwrap_or(0));
         let incarnation = match self.incarnation_skip(entropy, tag) {
             Some(skip) => free.saturating_add(skip),
-            None if cut.is_some() => free,
+            None if cut.is_some() => free.saturating_add(self.apart_from_original(entropy, tag)),
             None => newest.unwrap_or(0),
         };
         LogId { author, tag, incarnation: incarnation.max(self.first_incarnation) }
@@ -151,6 +151,11 @@ impl Replica {
             {
                 deps.push(Dep { log: *other, seq: opened, id });
             }
+        }
+        // An event has room for so many: the next one names those that were written longest ago.
+        while deps.len() > DEPS_MAX {
+            let oldest = (0..deps.len()).min_by_key(|at| self.logs[&deps[*at].log].row.clock);
+            deps.remove(oldest.unwrap_or(0));
         }
         Ok(deps)
     }

@@ -90,6 +90,17 @@ pub enum FolderError {
     },
 }
 
+/// Times that no program for copies can set: a copy of a store has others than the original. An
+/// image of the whole disk has the same.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub struct Arrival {
+    /// When the folder of the segments was made.
+    pub made: Option<SystemTime>,
+    /// When the segment that was written last was handled, if that was later: it was put there with
+    /// its old date, or given another owner.
+    pub put: Option<SystemTime>,
+}
+
 /// A store folder, held by this process until it is dropped.
 #[derive(Debug)]
 pub struct StoreFolder {
@@ -140,20 +151,18 @@ impl StoreFolder {
         FileDisk::open(&self.folder.join(SEGMENTS))
     }
 
-    /// When its segments came to lie here, as far as the system says: when their folder was made, or
-    /// when the one that was written last was put there with its old date. A store that says a
-    /// later time than before is a copy; an image of the whole disk says the same as ever.
+    /// When its segments came to lie here, as far as the system says.
     #[must_use]
-    pub fn arrived(&self) -> Option<SystemTime> {
+    pub fn arrival(&self) -> Arrival {
         let folder = self.folder.join(SEGMENTS);
-        let files = std::fs::read_dir(&folder).ok()?.flatten();
+        let files = std::fs::read_dir(&folder).into_iter().flatten().flatten();
         let dated = files.filter_map(|file| {
             let file = file.metadata().ok()?;
             Some((file.modified().ok()?, platform::handled(&file)?))
         });
         let put = dated.max().filter(|(written, handled)| *handled > *written + DATES_APART);
         let made = std::fs::metadata(&folder).and_then(|folder| folder.created()).ok();
-        made.max(put.map(|(_, handled)| handled))
+        Arrival { made, put: put.map(|(_, handled)| handled) }
     }
 
     /// Forgets the index, which must be closed, so that it is built again from the segments.

@@ -80,7 +80,8 @@ pub(crate) fn has_name(file: &File) -> bool {
     names != Some(0)
 }
 
-/// A time of a file that whoever copies it cannot set: when it was last changed in any way, or made.
+/// A time of a file that whoever copies it cannot set: when it was last changed in any way, or
+/// made.
 pub(crate) fn handled(file: &Metadata) -> Option<SystemTime> {
     #[cfg(unix)]
     {

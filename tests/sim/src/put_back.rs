@@ -55,7 +55,7 @@ pub fn copy(world: &mut World) {
     if world.backup.copy.is_some() || world.backup.is_used {
         return;
     }
-    if world.kind.prunes() {
+    if world.kind == Kind::Overtaken {
         // What is unconfirmed in a copy and lies below a checkpoint later counts twice.
         story::heal(world);
     }

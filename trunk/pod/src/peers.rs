@@ -9,10 +9,12 @@
 //! - `addresses`: telling each other where devices are reached
 //! - `connection`: a connection, over QUIC or a WebSocket
 //! - `session`: reading and writing its frames
+//! - `bulk`: those with blocks, on a stream of their own
 //! - `conversation`: what pods say beside the session, to host, link and recover
 //! - `last_seen`: when devices were last heard, and why one was not reached
 
 pub mod addresses;
+mod bulk;
 pub mod connection;
 pub mod conversation;
 pub mod dial;
@@ -35,6 +37,9 @@ use std::sync::Arc;
 
 /// Kind of a stream that carries one call between voters.
 pub const ORDER_STREAM: u8 = 2;
+
+/// Kind of the stream on which one side sends the session's blocks.
+const BLOCKS_STREAM: u8 = 8;
 
 /// Answers whoever dials this process.
 pub async fn accept(pod: Pod) {

@@ -13,6 +13,7 @@
 
 use crate::access::{Access, ReplicaError};
 use crate::control::belongs;
+use crate::equivocation::copied::chance;
 use crate::order::reform::as_reform;
 use crate::replica::Replica;
 use crate::rows::{self, space};
@@ -155,8 +156,6 @@ impl Replica {
         if !self.missing_tail.as_mut()?.renewed.insert(tag) {
             return None;
         }
-        let hash = rhizome_seal::keyed_hash(entropy, "rhizome incarnation v1", &tag.0);
-        let dice = u32::from_be_bytes(*hash.first_chunk::<4>().expect("a hash has 32 bytes"));
-        Some(dice % INCARNATIONS_SKIPPED_MAX)
+        Some(chance(entropy, tag) % INCARNATIONS_SKIPPED_MAX)
     }
 }

@@ -305,8 +305,8 @@ impl Replica {
 
     /// What this device wrote on a branch of its own log that does not stand, it writes again
     /// before the segments are folded anew: it was put back to an earlier state, and its copy had
-    /// gone on. What it wrote before it was removed and linked again it writes as the device that it
-    /// was, so that it is set aside like all that a removed device wrote.
+    /// gone on. What it wrote before it was removed and linked again it writes as the device that
+    /// it was, so that it is set aside like all that a removed device wrote.
     pub(crate) fn save_branch(
         &mut self,
         tick: Tick,
@@ -325,8 +325,10 @@ impl Replica {
     pub(crate) fn note_overtaken(&mut self, access: &Access<'_, '_>) -> Result<(), ReplicaError> {
         for BaseLog { log, head, clock, .. } in self.forks.checkpointed.clone() {
             // It knew that it may have forgotten events, and wrote under no old number since.
-            let doubted = self.missing_tail.is_some() && log.author == self.device();
-            let Some(head) = head.filter(|_| !doubted) else { continue };
+            let knew = self.missing_tail.is_some() || log.incarnation < self.first_incarnation;
+            let Some(head) = head.filter(|_| !knew || log.author != self.device()) else {
+                continue;
+            };
             if self.event_id(access, &log, head.seq)? == Some(head.id) {
                 continue;
             }

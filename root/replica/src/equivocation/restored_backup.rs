@@ -6,10 +6,10 @@
 //! those stand that it is shown, which somebody has: it begins the next generation behind them
 //! ([`crate::order::reform`]) and takes the order up to there from the others. What it placed since
 //! is placed again, and what it wrote for a place of its log that was taken it writes again
-//! ([`super::forked_log`]). So it is with the control log: the reform follows the records that it is
-//! shown, and those that it made since are said again. Nothing is lost. Nothing is confirmed either
-//! before whoever showed the order has sent all of it; if that device is lost in between, a person
-//! reforms.
+//! ([`super::forked_log`]). So it is with the control log: the reform follows the records that it
+//! is shown, and those that it made since are said again. Nothing is lost. Nothing is confirmed
+//! either before whoever showed the order has sent all of it; if that device is lost in between, a
+//! person reforms.
 //!
 //! A folder that runs twice contradicts itself for as long as it does. So this happens once a day
 //! at most; the alarm names the device in any case.
@@ -25,7 +25,7 @@ use crate::replica::{Replica, Role};
 use rhizome_block::Cid;
 use rhizome_cluster::{Certificate, Entry, EntryBody};
 use rhizome_identity::{
-    Author, Capability, ControlBody, ControlRecord, DeviceId, NEWCOMER_WAIT_MS, Reform,
+    Author, Capability, ControlBody, ControlLog, ControlRecord, DeviceId, NEWCOMER_WAIT_MS, Reform,
     RevokeReason,
 };
 use rhizome_log::ChainPosition;
@@ -113,24 +113,49 @@ impl Replica {
         if self.is_rewinding() || self.was_mended_lately(tick) {
             return Ok(());
         }
-        // A reform is refused that forgets a record which has its place before the base.
-        let theirs = backup.record.and_then(|record| self.log_ending_at(&record));
-        let ours = theirs.map(|theirs| std::mem::replace(&mut self.control, theirs));
-        let reform = self.reform_behind(tick, backup.seen);
-        let began = match ours {
-            Some(ours) => {
-                self.control = ours;
-                reform.map(|reform| self.keep_losing_record(reform, None))
-            }
-            None => reform.and_then(|reform| self.stage_control(reform, None)).map(drop),
+        let lost = backup.record.and_then(|last| Some((last, self.reopened_for(&last)?)));
+        let began = match lost {
+            Some((last, both)) => self.reform_after_lost(tick, backup.seen, last, both),
+            None => self.reform_here(tick, backup.seen),
         };
-        if let Err(error) = began {
-            tracing::warn!(%error, "this device was put back, and cannot say so");
-            return Ok(());
+        match began {
+            Ok(()) => tracing::warn!(i = backup.seen.i, "this device was put back, and reforms"),
+            Err(error) => tracing::warn!(%error, "this device was put back, and cannot say so"),
         }
-        tracing::warn!(i = backup.seen.i, "this device was put back: others say what it ordered");
         self.control_changed(effects);
         self.weigh_losing_branches(access)
+    }
+
+    fn reform_here(&mut self, tick: Tick, base: ChainPosition) -> Result<(), CommandError> {
+        self.stage_control(self.reform_behind(tick, base)?, None).map(drop)
+    }
+
+    /// A reform is refused that forgets a record which has its place before the base. So this one
+    /// follows the `last` of those, which lost here; `both` has that branch and this device's.
+    ///
+    /// It cannot win where the kit signed for what is here. Then the order that is here goes on,
+    /// if no log is forked: what this device wrote before it was put back would fall.
+    fn reform_after_lost(
+        &mut self,
+        tick: Tick,
+        base: ChainPosition,
+        last: Cid,
+        mut both: ControlLog,
+    ) -> Result<(), CommandError> {
+        let mut theirs = both.clone();
+        theirs.commit(last).expect("the record was placed there");
+        let ours = std::mem::replace(&mut self.control, theirs);
+        let reform = self.reform_behind(tick, base);
+        self.control = ours;
+        let reform = reform?;
+        if both.insert(reform.clone()).is_ok() && both.head() == reform.cid() {
+            self.keep_losing_record(reform, None);
+            return Ok(());
+        }
+        match self.first_incarnation > 0 && self.forks.forked_by(self.device()).is_empty() {
+            true => self.reform_here(tick, self.order.applied),
+            false => Err(CommandError::Overrules),
+        }
     }
 
     /// The record by which this device orders on from `base`. It takes no keys of lost branches

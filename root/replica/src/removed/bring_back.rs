@@ -11,6 +11,7 @@
 use crate::access::{Access, ReplicaError};
 use crate::control::command::CommandError;
 use crate::damage::behind_gap::find_event;
+use crate::equivocation::copied::chance;
 use crate::input::{Effect, Tick, Ticket};
 use crate::removed::quarantine::learn;
 use crate::replica::Replica;
@@ -166,15 +167,14 @@ impl Replica {
         (self.held(&log) == seq && (is_open || rewrite.by != self.device())).then_some(log)
     }
 
-    /// A log in which nothing was written yet. Of the device that this one was, others may hold any.
+    /// A log in which nothing was written yet. Of the device that this one was, others may hold
+    /// any.
     fn new_log(&mut self, entropy: &[u8; 32], author: DeviceId, tag: LogTag) -> LogId {
         if author == self.device() {
             self.next_incarnations.entry(tag).or_default();
             return self.own_log(entropy, tag);
         }
-        let hash = rhizome_seal::keyed_hash(entropy, "rhizome incarnation v1", &tag.0);
-        let chance = u32::from_be_bytes(*hash.first_chunk().expect("a hash has 32 bytes"));
-        LogId { author, tag, incarnation: self.incarnation_beyond(author, chance) }
+        LogId { author, tag, incarnation: self.incarnation_beyond(author, chance(entropy, tag)) }
     }
 
     /// What is written for events that are set aside, if they are and open here.

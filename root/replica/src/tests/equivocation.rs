@@ -248,27 +248,38 @@ fn a_device_that_orders_alone_and_was_put_back_keeps_all_of_it() {
 
 #[test]
 fn a_device_that_was_put_back_and_decided_something_goes_on_behind_what_it_had_decided_before() {
-    let mut world = World::new(Laptop);
-    let (phone, thief) = (world.link(0, Phone), world.link(0, Phone));
-    meet(&mut world, phone);
-    let before = world.fork(0);
-    let tablet = world.link(0, Phone);
-    world.write(0, "notes", b"one");
-    world.settle();
-    world.disconnect(0, phone);
-    world.restore(0, before);
-    world.reopen(0, true);
-    let device = world.nodes[thief].replica.device();
-    world.command(0, Command::Revoke { device, reason: RevokeReason::Compromised });
-    world.write(0, "notes", b"ten");
-    for other in [phone, phone, phone, tablet] {
-        meet(&mut world, other);
-    }
-    world.write(0, "notes", b"after");
-    world.settle();
-    for at in [0, phone, tablet] {
-        assert_eq!(world.effective(at), ["one", "ten", "after"], "on {at}");
-        assert!(!world.nodes[at].replica.control().committed_state().is_live(&device), "on {at}");
+    for by_kit in [false, true] {
+        let mut world = World::new(Laptop);
+        let (phone, thief) = (world.link(0, Phone), world.link(0, Phone));
+        meet(&mut world, phone);
+        let before = world.fork(0);
+        let tablet = world.link(0, Phone);
+        world.write(0, "notes", b"one");
+        world.settle();
+        world.disconnect(0, phone);
+        world.restore(0, before);
+        world.reopen(0, true);
+        world.nodes[0].delivered.clear();
+        // Its own order goes on then, which takes a copy that knows that it is one.
+        world.nodes[0].replica.write_from(u32::from(by_kit) << 16);
+        let device = world.nodes[thief].replica.device();
+        match by_kit {
+            true => world.remove_by_kit(0, thief),
+            false => world.command(0, Command::Revoke { device, reason: RevokeReason::Lost }),
+        }
+        world.write(0, "notes", b"ten");
+        for other in [phone, phone, phone, tablet] {
+            meet(&mut world, other);
+        }
+        world.write(0, "notes", b"after");
+        world.settle();
+        for at in [0, phone, tablet] {
+            let control = world.nodes[at].replica.control();
+            assert!(!control.state().is_live(&device), "on {at}, by the kit: {by_kit}");
+            let mut effective = world.effective(at);
+            effective.sort_unstable();
+            assert_eq!(effective, ["after", "one", "ten"], "on {at}, by the kit: {by_kit}");
+        }
     }
 }
 
@@ -328,4 +339,18 @@ fn who_read_the_story_that_fell_goes_on_once_the_liar_is_removed() {
     for at in [0, phone] {
         assert_eq!(world.effective(at), ["before", "one", "two", "reply"], "on {at}");
     }
+}
+
+#[test]
+fn a_copy_and_its_original_that_have_heard_of_each_other_go_on_apart() {
+    let mut world = World::new(Laptop);
+    let tag = world.nodes[0].replica.keys().log_tag("notes");
+    world.write(0, "notes", b"before");
+    let replica = &mut world.nodes[0].replica;
+    let mut goes_on_in = |first| {
+        replica.write_from(first);
+        replica.next_incarnations.insert(tag, 70_001);
+        replica.own_log(&[7; 32], tag).incarnation
+    };
+    assert_ne!(goes_on_in(0), goes_on_in(70_000));
 }

@@ -27,15 +27,13 @@ fn folder_of(version: u32) -> tempfile::TempDir {
 fn a_segment_that_is_put_back_with_its_old_date_has_arrived_anew() {
     let folder = tempfile::tempdir().unwrap();
     let store = StoreFolder::open(folder.path()).unwrap();
-    let before = store.arrived();
-    // Systems note times in ticks of some milliseconds.
-    std::thread::sleep(Duration::from_millis(20));
+    let before = store.arrival();
     let segment = folder.path().join("segments/00000001.car");
     std::fs::write(&segment, b"written here").unwrap();
-    assert_eq!(store.arrived(), before);
+    assert_eq!(store.arrival(), before);
     let file = File::options().write(true).open(&segment).unwrap();
     file.set_modified(SystemTime::UNIX_EPOCH + Duration::from_secs(1 << 30)).unwrap();
-    assert!(store.arrived() > before);
+    assert!(store.arrival().put.is_some());
 }
 
 #[test]

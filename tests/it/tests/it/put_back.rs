@@ -1,23 +1,29 @@
 //! A device whose folder was put back from a copy while its writes since were known elsewhere: it
 //! signs other events in places that it had signed before unless it notices, and means no harm.
 
-use crate::support::folder::{files, lay_out, put_back};
+use crate::support::folder::{files, lay_out, put_back, store};
 use crate::support::{
     Node, PATIENCE, World, agree, export, laptop_and_phone, link, three_that_order, until,
 };
 use rhizome_api::device::LostRequest;
+use rhizome_api::status::StateWord;
 use rhizome_api::{AlarmList, DeviceKind, DeviceLost, Durability, Empty, RecoveryKit, Secret};
 use serde_json::json;
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
 /// Puts the folder of a pod back as a program for backups would, which gives files their old dates.
 fn restore_files(node: &Node, copy: &BTreeMap<PathBuf, Vec<u8>>) {
     std::fs::remove_dir_all(&node.dir).unwrap();
     lay_out(&node.dir, copy);
-    for path in copy.keys() {
-        let file = std::fs::File::options().write(true).open(node.dir.join(path)).unwrap();
+    make_old(&node.dir);
+}
+
+/// Dates the files of a folder back by decades.
+fn make_old(dir: &Path) {
+    for path in files(dir).keys() {
+        let file = std::fs::File::options().write(true).open(dir.join(path)).unwrap();
         file.set_modified(UNIX_EPOCH + Duration::from_secs(1 << 30)).unwrap();
     }
 }
@@ -147,6 +153,9 @@ async fn whoever_removes_a_host_that_was_put_back_goes_on() {
         if alarms.is_empty() { Err("no alarm".to_owned()) } else { Ok(alarms) }
     };
     until("the laptop has the proof", PATIENCE, told).await;
+    // However long ago that was, they are two orders still.
+    make_old(&store(&laptop.dir).with_file_name("evidence"));
+    assert_eq!(laptop.status().await.state.is, StateWord::NeedsAttention);
     let device = "cloud".to_owned();
     let request = LostRequest { confirm: Some(device.clone()), device, ..LostRequest::default() };
     assert!(laptop.ask::<DeviceLost>(&request).await.done);

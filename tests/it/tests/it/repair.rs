@@ -2,12 +2,13 @@
 
 use crate::support::folder::{ends_of_sections, files, lay_out, segment};
 use crate::support::{
-    Dice, Node, PATIENCE, World, add_peer, agree, binary, household, is_long, link, until,
+    Dice, Node, PATIENCE, World, add_peer, agree, binary, household, is_long, link, lone_laptop,
+    until,
 };
 use rhizome_api::snapshot::PruneRequest;
 use rhizome_api::status::{DoctorRequest, StateWord};
 use rhizome_api::{
-    DeviceKind, Doctor, Durability, Empty, LogVerify, SnapshotCreate, SnapshotPrune,
+    DeviceKind, Doctor, Durability, Empty, LogVerify, SnapshotCreate, SnapshotPrune, TenantList,
 };
 use rhizome_block::peek_kind;
 use serde_json::json;
@@ -273,4 +274,20 @@ async fn a_host_checks_what_it_keeps_for_others() {
         if is_whole { Ok(()) } else { Err(format!("{found:?}")) }
     };
     until("the host repairs itself", PATIENCE, whole).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_host_remembers_whose_copy_is_damaged_while_they_are_away() {
+    let world = World::new();
+    let (mut laptop, mut cloud) = (lone_laptop(&world).await, world.host("cloud").await);
+    cloud.start().await;
+    add_peer(&laptop, &cloud).await;
+    cloud.repair().await;
+    laptop.stop().await;
+    cloud.stop().await;
+    // As a check leaves it that found damage.
+    checked_at(&cloud, 0);
+    cloud.start().await;
+    assert_eq!(cloud.status().await.state.is, StateWord::NeedsAttention);
+    assert!(cloud.ask::<TenantList>(&Empty {}).await.tenants[0].damaged);
 }

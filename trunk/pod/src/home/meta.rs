@@ -35,9 +35,12 @@ pub struct IdentityMeta {
     /// Its journal was opened here: if that is empty later, it was lost.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub begun: bool,
-    /// When its segments came to lie here, as the system said last: later in a copy of them.
+    /// When the folder of its segments was made, as the system said last.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub arrived_ms: Option<u64>,
+    pub made_ms: Option<u64>,
+    /// When a segment was last found to have been put there with an older date.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub put_ms: Option<u64>,
     /// From which incarnation on it writes its logs, since it turned out to be a copy.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub first_incarnation: Option<u32>,

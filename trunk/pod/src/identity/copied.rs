@@ -6,30 +6,34 @@
 use crate::clock;
 use crate::home::{IdentityHome, IdentityMeta};
 use rhizome_replica::Replica;
+use rhizome_store::Arrival;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// The first incarnation in which this folder writes: a new one if its segments `arrived` later than
-/// was noted.
+/// The first incarnation in which this folder writes: a new one if its segments arrived at another
+/// time than was noted.
 pub fn first_incarnation(
     home: &IdentityHome,
     meta: &IdentityMeta,
-    arrived: Option<SystemTime>,
+    arrival: Arrival,
     replica: &Replica,
 ) -> u32 {
-    let since = arrived.and_then(|arrived| arrived.duration_since(UNIX_EPOCH).ok());
-    let arrived_ms = since.and_then(|since| u64::try_from(since.as_millis()).ok());
+    let (made_ms, put_ms) = (ms(arrival.made).or(meta.made_ms), ms(arrival.put).or(meta.put_ms));
     let mut first = meta.first_incarnation;
-    if arrived_ms > meta.arrived_ms {
+    if (made_ms, put_ms) != (meta.made_ms, meta.put_ms) {
         if meta.begun {
             tracing::info!("this folder may be a copy: it goes on in logs of its own");
             first = Some(replica.incarnation_for_copy(u32::from_le_bytes(clock::random())));
         }
         let noted = home.change_meta(|meta| {
-            (meta.arrived_ms, meta.first_incarnation) = (arrived_ms, first);
+            (meta.made_ms, meta.put_ms, meta.first_incarnation) = (made_ms, put_ms, first);
         });
         if let Err(error) = noted {
             tracing::warn!(%error, "not noted since when the journal lies here");
         }
     }
     first.unwrap_or(0)
+}
+
+fn ms(time: Option<SystemTime>) -> Option<u64> {
+    time?.duration_since(UNIX_EPOCH).ok()?.as_millis().try_into().ok()
 }

@@ -25,7 +25,7 @@ use rhizome_store::{
 use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, Mutex};
 use tokio::sync::{Notify, Semaphore};
 
@@ -138,7 +138,7 @@ fn open_over(
     let meta = home.meta()?;
     let folder = open_folder(&home, &meta, hosted)?;
     // Before a torn tail is cut. A cloud peer writes no log.
-    let arrived = (!hosted).then(|| folder.arrived()).flatten();
+    let arrival = (!hosted).then(|| folder.arrival()).unwrap_or_default();
     let (index, renewal) = match rows {
         Some(rows) => (rows, None),
         None => open_index(&folder, failures)?,
@@ -155,17 +155,12 @@ fn open_over(
         fold(blocks, since, &*index, &mut engine, &journal)?;
     }
     engine.rewind_to_end(&*index, || opened(&home, hosted, &*index, &journal))?;
-    if report.torn.is_some() || report.damages_count > 0 {
-        engine.start_new_incarnations();
-    }
     let whole = handover.map(|handover| journal.store().end() >= handover.whole);
     // An index that is older than damage has lost the doubt that it raised, mended or not.
-    let met_damage = report.damages_count > 0 || (had_damage && mark.is_some());
-    if met_damage || may_lack_end(&report, mark.is_some(), meta.begun, whole) {
-        tracing::warn!("this disk may have forgotten something: asking the other devices");
-        engine.suspect_missing_tail(&*index, known_devices(&home))?;
-    }
-    let first = first_incarnation(&home, &meta, arrived, engine.replica());
+    let doubts =
+        had_damage && mark.is_some() || may_lack_end(&report, mark.is_some(), meta.begun, whole);
+    take_care(&mut engine, &*index, &home, &report, doubts)?;
+    let first = first_incarnation(&home, &meta, arrival, engine.replica());
     engine.write_from(first);
     note_begun(&home, &meta, &*index)?;
     let reopen = reopening(home.clone(), hosted, first);
@@ -195,10 +190,29 @@ fn open_over(
         facts_cache: FactsCache::default(),
         latest: Latest::default(),
         patience: Patience::default(),
+        bulk_bytes: AtomicU64::new(0),
         folder,
     });
     crate::listeners::durability::start(&open);
     Ok((open, notices))
+}
+
+/// Keeps an engine from signing twice what its disk may have forgotten.
+fn take_care(
+    engine: &mut Engine,
+    index: &dyn Index,
+    home: &IdentityHome,
+    report: &Report,
+    doubts: bool,
+) -> Result<(), IndexError> {
+    if report.torn.is_some() || report.damages_count > 0 {
+        engine.start_new_incarnations();
+    }
+    if doubts || report.damages_count > 0 {
+        tracing::warn!("this disk may have forgotten something: asking the other devices");
+        engine.suspect_missing_tail(index, known_devices(home))?;
+    }
+    Ok(())
 }
 
 /// A doubt that the index before this one had goes on.

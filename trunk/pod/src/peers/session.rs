@@ -7,9 +7,10 @@ use crate::identity::Identity;
 use crate::identity::repair;
 use crate::order::voters;
 use crate::peers::addresses::{hear_addresses, tell_addresses, tell_all};
+use crate::peers::bulk::{self, Bulk};
 use crate::peers::connection::Connection;
 use crate::peers::last_seen::{self, Missed};
-use crate::peers::{ORDER_STREAM, is_live};
+use crate::peers::{BLOCKS_STREAM, ORDER_STREAM, is_live};
 use crate::pod::Pod;
 use rhizome_channel::{ADDRESS_STREAM, SESSION_STREAM};
 use rhizome_identity::DeviceId;
@@ -19,6 +20,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
 
 /// Most messages that wait for a slow connection before it is closed.
 pub const OUTBOX_MAX: usize = 8192;
@@ -122,7 +124,7 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
     let session = if dialled { link.open(SESSION_STREAM).await.ok() } else { None };
     let mut session = match session {
         Some((sender, receiver)) => {
-            begin(&pod, &identity, device, connection, (sender, receiver)).await;
+            begin(&pod, &identity, &link, connection, (sender, receiver)).await;
             let identity = Arc::clone(&identity);
             tokio::spawn(async move { voters::plan_voters(&identity).await });
             true
@@ -132,18 +134,29 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
     };
     let stranger = tokio::spawn(part_from_stranger(Arc::clone(&identity), device, connection));
     let mut standing = Standing { connection, live: false };
-    let mut hearing = tokio::spawn(async {});
+    let (mut hearing, mut blocks) = (tokio::spawn(async {}), tokio::spawn(async {}));
     let mut why = if session { None } else { link.ended() };
     while session {
         match link.accept_stream().await {
             Ok((SESSION_STREAM, sender, receiver)) if !dialled => {
-                begin(&pod, &identity, device, connection, (sender, receiver)).await;
+                begin(&pod, &identity, &link, connection, (sender, receiver)).await;
                 tokio::spawn(voters::plan_in_place_of(Arc::clone(&identity), device));
             }
             Ok((ORDER_STREAM, sender, receiver)) => {
                 if standing.holds(&identity, device).await {
                     let identity = Arc::clone(&identity);
                     tokio::spawn(crate::order::answer(identity, device, sender, receiver));
+                }
+            }
+            Ok((BLOCKS_STREAM, _, receiver)) => {
+                if standing.holds(&identity, device).await {
+                    let read = bulk::read(
+                        pod.clone(),
+                        Arc::clone(&identity),
+                        (device, connection),
+                        receiver,
+                    );
+                    std::mem::replace(&mut blocks, tokio::spawn(read)).abort();
                 }
             }
             Ok((ADDRESS_STREAM, _, receiver)) if !identity.hosted => {
@@ -153,7 +166,8 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
                 hearing = tokio::spawn(heard);
             }
             Ok((ADDRESS_STREAM, ..)) => {}
-            Ok(_) => session = false,
+            // A device with a later version may try streams that are not known here.
+            Ok(_) => session = standing.holds(&identity, device).await,
             Err(error) => {
                 tracing::debug!(peer = %device.short(), %error, "link ended");
                 why = Some(error);
@@ -161,8 +175,7 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
             }
         }
     }
-    hearing.abort();
-    stranger.abort();
+    [hearing, blocks, stranger].iter().for_each(JoinHandle::abort);
     // Strangers who dial are not noted: there may be any number.
     match why.as_ref().and_then(told_why).filter(|_| dialled) {
         Some(missed) => identity.missed().insert(device, missed),
@@ -204,12 +217,12 @@ pub async fn part_from_stranger(identity: Arc<Identity>, device: DeviceId, conne
 async fn begin(
     pod: &Pod,
     identity: &Arc<Identity>,
-    device: DeviceId,
+    link: &Link,
     connection: u64,
     (sender, receiver): (FrameSender, FrameReceiver),
 ) {
-    let (outbox, queue) = mpsc::channel(OUTBOX_MAX);
-    tokio::spawn(write_frames(sender, queue));
+    let (device, (outbox, queue)) = (link.peer(), mpsc::channel(OUTBOX_MAX));
+    tokio::spawn(write_frames(sender, Bulk::over(link.clone()), queue));
     if identity.handle.peer_up(device, connection, outbox).await.is_ok() {
         let reading = read_frames(pod.clone(), Arc::clone(identity), device, connection, receiver);
         tokio::spawn(reading);
@@ -227,11 +240,17 @@ async fn begin(
     }
 }
 
-async fn write_frames(mut sender: FrameSender, mut queue: mpsc::Receiver<Message>) {
+async fn write_frames(mut sender: FrameSender, mut bulk: Bulk, mut queue: mpsc::Receiver<Message>) {
     let mut batch = Vec::new();
     while queue.recv_many(&mut batch, FRAMES_AT_ONCE).await > 0 {
         let mut frames = Vec::with_capacity(batch.len());
         for message in batch.drain(..) {
+            if matches!(message, Message::Blocks { .. }) {
+                if !bulk.send(message) {
+                    return;
+                }
+                continue;
+            }
             match message.to_bytes() {
                 Ok(frame) => frames.push(frame),
                 Err(error) => tracing::error!(%error, "a message cannot be sent"),
@@ -264,6 +283,24 @@ pub async fn takes(
     fit.is_heard
 }
 
+/// Brings one message to the replica. `false`: no more is heard over this connection.
+pub(super) async fn hear_frame(
+    pod: &Pod,
+    identity: &Arc<Identity>,
+    (device, connection): (DeviceId, u64),
+    frame: &[u8],
+) -> bool {
+    match Message::from_bytes(frame) {
+        Ok(message) if !takes(pod, identity, device, (&message, frame.len())).await => true,
+        Ok(message) => identity.handle.peer_said(device, connection, message).await.is_ok(),
+        Err(error) => {
+            tracing::warn!(peer = %device.short(), %error, "malformed message");
+            close(identity, &device, connection, CloseReason::Misbehaved);
+            false
+        }
+    }
+}
+
 async fn read_frames(
     pod: Pod,
     identity: Arc<Identity>,
@@ -272,20 +309,8 @@ async fn read_frames(
     mut receiver: FrameReceiver,
 ) {
     while let Ok(Some(frame)) = receiver.receive().await {
-        match Message::from_bytes(&frame) {
-            Ok(message) => {
-                if !takes(&pod, &identity, device, (&message, frame.len())).await {
-                    continue;
-                }
-                if identity.handle.peer_said(device, connection, message).await.is_err() {
-                    return;
-                }
-            }
-            Err(error) => {
-                tracing::warn!(peer = %device.short(), %error, "malformed message");
-                close(&identity, &device, connection, CloseReason::Misbehaved);
-                return;
-            }
+        if !hear_frame(&pod, &identity, (device, connection), &frame).await {
+            return;
         }
     }
     // The other side has said its last word. It may close the link itself, and say why.

@@ -169,12 +169,13 @@ impl Replica {
         Ok(())
     }
 
-    /// The control log of somebody for whom a record that lost here is final.
-    pub(crate) fn log_ending_at(&self, lost: &Cid) -> Option<ControlLog> {
+    /// The control log with the branch that leads to a record which lost, and nothing final from
+    /// where that forks off.
+    pub(crate) fn reopened_for(&self, lost: &Cid) -> Option<ControlLog> {
         let (fork, path) = self.path_to(&self.reforms.losing.get(lost)?.record)?;
         let mut log = self.control.reopened(fork);
         let holds = path.into_iter().all(|record| log.insert(record).is_ok());
-        (holds && log.commit(*lost).is_ok()).then_some(log)
+        (holds && log.state_after(lost).is_some()).then_some(log)
     }
 
     /// What earlier runs set aside: peers may need it.
