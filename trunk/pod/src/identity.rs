@@ -46,13 +46,14 @@ use crate::identity::facts::FactsCache;
 use crate::identity::handle::Handle;
 use crate::identity::journal::Fence;
 use crate::peers::connection::Connection;
+use crate::peers::inflow::Inflow;
 use crate::peers::last_seen::Missed;
 use rhizome_identity::{DeviceId, IdentityId};
 use rhizome_net::Link;
 use rhizome_replica::{Alarm, Evidence};
 use rhizome_store::{Report, StoreFolder};
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 use tokio::sync::{Notify, Semaphore};
 
@@ -103,8 +104,8 @@ pub struct Identity {
     pub latest: Latest,
     /// How long a file is waited for that is not here.
     pub patience: Patience,
-    /// How many bytes of blocks have arrived from other pods, whole or not yet.
-    pub bulk_bytes: AtomicU64,
+    /// Whether a long message is arriving.
+    pub inflow: Inflow,
     /// Locks the folder for as long as the identity is open.
     pub folder: StoreFolder,
 }

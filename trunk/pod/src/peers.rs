@@ -10,6 +10,7 @@
 //! - `connection`: a connection, over QUIC or a WebSocket
 //! - `session`: reading and writing its frames
 //! - `bulk`: those with blocks, on a stream of their own
+//! - `inflow`: whether a long one is arriving
 //! - `conversation`: what pods say beside the session, to host, link and recover
 //! - `last_seen`: when devices were last heard, and why one was not reached
 
@@ -18,6 +19,7 @@ mod bulk;
 pub mod connection;
 pub mod conversation;
 pub mod dial;
+pub mod inflow;
 pub mod lan;
 pub mod last_seen;
 pub mod session;

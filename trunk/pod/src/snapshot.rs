@@ -53,6 +53,9 @@ const AUDITED_MAX: usize = 16;
 /// How long it may take to show them.
 const AUDIT_WAIT: Duration = Duration::from_secs(5);
 
+/// And so many round trips more: a line that was idle takes some to get going.
+const AUDIT_TRIPS: u32 = 20;
+
 /// Cuts a checkpoint and keeps it; cloud peers fetch it as they connect.
 pub async fn create(pod: &Pod) -> Result<CreateAnswer, ApiError> {
     cut(&*pod.current()?).await
@@ -306,7 +309,9 @@ async fn audit(
         let blocks: Vec<Cid> =
             blocks.take(AUDITED_MAX.min(manifest.blocks.len())).copied().collect();
         let asked = blocks.len() as u64;
-        let had = identity.handle.audit(device, blocks, AUDIT_WAIT).await;
+        let trip = identity.link(&device).map(|link| link.rtt()).unwrap_or_default();
+        let wait = AUDIT_WAIT + AUDIT_TRIPS * trip;
+        let had = identity.handle.audit(device, blocks, identity.inflow.silent_for(wait)).await;
         let had = had? as u64;
         audits.push(Audit { holder, asked, had });
     }

@@ -25,7 +25,7 @@ use rhizome_api::file::{Contents, SaveAnswer, SaveEvent, SaveRequest};
 use rhizome_api::import::Item;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::tree::{TreeError, TreeRef, Walk as Tree};
-use rhizome_block::{BLOCK_BYTES_MAX, Cid, Link};
+use rhizome_block::{BLOCK_BYTES_MAX, Link};
 use rhizome_request::walk::Walk;
 use rhizome_schema::{BlobRef, DocPath, Fields};
 use rhizome_seal::open_block;
@@ -33,7 +33,6 @@ use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 use tokio::task::block_in_place;
@@ -43,12 +42,6 @@ const FOUND_WITHIN_MS: u64 = 20_000;
 
 /// Parts that are asked for at once.
 const PARTS: usize = 16;
-
-/// So many bytes of blocks come in one wait over the slowest line that is worth waiting for.
-const BUSY_BYTES: u64 = 128 << 10;
-
-/// How often the wait for parts begins anew: enough for all of them at 26 kB a second.
-const WAITS_MAX: usize = 32;
 
 /// Most documents that are listed as lacking files.
 const LISTED_MAX: usize = 1_000;
@@ -174,19 +167,6 @@ async fn write(
     Ok((if inside.is_empty() { name } else { format!("{inside}/{name}") }, sha256))
 }
 
-/// Asks for blocks, and waits until they are here or `patience` is over. That begins anew while
-/// the line is busy with blocks: they may be these, or stand before them.
-async fn await_blocks(identity: &Identity, wanted: Vec<Cid>, patience: Duration) {
-    let mut asked = std::pin::pin!(identity.handle.want(wanted));
-    for _ in 0..WAITS_MAX {
-        let busy = identity.bulk_bytes.load(Ordering::Relaxed) + BUSY_BYTES;
-        let came = tokio::time::timeout(patience, &mut asked).await;
-        if came.is_ok() || identity.bulk_bytes.load(Ordering::Relaxed) < busy {
-            return;
-        }
-    }
-}
-
 /// Returns the SHA-256 of what it wrote, in hex.
 async fn fill(identity: &Identity, file: &mut Draft, blob: &BlobRef) -> Result<String, Unsaved> {
     let mut hash = Sha256::new();
@@ -201,7 +181,11 @@ async fn fill(identity: &Identity, file: &mut Draft, blob: &BlobRef) -> Result<S
         let patience = if is_alone { Duration::ZERO } else { wait };
         let wanted = tree.wanted(PARTS);
         // What did not come by then is missing below.
-        await_blocks(identity, wanted.clone(), patience).await;
+        tokio::select! {
+            biased;
+            _ = identity.handle.want(wanted.clone()) => {}
+            () = identity.inflow.silent_for(patience) => {}
+        }
         for cid in wanted {
             let Ok(Some(block)) = identity.handle.block(cid).await else {
                 if !is_alone {

@@ -18,7 +18,7 @@ use rhizome_replica::{
 use rhizome_store::{PointInTime, Store};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 
 /// Most KiB of writes that wait for the actor and the disk: beyond, callers wait.
@@ -254,12 +254,12 @@ impl Handle {
         answer.await.map_err(|_| self.closed())?
     }
 
-    /// How many of these blocks a connected device shows to have, within a time.
+    /// How many of these blocks a connected device shows to have, before it is `too_late`.
     pub async fn audit(
         &self,
         device: DeviceId,
         cids: Vec<Cid>,
-        limit: Duration,
+        too_late: impl Future<Output = ()>,
     ) -> Result<usize, AskError> {
         let (asked, mut had) = (cids.len(), 0);
         let (tell, mut told) = mpsc::channel(asked.max(1));
@@ -271,7 +271,10 @@ impl Handle {
             }
         };
         // What did not come by then counts as missing.
-        let _ = tokio::time::timeout(limit, counted).await;
+        tokio::select! {
+            () = counted => {}
+            () = too_late => {}
+        }
         Ok(had)
     }
 

@@ -14,6 +14,7 @@ use crate::identity::notices::NoticeReceiver;
 use crate::identity::repair::NEVER_WHOLE_MS;
 use crate::identity::resilient_index::{Renewal, Shelf};
 use crate::identity::shared_index::SharedIndex;
+use crate::peers::inflow::Inflow;
 use rhizome_block::{Cid, Codec, peek_kind};
 use rhizome_engine::{Engine, EngineError, forget};
 use rhizome_identity::{DeviceId, Genesis};
@@ -25,7 +26,7 @@ use rhizome_store::{
 use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use tokio::sync::{Notify, Semaphore};
 
@@ -190,7 +191,7 @@ fn open_over(
         facts_cache: FactsCache::default(),
         latest: Latest::default(),
         patience: Patience::default(),
-        bulk_bytes: AtomicU64::new(0),
+        inflow: Inflow::default(),
         folder,
     });
     crate::listeners::durability::start(&open);

@@ -300,7 +300,7 @@ async fn ask(
                 let (found, lost) = (status.found as u64, status.lost as u64);
                 tell(events, RepairEvent::Asking { device, found, lost });
             }
-        } else if last.1.elapsed() > SILENCE_MAX {
+        } else if identity.inflow.silence(last.1) > SILENCE_MAX {
             if status.is_none() {
                 // The replica was opened anew meanwhile and knows of no repair.
                 return Ok(vec![None; count]);

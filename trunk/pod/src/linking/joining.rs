@@ -241,7 +241,7 @@ pub async fn first_sync(identity: &Identity, told: &mpsc::Sender<JoinEvent>) {
     let synced = identity.handle.until(has_caught_up);
     let mut synced = std::pin::pin!(synced);
     let (me, mut since, mut before) = (identity.handle.device, Instant::now(), 0);
-    while since.elapsed() < FIRST_SYNC && !identity.handle.store.is_full() {
+    while identity.inflow.silence(since) < FIRST_SYNC && !identity.handle.store.is_full() {
         tokio::select! {
             _ = &mut synced => return,
             () = tokio::time::sleep(PROGRESS) => {}

@@ -12,7 +12,6 @@ use rhizome_identity::DeviceId;
 use rhizome_net::{FrameReceiver, Link};
 use rhizome_replica::Message;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use tokio::sync::mpsc;
 
 /// Sends blocks over a link. The stream is opened when the first ones come.
@@ -55,8 +54,7 @@ pub(super) async fn read(
     (device, connection): (DeviceId, u64),
     mut receiver: FrameReceiver,
 ) {
-    let arrived = |bytes| _ = identity.bulk_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
-    while let Ok(Some(frame)) = receiver.receive_with(arrived).await {
+    while let Ok(Some(frame)) = identity.inflow.receive(&mut receiver).await {
         if !hear_frame(&pod, &identity, (device, connection), &frame).await {
             return;
         }

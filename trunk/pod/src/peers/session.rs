@@ -9,6 +9,7 @@ use crate::order::voters;
 use crate::peers::addresses::{hear_addresses, tell_addresses, tell_all};
 use crate::peers::bulk::{self, Bulk};
 use crate::peers::connection::Connection;
+use crate::peers::inflow::Inflow;
 use crate::peers::last_seen::{self, Missed};
 use crate::peers::{BLOCKS_STREAM, ORDER_STREAM, is_live};
 use crate::pod::Pod;
@@ -308,7 +309,10 @@ async fn read_frames(
     connection: u64,
     mut receiver: FrameReceiver,
 ) {
-    while let Ok(Some(frame)) = receiver.receive().await {
+    // A stranger keeps nobody waiting.
+    let unheeded = Inflow::default();
+    let inflow = if is_live(&identity, device).await { &identity.inflow } else { &unheeded };
+    while let Ok(Some(frame)) = inflow.receive(&mut receiver).await {
         if !hear_frame(&pod, &identity, (device, connection), &frame).await {
             return;
         }

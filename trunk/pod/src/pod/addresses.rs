@@ -13,6 +13,14 @@ impl Pod {
         self.inner.endpoint.local_addr()
     }
 
+    /// Whether other computers may reach it: directly, or through what it advertises.
+    pub(crate) fn is_reached_from_afar(&self) -> bool {
+        let is_near =
+            |told: &String| told.parse().is_ok_and(|at: SocketAddr| at.ip().is_loopback());
+        let told = self.advertised(false).unwrap_or_default();
+        !self.listening().ip().is_loopback() || !told.iter().all(is_near)
+    }
+
     /// Addresses that other devices should try.
     #[must_use]
     pub fn addresses(&self) -> Vec<String> {

@@ -110,7 +110,7 @@ impl Pod {
         self.opened().remove(&id);
         let shared = home.meta()?.hosted.then_some(&self.inner.shared);
         let (identity, notices) = block_in_place(|| identity::open(home, shared, handover))?;
-        identity.order.may_be_far.store(!self.listening().ip().is_loopback(), Ordering::Relaxed);
+        identity.order.may_be_far.store(self.is_reached_from_afar(), Ordering::Relaxed);
         self.opened().insert(id, Arc::clone(&identity));
         peers::attend(self.clone(), Arc::clone(&identity), notices);
         crate::linking::earlier_data::resume(self, &identity);

@@ -5,7 +5,6 @@ use crate::documents::totals::Totals;
 use crate::identity::Identity;
 use rhizome_api::ApiError;
 use rhizome_api::recovery::RestoreEvent;
-use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 use tokio::task::block_in_place;
@@ -25,7 +24,7 @@ pub(super) async fn await_attachments(
     totals: &Totals,
     events: &mpsc::Sender<RestoreEvent>,
 ) -> Result<(), ApiError> {
-    let (mut last, mut bytes) = ((None, Instant::now()), 0);
+    let mut last = (None, Instant::now());
     loop {
         let missing = block_in_place(|| totals.missing(identity.handle.index()))?;
         let blocks = identity.handle.look(|replica, _| replica.blocks_awaited()).await?;
@@ -33,15 +32,12 @@ pub(super) async fn await_attachments(
             return Ok(());
         }
         let is_idle = blocks == 0 && !identity.links().is_empty();
-        let before = std::mem::replace(&mut bytes, identity.bulk_bytes.load(Ordering::Relaxed));
         if last.0 != Some((missing, blocks, is_idle)) {
             last = (Some((missing, blocks, is_idle)), Instant::now());
             let total = totals.attachments();
             // A client that went away does not stop a restore.
             let _ = events.try_send(RestoreEvent::Attachments { here: total - missing, total });
-        } else if bytes != before {
-            last.1 = Instant::now();
-        } else if last.1.elapsed() > if is_idle { OFFER_WAIT } else { SILENCE_MAX } {
+        } else if identity.inflow.silence(last.1) > if is_idle { OFFER_WAIT } else { SILENCE_MAX } {
             return Ok(());
         }
         tokio::time::sleep(LOOK_PAUSE).await;

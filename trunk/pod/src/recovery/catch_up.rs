@@ -111,7 +111,7 @@ async fn follow(
                 let _ = events.try_send(RestoreEvent::Waiting { device, changes });
             }
         }
-        let silent = last.1.elapsed();
+        let silent = identity.inflow.silence(last.1);
         match now {
             Behind::By(0) => return Ok(()),
             Behind::Removed if takes_less => return Ok(()),

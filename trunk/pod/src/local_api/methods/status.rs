@@ -251,7 +251,10 @@ fn wants_vote(facts: &Facts, voter: &DeviceId) -> String {
                 .into();
         }
         true => {
-            return format!("nothing: it is connected. If this lasts{}", if_stuck(facts, &test));
+            return format!(
+                "nothing: it is connected. If this lasts{}",
+                if_stuck(facts, voter, &test)
+            );
         }
         false if let Some((_, address)) = estranged => {
             return format!("rhizome recovery restore --peer {address}");
@@ -267,14 +270,14 @@ fn wants_vote(facts: &Facts, voter: &DeviceId) -> String {
     }
 }
 
-/// What helps where a voter is connected and confirms nothing. One that doubts its disk first hears
-/// every device, and does not say so to others.
-fn if_stuck(facts: &Facts, test: &str) -> String {
+/// What helps where a voter is connected and confirms nothing. One that decides alone and holds
+/// everything may doubt its disk: it first hears every device, and does not say so to others.
+fn if_stuck(facts: &Facts, voter: &DeviceId, test: &str) -> String {
     let reform = "rhizome cluster reform --anyway";
-    match facts.others().find(|one| is_away(facts, one)).filter(|_| facts.deciding.len() == 1) {
-        Some(away) => {
-            format!(", it may wait for \"{}\": bring that online, or {reform}", away.name)
-        }
+    let lacks = facts.status.peers.iter().any(|peer| peer.device == *voter && peer.lacking > 0);
+    match facts.others().find(|one| is_away(facts, one)).map(|one| &one.name) {
+        _ if lacks || facts.deciding.len() > 1 => format!(": {test}"),
+        Some(away) => format!(", it may wait for \"{away}\": bring that online, or {reform}"),
         None => format!(": {test}, then {reform}"),
     }
 }
