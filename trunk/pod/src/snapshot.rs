@@ -309,9 +309,12 @@ async fn audit(
         let blocks: Vec<Cid> =
             blocks.take(AUDITED_MAX.min(manifest.blocks.len())).copied().collect();
         let asked = blocks.len() as u64;
-        let trip = identity.link(&device).map(|link| link.rtt()).unwrap_or_default();
-        let wait = AUDIT_WAIT + AUDIT_TRIPS * trip;
-        let had = identity.handle.audit(device, blocks, identity.inflow.silent_for(wait)).await;
+        let too_late = async {
+            identity.inflow.silent_for(AUDIT_WAIT).await;
+            let trip = identity.link(&device).map(|link| link.rtt()).unwrap_or_default();
+            identity.inflow.silent_for(AUDIT_TRIPS * trip).await;
+        };
+        let had = identity.handle.audit(device, blocks, too_late).await;
         let had = had? as u64;
         audits.push(Audit { holder, asked, had });
     }
