@@ -109,12 +109,13 @@ impl Replica {
         let newest = self.newest_own(tag).map(|log| log.incarnation);
         let cut = self.next_incarnations.remove(&tag).filter(|_| !planted(Bug::SequenceReused));
         let free = newest.map_or(0, |newest| newest.saturating_add(1)).max(cut.unwrap_or(0));
+        let free = free.max(self.first_incarnation);
         let incarnation = match self.incarnation_skip(entropy, tag) {
             Some(skip) => free.saturating_add(skip),
             None if cut.is_some() => free.saturating_add(self.apart_from_original(entropy, tag)),
-            None => newest.unwrap_or(0),
+            None => newest.unwrap_or(0).max(self.first_incarnation),
         };
-        LogId { author, tag, incarnation: incarnation.max(self.first_incarnation) }
+        LogId { author, tag, incarnation }
     }
 
     /// The newest incarnation of this device's log of an app, if it has one.

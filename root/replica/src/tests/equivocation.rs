@@ -354,3 +354,15 @@ fn a_copy_and_its_original_that_have_heard_of_each_other_go_on_apart() {
     };
     assert_ne!(goes_on_in(0), goes_on_in(70_000));
 }
+
+#[test]
+fn a_copy_that_may_have_forgotten_its_first_log_does_not_begin_it_again() {
+    const FIRST: u32 = 1 << 24;
+    let mut world = World::new(Laptop);
+    world.link(0, Phone);
+    world.reopen_in_doubt(0, &[]);
+    let replica = &mut world.nodes[0].replica;
+    replica.write_from(FIRST);
+    let tag = replica.keys().log_tag("notes");
+    assert!(replica.own_log(&[7; 32], tag).incarnation > FIRST);
+}
