@@ -246,7 +246,9 @@ async fn wait_for_others(
         let facts = Facts::of(identity).await?;
         let peers = facts.status.peers.iter().filter(|peer| peer.greeted);
         let here: BTreeSet<DeviceId> = peers.map(|peer| peer.device).collect();
-        let others = facts.others().filter(|one| !one.dormant && !here.contains(&one.id));
+        // One that counts as away may just have come back, and be about to say hello.
+        let others = facts.others().filter(|one| !one.dormant || facts.is_connected(&one.id));
+        let others = others.filter(|one| !here.contains(&one.id));
         let mut away: Vec<String> = others.map(|one| one.name.clone()).collect();
         away.sort();
         if away.is_empty() || since.elapsed() > LINK_WAIT {
