@@ -21,7 +21,7 @@ use rhizome_identity::{DeviceId, Genesis};
 use rhizome_log::{BlockLocation, Index, IndexError, Spot, WriteBatch};
 use rhizome_replica::{Access, Mends, Replica, ReplicaError, ReplicaKeys, Stored, arranged, space};
 use rhizome_store::{
-    FlushIndex, FolderError, Mark, OpenError, Report, SegmentsConfig, Store, StoreFolder,
+    Arrival, FlushIndex, FolderError, Mark, OpenError, Report, SegmentsConfig, Store, StoreFolder,
 };
 use std::collections::BTreeSet;
 use std::io;
@@ -139,7 +139,7 @@ fn open_over(
     let meta = home.meta()?;
     let folder = open_folder(&home, &meta, hosted)?;
     // Before a torn tail is cut. A cloud peer writes no log.
-    let arrival = (!hosted).then(|| folder.arrival()).unwrap_or_default();
+    let arrival = if hosted { Arrival::default() } else { folder.arrival() };
     let (index, renewal) = match rows {
         Some(rows) => (rows, None),
         None => open_index(&folder, failures)?,

@@ -12,7 +12,7 @@ use rhizome_channel::server_name;
 use rhizome_engine::BLOCKS_AT_ONCE;
 use rhizome_identity::{ControlRecord, IdentityId, SigningPublic, verify};
 use rhizome_net::{FRAME_BYTES_MAX, FrameReceiver, FrameSender, Incoming};
-use rhizome_replica::{Command, PinPurpose};
+use rhizome_replica::{Command, PinPurpose, Replica};
 use serde_bytes::ByteBuf;
 use std::sync::Arc;
 
@@ -132,7 +132,7 @@ async fn found(identity: &Identity) -> Result<RecoverMessage, ApiError> {
     let proofs = look.await?.map_err(|error| api_error::internal(&error))?;
     let mut manifests: Vec<ByteBuf> =
         proofs.iter().map(|proof| ByteBuf::from(proof.block().bytes)).collect();
-    let base = identity.handle.look(|replica, access| replica.standing(access)).await?;
+    let base = identity.handle.look(Replica::standing).await?;
     let base = base.map_err(|error| api_error::internal(&error))?;
     manifests.extend(base.map(|base| ByteBuf::from(base.blinded().block().bytes)));
     for (_, cid) in snapshots.drain(..) {
