@@ -98,18 +98,21 @@ async fn has_heard(host: &Node, other: &Node, words: &Secret) {
     until("the host hears that it was removed", PATIENCE, look).await;
 }
 
-/// Flips a bit in the longest sealed block behind the first so many bytes of a host's longest
-/// segment.
+/// Flips a bit in the longest sealed block behind the first so many bytes of each segment of a
+/// host.
 async fn spoil_checkpoint(cloud: &mut Node, behind: usize) {
     cloud.stop().await;
     let folder = store(&cloud.dir).join("segments");
-    let (path, mut bytes) = files(&folder).into_iter().max_by_key(|(_, one)| one.len()).unwrap();
-    let mut ends = ends_of_sections(&bytes);
-    ends.retain(|end| *end > behind);
-    let is_sealed = |ends: &&[usize]| contains(&bytes[ends[0]..ends[0] + 4], &RAW_CID);
-    let longest = ends.windows(2).filter(is_sealed).max_by_key(|ends| ends[1] - ends[0]).unwrap();
-    bytes[longest[1] - 1] ^= 1;
-    std::fs::write(folder.join(path), bytes).unwrap();
+    for (path, mut bytes) in files(&folder) {
+        let mut ends = ends_of_sections(&bytes);
+        ends.retain(|end| *end > behind);
+        let is_sealed = |ends: &&[usize]| contains(&bytes[ends[0]..ends[0] + 4], &RAW_CID);
+        let longest = ends.windows(2).filter(is_sealed).max_by_key(|ends| ends[1] - ends[0]);
+        if let Some(&[_, end]) = longest {
+            bytes[end - 1] ^= 1;
+            std::fs::write(folder.join(path), bytes).unwrap();
+        }
+    }
     cloud.start().await;
 }
 
