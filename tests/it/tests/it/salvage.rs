@@ -272,22 +272,26 @@ async fn a_block_of_an_attachment_is_missed_and_comes_back() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_rehearsal_finds_an_attachment_that_is_damaged_at_the_host() {
     let world = World::new();
-    let (laptop, mut cloud) = (lone_laptop(&world).await, world.host("cloud").await);
+    let (mut laptop, mut cloud) = (lone_laptop(&world).await, world.host("cloud").await);
     cloud.start().await;
     add_peer(&laptop, &cloud).await;
     import_picture(&world, &laptop).await;
     laptop.ask::<SnapshotCreate>(&Empty {}).await;
-    let rehearsed = async || {
+    let rehearsed = async |laptop: &Node| {
         let rehearsal = laptop.stream::<RecoveryTest>(&TestRequest::default()).await;
         let answer = rehearsal.finish(|_| {}).await.map_err(|error| error.message)?;
         assert_eq!(answer.documents, 1, "what an import notes is no document");
         answer.attachments.map(|read| (read.asked, read.damaged)).ok_or("none is kept".to_owned())
     };
-    assert_eq!(until("the host has all", PATIENCE, rehearsed).await, (1, 0));
-    cloud.stop().await;
-    damage_largest(&cloud);
+    assert_eq!(until("the host has all", PATIENCE, || rehearsed(&laptop)).await, (1, 0));
+    // With a good copy on the laptop the host would repair its own, at times before it is read.
+    for node in [&mut laptop, &mut cloud] {
+        node.stop().await;
+        damage_largest(node);
+    }
     cloud.start().await;
-    assert_eq!(rehearsed().await, Ok((1, 1)));
+    laptop.start().await;
+    assert_eq!(rehearsed(&laptop).await, Ok((1, 1)));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
