@@ -2,6 +2,7 @@
 
 use crate::client::{LIMIT, TestPod};
 use crate::household::{create, link, until};
+use crate::ports;
 use futures_util::{SinkExt, StreamExt};
 use http_body_util::{BodyExt, Full};
 use hyper::body::{Bytes, Incoming};
@@ -30,8 +31,16 @@ use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 
 const PAGE: &str = "http://localhost:5173";
 
-/// Where apps ask a pod, unless somebody else does.
-const USUAL_PORT: u16 = 7717;
+/// A pod whose apps know a port of its own. The usual one goes to whichever test's pod asks first,
+/// also while this one is stopped.
+async fn pod_with_a_port_of_its_own() -> TestPod {
+    let mut pod = TestPod::new().await;
+    pod.stop().await;
+    let kept = json!({ "version": 1, "port": ports::reserved().port(), "apps": [] });
+    std::fs::write(pod.dir.path().join("apps.json"), kept.to_string()).unwrap();
+    pod.start().await;
+    pod
+}
 
 /// Lets an app in for the collection `todos`.
 async fn grant(pod: &TestPod, origin: Option<&str>) -> GrantAnswer {
@@ -103,9 +112,17 @@ async fn each_identity_lists_and_sends_away_its_own_apps() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_port_that_the_first_app_is_told_is_kept() {
+    let pod = TestPod::new().await;
+    let told = host(&grant(&pod, None).await);
+    let kept = std::fs::read(pod.dir.path().join("apps.json")).unwrap();
+    let kept: Json = serde_json::from_slice(&kept).unwrap();
+    assert_eq!(format!("127.0.0.1:{}", kept["port"]), told);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_port_that_another_program_has_for_a_while_stays_that_of_the_apps() {
-    let _taken = TcpListener::bind((Ipv4Addr::LOCALHOST, USUAL_PORT)).await;
-    let mut pod = TestPod::new().await;
+    let mut pod = pod_with_a_port_of_its_own().await;
     let page = grant(&pod, Some(PAGE)).await;
     pod.stop().await;
     let other = TcpListener::bind(host(&page)).await.unwrap();
@@ -119,9 +136,7 @@ async fn a_port_that_another_program_has_for_a_while_stays_that_of_the_apps() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_page_that_is_let_in_uses_its_documents_until_it_is_sent_away() {
-    // Pods of other tests would take the usual port while this one starts again.
-    let _taken = TcpListener::bind((Ipv4Addr::LOCALHOST, USUAL_PORT)).await;
-    let mut pod = TestPod::new().await;
+    let mut pod = pod_with_a_port_of_its_own().await;
     let page = grant(&pod, Some(PAGE)).await;
     let set = json!({ "path": "todos/1", "fields": { "text": "buy milk" } });
     let answer = send(&page, question(&page, "data.set"), &set).await;

@@ -1,5 +1,6 @@
 //! A pod in a folder of its own, and a client of its socket.
 
+use crate::ports;
 use http_body_util::{BodyExt, Full};
 use hyper::body::{Bytes, Incoming};
 use hyper::client::conn::http1;
@@ -12,7 +13,7 @@ use rhizome_api::{
     StreamLine, path_of, socket_path,
 };
 use rhizome_pod::{PodOptions, run};
-use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
+use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 use tempfile::TempDir;
@@ -56,10 +57,8 @@ impl TestPod {
 
     /// Starts a pod without an identity that others reach where it was before a restart.
     pub async fn reachable(host: bool) -> Self {
-        // Whoever asks next for a free port is not given this one so soon.
-        let free = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).unwrap().local_addr().unwrap();
-        let dir = tempfile::tempdir().unwrap();
-        let mut pod = Self { dir, advertise: Vec::new(), listen: Some(free), host, running: None };
+        let (dir, listen) = (tempfile::tempdir().unwrap(), Some(ports::reserved()));
+        let mut pod = Self { dir, advertise: Vec::new(), listen, host, running: None };
         pod.start().await;
         pod
     }

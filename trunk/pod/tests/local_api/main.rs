@@ -15,6 +15,7 @@ mod imports;
 mod naming;
 mod one_moment;
 mod places;
+mod ports;
 mod process;
 mod rejoin;
 mod removal;
