@@ -2,9 +2,9 @@
 //! talk to each other.
 //!
 //! `rhizome demo` and the tests put one between devices to show what happens without a network, on
-//! a slow one, and on one that loses datagrams, and to read what travels. It forwards for several
-//! clients to one server and understands nothing of what it carries. It is no relay: nobody is
-//! authenticated, so it listens on loopback only.
+//! a slow or narrow one, and on one that loses datagrams, and to read what travels. It forwards for
+//! several clients to one server and understands nothing of what it carries. It is no relay: nobody
+//! is authenticated, so it listens on loopback only.
 
 use std::collections::HashMap;
 use std::io;
@@ -26,6 +26,9 @@ const CLIENTS_MAX: usize = 512;
 /// How many delayed datagrams are on the cable at once; more are lost, as in any router. At 1,452
 /// bytes each this is 12 MB.
 const IN_FLIGHT_MAX: usize = 8192;
+
+/// For how long a narrow cable that was idle carries more than its rate.
+const BURST: Duration = Duration::from_millis(250);
 
 /// How many captured datagrams may wait for the disk before the cable waits too.
 const CAPTURE_QUEUE_MAX: usize = 1024;
@@ -127,6 +130,12 @@ impl Cable {
     pub fn delay(&self, delay: Duration) {
         let micros = u64::try_from(delay.as_micros()).unwrap_or(u64::MAX);
         self.shared.delay_us.store(micros, Ordering::SeqCst);
+    }
+
+    /// From now on it carries so many bytes a second each way, and loses what comes faster. Zero:
+    /// any number.
+    pub fn rate(&self, bytes_per_second: u32) {
+        self.shared.bytes_per_second.store(bytes_per_second, Ordering::SeqCst);
     }
 
     /// From now on this many of a thousand datagrams are lost, the same ones in every run.
@@ -231,6 +240,9 @@ struct Shared {
     delayed: mpsc::Sender<Parcel>,
     cut: AtomicBool,
     delay_us: AtomicU64,
+    bytes_per_second: AtomicU32,
+    /// Up and down: when what was let on a narrow cable has passed at its rate.
+    busy_until: Mutex<[Instant; 2]>,
     loss_per_mille: AtomicU32,
     /// How many lots were drawn about a loss.
     lots: AtomicU64,
@@ -247,6 +259,8 @@ impl Shared {
             delayed,
             cut: AtomicBool::new(false),
             delay_us: AtomicU64::new(0),
+            bytes_per_second: AtomicU32::new(0),
+            busy_until: Mutex::new([Instant::now(); 2]),
             loss_per_mille: AtomicU32::new(0),
             lots: AtomicU64::new(0),
             counts: Default::default(),
@@ -276,6 +290,22 @@ impl Shared {
         (n ^ (n >> 31)) % 1000 < per_mille
     }
 
+    /// Whether the rate leaves room for so many bytes, which then take it: the generic cell rate
+    /// algorithm of ITU-T I.371.
+    fn has_room(&self, direction: Direction, bytes: usize, now: Instant) -> bool {
+        let rate = self.bytes_per_second.load(Ordering::SeqCst);
+        if rate == 0 {
+            return true;
+        }
+        let mut busy_until = self.busy_until.lock().unwrap_or_else(PoisonError::into_inner);
+        let busy_until = &mut busy_until[direction as usize];
+        let has_room = *busy_until <= now + BURST;
+        if has_room {
+            *busy_until = now.max(*busy_until) + Duration::from_secs(bytes as u64) / rate;
+        }
+        has_room
+    }
+
     /// A datagram has arrived at one end.
     async fn carry(&self, route: Route, datagram: &[u8]) {
         let captured = self.tap().as_ref().map(|tap| tap.captured.clone());
@@ -283,7 +313,10 @@ impl Shared {
             // Fails when the disk did; `end_capture` says so.
             captured.send(record(route.direction(), datagram)).await.ok();
         }
-        if self.cut.load(Ordering::SeqCst) || self.draws_loss() {
+        if self.cut.load(Ordering::SeqCst)
+            || self.draws_loss()
+            || !self.has_room(route.direction(), datagram.len(), Instant::now())
+        {
             return self.dropped();
         }
         let delay = Duration::from_micros(self.delay_us.load(Ordering::SeqCst));

@@ -99,6 +99,21 @@ async fn a_lossy_cable_loses_its_share() {
 }
 
 #[tokio::test]
+async fn a_narrow_cable_carries_its_rate_each_way() {
+    let (server, _echo) = echo().await;
+    let cable = Cable::lay("127.0.0.1:0".parse().unwrap(), server).await.unwrap();
+    let began = Instant::now();
+    // Ten seconds of a thousand bytes every millisecond.
+    let carried = |direction| {
+        let moments = (0..10_000).map(|ms| began + Duration::from_millis(ms));
+        moments.filter(|now| cable.shared.has_room(direction, 1000, *now)).count()
+    };
+    assert_eq!(carried(Direction::Up), 10_000);
+    cable.rate(40_000);
+    assert_eq!([Direction::Up, Direction::Down].map(carried), [410, 410], "and a burst of ten");
+}
+
+#[tokio::test]
 async fn a_capture_holds_every_datagram_even_what_was_cut() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("wire");

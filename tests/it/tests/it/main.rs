@@ -36,6 +36,7 @@ mod reform;
 mod repair;
 mod salvage;
 mod sealed;
+mod slow_line;
 mod stolen;
 mod support;
 mod transact;

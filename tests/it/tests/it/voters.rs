@@ -7,7 +7,6 @@ use rhizome_api::{
     DeviceKind, DeviceLost, Durability, Empty, RecoveryKit, SnapshotCreate, SnapshotPrune,
 };
 use serde_json::json;
-use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn three_devices_vote_and_any_one_may_stop() {
@@ -204,16 +203,4 @@ pub async fn votes(node: &Node, wanted: usize) {
         if order.voters.len() == wanted { Ok(()) } else { Err(format!("{order:?}")) }
     };
     until(&what, PATIENCE, look).await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn three_voters_confirm_across_an_ocean() {
-    let world = World::new();
-    let (laptop, desk, cloud) = three_that_order(&world).await;
-    for node in [&laptop, &desk, &cloud] {
-        node.cable.delay(Duration::from_millis(120));
-    }
-    for (n, node) in [&laptop, &desk].into_iter().enumerate() {
-        node.commit(&format!("notes/{n}"), json!({ "n": n })).await;
-    }
 }

@@ -1,0 +1,73 @@
+//! A line that is long or narrow makes things slow, and nothing else.
+
+use crate::support::{
+    Node, PATIENCE, World, laptop_and_phone, random, rhizome, three_that_order, until,
+};
+use rhizome_api::ImportApply;
+use rhizome_api::import::ApplyRequest;
+use serde_json::json;
+use std::time::Duration;
+
+/// What a phone gets far from the next mast.
+const BYTES_PER_SECOND: u32 = 25_000;
+
+/// A laptop that has just imported a note with a picture that takes the line to its phone so many
+/// seconds. The phone has the note, and the picture is on its way.
+async fn picture_under_way(world: &World, seconds: u32) -> (Node, Node, Vec<u8>) {
+    let (laptop, phone) = laptop_and_phone(world).await;
+    let cables = [&laptop.cable, &phone.cable];
+    let carried = || -> u64 {
+        cables.iter().map(|cable| cable.counts()).map(|it| it.up_bytes + it.down_bytes).sum()
+    };
+    cables.iter().for_each(|cable| cable.rate(BYTES_PER_SECOND));
+    let before = carried();
+
+    let notes = world.dir().join("notes");
+    std::fs::create_dir(&notes).unwrap();
+    let picture: Vec<u8> =
+        (0..seconds).flat_map(|_| random::<{ BYTES_PER_SECOND as usize }>()).collect();
+    std::fs::write(notes.join("note.md"), "![](picture.png)").unwrap();
+    std::fs::write(notes.join("picture.png"), &picture).unwrap();
+    let request = ApplyRequest { path: notes.display().to_string(), ..ApplyRequest::default() };
+    laptop.stream::<ImportApply>(&request).await.finish(|_| {}).await.unwrap();
+
+    let has_begun = async || match (carried() - before, phone.status().await.storage.documents) {
+        (50_000.., 1..) => Ok(()),
+        (bytes, documents) => Err(format!("{bytes} bytes and {documents} documents came")),
+    };
+    until("the picture is on its way", PATIENCE, has_begun).await;
+    (laptop, phone, picture)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_change_overtakes_an_attachment() {
+    let world = World::new();
+    let (laptop, phone, _) = picture_under_way(&world, 150).await;
+    laptop.set("lists/shopping", json!({ "milk": 1 })).await;
+    phone.hears("lists/shopping").await;
+    assert_eq!(phone.status().await.storage.attachments_missing, 1);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_attachment_is_waited_for_as_long_as_it_arrives() {
+    let world = World::new();
+    // Longer than a file is waited for of which nothing comes.
+    let (_laptop, phone, picture) = picture_under_way(&world, 26).await;
+    let to = world.dir().join("files");
+    let mut files = rhizome(&phone.dir, &["data", "files", "--to", to.to_str().unwrap()]);
+    let said = tokio::task::block_in_place(|| files.output().unwrap());
+    assert!(said.status.success(), "{said:?}");
+    assert!(std::fs::read(to.join("picture.png")).unwrap() == picture);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn three_voters_confirm_across_an_ocean() {
+    let world = World::new();
+    let (laptop, desk, cloud) = three_that_order(&world).await;
+    for node in [&laptop, &desk, &cloud] {
+        node.cable.delay(Duration::from_millis(120));
+    }
+    for (n, node) in [&laptop, &desk].into_iter().enumerate() {
+        node.commit(&format!("notes/{n}"), json!({ "n": n })).await;
+    }
+}
