@@ -41,6 +41,9 @@ pub struct StatusAnswer {
     /// What this pod hosts for others.
     #[serde(default)]
     pub hosting: Option<Hosting>,
+    /// Identities of this installation that are not in use, and need a person.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub troubled: Vec<Troubled>,
     /// The configuration in force.
     #[serde(default)]
     pub config: Value,
@@ -175,6 +178,15 @@ pub struct Quarantine {
     pub waiting: u64,
     /// The names of the devices that wrote them.
     pub devices: Vec<String>,
+}
+
+/// An identity that is not in use, and needs a person.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct Troubled {
+    /// Its name; that of its folder if it cannot be read.
+    pub name: String,
+    /// What is wrong with it.
+    pub reason: String,
 }
 
 /// What this pod hosts for others.

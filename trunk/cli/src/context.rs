@@ -40,6 +40,8 @@ pub(crate) struct Context {
     /// Whether standard output is a terminal.
     terminal: bool,
     sink: Sink,
+    /// The client of a command that keeps to one identity.
+    staying: Option<Client>,
 }
 
 /// Where data and messages go.
@@ -85,6 +87,7 @@ impl Context {
             ask: std::io::stdin().is_terminal() && err && !global.no_input && !global.json,
             terminal: out,
             sink: Sink::Standard,
+            staying: None,
             animate: err && !global.quiet && !global.json && term.as_deref() != Some("dumb"),
         })
     }
@@ -106,6 +109,7 @@ impl Context {
             animate: false,
             terminal: false,
             sink: Sink::Kept(std::sync::Arc::default()),
+            staying: None,
         }
     }
 
@@ -133,6 +137,12 @@ impl Context {
         self.verbose
     }
 
+    /// The same, for a command that waits for the person in between: it is about the identity in
+    /// use now, and is aborted if another one is chosen meanwhile.
+    pub(crate) async fn staying(&self) -> Result<Self, ApiError> {
+        Ok(Self { staying: Some(self.client().await?.staying().await?), ..self.clone() })
+    }
+
     /// A client of the pod, which is started if need be.
     pub(crate) async fn client(&self) -> Result<Client, ApiError> {
         let (client, ping) = self.patiently(daemon::reach(&self.dir, self.start)).await??;
@@ -146,7 +156,7 @@ impl Context {
         if !ping.version.is_empty() && ping.version != env!("CARGO_PKG_VERSION") {
             self.warn(&format!("the pod is of version {}; restart it: rhizome stop", ping.version));
         }
-        Ok(client)
+        Ok(self.staying.clone().unwrap_or(client))
     }
 
     /// A client of the pod if one runs; none is started.

@@ -21,7 +21,7 @@ pub use server::{PodServer, run};
 pub use unserved::Unserved;
 
 use crate::clock;
-use crate::home::{Home, IdentityHome};
+use crate::home::{Home, HomeError, IdentityHome};
 use crate::hosting::invitations::Invitations;
 use crate::hosting::{idle, tenants};
 use crate::identity::Identity;
@@ -148,7 +148,7 @@ impl Pod {
             ring.add(HOST_NAME, &transport);
         }
         // Who is not known by then would count as gone for those who dial.
-        let Known { names, own, unread } = ring.add_all(&home, options.host)?;
+        let Known { names, own, unread } = ring.add_all(&home)?;
         // Who looks for other devices on the network wants to be reached there.
         let local = if options.lan { Ipv4Addr::UNSPECIFIED } else { Ipv4Addr::LOCALHOST };
         let listen = options.listen.unwrap_or_else(|| SocketAddr::from((local, 0)));
@@ -187,16 +187,7 @@ impl Pod {
             tokio::spawn(tenants::keep(pod.clone()));
             tokio::spawn(idle::keep(pod.clone()));
         }
-        for (home, error) in unread {
-            pod.note_unserved(&home, &error.into());
-        }
-        for home in own {
-            match pod.open(&home) {
-                // A host is there for others, too.
-                Err(_) if pod.inner.options.host => {}
-                opened => drop(opened?),
-            }
-        }
+        pod.open_own(own, unread)?;
         pod.serve_others().await?;
         tokio::spawn(peers::accept(pod.clone()));
         tokio::spawn(crate::peers::last_seen::keep(pod.clone()));
@@ -204,6 +195,29 @@ impl Pod {
         crate::linking::resume(&pod);
         crate::peers::lan::start(&pod);
         Ok(pod)
+    }
+
+    /// Opens the identities of this device. One that does not open keeps the pod from starting only
+    /// if nobody else is served.
+    fn open_own(
+        &self,
+        own: Vec<IdentityHome>,
+        unread: Vec<(IdentityHome, HomeError)>,
+    ) -> Result<(), PodError> {
+        let mut errors = Vec::new();
+        for (home, error) in unread {
+            let error = error.into();
+            self.note_unserved(&home, &error);
+            errors.push(error);
+        }
+        errors.extend(own.iter().filter_map(|home| self.open(home).err()));
+        let serves_others = !self.identities().is_empty();
+        // The pod before this one may not have closed it yet.
+        let stops = |error: &PodError| error.is_passing() || !serves_others;
+        match errors.into_iter().find(stops) {
+            Some(error) if !self.inner.options.host => Err(error),
+            _ => Ok(()),
+        }
     }
 
     /// Serves those at the addresses that its owner gave: who reads figures, and browsers.

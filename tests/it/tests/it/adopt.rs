@@ -63,6 +63,18 @@ async fn a_device_that_belongs_is_told_so_before_it_is_let_in_again() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_cloud_peer_is_not_let_in_to_read_whom_it_hosts() {
+    let world = World::new();
+    let (laptop, _phone, cloud) = household(&world).await;
+    add_peer(&laptop, &cloud).await;
+    laptop.ordered_by(&["cloud"]).await;
+    let (_shown, code) = show_code(&laptop).await.unwrap();
+    let mut joining = begin_join(&cloud, code, DeviceKind::Desktop).await.unwrap();
+    let refused = joining.event().await.expect_err("it shows no digits");
+    assert!(refused.message.contains("encrypted copy"), "{refused:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_removed_device_links_again_with_new_keys_and_loses_nothing() {
     let world = World::new();
     let (laptop, phone, _cloud) = household(&world).await;

@@ -1,14 +1,14 @@
 //! Commands while something changes under them: the identity in use, the place of the folder, the
 //! address of a peer.
 
-use crate::support::{World, add_peer, folder, lone_laptop, rhizome};
+use crate::support::{World, add_peer, folder, laptop_and_phone, lone_laptop, rhizome};
 use rhizome_api::data::GetRequest;
 use rhizome_api::identity::UseRequest;
 use rhizome_api::peer::AddRequest;
 use rhizome_api::{DataGet, DeviceKind, IdentityUse, PeerAdd};
 use serde_json::json;
 use std::io::Write;
-use std::process::Stdio;
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -29,6 +29,34 @@ async fn documents_that_are_imported_do_not_follow_into_another_identity() {
     assert!(!import.wait().unwrap().success());
     let request = GetRequest { path: "diary/1".to_owned(), ..GetRequest::default() };
     assert!(laptop.client.ask::<DataGet>(&request).await.is_err());
+}
+
+#[cfg(unix)]
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_command_that_waits_for_the_person_is_not_done_for_another_identity() {
+    let world = World::new();
+    let (laptop, _phone) = laptop_and_phone(&world).await;
+    laptop.set("diary/1", json!({})).await;
+    laptop.create("Work", DeviceKind::Laptop).await;
+    laptop.set("diary/1", json!({})).await;
+    let typed = world.dir().join("typed");
+    assert!(Command::new("mkfifo").arg(&typed).status().unwrap().success());
+    for words in [
+        "data edit diary/1 text --from",
+        "device join --at 127.0.0.1:9 --code-file",
+        "device lost phone --confirm phone --words-file",
+    ] {
+        laptop.ask::<IdentityUse>(&UseRequest { id: "Ana".to_owned() }).await;
+        let words: Vec<&str> = words.split(' ').collect();
+        let command = rhizome(&laptop.dir, &words).arg(&typed).spawn().unwrap();
+        // It opens once the command waits for what is typed.
+        let mut keyboard = std::fs::File::create(&typed).unwrap();
+        laptop.ask::<IdentityUse>(&UseRequest { id: "Work".to_owned() }).await;
+        keyboard.write_all(b"for Ana alone").unwrap();
+        drop(keyboard);
+        let said = String::from_utf8(command.wait_with_output().unwrap().stderr).unwrap();
+        assert!(said.contains("another identity was chosen meanwhile"), "{words:?}: {said}");
+    }
 }
 
 #[cfg(unix)]

@@ -72,6 +72,7 @@ async fn reform(args: ReformArgs, context: &Context) -> Result<Exit, ApiError> {
         context.answer::<ClusterReform>(&plan, render::cluster::reform).await?;
         return Ok(Exit::Ok);
     }
+    let context = &context.staying().await?;
     let (planned, _) = context.client().await?.call::<ClusterReform>(&plan).await?;
     let confirm = match confirm {
         Some(name) => name,

@@ -10,9 +10,10 @@ use rhizome_api::device::{
     AwayRequest, JoinEvent, JoinRequest, LinkConfirmRequest, LinkEvent, LinkRequest, LostRequest,
     RenameRequest,
 };
+use rhizome_api::identity::Identity;
 use rhizome_api::{
     ApiError, DataLs, DeviceAway, DeviceJoin, DeviceLink, DeviceLinkCancel, DeviceLinkConfirm,
-    DeviceList, DeviceLost, DeviceRename, Empty, Exit, Method, Status,
+    DeviceList, DeviceLost, DeviceRename, Empty, Exit, IdentityList, Method, Problem,
 };
 use rhizome_pod::{Client, Next};
 use std::path::PathBuf;
@@ -255,12 +256,14 @@ fn only_digits(typed: &str) -> String {
     typed.chars().filter(|character| !character.is_whitespace() && *character != '-').collect()
 }
 
+async fn in_use(client: &Client) -> Result<Option<Identity>, ApiError> {
+    let (list, _) = client.call::<IdentityList>(&Empty {}).await?;
+    Ok(list.identities.into_iter().find(|one| one.current))
+}
+
 /// Asks whether the documents that are here may come along: from then on every device of the other
 /// identity reads them. So where nobody can be asked, a flag has to say it.
-async fn may_bring(client: &Client, context: &Context) -> Result<(), ApiError> {
-    if context.yes || client.call::<Status>(&Empty {}).await?.0.identity.is_none() {
-        return Ok(());
-    }
+async fn may_bring(client: &Client, name: &str, context: &Context) -> Result<(), ApiError> {
     let (list, _) = client.call::<DeviceList>(&Empty {}).await?;
     if list.devices.iter().any(|device| device.trusted && !device.this) {
         // Others go on with what is here, so it stays where it is; the answer says so.
@@ -271,7 +274,7 @@ async fn may_bring(client: &Client, context: &Context) -> Result<(), ApiError> {
     if documents == 0 && here.apps.is_empty() {
         return Ok(());
     }
-    let question = render::device::bring(documents);
+    let question = render::device::bring(name, documents);
     let hint = match context.may_ask() {
         true => "rhizome device join --apart",
         false => "rhizome device join --apart, or --yes to take them along",
@@ -299,13 +302,19 @@ impl Drop for Unattended<'_> {
 
 async fn join(args: JoinArgs, context: &Context) -> Result<(), ApiError> {
     let client = context.client().await?;
-    if !args.apart {
-        may_bring(&client, context).await?;
+    let earlier = in_use(&client).await?;
+    if let Some(earlier) = earlier.as_ref().filter(|_| !args.apart && !context.yes) {
+        may_bring(&client, &earlier.name, context).await?;
     }
     let question = "Type the code that the other device shows:";
     let code =
         prompt::secret(context, args.code_file.as_deref(), question, "--code-file FILE").await?;
     let JoinArgs { name, kind, at, apart, .. } = args;
+    // What comes along is read by others, and nothing takes that back.
+    if !apart && in_use(&client).await?.map(|now| now.id) != earlier.map(|earlier| earlier.id) {
+        let message = "another identity was chosen meanwhile";
+        return Err(ApiError::new(Problem::ABORTED, message).hint("rhizome identity list"));
+    }
     let request = JoinRequest { code, name, kind: kind.map(Into::into), at, apart };
     let mut events = client.stream::<DeviceJoin>(&request).await?;
     let mut unattended = Unattended { context, says: Some(GOES_ON) };
@@ -345,6 +354,7 @@ async fn lost(args: LostArgs, context: &Context) -> Result<(), ApiError> {
         context.answer::<DeviceLost>(&plan, render::device::lost).await?;
         return Ok(());
     }
+    let context = &context.staying().await?;
     let (planned, _) = context.client().await?.call::<DeviceLost>(&plan).await?;
     let confirm = match args.confirm {
         Some(name) => name,

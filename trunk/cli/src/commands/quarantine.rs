@@ -126,6 +126,7 @@ async fn discard(args: DiscardArgs, context: &Context) -> Result<Exit, ApiError>
         context.answer::<QuarantineDiscard>(&plan, render::quarantine::discarded).await?;
         return Ok(Exit::Ok);
     }
+    let context = &context.staying().await?;
     let (planned, _) = context.client().await?.call::<QuarantineDiscard>(&plan).await?;
     let changes = counted(planned.discarded, "change", "changes");
     let question = format!("Hide {changes} of {} for good?", planned.entry.device);

@@ -111,6 +111,7 @@ pub(super) async fn perform(command: SnapshotCommand, context: &Context) -> Resu
             context.next_steps(&[(&restore, what)]);
         }
         SnapshotCommand::Prune(PruneArgs { forget_history: forget }) => {
+            let context = &context.staying().await?;
             if forget {
                 let question = "Earlier versions of documents may be gone for good. Go on?";
                 prompt::confirm(context, question).await?;

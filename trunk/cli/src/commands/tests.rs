@@ -13,6 +13,12 @@ const PING: Served = (
     &[r#"{"schema":"rhizome.pod.ping/1","ok":true,"data":{"version":"","pid":1}}"#],
 );
 
+const IN_USE: Served = (
+    "identity.current",
+    JSON,
+    &[r#"{"schema":"rhizome.identity.current/1","ok":true,"data":{"id":"a"}}"#],
+);
+
 const STATUS: Served = (
     "status",
     JSON,
@@ -267,6 +273,12 @@ async fn linking_without_a_terminal_says_how_to_answer_and_goes_on() {
 
 #[tokio::test]
 async fn what_a_device_has_comes_along_only_if_somebody_says_so() {
+    const ANA: Served = (
+        "identity.list",
+        JSON,
+        &[r#"{"schema":"rhizome.identity.list/1","ok":true,"data":{"identities":[{"id":"a",
+            "name":"Ana","current":true,"kit_key_id":"k","kit_confirmed":false}]}}"#],
+    );
     const SOME: Served = (
         "data.ls",
         JSON,
@@ -291,12 +303,11 @@ async fn what_a_device_has_comes_along_only_if_somebody_says_so() {
             "connected":false,"holds_all":false}]}}"#],
     );
     check(
-        &[PING, STATUS, ALONE, SOME],
+        &[PING, ANA, ALONE, SOME],
         &["device", "join"],
         &expect![
-            "\n\nexit 2: no terminal to ask on: This device has 2 documents of its own. What it \
-             has comes along, and every device of the identity that it joins reads it. Go on? \
-             [y/N]\n"
+            "\n\nexit 2: no terminal to ask on: Ana has 2 documents here. What it has comes \
+             along, and every device of the identity that this one joins reads it. Go on? [y/N]\n"
         ],
     )
     .await;
@@ -304,11 +315,11 @@ async fn what_a_device_has_comes_along_only_if_somebody_says_so() {
 
         exit 2: no terminal to ask on: Type the code that the other device shows:
     "#]];
-    check(&[PING, STATUS, SOME], &["device", "join", "--yes"], &goes_on).await;
-    check(&[PING, STATUS, SOME], &["device", "join", "--apart"], &goes_on).await;
-    check(&[PING, STATUS, ALONE, NONE], &["device", "join"], &goes_on).await;
+    check(&[PING, ANA, SOME], &["device", "join", "--yes"], &goes_on).await;
+    check(&[PING, ANA, SOME], &["device", "join", "--apart"], &goes_on).await;
+    check(&[PING, ANA, ALONE, NONE], &["device", "join"], &goes_on).await;
     // Nothing comes along from where other devices go on.
-    check(&[PING, STATUS, OTHERS], &["device", "join"], &goes_on).await;
+    check(&[PING, ANA, OTHERS], &["device", "join"], &goes_on).await;
 }
 
 #[tokio::test]
@@ -322,7 +333,7 @@ async fn losing_a_device_needs_its_name() {
             "holds_all":false},"done":false,"steps":["change the keys"],"may_hold_documents":2}}"#],
     );
     check(
-        &[PING, PLAN],
+        &[PING, IN_USE, PLAN],
         &["device", "lost", "phone"],
         &expect![[r#"
         2> Removing phone will:
@@ -430,7 +441,7 @@ async fn what_is_hidden_for_good_is_asked_for_and_is_what_was_shown() {
             "accepted":0,"discarded":0,"up_to":15},"discarded":3,"done":true}}"#],
     );
     check(
-        &[PING, HIDDEN],
+        &[PING, IN_USE, HIDDEN],
         &["quarantine", "discard", "k4"],
         &expect![[r#"
 
@@ -439,7 +450,7 @@ async fn what_is_hidden_for_good_is_asked_for_and_is_what_was_shown() {
     )
     .await;
     check(
-        &[PING, HIDDEN],
+        &[PING, IN_USE, HIDDEN],
         &["quarantine", "discard", "k4", "--yes"],
         &expect![[r#"
         ✔ 3 changes of phone hidden, on every device

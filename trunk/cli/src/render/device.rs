@@ -122,14 +122,15 @@ pub(crate) fn digits(digits: &str, look: &Look) -> String {
 }
 
 /// What joining does with the documents that are here already; none are counted of apps.
-pub(crate) fn bring(documents: u64) -> String {
+pub(crate) fn bring(identity: &str, documents: u64) -> String {
     let documents = match documents {
         0 => "documents".to_owned(),
         some => counted(some, "document", "documents"),
     };
     format!(
-        "This device has {documents} of its own. What it has comes along, and every device of the \
-         identity that it joins reads it. Go on?"
+        "{} has {documents} here. What it has comes along, and every device of the identity that \
+         this one joins reads it. Go on?",
+        clean_line(identity)
     )
 }
 

@@ -5,7 +5,7 @@ use crate::look::{Look, Tone, clean_line};
 use crate::render::device;
 use crate::table::Table;
 use crate::verdict;
-use rhizome_api::status::{DoctorAnswer, FindingLevel, StatusAnswer, Storage};
+use rhizome_api::status::{DoctorAnswer, FindingLevel, StatusAnswer, Storage, Troubled};
 
 /// The answer to `status`.
 pub(crate) fn status(status: &StatusAnswer, look: &Look) -> String {
@@ -14,6 +14,10 @@ pub(crate) fn status(status: &StatusAnswer, look: &Look) -> String {
     let mut out = format!("{}\n{verdict}\n", title(status, look));
     if let Some(action) = &status.state.action {
         out += &format!("  {}\n", clean_line(action));
+    }
+    for Troubled { name, reason } in &status.troubled {
+        let (sign, name) = (look.paint(Tone::Bad, "✘"), clean_line(name));
+        out += &format!("{sign} {name}, not in use, needs attention: {}\n", clean_line(reason));
     }
     if status.identity.is_none()
         && let Some(hosting) = &status.hosting

@@ -21,7 +21,7 @@ pub async fn rebuild_current(pod: &Pod) -> Result<(), ApiError> {
         }
         Err(error) => error,
     };
-    let home = unopened(pod).ok_or(error)?;
+    let home = pod.find_chosen().map_err(|_| error)?;
     check_readable(&home)?;
     let folder = StoreFolder::open(&home.store_dir());
     let folder = folder.map_err(OpenIdentityError::from)?;
@@ -75,16 +75,6 @@ pub fn rebuild_index(pod: &Pod, identity: Arc<Identity>) -> Result<Arc<Identity>
 fn handover(identity: &Identity) -> Option<Handover> {
     let missing_tail = identity.handle.index().get(&[space::MISSING_TAIL]).ok()?;
     (!identity.is_damaged()).then(|| Handover { whole: identity.handle.store.end(), missing_tail })
-}
-
-/// The identity in use, when it does not open.
-fn unopened(pod: &Pod) -> Option<IdentityHome> {
-    let chosen = pod.inner.home.current();
-    let mut own = pod.inner.home.identities().ok()?;
-    own.retain(|home| home.meta().is_ok_and(|meta| !meta.hosted && meta.adopted_by.is_none()));
-    let id = |home: &IdentityHome| home.genesis().ok().map(|one| one.identity_id().to_string());
-    let at = own.iter().position(|home| id(home) == chosen).unwrap_or(0);
-    (at < own.len()).then(|| own.swap_remove(at))
 }
 
 fn failed(error: &io::Error) -> ApiError {

@@ -253,7 +253,7 @@ pub fn give_back(pod: &Pod, identity: &Identity) -> Result<(), HomeError> {
         if earlier.home.meta()?.adopted_by == by {
             earlier.home.change_meta(|meta| meta.adopted_by = None)?;
             earlier.handle.refuse_writes(false);
-            if let Err(error) = pod.inner.apps.follow(&identity.id(), &earlier.id()) {
+            if let Err(error) = pod.inner.apps.come_back(&identity.id(), &earlier.id()) {
                 tracing::error!(%error, "apps must be let in again");
             }
         }

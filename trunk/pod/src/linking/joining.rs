@@ -1,7 +1,7 @@
 //! Becoming a device of an identity that exists: drives the newcomer's machine of `root/identity`.
 
 use super::long_control::whole_admission;
-use super::relink::WAITS;
+use super::relink;
 use super::{INPUTS_MAX, is_greeted_by, refused, unreadable, until};
 use crate::api_error;
 use crate::clock;
@@ -71,6 +71,8 @@ pub async fn join(
     events: mpsc::Sender<JoinEvent>,
 ) -> Result<JoinAnswer, ApiError> {
     let (code, mut at) = parse_code(request.code.expose())?;
+    // Before anything is waited for: the person has agreed for the one in use now.
+    let earlier = if request.apart { None } else { pod.current().ok() };
     at.extend(request.at);
     at.extend(crate::peers::lan::linking_addresses(pod, !at.is_empty()).await);
     if at.is_empty() {
@@ -81,10 +83,10 @@ pub async fn join(
         .hint("rhizome device join --at HOST:PORT"));
     }
     let keys = DeviceKeys::from_bytes(&clock::random());
-    // It is called what it was called before.
-    let was = match pod.current() {
-        Ok(earlier) => Some(describe(&earlier, earlier.handle.device).await),
-        Err(_) => None,
+    // It is called what it was called before, unless the two are to know nothing of each other.
+    let was = match &earlier {
+        Some(earlier) => Some(describe(earlier, earlier.handle.device).await),
+        None => None,
     };
     let was = was.filter(|was| !was.name.is_empty());
     let name = request.name.or_else(|| was.as_ref().map(|was| was.name.clone()));
@@ -93,7 +95,6 @@ pub async fn join(
     let kind = kind.map_or_else(device_kind::guessed, device_kind::from_api);
     let machine = Newcomer::new(clock::now_ms(), code, &keys, &name, kind, &clock::random())
         .map_err(|error| ApiError::from_error(Problem::INVALID, &error))?;
-    let earlier = if request.apart { None } else { pod.current().ok() };
     let brings = earlier.map(|earlier| earlier.id());
     run_newcomer(pod, machine, Plan { at, brings }, events).await
 }
@@ -204,7 +205,7 @@ async fn newcomer(
         && !identity.handle.look(|replica, _| has_caught_up(replica)).await?;
     let Earlier { adopted, apart, waits, left, outdated_kit } = earlier;
     plan_voters(&identity).await;
-    if let Err(error) = crate::linking::relink::bring_along(pod, &identity).await {
+    if let Err(error) = relink::bring_along(pod, &identity).await {
         tracing::warn!(%error, "what this device wrote before waits");
     }
     if identity.handle.store.is_full() {
@@ -355,10 +356,9 @@ impl JoiningTask<'_> {
             let belongs = identity.handle.look(move |replica, _| {
                 replica.control().state().is_live(&me) && is_greeted_by(replica, admitter)
             });
-            if !identity.hosted && belongs.await.unwrap_or_default() {
+            if belongs.await.unwrap_or_default() {
                 self.forget();
-                let message = format!("this device belongs to the identity already; {WAITS}");
-                return Err(ApiError::new(Problem::EXISTS, message).hint("rhizome device list"));
+                return Err(if identity.hosted { relink::hosted_here() } else { relink::linked() });
             }
         }
         Ok(())
@@ -428,7 +428,7 @@ impl JoiningTask<'_> {
             self.pod.inner.home.create(&genesis, &keys, &meta)?;
         } else {
             let (keys, records) = (self.machine.keys(), &admission.records);
-            crate::linking::relink::renew(self.pod, &home, keys, &genesis, records).await?;
+            relink::renew(self.pod, &home, keys, &genesis, records).await?;
             let told = home.change_meta(|meta| meta.addresses.extend(admission.addresses.clone()));
             told?;
         }

@@ -46,6 +46,18 @@ pub fn earlier_keys(home: &IdentityHome) -> Option<DeviceKeys> {
     Some(DeviceKeys::from_bytes(bytes.as_slice().try_into().ok()?))
 }
 
+/// Why a cloud peer does not join whom it hosts.
+pub fn hosted_here() -> ApiError {
+    let message = "this pod keeps an encrypted copy of the identity, and cannot read it, too";
+    ApiError::new(Problem::EXISTS, format!("{message}; {WAITS}")).hint("link another computer")
+}
+
+/// Why a device does not join a second time.
+pub fn linked() -> ApiError {
+    let message = format!("this device belongs to the identity already; {WAITS}");
+    ApiError::new(Problem::EXISTS, message).hint("rhizome device list")
+}
+
 /// Gives a device that was removed the keys with which it was let in again; `records` are what the
 /// trusted device handed over. One that belongs already is refused, and so is a host.
 pub async fn renew(
@@ -62,13 +74,11 @@ pub async fn renew(
         return Ok(());
     }
     if home.meta()?.hosted {
-        let message = "this pod keeps an encrypted copy of the identity, and cannot read it, too";
-        return Err(ApiError::new(Problem::EXISTS, message).hint("link another computer"));
+        return Err(hosted_here());
     }
     let theirs = told(ControlLog::new(genesis.clone()), records);
     if theirs.state().is_live(&earlier) {
-        let message = format!("this device belongs to the identity already; {WAITS}");
-        return Err(ApiError::new(Problem::EXISTS, message).hint("rhizome status"));
+        return Err(linked());
     }
     let identity = pod.open(home)?;
     if outweighs(&identity, records).await? {

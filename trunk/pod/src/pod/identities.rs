@@ -278,23 +278,22 @@ impl Pod {
         found != identity.identity()
     }
 
-    fn find_chosen(&self) -> Result<IdentityHome, PodError> {
-        let mut own = self.inner.home.identities()?;
-        own.retain(|home| home.meta().is_ok_and(|meta| !meta.hosted));
-        let mut chosen = self.inner.home.current();
-        let is = |home: &IdentityHome, chosen: &Option<String>| {
-            let id = home.genesis().map(|genesis| genesis.identity_id().to_string());
-            id.ok() == *chosen
+    /// The folder of the identity in use. One that was chosen stays so when its files are damaged:
+    /// what is meant for it goes to no other.
+    pub(crate) fn find_chosen(&self) -> Result<IdentityHome, PodError> {
+        let all = self.inner.home.identities()?;
+        let named = |id: Option<String>| {
+            id.and_then(|id| all.iter().find(|home| id.ends_with(&home.folder_name())))
         };
+        let mut chosen = named(self.inner.home.current());
         // Whose documents live on in another one is used there.
-        for _ in 0..own.len() {
-            let found = own.iter().find(|home| is(home, &chosen));
-            let Some(by) = found.and_then(|home| home.meta().ok()?.adopted_by) else { break };
-            chosen = Some(by);
+        for _ in 0..all.len() {
+            let Some(by) = chosen.and_then(|home| home.meta().ok()?.adopted_by) else { break };
+            chosen = named(Some(by));
         }
-        own.retain(|home| home.meta().is_ok_and(|meta| meta.adopted_by.is_none()));
-        let is_chosen = |home: &&IdentityHome| is(home, &chosen);
-        let home = own.iter().find(is_chosen).or_else(|| own.first());
+        let is_own = |meta: IdentityMeta| !meta.hosted && meta.adopted_by.is_none();
+        let chosen = chosen.filter(|home| home.meta().map_or(true, is_own));
+        let home = chosen.or_else(|| all.iter().find(|home| home.meta().is_ok_and(is_own)));
         home.cloned().ok_or(PodError::NoIdentity)
     }
 

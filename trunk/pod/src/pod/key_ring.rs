@@ -30,16 +30,15 @@ impl Ring {
         seeds.insert(name.to_owned(), *keys.secret());
     }
 
-    /// Adds the keys of all identities of the folder. On a host one that cannot be read keeps
-    /// nobody else out.
-    pub(super) fn add_all(&self, home: &Home, is_host: bool) -> Result<Known, HomeError> {
+    /// Adds the keys of all identities of the folder. One that cannot be read keeps nobody else
+    /// out.
+    pub(super) fn add_all(&self, home: &Home) -> Result<Known, HomeError> {
         let mut known = Known::default();
         for one in home.identities()? {
             match self.add_one(&one, &mut known.names) {
                 Ok(true) => {}
                 Ok(false) => known.own.push(one),
-                Err(error) if is_host => known.unread.push((one, error)),
-                Err(error) => return Err(error),
+                Err(error) => known.unread.push((one, error)),
             }
         }
         Ok(known)

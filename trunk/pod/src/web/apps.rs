@@ -69,6 +69,9 @@ pub struct Admitted {
     pub grant: Grant,
     /// Whose documents it uses.
     pub identity: String,
+    /// Whose it used before those went over to `identity`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    earlier: Option<String>,
     /// BLAKE3 of its token, in hexadecimal.
     token: String,
 }
@@ -124,6 +127,7 @@ impl Apps {
         let admitted = Admitted {
             grant: grant.clone(),
             identity: identity.to_string(),
+            earlier: None,
             token: hash_of(&token),
         };
         self.0.change(|kept| kept.apps.push(admitted))?;
@@ -162,12 +166,28 @@ impl Apps {
     /// Lets those whom one identity let in use the documents of another, where its own are now.
     pub fn follow(&self, from: &IdentityId, to: &IdentityId) -> Result<(), ApiError> {
         let (from, to) = (from.to_string(), to.to_string());
-        if !self.kept().apps.iter().any(|one| one.identity == from) {
+        self.hand_over(|one| one.identity == from, &to, Some(&from))
+    }
+
+    /// Undoes that. Who was let in by the other identity since never gets these documents.
+    pub fn come_back(&self, from: &IdentityId, to: &IdentityId) -> Result<(), ApiError> {
+        let (from, to) = (from.to_string(), to.to_string());
+        self.hand_over(|one| one.identity == from && one.earlier.as_ref() == Some(&to), &to, None)
+    }
+
+    fn hand_over(
+        &self,
+        goes: impl Fn(&Admitted) -> bool,
+        to: &str,
+        earlier: Option<&str>,
+    ) -> Result<(), ApiError> {
+        if !self.kept().apps.iter().any(&goes) {
             return Ok(());
         }
         self.0.change(|kept| {
-            let theirs = kept.apps.iter_mut().filter(|one| one.identity == from);
-            theirs.for_each(|one| one.identity.clone_from(&to));
+            for one in kept.apps.iter_mut().filter(|one| goes(one)) {
+                (one.identity, one.earlier) = (to.to_owned(), earlier.map(str::to_owned));
+            }
         })
     }
 

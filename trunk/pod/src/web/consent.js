@@ -63,6 +63,7 @@ if (asked) {
   const { app, origin, read, write } = asked;
   warn(asked.known);
   $('#name').textContent = app;
+  $('#identity').textContent = asked.identity.name;
   const isAll = read.length + write.length === 0;
   $('h1').textContent = `${app} asks to be let in`;
   $('#from').textContent = origin ? `From the page ${origin}` : 'A program on this computer';
@@ -82,7 +83,7 @@ $('form').addEventListener('submit', async (event) => {
   const chosen = [...$('form').querySelectorAll('select')].filter(() => isAllowed);
   const named = (value) => chosen.filter((one) => one.value === value).map((one) => one.name);
   const allowed = { all: named('all').length > 0, read: named('read'), write: named('write') };
-  if (!(await ask('decided', allowed))) return;
+  if (!(await ask('decided', { ...allowed, identity: asked.identity.id }))) return;
   const isIn = allowed.all || allowed.read.length + allowed.write.length > 0;
   end(isIn ? 'It is let in. You can close this page.' : 'It was not let in. You can close this page.');
 });

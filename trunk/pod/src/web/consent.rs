@@ -12,6 +12,7 @@
 
 use super::{Held, forbidden};
 use crate::clock;
+use crate::identity::Identity;
 use crate::local_api::methods::app;
 use crate::local_api::{JSON_TYPE, check_kind, read, read_json, refuse};
 use crate::pod::Pod;
@@ -61,7 +62,13 @@ struct Waiting {
     code: String,
     request: GrantRequest,
     /// Takes what is granted; nothing if the app is refused.
-    decided: mpsc::Sender<Option<Access>>,
+    decided: mpsc::Sender<Option<Allowed>>,
+}
+
+/// What the person lets an app do, and with whose documents.
+struct Allowed {
+    access: Access,
+    identity: Arc<Identity>,
 }
 
 /// The apps that wait for the person.
@@ -95,7 +102,7 @@ impl Consent {
         &self,
         request: GrantRequest,
         code: String,
-        decided: mpsc::Sender<Option<Access>>,
+        decided: mpsc::Sender<Option<Allowed>>,
     ) -> Result<Place<'_>, ApiError> {
         let key = HEXLOWER.encode(&clock::random::<32>());
         let one = Arc::new(Waiting { key, code, request, decided });
@@ -205,9 +212,10 @@ async fn ask(
     };
     drop(place);
     let Some(granted) = decision else { return Ok(None) };
-    let Some(access) = granted else {
+    let Some(Allowed { access, identity }) = granted else {
         return Err(ApiError::new(Problem::NOT_PERMITTED, "the app was not let in"));
     };
+    let pod = &pod.speaking_of(identity);
     let answer = app::grant(pod, GrantRequest { access, ..request }).await?;
     supersede(pod, &answer)?;
     Ok(Some(answer))
@@ -220,10 +228,10 @@ async fn gone(socket: &mut WebSocket) {
 /// A page that asks again has forgotten its token or wants something else: the newest decision
 /// counts. Programs have no name that would tell them apart.
 fn supersede(pod: &Pod, answer: &GrantAnswer) -> Result<(), ApiError> {
-    let new = &answer.grant;
+    let (new, identity) = (&answer.grant, pod.current()?.id().to_string());
     let is_older = |one: &Grant| one.id != new.id && one.app == new.app && one.origin == new.origin;
     if new.origin.is_some() {
-        pod.inner.apps.revoke(|one| is_older(&one.grant))?;
+        pod.inner.apps.revoke(|one| one.identity == identity && is_older(&one.grant))?;
     }
     Ok(())
 }
@@ -241,8 +249,9 @@ impl Known {
     /// Nothing for a page that was let in under this name before.
     fn of(pod: &Pod, request: &GrantRequest) -> Result<Self, ApiError> {
         let identity = pod.current()?;
-        let kept = pod.inner.apps.kept();
-        let grants = kept.apps.iter().map(|one| &one.grant).filter(|one| one.app == request.app);
+        let (kept, id) = (pod.inner.apps.kept(), identity.id().to_string());
+        let grants = kept.apps.iter().filter(|one| one.identity == id).map(|one| &one.grant);
+        let grants = grants.filter(|one| one.app == request.app);
         let mut used_from: Vec<String> =
             grants.map(|one| one.origin.clone().unwrap_or_default()).collect();
         if request.origin.as_ref().is_some_and(|origin| used_from.contains(origin)) {
@@ -268,6 +277,8 @@ impl Known {
 #[serde(default)]
 struct Decision {
     key: String,
+    /// The id of the identity that the page spoke of.
+    identity: Option<String>,
     /// Everything, if that was asked for.
     all: bool,
     read: Vec<String>,
@@ -325,12 +336,20 @@ async fn answer(
     let body = read(body, QUESTION_BYTES_MAX).await.unwrap_or_default();
     let said: Decision = read_json(&body)?;
     let waiting = pod.inner.consent.find(&said.key)?;
+    let identity = pod.current()?;
+    let id = identity.id().to_string();
     if !is_decided {
         let mut told = json!(waiting.request);
-        told["known"] = json!(Known::of(pod, &waiting.request)?);
+        told["identity"] = json!({ "id": id, "name": identity.home.meta()?.name });
+        told["known"] = json!(Known::of(&pod.speaking_of(identity), &waiting.request)?);
         return Ok(told);
     }
-    let granted = said.within(&waiting.request.access);
+    let is_another = said.identity.as_ref().is_some_and(|shown| *shown != id);
+    let granted = said.within(&waiting.request.access).map(|access| Allowed { access, identity });
+    if is_another && granted.is_some() {
+        let message = "another identity was chosen meanwhile";
+        return Err(ApiError::new(Problem::ABORTED, message).hint("rhizome app connect"));
+    }
     // A second decision comes too late, and changes nothing.
     let _ = waiting.decided.try_send(granted);
     Ok(json!({}))

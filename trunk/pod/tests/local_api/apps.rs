@@ -2,6 +2,7 @@
 
 use crate::client::{LIMIT, TestPod};
 use crate::household::{create, link, until};
+use crate::identities::{choose, create_work};
 use crate::ports;
 use futures_util::{SinkExt, StreamExt};
 use http_body_util::{BodyExt, Full};
@@ -13,10 +14,11 @@ use rhizome_api::app::{
     Access, ConnectRequest, GrantAnswer, GrantRequest, InstallRequest, RevokeRequest,
     UninstallRequest,
 };
-use rhizome_api::identity::{CreateRequest, UseRequest};
+use rhizome_api::device::LostRequest;
+use rhizome_api::identity::UseRequest;
 use rhizome_api::{
-    AppConnect, AppGrant, AppInstall, AppList, AppRevoke, AppUninstall, DeviceKind, Empty,
-    IdentityCreate, IdentityList, IdentityUse,
+    AppConnect, AppGrant, AppInstall, AppList, AppRevoke, AppUninstall, DeviceKind, DeviceLost,
+    Empty, IdentityUse,
 };
 use rhizome_channel::{Dialling, LINK_NAME};
 use rhizome_identity::SigningKeys;
@@ -99,15 +101,13 @@ async fn json_of(response: Response<Incoming>) -> Json {
 #[tokio::test(flavor = "multi_thread")]
 async fn each_identity_lists_and_sends_away_its_own_apps() {
     let pod = TestPod::new().await;
-    let first = pod.call::<IdentityList>(&Empty {}).await.unwrap().identities.remove(0);
     let private = grant(&pod, None).await.grant;
-    let work = CreateRequest { name: "work".into(), ..CreateRequest::default() };
-    pod.call::<IdentityCreate>(&work).await.unwrap();
+    create_work(&pod).await;
     assert_eq!(pod.call::<AppList>(&Empty {}).await.unwrap().apps, []);
     let at_work = grant(&pod, None).await.grant;
     let which = RevokeRequest { which: private.app.clone() };
     assert_eq!(pod.call::<AppRevoke>(&which).await.unwrap().ended, [at_work]);
-    pod.call::<IdentityUse>(&UseRequest { id: first.id }).await.unwrap();
+    choose(&pod, "ana").await;
     assert_eq!(pod.call::<AppList>(&Empty {}).await.unwrap().apps, [private]);
 }
 
@@ -439,6 +439,60 @@ async fn ask_in(pod: &GrantAnswer, page: &str, app: &str) -> WebSocketStream<Tcp
     socket
 }
 
+/// What opens the page on which the person decides about an app that asks.
+async fn consent_key(pod: &TestPod, app: &str) -> String {
+    let request = ConnectRequest { code: Some(app.to_owned()) };
+    let asking = pod.call::<AppConnect>(&request).await.unwrap().apps.remove(0);
+    asking.page.expose().split_once('#').unwrap().1.to_owned()
+}
+
+/// Says something as that page does.
+async fn on_consent_page(pod: &GrantAnswer, what: &str, said: Json) -> Json {
+    let request = Request::post(format!("/consent/{what}")).header("host", host(pod));
+    let request = request.header("origin", &pod.address).header("content-type", "application/json");
+    json_of(send(pod, request, &said).await).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn consent_is_about_the_identity_that_the_page_names_and_no_other() {
+    let (pod, app) = (TestPod::new().await, "org.example.todo");
+    let private = grant(&pod, Some(PAGE)).await;
+    create_work(&pod).await;
+    grant(&pod, None).await;
+    let mut socket = ask_in(&private, PAGE, app).await;
+    let key = consent_key(&pod, app).await;
+    let asked = on_consent_page(&private, "asked", json!({ "key": key })).await["data"].clone();
+    assert_eq!(asked["identity"]["name"], "work");
+    assert_eq!(asked["known"]["used_from"], json!([""]), "the page is new to this one");
+
+    let allow = json!({ "key": key, "identity": asked["identity"]["id"], "write": ["todos"] });
+    choose(&pod, "ana").await;
+    assert_eq!(on_consent_page(&private, "decided", allow.clone()).await["ok"], false);
+    choose(&pod, "work").await;
+    assert_eq!(on_consent_page(&private, "decided", allow).await["ok"], true);
+    socket.next().await.unwrap().unwrap();
+    assert_eq!(pod.call::<AppList>(&Empty {}).await.unwrap().apps.len(), 2);
+    choose(&pod, "ana").await;
+    assert_eq!(pod.call::<AppList>(&Empty {}).await.unwrap().apps, [private.grant]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_removed_device_takes_back_the_apps_that_it_brought_and_no_others() {
+    let (office, pod) = (TestPod::reachable(false).await, TestPod::new().await);
+    create(&office, "office").await;
+    let brought = grant(&pod, None).await.grant;
+    link(&office, &pod, "guest", DeviceKind::Laptop).await;
+    grant(&pod, None).await;
+    let (device, confirm) = ("guest".to_owned(), Some("guest".to_owned()));
+    let lost = LostRequest { device, confirm, ..LostRequest::default() };
+    office.call::<DeviceLost>(&lost).await.unwrap();
+    let its_own = until("its own identity has apps again", || async {
+        pod.call::<IdentityUse>(&UseRequest { id: "ana".into() }).await.ok()?;
+        Some(pod.call::<AppList>(&Empty {}).await.ok()?.apps).filter(|apps| !apps.is_empty())
+    });
+    assert_eq!(its_own.await, [brought]);
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn the_person_hears_whose_name_an_app_takes_and_nobody_asks_for_the_pods_own() {
     let pod = TestPod::new().await;
@@ -453,13 +507,8 @@ async fn the_person_hears_whose_name_an_app_takes_and_nobody_asks_for_the_pods_o
 
     let known = async |from: &str, app: &str| {
         let _socket = ask_in(&page, from, app).await;
-        let request = ConnectRequest { code: Some(app.to_owned()) };
-        let asking = pod.call::<AppConnect>(&request).await.unwrap().apps.remove(0);
-        let key = asking.page.expose().split_once('#').unwrap().1.to_owned();
-        let asked = Request::post("/consent/asked").header("host", host(&page));
-        let asked =
-            asked.header("origin", &page.address).header("content-type", "application/json");
-        json_of(send(&page, asked, &json!({ "key": key })).await).await["data"]["known"].clone()
+        let key = consent_key(&pod, app).await;
+        on_consent_page(&page, "asked", json!({ "key": key })).await["data"]["known"].clone()
     };
     let (evil, app) = ("http://evil.example", "org.example.todo");
     assert_eq!(known(evil, app).await, json!({ "documents": true, "used_from": [PAGE] }));

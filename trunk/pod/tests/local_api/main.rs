@@ -11,6 +11,7 @@ mod conflicts;
 mod data;
 mod find_again;
 mod household;
+mod identities;
 mod imports;
 mod naming;
 mod one_moment;

@@ -22,6 +22,7 @@ const VARIABLES: [&str; 2] = ["VISUAL", "EDITOR"];
 pub(super) async fn edit(args: EditArgs, context: &Context) -> Result<(), ApiError> {
     let (app, path, field) = (args.app.app.clone(), args.path.clone(), args.field.clone());
     let request = ReadRequest { app: app.clone(), path, field, since: None };
+    let context = &context.staying().await?;
     let (before, _) = context.client().await?.call::<TextRead>(&request).await?;
     let mut typed = Typed { context, file: None };
     let new = match &args.from {

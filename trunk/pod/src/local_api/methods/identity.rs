@@ -102,11 +102,8 @@ fn free_name(pod: &Pod, name: &str) -> Result<String, ApiError> {
 fn own(pod: &Pod) -> Result<Vec<IdentityHome>, ApiError> {
     let mut own = Vec::new();
     for home in pod.inner.home.identities()? {
-        let (meta, genesis) = match (home.meta(), home.genesis()) {
-            // `status` names whoever is damaged on a host.
-            (Err(_), _) | (_, Err(_)) if pod.inner.options.host => continue,
-            (meta, genesis) => (meta?, genesis?),
-        };
+        // `status` names whoever is damaged.
+        let (Ok(meta), Ok(genesis)) = (home.meta(), home.genesis()) else { continue };
         if !meta.hosted && meta.adopted_by.is_none() {
             own.push((genesis.device().body().made_ms, home));
         }

@@ -1,7 +1,9 @@
 //! How everything is: is my data safe, where is it, who is waiting for whom since when.
 //!
 //! Every number is backed by an acknowledgement. Nothing is called confirmed because an error
-//! stayed away.
+//! stayed away. `unused` looks after the identities that are not in use.
+
+mod unused;
 
 use crate::clock;
 use crate::disk_space::{FREE_BYTES_LOW, folder_bytes};
@@ -26,7 +28,7 @@ use rhizome_identity::{DeviceId, IdentityId};
 use rhizome_log::ChainPosition;
 use rhizome_replica::Alarm as Unproven;
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use tokio::task::block_in_place;
 
 /// How everything is.
@@ -63,6 +65,20 @@ pub async fn status(pod: &Pod) -> Result<StatusAnswer, ApiError> {
             return Ok(answer);
         }
     };
+    answer.troubled = unused::troubled(pod, &identity).await;
+    let mut answer = status_of(pod, identity, answer).await?;
+    if answer.state.is == StateWord::UpToDate {
+        answer.state = tenants_in_trouble(pod).unwrap_or(answer.state);
+    }
+    Ok(answer)
+}
+
+/// Adds how one identity is to what is known of the pod.
+async fn status_of(
+    pod: &Pod,
+    identity: Arc<Identity>,
+    mut answer: StatusAnswer,
+) -> Result<StatusAnswer, ApiError> {
     let mut facts = Facts::of(&identity).await?;
     block_in_place(|| facts.count_attachments(identity.handle.index()))?;
     let facts = facts;
@@ -72,11 +88,9 @@ pub async fn status(pod: &Pod) -> Result<StatusAnswer, ApiError> {
     answer.storage = storage(&identity, &facts, answer.storage.free_bytes)?;
     answer.durability = durability(identity.id(), &facts);
     answer.quarantine = quarantine::summary(&identity, &facts).await?;
-    answer.snapshot = crate::snapshot::list(pod).await?.snapshots.pop();
+    let about_it = pod.speaking_of(Arc::clone(&identity));
+    answer.snapshot = crate::snapshot::list(&about_it).await?.snapshots.pop();
     answer.state = state(&identity, &facts, &answer);
-    if answer.state.is == StateWord::UpToDate {
-        answer.state = tenants_in_trouble(pod).unwrap_or(answer.state);
-    }
     Ok(answer)
 }
 
