@@ -19,6 +19,7 @@ use crate::access::{Access, ReplicaError};
 use crate::input::{CloseReason, Effect};
 use crate::order::ENTRIES_MAX;
 use crate::peers::message::{ControlHead, Hello, Message};
+use crate::peers::transfer::BYTES_SHIPPED;
 use crate::pins::offers::Offers;
 use crate::replica::{Replica, Role};
 use rhizome_block::Cid;
@@ -347,7 +348,7 @@ impl Replica {
                     effects.push(Effect::Send(device, Message::Heads { heads }));
                 }
                 SessionEffect::Ship { log, after } => {
-                    let (to, bytes) = match self.pack_run(access, &log, after)? {
+                    let (to, bytes) = match self.pack_about(access, &log, after, BYTES_SHIPPED)? {
                         Some(run) => {
                             let shipped = (run.signature.head.seq, run.bytes());
                             if !planted(Bug::OutboxDrops) || effects.len() < 4 {

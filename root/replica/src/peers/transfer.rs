@@ -22,6 +22,10 @@ use std::ops::ControlFlow;
 /// the next is read.
 const EVENTS_PACKED: u64 = 1024;
 
+/// A run of a session ends at the first signature behind so many bytes, too. None of it counts until
+/// all of it has come, and a line that breaks every half minute is to get on.
+pub(crate) const BYTES_SHIPPED: usize = 128 << 10;
+
 /// What the disk has of an event.
 enum Stored {
     Whole(Box<Event>),
@@ -36,6 +40,17 @@ impl Replica {
         access: &Access<'_, '_>,
         log: &LogId,
         after: u64,
+    ) -> Result<Option<Run>, ReplicaError> {
+        self.pack_about(access, log, after, RUN_BYTES_MAX)
+    }
+
+    /// The same, which ends as soon as it can behind `enough` bytes.
+    pub(crate) fn pack_about(
+        &self,
+        access: &Access<'_, '_>,
+        log: &LogId,
+        after: u64,
+        enough: usize,
     ) -> Result<Option<Run>, ReplicaError> {
         let floor = self.logs.get(log).map_or(0, |state| state.row.floor);
         if after < floor {
@@ -67,6 +82,9 @@ impl Replica {
             }
             events.append(&mut stretch);
             packed = Some(signature);
+            if bytes >= enough {
+                break;
+            }
         }
         Ok(finish(events, packed))
     }

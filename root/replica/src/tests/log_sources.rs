@@ -44,6 +44,18 @@ fn news_of_several_peers_comes_from_one_of_them() {
 }
 
 #[test]
+fn a_backlog_comes_in_runs_that_a_slow_line_carries_in_seconds() {
+    let mut world = World::new(Laptop);
+    let phone = world.link(0, Phone);
+    world.disconnect(0, phone);
+    for _ in 0..30 {
+        world.write(0, "notes", &vec![7; 50_000]);
+    }
+    world.connect(0, phone);
+    assert_eq!((runs(&world, 0, phone), world.effective(phone).len()), (10, 30));
+}
+
+#[test]
 fn a_log_is_wanted_from_another_peer_once_who_brought_it_is_gone() {
     let (mut world, one, two) = triangle();
     write(&mut world, 3);
