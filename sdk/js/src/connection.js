@@ -30,6 +30,12 @@ const SLEPT_MS = 30_000;
  */
 const SILENT_LOOKS_MAX = 12;
 
+/** So many looks a socket may take to open: a network that comes back answers no call that it swallowed. */
+const DIALLED_LOOKS_MAX = 3;
+
+/** Whoever hears something says so this often. The pod's own question may wait minutes behind what it sends. */
+const ANSWER_MS = 10_000;
+
 /**
  * Opens a WebSocket to a pod, for the channel of a device unless another path is given. `ended` is
  * called once it has ended, with the code that the other side closed it with, if it did.
@@ -47,7 +53,7 @@ export function openSocket(address, ended, path = DEVICE_PATH) {
 }
 
 /** Ends a socket at once: a dead one tells its end only after a long wait, and would count as connected until then. */
-function drop(socket) {
+export function drop(socket) {
   socket?.close();
   socket?.onclose();
 }
@@ -131,7 +137,7 @@ export class Connection {
       this.#despair();
       return;
     }
-    let [socket, openedMs] = [undefined, 0];
+    let [socket, openedMs, answeredMs] = [undefined, 0, Date.now()];
     try {
       const ended = (_, code) => {
         const wasGood = openedMs && Date.now() - openedMs > LASTED_MS;
@@ -160,6 +166,10 @@ export class Connection {
     };
     socket.onmessage = ({ data }) => {
       if (this.#socket === socket) this.#silentLooks = 0;
+      if (this.#isFar && Date.now() - answeredMs > ANSWER_MS) {
+        answeredMs = Date.now();
+        socket.send('');
+      }
       this.#told.heard(socket, typeof data === 'string' ? data : new Uint8Array(data));
     };
   }
@@ -212,8 +222,9 @@ export class Connection {
   #look() {
     const slept = Date.now() - this.#looked > SLEPT_MS;
     this.#looked = Date.now();
+    const most = this.#socket?.readyState === OPEN ? SILENT_LOOKS_MAX : DIALLED_LOOKS_MAX;
     if (slept) this.#wake();
-    else if (this.#isFar && this.#socket && (this.#silentLooks += 1) > SILENT_LOOKS_MAX) drop(this.#socket);
+    else if (this.#isFar && this.#socket && (this.#silentLooks += 1) > most) drop(this.#socket);
   }
 
   close() {

@@ -188,10 +188,11 @@ function untilCurrent(pod, { awayMs, mostMs }) {
     };
     const late = setTimeout(end, mostMs, false);
     let away = setTimeout(end, awayMs, false);
-    const stop = pod.watchStanding(async ({ connected, current, removed }) => {
+    const stop = pod.watchStanding(async ({ connected, connecting, current, removed }) => {
       clearTimeout(away);
       if (removed) end(false);
-      else if (!connected) away = setTimeout(end, awayMs, false);
+      // A far device takes seconds to answer. Whether one still may is known within ten.
+      else if (!connected) away = connecting ? undefined : setTimeout(end, awayMs, false);
       // What the disk does not keep is taken back, and the others send it again.
       else if (current && (await pod.disk.settled())) end(true);
     });

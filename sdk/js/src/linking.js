@@ -1,7 +1,7 @@
 // Becoming a device of an identity that exists: `rhizome device link` on the other device shows a
 // code, this one shows six digits, and the person types them there.
 
-import { OPEN, openSocket } from './connection.js';
+import { OPEN, drop, openSocket } from './connection.js';
 import { RhizomeError, told } from './error.js';
 import { devServer } from './neighbours.js';
 import { loadReplica } from './wasm.js';
@@ -14,6 +14,9 @@ const AGAIN_MS = 1_000;
 
 /** How long it is tried to reach the other device at all. */
 const REACH_MS = 20_000;
+
+/** After so long without a word the line may be dead. A new one costs little: both sides say again what they said. */
+const SILENCE_MS = 20_000;
 
 /** Makes an empty disk that of a device of the identity; resolves once that is stored. */
 export async function become(disk, { code, as = 'Browser', address = HERE, showDigits }) {
@@ -54,6 +57,7 @@ async function settle(disk, { genesis, keys, records, device, address, others = 
 class Linking {
   #socket;
   #timer;
+  #silence;
   #isOver = false;
   #going = Promise.resolve();
   /** When it is given up, as long as the other device never answered. */
@@ -80,13 +84,18 @@ class Linking {
       return;
     }
     this.#socket = socket;
-    socket.onopen = () => {
-      this.#giveUpAt = Infinity;
-      this.#go(() => this.joining.dial());
-    };
+    this.#listen();
+    socket.onopen = () => this.#go(() => this.joining.dial());
     socket.onmessage = ({ data }) => {
+      this.#giveUpAt = Infinity;
+      this.#listen();
       this.#go(() => this.joining.hear(new Uint8Array(data)) || socket.close());
     };
+  }
+
+  #listen() {
+    clearTimeout(this.#silence);
+    if (!this.#isOver) this.#silence = setTimeout(drop, SILENCE_MS, this.#socket);
   }
 
   /** Lets the machine take one step after the other, and does what it says. */
@@ -122,6 +131,7 @@ class Linking {
   end() {
     this.#isOver = true;
     clearTimeout(this.#timer);
+    clearTimeout(this.#silence);
     this.#socket?.close();
   }
 }

@@ -51,11 +51,17 @@ export class Transaction extends Writes {
   }
 }
 
+/** Nothing of it can take effect later. */
+const notBegun = () =>
+  new RhizomeError({ code: 'unavailable', id: 'RZ-0113', message: 'the devices that decide do not answer' });
+
 /** Calls `update` with a transaction until nobody was in between. */
 export async function transact(db, update, { maxAttempts = ATTEMPTS } = {}) {
   if (!(maxAttempts >= 1)) throw RhizomeError.invalid(`maxAttempts is 1 or more, not ${maxAttempts}`);
   // An empty one is a barrier: behind it, what was written here before can be read.
-  await new Transaction(db)._commit();
+  await new Transaction(db)._commit().catch((error) => {
+    throw error.code === 'deadline-exceeded' ? notBegun() : error;
+  });
   for (let attempt = 1; ; attempt += 1) {
     const [transaction, begun] = [new Transaction(db), performance.now()];
     const result = await update(transaction);

@@ -11,6 +11,7 @@ function stalled(t, options) {
     number = sockets.push(this);
     readyState = OPEN;
     close = t.mock.fn();
+    send = t.mock.fn();
   };
   let now = 1;
   t.mock.method(Date, 'now', () => now);
@@ -57,12 +58,22 @@ test('one short connection after a good one leaves hope, and a second does not',
   assert.deepEqual(hopes, [true, true, false]);
 });
 
-test('a connection on which nothing comes for a minute is given up, also one that never opens', (t) => {
+test('a connection on which nothing comes for a minute is given up, and sooner one that never opens', (t) => {
   const { heard, sockets, wait } = stalled(t);
   wait(70);
   assert.deepEqual([sockets.length, heard], [2, ['opened 1', 'closed 1']]);
-  wait(70);
+  sockets[1].readyState = 0;
+  wait(20);
   assert.deepEqual([sockets.length, heard], [3, ['opened 1', 'closed 1', 'closed 2']]);
+});
+
+test('who only listens says now and then that it does', (t) => {
+  const { sockets, wait } = stalled(t);
+  for (let part = 0; part < 20; part += 1) {
+    wait(3);
+    sockets[0].onmessage({ data: new ArrayBuffer(65_535) });
+  }
+  assert.deepEqual(sockets[0].send.mock.calls.map((call) => call.arguments[0]), ['', '', '', '', '']);
 });
 
 test('after a sleep the old socket counts as closed at once, and one new one is opened', (t) => {

@@ -1,7 +1,10 @@
 //! Browsers that are devices: a WebSocket with a channel in it, by which both sides prove their
 //! keys (`root/channel`). So it matters little which page opened it, and no token is asked for.
 //!
-//! Inside it the session is the one that pods have over QUIC, and so is linking.
+//! Inside it the session is the one that pods have over QUIC, and so is linking. `wire` carries
+//! their frames.
+
+mod wire;
 
 use super::forbidden;
 use crate::clock;
@@ -26,7 +29,8 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Semaphore, mpsc};
-use tokio::time::{Instant, interval, timeout};
+use tokio::time::{Instant, MissedTickBehavior, interval, interval_at, timeout};
+use wire::{News, SILENT_MAX, Wire};
 
 /// How long the handshake may take.
 const GREETING: Duration = Duration::from_secs(10);
@@ -34,10 +38,8 @@ const GREETING: Duration = Duration::from_secs(10);
 /// How long linking may take: the code holds for two minutes, and somebody types.
 const LINKED_WITHIN: Duration = Duration::from_secs(300);
 
-/// How often the browser is asked whether it is still there, and told that the pod is; how long it
-/// may be silent: a laptop that was closed says nothing.
+/// How often the browser is asked whether it is still there, and told that the pod is.
 const ASKED: Duration = Duration::from_secs(25);
-const SILENT_MAX: Duration = Duration::from_secs(60);
 
 /// How often it is told where the other devices are, if that changed.
 const TOLD: Duration = Duration::from_secs(60);
@@ -59,7 +61,7 @@ pub async fn open(
                 if let Some(reason) = talk(pod, from, greeted, &mut socket).await {
                     let frame = CloseFrame { code: CLOSED, reason: reason.into() };
                     // Whoever is gone need not hear it.
-                    let _ = socket.send(Packet::Close(Some(frame))).await;
+                    let _ = timeout(SILENT_MAX, socket.send(Packet::Close(Some(frame)))).await;
                 }
             })
         }
@@ -79,13 +81,14 @@ async fn talk(
         timeout(GREETING, greet(&pod, socket)).await.ok().flatten()
     };
     let Some((name, channel)) = greeted else { return Some("this is no device of ours") };
-    let line = Wire { socket, channel, heard: Instant::now() };
+    let device = channel.peer();
+    let line = Wire::new(socket, channel);
     if name == LINK_NAME {
         return timeout(LINKED_WITHIN, link_newcomer(&pod, from, line)).await.ok().flatten();
     }
     let home = pod.by_name(&name)?;
     match pod.open(&home) {
-        Ok(identity) => serve(&pod, &identity, line).await,
+        Ok(identity) => serve(&pod, &identity, device, line).await,
         Err(_) => Some("identity is not available"),
     }
 }
@@ -117,116 +120,80 @@ async fn packet(socket: &mut WebSocket) -> Option<Bytes> {
     }
 }
 
-/// A channel and what carries it.
-struct Wire<'a> {
-    socket: &'a mut WebSocket,
-    channel: Channel,
-    heard: Instant,
-}
-
-impl Wire<'_> {
-    async fn say(&mut self, stream: u8, frame: &[u8]) -> Option<()> {
-        for message in self.channel.seal(stream, frame).ok()? {
-            self.socket.send(Packet::Binary(message.into())).await.ok()?;
-        }
-        Some(())
-    }
-
-    /// Asks whether the other side is there; `None` if it was silent for too long.
-    async fn ping(&mut self) -> Option<()> {
-        if self.heard.elapsed() > SILENT_MAX {
-            return None;
-        }
-        self.socket.send(Packet::Ping(Bytes::new())).await.ok()
-    }
-
-    /// The same, and says that this side is there in a way that a page sees.
-    async fn keep_alive(&mut self) -> Option<()> {
-        self.ping().await?;
-        self.say(KEEPALIVE_STREAM, &[]).await
-    }
-
-    /// The next frame; `None` once the other side is gone. May be dropped while it waits.
-    async fn hear(&mut self) -> Option<(u8, Vec<u8>)> {
-        loop {
-            let Ok(packet) = timeout(ASKED, self.socket.recv()).await else {
-                self.ping().await?;
-                continue;
-            };
-            self.heard = Instant::now();
-            match packet?.ok()? {
-                Packet::Binary(bytes) => {
-                    if let Some(frame) = self.channel.open(&bytes).ok()? {
-                        return Some(frame);
-                    }
-                }
-                Packet::Close(_) => return None,
-                Packet::Text(_) | Packet::Ping(_) | Packet::Pong(_) => {}
-            }
-        }
-    }
-}
-
 /// Carries the session of a device until it ends.
-async fn serve(pod: &Pod, identity: &Arc<Identity>, mut wire: Wire<'_>) -> Option<&'static str> {
-    let (device, line) = (wire.channel.peer(), SocketConnection::default());
-    let (mut told, mut telling) = (None, interval(TOLD));
-    let mut keepalive = interval(ASKED);
+async fn serve(
+    pod: &Pod,
+    identity: &Arc<Identity>,
+    device: DeviceId,
+    wire: Wire<'_>,
+) -> Option<&'static str> {
+    let line = SocketConnection::default();
     let connection = session::register(identity, device, Connection::Socket(line.clone()));
     let stranger = session::part_from_stranger(Arc::clone(identity), device, connection);
     let stranger = tokio::spawn(stranger);
-    let (outbox, mut queue) = mpsc::channel(OUTBOX_MAX);
-    let mut reason = None;
-    if identity.handle.peer_up(device, connection, outbox).await.is_ok() {
-        let mut batch = Vec::new();
-        loop {
-            tokio::select! {
-                biased;
-                why = line.asked_to_close() => {
-                    // What was said before is heard: a removed device is shown why.
-                    while let Ok(message) = queue.try_recv() {
-                        batch.push(message);
-                    }
-                    let _ = say_all(&mut wire, &mut batch).await;
-                    reason = Some(why);
-                    break;
-                }
-                count = queue.recv_many(&mut batch, FRAMES_AT_ONCE) => {
-                    if count == 0 || say_all(&mut wire, &mut batch).await.is_none() {
-                        break;
-                    }
-                }
-                _ = keepalive.tick() => {
-                    if wire.keep_alive().await.is_none() {
-                        break;
-                    }
-                }
-                _ = telling.tick() => {
-                    let now = addresses::told_addresses(pod, identity, device).await;
-                    if let Some(addresses) = now.as_ref().filter(|_| now != told)
-                        && wire.say(ADDRESS_STREAM, addresses).await.is_none()
-                    {
-                        break;
-                    }
-                    told = now;
-                }
-                frame = wire.hear() => {
-                    let Some((stream, frame)) = frame else { break };
-                    if stream != SESSION_STREAM {
-                        continue;
-                    }
-                    if let Err(why) = pass_on(pod, identity, (device, connection), &frame).await {
-                        reason = why;
-                        break;
-                    }
-                }
-            }
-        }
-    }
+    let (outbox, queue) = mpsc::channel(OUTBOX_MAX);
+    let reason = match identity.handle.peer_up(device, connection, outbox).await {
+        Ok(()) => carry(pod, identity, (device, connection), &line, wire, queue).await,
+        Err(_) => None,
+    };
     stranger.abort();
     line.ended();
     session::end(identity, device, connection).await;
     reason
+}
+
+/// Says what the identity queues, and hands it what is heard. Returns why it ends, if there is
+/// somebody to tell.
+async fn carry(
+    pod: &Pod,
+    identity: &Arc<Identity>,
+    (device, connection): (DeviceId, u64),
+    line: &SocketConnection,
+    mut wire: Wire<'_>,
+    mut queue: mpsc::Receiver<Message>,
+) -> Option<&'static str> {
+    let (mut told, mut telling) = (None, interval(TOLD));
+    let (mut batch, mut keepalive) = (Vec::new(), interval(ASKED));
+    keepalive.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    loop {
+        tokio::select! {
+            biased;
+            why = line.asked_to_close() => {
+                // What was said before is heard: a removed device is shown why.
+                batch.extend(std::iter::from_fn(|| queue.try_recv().ok()));
+                say_all(&mut wire, &mut batch)?;
+                wire.flush().await?;
+                return Some(why);
+            }
+            count = queue.recv_many(&mut batch, FRAMES_AT_ONCE), if wire.is_idle() => {
+                if count == 0 {
+                    wire.flush().await?;
+                    return None;
+                }
+                say_all(&mut wire, &mut batch)?;
+            }
+            _ = telling.tick() => {
+                let now = addresses::told_addresses(pod, identity, device).await;
+                if let Some(addresses) = now.as_ref().filter(|_| now != told) {
+                    wire.say(ADDRESS_STREAM, addresses)?;
+                }
+                told = now;
+            }
+            news = wire.next() => {
+                if let News::Frame(SESSION_STREAM, frame) = news?
+                    && let Err(why) = pass_on(pod, identity, (device, connection), &frame).await
+                {
+                    return why;
+                }
+            }
+            // Last: who is called silent has said nothing that is still unread.
+            _ = keepalive.tick() => {
+                wire.ping()?;
+                // A page sees no pings.
+                wire.say(KEEPALIVE_STREAM, &[])?;
+            }
+        }
+    }
 }
 
 /// Hands a message to the identity. An error ends the session, for a reason that may be told.
@@ -246,10 +213,10 @@ async fn pass_on(
     Ok(())
 }
 
-async fn say_all(wire: &mut Wire<'_>, batch: &mut Vec<Message>) -> Option<()> {
+fn say_all(wire: &mut Wire<'_>, batch: &mut Vec<Message>) -> Option<()> {
     for message in batch.drain(..) {
         match message.to_bytes() {
-            Ok(frame) => wire.say(SESSION_STREAM, &frame).await?,
+            Ok(frame) => wire.say(SESSION_STREAM, &frame)?,
             Err(error) => tracing::error!(%error, "a message cannot be sent"),
         }
     }
@@ -260,15 +227,18 @@ async fn say_all(wire: &mut Wire<'_>, batch: &mut Vec<Message>) -> Option<()> {
 async fn link_newcomer(pod: &Pod, address: IpAddr, mut wire: Wire<'_>) -> Option<&'static str> {
     let (answers, mut queue) = mpsc::channel(OUTBOX_MAX);
     let caller = Caller { address, answers };
+    let mut asking = interval_at(Instant::now() + ASKED, ASKED);
     loop {
         tokio::select! {
             biased;
-            answer = queue.recv() => wire.say(LINK_STREAM, &answer?).await?,
-            frame = wire.hear() => {
-                let (_, frame) = frame?;
+            answer = queue.recv(), if wire.is_idle() => wire.say(LINK_STREAM, &answer?)?,
+            _ = asking.tick() => wire.ping()?,
+            news = wire.next() => {
+                let News::Frame(_, frame) = news? else { continue };
                 if !linking::said(pod, &caller, frame).await {
                     // The refusal that was just queued is its answer.
-                    wire.say(LINK_STREAM, &queue.recv().await?).await?;
+                    wire.say(LINK_STREAM, &queue.recv().await?)?;
+                    wire.flush().await?;
                     return Some("no code is shown");
                 }
             }

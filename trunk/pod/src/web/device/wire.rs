@@ -1,0 +1,104 @@
+//! A channel and the WebSocket that carries it, both ways at once.
+//!
+//! What is said may take a slow line minutes. Meanwhile the other side is heard: what it writes,
+//! and that it is still there.
+
+use axum::body::Bytes;
+use axum::extract::ws::{Message as Packet, WebSocket};
+use futures_util::{SinkExt, StreamExt};
+use rhizome_channel::Channel;
+use std::collections::VecDeque;
+use std::future::poll_fn;
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+use tokio::time::{Instant, timeout};
+
+/// How long the other side may be silent: a laptop that was closed says nothing.
+pub(super) const SILENT_MAX: Duration = Duration::from_secs(60);
+
+/// What happens next on a wire.
+pub(super) enum News {
+    /// A frame of this stream came.
+    Frame(u8, Vec<u8>),
+    /// All that was said is on its way.
+    Sent,
+}
+
+/// The connection to one device. `None` from any method: it is gone.
+pub(super) struct Wire<'a> {
+    socket: &'a mut WebSocket,
+    channel: Channel,
+    unsent: VecDeque<Packet>,
+    heard: Instant,
+}
+
+impl<'a> Wire<'a> {
+    pub(super) fn new(socket: &'a mut WebSocket, channel: Channel) -> Self {
+        Self { socket, channel, unsent: VecDeque::new(), heard: Instant::now() }
+    }
+
+    /// Says a frame, which leaves while [`Self::next`] or [`Self::flush`] is waited for.
+    pub(super) fn say(&mut self, stream: u8, frame: &[u8]) -> Option<()> {
+        let messages = self.channel.seal(stream, frame).ok()?;
+        self.unsent.extend(messages.into_iter().map(|message| Packet::Binary(message.into())));
+        Some(())
+    }
+
+    /// Whether nothing waits to leave.
+    pub(super) fn is_idle(&self) -> bool {
+        self.unsent.is_empty()
+    }
+
+    /// Asks whether the other side is there, unless it was silent for too long.
+    pub(super) fn ping(&mut self) -> Option<()> {
+        self.unsent.push_front(Packet::Ping(Bytes::new()));
+        (self.heard.elapsed() <= SILENT_MAX).then_some(())
+    }
+
+    /// Sends and hears until there is news. May be dropped while it waits.
+    pub(super) async fn next(&mut self) -> Option<News> {
+        poll_fn(|context| self.poll_next(context)).await
+    }
+
+    /// Sends the last words, unless that takes longer than a silence may.
+    pub(super) async fn flush(&mut self) -> Option<()> {
+        timeout(SILENT_MAX, poll_fn(|context| self.poll_send(context))).await.ok()?
+    }
+
+    fn poll_next(&mut self, context: &mut Context<'_>) -> Poll<Option<News>> {
+        let was_idle = self.is_idle();
+        if self.poll_send(context) == Poll::Ready(None) {
+            return Poll::Ready(None);
+        }
+        if self.is_idle() && !was_idle {
+            return Poll::Ready(Some(News::Sent));
+        }
+        while let Some(Ok(packet)) = ready!(self.socket.poll_next_unpin(context)) {
+            self.heard = Instant::now();
+            match packet {
+                Packet::Binary(bytes) => match self.channel.open(&bytes) {
+                    Ok(Some((stream, frame))) => {
+                        return Poll::Ready(Some(News::Frame(stream, frame)));
+                    }
+                    Ok(None) => {}
+                    Err(_) => break,
+                },
+                Packet::Close(_) => break,
+                Packet::Text(_) | Packet::Ping(_) | Packet::Pong(_) => {}
+            }
+        }
+        Poll::Ready(None)
+    }
+
+    fn poll_send(&mut self, context: &mut Context<'_>) -> Poll<Option<()>> {
+        while ready!(self.socket.poll_ready_unpin(context)).is_ok() {
+            let Some(packet) = self.unsent.pop_front() else {
+                return self.socket.poll_flush_unpin(context).map(Result::ok);
+            };
+            if self.socket.start_send_unpin(packet).is_err() {
+                break;
+            }
+        }
+        Poll::Ready(None)
+    }
+}
