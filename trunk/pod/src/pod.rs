@@ -40,6 +40,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock, RwLock, Weak};
 use std::time::Duration;
 use tokio::sync::{Notify, watch};
+use tokio::task::block_in_place;
 
 /// Under this name a cloud peer answers a recovery kit.
 pub const RECOVER_NAME: &str = "recover.rhizome";
@@ -275,6 +276,10 @@ impl Pod {
         }
         self.opened().clear();
         self.forget_chosen();
+        // It ends with the last task that holds the pod, for which a process does not wait.
+        if let Err(error) = block_in_place(|| self.inner.shared.flush()) {
+            tracing::warn!(%error, "the index of those who are hosted cannot be written");
+        }
         let released = async {
             while identities.iter().any(|identity| Arc::strong_count(identity) > 1) {
                 tokio::time::sleep(RELEASE_PAUSE).await;

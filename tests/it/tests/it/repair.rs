@@ -1,6 +1,6 @@
 //! What a disk damages comes back from a device that has it, and stays.
 
-use crate::support::folder::{ends_of_sections, files, lay_out, segment};
+use crate::support::folder::{ends_of_sections, files, lay_out, put_back, segment};
 use crate::support::{
     Dice, Node, PATIENCE, World, add_peer, agree, binary, household, is_long, link, lone_laptop,
     until,
@@ -102,6 +102,46 @@ async fn what_was_cut_off_a_segment_is_back_for_good() {
     laptop.start().await;
     agree(&[&laptop, &phone]).await;
     assert!(laptop.repair().await.damage.iter().all(|one| one.repaired));
+    [&laptop.cable, &phone.cable, &cloud.cable].iter().for_each(|cable| cable.cut());
+    assert!(laptop.ask::<Doctor>(&DoctorRequest { rebuild: true }).await.rebuilt);
+    assert_eq!(laptop.hash().await.unwrap(), before);
+}
+
+/// Where the blocks of a kind begin in a segment.
+fn blocks_of_kind(segment: &[u8], kind: &str) -> Vec<usize> {
+    // A length of two bytes and a name stand before each.
+    let blocks = ends_of_sections(segment).into_iter().map(|at| at + 38);
+    blocks.filter(|at| segment.get(*at..).and_then(peek_kind) == Some(kind)).collect()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn copies_whose_mend_goes_bad_before_the_index_knows_it_get_their_place_again() {
+    let world = World::new();
+    let [mut laptop, phone, cloud] = family(&world).await;
+    let before = laptop.hash().await.unwrap();
+    laptop.stop().await;
+    let with_old_index = files(&laptop.dir);
+    let mut bytes = std::fs::read(segment(&laptop)).unwrap();
+    let event = blocks_of_kind(&bytes, "event")[20];
+    bytes[event] ^= 1;
+    std::fs::write(segment(&laptop), bytes).unwrap();
+    laptop.start().await;
+    laptop.repair().await;
+    laptop.stop().await;
+    let mut bytes = std::fs::read(segment(&laptop)).unwrap();
+    // It names the copy; the next one says that nothing is missing any more.
+    let mend = blocks_of_kind(&bytes, "mend")[0];
+    bytes[mend] ^= 1;
+    put_back(&laptop, &with_old_index);
+    std::fs::write(segment(&laptop), bytes).unwrap();
+
+    laptop.start().await;
+    let has_healed = async || match laptop.status().await.state {
+        state if state.is == StateWord::NeedsAttention => Err(format!("{state:?}")),
+        _ => Ok(()),
+    };
+    until("it repairs itself", PATIENCE, has_healed).await;
+    assert_eq!(laptop.ask::<LogVerify>(&Empty {}).await.damage, []);
     [&laptop.cable, &phone.cable, &cloud.cable].iter().for_each(|cable| cable.cut());
     assert!(laptop.ask::<Doctor>(&DoctorRequest { rebuild: true }).await.rebuilt);
     assert_eq!(laptop.hash().await.unwrap(), before);

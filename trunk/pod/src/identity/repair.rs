@@ -95,6 +95,16 @@ pub struct Reading {
 }
 
 impl Reading {
+    /// Where copies belong. Also in damage that counts as mended, if the mend that named its copies
+    /// went bad before the index knew it.
+    fn gaps_to_fill(&self) -> Vec<Gap> {
+        let parts = self.lost.iter().filter(|lost| matches!(lost, Lost::Part { .. }));
+        let spots = parts.filter_map(Lost::spot);
+        let again = self.mended.iter().filter(|gap| spots.clone().any(|spot| gap.held(spot)));
+        let found = self.gaps.iter().map(|(gap, _)| gap).filter(|gap| !self.missing.contains(gap));
+        found.chain(&self.cut_off).chain(again).copied().collect()
+    }
+
     fn needs_others(&self) -> bool {
         !self.missing.is_empty() || self.lost.iter().any(|lost| matches!(lost, Lost::Part { .. }))
     }
@@ -208,10 +218,7 @@ pub async fn mend(
         if !reading.missing.is_empty() && wait_for_arrivals(identity).await? {
             reading = read(identity, events).await?;
         }
-        let gaps = reading.gaps.iter().map(|(gap, _)| *gap);
-        let gaps = gaps.filter(|gap| !reading.missing.contains(gap));
-        let gaps = gaps.chain(reading.cut_off.iter().copied()).collect();
-        let wanted = Repair { lost: reading.lost.clone(), gaps };
+        let wanted = Repair { lost: reading.lost.clone(), gaps: reading.gaps_to_fill() };
         let from = ask(identity, wanted, events).await?;
         let facts = Facts::of(identity).await?;
         let found = damage(&reading, &from, &|device| facts.name(device));

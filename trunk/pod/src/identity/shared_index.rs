@@ -61,6 +61,12 @@ impl SharedIndex {
         wipe(&*self.part(identity)?.index)
     }
 
+    /// Writes out what is in memory only, so that the next start need not read it again.
+    pub fn flush(&self) -> Result<(), IndexError> {
+        let index = self.state().whole.as_ref().map(|whole| Arc::clone(&whole.index));
+        index.map_or(Ok(()), |index| index.flush())
+    }
+
     /// Whoever opens an identity from now on gets another index than the one that this part is of.
     pub fn give_up(&self, failed: &Part) {
         let mut state = self.state();
