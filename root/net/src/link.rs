@@ -8,10 +8,15 @@ use quinn::{ConnectionError, VarInt};
 use rhizome_identity::DeviceId;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// Most characters kept of the reason a peer gives for closing; it ends up in our log.
 const REASON_CHARS_MAX: usize = 200;
+
+/// How long a peer may leave unacknowledged what it is sent before the link has stalled: several
+/// round trips of the longest line.
+const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
 
 /// How a link ended.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -73,12 +78,15 @@ struct Inner {
     /// A stream whose kind has not arrived yet, kept here so that a dropped
     /// [`Link::accept_stream`] loses none.
     arriving: tokio::sync::Mutex<Option<(quinn::SendStream, quinn::RecvStream)>>,
+    /// How many acknowledgements had come when it stalled last.
+    stalled_at: AtomicU64,
 }
 
 impl Link {
     pub(crate) fn new(connection: quinn::Connection, peer: DeviceId, name: String) -> Self {
         metrics::gauge!("rhizome_net_links").increment(1);
-        Self { inner: Arc::new(Inner { connection, peer, name, arriving: None.into() }) }
+        let (arriving, stalled_at) = (None.into(), u64::MAX.into());
+        Self { inner: Arc::new(Inner { connection, peer, name, arriving, stalled_at }) }
     }
 
     /// The device at the other end. It has proven its key.
@@ -147,6 +155,38 @@ impl Link {
     #[must_use]
     pub fn ended(&self) -> Option<LinkError> {
         self.inner.connection.close_reason().map(Into::into)
+    }
+
+    /// Waits until the link stalls anew: the peer has acknowledged nothing for some seconds, though
+    /// it was sent something. It may go on; but QUIC tries ever more seldom, and never finds a peer
+    /// again that was dialled and has another address now.
+    pub async fn stalls(&self) {
+        let (mut before, mut is_owed) = (self.exchanged(), false);
+        loop {
+            tokio::time::sleep(ANSWERED_WITHIN).await;
+            let (asked, heard) = self.exchanged();
+            if heard != before.1 {
+                (before, is_owed) = ((asked, heard), false);
+            } else if !is_owed {
+                is_owed = asked > before.0;
+            } else if self.inner.stalled_at.swap(heard, Ordering::Relaxed) != heard {
+                return;
+            }
+        }
+    }
+
+    /// Whether [`Link::stalls`] has resolved, and nothing was acknowledged since.
+    #[must_use]
+    pub fn is_stalled(&self) -> bool {
+        self.inner.stalled_at.load(Ordering::Relaxed) == self.exchanged().1
+    }
+
+    /// How many frames were sent that want an acknowledgement, and how many of those came.
+    fn exchanged(&self) -> (u64, u64) {
+        let stats = self.inner.connection.stats();
+        // What stays unacknowledged is asked after by either of the last two.
+        let sent = &stats.frame_tx;
+        (sent.stream + sent.ping + sent.immediate_ack, stats.frame_rx.acks)
     }
 
     /// The current estimate of a round trip.

@@ -398,6 +398,21 @@ async fn a_link_survives_a_move_to_another_network() {
 }
 
 #[tokio::test]
+async fn a_link_stalls_when_who_was_dialled_moves_and_a_quiet_one_does_not() {
+    let (moving, quiet) = (pair().await, pair().await);
+    moving.server.inner.quinn.rebind(UdpSocket::bind("127.0.0.1:0").unwrap()).unwrap();
+    let (mut send, _receive) = moving.dialled.open(1).await.unwrap();
+    send.send(b"anybody there?").await.unwrap();
+    tokio::select! {
+        biased;
+        () = quiet.dialled.stalls() => panic!("nothing was asked"),
+        () = moving.dialled.stalls() => {}
+        () = tokio::time::sleep(Duration::from_secs(50)) => panic!("it never stalls"),
+    }
+    assert!(moving.dialled.is_stalled() && !quiet.dialled.is_stalled());
+}
+
+#[tokio::test]
 async fn the_dialling_side_alone_keeps_a_quiet_link_alive() {
     let config = NetConfig {
         idle_timeout: Duration::from_secs(1),

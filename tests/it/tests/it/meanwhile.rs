@@ -1,5 +1,5 @@
 //! Commands while something changes under them: the identity in use, the place of the folder, the
-//! address of a peer.
+//! address of a peer, the way to it.
 
 use crate::support::{World, add_peer, folder, laptop_and_phone, lone_laptop, rhizome};
 use rhizome_api::data::GetRequest;
@@ -104,4 +104,23 @@ async fn a_host_is_reached_at_its_new_address_while_the_old_one_is_still_dialled
     let address = format!("127.0.0.1:{}", cloud.listen.port());
     laptop.ask::<PeerAdd>(&AddRequest { address }).await;
     tokio::time::timeout(SOON, laptop.meets("cloud")).await.expect("they meet");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_link_that_leads_nowhere_any_more_is_replaced_before_it_is_given_up() {
+    /// Less than a link may be silent.
+    const SOON: Duration = Duration::from_secs(40);
+    let world = World::new();
+    let (laptop, phone) = laptop_and_phone(&world).await;
+    phone.commit("notes/before", json!({})).await;
+    let cables = [&laptop.cable, &phone.cable];
+    let carried = || cables.map(|cable| cable.counts().up_bytes + cable.counts().down_bytes);
+    let before = carried();
+    phone.commit("notes/long", json!({ "text": "x".repeat(100_000) })).await;
+    let after = carried();
+    // Who was dialled gets through the other way round, once it has something to say.
+    cables[usize::from(after[1] - before[1] > after[0] - before[0])].cut();
+    laptop.set("notes/unsent", json!({})).await;
+    let after = phone.commit("notes/after", json!({}));
+    tokio::time::timeout(SOON, after).await.expect("they meet again");
 }

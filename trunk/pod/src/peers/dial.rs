@@ -7,6 +7,7 @@
 use crate::clock;
 use crate::home::addresses_of;
 use crate::identity::Identity;
+use crate::peers::connection::Connection;
 use crate::peers::last_seen::{Instead, Missed};
 use crate::peers::session;
 use crate::pod::Pod;
@@ -15,7 +16,7 @@ use rhizome_identity::{DeviceId, DeviceKeys, IdentityId};
 use rhizome_net::{Expect, Link, PeerAddress};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 use tokio::task::{AbortHandle, JoinSet};
 
@@ -184,7 +185,7 @@ pub async fn keep_connected(pod: Pod, identity: Arc<Identity>) {
 }
 
 /// Whether this device was removed, as far as it knows.
-async fn is_removed(identity: &Identity) -> bool {
+pub async fn is_removed(identity: &Identity) -> bool {
     let me = identity.handle.device;
     let look = identity.handle.look(move |replica, _| {
         replica.control().state().device(&me).is_some_and(|one| !one.is_live())
@@ -203,7 +204,18 @@ fn jittered(length: Duration) -> Duration {
     length / 2 + length.mul_f64(f64::from(dice) / 512.0)
 }
 
-/// Live devices that are not connected.
+/// Has the device at the other end of a link dialled whenever that stalls. The link stays until
+/// there is a new one.
+pub async fn watch(identity: Weak<Identity>, link: Link) {
+    while identity.upgrade().is_some_and(|identity| !identity.hosted) {
+        link.stalls().await;
+        let Some(identity) = identity.upgrade() else { return };
+        tracing::debug!(peer = %link.peer().short(), "link has stalled");
+        identity.wake.notify_one();
+    }
+}
+
+/// Live devices that are not connected, or whose link has stalled.
 async fn missing(identity: &Identity) -> Vec<DeviceId> {
     let me = identity.handle.device;
     let live = identity.handle.look(move |replica, _| {
@@ -213,7 +225,9 @@ async fn missing(identity: &Identity) -> Vec<DeviceId> {
     });
     let live = live.await.unwrap_or_default();
     let links = identity.links();
-    live.into_iter().filter(|device| !links.contains_key(device)).collect()
+    let is_stalled = |line: &Connection| line.link().is_some_and(Link::is_stalled);
+    let is_missing = |device: &DeviceId| links.get(device).is_none_or(|(_, line)| is_stalled(line));
+    live.into_iter().filter(is_missing).collect()
 }
 
 /// Tries the known addresses of a device; the first that answers with its key counts.

@@ -11,7 +11,7 @@ use crate::peers::bulk::{self, Bulk};
 use crate::peers::connection::Connection;
 use crate::peers::inflow::Inflow;
 use crate::peers::last_seen::{self, Missed};
-use crate::peers::{BLOCKS_STREAM, ORDER_STREAM, is_live};
+use crate::peers::{BLOCKS_STREAM, ORDER_STREAM, dial, is_live};
 use crate::pod::Pod;
 use rhizome_channel::{ADDRESS_STREAM, SESSION_STREAM};
 use rhizome_identity::DeviceId;
@@ -134,6 +134,7 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
         None => true,
     };
     let stranger = tokio::spawn(part_from_stranger(Arc::clone(&identity), device, connection));
+    let watch = tokio::spawn(dial::watch(Arc::downgrade(&identity), link.clone()));
     let mut standing = Standing { connection, live: false };
     let (mut hearing, mut blocks) = (tokio::spawn(async {}), tokio::spawn(async {}));
     let mut why = if session { None } else { link.ended() };
@@ -176,7 +177,7 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
             }
         }
     }
-    [hearing, blocks, stranger].iter().for_each(JoinHandle::abort);
+    [hearing, blocks, stranger, watch].iter().for_each(JoinHandle::abort);
     // Strangers who dial are not noted: there may be any number.
     match why.as_ref().and_then(told_why).filter(|_| dialled) {
         Some(missed) => identity.missed().insert(device, missed),
