@@ -53,6 +53,8 @@ pub enum OrderNews {
     },
     /// Whether this device leads now.
     Leading(bool),
+    /// Entries were committed so long ago that every voter whom the leader reaches has them.
+    Spread,
 }
 
 /// What the outside world tells the replica.

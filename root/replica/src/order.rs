@@ -178,6 +178,7 @@ impl Replica {
                 }
                 Ok(())
             }
+            OrderNews::Spread => self.bridge_order(access, effects),
             OrderNews::Committed { entries, certificate } => {
                 let me = self.device();
                 self.order.checked = Some(certificate.clone());

@@ -19,7 +19,6 @@ use crate::access::{Access, ReplicaError};
 use crate::input::{CloseReason, Effect};
 use crate::order::ENTRIES_MAX;
 use crate::peers::message::{ControlHead, Hello, Message};
-use crate::peers::transfer::BYTES_SHIPPED;
 use crate::pins::offers::Offers;
 use crate::replica::{Replica, Role};
 use rhizome_block::Cid;
@@ -61,8 +60,8 @@ pub(crate) fn in_messages(
 pub(crate) const ENTRIES_UNDER_WAY_MAX: u64 = 8 * ENTRIES_MAX as u64;
 
 /// How far a voter may lag behind before a fellow voter sends it the order. The group itself brings
-/// it, so the links are left alone until that does not work; small, since it is also how far one
-/// may stay behind where it never does.
+/// it, so the links are left alone until that does not work, or a moment has passed
+/// ([`Replica::bridge_order`]).
 const FELLOW_LAG_MAX: u64 = 64;
 
 /// By how much an incarnation of our own that others tell of may be greater than the newest here:
@@ -348,7 +347,7 @@ impl Replica {
                     effects.push(Effect::Send(device, Message::Heads { heads }));
                 }
                 SessionEffect::Ship { log, after } => {
-                    let (to, bytes) = match self.pack_about(access, &log, after, BYTES_SHIPPED)? {
+                    let (to, bytes) = match self.pack_shipment(access, &log, after)? {
                         Some(run) => {
                             let shipped = (run.signature.head.seq, run.bytes());
                             if !planted(Bug::OutboxDrops) || effects.len() < 4 {
@@ -385,6 +384,19 @@ impl Replica {
         } else {
             self.ship_order(access, device, effects)
         }
+    }
+
+    /// Sends fellow voters what they have not said to hold. Mostly they do hold it; but two
+    /// computers behind routers reach the cloud peer and not each other, and one of them may lead.
+    pub(crate) fn bridge_order(
+        &mut self,
+        access: &mut Access<'_, '_>,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), ReplicaError> {
+        if self.order.role != (Role::Voter { leading: false }) || self.is_rewinding() {
+            return Ok(());
+        }
+        self.greeted().into_iter().try_for_each(|device| self.ship_order(access, device, effects))
     }
 
     /// Tells a peer how far the order is here, unless entries just did: a fellow voter now and

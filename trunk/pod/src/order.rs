@@ -36,6 +36,10 @@ use tokio::sync::{Mutex, mpsc};
 /// How long a leader that is too busy waits before it proposes again.
 const BUSY_PAUSE: Duration = Duration::from_millis(5);
 
+/// How long the group is given to bring an entry to all voters. It is also how much later one hears
+/// of it that the leader does not reach.
+const SPREAD: Duration = Duration::from_millis(250);
+
 /// How long a question that must be answered at once may take: one write of a slow disk.
 const LOOK_MAX: Duration = Duration::from_millis(20);
 
@@ -270,6 +274,7 @@ async fn start(
 /// Brings what the group says to the replica.
 async fn hear(identity: Weak<Identity>, mut events: mpsc::Receiver<RaftEvent>) {
     let since = Instant::now();
+    let is_spreading = Arc::new(AtomicBool::new(false));
     while let Some(event) = events.recv().await {
         let Some(identity) = identity.upgrade() else { return };
         let news = match event {
@@ -296,9 +301,23 @@ async fn hear(identity: Weak<Identity>, mut events: mpsc::Receiver<RaftEvent>) {
             }
             _ => continue,
         };
+        let is_commit = matches!(news, OrderNews::Committed { .. });
         if identity.handle.order_news(news).await.is_err() {
             return;
         }
+        if is_commit && !is_spreading.swap(true, Ordering::SeqCst) {
+            tokio::spawn(tell_spread(Arc::downgrade(&identity), Arc::clone(&is_spreading)));
+        }
+    }
+}
+
+/// Tells the replica when the group has had its time for what was committed.
+async fn tell_spread(identity: Weak<Identity>, is_spreading: Arc<AtomicBool>) {
+    tokio::time::sleep(SPREAD).await;
+    is_spreading.store(false, Ordering::SeqCst);
+    if let Some(identity) = identity.upgrade() {
+        // It may have closed.
+        let _ = identity.handle.order_news(OrderNews::Spread).await;
     }
 }
 

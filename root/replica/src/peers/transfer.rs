@@ -22,9 +22,9 @@ use std::ops::ControlFlow;
 /// the next is read.
 const EVENTS_PACKED: u64 = 1024;
 
-/// A run of a session ends at the first signature behind so many bytes, too. None of it counts until
-/// all of it has come, and a line that breaks every half minute is to get on.
-pub(crate) const BYTES_SHIPPED: usize = 128 << 10;
+/// A run of a session ends at the first signature behind so many bytes, too. None of it counts
+/// until all of it has come, and a line that breaks every half minute is to get on.
+const BYTES_SHIPPED: usize = 128 << 10;
 
 /// What the disk has of an event.
 enum Stored {
@@ -44,8 +44,20 @@ impl Replica {
         self.pack_about(access, log, after, RUN_BYTES_MAX)
     }
 
-    /// The same, which ends as soon as it can behind `enough` bytes.
-    pub(crate) fn pack_about(
+    /// The next run of a session. Of a forked log it is a long one: which branch it is may only
+    /// show at its end.
+    pub(crate) fn pack_shipment(
+        &self,
+        access: &Access<'_, '_>,
+        log: &LogId,
+        after: u64,
+    ) -> Result<Option<Run>, ReplicaError> {
+        let enough = if self.forks.is_known(log) { RUN_BYTES_MAX } else { BYTES_SHIPPED };
+        self.pack_about(access, log, after, enough)
+    }
+
+    /// A run that ends as soon as it can behind `enough` bytes.
+    fn pack_about(
         &self,
         access: &Access<'_, '_>,
         log: &LogId,

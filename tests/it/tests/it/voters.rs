@@ -195,6 +195,17 @@ pub async fn grow(desktop: &mut Node, laptop: &mut Node, cloud: &mut Node) {
     assert!(order.generation > alone.generation, "three voters are another generation: {order:?}");
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn two_computers_that_reach_only_the_cloud_peer_both_hear_what_is_confirmed() {
+    let world = World::new();
+    let (laptop, desk, _cloud) = three_that_order(&world).await;
+    // As behind two routers. Mostly one of them leads.
+    [&laptop.cable, &desk.cable].iter().for_each(|cable| cable.cut());
+    for node in [&laptop, &desk, &laptop] {
+        node.commit(&format!("notes/{}", node.name), json!({})).await;
+    }
+}
+
 /// Waits until a device knows of that many voters.
 pub async fn votes(node: &Node, wanted: usize) {
     let what = format!("{} knows {wanted} voters", node.name);
