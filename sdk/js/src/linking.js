@@ -15,8 +15,11 @@ const AGAIN_MS = 1_000;
 /** How long it is tried to reach the other device at all. */
 const REACH_MS = 20_000;
 
-/** After so long without a word the line may be dead. A new one costs little: both sides say again what they said. */
+/** A pod says something every 8 s. After so long without a word the line is dead. */
 const SILENCE_MS = 20_000;
+
+/** How long it is tried to reach again one that had answered: a pod that is done with its code listens no more. */
+const REACH_AGAIN_MS = 120_000;
 
 /** Makes an empty disk that of a device of the identity; resolves once that is stored. */
 export async function become(disk, { code, as = 'Browser', address = HERE, showDigits }) {
@@ -60,7 +63,7 @@ class Linking {
   #silence;
   #isOver = false;
   #going = Promise.resolve();
-  /** When it is given up, as long as the other device never answered. */
+  /** When it is given up, unless the other device says something. */
   #giveUpAt = Date.now() + REACH_MS;
   #finish;
 
@@ -87,7 +90,7 @@ class Linking {
     this.#listen();
     socket.onopen = () => this.#go(() => this.joining.dial());
     socket.onmessage = ({ data }) => {
-      this.#giveUpAt = Infinity;
+      this.#giveUpAt = Date.now() + REACH_AGAIN_MS;
       this.#listen();
       this.#go(() => this.joining.hear(new Uint8Array(data)) || socket.close());
     };

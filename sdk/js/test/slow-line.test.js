@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { test } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
 import { Rhizome } from '../src/index.js';
 import { NativePod, skip, until } from './native.js';
 
@@ -15,11 +16,15 @@ async function lay(t, address) {
   const calls = [];
   const server = createServer(async (near) => {
     const far = connect(port, hostname);
-    calls.push({ near, far });
+    const call = { near, far, isLinking: false };
+    calls.push(call);
     for (const socket of [near, far]) socket.on('error', () => {});
     const [request] = await once(near, 'data');
     far.write(String(request).replace(/^host: [^\r]*/im, `host: ${host}`));
     near.pipe(far).pipe(near);
+    // The first message of a channel says what is wanted, under the mask of a WebSocket.
+    const [frame] = await once(near, 'data').catch(() => [Buffer.alloc(0)]);
+    call.isLinking = frame.subarray(6).map((byte, at) => byte ^ frame[2 + (at % 4)]).includes('link.rhizome');
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => {
@@ -34,8 +39,8 @@ async function linkOverLine(t, pod, meanwhile = () => {}) {
   let line;
   const rhizome = await pod.link(async ({ address, code, showDigits }) => {
     line = await lay(t, address);
-    const shown = (digits) => {
-      meanwhile(line);
+    const shown = async (digits) => {
+      await meanwhile(line);
       showDigits(digits);
     };
     return Rhizome.join(undefined, { as: 'script', address: line.address, code, showDigits: shown });
@@ -58,9 +63,14 @@ test('a pod hears a device while what it sends to it is stuck', { skip }, async 
   await until('the rest comes', async () => Boolean(await db.doc('long/8').get()));
 });
 
-test('linking goes on over a new connection when the line dies while the digits are typed', { skip }, async (t) => {
-  const pod = await NativePod.start(t);
-  const { rhizome } = await linkOverLine(t, pod, ({ calls: [{ near, far }] }) => far.unpipe(near));
-  await until('it is connected', async () => (await rhizome.status()).connected);
-  assert.equal((await pod.ask('device.list', {})).devices.length, 2);
+test('linking dials again when the line dies while the digits are typed, and only then', { skip }, async (t) => {
+  const callsToLink = async (meanwhile) => {
+    const pod = await NativePod.start(t);
+    const { line } = await linkOverLine(t, pod, meanwhile);
+    assert.equal((await pod.ask('device.list', {})).devices.length, 2);
+    return line.calls.filter(({ isLinking }) => isLinking).length;
+  };
+  const dies = ({ calls: [{ near, far }] }) => far.unpipe(near);
+  const typesSlowly = () => pause(22_000);
+  assert.deepEqual(await Promise.all([dies, typesSlowly].map(callsToLink)), [2, 1]);
 });

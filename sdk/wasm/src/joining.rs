@@ -51,8 +51,9 @@ pub struct Joining {
     /// Proves nothing but that one side is one side.
     transport: SigningKeys,
     line: Option<Line>,
-    /// What was said while there was no connection.
-    unsaid: Vec<Vec<u8>>,
+    /// What was said last. Every new connection begins with it: the other device answers on the
+    /// one over which it heard last.
+    said: Option<Vec<u8>>,
     steps: VecDeque<Step>,
 }
 
@@ -68,8 +69,8 @@ impl Joining {
         let kind = DeviceKind::Browser;
         let machine = Newcomer::new(now_ms, code, &keys, name, kind, &random(clock));
         let machine = machine.map_err(|error| wrong(&error))?;
-        let (unsaid, steps) = (Vec::new(), VecDeque::new());
-        let mut joining = Self { machine, transport, line: None, unsaid, steps };
+        let mut joining =
+            Self { machine, transport, line: None, said: None, steps: VecDeque::new() };
         joining.step(now_ms, NewcomerInput::Opened);
         Ok(joining)
     }
@@ -91,7 +92,7 @@ impl Joining {
                 };
                 self.steps.push_back(Step::Say(last));
                 self.line = Some(Line::Open(Box::new(channel)));
-                for message in std::mem::take(&mut self.unsaid) {
+                if let Some(message) = self.said.take() {
                     self.say(message);
                 }
                 true
@@ -108,7 +109,7 @@ impl Joining {
         }
     }
 
-    /// The connection has ended. The machine says again what was not answered.
+    /// The connection has ended.
     pub fn hang_up(&mut self) {
         self.line = None;
     }
@@ -158,12 +159,11 @@ impl Joining {
     }
 
     fn say(&mut self, message: Vec<u8>) {
-        let Some(Line::Open(channel)) = &mut self.line else {
-            self.unsaid.push(message);
-            return;
-        };
-        let sealed = channel.seal(LINK_STREAM, &message).unwrap_or_default();
-        self.steps.extend(sealed.into_iter().map(Step::Say));
+        if let Some(Line::Open(channel)) = &mut self.line {
+            let sealed = channel.seal(LINK_STREAM, &message).unwrap_or_default();
+            self.steps.extend(sealed.into_iter().map(Step::Say));
+        }
+        self.said = Some(message);
     }
 
     fn joined(&self, device: DeviceId, admission: &[u8]) -> Result<Joined, ApiError> {

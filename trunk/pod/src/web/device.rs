@@ -20,8 +20,7 @@ use axum::extract::ws::{CloseFrame, Message as Packet, WebSocket, WebSocketUpgra
 use axum::http::request::Parts;
 use axum::response::Response;
 use rhizome_channel::{
-    ADDRESS_STREAM, Called, Channel, KEEPALIVE_STREAM, LINK_NAME, LINK_STREAM, MESSAGE_BYTES_MAX,
-    SESSION_STREAM,
+    ADDRESS_STREAM, Called, Channel, LINK_NAME, LINK_STREAM, MESSAGE_BYTES_MAX, SESSION_STREAM,
 };
 use rhizome_identity::{DeviceId, SigningKeys};
 use rhizome_replica::Message;
@@ -40,6 +39,10 @@ const LINKED_WITHIN: Duration = Duration::from_secs(300);
 
 /// How often the browser is asked whether it is still there, and told that the pod is.
 const ASKED: Duration = Duration::from_secs(25);
+
+/// The same for a newcomer, which dials again after 20 s without a word, and is told nothing while
+/// somebody types.
+const NEWCOMER_ASKED: Duration = Duration::from_secs(8);
 
 /// How often it is told where the other devices are, if that changed.
 const TOLD: Duration = Duration::from_secs(60);
@@ -187,11 +190,7 @@ async fn carry(
                 }
             }
             // Last: who is called silent has said nothing that is still unread.
-            _ = keepalive.tick() => {
-                wire.ping()?;
-                // A page sees no pings.
-                wire.say(KEEPALIVE_STREAM, &[])?;
-            }
+            _ = keepalive.tick() => wire.keep_alive()?,
         }
     }
 }
@@ -227,12 +226,12 @@ fn say_all(wire: &mut Wire<'_>, batch: &mut Vec<Message>) -> Option<()> {
 async fn link_newcomer(pod: &Pod, address: IpAddr, mut wire: Wire<'_>) -> Option<&'static str> {
     let (answers, mut queue) = mpsc::channel(OUTBOX_MAX);
     let caller = Caller { address, answers };
-    let mut asking = interval_at(Instant::now() + ASKED, ASKED);
+    let mut asking = interval_at(Instant::now() + NEWCOMER_ASKED, NEWCOMER_ASKED);
     loop {
         tokio::select! {
             biased;
             answer = queue.recv(), if wire.is_idle() => wire.say(LINK_STREAM, &answer?)?,
-            _ = asking.tick() => wire.ping()?,
+            _ = asking.tick() => wire.keep_alive()?,
             news = wire.next() => {
                 let News::Frame(_, frame) = news? else { continue };
                 if !linking::said(pod, &caller, frame).await {

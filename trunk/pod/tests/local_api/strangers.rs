@@ -70,9 +70,17 @@ impl Page {
     }
 
     async fn hear(&mut self) -> Vec<u8> {
-        let heard = tokio::time::timeout(LIMIT, self.socket.next()).await.expect("an answer");
-        let opened = self.channel.open(&heard.unwrap().unwrap().into_data());
-        opened.expect("a message of the channel").unwrap().1
+        loop {
+            let heard = tokio::time::timeout(LIMIT, self.socket.next()).await.expect("an answer");
+            let heard = heard.unwrap().unwrap();
+            if heard.is_ping() {
+                continue;
+            }
+            let opened = self.channel.open(&heard.into_data());
+            if let (LINK_STREAM, said) = opened.expect("a message of the channel").unwrap() {
+                return said;
+            }
+        }
     }
 }
 

@@ -6,7 +6,7 @@
 use axum::body::Bytes;
 use axum::extract::ws::{Message as Packet, WebSocket};
 use futures_util::{SinkExt, StreamExt};
-use rhizome_channel::Channel;
+use rhizome_channel::{Channel, KEEPALIVE_STREAM};
 use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::task::{Context, Poll, ready};
@@ -49,10 +49,14 @@ impl<'a> Wire<'a> {
         self.unsent.is_empty()
     }
 
-    /// Asks whether the other side is there, unless it was silent for too long.
-    pub(super) fn ping(&mut self) -> Option<()> {
+    /// Asks whether the other side is there, unless it was silent for too long; and says that this
+    /// side is, in a way that a page sees.
+    pub(super) fn keep_alive(&mut self) -> Option<()> {
+        if self.heard.elapsed() > SILENT_MAX {
+            return None;
+        }
         self.unsent.push_front(Packet::Ping(Bytes::new()));
-        (self.heard.elapsed() <= SILENT_MAX).then_some(())
+        self.say(KEEPALIVE_STREAM, &[])
     }
 
     /// Sends and hears until there is news. May be dropped while it waits.
