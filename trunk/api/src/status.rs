@@ -187,6 +187,8 @@ pub struct Troubled {
     pub name: String,
     /// What is wrong with it.
     pub reason: String,
+    /// What to do about it.
+    pub action: String,
 }
 
 /// What this pod hosts for others.

@@ -175,8 +175,11 @@ impl Home {
         let home = self.identity(&genesis.identity_id());
         // Whoever asks twice at the same moment must not put other keys in the place of these.
         let _changing = CHANGING.lock().unwrap_or_else(PoisonError::into_inner);
-        if home.genesis().is_ok() {
-            return Err(HomeError::Exists { path: home.dir });
+        match home.genesis() {
+            Ok(_) => return Err(HomeError::Exists { path: home.dir }),
+            // Its keys may hold the only copy of a recovery kit.
+            Err(damaged) if home.store_dir().exists() && !meta.hosted => return Err(damaged),
+            Err(_) => {}
         }
         let is_new = !home.is_begun();
         create_private_folder(&home.dir)

@@ -261,10 +261,10 @@ impl Newcomer {
         DeviceKeys::from_bytes(&self.saved.keys)
     }
 
-    /// The device that answered, once one has.
+    /// The device that answered and its identity, once one has.
     #[must_use]
-    pub fn admitter(&self) -> Option<DeviceId> {
-        self.saved.reply.as_ref().map(|reply| reply.device)
+    pub fn admitter(&self) -> Option<(DeviceId, IdentityId)> {
+        self.saved.reply.as_ref().map(|reply| (reply.device, reply.identity))
     }
 
     /// Until when it waits for the other side; storing an admission has no end.

@@ -228,7 +228,7 @@ fn messages_find_their_machine_by_rendezvous_then_by_exchange() {
     for message in sent(newcomer.step(START, NewcomerInput::Received(reply[0].clone()))) {
         assert_eq!(route(&message), admitter.session().map(Route::Session));
     }
-    assert_eq!(newcomer.admitter(), Some(admitter_id()));
+    assert_eq!(newcomer.admitter(), Some((admitter_id(), invite().identity)));
 }
 
 #[test]

@@ -15,9 +15,10 @@ pub(crate) fn status(status: &StatusAnswer, look: &Look) -> String {
     if let Some(action) = &status.state.action {
         out += &format!("  {}\n", clean_line(action));
     }
-    for Troubled { name, reason } in &status.troubled {
+    for Troubled { name, reason, action } in &status.troubled {
         let (sign, name) = (look.paint(Tone::Bad, "✘"), clean_line(name));
         out += &format!("{sign} {name}, not in use, needs attention: {}\n", clean_line(reason));
+        out += &format!("  {}\n", clean_line(action));
     }
     if status.identity.is_none()
         && let Some(hosting) = &status.hosting

@@ -45,6 +45,13 @@ impl IdentityHome {
         signs.iter().any(|name| self.dir.join(name).exists())
     }
 
+    /// Fails unless the small files without which it does not open can be read.
+    pub fn check_files(&self) -> Result<(), HomeError> {
+        self.genesis()?;
+        self.keys()?;
+        self.meta().map(drop)
+    }
+
     /// When it was set aside, if it was.
     #[must_use]
     pub fn removed_ms(&self) -> Option<u64> {

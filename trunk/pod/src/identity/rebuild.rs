@@ -22,6 +22,8 @@ pub async fn rebuild_current(pod: &Pod) -> Result<(), ApiError> {
         Err(error) => error,
     };
     let home = pod.find_chosen().map_err(|_| error)?;
+    // Otherwise no new index would take the place of this one.
+    home.check_files()?;
     check_readable(&home)?;
     let folder = StoreFolder::open(&home.store_dir());
     let folder = folder.map_err(OpenIdentityError::from)?;

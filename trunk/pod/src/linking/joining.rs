@@ -2,7 +2,7 @@
 
 use super::long_control::whole_admission;
 use super::relink;
-use super::{INPUTS_MAX, is_greeted_by, refused, unreadable, until};
+use super::{INPUTS_MAX, refused, unreadable, until};
 use crate::api_error;
 use crate::clock;
 use crate::device_kind;
@@ -339,7 +339,7 @@ impl JoiningTask<'_> {
                 Ok(())
             }
             NewcomerEffect::ShowDigits(digits) => {
-                self.refuse_if_linked().await?;
+                self.refuse_if_unfit().await?;
                 let _ = self.events.send(JoinEvent::Digits { digits }).await;
                 Ok(())
             }
@@ -347,21 +347,11 @@ impl JoiningTask<'_> {
         }
     }
 
-    /// Ends before this device is let in a second time, as one that would never come. What it
-    /// believes of itself counts only while the other is connected, who would tell of a removal.
-    async fn refuse_if_linked(&self) -> Result<(), ApiError> {
-        let Some(admitter) = self.machine.admitter() else { return Ok(()) };
-        for identity in self.pod.identities() {
-            let me = identity.handle.device;
-            let belongs = identity.handle.look(move |replica, _| {
-                replica.control().state().is_live(&me) && is_greeted_by(replica, admitter)
-            });
-            if belongs.await.unwrap_or_default() {
-                self.forget();
-                return Err(if identity.hosted { relink::hosted_here() } else { relink::linked() });
-            }
-        }
-        Ok(())
+    /// Ends before this device is let in as one that would never come.
+    async fn refuse_if_unfit(&self) -> Result<(), ApiError> {
+        let Some((admitter, identity)) = self.machine.admitter() else { return Ok(()) };
+        let fits = relink::may_join(self.pod, &identity, admitter).await;
+        fits.inspect_err(|_| self.forget())
     }
 
     /// Whether this answer is a stranger's, who shows no code: other pods of the network were found

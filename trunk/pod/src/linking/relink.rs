@@ -8,6 +8,7 @@
 //! A device may also be unknown: its identity came back from a copy that is older than it. Nobody
 //! removed it, so what it wrote is brought back without a question.
 
+use super::is_greeted_by;
 use crate::api_error;
 use crate::clock;
 use crate::home::IdentityHome;
@@ -18,7 +19,7 @@ use crate::pod::Pod;
 use rhizome_api::quarantine::AcceptRequest;
 use rhizome_api::{ApiError, Problem};
 use rhizome_identity::{
-    Capability, ControlLog, ControlRecord, DeviceId, DeviceKeys, Genesis, KeyFile,
+    Capability, ControlLog, ControlRecord, DeviceId, DeviceKeys, Genesis, IdentityId, KeyFile,
 };
 use rhizome_replica::{Command, RevokeReason};
 use serde_bytes::ByteBuf;
@@ -46,14 +47,33 @@ pub fn earlier_keys(home: &IdentityHome) -> Option<DeviceKeys> {
     Some(DeviceKeys::from_bytes(bytes.as_slice().try_into().ok()?))
 }
 
+/// Whether what this pod has of an identity lets it join that. What it believes of itself counts
+/// only while `admitter` is connected, who would tell of a removal.
+pub async fn may_join(pod: &Pod, id: &IdentityId, admitter: DeviceId) -> Result<(), ApiError> {
+    let home = pod.inner.home.identity(id);
+    if !home.store_dir().exists() {
+        return Ok(());
+    }
+    home.check_files()?;
+    if home.meta()?.hosted {
+        return Err(hosted_here());
+    }
+    let identity = pod.open(&home)?;
+    let me = identity.handle.device;
+    let belongs = identity.handle.look(move |replica, _| {
+        replica.control().state().is_live(&me) && is_greeted_by(replica, admitter)
+    });
+    if belongs.await.unwrap_or_default() { Err(linked()) } else { Ok(()) }
+}
+
 /// Why a cloud peer does not join whom it hosts.
-pub fn hosted_here() -> ApiError {
+fn hosted_here() -> ApiError {
     let message = "this pod keeps an encrypted copy of the identity, and cannot read it, too";
     ApiError::new(Problem::EXISTS, format!("{message}; {WAITS}")).hint("link another computer")
 }
 
 /// Why a device does not join a second time.
-pub fn linked() -> ApiError {
+fn linked() -> ApiError {
     let message = format!("this device belongs to the identity already; {WAITS}");
     ApiError::new(Problem::EXISTS, message).hint("rhizome device list")
 }

@@ -106,7 +106,7 @@ impl PodError {
     }
 
     /// What whoever started the pod may do about it.
-    fn way_out(&self) -> Option<String> {
+    pub(super) fn way_out(&self) -> Option<String> {
         let way = match self {
             Self::Home(error) | Self::Identity(OpenIdentityError::Home(error)) => {
                 return error.way_out();

@@ -17,6 +17,8 @@ pub struct Unserved {
     pub home: IdentityHome,
     /// Why, in one line.
     pub why: String,
+    /// What may help.
+    pub way_out: Option<String>,
     /// Whether one of its small files cannot be read: without it nobody can be served.
     pub is_of_file: bool,
 }
@@ -28,7 +30,7 @@ impl Pod {
         let cause = error.source().map_or_else(|| error.to_string(), error_chain);
         let is_of_file =
             matches!(error, PodError::Home(_) | PodError::Identity(OpenIdentityError::Home(_)));
-        let new = Unserved { home: home.clone(), why: cause, is_of_file };
+        let new = Unserved { home: home.clone(), why: cause, way_out: error.way_out(), is_of_file };
         let why = new.why.clone();
         let before = self.unserved_now().insert(home.dir().to_owned(), new);
         if before.is_none_or(|before| before.why != why) {
