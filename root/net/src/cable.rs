@@ -27,8 +27,8 @@ const CLIENTS_MAX: usize = 512;
 /// bytes each this is 12 MB.
 const IN_FLIGHT_MAX: usize = 8192;
 
-/// For how long a narrow cable that was idle carries more than its rate.
-const BURST: Duration = Duration::from_millis(250);
+/// How long a datagram waits in front of a narrow cable at most; later ones are lost.
+const QUEUED_MAX: Duration = Duration::from_millis(250);
 
 /// How many captured datagrams may wait for the disk before the cable waits too.
 const CAPTURE_QUEUE_MAX: usize = 1024;
@@ -132,8 +132,8 @@ impl Cable {
         self.shared.delay_us.store(micros, Ordering::SeqCst);
     }
 
-    /// From now on it carries so many bytes a second each way, and loses what comes faster. Zero:
-    /// any number.
+    /// From now on it carries so many bytes a second each way. What comes faster waits, or is
+    /// lost. Zero: any number.
     pub fn rate(&self, bytes_per_second: u32) {
         self.shared.bytes_per_second.store(bytes_per_second, Ordering::SeqCst);
     }
@@ -290,20 +290,19 @@ impl Shared {
         (n ^ (n >> 31)) % 1000 < per_mille
     }
 
-    /// Whether the rate leaves room for so many bytes, which then take it: the generic cell rate
-    /// algorithm of ITU-T I.371.
-    fn has_room(&self, direction: Direction, bytes: usize, now: Instant) -> bool {
+    /// How long so many bytes take to pass at the rate, behind those before. `None`: too many wait.
+    fn queue(&self, direction: Direction, bytes: usize, now: Instant) -> Option<Duration> {
         let rate = self.bytes_per_second.load(Ordering::SeqCst);
         if rate == 0 {
-            return true;
+            return Some(Duration::ZERO);
         }
         let mut busy_until = self.busy_until.lock().unwrap_or_else(PoisonError::into_inner);
         let busy_until = &mut busy_until[direction as usize];
-        let has_room = *busy_until <= now + BURST;
-        if has_room {
-            *busy_until = now.max(*busy_until) + Duration::from_secs(bytes as u64) / rate;
+        if *busy_until > now + QUEUED_MAX {
+            return None;
         }
-        has_room
+        *busy_until = now.max(*busy_until) + Duration::from_secs(bytes as u64) / rate;
+        Some(*busy_until - now)
     }
 
     /// A datagram has arrived at one end.
@@ -313,13 +312,13 @@ impl Shared {
             // Fails when the disk did; `end_capture` says so.
             captured.send(record(route.direction(), datagram)).await.ok();
         }
-        if self.cut.load(Ordering::SeqCst)
-            || self.draws_loss()
-            || !self.has_room(route.direction(), datagram.len(), Instant::now())
-        {
+        if self.cut.load(Ordering::SeqCst) || self.draws_loss() {
             return self.dropped();
         }
-        let delay = Duration::from_micros(self.delay_us.load(Ordering::SeqCst));
+        let Some(queued) = self.queue(route.direction(), datagram.len(), Instant::now()) else {
+            return self.dropped();
+        };
+        let delay = queued + Duration::from_micros(self.delay_us.load(Ordering::SeqCst));
         if delay.is_zero() {
             return self.deliver(&route, datagram).await;
         }

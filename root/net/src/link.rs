@@ -14,9 +14,12 @@ use std::time::Duration;
 /// Most characters kept of the reason a peer gives for closing; it ends up in our log.
 const REASON_CHARS_MAX: usize = 200;
 
-/// How long a peer may leave unacknowledged what it is sent before the link has stalled: several
-/// round trips of the longest line.
-const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
+/// How often it is looked whether a peer acknowledges what it is sent.
+const LOOK_PAUSE: Duration = Duration::from_secs(2);
+
+/// At so many looks in a row that it has not, the link has stalled: several round trips of the
+/// longest line have passed.
+const UNANSWERED_LOOKS: u32 = 3;
 
 /// How a link ended.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -161,15 +164,18 @@ impl Link {
     /// it was sent something. It may go on; but QUIC tries ever more seldom, and never finds a peer
     /// again that was dialled and has another address now.
     pub async fn stalls(&self) {
-        let (mut before, mut is_owed) = (self.exchanged(), false);
+        let (mut before, mut unanswered) = (self.exchanged(), 0);
         loop {
-            tokio::time::sleep(ANSWERED_WITHIN).await;
+            tokio::time::sleep(LOOK_PAUSE).await;
             let (asked, heard) = self.exchanged();
             if heard != before.1 {
-                (before, is_owed) = ((asked, heard), false);
-            } else if !is_owed {
-                is_owed = asked > before.0;
-            } else if self.inner.stalled_at.swap(heard, Ordering::Relaxed) != heard {
+                (before, unanswered) = ((asked, heard), 0);
+            } else if asked > before.0 {
+                unanswered += 1;
+            }
+            let stalled_at = &self.inner.stalled_at;
+            if unanswered >= UNANSWERED_LOOKS && stalled_at.swap(heard, Ordering::Relaxed) != heard
+            {
                 return;
             }
         }

@@ -106,11 +106,11 @@ async fn a_narrow_cable_carries_its_rate_each_way() {
     // Ten seconds of a thousand bytes every millisecond.
     let carried = |direction| {
         let moments = (0..10_000).map(|ms| began + Duration::from_millis(ms));
-        moments.filter(|now| cable.shared.has_room(direction, 1000, *now)).count()
+        moments.filter_map(|now| cable.shared.queue(direction, 1000, now)).count()
     };
     assert_eq!(carried(Direction::Up), 10_000);
     cable.rate(40_000);
-    assert_eq!([Direction::Up, Direction::Down].map(carried), [410, 410], "and a burst of ten");
+    assert_eq!([Direction::Up, Direction::Down].map(carried), [410, 410], "ten of them still wait");
 }
 
 #[tokio::test]
