@@ -224,7 +224,8 @@ impl Client {
                     state.nudge |= withheld;
                 }
                 // Whoever has all that this leader has can win, and no other.
-                if same_lead && !state.elections.allowed && matched == state.raft_log.last() {
+                let makes_way = !state.elections.allowed || state.elections.is_outnumbered;
+                if same_lead && makes_way && matched == state.raft_log.last() {
                     return Ok(self.give_up(&sent.ballot));
                 }
                 Ok(if matched == last {

@@ -95,6 +95,11 @@ pub struct TransportError {
 /// to the endpoint that proves the device's key.
 #[async_trait]
 pub trait RaftTransport: Send + Sync + 'static {
+    /// Whether a call to that device may get through now. Who cannot tell says so of all.
+    fn reaches(&self, _to: &DeviceId) -> bool {
+        true
+    }
+
     /// Returns the reply, or fails after `timeout`. A reply beyond [`crate::REPLY_BYTES_MAX`] need
     /// not be read to its end.
     async fn call(

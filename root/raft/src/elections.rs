@@ -8,6 +8,9 @@
 //!
 //! And when a leader gives up its lead: openraft never takes back how far a voter followed it.
 //! Where a disk was put back to an older copy, that voter is heard again in the next lead only.
+//!
+//! Five voters may each reach the cloud peer and no other. Those four neither lead nor try to:
+//! their heartbeats and ever higher terms would keep the one that can win from doing so.
 
 use crate::LogAt;
 
@@ -22,6 +25,8 @@ const NEEDED_TIMES: u64 = 4;
 pub(crate) struct Elections {
     /// Whether this device may lead at all.
     pub(crate) allowed: bool,
+    /// Whether it is one of five, and reaches no majority of them.
+    pub(crate) is_outnumbered: bool,
     /// When it made way for the last time.
     since_ms: Option<u64>,
     /// When it gave up its lead for a voter that had forgotten.
@@ -32,7 +37,13 @@ pub(crate) struct Elections {
 
 impl Elections {
     pub(crate) const fn new() -> Self {
-        Self { allowed: true, since_ms: None, gave_up_ms: None, refused_ms: None }
+        Self {
+            allowed: true,
+            is_outnumbered: false,
+            since_ms: None,
+            gave_up_ms: None,
+            refused_ms: None,
+        }
     }
 
     /// Somebody with a log up to `theirs` asks for a vote. Making way takes `long_ms`.
@@ -68,7 +79,7 @@ impl Elections {
     pub(crate) fn open(&self, now_ms: u64, long_ms: u64) -> bool {
         let is_needed = self.refused_ms.is_some_and(|at| now_ms < at + NEEDED_TIMES * long_ms);
         let has_its_turn = self.since_ms.is_none_or(|since| now_ms >= since + long_ms);
-        (self.allowed || is_needed) && has_its_turn
+        (self.allowed || is_needed) && has_its_turn && !self.is_outnumbered
     }
 }
 

@@ -70,6 +70,7 @@ impl Keeper {
             return;
         }
         let (now_ms, long_ms) = (self.shared.now_ms(), self.shared.make_way_ms());
+        self.count_reached();
         let may_elect = self.shared.state().elections.open(now_ms, long_ms);
         self.raft.runtime_config().elect(may_elect);
         self.report_leader();
@@ -81,6 +82,22 @@ impl Keeper {
         let _ = flush(&self.shared, &self.raft).await;
         self.cut_snapshot().await;
         self.change_members();
+    }
+
+    /// Notes whether this voter could win. Of three, one that disturbs another makes a majority
+    /// with it.
+    fn count_reached(&self) {
+        let server = self.raft.server_metrics().borrow().clone();
+        let is_reached = |node: &&NodeId| {
+            let device = self.shared.state().voters.device_of(node);
+            **node == server.id || device.is_none_or(|it| self.shared.transport.reaches(&it))
+        };
+        let outnumber = |voters: &BTreeSet<NodeId>| {
+            voters.len() > 3 && voters.iter().filter(is_reached).count() <= voters.len() / 2
+        };
+        let configs = server.membership_config.membership().get_joint_config();
+        let is_outnumbered = configs.iter().any(outnumber);
+        self.shared.state().elections.is_outnumbered = is_outnumbered;
     }
 
     fn report_leader(&mut self) {

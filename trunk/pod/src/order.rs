@@ -375,6 +375,11 @@ struct Transport {
 
 #[async_trait]
 impl RaftTransport for Transport {
+    fn reaches(&self, to: &DeviceId) -> bool {
+        let link = self.identity.upgrade().and_then(|identity| identity.link(to));
+        link.is_some_and(|link| !link.is_stalled())
+    }
+
     async fn call(
         &self,
         to: DeviceId,

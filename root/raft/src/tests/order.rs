@@ -182,3 +182,14 @@ async fn voters_commit_over_lines_that_take_several_heartbeats() {
     world.check();
     world.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_that_reaches_one_of_four_others_makes_way_for_who_reaches_all() {
+    let mut world = World::of(&[1, 2, 3, 4, 5], &[1, 2, 3, 4, 5]).await;
+    world.commit(1).await;
+    let hub = world.leader().await % 5 + 1;
+    *world.net.hub.lock().unwrap() = Some(crate::testing::device(hub));
+    world.commit(3).await;
+    world.check();
+    world.stop().await;
+}

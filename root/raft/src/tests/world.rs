@@ -26,6 +26,8 @@ pub(super) const PATIENCE: Duration = Duration::from_secs(60);
 pub(super) struct Net {
     voters: Mutex<BTreeMap<DeviceId, RaftVoter>>,
     cut: Mutex<BTreeSet<DeviceId>>,
+    /// The only one that the others reach, if there is one.
+    pub(super) hub: Mutex<Option<DeviceId>>,
     /// Answers that are not given by the voter itself.
     lies: Mutex<BTreeMap<DeviceId, Vec<u8>>>,
     /// How long every answer is on its way.
@@ -35,7 +37,8 @@ pub(super) struct Net {
 impl Net {
     fn route(&self, from: DeviceId, to: DeviceId) -> Option<RaftVoter> {
         let cut = self.cut.lock().unwrap();
-        let open = !cut.contains(&from) && !cut.contains(&to);
+        let is_way = self.hub.lock().unwrap().is_none_or(|hub| hub == from || hub == to);
+        let open = is_way && !cut.contains(&from) && !cut.contains(&to);
         open.then(|| self.voters.lock().unwrap().get(&to).cloned()).flatten()
     }
 
@@ -63,6 +66,10 @@ struct Line {
 
 #[async_trait]
 impl RaftTransport for Line {
+    fn reaches(&self, to: &DeviceId) -> bool {
+        self.net.route(self.from, *to).is_some()
+    }
+
     async fn call(
         &self,
         to: DeviceId,

@@ -124,6 +124,11 @@ impl Line {
 
 #[async_trait]
 impl RaftTransport for Line {
+    fn reaches(&self, to: &DeviceId) -> bool {
+        let cut = &self.net.state().cut;
+        !cut.contains(&(self.from, *to)) && !cut.contains(&(*to, self.from))
+    }
+
     async fn call(
         &self,
         to: DeviceId,
