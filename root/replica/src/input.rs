@@ -72,6 +72,8 @@ pub enum Input {
     PeerUp(DeviceId),
     /// It is gone.
     PeerDown(DeviceId),
+    /// Nothing gets through to it. The connection may still go on.
+    PeerStalled(DeviceId),
     /// The peer said something.
     PeerSaid(DeviceId, Message),
     /// The group of voters said something.

@@ -27,6 +27,7 @@ impl OrderState {
             voters: BTreeMap::new(),
             base_of: row.bases.iter().copied().collect(),
             control_at: row.applied.i,
+            spread_to: 0,
             checked: None,
             closing: false,
             proposed_control: 0,

@@ -76,6 +76,8 @@ const FORGOTTEN_LOGS_MAX: usize = 4096;
 pub(crate) struct Peer {
     /// It said hello and belongs to the identity.
     pub greeted: bool,
+    /// Its connection has stalled, and it has said nothing since.
+    pub is_stalled: bool,
     /// We said hello to it.
     pub was_told: bool,
     /// What to ship it.
@@ -114,6 +116,7 @@ impl Peer {
     pub(crate) fn new() -> Self {
         Self {
             greeted: false,
+            is_stalled: false,
             was_told: false,
             session: Session::default(),
             order_at: 0,
@@ -152,9 +155,8 @@ impl Replica {
         message: Message,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
-        if !self.peers.contains_key(&device) {
-            return Ok(());
-        }
+        let Some(peer) = self.peers.get_mut(&device) else { return Ok(()) };
+        peer.is_stalled = false;
         if !self.control.state().is_live(&device) {
             return self.stranger_said(access, device, message, effects);
         }
@@ -379,7 +381,9 @@ impl Replica {
         let Some(peer) = self.peers.get(&device) else { return Ok(()) };
         let lag = self.order.end.i.saturating_sub(peer.order_at);
         let brought = peer.order_at >= self.order.control_at && self.votes_with(&device);
-        if lag < FELLOW_LAG_MAX && brought {
+        let is_bridge = self.order.role == Role::Voter { leading: false };
+        if lag < FELLOW_LAG_MAX && brought && !(is_bridge && peer.order_sent < self.order.spread_to)
+        {
             Ok(())
         } else {
             self.ship_order(access, device, effects)
@@ -388,15 +392,22 @@ impl Replica {
 
     /// Sends fellow voters what they have not said to hold. Mostly they do hold it; but two
     /// computers behind routers reach the cloud peer and not each other, and one of them may lead.
+    /// The leader only says how far it is.
     pub(crate) fn bridge_order(
         &mut self,
         access: &mut Access<'_, '_>,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
-        if self.order.role != (Role::Voter { leading: false }) || self.is_rewinding() {
+        if self.is_rewinding() {
             return Ok(());
         }
-        self.greeted().into_iter().try_for_each(|device| self.ship_order(access, device, effects))
+        // What is not durable yet follows when it is.
+        self.order.spread_to = self.order.chain.end().i;
+        for device in self.greeted() {
+            self.keep_in_step(access, device, effects)?;
+            self.tell_order(device, effects);
+        }
+        Ok(())
     }
 
     /// Tells a peer how far the order is here, unless entries just did: a fellow voter now and
@@ -404,7 +415,8 @@ impl Replica {
     fn tell_order(&mut self, device: DeviceId, effects: &mut Vec<Effect>) {
         let (seen, fellow) = (self.order.end, self.votes_with(&device));
         let Some(peer) = self.peers.get_mut(&device) else { return };
-        let now_and_then = fellow && peer.order_told >= self.order.control_at;
+        let now_and_then =
+            fellow && peer.order_told >= self.order.control_at.max(self.order.spread_to);
         let due = peer.order_told + if now_and_then { FELLOW_LAG_MAX / 4 } else { 1 };
         if self.order.role == Role::Sequencer || seen.i < due {
             return;

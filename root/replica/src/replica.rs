@@ -69,6 +69,8 @@ pub(crate) struct OrderState {
     /// The last control record that took effect, or where this replica was opened: whoever has not
     /// reached it may not know yet who votes.
     pub control_at: u64,
+    /// Up to where the group has had its time to bring the order to all voters.
+    pub spread_to: u64,
     /// A change of voters was placed: nothing may be placed until it is applied.
     pub closing: bool,
     /// Control records placed but not yet seen committed.
@@ -230,6 +232,7 @@ impl Replica {
             Input::Repair(ticket, repair) => {
                 self.begin_repair(access, ticket, *repair, &mut effects)?;
             }
+            Input::PeerStalled(device) => self.note_stalled(device, &mut effects),
             Input::EndRepair => self.end_repair(access, &mut effects)?,
             Input::Seal(seen, state) => self.seal_state(seen, state),
             Input::Want(cids) => self.want(access, cids, &mut effects)?,

@@ -34,12 +34,12 @@ impl Replica {
         }
         let source = self.log_sources.get(log).filter(|source| *source != other_than);
         let peer = source.and_then(|source| self.peers.get(source));
-        peer.is_some_and(|peer| peer.greeted && !peer.enough.contains(log))
+        peer.is_some_and(|peer| peer.greeted && !peer.is_stalled && !peer.enough.contains(log))
     }
 
     /// Whether the author of a log is connected.
     fn brings_its_own(&self, log: &LogId) -> bool {
-        self.peers.get(&log.author).is_some_and(|peer| peer.greeted)
+        self.peers.get(&log.author).is_some_and(|peer| peer.greeted && !peer.is_stalled)
     }
 
     /// Whether a run that ends at `head` brings nothing. Whoever sent it is told, unless it is the
@@ -90,6 +90,14 @@ impl Replica {
             if !brought || before.is_some_and(|before| before > held) {
                 effects.push(want(peer, from, *log, held));
             }
+        }
+    }
+
+    /// A peer counts as gone here until it says something again.
+    pub(crate) fn note_stalled(&mut self, device: DeviceId, effects: &mut Vec<Effect>) {
+        if let Some(peer) = self.peers.get_mut(&device) {
+            peer.is_stalled = true;
+            self.want_from_others(device, effects);
         }
     }
 

@@ -67,6 +67,18 @@ fn a_log_is_wanted_from_another_peer_once_who_brought_it_is_gone() {
 }
 
 #[test]
+fn a_log_is_wanted_from_another_peer_while_the_connection_to_its_author_has_stalled() {
+    let (mut world, _, two) = triangle();
+    write(&mut world, 3);
+    world.cut(0, two);
+    write(&mut world, 1);
+    assert_eq!(world.effective(two).len(), 3);
+    world.step(two, Input::PeerStalled(world.nodes[0].replica.device()));
+    world.settle();
+    assert_eq!(world.effective(two).len(), 4);
+}
+
+#[test]
 fn what_was_told_before_its_bringer_left_is_wanted_at_once() {
     let (mut world, one, two) = triangle();
     write(&mut world, 3);

@@ -199,6 +199,9 @@ pub async fn grow(desktop: &mut Node, laptop: &mut Node, cloud: &mut Node) {
 async fn two_computers_that_reach_only_the_cloud_peer_both_hear_what_is_confirmed() {
     let world = World::new();
     let (laptop, desk, _cloud) = three_that_order(&world).await;
+    for node in [&laptop, &desk] {
+        node.commit(&format!("home/{}", node.name), json!({})).await;
+    }
     // As behind two routers. Mostly one of them leads.
     [&laptop.cable, &desk.cable].iter().for_each(|cable| cable.cut());
     for node in [&laptop, &desk, &laptop] {

@@ -377,6 +377,7 @@ impl Actor {
                 self.commands.insert(ticket, reply);
                 Some(Input::Repair(ticket, repair))
             }
+            Ask::PeerStalled(device) => Some(Input::PeerStalled(device)),
             Ask::EndRepair => Some(Input::EndRepair),
             Ask::Want(cids, reply) => {
                 self.wanted.push((cids.iter().copied().collect(), reply));

@@ -333,6 +333,11 @@ impl Handle {
         self.send(Ask::PeerDown { device, connection }).await
     }
 
+    /// Nothing gets through to a peer.
+    pub async fn peer_stalled(&self, device: DeviceId) -> Result<(), AskError> {
+        self.send(Ask::PeerStalled(device)).await
+    }
+
     /// The group of voters said something.
     pub async fn order_news(&self, news: OrderNews) -> Result<(), AskError> {
         self.send(Ask::Order(news)).await

@@ -212,6 +212,8 @@ pub async fn watch(identity: Weak<Identity>, link: Link) {
         let Some(identity) = identity.upgrade() else { return };
         tracing::debug!(peer = %link.peer().short(), "link has stalled");
         identity.wake.notify_one();
+        // It may be closing.
+        let _ = identity.handle.peer_stalled(link.peer()).await;
     }
 }
 

@@ -75,6 +75,8 @@ pub enum Ask {
     Repair(Box<Repair>, Reply<Outcome>),
     /// End the repair under way with what it has.
     EndRepair,
+    /// Nothing gets through to a peer.
+    PeerStalled(DeviceId),
     /// Change rows that no event stands for.
     Edit(Edit),
     /// End, after what is queued.
