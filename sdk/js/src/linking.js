@@ -78,6 +78,8 @@ class Linking {
     let socket;
     try {
       socket = openSocket(this.address, () => {
+        // From now, and not from its last word: this computer may have slept since.
+        this.#giveUpAt ??= Date.now() + REACH_AGAIN_MS;
         if (Date.now() > this.#giveUpAt) this.#finish.reject(unreached(this.address));
         this.#go(() => this.joining.hangUp());
         setTimeout(() => this.#open(), AGAIN_MS);
@@ -90,7 +92,7 @@ class Linking {
     this.#listen();
     socket.onopen = () => this.#go(() => this.joining.dial());
     socket.onmessage = ({ data }) => {
-      this.#giveUpAt = Date.now() + REACH_AGAIN_MS;
+      this.#giveUpAt = undefined;
       this.#listen();
       this.#go(() => this.joining.hear(new Uint8Array(data)) || socket.close());
     };

@@ -53,7 +53,7 @@ pub struct Joining {
     line: Option<Line>,
     /// What was said last. Every new connection begins with it: the other device answers on the
     /// one over which it heard last.
-    said: Option<Vec<u8>>,
+    said: Vec<Vec<u8>>,
     steps: VecDeque<Step>,
 }
 
@@ -70,7 +70,7 @@ impl Joining {
         let machine = Newcomer::new(now_ms, code, &keys, name, kind, &random(clock));
         let machine = machine.map_err(|error| wrong(&error))?;
         let mut joining =
-            Self { machine, transport, line: None, said: None, steps: VecDeque::new() };
+            Self { machine, transport, line: None, said: Vec::new(), steps: VecDeque::new() };
         joining.step(now_ms, NewcomerInput::Opened);
         Ok(joining)
     }
@@ -92,7 +92,7 @@ impl Joining {
                 };
                 self.steps.push_back(Step::Say(last));
                 self.line = Some(Line::Open(Box::new(channel)));
-                if let Some(message) = self.said.take() {
+                for message in std::mem::take(&mut self.said) {
                     self.say(message);
                 }
                 true
@@ -140,7 +140,11 @@ impl Joining {
     }
 
     fn step(&mut self, now_ms: u64, input: NewcomerInput) {
-        for effect in self.machine.step(now_ms, input) {
+        let effects = self.machine.step(now_ms, input);
+        if effects.iter().any(|effect| matches!(effect, NewcomerEffect::Send(_))) {
+            self.said.clear();
+        }
+        for effect in effects {
             match effect {
                 // A page that goes away in between begins again with another code.
                 NewcomerEffect::Persist(_) => {}
@@ -163,7 +167,7 @@ impl Joining {
             let sealed = channel.seal(LINK_STREAM, &message).unwrap_or_default();
             self.steps.extend(sealed.into_iter().map(Step::Say));
         }
-        self.said = Some(message);
+        self.said.push(message);
     }
 
     fn joined(&self, device: DeviceId, admission: &[u8]) -> Result<Joined, ApiError> {
