@@ -175,10 +175,11 @@ impl Home {
         let home = self.identity(&genesis.identity_id());
         // Whoever asks twice at the same moment must not put other keys in the place of these.
         let _changing = CHANGING.lock().unwrap_or_else(PoisonError::into_inner);
+        let was_hosted = || meta.hosted && home.meta().is_ok_and(|before| before.hosted);
         match home.genesis() {
             Ok(_) => return Err(HomeError::Exists { path: home.dir }),
             // Its keys may hold the only copy of a recovery kit.
-            Err(damaged) if home.store_dir().exists() && !meta.hosted => return Err(damaged),
+            Err(damaged) if home.store_dir().exists() && !was_hosted() => return Err(damaged),
             Err(_) => {}
         }
         let is_new = !home.is_begun();

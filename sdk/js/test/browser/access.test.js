@@ -45,7 +45,7 @@ test('a person lets an app use some of what it asks for, and sends it away', { s
   const consent = await browser.context.newPage();
   await consent.goto(decide);
   await consent.getByRole('heading', { name: APP }).waitFor();
-  if (process.env.RHIZOME_PICTURE) await consent.screenshot({ path: process.env.RHIZOME_PICTURE });
+  if (process.env.RHIZOME_PICTURE) await consent.screenshot({ path: process.env.RHIZOME_PICTURE, fullPage: true });
   assert.equal(new URL(consent.url()).hash, '', 'the key stays in no history');
   const below = consent.getByLabel('todos/1/steps').getByRole('option', { name: 'no' });
   assert.ok(await below.evaluate(({ disabled }) => disabled), 'what is allowed above cannot be refused below');

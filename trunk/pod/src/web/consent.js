@@ -63,10 +63,9 @@ if (asked) {
   const { app, origin, read, write } = asked;
   warn(asked.known);
   $('#name').textContent = app;
-  $('#identity').textContent = asked.identity.name;
   const isAll = read.length + write.length === 0;
   $('h1').textContent = `${app} asks to be let in`;
-  $('#from').textContent = origin ? `From the page ${origin}` : 'A program on this computer';
+  $('#from').textContent = `${origin ? `From the page ${origin}` : 'A program on this computer'}, for ${asked.identity.name}`;
   $('#wanted').append(
     ...(isAll ? [line('', [['all', 'read and change'], NOTHING])] : []),
     ...write.map((name) => line(name, [WRITE, READ, NOTHING])),

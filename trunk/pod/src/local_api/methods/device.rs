@@ -281,7 +281,20 @@ async fn cautions(
         let names = let_in.iter().map(|one| facts.name(one)).collect::<Vec<_>>().join(", ");
         cautions.push(format!("whom {name} let in stays: {names}. Remove any that is not yours"));
     }
+    cautions.extend(may_be_cut_off(facts, leaving));
     Ok(cautions)
+}
+
+/// Devices hear where a cloud peer is from each other, and from no cloud peer: those that met only
+/// at the one that leaves know no other.
+fn may_be_cut_off(facts: &Facts, leaving: &Member) -> Option<String> {
+    let stays =
+        facts.others().find(|one| !leaving.trusted && !one.trusted && one.id != leaving.id)?;
+    let unmet = facts.others().filter(|one| one.trusted && !facts.is_connected(&one.id));
+    let unmet: Vec<&str> = unmet.map(|one| one.name.as_str()).collect();
+    let (names, address) = (unmet.join(", "), facts.address(stays).unwrap_or("ADDRESS"));
+    let unknown = format!("{names} may not know where {} is", stays.name);
+    (!unmet.is_empty()).then(|| format!("{unknown}; there: rhizome peer add {}", word(address)))
 }
 
 fn steps(device: &Device, facts: &Facts) -> Vec<String> {

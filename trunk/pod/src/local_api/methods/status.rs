@@ -247,7 +247,14 @@ fn waiting(facts: &Facts, started_ms: u64, now_ms: u64) -> Vec<Waiting> {
 
 /// What helps where a device is not connected.
 fn wants_presence(facts: &Facts, member: &Member) -> String {
+    if is_unlocated_host(facts, &member.id) {
+        return wants_address(&member.name);
+    }
     wants_room(facts, &member.id).unwrap_or_else(|| format!("bring \"{}\" online", member.name))
+}
+
+fn wants_address(host: &str) -> String {
+    format!("tell where {host} is: rhizome peer add ADDRESS")
 }
 
 /// What helps where a voter is waited for.
@@ -273,9 +280,7 @@ fn wants_vote(facts: &Facts, voter: &DeviceId) -> String {
         false if let Some((_, address)) = estranged => {
             return format!("rhizome recovery restore --peer {address}");
         }
-        false if is_unlocated_host(facts, voter) => {
-            format!("tell where {name} is: rhizome peer add ADDRESS")
-        }
+        false if is_unlocated_host(facts, voter) => wants_address(&name),
         false => test,
     };
     match facts.lacks_quorum() {
