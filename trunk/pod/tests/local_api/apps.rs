@@ -481,8 +481,10 @@ async fn a_removed_device_takes_back_the_apps_that_it_brought_and_no_others() {
     let (office, pod) = (TestPod::reachable(false).await, TestPod::new().await);
     create(&office, "office").await;
     let brought = grant(&pod, None).await.grant;
-    link(&office, &pod, "guest", DeviceKind::Laptop).await;
+    pod.set("notes/diary", json!({})).await;
+    assert_eq!(link(&office, &pod, "guest", DeviceKind::Laptop).await.adopted, 1);
     grant(&pod, None).await;
+    assert_eq!(pod.call::<AppList>(&Empty {}).await.unwrap().apps.len(), 2);
     let (device, confirm) = ("guest".to_owned(), Some("guest".to_owned()));
     let lost = LostRequest { device, confirm, ..LostRequest::default() };
     office.call::<DeviceLost>(&lost).await.unwrap();
