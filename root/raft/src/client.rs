@@ -224,7 +224,11 @@ impl Client {
                     state.nudge |= withheld;
                 }
                 // Whoever has all that this leader has can win, and no other.
-                let makes_way = !state.elections.allowed || state.elections.is_outnumbered;
+                // One that is outnumbered yields to a cloud peer alone, which may reach all. That
+                // keeps its lead: those who come one after the other make a majority, too.
+                let is_host = !state.voters.wanted().trusted.contains(&sent.device);
+                let is_outnumbered = is_host && state.elections.is_outnumbered;
+                let makes_way = !state.elections.allowed || is_outnumbered;
                 if same_lead && makes_way && matched == state.raft_log.last() {
                     return Ok(self.give_up(&sent.ballot));
                 }

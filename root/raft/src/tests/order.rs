@@ -184,12 +184,21 @@ async fn voters_commit_over_lines_that_take_several_heartbeats() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_that_reaches_one_of_four_others_makes_way_for_who_reaches_all() {
-    let mut world = World::of(&[1, 2, 3, 4, 5], &[1, 2, 3, 4, 5]).await;
+async fn a_leader_that_reaches_one_of_four_others_makes_way_for_the_cloud_peer() {
+    let mut world = World::of(&[1, 2, 3, 4, 5], &[1, 2, 3, 4]).await;
+    world.voter(5).order.set_may_lead(false);
     world.commit(1).await;
-    let hub = world.leader().await % 5 + 1;
-    *world.net.hub.lock().unwrap() = Some(crate::testing::device(hub));
+    world.commit(1).await;
+    world.voter(5).order.set_may_lead(true);
+    *world.net.hub.lock().unwrap() = Some(crate::testing::device(5));
     world.commit(3).await;
+
+    // The cloud peer keeps its lead while the others are there one at a time.
+    (2..=4).for_each(|n| world.net.cut(n));
+    tokio::time::sleep(std::time::Duration::from_millis(400)).await;
+    assert!(world.voter(5).order.is_leader());
+    world.net.heal();
+    world.commit(1).await;
     world.check();
     world.stop().await;
 }
