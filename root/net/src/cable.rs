@@ -23,8 +23,8 @@ use tokio::time::Instant;
 /// How many clients a cable serves at once; each has a socket. The one silent for longest goes.
 const CLIENTS_MAX: usize = 512;
 
-/// How many delayed datagrams are on the cable at once; more are lost, as in any router. At 1,452
-/// bytes each this is 12 MB.
+/// How many delayed datagrams are on the cable at once, each way; more are lost, as in any router.
+/// At 1,452 bytes each this is 12 MB.
 const IN_FLIGHT_MAX: usize = 8192;
 
 /// How long a datagram waits in front of a narrow cable at most; later ones are lost.
@@ -85,7 +85,7 @@ pub struct Cable {
     shared: Arc<Shared>,
     local: SocketAddr,
     _forwarder: Task,
-    _line: Task,
+    _lines: [Task; 2],
 }
 
 impl Cable {
@@ -97,11 +97,12 @@ impl Cable {
         let failed = |source| CableError::Socket { address: listen, source };
         let near = UdpSocket::bind(listen).await.map_err(failed)?;
         let local = near.local_addr().map_err(failed)?;
-        let (delayed, parcels) = mpsc::channel(IN_FLIGHT_MAX);
-        let shared = Arc::new(Shared::new(to, near, delayed));
-        let line = Task(tokio::spawn(deliver_delayed(shared.clone(), parcels)));
+        let [(up, going), (down, coming)] = [(); 2].map(|()| mpsc::channel(IN_FLIGHT_MAX));
+        let shared = Arc::new(Shared::new(to, near, [up, down]));
+        let line = |parcels| Task(tokio::spawn(deliver_delayed(shared.clone(), parcels)));
+        let lines = [going, coming].map(line);
         let forwarder = Task(tokio::spawn(forward(shared.clone())));
-        Ok(Self { shared, local, _forwarder: forwarder, _line: line })
+        Ok(Self { shared, local, _forwarder: forwarder, _lines: lines })
     }
 
     /// Where the near end is: dial this instead of the server.
@@ -237,7 +238,8 @@ enum Direction {
 struct Shared {
     to: SocketAddr,
     near: UdpSocket,
-    delayed: mpsc::Sender<Parcel>,
+    /// Up and down: neither waits for the other.
+    delayed: [mpsc::Sender<Parcel>; 2],
     cut: AtomicBool,
     delay_us: AtomicU64,
     bytes_per_second: AtomicU32,
@@ -252,7 +254,7 @@ struct Shared {
 }
 
 impl Shared {
-    fn new(to: SocketAddr, near: UdpSocket, delayed: mpsc::Sender<Parcel>) -> Self {
+    fn new(to: SocketAddr, near: UdpSocket, delayed: [mpsc::Sender<Parcel>; 2]) -> Self {
         Self {
             to,
             near,
@@ -323,8 +325,8 @@ impl Shared {
             return self.deliver(&route, datagram).await;
         }
         let due = Instant::now() + delay;
-        let parcel = Parcel { due, route, datagram: datagram.to_vec() };
-        if self.delayed.try_send(parcel).is_err() {
+        let line = &self.delayed[route.direction() as usize];
+        if line.try_send(Parcel { due, route, datagram: datagram.to_vec() }).is_err() {
             self.dropped();
         }
     }
