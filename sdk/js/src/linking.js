@@ -65,6 +65,8 @@ class Linking {
   #going = Promise.resolve();
   /** When it is given up, unless the other device says something. */
   #giveUpAt = Date.now() + REACH_MS;
+  /** When a connection ended last. */
+  #endedMs = Date.now();
   #finish;
 
   constructor(disk, joining, { address, showDigits }) {
@@ -78,8 +80,10 @@ class Linking {
     let socket;
     try {
       socket = openSocket(this.address, () => {
-        // From now, and not from its last word: this computer may have slept since.
-        this.#giveUpAt ??= Date.now() + REACH_AGAIN_MS;
+        // The time in which this computer slept does not count.
+        const hasSlept = Date.now() - this.#endedMs > 3 * SILENCE_MS;
+        this.#endedMs = Date.now();
+        if (hasSlept || !this.#giveUpAt) this.#giveUpAt = Date.now() + REACH_AGAIN_MS;
         if (Date.now() > this.#giveUpAt) this.#finish.reject(unreached(this.address));
         this.#go(() => this.joining.hangUp());
         setTimeout(() => this.#open(), AGAIN_MS);

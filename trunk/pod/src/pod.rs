@@ -188,7 +188,7 @@ impl Pod {
             tokio::spawn(tenants::keep(pod.clone()));
             tokio::spawn(idle::keep(pod.clone()));
         }
-        pod.open_own(own, unread)?;
+        pod.open_own(&own, unread)?;
         pod.serve_others().await?;
         tokio::spawn(peers::accept(pod.clone()));
         tokio::spawn(crate::peers::last_seen::keep(pod.clone()));
@@ -202,7 +202,7 @@ impl Pod {
     /// if nobody else is served.
     fn open_own(
         &self,
-        own: Vec<IdentityHome>,
+        own: &[IdentityHome],
         unread: Vec<(IdentityHome, HomeError)>,
     ) -> Result<(), PodError> {
         let mut errors = Vec::new();

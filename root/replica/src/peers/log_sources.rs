@@ -110,7 +110,7 @@ impl Replica {
         for log in orphans {
             let held = self.held(&log);
             let holds_more = |(_, peer): &(&DeviceId, &mut Peer)| {
-                peer.enough.contains(&log) && peer.session.theirs(&log) > held
+                !peer.is_stalled && peer.enough.contains(&log) && peer.session.theirs(&log) > held
             };
             if let Some((device, peer)) = self.peers.iter_mut().find(holds_more) {
                 effects.push(want(peer, *device, log, held));

@@ -290,7 +290,9 @@ async fn cautions(
 fn may_be_cut_off(facts: &Facts, leaving: &Member) -> Option<String> {
     let stays =
         facts.others().find(|one| !leaving.trusted && !one.trusted && one.id != leaving.id)?;
-    let unmet = facts.others().filter(|one| one.trusted && !facts.is_connected(&one.id));
+    let pods =
+        facts.others().filter(|one| one.trusted && one.kind != rhizome_api::DeviceKind::Browser);
+    let unmet = pods.filter(|one| !facts.is_connected(&one.id));
     let unmet: Vec<&str> = unmet.map(|one| one.name.as_str()).collect();
     let (names, address) = (unmet.join(", "), facts.address(stays).unwrap_or("ADDRESS"));
     let unknown = format!("{names} may not know where {} is", stays.name);
