@@ -9,10 +9,12 @@
 //! - `hello`: how they meet
 //! - `transfer`: events and entries, read for a peer and taken from one
 //! - `log_sources`: which peer brings which log, so that news is sent once
+//! - `reach`: which devices are reached through which peer
 
 pub(crate) mod hello;
 pub(crate) mod log_sources;
 pub(crate) mod message;
+pub(crate) mod reach;
 pub(crate) mod transfer;
 
 use crate::access::{Access, ReplicaError};
@@ -108,6 +110,10 @@ pub(crate) struct Peer {
     pub blocks_at_once: usize,
     /// Blocks it was asked for, to see whether it has them.
     pub audited: BTreeSet<Cid>,
+    /// Whom it said that it reaches.
+    pub reaches: BTreeSet<DeviceId>,
+    /// Whom it was told that we reach.
+    pub reach_told: Vec<DeviceId>,
     /// Its hello, until it is known.
     pub hello: Option<Hello>,
 }
@@ -132,6 +138,8 @@ impl Peer {
             shown_base: false,
             blocks_at_once: crate::pins::BLOCKS_FIRST,
             audited: BTreeSet::new(),
+            reaches: BTreeSet::new(),
+            reach_told: Vec::new(),
             hello: None,
         }
     }
@@ -197,6 +205,10 @@ impl Replica {
                 self.begin_said(access, device, &base, &manifest, certificate, effects)
             }
             Message::Kept { pins } => self.peer_kept(access, device, pins, effects),
+            Message::Reach { devices } => {
+                self.reach_said(device, devices, effects);
+                Ok(())
+            }
         }
     }
 
@@ -329,6 +341,9 @@ impl Replica {
                 let input = SessionInput::OursMoved(heads.clone());
                 self.session_step(access, device, input, effects)?;
             }
+        }
+        if control || self.has_caught_up(before) {
+            self.tell_reach(effects);
         }
         Ok(())
     }

@@ -210,6 +210,7 @@ impl Replica {
             Input::PeerUp(device) => self.peer_up(access, device, &mut effects)?,
             Input::PeerDown(device) => {
                 self.part_from(device);
+                self.tell_reach(&mut effects);
                 self.want_from_others(device, &mut effects);
                 self.fetch_from_others(device, &mut effects);
                 self.repair_without(access, device, &mut effects)?;

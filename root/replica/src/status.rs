@@ -176,14 +176,12 @@ impl Replica {
     }
 
     /// Whether what is written now can get its place soon, as far as this device can tell: enough
-    /// voters are connected, or one at least where it has no vote itself.
+    /// voters are within reach, or one at least where it has no vote itself.
     #[must_use]
     pub fn may_order(&self) -> bool {
-        let (me, voters) = (self.device(), self.control.committed_state().voters());
-        let is_near =
-            |id: &&DeviceId| **id == me || self.peers.get(id).is_some_and(|peer| peer.greeted);
-        let near = voters.iter().filter(is_near).count();
-        if voters.contains(&me) { near > voters.len() / 2 } else { near > 0 }
+        let voters = self.control.committed_state().voters();
+        let reached = voters.iter().filter(|voter| self.reaches_voter(voter)).count();
+        if voters.contains(&self.device()) { reached > voters.len() / 2 } else { reached > 0 }
     }
 
     /// Whether enough of those that decide are left to confirm anything without these devices, and

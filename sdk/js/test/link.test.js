@@ -119,6 +119,23 @@ test('a device that joined before there was a cloud peer learns of it', { skip }
   await until('the cloud peer confirms it', async () => (await device.rhizome.status()).settled);
 });
 
+test('a device that reaches only the laptop asks the cloud peer through it', { skip }, async (t) => {
+  const { pod, rhizome } = await linked(t);
+  const host = await NativePod.empty(t, ['--host']);
+  await pod.ask('peer.add', { address: (await host.ask('admin.invite.create', {})).url });
+  await until('the cloud peer decides', async () => {
+    const { order } = await pod.ask('status', {});
+    return order.committed_all && order.voters[0] !== 'laptop';
+  });
+  await set(pod, 'counts/one', { n: 1 });
+  const db = rhizome.connect(APP);
+  await until('it has heard of that', has(db, 'counts/one'));
+  await until('it is up to date', async () => (await rhizome.status()).current);
+  await db.transaction((it) => it.update(db.doc('counts/one'), { n: increment(1) }));
+  await host.stop();
+  await until('it hears that the cloud peer is gone', async () => !(await rhizome.status()).connected);
+});
+
 test('a transaction is decided by the devices that order', { skip }, async (t) => {
   const { pod, rhizome } = await linked(t);
   await set(pod, 'counts/one', { n: 1 });

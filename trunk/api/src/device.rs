@@ -54,9 +54,12 @@ pub struct Device {
     pub role: Role,
     /// Whether there is a connection now.
     pub connected: bool,
-    /// When it was last heard of, in milliseconds since 1970.
+    /// When it was last heard over a connection, in milliseconds since 1970.
     #[serde(default)]
     pub last_heard_ms: Option<u64>,
+    /// What another device said of it since.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub heard_of: Option<HeardOf>,
     /// How many events it has not acknowledged; nothing if it never said.
     #[serde(default)]
     pub behind: Option<u64>,
@@ -68,6 +71,17 @@ pub struct Device {
     /// Whether it counts as away for long: nobody waits for what it has not seen.
     #[serde(default)]
     pub away: bool,
+}
+
+/// The word of another device that it reaches one. It proves nothing.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct HeardOf {
+    /// The name of that other device.
+    pub by: String,
+    /// Whether it says so now.
+    pub connected: bool,
+    /// When it did last, in milliseconds since 1970.
+    pub at_ms: u64,
 }
 
 /// The devices of the identity.

@@ -32,7 +32,7 @@ mod meta;
 
 pub use error::HomeError;
 pub use identity_home::{IdentityHome, addresses_of};
-pub use meta::{IdentityMeta, Tenancy, Told};
+pub use meta::{Hearsay, IdentityMeta, Tenancy, Told};
 
 use error::{TRANSPORT_KEY, Unread};
 use rhizome_identity::{Genesis, IdentityId, KeyFile, SigningKeys};

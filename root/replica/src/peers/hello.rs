@@ -26,6 +26,7 @@ impl Replica {
         // The link before it may have ended unnoticed.
         self.fetch_from_others(device, effects);
         self.repair_without(access, device, effects)?;
+        self.tell_reach(effects);
         self.greet_known(access, effects)
     }
 
@@ -156,6 +157,7 @@ impl Replica {
         self.offer_all(access, device, effects)?;
         self.show_seals(device, effects);
         self.show_base_to_page(access, device, effects)?;
+        self.tell_reach(effects);
         self.settle_missing_tail(access);
         Ok(())
     }

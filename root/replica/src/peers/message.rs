@@ -5,6 +5,7 @@
 
 use rhizome_block::{CborError, Cid, Version, decode, encode, kind};
 use rhizome_cluster::Certificate;
+use rhizome_identity::DeviceId;
 use rhizome_log::{ChainPosition, LogId, Run};
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
@@ -160,6 +161,11 @@ pub enum Message {
     Kept {
         /// Their manifests.
         pins: Vec<Cid>,
+    },
+    /// The sender reaches these devices now, and passes on what they say.
+    Reach {
+        /// Its peers, and those that its cloud peers told of.
+        devices: Vec<DeviceId>,
     },
 }
 

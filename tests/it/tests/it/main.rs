@@ -34,6 +34,7 @@ mod quota;
 mod recover;
 mod reform;
 mod repair;
+mod routers;
 mod salvage;
 mod sealed;
 mod slow_line;

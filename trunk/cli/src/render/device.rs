@@ -60,7 +60,12 @@ pub(crate) fn heard(device: &Device, look: &Look) -> String {
     if device.this || device.connected {
         return "now".to_owned();
     }
-    let then = device.last_heard_ms.map_or_else(|| "never".to_owned(), |then| look.when(then));
+    let then = match (&device.heard_of, device.last_heard_ms) {
+        (Some(word), _) if word.connected => format!("now, by {}", word.by),
+        (Some(word), _) => format!("{}, by {}", look.when(word.at_ms), word.by),
+        (None, Some(then)) => look.when(then),
+        (None, None) => "never".to_owned(),
+    };
     if device.away { format!("{then}, away") } else { then }
 }
 

@@ -7,7 +7,7 @@ mod quarantine;
 use crate::look::Look;
 use crate::render;
 use expect_test::{Expect, expect};
-use rhizome_api::device::{Device, LinkEvent, LostAnswer, Role};
+use rhizome_api::device::{Device, HeardOf, LinkEvent, LostAnswer, Role};
 use rhizome_api::identity::{Identity, ListAnswer as Identities};
 use rhizome_api::peer::{AddAnswer, Peer, TestAnswer, TestStep};
 use rhizome_api::snapshot::Snapshot;
@@ -247,6 +247,15 @@ fn doctor_lists_what_it_checked() {
         The index was rebuilt in 340 ms.
     "#]],
     );
+}
+
+#[test]
+fn the_word_of_a_peer_is_shown_as_such() {
+    let heard = |connected| {
+        let word = HeardOf { by: "cloud".into(), connected, at_ms: NOW - 120_000 };
+        render::device::heard(&Device { heard_of: Some(word), ..phone() }, &LOOK)
+    };
+    assert_eq!([heard(true), heard(false)], ["now, by cloud", "2 min ago, by cloud"]);
 }
 
 #[test]

@@ -30,6 +30,9 @@ pub struct IdentityMeta {
     pub addresses: BTreeMap<String, Vec<String>>,
     /// When each device was last heard, by device id.
     pub heard_ms: BTreeMap<String, u64>,
+    /// When a peer said last that it reaches a device, by device id.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub heard_of: BTreeMap<String, Hearsay>,
     /// A restore that is not finished: the manifest to read from.
     pub restoring: Option<String>,
     /// Its journal was opened here: if that is empty later, it was lost.
@@ -59,6 +62,15 @@ pub struct IdentityMeta {
     /// What it is as a tenant of this pod.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tenancy: Option<Tenancy>,
+}
+
+/// A peer's word that it reaches a device.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+pub struct Hearsay {
+    /// The id of that peer.
+    pub by: String,
+    /// When it held last.
+    pub at_ms: u64,
 }
 
 /// What a host said of the room that an identity has there.

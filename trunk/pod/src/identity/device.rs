@@ -37,6 +37,7 @@ pub async fn describe(identity: &Identity, device: DeviceId) -> Device {
         },
         connected,
         last_heard_ms: if connected { Some(clock::now_ms()) } else { heard },
+        heard_of: None,
         behind: None,
         holds_all: false,
         attachments_behind: 0,

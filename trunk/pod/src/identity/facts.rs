@@ -9,7 +9,7 @@ use crate::home::IdentityMeta;
 use crate::identity::Identity;
 use crate::identity::pins;
 use crate::peers::last_seen::{Instead, Missed};
-use rhizome_api::device::{Device, DeviceKind, Role};
+use rhizome_api::device::{Device, DeviceKind, HeardOf, Role};
 use rhizome_api::{ApiError, Durability, Problem};
 use rhizome_block::Cid;
 use rhizome_doc::Record;
@@ -112,6 +112,10 @@ pub struct Facts {
     /// How many attachments that are here each other device lacks; counted on demand.
     attachments_lacking: BTreeMap<DeviceId, u64>,
     connected: BTreeSet<DeviceId>,
+    /// Devices that a peer says it reaches, and that peer.
+    relayed: BTreeMap<DeviceId, DeviceId>,
+    /// Those of them that can confirm what is written here, if they vote.
+    relayed_voters: BTreeSet<DeviceId>,
     missed: BTreeMap<DeviceId, Missed>,
     logs: BTreeMap<LogId, usize>,
 }
@@ -137,7 +141,12 @@ impl FactsCache {
 impl Facts {
     /// The voters that cannot be reached.
     pub fn voters_away(&self) -> impl Iterator<Item = &DeviceId> {
-        self.deciding.iter().filter(|id| **id != self.me && !self.is_connected(id))
+        self.deciding.iter().filter(|id| **id != self.me && !self.reaches_voter(id))
+    }
+
+    /// Whether a voter is connected, or within reach of a peer that passes the order on.
+    pub fn reaches_voter(&self, voter: &DeviceId) -> bool {
+        self.is_connected(voter) || self.relayed_voters.contains(voter)
     }
 
     /// Whether too few voters can be reached to confirm anything.
@@ -152,7 +161,8 @@ impl Facts {
         facts.meta = identity.home.meta().unwrap_or_default();
         // What was noted by a clock that ran ahead was before this run, at the latest.
         let now_ms = clock::now_ms();
-        let ahead = facts.meta.heard_ms.values_mut().filter(|heard_ms| **heard_ms > now_ms);
+        let told = facts.meta.heard_of.values_mut().map(|word| &mut word.at_ms);
+        let ahead = facts.meta.heard_ms.values_mut().chain(told).filter(|ms| **ms > now_ms);
         ahead.for_each(|heard_ms| *heard_ms = identity.opened_ms);
         facts.leading = identity.order.leader().await;
         facts.connected = identity.links().keys().copied().collect();
@@ -209,6 +219,8 @@ impl Facts {
         };
         let status = replica.status();
         let logs = status.logs.iter().enumerate().map(|(at, log)| (log.log, at)).collect();
+        let relayed = replica.relayed();
+        let relayed_voters = relayed.keys().copied().filter(|one| replica.reaches_voter(one));
         Self {
             me: replica.device(),
             members: state.devices().map(member).collect(),
@@ -239,6 +251,8 @@ impl Facts {
             attachments_only_here: 0,
             attachments_lacking: BTreeMap::new(),
             connected: BTreeSet::new(),
+            relayed_voters: relayed_voters.collect(),
+            relayed,
             missed: BTreeMap::new(),
             logs,
         }
@@ -362,6 +376,22 @@ impl Facts {
         self.meta.heard_ms.get(&device.to_string()).copied()
     }
 
+    /// What a peer said of a device since that was last heard.
+    fn heard_of(&self, device: &DeviceId) -> Option<HeardOf> {
+        if let Some(relay) = self.relayed.get(device).filter(|_| !self.is_connected(device)) {
+            return Some(HeardOf { by: self.name(relay), connected: true, at_ms: clock::now_ms() });
+        }
+        let word = self.meta.heard_of.get(&device.to_string())?;
+        let (by, at_ms) = (self.name(&word.by.parse().ok()?), word.at_ms);
+        (Some(at_ms) > self.heard_ms(device)).then_some(HeardOf { by, connected: false, at_ms })
+    }
+
+    /// When a device was last known to be there, if only by the word of a peer.
+    #[must_use]
+    pub fn there_ms(&self, device: &DeviceId) -> Option<u64> {
+        self.heard_of(device).map(|word| word.at_ms).or_else(|| self.heard_ms(device))
+    }
+
     /// The apps that have logs.
     #[must_use]
     pub fn apps(&self) -> BTreeSet<String> {
@@ -459,6 +489,7 @@ impl Facts {
             },
             connected: self.is_connected(&member.id),
             last_heard_ms: self.heard_ms(&member.id),
+            heard_of: self.heard_of(&member.id),
             behind,
             holds_all: behind == Some(0) && attachments_behind == 0,
             attachments_behind,

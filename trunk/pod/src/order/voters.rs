@@ -6,9 +6,10 @@
 //! event holds up all that comes after it.
 
 use crate::clock;
+use crate::home::IdentityMeta;
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
-use crate::peers::is_trusted;
+use crate::peers::{is_trusted, last_seen};
 use rhizome_cluster::VoterPolicy;
 use rhizome_identity::{Capability, Device, DeviceId, DeviceKind};
 use rhizome_replica::{Command, Replica};
@@ -150,15 +151,21 @@ fn connected(identity: &Identity) -> BTreeSet<DeviceId> {
 /// Devices that are connected, and voters that were a moment ago: who starts anew, or whom we have
 /// not met yet since we did, keeps its vote.
 async fn present(identity: &Identity) -> BTreeSet<DeviceId> {
-    let mut present = connected(identity);
-    let heard = identity.home.meta().unwrap_or_default().heard_ms;
+    last_seen::note_relayed(identity).await;
+    let (meta, voters) = (identity.home.meta().unwrap_or_default(), voters(identity).await);
     let since_ms = clock::now_ms().saturating_sub(AWAY_MS);
-    let lately = |voter: &DeviceId| {
-        let heard_ms = heard.get(&voter.to_string()).copied();
-        heard_ms.unwrap_or_default().max(identity.opened_ms) >= since_ms
-    };
-    present.extend(voters(identity).await.into_iter().filter(lately));
-    present
+    let lately =
+        |voter: &&DeviceId| voted_ms(&meta, &voters, voter).max(identity.opened_ms) >= since_ms;
+    connected(identity).into_iter().chain(voters.iter().filter(lately).copied()).collect()
+}
+
+/// When a voter was last known to take part: it was heard here, or by another voter. Two computers
+/// behind routers both vote through the cloud peer.
+fn voted_ms(meta: &IdentityMeta, voters: &[DeviceId], voter: &DeviceId) -> u64 {
+    let id = voter.to_string();
+    let is_voter = |by: &str| by.parse().is_ok_and(|by| voters.contains(&by));
+    let told_ms = meta.heard_of.get(&id).filter(|word| is_voter(&word.by)).map(|word| word.at_ms);
+    told_ms.max(meta.heard_ms.get(&id).copied()).unwrap_or_default()
 }
 
 /// Hosts that are connected and said that they are full.
@@ -206,7 +213,21 @@ async fn unheard(identity: &Identity) -> BTreeSet<DeviceId> {
 
 #[cfg(test)]
 mod tests {
-    use super::{FULL_MS, may_vote_again};
+    use super::{DeviceId, FULL_MS, IdentityMeta, may_vote_again, voted_ms};
+    use crate::home::Hearsay;
+
+    #[test]
+    fn a_voter_takes_part_by_the_word_of_another_voter_only() {
+        let [laptop, cloud] = [1, 2].map(|n| DeviceId([n; 32]));
+        let word = Hearsay { by: cloud.to_string(), at_ms: 9 };
+        let meta = IdentityMeta {
+            heard_ms: [(laptop.to_string(), 7)].into(),
+            heard_of: [(laptop.to_string(), word)].into(),
+            ..IdentityMeta::default()
+        };
+        assert_eq!(voted_ms(&meta, &[laptop, cloud], &laptop), 9);
+        assert_eq!(voted_ms(&meta, &[laptop], &laptop), 7);
+    }
 
     #[test]
     fn a_host_that_was_full_votes_after_a_day_with_room_and_with_everything() {

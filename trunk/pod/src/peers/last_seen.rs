@@ -1,8 +1,9 @@
-//! When devices were last heard, and why one was not reached.
+//! When devices were last heard or heard of, and why one was not reached.
 //!
-//! The first is written down while links live, so that it is true after a crash.
+//! The times are written down while links live, so that they are true after a crash.
 
 use crate::clock;
+use crate::home::Hearsay;
 use crate::identity::Identity;
 use crate::pod::Pod;
 use rhizome_identity::DeviceId;
@@ -92,6 +93,7 @@ pub async fn keep(pod: Pod) {
         }
         for identity in pod.identities().into_iter().filter(|identity| !identity.hosted) {
             note(&identity).await;
+            note_relayed(&identity).await;
             crate::order::voters::look_again(&identity).await;
         }
     }
@@ -118,6 +120,22 @@ pub async fn note(identity: &Identity) {
         linked.into_iter().filter(|device| state.is_live(device)).collect::<Vec<_>>()
     });
     write(identity, &live.await.unwrap_or_default());
+}
+
+/// Notes whom peers say that they reach just now.
+pub async fn note_relayed(identity: &Identity) {
+    let relayed = identity.handle.look(|replica, _| replica.relayed()).await.unwrap_or_default();
+    if relayed.is_empty() {
+        return;
+    }
+    let at_ms = clock::now_ms();
+    let word = |(device, by): (&DeviceId, &DeviceId)| {
+        (device.to_string(), Hearsay { by: by.to_string(), at_ms })
+    };
+    let noted = identity.home.change_meta(|meta| meta.heard_of.extend(relayed.iter().map(word)));
+    if let Err(error) = noted {
+        tracing::warn!(%error, "cannot note whom peers reach");
+    }
 }
 
 /// Notes that devices were heard just now.

@@ -336,6 +336,9 @@ pub async fn end(identity: &Arc<Identity>, device: DeviceId, connection: u64) {
             identity.full_hosts().remove(&device);
         }
     }
+    if !identity.hosted {
+        last_seen::note_relayed(identity).await;
+    }
     // The actor may have ended before its links did.
     let _ = identity.handle.peer_down(device, connection).await;
     if !is_live(identity, device).await {

@@ -180,13 +180,13 @@ pub(super) fn counted(count: u64, one: &str) -> String {
 
 /// Since when a device cannot be reached; while it can, since now.
 fn away_ms(facts: &Facts, device: &DeviceId, started_ms: u64, now_ms: u64) -> u64 {
-    if facts.is_connected(device) { now_ms } else { facts.heard_ms(device).unwrap_or(started_ms) }
+    if facts.is_connected(device) { now_ms } else { facts.there_ms(device).unwrap_or(started_ms) }
 }
 
 /// The other voters. One that was removed is named only if no other one is missed in its place.
 fn awaited_voters(facts: &Facts) -> Vec<DeviceId> {
     let belongs = |voter: &DeviceId| facts.others().any(|one| one.id == *voter);
-    let is_missed = facts.voters.iter().any(|voter| belongs(voter) && !facts.is_connected(voter));
+    let is_missed = facts.voters.iter().any(|voter| belongs(voter) && !facts.reaches_voter(voter));
     let others = facts.voters.iter().filter(|voter| **voter != facts.me);
     others.filter(|voter| belongs(voter) || !is_missed).copied().collect()
 }
@@ -262,7 +262,7 @@ fn wants_vote(facts: &Facts, voter: &DeviceId) -> String {
     let name = facts.name(voter);
     let test = format!("rhizome peer test {}", word(&name));
     let estranged = facts.estranged().filter(|(host, _)| host.id == *voter);
-    let reach = match facts.is_connected(voter) {
+    let reach = match facts.reaches_voter(voter) {
         _ if let Some(action) = wants_room(facts, voter) => return action,
         _ if let Some(ahead) = facts.ahead().filter(|_| facts.lacks_quorum()) => {
             return wants_catching_up(facts, ahead);
@@ -536,7 +536,7 @@ fn absent(facts: &Facts, now_ms: u64) -> Option<State> {
     let is_steady = |kind| matches!(kind, DeviceKind::CloudPeer | DeviceKind::HomeServer);
     let steady = facts.others().filter(|one| is_steady(one.kind) && !one.dormant);
     let absent = steady.filter(|one| facts.missed(&one.id).is_some());
-    let since = absent.filter_map(|one| Some((facts.heard_ms(&one.id)?, &one.name)));
+    let since = absent.filter_map(|one| Some((facts.there_ms(&one.id)?, &one.name)));
     let (since_ms, name) = since.min().filter(|(heard, _)| heard + ABSENT_MS < now_ms)?;
     Some(State {
         is: StateWord::WaitingForDevice,
@@ -647,7 +647,7 @@ fn travelling(facts: &Facts, answer: &StatusAnswer) -> State {
         action: Some(one.action.clone()),
     };
     let unplaced = facts.unplaced();
-    let missing = facts.voters.iter().find(|id| **id != facts.me && !facts.is_connected(id));
+    let missing = facts.voters.iter().find(|id| **id != facts.me && !facts.reaches_voter(id));
     if let (Some(missing), true) = (missing, unplaced > 0) {
         let name = facts.name(missing);
         let one = answer.order.waiting.iter().find(|one| one.for_whom == name).unwrap_or(first);

@@ -1,0 +1,90 @@
+//! Devices behind different routers reach only the cloud peer, and lack nothing for that.
+
+use crate::support::{Node, PATIENCE, World, add_peer, household, link, until};
+use rhizome_api::cluster::ReformRequest;
+use rhizome_api::data::GetRequest;
+use rhizome_api::device::Device;
+use rhizome_api::{ClusterReform, DataGet, DeviceKind, ReadLevel};
+use serde_json::{Value as Json, json};
+
+/// From now on these reach whom they dial, and are reached by nobody.
+async fn hide(nodes: &mut [&mut Node]) {
+    for node in nodes.iter_mut() {
+        node.stop().await;
+        node.cable.cut();
+    }
+    for node in nodes {
+        node.start().await;
+    }
+}
+
+async fn latest(node: &Node, path: &str) -> Result<Json, String> {
+    let (path, level) = (path.to_owned(), ReadLevel::Latest);
+    let request = GetRequest { path, level, ..GetRequest::default() };
+    let answer = node.client.ask::<DataGet>(&request).await;
+    answer.map(|answer| answer.document.fields).map_err(|error| error.id)
+}
+
+async fn device(node: &Node, name: &str) -> Device {
+    node.devices().await.into_iter().find(|one| one.name == name).unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_phone_on_its_way_asks_the_home_server_through_the_cloud_peer() {
+    let world = World::new();
+    let (mut home, mut phone) = (world.node("home").await, world.node("phone").await);
+    let mut cloud = world.host("cloud").await;
+    for node in [&mut home, &mut phone, &mut cloud] {
+        node.start().await;
+    }
+    home.create("Ana", DeviceKind::HomeServer).await;
+    add_peer(&home, &cloud).await;
+    link(&home, &phone, DeviceKind::Phone).await;
+    phone.meets("cloud").await;
+    phone.ordered_by(&["home"]).await;
+    hide(&mut [&mut home, &mut phone]).await;
+
+    home.commit("notes/a", json!({ "n": 1 })).await;
+    let read = until("it reads the newest", PATIENCE, || latest(&phone, "notes/a")).await;
+    assert_eq!(read, json!({ "n": 1 }));
+    let seen = device(&phone, "home").await;
+    let word = seen.heard_of.as_ref().map(|word| (word.by.as_str(), word.connected));
+    assert_eq!((seen.connected, word), (false, Some(("cloud", true))), "{seen:?}");
+    let reform = ReformRequest { confirm: Some("phone".to_owned()), ..ReformRequest::default() };
+    let refusal = phone.client.ask::<ClusterReform>(&reform).await.unwrap_err();
+    assert!(refusal.message.contains("can be reached"), "{refusal:?}");
+
+    home.stop().await;
+    let is_missed = || async {
+        let seen = device(&phone, "home").await;
+        let is_gone = seen.heard_of.as_ref().is_none_or(|word| !word.connected);
+        if is_gone { Ok(()) } else { Err(format!("{seen:?}")) }
+    };
+    until("the cloud peer says that it is gone", PATIENCE, is_missed).await;
+    assert_eq!(latest(&phone, "notes/a").await.unwrap_err(), "RZ-0113");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_device_remembers_whom_the_cloud_peer_reached() {
+    let world = World::new();
+    let (mut laptop, mut phone, mut cloud) = household(&world).await;
+    add_peer(&laptop, &cloud).await;
+    link(&laptop, &phone, DeviceKind::Phone).await;
+    phone.meets("cloud").await;
+    hide(&mut [&mut laptop, &mut phone]).await;
+    let is_told = || async {
+        let seen = device(&laptop, "phone").await;
+        if seen.heard_of.is_some() { Ok(()) } else { Err(format!("{seen:?}")) }
+    };
+    until("the laptop is told of the phone", PATIENCE, is_told).await;
+
+    cloud.stop().await;
+    let is_noted = || async {
+        let seen = device(&laptop, "phone").await;
+        let word = seen.heard_of.clone().filter(|word| !word.connected);
+        word.map(|word| (word, seen.last_heard_ms)).ok_or(format!("{seen:?}"))
+    };
+    let (word, heard_ms) = until("it is written down", PATIENCE, is_noted).await;
+    assert_eq!(word.by, "cloud");
+    assert!(Some(word.at_ms) > heard_ms, "nobody's word counts as having heard it: {word:?}");
+}
