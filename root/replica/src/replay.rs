@@ -29,6 +29,8 @@ pub struct Replay {
     signed: BTreeMap<LogId, u64>,
     /// Events of branches that do not stand.
     dropped: BTreeSet<EventId>,
+    /// First events of such branches that were stored again, after the one that is folded there.
+    returned: BTreeMap<(LogId, u64), EventId>,
     /// What was delivered since the stretch began.
     effects: Vec<Effect>,
 }
@@ -321,6 +323,9 @@ impl Replica {
         let mut behind_gap = Vec::new();
         for (event, header, body) in replay.tail.remove(&log).unwrap_or_default() {
             let (seq, next) = (event.header.seq, self.held(&log) + 1);
+            if seq < next {
+                self.note_stored_last(replay, &event);
+            }
             if self.is_of_dropped_branch(replay, &event) {
                 continue;
             }
@@ -381,6 +386,32 @@ impl Replica {
         Ok(known.is_some())
     }
 
+    /// Notes which event was stored last for a place that is folded. A reform can make a branch
+    /// stand again that had fallen, and then it is stored again.
+    fn note_stored_last(&self, replay: &mut Replay, event: &Event) {
+        let place = (event.header.log, event.header.seq);
+        if self.forks.is_dropped(&event.id) {
+            replay.returned.insert(place, event.id);
+        } else {
+            replay.returned.remove(&place);
+        }
+    }
+
+    /// Lets the branches stand that were stored last. Only the end of the segments tells which.
+    fn take_returned(
+        &mut self,
+        access: &Access<'_, '_>,
+        replay: &mut Replay,
+    ) -> Result<(), ReplicaError> {
+        for ((log, seq), id) in std::mem::take(&mut replay.returned) {
+            if let Some(folded) = self.event_id(access, &log, seq)?.filter(|one| *one != id) {
+                self.forks.exchange(folded, id);
+                self.reforms.fold_anew();
+            }
+        }
+        Ok(())
+    }
+
     /// Ends a stretch of the replay: delivers what opened and took effect, and writes the rows.
     /// After the last stretch (`at_end`) what no signature covers is cut: it was never
     /// acknowledged, and this device goes on in a new incarnation.
@@ -391,6 +422,9 @@ impl Replica {
         at_end: bool,
     ) -> Result<Vec<Effect>, ReplicaError> {
         let mut effects = std::mem::take(&mut replay.effects);
+        if at_end && !self.is_rewinding() {
+            self.take_returned(access, replay)?;
+        }
         let keeps = !planted(Bug::FoldForgetsOrder) && !self.is_rewinding();
         if at_end && keeps {
             if self.is_left_over(&replay.order) {

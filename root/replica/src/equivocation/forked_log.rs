@@ -130,6 +130,12 @@ impl Forks {
         self.dropped.insert(id);
     }
 
+    /// A branch that had fallen stands again, in the place of another.
+    pub(crate) fn exchange(&mut self, falls: EventId, stands: EventId) {
+        self.dropped.remove(&stands);
+        self.dropped.insert(falls);
+    }
+
     /// Writes what no block of the segments tells.
     pub(crate) fn keep(&self, access: &mut Access<'_, '_>) {
         rows::put(access, rows::dropped_key(), &self.dropped);

@@ -70,6 +70,24 @@ fn the_story_that_was_ordered_stands_and_both_have_the_proof() {
 }
 
 #[test]
+fn a_story_that_fell_and_stands_again_does_so_without_the_index() {
+    let (mut world, phone) = two_stories(&["ten"]);
+    let tablet = world.link_by_kit(phone, Phone);
+    super::reform::meet(&mut world, &[phone, tablet]);
+    world.disconnect(phone, tablet);
+    meet(&mut world, phone);
+    assert_eq!(world.effective(phone), ["before", "one", "two"]);
+    world.disconnect(0, phone);
+    world.reform_by_kit(tablet, tablet, &[0]);
+    super::reform::meet(&mut world, &[phone, tablet]);
+    assert_eq!(world.effective(phone), ["before", "ten"]);
+    for keep_rows in [false, true] {
+        world.reopen(phone, keep_rows);
+        assert_eq!(world.effective(phone), ["before", "ten"]);
+    }
+}
+
+#[test]
 fn two_runs_of_one_log_prove_nothing() {
     let (mut world, phone) = two_stories(STORIES[1]);
     meet(&mut world, phone);
