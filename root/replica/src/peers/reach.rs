@@ -1,11 +1,11 @@
 //! Which devices are reached through which peer.
 //!
-//! Peers pass events and the order on, so a device behind a router needs no link of its own to those
-//! that decide. But it must know whether they are there, or it would refuse a transaction that can
-//! be confirmed. So each device tells its peers whom it is connected to.
+//! Peers pass events and the order on, so a device behind a router needs no link of its own to
+//! those that decide. But it must know whether they are there, or it would refuse a transaction
+//! that can be confirmed. So each device tells its peers whom it is connected to.
 //!
-//! Only what a cloud peer tells is told further, and a cloud peer is told nothing: no word goes in a
-//! circle, and a host does not learn who meets whom at home. It is a peer's word, and proves
+//! Only what a cloud peer tells is told further, and a cloud peer is told nothing: no word goes in
+//! a circle, and a host does not learn who meets whom at home. It is a peer's word, and proves
 //! nothing: it never says that anything is held or confirmed.
 
 use crate::input::Effect;

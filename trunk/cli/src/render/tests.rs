@@ -255,7 +255,10 @@ fn the_word_of_a_peer_is_shown_as_such() {
         let word = HeardOf { by: "cloud".into(), connected, at_ms: NOW - 120_000 };
         render::device::heard(&Device { heard_of: Some(word), ..phone() }, &LOOK)
     };
-    assert_eq!([heard(true), heard(false)], ["now, by cloud", "2 min ago, by cloud"]);
+    assert_eq!(
+        [heard(true), heard(false)],
+        ["now, by cloud", "2 min ago (2026-03-01T14:00:11Z), by cloud"]
+    );
 }
 
 #[test]
