@@ -117,12 +117,7 @@ impl Replica {
         let change = rhizome_request::reviving(&self.index, asked)?;
         let (Some(id), Some(change)) = (&asked.take, change) else { return Ok(None) };
         let (past, changes) = self.until(&change)?;
-        match past.taking(&changes, id) {
-            Ok(revived) => Ok(Some(revived)),
-            // What its author saw is gone with a checkpoint: the value itself is left.
-            Err(error) if error.id == Problem::PRECONDITION.id => Ok(None),
-            Err(error) => Err(error),
-        }
+        past.taking(&changes, id)
     }
 
     /// What the device is called that writes a log.

@@ -109,6 +109,9 @@ pub struct AcceptAnswer {
     pub accepted: u64,
     /// The documents they are about.
     pub paths: Vec<String>,
+    /// Those of them that have values that lost, now.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub contested: Vec<String>,
     /// What still waits, and why.
     pub left: Vec<Left>,
 }

@@ -38,6 +38,7 @@ mod keys;
 mod limits;
 mod list;
 mod listen;
+mod lost_edits;
 mod mutation;
 mod plan;
 mod query;
@@ -67,6 +68,7 @@ pub use index_maintenance::{Building, UNUSED_DAYS_MAX};
 pub use keys::{ENTRY as ENTRY_SPACE, VIEW as VIEW_SPACE};
 pub use list::{List, ListSplice};
 pub use listen::{DocChange, Kind, Listener, Snapshot, Target};
+pub use lost_edits::LostEdits;
 pub use mutation::{
     BATCH_BYTES_MAX, Batch, BatchError, BatchKind, FIELD_OPS_MAX, FieldOp, Merge, Mutation, Op,
     READS_MAX, Terms,

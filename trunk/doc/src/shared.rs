@@ -20,6 +20,7 @@ use automerge::{
     TextEncoding, Value as Stored,
 };
 pub use edit::inserted_by;
+pub(crate) use edit::lineage;
 pub(crate) use recent::{Merged, compacted, merge};
 use rhizome_schema::{Code, FieldPath, Value};
 use std::collections::HashSet;
@@ -316,7 +317,8 @@ impl Shared {
         recent::keep(self);
     }
 
-    fn has(&mut self, change: &ChangeHash) -> bool {
+    /// Whether a change is part of it.
+    pub(crate) fn has(&mut self, change: &ChangeHash) -> bool {
         self.doc.get_change_meta_by_hash(change).is_some()
     }
 

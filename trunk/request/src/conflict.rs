@@ -120,8 +120,8 @@ pub(crate) fn id_of_change(log: &LogId, seq: u64, field: &[String]) -> String {
     format!("{:08x}", u32::from_be_bytes([a, b, c, d]))
 }
 
-/// The change whose author knows more than the value that lost: all of a document that is deleted,
-/// or the text or list after the last of the edits that lost. `None`: the value says it all.
+/// The newest change of a document, if what is to be taken back needs its past: all of a document
+/// that is deleted, or a text or a list of which edits lost. `None`: the value says it all.
 pub fn reviving(
     index: &dyn Index,
     request: &ResolveRequest,
@@ -131,29 +131,33 @@ pub fn reviving(
     let record = documents.record(index, &path).map_err(|error| api_error::documents(&error))?;
     let Some(record) = record else { return Ok(None) };
     let wanted = |conflict: &&Conflict| request.take.as_ref() == Some(&id_of(conflict));
-    let may_be_edit = |conflict: &Conflict| {
-        conflict.why == Why::Yielded
-            && matches!(conflict.lost, Some(Value::Text(_) | Value::Array(_)))
-    };
     let knows_more = |conflict: &&Conflict| record.value.is_none() || may_be_edit(conflict);
-    let taken = record.conflicts.iter().find(wanted).filter(knows_more);
-    let Some(taken) = taken else { return Ok(None) };
-    // Each letter that was typed loses by itself, and taking one settles all: so the last is taken.
-    let goes_on = |later: &&Conflict| {
-        may_be_edit(later) && (later.stamp.log, &later.field) == (taken.stamp.log, &taken.field)
+    let Some(taken) = record.conflicts.iter().find(wanted).filter(knows_more) else {
+        return Ok(None);
     };
-    let last = record.conflicts.iter().rfind(goes_on).filter(|_| may_be_edit(taken));
-    let taken = last.unwrap_or(taken);
+    let taken = last_like(&record, taken);
     let changes = documents.history(index, &path).map_err(|error| api_error::documents(&error))?;
     let by = (taken.stamp.log, taken.stamp.seq);
-    let change = changes.iter().find(|change| (change.log, change.seq) == by);
-    Ok(change.map(|change| RestoreRequest {
+    let is_here = changes.iter().any(|change| (change.log, change.seq) == by);
+    Ok(changes.last().filter(|_| is_here).map(|change| RestoreRequest {
         app: request.app.clone(),
         path: request.path.clone(),
         event: change.id.to_string(),
         wait: request.wait,
         timeout_ms: request.timeout_ms,
     }))
+}
+
+fn may_be_edit(conflict: &Conflict) -> bool {
+    conflict.why == Why::Yielded && matches!(conflict.lost, Some(Value::Text(_) | Value::Array(_)))
+}
+
+/// Each letter that was typed loses by itself, and taking one settles all: so the last is taken.
+pub(crate) fn last_like<'r>(record: &'r Record, taken: &'r Conflict) -> &'r Conflict {
+    let goes_on = |later: &&Conflict| {
+        may_be_edit(later) && (later.stamp.log, &later.field) == (taken.stamp.log, &taken.field)
+    };
+    record.conflicts.iter().rfind(goes_on).filter(|_| may_be_edit(taken)).unwrap_or(taken)
 }
 
 /// The write that settles the conflicts of a document: one value comes back, or all stays as it is.

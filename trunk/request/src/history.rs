@@ -1,15 +1,17 @@
 //! What happened to a document: telling it, and going back to an earlier state.
 
 use crate::api_error::{self, command_for, missing};
-use crate::conflict::id_of;
+use crate::conflict::{id_of, last_like};
 use crate::{fields_json, operation_json, position, value_json};
 use rhizome_api::data::{
     CHECKPOINT, HISTORY_DEFAULT, HISTORY_MAX, HistoryEntry as Told, HistoryRequest, RestoreRequest,
 };
 use rhizome_api::{ApiError, Problem, word};
-use rhizome_doc::{Batch, Conflict, Documents, HistoryEntry, Merge, Mutation, Op, Record, find};
+use rhizome_doc::{
+    Batch, Conflict, Documents, HistoryEntry, LostEdits, Merge, Mutation, Op, Record, Stamp, find,
+};
 use rhizome_log::{Index, OpenEvent};
-use rhizome_schema::{DocPath, Fields};
+use rhizome_schema::{DocPath, Fields, Value};
 use serde_json::{Map, Value as Json, json};
 use std::sync::Arc;
 
@@ -110,7 +112,7 @@ impl Past {
             let left = self.after(changes)?.value;
             if left.is_some() && left != before { Ok(left) } else { Err(gone) }
         };
-        let was = self.seen_after(changes).or_else(left)?;
+        let was = self.seen_after(changes).map(|seen| seen.value).or_else(left)?;
         Ok(self.writing(was))
     }
 
@@ -121,18 +123,46 @@ impl Past {
         }
     }
 
-    /// The write that brings back a value, named by its id, that lost by the last of these changes:
-    /// as its author saw it, and of a document that is deleted all there was.
-    pub fn taking(self, changes: &[OpenEvent], id: &str) -> Result<Mutation, ApiError> {
-        let seen = self.seen_after(changes)?;
+    /// The write that brings back a value, named by its id, given all `changes`: as its author saw
+    /// it, and of a document that is deleted all there was. `None`: what its author saw is gone with
+    /// a checkpoint, and the value itself is left.
+    ///
+    /// # Errors
+    /// `PRECONDITION` for an edit whose text is nowhere: a few letters would replace a whole one.
+    pub fn taking(self, changes: &[OpenEvent], id: &str) -> Result<Option<Mutation>, ApiError> {
         let wanted = self.record.conflicts.iter().find(|conflict| id_of(conflict) == id);
-        let Some(conflict) = wanted.filter(|_| self.record.value.is_some()) else {
-            return Ok(self.writing(seen));
+        let Some(conflict) = wanted.map(|one| last_like(&self.record, one)) else {
+            return Ok(None);
         };
-        let lost = seen.as_deref().and_then(|seen| find(seen, &conflict.field)).cloned();
+        let is_its =
+            |one: &OpenEvent| (one.log, one.seq) == (conflict.stamp.log, conflict.stamp.seq);
+        let Some(at) = changes.iter().position(is_its) else { return Ok(None) };
+        let exists = self.record.value.is_some();
+        let edits = LostEdits::of((&self.path, &self.record), conflict, changes).filter(|_| exists);
+        let lost = match edits {
+            Some(edits) => Some(self.edited(&edits, &changes[..=at])?),
+            None => match self.seen_after(&changes[..=at]) {
+                Ok(seen) if !exists => return Ok(Some(self.writing(seen.value))),
+                Ok(seen) => seen.value.and_then(|seen| find(&seen, &conflict.field).cloned()),
+                Err(error) if error.id == Problem::PRECONDITION.id => return Ok(None),
+                Err(error) => return Err(error),
+            },
+        };
         let whole = Conflict { lost, ..conflict.clone() }.taken(&self.path);
         let odd = || ApiError::new(Problem::DAMAGED, "a value that lost is no part of a document");
-        whole.ok_or_else(odd)
+        whole.map(Some).ok_or_else(odd)
+    }
+
+    /// A text or a list with the edits that lost: the one that is there if they fit into it by now,
+    /// else the one that the last of these changes was made to.
+    fn edited(&self, edits: &LostEdits, changes: &[OpenEvent]) -> Result<Value, ApiError> {
+        let seen = || edits.merged_into(&self.seen_after(changes).ok()?);
+        edits.merged_into(&self.record).or_else(seen).ok_or_else(|| {
+            let message = "what this was typed into is set aside or no longer kept; \
+                           what was typed can be copied from the list";
+            let list = format!("rhizome conflict list {}", word(self.path.as_str()));
+            ApiError::new(Problem::PRECONDITION, message).hint(command_for(&self.app, &list))
+        })
     }
 
     /// What these changes left.
@@ -145,15 +175,19 @@ impl Past {
     }
 
     /// The document as the author of the last of these changes saw it then.
-    fn seen_after(&self, changes: &[OpenEvent]) -> Result<Option<Arc<Fields>>, ApiError> {
+    fn seen_after(&self, changes: &[OpenEvent]) -> Result<Record, ApiError> {
         let was = self.after(changes)?;
-        let Some(last) = changes.last().filter(|last| lost(last, &was)) else {
-            return Ok(was.value);
-        };
+        let Some(last) = changes.last().filter(|last| lost(last, &was)) else { return Ok(was) };
         let seen = changes.iter().filter(|one| one.id == last.id || knows(last, one));
-        let was = self.after(&seen.cloned().collect::<Vec<_>>())?;
+        let mut seen: Vec<OpenEvent> = seen.cloned().collect();
+        let mut was = self.after(&seen)?;
+        if lost(last, &was) {
+            // They had no place in the order yet, and were shown by their clocks.
+            seen.sort_by_key(Stamp::of);
+            was = self.after(&seen)?;
+        }
         // It lost against something in the checkpoint, which cannot be left out.
-        if self.earlier() > 0 && lost(last, &was) { Err(gone()) } else { Ok(was.value) }
+        if self.earlier() > 0 && lost(last, &was) { Err(gone()) } else { Ok(was) }
     }
 }
 
@@ -202,4 +236,79 @@ pub fn assigned(batch: &Batch, path: &DocPath) -> Json {
         fields.extend(ops.iter().map(|(field, op)| (field.to_string(), operation_json(op))));
     }
     Json::Object(fields)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rhizome_block::{Cid, Codec};
+    use rhizome_doc::{FieldOp, Splice, Text};
+    use rhizome_log::{Clock, EventId, LogId};
+
+    const LAPTOP: u8 = 1;
+    const PHONE: u8 = 2;
+
+    fn path() -> DocPath {
+        "notes/a".parse().unwrap()
+    }
+
+    /// A change of the text by a device that knows `knows` changes of the other one.
+    fn change((author, seq): (u8, u64), ms: u64, knows: u64, op: FieldOp) -> OpenEvent {
+        let log = |author| LogId::from_bytes(&[author; 52]);
+        let ops = vec![("t".parse().unwrap(), op)];
+        let op = Op::Set { value: Fields::new(), merge: Merge::All, ops };
+        let body = Batch::new(vec![Mutation::new(path(), op)]).to_body().unwrap();
+        OpenEvent {
+            id: EventId(Cid::of(Codec::DagCbor, &ms.to_be_bytes())),
+            log: log(author),
+            seq,
+            app: "a".into(),
+            hlc: Clock::at_ms(ms),
+            clock: Clock::at_ms(ms),
+            knows: Arc::new([(log(LAPTOP + PHONE - author), knows)].into_iter().collect()),
+            schema: None,
+            body,
+        }
+    }
+
+    fn assign(text: &str) -> FieldOp {
+        FieldOp::Assign(Value::Text(text.to_owned()))
+    }
+
+    fn append(text: &mut Text, author: u8, insert: &str) -> FieldOp {
+        let splice = Splice { at: text.value().len(), delete: 0, insert: insert.to_owned() };
+        FieldOp::Edit(text.edit([author; 16], None, &[splice]).unwrap().unwrap().change)
+    }
+
+    /// The text after the newest value that lost was taken back.
+    fn taken(changes: &[OpenEvent]) -> Result<Json, ApiError> {
+        let record = Record::default().after(&path(), changes).unwrap();
+        let id = id_of(record.conflicts.last().unwrap());
+        let (app, start) = ("a".to_owned(), Record::default());
+        let past = Past { app, path: path(), record, start, changes: Vec::new() };
+        let write = past.taking(changes, &id)?.unwrap();
+        Ok(assigned(&Batch::new(vec![write]), &path())["t"].clone())
+    }
+
+    #[test]
+    fn typing_comes_back_that_was_shown_until_the_order_put_an_edit_before_an_assignment() {
+        let (mut old, mut new) = (Text::of("old"), Text::of("new"));
+        let changes = [
+            change((LAPTOP, 1), 10, 0, assign("old")),
+            change((PHONE, 1), 30, 1, append(&mut old, PHONE, "er")),
+            change((LAPTOP, 2), 20, 0, assign("new")),
+            change((LAPTOP, 3), 40, 1, append(&mut new, LAPTOP, " L")),
+            change((PHONE, 2), 50, 3, append(&mut new, PHONE, " P")),
+        ];
+        assert_eq!(taken(&changes).unwrap(), "new L P");
+    }
+
+    #[test]
+    fn a_few_letters_do_not_take_the_place_of_a_text() {
+        let changes = [
+            change((LAPTOP, 1), 10, 0, assign("a long text")),
+            change((PHONE, 1), 20, 1, append(&mut Text::of("nowhere"), PHONE, "!")),
+        ];
+        assert_eq!(taken(&changes).unwrap_err().id, Problem::PRECONDITION.id);
+    }
 }

@@ -94,7 +94,8 @@ pub(super) async fn perform(
             if answer.entries.is_empty() {
                 context.say("Nothing is set aside.");
             }
-            if let Some(first) = answer.entries.iter().find(|entry| entry.waiting > 0) {
+            // The oldest: what is newer may build on it.
+            if let Some(first) = answer.entries.iter().rfind(|entry| entry.waiting > 0) {
                 let of = |verb: &str| format!("rhizome quarantine {verb} {}", first.id);
                 context.next_steps(&[
                     (&of("show"), "see what it changes"),

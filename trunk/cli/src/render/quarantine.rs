@@ -5,6 +5,8 @@ use crate::look::{Look, Tone, clean_line};
 use crate::render::{ROW_CHARACTERS, done, one_line};
 use crate::table::Table;
 use rhizome_api::quarantine::{AcceptAnswer, DiscardAnswer, Entry, ListAnswer, ShowAnswer};
+use rhizome_api::word;
+use rhizome_pod::DEFAULT_APP;
 use std::collections::BTreeSet;
 
 /// The answer to `quarantine list`. Why they do not count is the same for all of a device: people
@@ -79,6 +81,13 @@ pub(crate) fn accepted(answer: &AcceptAnswer, look: &Look) -> String {
         0 => String::new(),
         _ => done(&format!("{changes} of {device} brought back, in {documents}"), look),
     };
+    if !answer.contested.is_empty() {
+        let documents = counted(answer.contested.len() as u64, "document", "documents");
+        let lost = look.paint(Tone::Attention, &format!("something lost in {documents};"));
+        let app = answer.entry.app.as_deref().filter(|app| *app != DEFAULT_APP);
+        let of = app.map(|app| format!(" --app {}", word(&clean_line(app)))).unwrap_or_default();
+        out += &format!("{lost} once all entries are decided: rhizome conflict list{of}\n");
+    }
     for left in &answer.left {
         let mark = look.paint(Tone::Attention, "still set aside:");
         out += &format!("{mark} change {}: {}\n", left.at, clean_line(&left.reason));

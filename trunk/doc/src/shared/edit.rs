@@ -5,7 +5,7 @@
 use super::{EDIT_OPS_MAX, NOBODY, Shape, SharedError, counters, guarded};
 use crate::{list, text};
 use automerge::legacy::{ObjectId, Op, OpId, OpType};
-use automerge::{ActorId, Change, ScalarValue};
+use automerge::{ActorId, Change, ChangeHash, ScalarValue};
 use rhizome_schema::Value;
 use std::collections::HashMap;
 
@@ -21,6 +21,11 @@ pub(super) fn read(edit: &[u8], shape: Shape) -> Result<(Change, bool), SharedEr
     let operations = guarded(|| Some(change.decode().operations)).ok_or(SharedError::Edit)?;
     let fits = operations.iter().all(|one| is_edit(one, shape)) && marks_end(&operations);
     if fits { Ok((change, marks(&operations))) } else { Err(SharedError::Edit) }
+}
+
+/// The hash of an edit, and those of the changes that it follows.
+pub(crate) fn lineage(edit: &[u8]) -> Option<(ChangeHash, Vec<ChangeHash>)> {
+    decode(edit).map(|change| (change.hash(), change.deps().to_vec()))
 }
 
 /// Whether operations mark anything.

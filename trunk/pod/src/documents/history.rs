@@ -150,12 +150,7 @@ impl Identity {
         let change = rhizome_request::reviving(self.handle.index(), request)?;
         let (Some(id), Some(change)) = (&request.take, change) else { return Ok(None) };
         let (past, changes) = self.until(&change).await?;
-        match past.taking(&changes, id) {
-            Ok(revived) => Ok(Some(revived)),
-            // What its author saw is gone with a checkpoint: the value itself is left.
-            Err(error) if error.id == Problem::PRECONDITION.id => Ok(None),
-            Err(error) => Err(error),
-        }
+        past.taking(&changes, id)
     }
 
     pub(super) fn past(&self, app: Option<String>, path: &str) -> Result<Past, ApiError> {

@@ -82,11 +82,13 @@ fn long_changes_are_cut_for_people_and_whole_for_programs() {
 fn what_came_back_and_what_did_not_is_told() {
     let left = Left { at: 15, reason: "no document notes/3 to update; create it with set".into() };
     let paths = vec!["notes/1".into()];
-    let answer = AcceptAnswer { entry: entry(), accepted: 2, paths, left: vec![left] };
+    let contested = vec!["notes/1".into()];
+    let answer = AcceptAnswer { entry: entry(), accepted: 2, paths, contested, left: vec![left] };
     check(
         &quarantine::accepted(&answer, &LOOK),
         &expect![[r#"
             ✔ 2 changes of old phone brought back, in 1 document
+            something lost in 1 document; once all entries are decided: rhizome conflict list
             still set aside: change 15: no document notes/3 to update; create it with set
         "#]],
     );

@@ -19,6 +19,7 @@ use rhizome_replica::{BringBack, Ticket};
 use rhizome_request::quarantine::brought_back;
 use rhizome_schema::DocPath;
 use std::collections::{BTreeMap, BTreeSet};
+use tokio::task::block_in_place;
 
 /// Most changes that are opened to count documents, and most that are shown at once.
 const COUNTED_MAX: usize = 10_000;
@@ -100,8 +101,19 @@ pub async fn accept(pod: &Pod, request: AcceptRequest) -> Result<AcceptAnswer, A
     });
     let left: Vec<Left> = left.collect();
     let accepted = waiting.iter().filter(|at| entry.accepted.contains_key(at)).count() as u64;
-    let paths = bringing.paths.into_iter().collect();
-    Ok(AcceptAnswer { entry: told(&identity, &facts, &entry).await?, accepted, paths, left })
+    let paths: Vec<String> = bringing.paths.into_iter().collect();
+    let contested = block_in_place(|| contested(&identity, &entry, &paths));
+    let entry = told(&identity, &facts, &entry).await?;
+    Ok(AcceptAnswer { entry, accepted, paths, contested, left })
+}
+
+/// Those of these documents in which something lost. An edit does that follows one of another entry.
+fn contested(identity: &Identity, entry: &Entry, paths: &[String]) -> Vec<String> {
+    let Some(app) = &entry.range.app else { return Vec::new() };
+    let (documents, index) = (identity.handle.documents(app), identity.handle.index());
+    let record = |path: &String| documents.record(index, &DocPath::parse(path).ok()?).ok()?;
+    let has_lost = |path: &&String| record(path).is_some_and(|one| !one.conflicts.is_empty());
+    paths.iter().filter(has_lost).cloned().collect()
 }
 
 /// Hides what waits in an entry for good, or says what that would hide.
