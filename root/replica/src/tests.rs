@@ -20,7 +20,7 @@ use crate::control::command::{Command, RevokeReason};
 use crate::{Alarm, Effect, Input, Message, PinPurpose, PinSet, Ticket};
 use rhizome_block::Block;
 use rhizome_cluster::{EntryBody, Sequencer};
-use rhizome_identity::DeviceKind::{CloudPeer, Desktop, Laptop, Phone};
+use rhizome_identity::DeviceKind::{Browser, CloudPeer, Desktop, Laptop, Phone};
 use std::collections::BTreeSet;
 use world::World;
 
@@ -220,6 +220,20 @@ fn a_device_in_doubt_signs_no_number_and_no_place_twice() {
     assert_eq!(world.effective(0), ["one", "two", "six", "ten"]);
     assert_eq!(world.effective(phone), world.effective(0));
     assert_eq!(alarms(&world), 0);
+}
+
+#[test]
+fn a_cloud_peer_in_doubt_waits_for_nobody_who_cannot_come() {
+    let mut world = World::new(Laptop);
+    let kinds = [CloudPeer, CloudPeer, Browser, Browser, Phone];
+    let [cloud, _, _, met, phone] = kinds.map(|kind| world.link(0, kind));
+    world.connect(0, cloud);
+    world.disconnect(0, cloud);
+    let [laptop, met, phone] = [0, met, phone].map(|at| world.nodes[at].replica.device());
+    world.reopen_in_doubt(cloud, &[met]);
+    assert_eq!(world.nodes[cloud].replica.tail_witnesses(), BTreeSet::from([laptop, met, phone]));
+    world.reopen_in_doubt(0, &[]);
+    assert_eq!(world.nodes[0].replica.tail_witnesses().len(), 5, "others tell whom they wait for");
 }
 
 #[test]

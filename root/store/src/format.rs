@@ -22,7 +22,8 @@ const FORMAT: &str = "FORMAT";
 const FORMAT_NEW: &str = "FORMAT.new";
 const LOCK: &str = "LOCK";
 const SEGMENTS: &str = "segments";
-const INDEX: &str = "index";
+/// The folder of the index, in that of a store.
+pub const INDEX_FOLDER: &str = "index";
 const INDEX_DROPPED: &str = "index.dropped";
 
 /// What opens FORMAT, in front of the version.
@@ -129,7 +130,7 @@ impl StoreFolder {
         }
         remove_dropped_index(folder).map_err(disk)?;
         platform::create_folder(&folder.join(SEGMENTS)).map_err(disk)?;
-        platform::create_folder(&folder.join(INDEX)).map_err(disk)?;
+        platform::create_folder(&folder.join(INDEX_FOLDER)).map_err(disk)?;
         platform::sync_folder(folder).map_err(disk)?;
         Ok(Self { folder: folder.to_owned(), _lock: lock })
     }
@@ -143,7 +144,7 @@ impl StoreFolder {
     /// Where the index is.
     #[must_use]
     pub fn index_path(&self) -> PathBuf {
-        self.folder.join(INDEX)
+        self.folder.join(INDEX_FOLDER)
     }
 
     /// The disk that holds the segments.

@@ -32,7 +32,7 @@ pub use rhizome_log::BlockLocation;
 #[cfg(not(target_family = "wasm"))]
 pub use disk::{FileDisk, is_short_of_room};
 #[cfg(not(target_family = "wasm"))]
-pub use format::{Arrival, FolderError, STORE_VERSION, StoreFolder};
+pub use format::{Arrival, FolderError, INDEX_FOLDER, STORE_VERSION, StoreFolder};
 #[cfg(not(target_family = "wasm"))]
 pub use index::{
     BufferedIndex, Carry, FlushIndex, PENDING_BYTES_MAX, PointInTime, PrefixIndex, Readers,

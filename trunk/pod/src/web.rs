@@ -14,12 +14,14 @@
 //! - `socket`: many questions over one WebSocket
 //! - `device`: browsers that are devices need no token: they prove their keys, and may do so at an
 //!   address that other computers reach
+//! - `handshakes`: how many of them prove their keys at once
 //! - `port`: whether it is open
 //! - `server`: connections, of which silent ones are closed
 
 pub mod apps;
 mod consent;
 mod device;
+mod handshakes;
 mod pages;
 mod port;
 pub mod server;
@@ -33,6 +35,7 @@ use crate::local_api::methods;
 use crate::local_api::{LINES_TYPE, REQUEST_BYTES_MAX, check_kind, read, refuse};
 use crate::pod::Pod;
 use crate::web::apps::{Admitted, Fate, confine, installed};
+use crate::web::handshakes::Handshakes;
 use axum::Router;
 use axum::body::{Body, BodyDataStream, Bytes};
 use axum::extract::{ConnectInfo, Request, State};
@@ -46,7 +49,6 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
-use tokio::sync::Semaphore;
 
 /// Where apps ask, if that port is free the first time.
 const PORT: u16 = 7717;
@@ -65,8 +67,8 @@ const WELCOME: &str = include_str!("web/welcome.html");
 
 /// Handshakes of devices under way at once, from this computer and from others: strangers who begin
 /// many keep nobody out who sits here.
-static GREETED_HERE: Semaphore = Semaphore::const_new(256);
-static GREETED_ELSEWHERE: Semaphore = Semaphore::const_new(256);
+static GREETED_HERE: Handshakes = Handshakes::new();
+static GREETED_ELSEWHERE: Handshakes = Handshakes::new();
 
 /// How long a browser may remember that a page may ask.
 const PREFLIGHT_SECONDS: &str = "600";

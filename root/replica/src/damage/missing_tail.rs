@@ -8,6 +8,9 @@
 //! ask, and whom only a removed device let in is not waited for. It outlives a restart as a row of
 //! the index.
 //!
+//! A cloud peer can tell nobody whom it waits for, and dials nobody. So it waits for no other cloud
+//! peer and no browser that it never met: what they have of it came through a device that is heard.
+//!
 //! Who is lost for good is never met. What a reform begins that was signed here since is no place
 //! where something was placed before: there this device orders, however much it doubts.
 
@@ -18,7 +21,7 @@ use crate::order::reform::as_reform;
 use crate::replica::Replica;
 use crate::rows::{self, space};
 use rhizome_block::Cid;
-use rhizome_identity::DeviceId;
+use rhizome_identity::{Device, DeviceId, DeviceKind};
 use rhizome_log::{LogId, LogTag};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -56,6 +59,11 @@ impl MissingTail {
         let row: Option<MissingTailRow> = rows::get(access.index, &[space::MISSING_TAIL])?;
         Ok(row.map(|row| Self { row, ..Self::default() }))
     }
+}
+
+/// Whether a device reaches every cloud peer: a browser needs one that has a way in for it.
+fn dials_hosts(device: &Device) -> bool {
+    !matches!(device.certificate.body().kind, DeviceKind::CloudPeer | DeviceKind::Browser)
 }
 
 impl Replica {
@@ -107,9 +115,13 @@ impl Replica {
     pub fn tail_witnesses(&self) -> BTreeSet<DeviceId> {
         let Some(tail) = &self.missing_tail else { return BTreeSet::new() };
         let state = self.control.state();
+        let is_host = state.device(&self.device()).is_some_and(|me| !me.holds_keys());
         let counts = |device: &DeviceId| {
             let waited = tail.row.awaited.as_ref().is_some_and(|here| here.contains(device));
-            state.device(device).is_none_or(|one| one.is_live() && (waited || !one.dormant))
+            let may_come =
+                |one: &Device| !is_host || dials_hosts(one) || tail.row.known.contains(device);
+            let is_awaited = |one: &Device| one.is_live() && (waited || !one.dormant);
+            state.device(device).is_none_or(|one| is_awaited(one) && may_come(one))
         };
         let others =
             state.devices().map(|(device, _)| device).chain(tail.row.known.iter().copied());

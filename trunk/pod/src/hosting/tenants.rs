@@ -13,6 +13,7 @@ use crate::pod::{Pod, PodError, Unserved};
 use rhizome_api::admin::{REMOVED_KEPT_MS, Tenant};
 use rhizome_api::{ApiError, Problem, word};
 use rhizome_identity::IdentityId;
+use rhizome_store::INDEX_FOLDER;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -21,6 +22,9 @@ use tokio::task::block_in_place;
 
 /// The least that somebody may store: who belongs to an identity takes some room, too.
 const QUOTA_BYTES_MIN: u64 = 1 << 20;
+
+/// The shortest start of an id that is taken for one: a short name must not mean somebody else.
+const ID_START_MIN: usize = 6;
 
 /// How often it is looked whether something is to go.
 const SWEEP_PAUSE: Duration = Duration::from_secs(60 * 60);
@@ -62,6 +66,9 @@ pub fn is_damaged(pod: &Pod, home: &IdentityHome) -> bool {
 
 /// What whoever runs the host can do for somebody who is not served.
 fn way_out(one: &Unserved) -> String {
+    if is_own(&one.home) {
+        return "it is this pod's own: put back a copy of the file, or write {} into it".to_owned();
+    }
     let mend = match one.is_of_file {
         true if one.home.meta().is_err() => {
             "put back a copy of the file, or write {\"hosted\":true} into it"
@@ -71,6 +78,12 @@ fn way_out(one: &Unserved) -> String {
     };
     let id = one.home.folder_name();
     format!("{mend}; or rhizome admin tenant remove {id}, and invite them anew")
+}
+
+/// Whether a folder that does not say whose it is has an index, as no tenant's has.
+fn is_own(home: &IdentityHome) -> bool {
+    let index = std::fs::read_dir(home.store_dir().join(INDEX_FOLDER));
+    home.meta().is_err() && index.is_ok_and(|mut files| files.next().is_some())
 }
 
 /// What is known of one, whose files may be damaged.
@@ -122,14 +135,16 @@ pub fn rename(pod: &Pod, who: &str, name: &str) -> Result<Tenant, ApiError> {
 
 /// Hosts somebody no more. What they stored is set aside, or goes `now`.
 pub fn remove(pod: &Pod, who: &str, now: bool) -> Result<Tenant, ApiError> {
-    let home = match find(hosted(pod)?, who) {
-        Ok(home) => home,
-        // Who was removed before may have to go at once after all.
-        Err(error) if now => {
-            return delete(pod, &find(removed(pod)?, who).map_err(|_| error)?);
-        }
-        Err(error) => return Err(error),
-    };
+    // Who was removed before may have to go at once after all.
+    let aside = if now { removed(pod)? } else { Vec::new() };
+    let home = find([hosted(pod)?, aside].concat(), who)?;
+    if home.removed_ms().is_some() {
+        return delete(pod, &home);
+    }
+    if is_own(&home) {
+        let message = format!("`{who}` is no tenant, but an identity of this pod");
+        return Err(ApiError::new(Problem::PRECONDITION, message).hint("rhizome admin tenant list"));
+    }
     pod.expel(&home);
     let aside = match expel(pod, &home) {
         Ok(aside) => aside,
@@ -148,7 +163,8 @@ fn expel(pod: &Pod, home: &IdentityHome) -> Result<IdentityHome, ApiError> {
     Ok(pod.inner.home.set_aside(home, clock::now_ms()).map_err(PodError::from)?)
 }
 
-fn removed(pod: &Pod) -> Result<Vec<IdentityHome>, ApiError> {
+/// The folders of those who were removed, and can be brought back.
+pub fn removed(pod: &Pod) -> Result<Vec<IdentityHome>, ApiError> {
     Ok(pod.inner.home.removed().map_err(PodError::from)?)
 }
 
@@ -194,9 +210,10 @@ pub fn restore(pod: &Pod, who: &str) -> Result<Tenant, ApiError> {
         // Before it is back: nobody may open it with the rows of another store.
         empty_index(pod, &id)?;
     }
+    // First what a full disk refuses: whoever is back is served.
+    change(&aside, |tenancy| (tenancy.indexed_anew, tenancy.removed_looks) = (false, None))?;
     let home = pod.inner.home.bring_back(&aside).map_err(PodError::from)?;
-    change(&home, |tenancy| (tenancy.indexed_anew, tenancy.removed_looks) = (false, None))?;
-    pod.admit(&home)?;
+    pod.admit(&home).inspect_err(|error| pod.note_unserved(&home, error))?;
     Ok(describe(pod, &home))
 }
 
@@ -253,19 +270,21 @@ fn close(pod: &Pod, home: &IdentityHome) -> Result<(), ApiError> {
     id.map_or(Ok(()), |id| pod.close_if(id, |_| true))
 }
 
-/// Whom a person means: whoever is called so, else whoever's id starts so.
+/// Whom a person means: whoever has that id or is called so, else whoever's id starts so.
 fn find(homes: Vec<IdentityHome>, who: &str) -> Result<IdentityHome, ApiError> {
     let who = who.trim();
     if who.is_empty() {
         let error = ApiError::new(Problem::INVALID, "nobody is named");
         return Err(error.hint("rhizome admin tenant list"));
     }
+    let has_id = |home: &IdentityHome| home.folder_name() == who;
     let is_called = |home: &IdentityHome| home.meta().is_ok_and(|meta| meta.name == who);
-    let (mut called, others): (Vec<_>, Vec<_>) = homes.into_iter().partition(is_called);
-    if called.is_empty() {
-        called = others;
-        called.retain(|home| home.folder_name().starts_with(who));
-    }
+    let starts_so =
+        |home: &IdentityHome| who.len() >= ID_START_MIN && home.folder_name().starts_with(who);
+    let ways: [&dyn Fn(&IdentityHome) -> bool; 3] = [&has_id, &is_called, &starts_so];
+    let way = ways.into_iter().find(|is_meant| homes.iter().any(is_meant));
+    let mut called = homes;
+    called.retain(|home| way.is_some_and(|is_meant| is_meant(home)));
     let message = match called.len() {
         1 => return Ok(called.remove(0)),
         0 => format!("nobody here is called `{who}`"),

@@ -8,6 +8,7 @@ use crate::identity::Identity;
 use crate::pod::Pod;
 use rhizome_identity::DeviceId;
 use rhizome_net::{ConnectError, NetConfig};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// How often it is written down who is connected: what a crash forgets stays below a minute. Each
@@ -99,9 +100,16 @@ pub async fn keep(pod: Pod) {
     }
 }
 
+/// Notes that the session with a device has begun.
+pub async fn note_come(identity: Arc<Identity>, device: DeviceId) {
+    if !identity.hosted || is_stale(&identity, device).await {
+        note(&identity).await;
+    }
+}
+
 /// Whether a crash now would have a device look as if it had been away for long, or for ever.
 /// Strangers have nothing written for them.
-pub async fn is_stale(identity: &Identity, device: DeviceId) -> bool {
+async fn is_stale(identity: &Identity, device: DeviceId) -> bool {
     if !super::is_live(identity, device).await {
         return false;
     }
@@ -110,7 +118,7 @@ pub async fn is_stale(identity: &Identity, device: DeviceId) -> bool {
 }
 
 /// Notes that every device with a link was heard just now, as far as it belongs to the identity.
-pub async fn note(identity: &Identity) {
+async fn note(identity: &Identity) {
     let linked: Vec<DeviceId> = identity.links().keys().copied().collect();
     if linked.is_empty() {
         return;

@@ -228,12 +228,7 @@ async fn begin(
     if identity.handle.peer_up(device, connection, outbox).await.is_ok() {
         let reading = read_frames(pod.clone(), Arc::clone(identity), device, connection, receiver);
         tokio::spawn(reading);
-        let noting = Arc::clone(identity);
-        tokio::spawn(async move {
-            if !noting.hosted || last_seen::is_stale(&noting, device).await {
-                last_seen::note(&noting).await;
-            }
-        });
+        tokio::spawn(last_seen::note_come(Arc::clone(identity), device));
         if identity.is_damaged() {
             repair::heal_on_link(identity);
         } else {

@@ -3,6 +3,8 @@
 use super::{RECOVER_STREAM, SIGN_DOMAIN, proven};
 use crate::api_error;
 use crate::clock;
+use crate::home::IdentityHome;
+use crate::hosting::tenants;
 use crate::identity::Identity;
 use crate::peers::conversation::{RecoverMessage, hear, say};
 use crate::pod::Pod;
@@ -94,11 +96,21 @@ fn hosted_by(
     recovery: &SigningPublic,
     root: Option<SigningPublic>,
 ) -> Result<IdentityId, ApiError> {
-    let homes = pod.inner.home.identities()?;
-    let theirs = homes.iter().filter_map(|home| home.genesis().ok()).find(|genesis| {
-        genesis.recovery_sign() == *recovery && root.is_none_or(|root| genesis.root() == root)
-    });
-    theirs.map(|genesis| genesis.identity_id()).ok_or_else(not_hosted)
+    let among = |homes: Vec<IdentityHome>| {
+        homes.iter().filter_map(|home| home.genesis().ok()).find(|genesis| {
+            genesis.recovery_sign() == *recovery && root.is_none_or(|root| genesis.root() == root)
+        })
+    };
+    match among(pod.inner.home.identities()?) {
+        Some(genesis) => Ok(genesis.identity_id()),
+        // Who has lost every device has no status that would tell.
+        None if among(tenants::removed(pod)?).is_some() => {
+            let message = "this identity was removed here; ask whoever runs the host at once: \
+                           they can bring it back for two weeks";
+            Err(ApiError::new(Problem::KIT_OTHER, message))
+        }
+        None => Err(not_hosted()),
+    }
 }
 
 /// Opens the identity that answers for a name, unless it was removed meanwhile.

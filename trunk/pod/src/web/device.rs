@@ -7,12 +7,13 @@
 mod wire;
 
 use super::forbidden;
+use super::handshakes::Handshakes;
 use crate::clock;
 use crate::identity::Identity;
 use crate::linking::{self, Caller};
-use crate::peers::addresses;
 use crate::peers::connection::{Connection, SocketConnection};
 use crate::peers::session::{self, FRAMES_AT_ONCE, OUTBOX_MAX};
+use crate::peers::{addresses, last_seen};
 use crate::pod::Pod;
 use axum::body::Bytes;
 use axum::extract::FromRequestParts;
@@ -27,7 +28,7 @@ use rhizome_replica::Message;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{Semaphore, mpsc};
+use tokio::sync::mpsc;
 use tokio::time::{Instant, MissedTickBehavior, interval, interval_at, timeout};
 use wire::{News, SILENT_MAX, Wire};
 
@@ -50,11 +51,11 @@ const TOLD: Duration = Duration::from_secs(60);
 /// Why a connection is closed, from the range that is free for applications (RFC 6455, 7.4.2).
 const CLOSED: u16 = 4000;
 
-/// Opens a WebSocket for a device that dials from `from`, if `greeted` has room for its handshake.
+/// Opens a WebSocket for a device that dials from `from`; its handshake counts among `greeted`.
 pub async fn open(
     pod: Pod,
     from: IpAddr,
-    greeted: &'static Semaphore,
+    greeted: &'static Handshakes,
     parts: &mut Parts,
 ) -> Response {
     match WebSocketUpgrade::from_request_parts(parts, &()).await {
@@ -76,13 +77,13 @@ pub async fn open(
 async fn talk(
     pod: Pod,
     from: IpAddr,
-    greeted: &Semaphore,
+    greeted: &Handshakes,
     socket: &mut WebSocket,
 ) -> Option<&'static str> {
-    let greeted = {
-        let Ok(_one) = greeted.try_acquire() else { return Some("too many at once") };
-        timeout(GREETING, greet(&pod, socket)).await.ok().flatten()
+    let Some(greeted) = greeted.run(timeout(GREETING, greet(&pod, socket))).await else {
+        return Some("too many at once");
     };
+    let greeted = greeted.ok().flatten();
     let Some((name, channel)) = greeted else { return Some("this is no device of ours") };
     let device = channel.peer();
     let line = Wire::new(socket, channel);
@@ -136,7 +137,10 @@ async fn serve(
     let stranger = tokio::spawn(stranger);
     let (outbox, queue) = mpsc::channel(OUTBOX_MAX);
     let reason = match identity.handle.peer_up(device, connection, outbox).await {
-        Ok(()) => carry(pod, identity, (device, connection), &line, wire, queue).await,
+        Ok(()) => {
+            tokio::spawn(last_seen::note_come(Arc::clone(identity), device));
+            carry(pod, identity, (device, connection), &line, wire, queue).await
+        }
         Err(_) => None,
     };
     stranger.abort();

@@ -150,7 +150,15 @@ async fn a_tenant_who_was_removed_is_told_and_can_be_brought_back() {
     until("it is there", || async { (tenants(&host).await[0].bytes > 0).then_some(()) }).await;
     let again = host.call::<TenantRestore>(&TenantRequest { tenant: first.clone() }).await;
     assert_eq!(again.unwrap_err().id, Problem::EXISTS.id);
-    host.call::<TenantRemove>(&RemoveTenantRequest { now: true, ..remove.clone() }).await.unwrap();
+    let either = RemoveTenantRequest { now: true, ..remove.clone() };
+    let refused = host.call::<TenantRemove>(&either).await.unwrap_err();
+    assert!(refused.message.starts_with("2 are meant"), "{refused:?}");
+    let short = RemoveTenantRequest { tenant: id[..2].to_owned(), now: false };
+    assert_eq!(host.call::<TenantRemove>(&short).await.unwrap_err().id, Problem::UNKNOWN_NAME.id);
+    host.call::<TenantRemove>(&RemoveTenantRequest { tenant: id, now: true }).await.unwrap();
+    let early = TestPod::reachable(false).await;
+    let refused = early.stream::<RecoveryRestore>(&restore).await.all().await.unwrap_err();
+    assert!(refused.message.contains("they can bring it back"), "{refused:?}");
     host.call::<TenantRestore>(&TenantRequest { tenant: first }).await.unwrap();
     let restored = TestPod::reachable(false).await;
     restored.stream::<RecoveryRestore>(&restore).await.all().await.unwrap();
