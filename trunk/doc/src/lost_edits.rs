@@ -56,8 +56,8 @@ impl LostEdits {
         Some(Self { field, edits, wanted: asked?, lost })
     }
 
-    /// The field of `base` with the edit that is asked for, all that it follows, and every other one
-    /// that lost and fits there. `None`: it does not descend from that.
+    /// The field of `base` with the edit that is asked for, all that it follows, and every other
+    /// one that lost and fits there. `None`: it does not descend from that.
     #[must_use]
     pub fn merged_into(&self, base: &Record) -> Option<Value> {
         let shapes = [Shape::Text, Shape::List].into_iter();

@@ -124,8 +124,8 @@ impl Past {
     }
 
     /// The write that brings back a value, named by its id, given all `changes`: as its author saw
-    /// it, and of a document that is deleted all there was. `None`: what its author saw is gone with
-    /// a checkpoint, and the value itself is left.
+    /// it, and of a document that is deleted all there was. `None`: what its author saw is gone
+    /// with a checkpoint, and the value itself is left.
     ///
     /// # Errors
     /// `PRECONDITION` for an edit whose text is nowhere: a few letters would replace a whole one.

@@ -83,7 +83,7 @@ pub(crate) fn accepted(answer: &AcceptAnswer, look: &Look) -> String {
     };
     if !answer.contested.is_empty() {
         let documents = counted(answer.contested.len() as u64, "document", "documents");
-        let lost = look.paint(Tone::Attention, &format!("something lost in {documents};"));
+        let lost = look.paint(Tone::Attention, format!("something lost in {documents};"));
         let app = answer.entry.app.as_deref().filter(|app| *app != DEFAULT_APP);
         let of = app.map(|app| format!(" --app {}", word(&clean_line(app)))).unwrap_or_default();
         out += &format!("{lost} once all entries are decided: rhizome conflict list{of}\n");

@@ -107,7 +107,8 @@ pub async fn accept(pod: &Pod, request: AcceptRequest) -> Result<AcceptAnswer, A
     Ok(AcceptAnswer { entry, accepted, paths, contested, left })
 }
 
-/// Those of these documents in which something lost. An edit does that follows one of another entry.
+/// Those of these documents in which something lost, as an edit does that follows one of another
+/// entry.
 fn contested(identity: &Identity, entry: &Entry, paths: &[String]) -> Vec<String> {
     let Some(app) = &entry.range.app else { return Vec::new() };
     let (documents, index) = (identity.handle.documents(app), identity.handle.index());
