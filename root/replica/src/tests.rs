@@ -223,17 +223,20 @@ fn a_device_in_doubt_signs_no_number_and_no_place_twice() {
 }
 
 #[test]
-fn a_cloud_peer_in_doubt_waits_for_nobody_who_cannot_come() {
+fn a_cloud_peer_in_doubt_waits_for_another_only_once_who_went_between_them_is_lost() {
     let mut world = World::new(Laptop);
-    let kinds = [CloudPeer, CloudPeer, Browser, Browser, Phone];
-    let [cloud, _, _, met, phone] = kinds.map(|kind| world.link(0, kind));
+    let others = [CloudPeer, CloudPeer, Browser, Phone].map(|kind| world.link(0, kind));
+    let cloud = others[0];
     world.connect(0, cloud);
     world.disconnect(0, cloud);
-    let [laptop, met, phone] = [0, met, phone].map(|at| world.nodes[at].replica.device());
-    world.reopen_in_doubt(cloud, &[met]);
-    assert_eq!(world.nodes[cloud].replica.tail_witnesses(), BTreeSet::from([laptop, met, phone]));
-    world.reopen_in_doubt(0, &[]);
-    assert_eq!(world.nodes[0].replica.tail_witnesses().len(), 5, "others tell whom they wait for");
+    let [_, second, browser, phone] = others.map(|at| world.nodes[at].replica.device());
+    world.reopen_in_doubt(cloud, &[]);
+    world.connect(0, cloud);
+    assert_eq!(world.nodes[cloud].replica.tail_witnesses(), BTreeSet::from([browser, phone]));
+
+    world.command(0, Command::Revoke { device: phone, reason: RevokeReason::Lost });
+    world.settle();
+    assert_eq!(world.nodes[cloud].replica.tail_witnesses(), BTreeSet::from([browser, second]));
 }
 
 #[test]

@@ -8,8 +8,8 @@
 //! ask, and whom only a removed device let in is not waited for. It outlives a restart as a row of
 //! the index.
 //!
-//! A cloud peer can tell nobody whom it waits for, and dials nobody. So it waits for no other cloud
-//! peer and no browser that it never met: what they have of it came through a device that is heard.
+//! Cloud peers never meet, so one does not wait for another: what that has of it came through a
+//! device, which is heard. Once such a device is removed unheard, only the other may remember.
 //!
 //! Who is lost for good is never met. What a reform begins that was signed here since is no place
 //! where something was placed before: there this device orders, however much it doubts.
@@ -21,7 +21,7 @@ use crate::order::reform::as_reform;
 use crate::replica::Replica;
 use crate::rows::{self, space};
 use rhizome_block::Cid;
-use rhizome_identity::{Device, DeviceId, DeviceKind};
+use rhizome_identity::{ControlState, Device, DeviceId};
 use rhizome_log::{LogId, LogTag};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -59,11 +59,16 @@ impl MissingTail {
         let row: Option<MissingTailRow> = rows::get(access.index, &[space::MISSING_TAIL])?;
         Ok(row.map(|row| Self { row, ..Self::default() }))
     }
-}
 
-/// Whether a device reaches every cloud peer: a browser needs one that has a way in for it.
-fn dials_hosts(device: &Device) -> bool {
-    !matches!(device.certificate.body().kind, DeviceKind::CloudPeer | DeviceKind::Browser)
+    /// Whether everybody who may have carried something from here to a cloud peer was heard, or
+    /// can still be.
+    fn hears_all_carriers(&self, state: &ControlState) -> bool {
+        let is_lost = |id: &DeviceId| {
+            let is_removed = |one: &Device| one.holds_keys() && !one.is_live();
+            !self.heard.contains(id) && state.device(id).is_some_and(is_removed)
+        };
+        self.row.awaited.as_ref().is_some_and(|awaited| !awaited.iter().any(is_lost))
+    }
 }
 
 impl Replica {
@@ -116,12 +121,13 @@ impl Replica {
         let Some(tail) = &self.missing_tail else { return BTreeSet::new() };
         let state = self.control.state();
         let is_host = state.device(&self.device()).is_some_and(|me| !me.holds_keys());
+        let spares_hosts = is_host && tail.hears_all_carriers(state);
         let counts = |device: &DeviceId| {
             let waited = tail.row.awaited.as_ref().is_some_and(|here| here.contains(device));
-            let may_come =
-                |one: &Device| !is_host || dials_hosts(one) || tail.row.known.contains(device);
             let is_awaited = |one: &Device| one.is_live() && (waited || !one.dormant);
-            state.device(device).is_none_or(|one| is_awaited(one) && may_come(one))
+            state
+                .device(device)
+                .is_none_or(|one| is_awaited(one) && (one.holds_keys() || !spares_hosts))
         };
         let others =
             state.devices().map(|(device, _)| device).chain(tail.row.known.iter().copied());

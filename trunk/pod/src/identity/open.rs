@@ -211,7 +211,7 @@ fn take_care(
     }
     if doubts || report.damages_count > 0 {
         tracing::warn!("this disk may have forgotten something: asking the other devices");
-        engine.suspect_missing_tail(index, known_devices(home, engine.replica()))?;
+        engine.suspect_missing_tail(index, known_devices(home))?;
     }
     Ok(())
 }
@@ -312,13 +312,10 @@ fn opened(
     Ok(engine)
 }
 
-/// Devices whose address somebody told: the records that admit them may be what was forgotten. A
-/// host is told none, and knows those that were here.
-fn known_devices(home: &IdentityHome, replica: &Replica) -> BTreeSet<DeviceId> {
+/// Devices whose address somebody told: the records that admit them may be what was forgotten.
+fn known_devices(home: &IdentityHome) -> BTreeSet<DeviceId> {
     let meta = home.meta().unwrap_or_default();
-    let belongs = |device: &DeviceId| meta.hosted && replica.control().state().is_live(device);
-    let met = meta.heard_ms.keys().filter_map(|id| id.parse().ok()).filter(belongs);
-    meta.addresses.keys().filter_map(|id| id.parse().ok()).chain(met).collect()
+    meta.addresses.keys().filter_map(|id| id.parse().ok()).collect()
 }
 
 /// A cloud peer signs and opens nothing; a device of the identity reads.
