@@ -18,6 +18,6 @@ pub use addresses::Addresses;
 pub use channel::{Channel, FRAME_BYTES_MAX, MESSAGE_BYTES_MAX};
 pub use handshake::{Answered, Called, ChannelError, Dialling};
 pub use names::{
-    ADDRESS_STREAM, KEEPALIVE_STREAM, LINK_NAME, LINK_STREAM, SESSION_STREAM, is_websocket,
-    server_name,
+    ADDRESS_STREAM, KEEPALIVE_STREAM, LINK_NAME, LINK_STREAM, REACH_STREAM, SESSION_STREAM,
+    is_websocket, server_name,
 };

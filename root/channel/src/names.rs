@@ -17,6 +17,10 @@ pub const LINK_STREAM: u8 = 4;
 /// The stream of empty frames that say that somebody is there: a page sees no pings.
 pub const KEEPALIVE_STREAM: u8 = 7;
 
+/// The stream on which a device says whom it reaches. An earlier program skips a stream that it
+/// does not know, but ends a session in which it does not know a message.
+pub const REACH_STREAM: u8 = 9;
+
 /// The name under which an identity's devices dial each other.
 #[must_use]
 pub fn server_name(identity: &IdentityId) -> String {

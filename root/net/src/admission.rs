@@ -76,7 +76,7 @@ impl Admission {
     /// Decides about a handshake from `address`, and counts it if the answer is
     /// [`Verdict::Accept`]; then [`Self::ended`] must follow with the same address and proof.
     pub(crate) fn consider(&mut self, now_ms: u64, address: IpAddr, proven: bool) -> Verdict {
-        let address = subject(address);
+        let address = subscriber(address);
         if !proven {
             let spent =
                 self.addresses.contains_key(&address) && self.budget(now_ms, address).tokens < 1000;
@@ -104,7 +104,7 @@ impl Admission {
         self.in_progress = self.in_progress.saturating_sub(1);
         let budget = match (proven, completed) {
             (false, false) => return,
-            _ => self.budget(now_ms, subject(address)),
+            _ => self.budget(now_ms, subscriber(address)),
         };
         if proven {
             budget.in_progress = budget.in_progress.saturating_sub(1);
@@ -147,8 +147,9 @@ impl Admission {
     }
 }
 
-/// Whose budget an address spends: an IPv6 customer has a whole /64.
-fn subject(address: IpAddr) -> IpAddr {
+/// Whom an address stands for where something is rationed: an IPv6 customer has a whole /64.
+#[must_use]
+pub fn subscriber(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V4(address) => IpAddr::V4(address),
         IpAddr::V6(address) => {

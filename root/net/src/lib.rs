@@ -19,6 +19,7 @@ mod reset;
 mod tls;
 
 pub use address::{AddressError, InviteError, PeerAddress, PeerInvite, ResolveError};
+pub use admission::subscriber;
 pub use cable::{Cable, CableCounts, CableError, capture_datagrams};
 pub use config::NetConfig;
 pub use endpoint::{BindError, ConnectError, Endpoint, Incoming};

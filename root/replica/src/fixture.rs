@@ -102,7 +102,7 @@ fn messages() -> Vec<(&'static str, Message)> {
         ("copies", Message::Copies { blocks: vec![(cid(b"block"), bytes(b"block"))] }),
         ("seals", Message::Seals { seals: vec![bytes(b"seal")] }),
         ("kept", Message::Kept { pins }),
-        ("reach", Message::Reach { devices: vec![keys().device_id()] }),
+        ("reach", Message::Reach { devices: vec![keys().device_id()], order: 7 }),
     ]
 }
 

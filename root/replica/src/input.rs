@@ -74,6 +74,8 @@ pub enum Input {
     PeerDown(DeviceId),
     /// Nothing gets through to it. The connection may still go on.
     PeerStalled(DeviceId),
+    /// The driver had no room for events that a peer sent, and takes none until it opens anew.
+    NoRoom,
     /// The peer said something.
     PeerSaid(DeviceId, Message),
     /// The group of voters said something.

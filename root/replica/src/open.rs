@@ -86,6 +86,7 @@ impl Replica {
             unread: rows::get(access.index, &rows::unread_key())?,
             forks: crate::equivocation::forked_log::Forks::open(access)?,
             retry_after_control: BTreeSet::new(),
+            has_no_room: false,
             log_sources: BTreeMap::new(),
             seals: crate::order::seal::Seals::open(access)?,
             newer_records: crate::control::newer_version::NewerRecords::open(access)?,

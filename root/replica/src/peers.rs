@@ -112,6 +112,8 @@ pub(crate) struct Peer {
     pub audited: BTreeSet<Cid>,
     /// Whom it said that it reaches.
     pub reaches: BTreeSet<DeviceId>,
+    /// How far it said that the order goes there.
+    pub reached_order: u64,
     /// Whom it was told that we reach.
     pub reach_told: Vec<DeviceId>,
     /// Its hello, until it is known.
@@ -139,6 +141,7 @@ impl Peer {
             blocks_at_once: crate::pins::BLOCKS_FIRST,
             audited: BTreeSet::new(),
             reaches: BTreeSet::new(),
+            reached_order: 0,
             reach_told: Vec::new(),
             hello: None,
         }
@@ -205,8 +208,8 @@ impl Replica {
                 self.begin_said(access, device, &base, &manifest, certificate, effects)
             }
             Message::Kept { pins } => self.peer_kept(access, device, pins, effects),
-            Message::Reach { devices } => {
-                self.reach_said(device, devices, effects);
+            Message::Reach { devices, order } => {
+                self.reach_said(device, devices, order, effects);
                 Ok(())
             }
         }

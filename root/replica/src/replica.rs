@@ -155,6 +155,8 @@ pub struct Replica {
     /// Devices that sent what cannot be taken before the control log says more: they are greeted
     /// again then.
     pub(crate) retry_after_control: BTreeSet<DeviceId>,
+    /// The driver refuses the events that peers send.
+    pub(crate) has_no_room: bool,
     /// Good copies of what is damaged are being fetched.
     pub(crate) repairing: Option<crate::damage::repair::Repairing>,
     /// An event that is damaged here was never opened: nothing takes effect before it is whole.
@@ -234,6 +236,7 @@ impl Replica {
                 self.begin_repair(access, ticket, *repair, &mut effects)?;
             }
             Input::PeerStalled(device) => self.note_stalled(device, &mut effects),
+            Input::NoRoom => self.note_no_room(&mut effects),
             Input::EndRepair => self.end_repair(access, &mut effects)?,
             Input::Seal(seen, state) => self.seal_state(seen, state),
             Input::Want(cids) => self.want(access, cids, &mut effects)?,

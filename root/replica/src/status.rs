@@ -209,7 +209,7 @@ impl Replica {
         let applied = self.order.applied;
         applied == self.order.end
             && self.may_order()
-            && self.peers.values().all(|peer| peer.order_at <= applied.i)
+            && self.peers.values().all(|peer| peer.order_at.max(peer.reached_order) <= applied.i)
     }
 
     /// Whether all that this device wrote has taken effect.

@@ -5,8 +5,8 @@ use crate::replica::{Clock, Replica};
 use rhizome_api::ApiError;
 use rhizome_block::decode;
 use rhizome_channel::{
-    ADDRESS_STREAM, Addresses, Answered, Called, Channel, Dialling, SESSION_STREAM, is_websocket,
-    server_name,
+    ADDRESS_STREAM, Addresses, Answered, Called, Channel, Dialling, REACH_STREAM, SESSION_STREAM,
+    is_websocket, server_name,
 };
 use rhizome_engine::Work;
 use rhizome_identity::DeviceId;
@@ -89,7 +89,9 @@ impl Links {
         let Some(Stage::Open(channel)) = self.stages.get_mut(&link) else { return };
         // One that is too long is never made; without it the other side only asks again.
         let Ok(frame) = message.to_bytes() else { return };
-        let Ok(sealed) = channel.seal(SESSION_STREAM, &frame) else { return };
+        let is_reach = matches!(message, Message::Reach { .. });
+        let stream = if is_reach { REACH_STREAM } else { SESSION_STREAM };
+        let Ok(sealed) = channel.seal(stream, &frame) else { return };
         self.outgoing.extend(sealed.into_iter().map(|bytes| Outgoing::Say(link, bytes)));
     }
 }
@@ -151,7 +153,9 @@ impl Replica {
                 self.links.stages.insert(link, Stage::Open(channel));
                 let message = match opened {
                     Ok(None) => return Ok(()),
-                    Ok(Some((SESSION_STREAM, frame))) => Message::from_bytes(&frame).ok(),
+                    Ok(Some((SESSION_STREAM | REACH_STREAM, frame))) => {
+                        Message::from_bytes(&frame).ok()
+                    }
                     Ok(Some((ADDRESS_STREAM, frame))) => {
                         self.hear_addresses(&device, &frame);
                         return Ok(());

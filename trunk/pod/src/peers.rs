@@ -9,13 +9,12 @@
 //! - `addresses`: telling each other where devices are reached
 //! - `connection`: a connection, over QUIC or a WebSocket
 //! - `session`: reading and writing its frames
-//! - `bulk`: those with blocks, on a stream of their own
+//! - `side_streams`: those that travel on streams of their own
 //! - `inflow`: whether a long one is arriving
 //! - `conversation`: what pods say beside the session, to host, link and recover
 //! - `last_seen`: when devices were last heard, and why one was not reached
 
 pub mod addresses;
-mod bulk;
 pub mod connection;
 pub mod conversation;
 pub mod dial;
@@ -23,6 +22,7 @@ pub mod inflow;
 pub mod lan;
 pub mod last_seen;
 pub mod session;
+mod side_streams;
 
 use crate::identity::Identity;
 use crate::identity::notices::{Notice, NoticeReceiver};

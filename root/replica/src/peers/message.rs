@@ -162,10 +162,13 @@ pub enum Message {
         /// Their manifests.
         pins: Vec<Cid>,
     },
-    /// The sender reaches these devices now, and passes on what they say.
+    /// The sender reaches these devices now, and passes on what they say. It travels beside the
+    /// session's stream, so it may overtake other messages, and earlier programs do not see it.
     Reach {
         /// Its peers, and those that its cloud peers told of.
         devices: Vec<DeviceId>,
+        /// How far the order goes there, at least.
+        order: u64,
     },
 }
 

@@ -25,17 +25,27 @@ impl Replica {
         &mut self,
         device: DeviceId,
         reached: Vec<DeviceId>,
+        order: u64,
         effects: &mut Vec<Effect>,
     ) {
         if let Some(peer) = self.peers.get_mut(&device) {
             peer.reaches = reached.into_iter().take(REACHED_MAX).collect();
+            peer.reached_order = order;
             self.tell_reach(effects);
         }
+    }
+
+    /// Events are refused here from now on, so nobody is reached through this device.
+    pub(crate) fn note_no_room(&mut self, effects: &mut Vec<Effect>) {
+        self.has_no_room = true;
+        self.tell_reach(effects);
     }
 
     /// Tells whom this device reaches to each peer that holds keys, if that is news to it.
     pub(crate) fn tell_reach(&mut self, effects: &mut Vec<Effect>) {
         let reached = self.reached_for_others();
+        let hosts = self.peers.iter().filter(|(device, _)| !self.is_trusted(device));
+        let order = hosts.map(|(_, host)| host.reached_order).fold(self.order.end.i, u64::max);
         for device in self.greeted() {
             let is_told = self.is_trusted(&device);
             let Some(peer) = self.peers.get_mut(&device).filter(|_| is_told) else { continue };
@@ -43,7 +53,7 @@ impl Replica {
             let devices: Vec<DeviceId> = others.copied().collect();
             if peer.reach_told != devices {
                 peer.reach_told.clone_from(&devices);
-                effects.push(Effect::Send(device, Message::Reach { devices }));
+                effects.push(Effect::Send(device, Message::Reach { devices, order }));
             }
         }
     }
@@ -65,7 +75,8 @@ impl Replica {
                 reached.extend(&peer.reaches);
             }
         }
-        reached.retain(|device| *device != self.device() && self.control.state().is_live(device));
+        let belongs = |device: &DeviceId| self.control.state().is_live(device);
+        reached.retain(|device| !self.has_no_room && *device != self.device() && belongs(device));
         reached
     }
 

@@ -74,6 +74,33 @@ fn nobody_is_current_through_a_peer_that_has_yet_to_catch_up() {
     assert!(world.nodes[laptop].replica.is_current());
     assert_eq!(world.effective(laptop).len(), 1);
 
-    world.step(laptop, Input::PeerSaid(host, Message::Reach { devices: vec![host] }));
+    world.step(laptop, Input::PeerSaid(host, Message::Reach { devices: vec![host], order: 0 }));
     assert!(!world.nodes[laptop].replica.reaches_voter(&home), "the last word counts");
+}
+
+#[test]
+fn nobody_is_current_by_a_word_that_overtook_the_order() {
+    let (mut world, [cloud, laptop, browser]) = chain();
+    world.disconnect(0, cloud);
+    world.settle();
+    let [home, host] = [0, cloud].map(|at| world.nodes[at].replica.device());
+    let order = world.nodes[0].replica.applied().i + 1;
+    world.step(laptop, Input::PeerSaid(host, Message::Reach { devices: vec![home], order }));
+    world.settle();
+    let is_current =
+        |world: &World| [laptop, browser].map(|at| world.nodes[at].replica.is_current());
+    assert_eq!(may_order(&world, [0, laptop, browser]), [true; 3]);
+    assert_eq!(is_current(&world), [false; 2]);
+
+    world.write(0, "notes", b"overtaken");
+    world.connect(0, cloud);
+    assert_eq!(is_current(&world), [true; 2]);
+}
+
+#[test]
+fn nobody_is_reached_through_a_host_without_room() {
+    let (mut world, all @ [cloud, ..]) = chain();
+    world.step(cloud, Input::NoRoom);
+    world.settle();
+    assert_eq!(may_order(&world, all), [true, false, false]);
 }

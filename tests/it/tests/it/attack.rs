@@ -25,6 +25,7 @@ use wire::{Attacker, dial_without_certificate};
 const SESSION: u8 = 1;
 const ORDER: u8 = 2;
 const ADDRESSES: u8 = 3;
+const REACH: u8 = 9;
 
 /// An address of a network for documentation, which nobody has.
 const NOWHERE: &str = "192.0.2.77:7733";
@@ -303,6 +304,29 @@ async fn a_revoked_device_is_told_nothing_but_that_and_believed_nothing() {
     laptop.stop().await;
     laptop.start().await;
     assert!(laptop.get("notes/forged").await.is_err());
+}
+
+/// An earlier program would take the message for an attack, and hang up.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn whom_a_pod_reaches_is_told_on_a_stream_that_may_be_skipped() {
+    let world = World::new();
+    let (laptop, mut phone, _cloud) = trio(&world).await;
+    phone.stop().await;
+    let (name, identity) = identity_of(&laptop);
+    let earlier = Attacker::new(seed_of(&phone).0);
+    let link = earlier.dial(laptop.listen, &name).await.unwrap();
+    let (mut sender, _session) = link.open(SESSION).await.unwrap();
+    sender.send(&hello(&identity)).await.unwrap();
+    sender.flush().await.unwrap();
+    let told = async {
+        loop {
+            if let (REACH, _, mut receiver) = link.accept_stream().await.unwrap() {
+                break receiver.receive().await.unwrap().unwrap();
+            }
+        }
+    };
+    let told = tokio::time::timeout(PATIENCE, told).await.expect("it is told");
+    assert!(matches!(Message::from_bytes(&told), Ok(Message::Reach { .. })));
 }
 
 /// A removed device is shown the record that removed it and what leads there, and nothing else.

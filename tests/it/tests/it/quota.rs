@@ -16,7 +16,7 @@ use serde_json::json;
 const NOTE_BYTES: usize = 100_000;
 
 /// Lets the only tenant of a host store so many bytes.
-async fn limit(host: &Node, bytes: u64) {
+pub async fn limit(host: &Node, bytes: u64) {
     let tenant = host.ask::<TenantList>(&Empty {}).await.tenants.remove(0).id;
     host.ask::<TenantQuota>(&QuotaRequest { tenant, quota_bytes: Some(bytes) }).await;
 }

@@ -1,5 +1,6 @@
 //! Devices behind different routers reach only the cloud peer, and lack nothing for that.
 
+use crate::quota::limit;
 use crate::support::{Node, PATIENCE, World, add_peer, household, link, until};
 use rhizome_api::cluster::ReformRequest;
 use rhizome_api::data::GetRequest;
@@ -29,9 +30,8 @@ async fn device(node: &Node, name: &str) -> Device {
     node.devices().await.into_iter().find(|one| one.name == name).unwrap()
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_phone_on_its_way_asks_the_home_server_through_the_cloud_peer() {
-    let world = World::new();
+/// A home server that decides, a phone that meets it only at the cloud peer, and that.
+async fn on_the_way(world: &World) -> (Node, Node, Node) {
     let (mut home, mut phone) = (world.node("home").await, world.node("phone").await);
     let mut cloud = world.host("cloud").await;
     for node in [&mut home, &mut phone, &mut cloud] {
@@ -43,7 +43,23 @@ async fn a_phone_on_its_way_asks_the_home_server_through_the_cloud_peer() {
     phone.meets("cloud").await;
     phone.ordered_by(&["home"]).await;
     hide(&mut [&mut home, &mut phone]).await;
+    (home, phone, cloud)
+}
 
+/// Waits until nobody says any more that it reaches a device.
+async fn misses(node: &Node, name: &str) {
+    let is_missed = || async {
+        let seen = device(node, name).await;
+        let is_gone = seen.heard_of.as_ref().is_none_or(|word| !word.connected);
+        if is_gone { Ok(()) } else { Err(format!("{seen:?}")) }
+    };
+    until("the cloud peer names it no more", PATIENCE, is_missed).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_phone_on_its_way_asks_the_home_server_through_the_cloud_peer() {
+    let world = World::new();
+    let (mut home, phone, _cloud) = on_the_way(&world).await;
     home.commit("notes/a", json!({ "n": 1 })).await;
     let read = until("it reads the newest", PATIENCE, || latest(&phone, "notes/a")).await;
     assert_eq!(read, json!({ "n": 1 }));
@@ -55,12 +71,21 @@ async fn a_phone_on_its_way_asks_the_home_server_through_the_cloud_peer() {
     assert!(refusal.message.contains("can be reached"), "{refusal:?}");
 
     home.stop().await;
-    let is_missed = || async {
-        let seen = device(&phone, "home").await;
-        let is_gone = seen.heard_of.as_ref().is_none_or(|word| !word.connected);
-        if is_gone { Ok(()) } else { Err(format!("{seen:?}")) }
-    };
-    until("the cloud peer says that it is gone", PATIENCE, is_missed).await;
+    misses(&phone, "home").await;
+    assert_eq!(latest(&phone, "notes/a").await.unwrap_err(), "RZ-0113");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_full_host_is_no_way_to_the_home_server() {
+    let world = World::new();
+    let (home, phone, cloud) = on_the_way(&world).await;
+    limit(&cloud, 1 << 20).await;
+    home.commit("notes/a", json!({ "n": 1 })).await;
+    until("it reads the newest", PATIENCE, || latest(&phone, "notes/a")).await;
+    for n in 0..20 {
+        home.set(&format!("notes/{n}"), json!({ "text": "x".repeat(100_000) })).await;
+    }
+    misses(&phone, "home").await;
     assert_eq!(latest(&phone, "notes/a").await.unwrap_err(), "RZ-0113");
 }
 

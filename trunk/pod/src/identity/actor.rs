@@ -378,6 +378,7 @@ impl Actor {
                 Some(Input::Repair(ticket, repair))
             }
             Ask::PeerStalled(device) => Some(Input::PeerStalled(device)),
+            Ask::NoRoom => Some(Input::NoRoom),
             Ask::EndRepair => Some(Input::EndRepair),
             Ask::Want(cids, reply) => {
                 self.wanted.push((cids.iter().copied().collect(), reply));

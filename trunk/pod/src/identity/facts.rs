@@ -376,10 +376,19 @@ impl Facts {
         self.meta.heard_ms.get(&device.to_string()).copied()
     }
 
+    /// The name of a peer through which a device is reached that is not connected.
+    #[must_use]
+    pub fn relay_to(&self, device: &DeviceId) -> Option<String> {
+        self.relayed
+            .get(device)
+            .filter(|_| !self.is_connected(device))
+            .map(|relay| self.name(relay))
+    }
+
     /// What a peer said of a device since that was last heard.
     fn heard_of(&self, device: &DeviceId) -> Option<HeardOf> {
-        if let Some(relay) = self.relayed.get(device).filter(|_| !self.is_connected(device)) {
-            return Some(HeardOf { by: self.name(relay), connected: true, at_ms: clock::now_ms() });
+        if let Some(by) = self.relay_to(device) {
+            return Some(HeardOf { by, connected: true, at_ms: clock::now_ms() });
         }
         let word = self.meta.heard_of.get(&device.to_string())?;
         let (by, at_ms) = (self.name(&word.by.parse().ok()?), word.at_ms);

@@ -338,6 +338,11 @@ impl Handle {
         self.send(Ask::PeerStalled(device)).await
     }
 
+    /// Events of a peer did not fit, and no more will.
+    pub async fn no_room(&self) -> Result<(), AskError> {
+        self.send(Ask::NoRoom).await
+    }
+
     /// The group of voters said something.
     pub async fn order_news(&self, news: OrderNews) -> Result<(), AskError> {
         self.send(Ask::Order(news)).await

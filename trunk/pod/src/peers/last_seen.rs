@@ -163,6 +163,8 @@ fn write_at(identity: &Identity, devices: &[DeviceId], heard: u64) {
     }
     let noted = identity.home.change_meta(|meta| {
         meta.heard_ms.extend(devices.iter().map(|device| (device.to_string(), heard)));
+        // What a clock that ran ahead noted would count as newer for good.
+        meta.heard_of.retain(|_, word| word.at_ms <= clock::now_ms());
     });
     if let Err(error) = noted {
         tracing::warn!(%error, "cannot note when a device was heard");

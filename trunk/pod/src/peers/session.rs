@@ -7,13 +7,13 @@ use crate::identity::Identity;
 use crate::identity::repair;
 use crate::order::voters;
 use crate::peers::addresses::{hear_addresses, tell_addresses, tell_all};
-use crate::peers::bulk::{self, Bulk};
 use crate::peers::connection::Connection;
 use crate::peers::inflow::Inflow;
 use crate::peers::last_seen::{self, Missed};
+use crate::peers::side_streams::{self, SideStreams};
 use crate::peers::{BLOCKS_STREAM, ORDER_STREAM, dial, is_live};
 use crate::pod::Pod;
-use rhizome_channel::{ADDRESS_STREAM, SESSION_STREAM};
+use rhizome_channel::{ADDRESS_STREAM, REACH_STREAM, SESSION_STREAM};
 use rhizome_identity::DeviceId;
 use rhizome_net::{FrameReceiver, FrameSender, Link, LinkError};
 use rhizome_replica::{CloseReason, Message, Replica};
@@ -136,7 +136,7 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
     let stranger = tokio::spawn(part_from_stranger(Arc::clone(&identity), device, connection));
     let watch = tokio::spawn(dial::watch(Arc::downgrade(&identity), link.clone()));
     let mut standing = Standing { connection, live: false };
-    let (mut hearing, mut blocks) = (tokio::spawn(async {}), tokio::spawn(async {}));
+    let [mut hearing, mut blocks, mut reach] = [(); 3].map(|()| tokio::spawn(async {}));
     let mut why = if session { None } else { link.ended() };
     while session {
         match link.accept_stream().await {
@@ -150,15 +150,12 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
                     tokio::spawn(crate::order::answer(identity, device, sender, receiver));
                 }
             }
-            Ok((BLOCKS_STREAM, _, receiver)) => {
+            Ok((kind @ (BLOCKS_STREAM | REACH_STREAM), _, receiver)) => {
                 if standing.holds(&identity, device).await {
-                    let read = bulk::read(
-                        pod.clone(),
-                        Arc::clone(&identity),
-                        (device, connection),
-                        receiver,
-                    );
-                    std::mem::replace(&mut blocks, tokio::spawn(read)).abort();
+                    let (pod, identity) = (pod.clone(), Arc::clone(&identity));
+                    let read = side_streams::read(pod, identity, (device, connection), receiver);
+                    let reading = if kind == BLOCKS_STREAM { &mut blocks } else { &mut reach };
+                    std::mem::replace(reading, tokio::spawn(read)).abort();
                 }
             }
             Ok((ADDRESS_STREAM, _, receiver)) if !identity.hosted => {
@@ -177,7 +174,7 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
             }
         }
     }
-    [hearing, blocks, stranger, watch].iter().for_each(JoinHandle::abort);
+    [hearing, blocks, reach, stranger, watch].iter().for_each(JoinHandle::abort);
     // Strangers who dial are not noted: there may be any number.
     match why.as_ref().and_then(told_why).filter(|_| dialled) {
         Some(missed) => identity.missed().insert(device, missed),
@@ -224,7 +221,7 @@ async fn begin(
     (sender, receiver): (FrameSender, FrameReceiver),
 ) {
     let (device, (outbox, queue)) = (link.peer(), mpsc::channel(OUTBOX_MAX));
-    tokio::spawn(write_frames(sender, Bulk::over(link.clone()), queue));
+    tokio::spawn(write_frames(sender, SideStreams::over(link.clone()), queue));
     if identity.handle.peer_up(device, connection, outbox).await.is_ok() {
         let reading = read_frames(pod.clone(), Arc::clone(identity), device, connection, receiver);
         tokio::spawn(reading);
@@ -237,20 +234,26 @@ async fn begin(
     }
 }
 
-async fn write_frames(mut sender: FrameSender, mut bulk: Bulk, mut queue: mpsc::Receiver<Message>) {
+async fn write_frames(
+    mut sender: FrameSender,
+    mut beside: SideStreams,
+    mut queue: mpsc::Receiver<Message>,
+) {
     let mut batch = Vec::new();
     while queue.recv_many(&mut batch, FRAMES_AT_ONCE).await > 0 {
         let mut frames = Vec::with_capacity(batch.len());
         for message in batch.drain(..) {
-            if matches!(message, Message::Blocks { .. }) {
-                if !bulk.send(message) {
-                    return;
+            match message {
+                Message::Blocks { .. } => {
+                    if !beside.send_blocks(message) {
+                        return;
+                    }
                 }
-                continue;
-            }
-            match message.to_bytes() {
-                Ok(frame) => frames.push(frame),
-                Err(error) => tracing::error!(%error, "a message cannot be sent"),
+                Message::Reach { .. } => beside.send_reach(message),
+                _ => match message.to_bytes() {
+                    Ok(frame) => frames.push(frame),
+                    Err(error) => tracing::error!(%error, "a message cannot be sent"),
+                },
             }
         }
         if sender.send_many(&frames).await.is_err() || sender.flush().await.is_err() {
@@ -276,6 +279,10 @@ pub async fn takes(
     let fit = quota.fit(message, bytes);
     if fit.is_news {
         tell_all(pod, identity);
+    }
+    if !fit.is_heard && matches!(message, Message::Run { .. }) {
+        // The actor may have ended before its links did.
+        let _ = identity.handle.no_room().await;
     }
     fit.is_heard
 }

@@ -21,7 +21,8 @@ use axum::extract::ws::{CloseFrame, Message as Packet, WebSocket, WebSocketUpgra
 use axum::http::request::Parts;
 use axum::response::Response;
 use rhizome_channel::{
-    ADDRESS_STREAM, Called, Channel, LINK_NAME, LINK_STREAM, MESSAGE_BYTES_MAX, SESSION_STREAM,
+    ADDRESS_STREAM, Called, Channel, LINK_NAME, LINK_STREAM, MESSAGE_BYTES_MAX, REACH_STREAM,
+    SESSION_STREAM,
 };
 use rhizome_identity::{DeviceId, SigningKeys};
 use rhizome_replica::Message;
@@ -80,7 +81,7 @@ async fn talk(
     greeted: &Handshakes,
     socket: &mut WebSocket,
 ) -> Option<&'static str> {
-    let Some(greeted) = greeted.run(timeout(GREETING, greet(&pod, socket))).await else {
+    let Some(greeted) = greeted.run(from, timeout(GREETING, greet(&pod, socket))).await else {
         return Some("too many at once");
     };
     let greeted = greeted.ok().flatten();
@@ -187,7 +188,7 @@ async fn carry(
                 told = now;
             }
             news = wire.next() => {
-                if let News::Frame(SESSION_STREAM, frame) = news?
+                if let News::Frame(SESSION_STREAM | REACH_STREAM, frame) = news?
                     && let Err(why) = pass_on(pod, identity, (device, connection), &frame).await
                 {
                     return why;
@@ -218,8 +219,10 @@ async fn pass_on(
 
 fn say_all(wire: &mut Wire<'_>, batch: &mut Vec<Message>) -> Option<()> {
     for message in batch.drain(..) {
+        let is_reach = matches!(message, Message::Reach { .. });
+        let stream = if is_reach { REACH_STREAM } else { SESSION_STREAM };
         match message.to_bytes() {
-            Ok(frame) => wire.say(SESSION_STREAM, &frame)?,
+            Ok(frame) => wire.say(stream, &frame)?,
             Err(error) => tracing::error!(%error, "a message cannot be sent"),
         }
     }

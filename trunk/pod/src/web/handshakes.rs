@@ -1,15 +1,24 @@
-//! Handshakes of browsers that are under way. When there are too many, the oldest one is ended: a
-//! device is through in a moment, and whoever says nothing must not keep its place.
+//! Handshakes of browsers that are under way. When there are too many, the oldest one of the
+//! address that has most is ended: a device is through in a moment, and whoever says nothing, or
+//! begins again and again, must not take its place.
 
-use std::collections::VecDeque;
+use rhizome_net::subscriber;
+use std::collections::{BTreeMap, VecDeque};
+use std::net::IpAddr;
 use std::sync::{Mutex, PoisonError};
 use tokio::sync::oneshot;
 
 /// Most that are under way at once.
 const UNDER_WAY_MAX: usize = 256;
 
-/// What ends each of them when it is dropped, oldest first.
-pub struct Handshakes(Mutex<VecDeque<oneshot::Sender<()>>>);
+/// Oldest first.
+pub struct Handshakes(Mutex<VecDeque<Handshake>>);
+
+struct Handshake {
+    from: IpAddr,
+    /// Ends it when it is dropped.
+    end: oneshot::Sender<()>,
+}
 
 impl Handshakes {
     /// None yet.
@@ -17,25 +26,34 @@ impl Handshakes {
         Self(Mutex::new(VecDeque::new()))
     }
 
-    /// Does a handshake. `None`: it had to make way.
-    pub async fn run<T>(&self, handshake: impl Future<Output = T>) -> Option<T> {
-        let ended = self.begin();
+    /// Does a handshake with somebody who dials `from` there. `None`: it had to make way.
+    pub async fn run<T>(&self, from: IpAddr, handshake: impl Future<Output = T>) -> Option<T> {
+        let ended = self.begin(subscriber(from));
         tokio::select! {
             done = handshake => Some(done),
             _ = ended => None,
         }
     }
 
-    fn begin(&self) -> oneshot::Receiver<()> {
+    fn begin(&self, from: IpAddr) -> oneshot::Receiver<()> {
         let mut under_way = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        under_way.retain(|one| !one.is_closed());
-        if under_way.len() >= UNDER_WAY_MAX {
-            under_way.pop_front();
+        under_way.retain(|one| !one.end.is_closed());
+        if under_way.len() >= UNDER_WAY_MAX
+            && let Some(at) = oldest_of_the_busiest(&under_way)
+        {
+            under_way.remove(at);
         }
         let (end, ended) = oneshot::channel();
-        under_way.push_back(end);
+        under_way.push_back(Handshake { from, end });
         ended
     }
+}
+
+fn oldest_of_the_busiest(under_way: &VecDeque<Handshake>) -> Option<usize> {
+    let mut counts = BTreeMap::<IpAddr, usize>::new();
+    under_way.iter().for_each(|one| *counts.entry(one.from).or_default() += 1);
+    let most = counts.values().max()?;
+    under_way.iter().position(|one| counts[&one.from] == *most)
 }
 
 #[cfg(test)]
@@ -43,18 +61,33 @@ mod tests {
     use super::*;
     use futures_util::FutureExt;
     use std::future::pending;
+    use std::net::Ipv6Addr;
+
+    fn address(network: u16, host: usize) -> IpAddr {
+        Ipv6Addr::new(0x2001, network, 0, 0, 0, 0, 0, host.try_into().unwrap()).into()
+    }
 
     #[tokio::test]
     async fn who_says_nothing_makes_way_for_a_device() {
-        let handshakes = Handshakes::new();
-        let silent = (0..UNDER_WAY_MAX).map(|_| Box::pin(handshakes.run(pending::<()>())));
+        let (handshakes, from) = (Handshakes::new(), address(1, 1));
+        let silent = (0..UNDER_WAY_MAX).map(|_| Box::pin(handshakes.run(from, pending::<()>())));
         let mut silent: Vec<_> = silent.collect();
         let mut ended = || silent.iter_mut().position(|one| one.now_or_never().is_some());
         assert_eq!(ended(), None);
         for _ in 0..2 {
-            assert_eq!(handshakes.run(async { "proven" }).await, Some("proven"));
+            assert_eq!(handshakes.run(from, async { "proven" }).await, Some("proven"));
         }
         assert_eq!(ended(), Some(0));
         assert!(silent[1].as_mut().now_or_never().is_none(), "one that is done takes no room");
+    }
+
+    #[tokio::test]
+    async fn who_begins_again_and_again_ends_only_its_own() {
+        let handshakes = Handshakes::new();
+        let mut slow = Box::pin(handshakes.run(address(1, 1), pending::<()>()));
+        assert!(slow.as_mut().now_or_never().is_none());
+        let begin = |host| handshakes.begin(subscriber(address(2, host)));
+        let _flood: Vec<_> = (0..2 * UNDER_WAY_MAX).map(begin).collect();
+        assert!(slow.now_or_never().is_none());
     }
 }

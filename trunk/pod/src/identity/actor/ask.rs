@@ -77,6 +77,8 @@ pub enum Ask {
     EndRepair,
     /// Nothing gets through to a peer.
     PeerStalled(DeviceId),
+    /// Events of a peer did not fit.
+    NoRoom,
     /// Change rows that no event stands for.
     Edit(Edit),
     /// End, after what is queued.

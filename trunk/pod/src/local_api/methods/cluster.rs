@@ -27,7 +27,8 @@ pub async fn reform(pod: &Pod, request: ReformRequest) -> Result<ReformAnswer, A
     }
     if !facts.lacks_quorum() && !request.anyway {
         let message = "the devices that order can be reached; nothing needs to begin anew";
-        return Err(ApiError::new(Problem::PRECONDITION, message).hint("rhizome status"));
+        let hint = "rhizome status. If they confirm nothing all the same: --anyway";
+        return Err(ApiError::new(Problem::PRECONDITION, message).hint(hint));
     }
     if let Some(ahead) =
         facts.ahead().filter(|one| !request.anyway && !plan.revoked.contains(&one.id))

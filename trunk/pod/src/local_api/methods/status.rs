@@ -271,6 +271,10 @@ fn wants_vote(facts: &Facts, voter: &DeviceId) -> String {
             return "who must hand the order over is away; if for good: rhizome cluster reform"
                 .into();
         }
+        true if let Some(relay) = facts.relay_to(voter) => {
+            let test = format!("rhizome peer test {}", word(&relay));
+            return format!("nothing: it is reached through {relay}. If this lasts: {test}");
+        }
         true => {
             return format!(
                 "nothing: it is connected. If this lasts{}",
