@@ -210,13 +210,7 @@ impl Replica {
                 self.weigh_losing_branches(access)?;
             }
             Input::PeerUp(device) => self.peer_up(access, device, &mut effects)?,
-            Input::PeerDown(device) => {
-                self.part_from(device);
-                self.tell_reach(&mut effects);
-                self.want_from_others(device, &mut effects);
-                self.fetch_from_others(device, &mut effects);
-                self.repair_without(access, device, &mut effects)?;
-            }
+            Input::PeerDown(device) => self.peer_down(access, device, &mut effects)?,
             Input::PeerSaid(device, message) => {
                 self.peer_said(access, device, message, &mut effects)?;
                 self.save_branch(tick, access)?;

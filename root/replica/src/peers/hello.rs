@@ -30,6 +30,19 @@ impl Replica {
         self.greet_known(access, effects)
     }
 
+    pub(crate) fn peer_down(
+        &mut self,
+        access: &mut Access<'_, '_>,
+        device: DeviceId,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), ReplicaError> {
+        self.part_from(device);
+        self.tell_reach(effects);
+        self.want_from_others(device, effects);
+        self.fetch_from_others(device, effects);
+        self.repair_without(access, device, effects)
+    }
+
     /// Why a device is not heard that does not belong.
     fn refusal(&self, device: &DeviceId) -> CloseReason {
         match self.control.state().device(device) {
