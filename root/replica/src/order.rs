@@ -232,6 +232,10 @@ impl Replica {
                 Ok(entry) => placed.push(entry),
                 Err(error) => {
                     tracing::debug!(peer = %from.short(), %error, "entries leave a gap");
+                    if entry.i == end.i + 1 {
+                        // No gap: the order that is here has begun a generation earlier than that.
+                        self.note_stray_order();
+                    }
                     self.note_further(from, entries, &certificate);
                     self.retry_after_control.insert(from);
                     return Ok(());
