@@ -49,7 +49,7 @@ mod write;
 pub use access::{Access, ReplicaError};
 pub use checkpoints::base::{Base, BaseKind, BaseLog};
 pub use checkpoints::bootstrap::{JournalBase, JournalStart};
-pub use checkpoints::prune::{Keep, PruneObstacle, Pruned, is_pruned};
+pub use checkpoints::prune::{Keep, PruneObstacle, Pruned, is_pruned, outlasts_prune};
 pub use control::command::{Command, CommandError, Outcome, RevokeReason};
 pub use control::genesis::{FOLD_VERSION, Founding, found};
 pub use control::recovery::{RecoveryError, recovery_record};

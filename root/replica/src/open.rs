@@ -71,6 +71,7 @@ impl Replica {
             first_incarnation: 0,
             missing_tail: MissingTail::open(access)?,
             disputed: BTreeSet::new(),
+            forked_generation: None,
             clock: Clock::default(),
             wanted: BTreeSet::new(),
             fetching: BTreeMap::new(),

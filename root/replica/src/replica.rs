@@ -121,6 +121,8 @@ pub struct Replica {
     pub(crate) parted_behind: BTreeMap<DeviceId, ChainPosition>,
     /// Hashes of places and events over which an alarm was raised.
     pub(crate) disputed: BTreeSet<[u8; 32]>,
+    /// The newest generation in which two orders were proven to part, since the replica opened.
+    pub(crate) forked_generation: Option<u64>,
     /// The greatest clock known, whoever stamped it.
     pub(crate) clock: Clock,
     /// Blocks that the layer above waits for.

@@ -72,6 +72,8 @@ pub mod order_rows {
     pub const FORKED: u8 = 6;
     /// The checkpoint at which the journal begins, while its documents are not in the index.
     pub const UNREAD: u8 = 7;
+    /// How far branches of this device went that fell to a checkpoint; no block tells it.
+    pub const OVERTAKEN: u8 = 8;
 }
 
 /// A row is not what we wrote: the index is damaged and must be rebuilt.
@@ -274,6 +276,10 @@ pub(crate) fn void_places_key() -> Vec<u8> {
 
 pub(crate) fn dropped_key() -> Vec<u8> {
     vec![space::ORDER, order_rows::DROPPED]
+}
+
+pub(crate) fn overtaken_key() -> Vec<u8> {
+    vec![space::ORDER, order_rows::OVERTAKEN]
 }
 
 pub(crate) fn unread_key() -> Vec<u8> {

@@ -9,7 +9,8 @@ use crate::engine::{Engine, EngineError, remove_rows};
 use crate::journal::Journal;
 use rhizome_log::{Gap, Index, IndexError, Overlay};
 use rhizome_replica::{
-    Access, Base, JournalBase, JournalStart, Keep, PruneObstacle, Pruned, Repair, space,
+    Access, Base, JournalBase, JournalStart, Keep, PruneObstacle, Pruned, Repair, outlasts_prune,
+    space,
 };
 use std::collections::BTreeSet;
 
@@ -94,5 +95,5 @@ pub fn wipe(index: &dyn Index) -> Result<(), IndexError> {
 /// Empties an index whose places do not count any more, but for its mark, which says so: whoever
 /// opens it before it is folded anew begins here again.
 pub fn forget(index: &dyn Index) -> Result<(), IndexError> {
-    remove_rows(index, &|key| key != [space::MARK] && key.first() != Some(&space::MISSING_TAIL))
+    remove_rows(index, &|key| key != [space::MARK] && !outlasts_prune(key))
 }

@@ -197,7 +197,7 @@ impl Replica {
     /// again when something was repaired or came: a disk that is damaged cannot be written anew.
     pub(crate) fn begin_if_whole(
         &mut self,
-        access: &Access<'_, '_>,
+        access: &mut Access<'_, '_>,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
         let Some(journal_start) = &self.journal_start else { return Ok(()) };

@@ -39,6 +39,9 @@ pub enum PruneObstacle {
          has not grown past what a reform made void"
     )]
     Uncertain,
+    /// The order that is held here may fall, and what a checkpoint stands for is not taken anew.
+    #[error("two orders were signed, and no reform has said yet which one goes on")]
+    TwoOrders,
     /// Too few devices came to the same documents there.
     #[error("the checkpoint is not sealed")]
     Unsealed {
@@ -140,6 +143,13 @@ impl Keep {
     }
 }
 
+/// Whether a row of the index outlasts a journal that is written anew: no block tells it, and it
+/// names no place in the journal.
+#[must_use]
+pub fn outlasts_prune(key: &[u8]) -> bool {
+    key == rows::overtaken_key() || key.first() == Some(&rows::space::MISSING_TAIL)
+}
+
 impl Replica {
     /// The base at which the journal begins, if it does not begin at the start.
     pub fn standing(&self, access: &Access<'_, '_>) -> Result<Option<Base>, ReplicaError> {
@@ -184,6 +194,9 @@ impl Replica {
         }
         if !self.is_certain_above(base.seen.i) {
             return Ok(Err(PruneObstacle::Uncertain));
+        }
+        if self.has_two_orders() {
+            return Ok(Err(PruneObstacle::TwoOrders));
         }
         if self.sealed_at(&base.seen).is_none() {
             return Ok(Err(PruneObstacle::Unsealed { missing: self.silent_at(&base.seen) }));

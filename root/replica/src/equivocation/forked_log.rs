@@ -81,6 +81,9 @@ pub(crate) struct Forks {
     own: Vec<(LogId, u64)>,
     /// How far logs of this device go in any proof that was shown; only the first is kept.
     shown_to: BTreeMap<LogId, u64>,
+    /// How far branches of this device went that fell to a checkpoint. No proof tells of them:
+    /// nobody has the other events any more.
+    overtaken: BTreeMap<LogId, u64>,
     /// Who said that it holds no more of a forked log of this device than is here.
     pub(crate) heard: BTreeSet<(LogId, DeviceId)>,
     /// Where logs of this device end in the checkpoint at which it is to begin.
@@ -92,11 +95,14 @@ impl Forks {
     pub(crate) fn open(access: &Access<'_, '_>) -> Result<Self, ReplicaError> {
         let dropped = rows::get(access.index, &rows::dropped_key())?;
         let known: Vec<(Vec<u8>, Evidence)> = rows::scan(access.index, &rows::FORKED)?;
-        Ok(Self {
+        let overtaken: Option<Vec<(LogId, u64)>> = rows::get(access.index, &rows::overtaken_key())?;
+        let mut forks = Self {
             dropped: dropped.unwrap_or_default(),
             known: known.into_iter().filter_map(|(_, one)| one.fork()).collect(),
             ..Self::default()
-        })
+        };
+        forks.overtaken.extend(overtaken.into_iter().flatten());
+        Ok(forks)
     }
 
     /// Whether the author of a log signed two events for one place of it.
@@ -109,10 +115,24 @@ impl Forks {
         self.known.keys().filter(|log| log.author == author).copied().collect()
     }
 
+    /// The logs of one author of which a branch fell to a checkpoint here, and no proof is known.
+    pub(crate) fn overtaken_of(&self, author: DeviceId) -> Vec<LogId> {
+        let logs = self.overtaken.keys().filter(|log| log.author == author && !self.is_known(log));
+        logs.copied().collect()
+    }
+
+    /// A branch of this device that went up to `held` falls to a checkpoint.
+    fn overtake(&mut self, access: &mut Access<'_, '_>, log: LogId, held: u64) {
+        let end = self.overtaken.entry(log).or_default();
+        *end = held.max(*end);
+        rows::put(access, rows::overtaken_key(), &self.overtaken.iter().collect::<Vec<_>>());
+    }
+
     /// How far any branch of a forked log was seen to go.
     pub(crate) fn proven_to(&self, log: &LogId) -> u64 {
         let kept = self.known.get(log).map(|fork| fork.end());
-        kept.max(self.shown_to.get(log).copied()).unwrap_or(0)
+        let others = self.shown_to.get(log).max(self.overtaken.get(log));
+        kept.max(others.copied()).unwrap_or(0)
     }
 
     /// Whether an event begins a branch that does not stand.
@@ -328,7 +348,10 @@ impl Replica {
     /// though it ends in one that is not here: this device was put back, and its copy had gone on.
     ///
     /// Nobody has the events that would show where the branches part ([`Self::surely_shared`]).
-    pub(crate) fn note_overtaken(&mut self, access: &Access<'_, '_>) -> Result<(), ReplicaError> {
+    pub(crate) fn note_overtaken(
+        &mut self,
+        access: &mut Access<'_, '_>,
+    ) -> Result<(), ReplicaError> {
         for BaseLog { log, head, clock, .. } in self.forks.checkpointed.clone() {
             // It knew that it may have forgotten events, and wrote under no old number since.
             let knew = self.missing_tail.is_some() || log.incarnation < self.first_incarnation;
@@ -345,6 +368,7 @@ impl Replica {
             {
                 tracing::warn!(?log, first, "a checkpoint has other events of this device");
                 self.forks.own.push((log, first));
+                self.forks.overtake(access, log, self.held(&log));
                 self.forks.drop_from(id);
             }
         }

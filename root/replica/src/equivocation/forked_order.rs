@@ -130,6 +130,11 @@ impl Replica {
         self.disputed.len() < DISPUTED_MAX && self.disputed.insert(what)
     }
 
+    /// Whether two orders were proven here, and no reform has said since which one goes on.
+    pub(crate) fn has_two_orders(&self) -> bool {
+        self.forked_generation.is_some_and(|forked| self.reforms.bases.keys().all(|g| *g <= forked))
+    }
+
     /// Raises the alarm if entries and their certificate, which holds, prove that there are two
     /// orders. The peer is then shown ours, so that it can prove it, too.
     pub(crate) fn prove(
@@ -143,6 +148,7 @@ impl Replica {
         let Some(proof) = self.two_stories(access, entries, certificate)? else { return Ok(false) };
         let Some((ours, theirs)) = proof.differ_at() else { return Ok(false) };
         self.note_restored_backup(from, &proof);
+        self.forked_generation = self.forked_generation.max(Some(ours.g.min(theirs.g)));
         if self.disputes(theirs.c) {
             let (after, shown_by) = (proof.ours.after.i, from);
             let proof = Box::new(proof);

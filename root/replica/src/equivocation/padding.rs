@@ -22,7 +22,8 @@ impl Replica {
         tick: Tick,
         access: &Access<'_, '_>,
     ) -> Result<(), ReplicaError> {
-        for log in self.forks.forked_by(self.device()) {
+        let me = self.device();
+        for log in [self.forks.forked_by(me), self.forks.overtaken_of(me)].concat() {
             self.note_heard(log);
             if self.has_all_of(&log) {
                 let missing = self.awaited(access, &log)?.saturating_sub(self.held(&log));
@@ -56,7 +57,7 @@ impl Replica {
     /// The last event of `log` on which one builds that has its place and has not taken effect.
     fn awaited(&self, access: &Access<'_, '_>, log: &LogId) -> Result<u64, ReplicaError> {
         let of_app = || self.tags.get(&log.tag).into_iter().flatten();
-        // What fell is in the proof or was written again. Whoever names more made that up.
+        // What fell was seen here or was written again. Whoever names more made that up.
         let own = of_app().filter(|one| one.author == log.author && *one != log);
         let written = self.forks.proven_to(log) + own.map(|one| self.held(one)).sum::<u64>();
         let mut awaited = 0;

@@ -15,6 +15,7 @@ pub(crate) mod rivals;
 
 use self::rivals::LosingRecord;
 use crate::access::{Access, ReplicaError};
+use crate::checkpoints::prune::outlasts_prune;
 use crate::control::command::CommandError;
 use crate::input::{Effect, Tick};
 use crate::replica::{Replica, Role};
@@ -135,9 +136,7 @@ impl Reforms {
 /// Whether a row of the index outlasts a rewind: what no block of the segments tells.
 #[must_use]
 pub fn outlasts_rewind(key: &[u8]) -> bool {
-    key == rows::void_places_key()
-        || key == rows::dropped_key()
-        || key.first() == Some(&space::MISSING_TAIL)
+    key == rows::void_places_key() || key == rows::dropped_key() || outlasts_prune(key)
 }
 
 impl Replica {
