@@ -355,11 +355,11 @@ impl Replica {
         for BaseLog { log, head, clock, .. } in self.forks.checkpointed.clone() {
             // It knew that it may have forgotten events, and wrote under no old number since.
             let knew = self.missing_tail.is_some() || log.incarnation < self.first_incarnation;
-            let Some(head) = head.filter(|_| !knew || log.author != self.device()) else {
-                continue;
-            };
-            if self.event_id(access, &log, head.seq)? == Some(head.id) {
-                continue;
+            let Some(head) = head else { continue };
+            match self.event_id(access, &log, head.seq)? {
+                Some(id) if id == head.id => continue,
+                None if knew && log.author == self.device() => continue,
+                _ => {}
             }
             // Whatever clocks say, the head is not shared.
             let first = (self.surely_shared(access, &log, clock)? + 1).min(head.seq);
