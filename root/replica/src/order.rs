@@ -232,7 +232,7 @@ impl Replica {
                 Ok(entry) => placed.push(entry),
                 Err(error) => {
                     tracing::debug!(peer = %from.short(), %error, "entries leave a gap");
-                    if entry.i == end.i + 1 {
+                    if entry.i == end.i + 1 && entry.g < end.g {
                         // No gap: the order that is here has begun a generation earlier than that.
                         self.note_stray_order();
                     }

@@ -92,6 +92,8 @@ pub(crate) struct Peer {
     pub order_sent: u64,
     /// Its control head.
     pub control: Option<ControlHead>,
+    /// The newest record that it had when it said hello.
+    pub control_end: Option<Cid>,
     /// Sets of blocks it holds.
     pub kept: BTreeSet<Cid>,
     /// Those that it is offered.
@@ -116,6 +118,8 @@ pub(crate) struct Peer {
     pub reached_order: u64,
     /// Whom it was told that we reach.
     pub reach_told: Vec<DeviceId>,
+    /// How far it was told that the order goes there.
+    pub reached_order_told: u64,
     /// Its hello, until it is known.
     pub hello: Option<Hello>,
 }
@@ -134,6 +138,7 @@ impl Peer {
             enough: BTreeSet::new(),
             promised: BTreeMap::new(),
             control: None,
+            control_end: None,
             kept: BTreeSet::new(),
             offers: Offers::default(),
             shown_losing_records: false,
@@ -143,6 +148,7 @@ impl Peer {
             reaches: BTreeSet::new(),
             reached_order: 0,
             reach_told: Vec::new(),
+            reached_order_told: 0,
             hello: None,
         }
     }

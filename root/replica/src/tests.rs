@@ -225,18 +225,42 @@ fn a_device_in_doubt_signs_no_number_and_no_place_twice() {
 #[test]
 fn a_cloud_peer_in_doubt_waits_for_another_only_once_who_went_between_them_is_lost() {
     let mut world = World::new(Laptop);
-    let others = [CloudPeer, CloudPeer, Browser, Phone].map(|kind| world.link(0, kind));
+    let others = [CloudPeer, CloudPeer, Browser].map(|kind| world.link(0, kind));
     let cloud = others[0];
     world.connect(0, cloud);
+    world.plan(0);
+    world.settle();
     world.disconnect(0, cloud);
-    let [_, second, browser, phone] = others.map(|at| world.nodes[at].replica.device());
     world.reopen_in_doubt(cloud, &[]);
+    // The disk of the cloud peer, which orders, knows nothing of this one.
+    let phone = world.link(0, Phone);
+    let [second, browser, phone] =
+        [others[1], others[2], phone].map(|at| world.nodes[at].replica.device());
     world.connect(0, cloud);
     assert_eq!(world.nodes[cloud].replica.tail_witnesses(), BTreeSet::from([browser, phone]));
 
     world.command(0, Command::Revoke { device: phone, reason: RevokeReason::Lost });
     world.settle();
     assert_eq!(world.nodes[cloud].replica.tail_witnesses(), BTreeSet::from([browser, second]));
+    world.disconnect(0, cloud);
+    world.reopen_in_doubt(cloud, &[]);
+    assert!(world.nodes[cloud].replica.tail_witnesses().contains(&second), "in a second doubt");
+}
+
+#[test]
+fn nobody_in_doubt_is_done_with_a_device_before_hearing_whom_that_let_in() {
+    let mut world = World::new(Laptop);
+    let cloud = world.link(0, CloudPeer);
+    world.connect(0, cloud);
+    world.plan(0);
+    world.settle();
+    world.disconnect(0, cloud);
+    world.reopen_in_doubt(cloud, &[]);
+    // It may have met the cloud peer in the time that this has forgotten.
+    let phone = world.link(0, Phone);
+    world.connect(0, cloud);
+    let phone = world.nodes[phone].replica.device();
+    assert_eq!(world.nodes[cloud].replica.tail_witnesses(), BTreeSet::from([phone]));
 }
 
 #[test]

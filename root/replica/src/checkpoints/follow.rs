@@ -50,6 +50,7 @@ impl Replica {
     ) -> Result<bool, ReplicaError> {
         Ok(self.prunes_with_peers
             && self.is_certain_above(seen.i)
+            && !self.has_two_orders()
             && self.standing(access)?.map_or(0, |base| base.seen.i) < seen.i
             && self.place(access, seen.i)? == Some(*seen))
     }

@@ -9,7 +9,7 @@
 //! the index.
 //!
 //! Cloud peers never meet, so one does not wait for another: what that has of it came through a
-//! device, which is heard. Once such a device is removed unheard, only the other may remember.
+//! device, which is heard. Where one is neither heard nor waited for, only the other may remember.
 //!
 //! Who is lost for good is never met. What a reform begins that was signed here since is no place
 //! where something was placed before: there this device orders, however much it doubts.
@@ -21,7 +21,7 @@ use crate::order::reform::as_reform;
 use crate::replica::Replica;
 use crate::rows::{self, space};
 use rhizome_block::Cid;
-use rhizome_identity::{ControlState, Device, DeviceId};
+use rhizome_identity::{Device, DeviceId};
 use rhizome_log::{LogId, LogTag};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -58,16 +58,6 @@ impl MissingTail {
     pub(crate) fn open(access: &Access<'_, '_>) -> Result<Option<Self>, ReplicaError> {
         let row: Option<MissingTailRow> = rows::get(access.index, &[space::MISSING_TAIL])?;
         Ok(row.map(|row| Self { row, ..Self::default() }))
-    }
-
-    /// Whether everybody who may have carried something from here to a cloud peer was heard, or
-    /// can still be.
-    fn hears_all_carriers(&self, state: &ControlState) -> bool {
-        let is_lost = |id: &DeviceId| {
-            let is_removed = |one: &Device| one.holds_keys() && !one.is_live();
-            !self.heard.contains(id) && state.device(id).is_some_and(is_removed)
-        };
-        self.row.awaited.as_ref().is_some_and(|awaited| !awaited.iter().any(is_lost))
     }
 }
 
@@ -120,20 +110,32 @@ impl Replica {
     pub fn tail_witnesses(&self) -> BTreeSet<DeviceId> {
         let Some(tail) = &self.missing_tail else { return BTreeSet::new() };
         let state = self.control.state();
-        let is_host = state.device(&self.device()).is_some_and(|me| !me.holds_keys());
-        let spares_hosts = is_host && tail.hears_all_carriers(state);
         let counts = |device: &DeviceId| {
             let waited = tail.row.awaited.as_ref().is_some_and(|here| here.contains(device));
-            let is_awaited = |one: &Device| one.is_live() && (waited || !one.dormant);
-            state
-                .device(device)
-                .is_none_or(|one| is_awaited(one) && (one.holds_keys() || !spares_hosts))
+            state.device(device).is_none_or(|one| one.is_live() && (waited || !one.dormant))
         };
         let others =
             state.devices().map(|(device, _)| device).chain(tail.row.known.iter().copied());
         let (me, unauthorized_newcomers) = (self.device(), self.unauthorized_newcomers());
         let heard = |id: &DeviceId| tail.heard.contains(id) || unauthorized_newcomers.contains(id);
-        others.filter(|id| *id != me && counts(id) && !heard(id)).collect()
+        let mut witnesses: BTreeSet<DeviceId> =
+            others.filter(|id| *id != me && counts(id) && !heard(id)).collect();
+        let is_host = |id: &DeviceId| state.device(id).is_some_and(|one| !one.holds_keys());
+        let is_asked = |id: &DeviceId| tail.heard.contains(id) || witnesses.contains(id);
+        if is_host(&me) && self.carriers().all(|id| is_asked(&id)) {
+            witnesses.retain(|id| !is_host(id));
+        }
+        witnesses
+    }
+
+    /// Who may have carried places from one cloud peer to another that are not here: whoever holds
+    /// keys, unless its removal has a place here. It got none behind that one.
+    fn carriers(&self) -> impl Iterator<Item = DeviceId> {
+        let committed = self.control.committed_state();
+        let may_carry = |(id, one): &(DeviceId, &Device)| {
+            one.holds_keys() && committed.device(id).is_none_or(Device::is_live)
+        };
+        self.control.state().devices().filter(may_carry).map(|(id, _)| id)
     }
 
     /// Notes who was heard, and forgets the doubt once nobody is left.
@@ -151,8 +153,11 @@ impl Replica {
             let mut logs = theirs.session.announced().filter(|(log, seq)| counts(log, **seq));
             logs.all(|(log, seq)| self.held(log) >= *seq)
         };
+        // Its records may name another witness.
+        let is_here = |record: Cid| self.has_placed(&record) || self.knows_record(&record);
         let whole = |theirs: &&crate::peers::Peer| {
-            theirs.greeted && theirs.order_at <= self.order.end.i && ours(theirs)
+            let has_records = theirs.control_end.is_some_and(is_here);
+            theirs.greeted && has_records && theirs.order_at <= self.order.end.i && ours(theirs)
         };
         let heard = self.peers.iter().filter(|(_, peer)| whole(peer)).map(|(device, _)| *device);
         let heard: Vec<DeviceId> = heard.collect();

@@ -146,7 +146,7 @@ impl Replica {
             peer.session = Session::default();
             peer.shown_base = false;
         }
-        peer.control = Some(control);
+        (peer.control, peer.control_end) = (Some(control), Some(control.record));
         (peer.order_at, peer.order_end, peer.order_sent) = (order.i, order, order.i);
         peer.kept = pins.iter().copied().collect();
         self.learn_sets(access, device, &pins, effects)?;

@@ -43,15 +43,15 @@ impl Replica {
 
     /// Tells whom this device reaches to each peer that holds keys, if that is news to it.
     pub(crate) fn tell_reach(&mut self, effects: &mut Vec<Effect>) {
-        let reached = self.reached_for_others();
-        let hosts = self.peers.iter().filter(|(device, _)| !self.is_trusted(device));
-        let order = hosts.map(|(_, host)| host.reached_order).fold(self.order.end.i, u64::max);
+        let (reached, order) = self.reached_for_others();
         for device in self.greeted() {
             let is_told = self.is_trusted(&device);
             let Some(peer) = self.peers.get_mut(&device).filter(|_| is_told) else { continue };
             let others = reached.iter().filter(|other| **other != device);
             let devices: Vec<DeviceId> = others.copied().collect();
-            if peer.reach_told != devices {
+            // Who waits for more of the order than is to come would never be current.
+            if peer.reach_told != devices || peer.reached_order_told > order {
+                peer.reached_order_told = order;
                 peer.reach_told.clone_from(&devices);
                 effects.push(Effect::Send(device, Message::Reach { devices, order }));
             }
@@ -64,20 +64,21 @@ impl Replica {
         self.peers.values().any(|peer| news.contains(&peer.order_end.i))
     }
 
-    /// A peer counts only once this device has caught up with it: who is told of a voter takes what
-    /// it gets here for the newest.
-    fn reached_for_others(&self) -> BTreeSet<DeviceId> {
+    /// Who is reached, and how far the order goes there. A peer counts only once this device has
+    /// caught up with it: who is told of a voter takes what it gets here for the newest.
+    fn reached_for_others(&self) -> (BTreeSet<DeviceId>, u64) {
         let is_met = |peer: &Peer| peer.greeted && peer.order_end.i <= self.order.end.i;
-        let mut reached = BTreeSet::new();
+        let (mut reached, mut order) = (BTreeSet::new(), self.order.end.i);
         for (device, peer) in self.peers.iter().filter(|(_, peer)| is_met(peer)) {
             reached.insert(*device);
             if !self.is_trusted(device) {
                 reached.extend(&peer.reaches);
+                order = order.max(peer.reached_order);
             }
         }
         let belongs = |device: &DeviceId| self.control.state().is_live(device);
         reached.retain(|device| !self.has_no_room && *device != self.device() && belongs(device));
-        reached
+        (reached, order)
     }
 
     fn is_trusted(&self, device: &DeviceId) -> bool {

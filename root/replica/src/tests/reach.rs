@@ -104,3 +104,17 @@ fn nobody_is_reached_through_a_host_without_room() {
     world.settle();
     assert_eq!(may_order(&world, all), [true, false, false]);
 }
+
+#[test]
+fn an_order_that_a_host_made_up_is_not_waited_for_once_it_says_otherwise() {
+    let (mut world, [cloud, laptop, browser]) = chain();
+    let [home, host] = [0, cloud].map(|at| world.nodes[at].replica.device());
+    let mut say = |devices, order| {
+        world.step(laptop, Input::PeerSaid(host, Message::Reach { devices, order }));
+        world.settle();
+        world.nodes[browser].replica.is_current()
+    };
+    assert!(!say(vec![], 0));
+    assert!(!say(vec![home], u64::MAX));
+    assert!(say(vec![home], 0));
+}

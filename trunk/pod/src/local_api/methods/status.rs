@@ -298,7 +298,9 @@ fn wants_vote(facts: &Facts, voter: &DeviceId) -> String {
 fn if_stuck(facts: &Facts, voter: &DeviceId, test: &str) -> String {
     let reform = "rhizome cluster reform --anyway";
     let lacks = facts.status.peers.iter().any(|peer| peer.device == *voter && peer.lacking > 0);
-    match facts.others().find(|one| is_away(facts, one)).map(|one| &one.name) {
+    // Cloud peers never meet.
+    let may_help = |one: &&Member| is_away(facts, one) && one.kind != DeviceKind::CloudPeer;
+    match facts.others().find(may_help).map(|one| &one.name) {
         _ if lacks || facts.deciding.len() > 1 => format!(": {test}"),
         Some(away) => format!(", it may wait for \"{away}\": bring that online, or {reform}"),
         None => format!(": {test}, then {reform}"),
