@@ -108,10 +108,9 @@ impl Replica {
             self.retry_after_control.insert(from);
             return Ok(());
         }
+        self.forks.checkpointed.clone_from(&base.logs);
         let journal_base = if self.keys.can_read() {
             tracing::info!(peer = %from.short(), "history is only left as a checkpoint");
-            let own = base.logs.iter().filter(|one| self.keys.is_or_was(&one.log.author));
-            self.forks.checkpointed = own.cloned().collect();
             let cid = Cid::of(Codec::DagCbor, manifest);
             self.fetch_set(access, from, Block { cid, bytes: manifest.to_vec() }, &list, effects)?;
             JournalBase::Checkpoint(cid)

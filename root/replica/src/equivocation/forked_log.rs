@@ -86,7 +86,7 @@ pub(crate) struct Forks {
     overtaken: BTreeMap<LogId, u64>,
     /// Who said that it holds no more of a forked log of this device than is here.
     pub(crate) heard: BTreeSet<(LogId, DeviceId)>,
-    /// Where logs of this device end in the checkpoint at which it is to begin.
+    /// Where logs end in the checkpoint at which this device is to begin.
     pub(crate) checkpointed: Vec<BaseLog>,
 }
 
@@ -344,8 +344,9 @@ impl Replica {
         Ok(())
     }
 
-    /// Finds events of this device that a checkpoint would be taken to stand for by their numbers,
-    /// though it ends in one that is not here: this device was put back, and its copy had gone on.
+    /// Finds events that a checkpoint would be taken to stand for by their numbers, though it ends
+    /// in one that is not here: their author was put back, and its copy had gone on. They fall, and
+    /// the author writes them again.
     ///
     /// Nobody has the events that would show where the branches part ([`Self::surely_shared`]).
     pub(crate) fn note_overtaken(
@@ -353,12 +354,17 @@ impl Replica {
         access: &mut Access<'_, '_>,
     ) -> Result<(), ReplicaError> {
         for BaseLog { log, head, clock, .. } in self.forks.checkpointed.clone() {
+            let is_own = self.keys.is_or_was(&log.author);
             // It knew that it may have forgotten events, and wrote under no old number since.
             let knew = self.missing_tail.is_some() || log.incarnation < self.first_incarnation;
             let Some(head) = head else { continue };
             match self.event_id(access, &log, head.seq)? {
                 Some(id) if id == head.id => continue,
-                None if knew && log.author == self.device() => continue,
+                Some(id) if !is_own => {
+                    self.forks.drop_from(id);
+                    continue;
+                }
+                None if !is_own || knew && log.author == self.device() => continue,
                 _ => {}
             }
             // Whatever clocks say, the head is not shared.
