@@ -7,6 +7,7 @@ mod log_sources;
 mod newcomers;
 mod newer_version;
 mod offers;
+mod overtaken;
 mod reach;
 mod rebuilt;
 mod reform;

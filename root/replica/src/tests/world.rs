@@ -103,8 +103,8 @@ pub struct Node {
 /// What a node was at some moment.
 #[derive(Clone)]
 pub struct Fork {
-    blocks: Vec<Block>,
-    rows: Vec<(Vec<u8>, Vec<u8>)>,
+    pub blocks: Vec<Block>,
+    pub rows: Vec<(Vec<u8>, Vec<u8>)>,
 }
 
 impl Fork {

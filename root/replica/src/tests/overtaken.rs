@@ -1,0 +1,63 @@
+//! A device that was put back learns from a checkpoint alone that its copy had gone on.
+
+use super::world::World;
+use crate::{Access, Base, Input, Message, PinPurpose, PinSet, outlasts_prune};
+use rhizome_identity::DeviceKind::{Laptop, Phone};
+use rhizome_log::Overlay;
+
+/// Has a node begin at a checkpoint of node 0, as if that held nothing below it.
+fn begin_at_checkpoint(world: &mut World, at: usize) {
+    let (purpose, root) = (PinPurpose::Snapshot, b"documents".to_vec());
+    world.pin(0, PinSet { purpose, cut_at: None, root, cids: Vec::new(), blocks: Vec::new() });
+    let (cid, _) = world.pins(0).pop_first().unwrap();
+    let manifest = world.fork(0).blocks.into_iter().find(|block| block.cid == cid).unwrap();
+    let base = Base { manifest: Some(cid), ..world.base(0) };
+    let certificate = world.certificates(0).pop().unwrap();
+    let begin = Message::Begin {
+        base: base.block().bytes.into(),
+        manifest: manifest.bytes.into(),
+        certificate: certificate.clone(),
+    };
+    let laptop = world.nodes[0].replica.device();
+    world.step(at, Input::PeerUp(laptop));
+    world.step(at, Input::PeerSaid(laptop, begin));
+    world.step(at, Input::PeerDown(laptop));
+    world.settle();
+
+    let node = &world.nodes[at];
+    let mut overlay = Overlay::new(&node.index);
+    let access = Access { index: &mut overlay, blocks: &node.shelf };
+    let mut pruned = node.replica.pruned(&access, &base, Some(&certificate)).unwrap().unwrap();
+    let mut disk = world.fork(at);
+    disk.blocks.retain(|block| pruned.keep.wants(&block.cid, &block.bytes));
+    disk.blocks.splice(..0, pruned.first);
+    let kept: Vec<_> = disk.rows.iter().filter(|(key, _)| outlasts_prune(key)).cloned().collect();
+    world.restore(at, disk);
+    world.reopen(at, false);
+    let mut disk = world.fork(at);
+    disk.rows.extend(kept);
+    world.restore(at, disk);
+}
+
+#[test]
+fn what_was_built_on_a_branch_that_falls_to_a_checkpoint_takes_effect() {
+    let mut world = World::new(Laptop);
+    let phone = world.link(0, Phone);
+    world.connect(0, phone);
+    let before = world.fork(phone);
+    world.write(phone, "notes", b"one");
+    world.settle();
+    world.restore(phone, before);
+    world.write(phone, "notes", b"ten");
+    world.write(phone, "notes", b"six");
+    // It goes on in a new incarnation, which follows the second of these.
+    world.reopen_in_doubt(phone, &[]);
+    world.write(phone, "notes", b"later");
+
+    begin_at_checkpoint(&mut world, phone);
+    world.connect(0, phone);
+    world.settle();
+    let mut effective = world.effective(0);
+    effective.sort_unstable();
+    assert_eq!(effective, ["", "later", "one", "six", "ten"]);
+}
