@@ -8,7 +8,7 @@ use rhizome_engine::Work;
 use rhizome_log::Overlay;
 use rhizome_request::api_error;
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 /// Documents or entries looked at in one stretch: some milliseconds.
 const STRETCH_ROWS: usize = 1024;
@@ -69,20 +69,21 @@ impl Replica {
             return Ok(false);
         };
         let today = u32::try_from(clock().now_ms / DAY_MS).unwrap_or(u32::MAX);
-        let (tell, told) = mpsc::channel();
+        let told = Arc::new(OnceLock::new());
+        let tell = Arc::clone(&told);
         let stretch = Work::Edit(Box::new(move |overlay: &mut Overlay<'_>| {
             let building = wanted.keep(overlay, STRETCH_ROWS, today);
-            // The receiver waits behind the batch.
-            Box::new(move || drop(tell.send(building)))
+            // It is read behind the batch.
+            Box::new(move || drop(tell.set(building)))
         }));
         self.work(clock, stretch)?;
-        match told.recv() {
-            Ok(Ok(Building::More)) => {}
-            Ok(Err(error)) => {
+        match told.get() {
+            Some(Ok(Building::More)) => {}
+            Some(Err(error)) => {
                 self.indexing.waiting().pop_front();
-                return Err(api_error::documents(&error));
+                return Err(api_error::documents(error));
             }
-            Ok(Ok(Building::Complete | Building::Full)) | Err(_) => {
+            Some(Ok(Building::Complete | Building::Full)) | None => {
                 self.indexing.waiting().pop_front();
                 self.saved.lacks_fields = true;
             }

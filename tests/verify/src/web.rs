@@ -54,11 +54,20 @@ pub fn run(root: &Path, options: Options) -> Outcome {
     build.extend(["--target-dir", TARGET_DIR]);
     build.extend(PURE.iter().chain([&REPLICA]).flat_map(|name| ["-p", *name]));
     let step = match toolchain(root) {
-        Some(Toolchain::Installed) => Step::cargo(&build),
+        Some(Toolchain::Installed) => Step::cargo(&build).with(&["--config", &without_home()]),
         Some(Toolchain::FromSources) => from_sources(&build),
         None => return Outcome::Skipped { why: "no wasm toolchain".to_owned() },
     };
     step.run(root, options.long)
+}
+
+/// A setting by which the places of panics do not say where cargo keeps sources on this machine:
+/// every visitor would load that.
+fn without_home() -> String {
+    let default = || Some(std::env::home_dir()?.join(".cargo"));
+    let home = std::env::var_os("CARGO_HOME").map(PathBuf::from).or_else(default);
+    let sources = home.unwrap_or_default().join("registry").join("src");
+    format!("target.{TARGET}.rustflags = ['''--remap-path-prefix={}=''']", sources.display())
 }
 
 fn from_sources(build: &[&str]) -> Step {
