@@ -401,10 +401,13 @@ impl ReplicaKeys {
         Some(EventKey::derive(self.newest_secret()?, &ROOT_TAG).seal(ROOT_INFO, nonce, plain))
     }
 
-    /// Seals where the hosts of an identity are, for whoever opens a backup.
+    /// Seals where the hosts of an identity are. The nonce is a keyed hash of that, as in SIV, so
+    /// that within an epoch the same gives the same bytes, and a host knows what it has already.
     #[must_use]
-    pub fn seal_hosts(&self, plain: &[u8], nonce: [u8; 24]) -> Option<Vec<u8>> {
-        Some(EventKey::derive(self.newest_secret()?, &HOSTS_TAG).seal(HOSTS_INFO, nonce, plain))
+    pub fn seal_hosts(&self, plain: &[u8]) -> Option<Vec<u8>> {
+        let secret = self.newest_secret()?;
+        let hash = rhizome_seal::keyed_hash(secret.as_bytes(), "rhizome hosts nonce v1", plain);
+        Some(EventKey::derive(secret, &HOSTS_TAG).seal(HOSTS_INFO, *hash.first_chunk()?, plain))
     }
 
     /// Opens where reading a checkpoint starts, under whichever epoch it was sealed.

@@ -9,6 +9,7 @@
 //! DIR/identities/NAME/genesis    the first record, public
 //! DIR/identities/NAME/keys       secrets of this device, for its owner only, never backed up
 //! DIR/identities/NAME/meta.json  what people call it, addresses of its devices
+//! DIR/identities/NAME/hosts      where other hosts of somebody who is hosted are, sealed
 //! DIR/identities/NAME/evidence/  what proves that a device lied
 //! DIR/identities/NAME/store/     segments and index
 //! DIR/removed/NAME-MOMENT/       the same of somebody who is not hosted any more, for two weeks

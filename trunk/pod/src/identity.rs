@@ -123,6 +123,12 @@ impl Identity {
         self.links().get(device).and_then(|(_, line)| line.link().cloned())
     }
 
+    /// The links to all pods that are connected.
+    #[must_use]
+    pub fn pod_links(&self) -> Vec<Link> {
+        self.links().values().filter_map(|(_, line)| line.link().cloned()).collect()
+    }
+
     /// Locks the table of connections.
     pub fn links(&self) -> std::sync::MutexGuard<'_, BTreeMap<DeviceId, (u64, Connection)>> {
         self.links.lock().unwrap_or_else(PoisonError::into_inner)

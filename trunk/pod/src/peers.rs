@@ -7,6 +7,8 @@
 //! - `dial`: reaching the devices that are missing
 //! - `lan`: finding them on the local network
 //! - `addresses`: telling each other where devices are reached
+//! - `hosts`: where the cloud peers are, sealed
+//! - `other_hosts`: hearing that through one of them
 //! - `connection`: a connection, over QUIC or a WebSocket
 //! - `session`: reading and writing its frames
 //! - `side_streams`: those that travel on streams of their own
@@ -18,9 +20,11 @@ pub mod addresses;
 pub mod connection;
 pub mod conversation;
 pub mod dial;
+pub mod hosts;
 pub mod inflow;
 pub mod lan;
 pub mod last_seen;
+mod other_hosts;
 pub mod session;
 mod side_streams;
 
@@ -42,6 +46,9 @@ pub const ORDER_STREAM: u8 = 2;
 
 /// Kind of the stream on which one side sends the session's blocks.
 const BLOCKS_STREAM: u8 = 8;
+
+/// Kind of the stream on which devices leave with a host where the others are, and are told.
+const HOSTS_STREAM: u8 = 10;
 
 /// Answers whoever dials this process.
 pub async fn accept(pod: Pod) {

@@ -32,13 +32,10 @@ pub use rehearsal::test;
 pub use restore::{restore, take};
 
 use crate::clock;
-use crate::identity::Identity;
-use crate::identity::facts::Facts;
+use crate::peers::hosts;
 use crate::pod::Pod;
-use crate::snapshot::backup::hosts::Hosts;
 use rhizome_api::recovery::{ConfirmAnswer, ConfirmRequest, KitAnswer};
 use rhizome_api::{ApiError, Problem, Secret};
-use rhizome_channel::is_websocket;
 use rhizome_identity::{ControlLog, DeviceId, DeviceKeys, RecoveryKit};
 use rhizome_replica::ReplicaKeys;
 
@@ -46,23 +43,6 @@ use rhizome_replica::ReplicaKeys;
 const RECOVER_STREAM: u8 = 6;
 
 const SIGN_DOMAIN: &str = "recover";
-
-/// Where a machine with nothing but the words reaches those who keep an encrypted copy. Browsers
-/// have addresses of their own.
-pub async fn hosts(identity: &Identity) -> Result<Hosts, ApiError> {
-    let meta = identity.home.meta()?;
-    let facts = Facts::of(identity).await?;
-    let is_host = |device: &String| {
-        let member = device.parse().ok().and_then(|id| facts.members.get(&id));
-        member.is_some_and(|one| one.live && !one.trusted)
-    };
-    let mut hosts = meta.addresses;
-    hosts.retain(|device, addresses| {
-        addresses.retain(|address| !is_websocket(address));
-        is_host(device) && !addresses.is_empty()
-    });
-    Ok(hosts)
-}
 
 /// Shows the kit, while its seed is still here.
 pub async fn kit(pod: &Pod) -> Result<KitAnswer, ApiError> {
@@ -72,7 +52,7 @@ pub async fn kit(pod: &Pod) -> Result<KitAnswer, ApiError> {
     let kit = kit.ok_or_else(wiped)?;
     let meta = identity.home.meta()?;
     let positions = RecoveryKit::check_positions(clock::random());
-    let mut peers: Vec<String> = hosts(&identity).await?.into_values().flatten().collect();
+    let mut peers: Vec<String> = hosts::known(&identity).await?.into_values().flatten().collect();
     peers.sort();
     peers.dedup();
     Ok(KitAnswer {

@@ -1,6 +1,7 @@
 //! Devices behind different routers reach only the cloud peer, and lack nothing for that.
 
 use crate::quota::limit;
+use crate::support::folder::{contains, files};
 use crate::support::{Node, PATIENCE, World, add_peer, household, link, until};
 use rhizome_api::cluster::ReformRequest;
 use rhizome_api::data::GetRequest;
@@ -112,4 +113,31 @@ async fn a_device_remembers_whom_the_cloud_peer_reached() {
     let (word, heard_ms) = until("it is written down", PATIENCE, is_noted).await;
     assert_eq!(word.by, "cloud");
     assert!(Some(word.at_ms) > heard_ms, "nobody's word counts as having heard it: {word:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_phone_on_its_way_hears_of_another_host_through_one_that_cannot_read_it() {
+    let world = World::new();
+    let (mut home, mut phone, mut cloud) = on_the_way(&world).await;
+    let (mut tablet, mut second) = (world.node("tablet").await, world.host("second").await);
+    tablet.start().await;
+    home.cable.mend();
+    link(&home, &tablet, DeviceKind::Phone).await;
+    tablet.meets("cloud").await;
+    tablet.stop().await;
+    hide(&mut [&mut home, &mut phone]).await;
+
+    second.start().await;
+    phone.meets("cloud").await;
+    let address = add_peer(&home, &second).await.peer.addresses.remove(0);
+    phone.meets("cloud-2").await;
+
+    // Nobody who knows it is there when the tablet comes back, and the host was restarted.
+    for node in [&mut home, &mut phone, &mut cloud] {
+        node.stop().await;
+    }
+    assert!(!files(&cloud.dir).values().any(|bytes| contains(bytes, address.as_bytes())));
+    cloud.start().await;
+    tablet.start().await;
+    tablet.meets("cloud-2").await;
 }

@@ -4,7 +4,7 @@ use crate::home::Told;
 use crate::hosting::quota::Quota;
 use crate::identity::Identity;
 use crate::order::voters;
-use crate::peers::{is_live, is_trusted};
+use crate::peers::{is_live, is_trusted, other_hosts};
 use crate::pod::Pod;
 use rhizome_block::{decode, encode};
 use rhizome_channel::{ADDRESS_STREAM, Addresses, is_websocket};
@@ -23,7 +23,7 @@ const DEVICES_MAX: usize = 256;
 const ADDRESSES_BYTES_MAX: usize = 128 << 10;
 
 /// Most addresses of a device that are kept.
-const ADDRESSES_MAX: usize = 8;
+pub(super) const ADDRESSES_MAX: usize = 8;
 
 /// Most addresses that are kept beside those that a device tells.
 const EARLIER_MAX: usize = 4;
@@ -33,9 +33,7 @@ const RESOLVED_WITHIN: Duration = Duration::from_secs(3);
 
 /// Tells every connected device where devices are reached: there may be a new one.
 pub fn tell_all(pod: &Pod, identity: &Arc<Identity>) {
-    let links: Vec<Link> =
-        identity.links().values().filter_map(|(_, line)| line.link().cloned()).collect();
-    for link in links {
+    for link in identity.pod_links() {
         tokio::spawn(tell_addresses(pod.clone(), Arc::clone(identity), link));
     }
 }
@@ -47,6 +45,7 @@ pub async fn tell_addresses(pod: Pod, identity: Arc<Identity>, link: Link) {
     {
         let _ = sender.finish().await;
     }
+    other_hosts::leave(&identity, &link).await;
 }
 
 /// What a device is told of where this one and others are. One that is let in is told as the

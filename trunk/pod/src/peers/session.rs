@@ -11,7 +11,7 @@ use crate::peers::connection::Connection;
 use crate::peers::inflow::Inflow;
 use crate::peers::last_seen::{self, Missed};
 use crate::peers::side_streams::{self, SideStreams};
-use crate::peers::{BLOCKS_STREAM, ORDER_STREAM, dial, is_live};
+use crate::peers::{BLOCKS_STREAM, HOSTS_STREAM, ORDER_STREAM, dial, is_live, other_hosts};
 use crate::pod::Pod;
 use rhizome_channel::{ADDRESS_STREAM, REACH_STREAM, SESSION_STREAM};
 use rhizome_identity::DeviceId;
@@ -165,6 +165,12 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
                 hearing = tokio::spawn(heard);
             }
             Ok((ADDRESS_STREAM, ..)) => {}
+            Ok((HOSTS_STREAM, sender, receiver)) => {
+                if standing.holds(&identity, device).await {
+                    let identity = Arc::clone(&identity);
+                    tokio::spawn(other_hosts::hear(identity, device, sender, receiver));
+                }
+            }
             // A device with a later version may try streams that are not known here.
             Ok(_) => session = standing.holds(&identity, device).await,
             Err(error) => {

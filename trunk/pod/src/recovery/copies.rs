@@ -6,7 +6,7 @@
 use super::kit_keys;
 use crate::api_error;
 use crate::device_kind;
-use crate::snapshot::backup::hosts::Hosts;
+use crate::peers::hosts::Hosts;
 use rhizome_api::device::{Device, DeviceKind};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::Cid;

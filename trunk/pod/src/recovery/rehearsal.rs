@@ -3,10 +3,11 @@
 use super::checkpoint::read_checkpoint;
 use super::copies::Found;
 use super::source::Source;
-use super::{hosts, kit_keys, parse_kit};
+use super::{kit_keys, parse_kit};
 use crate::documents::totals::Totals;
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
+use crate::peers::hosts;
 use crate::pod::Pod;
 use crate::{api_error, clock};
 use rhizome_api::recovery::{TestAnswer, TestEvent, TestRequest, TestedAttachments};
@@ -38,7 +39,7 @@ pub async fn test(
         })?,
     };
     let mut last = None;
-    for address in hosts(&identity).await?.into_values().flatten() {
+    for address in hosts::known(&identity).await?.into_values().flatten() {
         match Source::at_host(pod, &address, &kit).await {
             Ok((mut source, found)) => {
                 check_follows(&Facts::of(&identity).await?, &found)?;

@@ -6,12 +6,12 @@
 
 use crate::api_error;
 use crate::atomic_file::Draft;
-use crate::clock;
 use crate::documents::totals::Totals;
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
 use crate::linking::control_log;
 use crate::local_api::methods::quarantine;
+use crate::peers::hosts;
 use crate::pod::Pod;
 use crate::snapshot;
 use rhizome_api::snapshot::{ExportAnswer, ExportRequest};
@@ -23,7 +23,6 @@ use std::io::{self, BufWriter, ErrorKind, IntoInnerError, Write};
 use std::path::Path;
 use tokio::task::block_in_place;
 
-pub mod hosts;
 mod read;
 
 pub use read::Backup;
@@ -170,13 +169,11 @@ async fn fill(
 
 /// Says where the cloud peers are, if there are any.
 async fn hosts_of(identity: &Identity) -> Result<Option<Block>, ApiError> {
-    let hosts = crate::recovery::hosts(identity).await?;
+    let hosts = hosts::known(identity).await?;
     if hosts.is_empty() {
         return Ok(None);
     }
-    let sealed = identity
-        .handle
-        .look(move |replica, _| hosts::seal(replica.keys(), &hosts, clock::random()));
+    let sealed = identity.handle.look(move |replica, _| hosts::seal(replica.keys(), &hosts));
     Ok(sealed.await?)
 }
 

@@ -1,8 +1,13 @@
-//! Where the cloud peers of an identity are, as a backup says it: sealed, for who has the words.
+//! Where the cloud peers of an identity are, sealed for its devices and for who has the words.
 //!
-//! A host that still runs has what came after the backup. Drawn in `docs/format/car.md`.
+//! A backup says it, because a host that still runs has what came after that; and devices leave it
+//! for each other ([`super::other_hosts`]). Drawn in `docs/format/car.md`.
 
+use crate::identity::Identity;
+use crate::identity::facts::Facts;
+use rhizome_api::ApiError;
 use rhizome_block::{Block, Cid, Codec, Version, decode, encode, kind};
+use rhizome_channel::is_websocket;
 use rhizome_replica::ReplicaKeys;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -23,9 +28,25 @@ struct Sealed {
     sealed: Vec<u8>,
 }
 
-/// The block of a backup. `None`: this device has no keys.
-pub fn seal(keys: &ReplicaKeys, hosts: &Hosts, nonce: [u8; 24]) -> Option<Block> {
-    let sealed = keys.seal_hosts(&encode(hosts).ok()?, nonce)?;
+/// Where a pod reaches those who keep an encrypted copy. Browsers have addresses of their own.
+pub async fn known(identity: &Identity) -> Result<Hosts, ApiError> {
+    let meta = identity.home.meta()?;
+    let facts = Facts::of(identity).await?;
+    let is_host = |device: &String| {
+        let member = device.parse().ok().and_then(|id| facts.members.get(&id));
+        member.is_some_and(|one| one.live && !one.trusted)
+    };
+    let mut hosts = meta.addresses;
+    hosts.retain(|device, addresses| {
+        addresses.retain(|address| !is_websocket(address));
+        is_host(device) && !addresses.is_empty()
+    });
+    Ok(hosts)
+}
+
+/// The block that says it. `None`: this device has no keys.
+pub fn seal(keys: &ReplicaKeys, hosts: &Hosts) -> Option<Block> {
+    let sealed = keys.seal_hosts(&encode(hosts).ok()?)?;
     let bytes = encode(&Sealed { k: HostsKind, v: Version, sealed }).ok()?;
     Some(Block { cid: Cid::of(Codec::DagCbor, &bytes), bytes })
 }
@@ -52,7 +73,7 @@ mod tests {
         assert_eq!(decode::<Sealed>(&bytes).unwrap().sealed, one.sealed);
         let root = SigningKeys::from_secret([1; 32]).public();
         let keys = ReplicaKeys::trusted(root, DeviceKeys::from_bytes(&[2; 64]));
-        assert!(seal(&keys, &Hosts::new(), [3; 24]).is_none(), "there is no epoch yet");
+        assert!(seal(&keys, &Hosts::new()).is_none(), "there is no epoch yet");
         assert!(open(&keys, &bytes).is_empty());
     }
 }
