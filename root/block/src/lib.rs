@@ -11,6 +11,7 @@ mod cbor;
 mod cid;
 #[cfg(test)]
 mod fixture;
+mod gather;
 mod link;
 pub mod planted;
 pub mod prolly;
@@ -18,6 +19,7 @@ pub mod tree;
 
 pub use cbor::{CborError, decode, decode_own, encode};
 pub use cid::{Cid, CidError, Codec};
+pub use gather::Gather;
 pub use kind::{Version, peek_kind, peek_version};
 pub use link::{Link, Open, OpenError, Seal};
 

@@ -10,7 +10,7 @@ use crate::{
     Author, Capability, CertificateError, DeviceCertificate, DeviceKeys, DeviceKind, EpochId,
     IdentityId, RecoveryKit, SealingPublic, SigningPublic, Wrap,
 };
-use rhizome_block::{CborError, Cid, Codec};
+use rhizome_block::{CborError, Cid, Codec, Gather};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -132,12 +132,13 @@ impl Genesis {
             sealing: accepted.sealing,
             name_sealed: new.name_sealed,
             kind: new.kind,
-            capabilities: BTreeSet::from([
+            capabilities: [
                 Capability::Admin,
                 Capability::Writer,
                 Capability::Reader,
                 Capability::Sequencer,
-            ]),
+            ]
+            .gather(),
             serial: 1,
             made_ms: new.made_ms,
         };
@@ -207,13 +208,13 @@ impl Genesis {
         }
         let sealing = self.device.body().sealing.ok_or(GenesisError::FirstDevice)?;
         let signing = [self.root.0, self.recovery_sign.0, self.device.device().0];
-        if signing.iter().collect::<BTreeSet<_>>().len() != 3 || sealing == self.recovery_seal {
+        if signing.gather::<BTreeSet<_>>().len() != 3 || sealing == self.recovery_seal {
             return Err(GenesisError::Keys);
         }
-        let recipients: BTreeSet<_> = self.epoch_wraps.iter().map(|wrap| wrap.recipient).collect();
+        let recipients: BTreeSet<_> = self.epoch_wraps.iter().map(|wrap| wrap.recipient).gather();
         let bounded = self.epoch_wraps.iter().all(|wrap| wrap.bytes.len() <= Wrap::BYTES_MAX);
         if self.epoch_wraps.len() != 2
-            || recipients != BTreeSet::from([sealing, self.recovery_seal])
+            || recipients != [sealing, self.recovery_seal].gather()
             || !bounded
         {
             return Err(GenesisError::Wraps);

@@ -6,8 +6,8 @@ use crate::peers::message::Part;
 use crate::replica::Replica;
 use crate::rows::{self, BlockRow, EntryRow, EventRow, OrderRow};
 use crate::stage::{Staged, StagedEvent};
-use rhizome_block::Cid;
 use rhizome_block::planted::{Bug, planted};
+use rhizome_block::{Cid, Gather};
 use rhizome_cluster::Ready;
 use rhizome_log::{
     BlockLocation, Clock, Delivery, Dep, LogId, LogTag, OpenEvent, Payload, Position, RunSignature,
@@ -298,7 +298,7 @@ impl Replica {
                 .iter()
                 .filter(|(_, state)| state.row.opened < state.row.held_seq())
                 .map(|(log, _)| log.tag)
-                .collect();
+                .gather();
             self.open_waiting(access, &behind)?;
         }
         let ready = self.apply_order(access, effects)?;
@@ -343,7 +343,7 @@ impl Replica {
 /// What took effect in the batch it was opened in is delivered once.
 fn merge(fresh: Vec<OpenEvent>, ready: &[(Ready, Position)]) -> Vec<Delivery> {
     let places: BTreeMap<(LogId, u64), usize> =
-        fresh.iter().enumerate().map(|(n, event)| ((event.log, event.seq), n)).collect();
+        fresh.iter().enumerate().map(|(n, event)| ((event.log, event.seq), n)).gather();
     let mut fresh: Vec<Option<OpenEvent>> = fresh.into_iter().map(Some).collect();
     let mut deliveries = Vec::with_capacity(ready.len().max(fresh.len()));
     for &(Ready { log, seq }, at) in ready {

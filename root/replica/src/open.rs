@@ -9,6 +9,7 @@ use crate::damage::missing_tail::MissingTail;
 use crate::keys::ReplicaKeys;
 use crate::replica::{LogState, OrderState, Replica, Role};
 use crate::rows::{self, LogRow, OrderRow, space};
+use rhizome_block::Gather;
 use rhizome_cluster::{Chain, EffectCursors, genesis_chain};
 use rhizome_identity::{ControlLog, ControlRecord, Genesis, TENTATIVE_MAX};
 use rhizome_log::{Clock, IndexError, LogId, LogTag};
@@ -25,7 +26,7 @@ impl OrderState {
             role: Role::Follower,
             generation: control.committed_state().generation(),
             voters: BTreeMap::new(),
-            base_of: row.bases.iter().copied().collect(),
+            base_of: row.bases.iter().copied().gather(),
             control_at: row.applied.i,
             spread_to: 0,
             checked: None,
@@ -128,7 +129,7 @@ impl Replica {
 
 fn open_next_incarnations(access: &Access<'_, '_>) -> Result<BTreeMap<LogTag, u32>, ReplicaError> {
     let row: Option<Vec<(LogTag, u32)>> = rows::get(access.index, &rows::next_incarnations_key())?;
-    Ok(row.into_iter().flatten().collect())
+    Ok(row.into_iter().flatten().gather())
 }
 
 /// How many records of the chain are tentative at once while a replica is opened.

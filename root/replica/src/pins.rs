@@ -21,7 +21,7 @@ use crate::pins::manifest::{Manifest, ManifestError, PIN_BLOCKS_MAX, PinPurpose}
 use crate::replica::Replica;
 use crate::rows::{self, BlockRow, space};
 use crate::stage::Staged;
-use rhizome_block::{BLOCK_BYTES_READ_MAX, Block, Cid, Codec};
+use rhizome_block::{BLOCK_BYTES_READ_MAX, Block, Cid, Codec, Gather};
 use rhizome_identity::{DeviceId, DeviceKind};
 use rhizome_log::ChainPosition;
 use serde_bytes::ByteBuf;
@@ -107,7 +107,7 @@ impl Fetch {
         let next: Vec<Cid> = match self.missing.is_empty() {
             false => (0..room).map_while(|_| self.missing.pop_first()).collect(),
             true => {
-                let owed: BTreeSet<Cid> = self.asked.values().flatten().copied().collect();
+                let owed: BTreeSet<Cid> = self.asked.values().flatten().copied().gather();
                 owed.difference(own).take(room).copied().collect()
             }
         };
@@ -288,7 +288,7 @@ impl Replica {
             self.stage_manifest(block, None);
             return Ok(());
         }
-        let asked = BTreeMap::from([(device, BTreeSet::new())]);
+        let asked: BTreeMap<_, _> = [(device, BTreeSet::new())].gather();
         self.fetching.insert(block.cid, Fetch { bytes: block.bytes, missing, asked });
         self.ask_for_blocks(device, effects);
         Ok(())

@@ -5,7 +5,7 @@
 //! `docs/format/index-root.md`.
 
 use crate::access::Access;
-use rhizome_block::{CborError, Cid, decode_own, encode};
+use rhizome_block::{CborError, Cid, Gather, decode_own, encode};
 use rhizome_cluster::EntryBody;
 use rhizome_log::{
     BlockLocation, ChainPosition, Clock, Dep, EventId, Head, IndexError, Knowledge, LogId, Overlay,
@@ -142,7 +142,7 @@ impl LogRow {
 
     /// What the author knew, as a map.
     pub(crate) fn knowledge(&self) -> Knowledge {
-        self.knows.iter().copied().collect()
+        self.knows.iter().copied().gather()
     }
 }
 

@@ -4,6 +4,7 @@ use crate::access::Access;
 use crate::control::belongs;
 use crate::replica::{Replica, Role};
 use crate::rows::{self, EntryRow};
+use rhizome_block::Gather;
 use rhizome_cluster::EntryBody;
 use rhizome_identity::DeviceId;
 use rhizome_log::{ChainPosition, LogId};
@@ -110,7 +111,7 @@ impl Replica {
                     let theirs = |log: &LogId| held.get(log).copied().unwrap_or(0);
                     (*device, self.lacking(theirs))
                 })
-                .collect(),
+                .gather(),
             left_behind: devices.filter(|one| self.is_left_behind(one)).collect(),
             control_waiting: control.state().height() - control.committed_state().height(),
             tail_witnesses: self.tail_witnesses(),
@@ -129,7 +130,7 @@ impl Replica {
             return;
         }
         let held = self.logs.keys().map(|log| (*log, peer.session.theirs(log)));
-        self.parted.insert(device, held.collect());
+        self.parted.insert(device, held.gather());
     }
 
     /// What devices hold that are not connected, and are not removed either.

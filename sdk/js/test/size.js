@@ -1,7 +1,9 @@
 // What a page loads of the package, as it is and compressed with gzip. Fails beyond a limit.
 
 import { build } from 'esbuild';
+import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 
@@ -9,7 +11,7 @@ const JAVASCRIPT_KB_MAX = 40;
 
 /** The replica misses its target (docs/decision/browsers.md); the limit keeps it from growing unseen. */
 const REPLICA_KB_TARGET = 450;
-const REPLICA_KB_MAX = 1_300;
+const REPLICA_KB_MAX = 1_285;
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 const kB = (bytes) => Math.ceil(bytes.length / 1_000);
@@ -29,6 +31,9 @@ function weigh(name, bytes, limit, target = limit) {
   if (gzipped > limit) process.exitCode = 1;
 }
 
-weigh('replica.wasm', readFileSync(here('../wasm/rhizome_wasm_bg.wasm')), REPLICA_KB_MAX, REPLICA_KB_TARGET);
+const replica = readFileSync(here('../wasm/rhizome_wasm_bg.wasm'));
+assert.ok(!replica.includes(join('registry', 'src')), 'the replica says where the sources of whoever built it lie');
+
+weigh('replica.wasm', replica, REPLICA_KB_MAX, REPLICA_KB_TARGET);
 weigh('@rhizome/sdk', await bundled('../src/index.js'), JAVASCRIPT_KB_MAX);
 weigh('@rhizome/sdk/firestore', await bundled('../src/firestore/index.js'), JAVASCRIPT_KB_MAX);

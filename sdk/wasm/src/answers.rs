@@ -8,6 +8,7 @@ use rhizome_api::data::{
     QueryRequest, WatchEvent, WatchRequest,
 };
 use rhizome_api::{self as api, ApiError, Durability, Envelope, Method, Problem, ReadLevel};
+use rhizome_block::Gather;
 use rhizome_doc::{Doc, Documents, Query, Target};
 use rhizome_request::hash::Held;
 use rhizome_request::{
@@ -141,7 +142,7 @@ impl Replica {
         let replica = self.engine().replica();
         let status = replica.status();
         let held = Held {
-            apps: status.logs.iter().filter_map(|log| log.app.clone()).collect(),
+            apps: status.logs.iter().filter_map(|log| log.app.clone()).gather(),
             control: (replica.control().head(), replica.control().committed_head()),
             applied: status.applied,
         };

@@ -5,6 +5,7 @@ use crate::fold::{Records, apply_batch};
 use crate::mutation::{Batch, BatchError};
 use crate::record::Record;
 use crate::transaction::writer_of;
+use rhizome_block::Gather;
 use rhizome_log::OpenEvent;
 use rhizome_schema::DocPath;
 
@@ -12,7 +13,7 @@ impl Record {
     /// What these events left of a document that was like this: all that changed it since, up to
     /// some moment, in the order of its history ([`crate::Documents::history`]).
     pub fn after(self, path: &DocPath, events: &[OpenEvent]) -> Result<Self, BatchError> {
-        let mut records = Records::from([(path.clone(), self)]);
+        let mut records: Records = [(path.clone(), self)].gather();
         for event in events {
             let mut batch = Batch::from_body(&event.body)?;
             batch.ops.retain(|mutation| mutation.path == *path);

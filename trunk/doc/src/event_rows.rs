@@ -3,7 +3,7 @@
 
 use crate::mutation::{Batch, Op};
 use crate::stamp::{Knows, Stamp, Writer};
-use rhizome_block::Cid;
+use rhizome_block::{Cid, Gather};
 use rhizome_log::{Clock, EventId, Knowledge, LogId, OpenEvent, Position};
 use rhizome_schema::DocPath;
 use rhizome_schema::binary::{self, BinaryError, Reader};
@@ -150,7 +150,7 @@ impl Stored {
         let clock = Clock(reader.number()?);
         let count = reader.count()?;
         let known = |_| Ok((LogId::from_bytes(&reader.array()?), reader.number()?));
-        let knows = Arc::new((0..count).map(known).collect::<Result<_, _>>()?);
+        let knows = Arc::new((0..count).map(known).try_gather()?);
         let count = reader.count()?;
         let doc = |_| {
             let path = DocPath::parse(reader.text()?).map_err(|_| BinaryError { what: "path" })?;

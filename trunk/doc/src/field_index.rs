@@ -11,6 +11,7 @@
 use crate::documents::{DocumentError, damaged};
 use crate::keys::{self, Keys};
 use crate::scope::Scope;
+use rhizome_block::Gather;
 use rhizome_log::Overlay;
 use rhizome_schema::binary::{self, BinaryError, Reader};
 use rhizome_schema::{DocPath, FieldPath, Fields, Value, push_order_bytes};
@@ -172,7 +173,7 @@ fn values(part: &Part, fields: &Fields) -> Vec<Vec<u8>> {
     };
     match (field(fields, &part.field), part.kind) {
         (Some(Value::Array(items)), PartKind::Contains) => {
-            items.iter().map(bytes).collect::<BTreeSet<_>>().into_iter().collect()
+            items.iter().map(bytes).gather::<BTreeSet<_>>().into_iter().collect()
         }
         (Some(value), PartKind::Ascending | PartKind::Descending) => vec![bytes(value)],
         _ => Vec::new(),
@@ -204,13 +205,13 @@ pub(crate) fn entry_keys(
     let mut begun = match key_bytes(prefix.len() + tail.len(), &parts) {
         0 => return BTreeSet::new(),
         1..=KEY_BYTES_MAX => vec![prefix],
-        _ => return [[prefix, vec![OVERFLOW], tail].concat()].into(),
+        _ => return [[prefix, vec![OVERFLOW], tail].concat()].gather(),
     };
     for values in parts.iter().chain([&vec![tail]]) {
         let longer = |key: Vec<u8>| values.iter().map(move |value| [&key[..], value].concat());
         begun = begun.into_iter().flat_map(longer).collect();
     }
-    begun.into_iter().collect()
+    begun.gather()
 }
 
 /// Moves the entries of a document in the indexes of a scope from what it was to what it is.

@@ -10,6 +10,7 @@ use crate::record::{Conflict, Record};
 use crate::shared::{self, Shape, Shared};
 use crate::stamp::Stamp;
 use automerge::ChangeHash;
+use rhizome_block::Gather;
 use rhizome_log::OpenEvent;
 use rhizome_schema::{DocPath, FieldPath, Value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -41,7 +42,7 @@ impl LostEdits {
     ) -> Option<Self> {
         let field = FieldPath::new(wanted.field.clone()).ok()?;
         let contested = record.conflicts.iter().filter(|one| one.field == wanted.field);
-        let contested: BTreeSet<Stamp> = contested.map(|one| one.stamp).collect();
+        let contested: BTreeSet<Stamp> = contested.map(|one| one.stamp).gather();
         let (mut edits, mut lost, mut asked) = (BTreeMap::new(), Vec::new(), None);
         for event in events {
             for bytes in edits_of(event, path, &field) {

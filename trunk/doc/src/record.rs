@@ -7,6 +7,7 @@
 use crate::event_rows::Stored;
 use crate::shared::{self, Header};
 use crate::stamp::{Stamp, StampTree};
+use rhizome_block::Gather;
 use rhizome_log::{Clock, LogId, Position};
 use rhizome_schema::binary::{self, BinaryError, Reader};
 use rhizome_schema::{FIELD_DEPTH_MAX, Fields, Value};
@@ -291,7 +292,7 @@ fn take_tree(
     let own = take_stamp(reader, stamps)?;
     let count = reader.count()?;
     let child = |_| Ok((reader.text()?.to_owned(), take_tree(reader, stamps, depth + 1)?));
-    Ok(StampTree { own, below: (0..count).map(child).collect::<Result<_, _>>()? })
+    Ok(StampTree { own, below: (0..count).map(child).try_gather()? })
 }
 
 fn take_path(reader: &mut Reader<'_>) -> Result<Vec<String>, BinaryError> {
@@ -311,7 +312,7 @@ fn take_shared(
         VERSION_SHARED => stored.into(),
         _ => shared::upgrade(stored).into(),
     };
-    (0..count).map(|_| Ok((take_path(reader)?, current(reader.bytes()?)))).collect()
+    (0..count).map(|_| Ok((take_path(reader)?, current(reader.bytes()?)))).try_gather()
 }
 
 fn take_conflict(reader: &mut Reader<'_>, stamps: &[Stamp]) -> Result<Conflict, BinaryError> {

@@ -13,6 +13,7 @@ use crate::keys;
 use crate::mutation::Batch;
 use crate::record::Record;
 use crate::stamp::Stamp;
+use rhizome_block::Gather;
 use rhizome_schema::DocPath;
 use rhizome_schema::binary::BinaryError;
 use std::collections::BTreeMap;
@@ -92,7 +93,7 @@ impl Work<'_, '_> {
     /// The records with all that is pending on top, and the verdict on each batch.
     fn fold<'r>(&self, refold: &'r Refold) -> Result<(Records, Verdicts), DocumentError> {
         let committed = |(path, doc): (&DocPath, &Refolded)| (path.clone(), doc.committed.clone());
-        let mut records: Records = refold.docs.iter().map(committed).collect();
+        let mut records: Records = refold.docs.iter().map(committed).gather();
         let read = |(stamp, waiting): (&Stamp, &'r Waiting)| {
             let mut batch = self.body_of(&waiting.event)?;
             batch.ops.retain(|op| refold.docs.contains_key(&op.path));
@@ -178,6 +179,6 @@ impl Refold {
             self.events.iter().filter(|(stamp, one)| verdicts[*stamp].is_err() != one.refused);
         let docs = turned.flat_map(|(_, one)| &one.event.docs);
         let left_out = docs.filter(|(path, _)| !self.docs.contains_key(path));
-        left_out.map(|(path, _)| (path.clone(), None)).collect()
+        left_out.map(|(path, _)| (path.clone(), None)).gather()
     }
 }

@@ -8,7 +8,9 @@
 
 use rhizome_block::prolly::{self, Reader, Root};
 use rhizome_block::tree::CHUNK_BYTES;
-use rhizome_block::{BLOCK_BYTES_MAX, Block, CborError, Cid, Link, Version, decode, encode, kind};
+use rhizome_block::{
+    BLOCK_BYTES_MAX, Block, CborError, Cid, Gather, Link, Version, decode, encode, kind,
+};
 use rhizome_doc::{DocumentError, Documents, Record};
 use rhizome_log::Index;
 use rhizome_replica::{
@@ -175,7 +177,7 @@ impl Cut {
         let base = replica.base(access).ok()??;
         let secret = replica.keys().newest_secret()?.clone();
         let boundary = boundary_key(replica.keys().fixed_secret()?);
-        let names: BTreeSet<String> = base.logs.iter().filter_map(|log| log.app.clone()).collect();
+        let names: BTreeSet<String> = base.logs.iter().filter_map(|log| log.app.clone()).gather();
         let mut apps = Vec::new();
         for app in names {
             let mut entries = Vec::new();

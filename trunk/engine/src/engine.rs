@@ -2,6 +2,7 @@
 
 use crate::journal::{Journal, JournalError};
 use crate::sealing::state_root;
+use rhizome_block::Gather;
 use rhizome_block::planted::{Bug, planted};
 use rhizome_doc::{Change, DocumentError, Documents};
 use rhizome_identity::{DeviceId, Genesis};
@@ -146,9 +147,9 @@ impl Engine {
         let mut access = Access { index: &mut overlay, blocks: &NoBlocks };
         let replica = Replica::open(keys, genesis, &mut access)?;
         let apps: BTreeSet<String> =
-            replica.status().logs.into_iter().filter_map(|log| log.app).collect();
+            replica.status().logs.into_iter().filter_map(|log| log.app).gather();
         let documents = apps.iter().map(|app| (Arc::from(app.as_str()), Documents::new(app)));
-        Ok(Self { documents: documents.collect(), replica })
+        Ok(Self { documents: documents.gather(), replica })
     }
 
     /// Whether what was ordered does not count any more ([`Replica::rewinds`]): call
@@ -417,7 +418,7 @@ fn apps_in(deliveries: &[Delivery]) -> BTreeSet<Arc<str>> {
         }
         Delivery::PendingTookEffect { .. } | Delivery::Retracted { .. } => None,
     };
-    deliveries.iter().filter_map(app).collect()
+    deliveries.iter().filter_map(app).gather()
 }
 
 /// While a replica is opened from its rows, no block is read.

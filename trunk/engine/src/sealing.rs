@@ -2,6 +2,7 @@
 //!
 //! When a device seals, and what becomes of seals, is the replica's.
 
+use rhizome_block::Gather;
 use rhizome_doc::{DocumentError, Documents};
 use rhizome_log::Index;
 use rhizome_replica::Replica;
@@ -23,7 +24,7 @@ pub fn state_root(replica: &Replica, index: &dyn Index) -> Result<Option<[u8; 32
     data.extend_from_slice(replica.control().committed_head().digest());
     // Whose events have no effect yet may be known here and not elsewhere.
     let counts = replica.status().logs.into_iter().filter(|log| log.effective > 0);
-    let apps: BTreeSet<String> = counts.filter_map(|log| log.app).collect();
+    let apps: BTreeSet<String> = counts.filter_map(|log| log.app).gather();
     for app in apps {
         let hash = Documents::new(&app).committed_hash(index)?;
         data.extend_from_slice(&(app.len() as u64).to_be_bytes());

@@ -4,6 +4,7 @@ use crate::api_error;
 use crate::name::{document, field, value};
 use rhizome_api::data::Merge as Asked;
 use rhizome_api::{ApiError, Problem};
+use rhizome_block::Gather;
 use rhizome_doc::{Data, FieldOp, Merge, Mutation};
 use rhizome_schema::json::JsonError;
 use rhizome_schema::{Number, Value};
@@ -70,7 +71,7 @@ fn data(name: &str, json: &Json) -> Result<Data, ApiError> {
 }
 
 fn data_map(fields: &serde_json::Map<String, Json>) -> Result<BTreeMap<String, Data>, ApiError> {
-    fields.iter().map(|(name, json)| Ok((name.clone(), data(name, json)?))).collect()
+    fields.iter().map(|(name, json)| Ok((name.clone(), data(name, json)?))).try_gather()
 }
 
 /// The operation of a tag, if it is one.

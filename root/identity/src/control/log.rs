@@ -14,7 +14,7 @@ use super::record::{ControlRecord, Draft, RECORD_BYTES_MAX};
 use super::rules;
 use super::state::{ControlState, KIT_WEIGHT};
 use crate::{Author, ChainPosition, Genesis};
-use rhizome_block::{Cid, Codec};
+use rhizome_block::{Cid, Codec, Gather};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -130,7 +130,7 @@ impl ControlLog {
             root,
             depth,
             records: BTreeMap::new(),
-            states: BTreeMap::from([(root, state)]),
+            states: [(root, state)].gather(),
             children: BTreeMap::new(),
             waiting: BTreeMap::new(),
             waiting_bytes: 0,
@@ -497,7 +497,7 @@ impl ControlLog {
 
     /// A record and everything that builds on it.
     fn descendants(&self, cid: Cid) -> BTreeSet<Cid> {
-        let mut found = BTreeSet::from([cid]);
+        let mut found: BTreeSet<_> = [cid].gather();
         let mut open = vec![cid];
         while let Some(parent) = open.pop() {
             for child in self.children.get(&parent).into_iter().flatten() {

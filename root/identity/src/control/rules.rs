@@ -12,6 +12,7 @@ use super::log::ControlLog;
 use super::record::{ControlRecord, RECORD_SIGNATURES_MAX};
 use super::state::ControlState;
 use crate::{Author, Capability, DeviceId, DeviceKind, Genesis, SealingPublic, Wrap};
+use rhizome_block::Gather;
 use rhizome_block::planted::{Bug, planted};
 use std::collections::BTreeSet;
 
@@ -61,7 +62,7 @@ pub(super) fn check(
 
 fn check_signatures(state: &ControlState, record: &ControlRecord) -> Result<(), ControlError> {
     let signatures = record.signatures();
-    let distinct: BTreeSet<_> = signatures.iter().map(|signed| signed.by).collect();
+    let distinct: BTreeSet<_> = signatures.iter().map(|signed| signed.by).gather();
     let first_is_author = signatures.first().is_some_and(|first| first.by == record.author());
     if !first_is_author
         || signatures.len() > RECORD_SIGNATURES_MAX
@@ -143,7 +144,7 @@ fn check_add(
         if kit || body.sealing.as_ref().is_some_and(in_use) {
             return Err(ControlError::KeysInUse);
         }
-        return check_wraps(&add.wraps, &body.sealing.into_iter().collect());
+        return check_wraps(&add.wraps, &body.sealing.gather());
     };
     if !known.is_live() {
         return Err(ControlError::Returned { device: certificate.device() });
@@ -218,7 +219,7 @@ fn check_epoch(
 }
 
 fn check_wraps(wraps: &[Wrap], expected: &BTreeSet<SealingPublic>) -> Result<(), ControlError> {
-    let recipients: BTreeSet<_> = wraps.iter().map(|wrap| wrap.recipient).collect();
+    let recipients: BTreeSet<_> = wraps.iter().map(|wrap| wrap.recipient).gather();
     let bounded = wraps.iter().all(|wrap| wrap.bytes.len() <= Wrap::BYTES_MAX);
     if recipients == *expected && recipients.len() == wraps.len() && bounded {
         Ok(())
@@ -254,7 +255,7 @@ fn voter_rule(
     if !is_odd || count > VOTERS_MAX {
         return Err(VoterRule::Count { count });
     }
-    if voters.iter().collect::<BTreeSet<_>>().len() != count {
+    if voters.iter().gather::<BTreeSet<DeviceId>>().len() != count {
         return Err(VoterRule::Repeated);
     }
     let mut untrusted = 0;

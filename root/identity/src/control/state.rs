@@ -6,8 +6,8 @@ use crate::{
     Author, Capability, ChainPosition, DeviceCertificate, DeviceId, EpochId, Genesis, IdentityId,
     SealingPublic, SigningPublic, Wrap,
 };
-use rhizome_block::Cid;
 use rhizome_block::planted::{Bug, planted};
+use rhizome_block::{Cid, Gather};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -142,7 +142,7 @@ impl ControlState {
             generation: GENERATION_FIRST,
             voters: vec![genesis.device().device()],
             base: ChainPosition::default(),
-            devices: BTreeMap::from([(genesis.device().device(), first)]),
+            devices: [(genesis.device().device(), first)].gather(),
             epochs: vec![Arc::new(epoch)],
             adopted: BTreeMap::new(),
         }
@@ -261,7 +261,7 @@ impl ControlState {
             .filter(|(id, _)| !without.contains(id) || planted(Bug::RemovedGetsKeys))
             .filter_map(|(_, device)| device.certificate.body().sealing)
             .chain([self.recovery_seal])
-            .collect()
+            .gather()
     }
 
     /// How many admin signatures a record with this body needs; one of the kit replaces them all.
@@ -377,5 +377,5 @@ impl ControlState {
 }
 
 fn by_recipient(wraps: &[Wrap]) -> BTreeMap<SealingPublic, Vec<u8>> {
-    wraps.iter().map(|wrap| (wrap.recipient, wrap.bytes.clone())).collect()
+    wraps.iter().map(|wrap| (wrap.recipient, wrap.bytes.clone())).gather()
 }

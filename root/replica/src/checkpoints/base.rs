@@ -13,7 +13,7 @@ use crate::replica::{LogState, Replica};
 use crate::rows::{self, FloorRow, LogRow};
 use crate::stage::Staged;
 use crate::{CommandError, Outcome};
-use rhizome_block::{Block, CborError, Cid, Version, decode, kind};
+use rhizome_block::{Block, CborError, Cid, Gather, Version, decode, kind};
 use rhizome_cluster::{Certificate, Chain};
 use rhizome_identity::DeviceId;
 use rhizome_log::{ChainPosition, Clock, Head, LogId};
@@ -231,7 +231,7 @@ impl Replica {
         }
         self.order.chain = Chain::from(base.seen);
         (self.order.end, self.order.applied) = (base.seen, base.seen);
-        self.order.base_of = base.generations.into_iter().collect();
+        self.order.base_of = base.generations.gather();
         for one in base.logs {
             let seq = one.head.map_or(0, |head| head.seq);
             let floor = FloorRow { head: one.head, clock: one.clock, knows: one.knows.clone() };

@@ -19,7 +19,7 @@ use crate::pins::manifest::{Manifest, PinPurpose};
 use crate::replica::Replica;
 use crate::rows::{self, LogRow, space};
 use rhizome_block::planted::{Bug, planted};
-use rhizome_block::{Block, Cid, Codec, peek_kind};
+use rhizome_block::{Block, Cid, Codec, Gather, peek_kind};
 use rhizome_cluster::{Certificate, Entry};
 use rhizome_identity::{ControlRecord, DeviceId};
 use rhizome_log::{EventId, Gap, Index, LogId, RunSignature, read_header};
@@ -254,9 +254,9 @@ impl Replica {
         let behind = self.order.end.i < base.seen.i && !self.behind_gap.has_entries();
         let floors = base.logs.iter().filter_map(|one| Some((one.log, one.head?.seq)));
         let keep = Keep {
-            floors: floors.collect(),
+            floors: floors.gather(),
             placed: (!behind).then_some(base.seen.i),
-            front: first.iter().map(|block| block.cid).collect(),
+            front: first.iter().map(|block| block.cid).gather(),
             kept: self.kept_above(access, base)?,
             dropped: self.forks.dropped().clone(),
             body: None,
@@ -298,7 +298,7 @@ impl Replica {
     fn records(&self, access: &Access<'_, '_>, head: &Cid) -> Result<Vec<Block>, ReplicaError> {
         let before = |record: &&ControlRecord| self.control.record(&record.prev());
         let chain = std::iter::successors(self.control.record(head), before);
-        let chain: BTreeSet<Cid> = chain.map(ControlRecord::cid).collect();
+        let chain: BTreeSet<Cid> = chain.map(ControlRecord::cid).gather();
         let mut records = Vec::new();
         access.index.scan_prefix(&[space::CONTROL], &mut |_, bytes| {
             records.push(Block { cid: Cid::of(Codec::DagCbor, bytes), bytes: bytes.to_vec() });

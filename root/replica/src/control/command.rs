@@ -7,7 +7,7 @@ use crate::input::{Effect, Tick, Ticket};
 use crate::order::reform::ReformPlan;
 use crate::replica::Replica;
 use crate::stage::Staged;
-use rhizome_block::Cid;
+use rhizome_block::{Cid, Gather};
 use rhizome_cluster::VoterPolicy;
 use rhizome_identity::{
     Acceptance, AddDevice, Adopt, Author, Capability, CertificateBody, ControlBody, ControlError,
@@ -473,9 +473,10 @@ fn unreadable(error: &ReplicaError) -> CommandError {
 /// What a new device may do.
 pub(crate) fn capabilities(kind: DeviceKind, admin: bool) -> BTreeSet<Capability> {
     if kind == DeviceKind::CloudPeer {
-        return BTreeSet::from([Capability::Sequencer]);
+        return [Capability::Sequencer].gather();
     }
-    let mut all = BTreeSet::from([Capability::Writer, Capability::Reader, Capability::Sequencer]);
+    let mut all: BTreeSet<_> =
+        [Capability::Writer, Capability::Reader, Capability::Sequencer].gather();
     if admin && kind != DeviceKind::Browser {
         all.insert(Capability::Admin);
     }

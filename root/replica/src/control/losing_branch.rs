@@ -13,7 +13,7 @@ use crate::input::Effect;
 use crate::peers::in_messages;
 use crate::replica::Replica;
 use crate::rows::space;
-use rhizome_block::Cid;
+use rhizome_block::{Cid, Gather};
 use rhizome_cluster::{Entry, EntryBody};
 use rhizome_identity::{ControlRecord, DeviceId};
 use serde_bytes::ByteBuf;
@@ -70,7 +70,7 @@ impl Replica {
             EntryBody::Control { record } => self.height_of(&record).is_none().then_some(record),
             EntryBody::Range { .. } => None,
         };
-        let mut named: BTreeSet<Cid> = entries.iter().filter_map(named).collect();
+        let mut named: BTreeSet<Cid> = entries.iter().filter_map(named).gather();
         if named.is_empty() {
             return Ok(());
         }

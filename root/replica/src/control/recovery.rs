@@ -10,6 +10,7 @@ use crate::control::reissue::lost_epoch;
 use crate::input::Tick;
 use crate::keys::{epoch_info, seal_name, wrap_all};
 use crate::replica::Replica;
+use rhizome_block::Gather;
 use rhizome_identity::{
     Acceptance, AddDevice, Author, Capability, CertificateBody, ControlBody, ControlLog,
     ControlRecord, DeviceCertificate, DeviceId, DeviceKeys, DeviceKind, EpochId, RecoveryKit,
@@ -53,12 +54,13 @@ pub fn recovery_record(
         sealing: acceptance.sealing,
         name_sealed: seal_name(&secret, name, &entropy),
         kind,
-        capabilities: BTreeSet::from([
+        capabilities: [
             Capability::Admin,
             Capability::Writer,
             Capability::Reader,
             Capability::Sequencer,
-        ]),
+        ]
+        .gather(),
         serial: 1,
         made_ms: now_ms,
     };

@@ -15,7 +15,7 @@ use crate::control::command::{ADMINS_WANTED, capabilities};
 use crate::input::{Effect, Tick};
 use crate::replica::Replica;
 use crate::rows::{self, space};
-use rhizome_block::Cid;
+use rhizome_block::{Cid, Gather};
 use rhizome_identity::{
     AddDevice, Author, Capability, CertificateBody, ControlBody, ControlRecord, DeviceId, EpochId,
     Removal, RevokeDevice, RevokeReason,
@@ -72,7 +72,7 @@ impl Replica {
     pub(crate) fn find_reissues(&mut self, access: &Access<'_, '_>) -> Result<(), ReplicaError> {
         let chain = self.control.chain_from(1).into_iter();
         let chain: BTreeSet<Vec<u8>> =
-            chain.map(|record| rows::control_key(record.height(), &record.cid())).collect();
+            chain.map(|record| rows::control_key(record.height(), &record.cid())).gather();
         let mut lost = Vec::new();
         access.index.scan_prefix(&[space::CONTROL], &mut |key, bytes| {
             if !chain.contains(key) {
@@ -90,13 +90,12 @@ impl Replica {
     /// for what a disk that went bad has lost.
     fn rooted(&mut self, mut records: Vec<ControlRecord>) -> Vec<ControlRecord> {
         records.sort_by_key(ControlRecord::height);
-        let mut known = BTreeSet::from([self.control.genesis().identity_id().0]);
+        let mut known: BTreeSet<_> = [self.control.genesis().identity_id().0].gather();
         known.extend(self.control.chain_from(1).into_iter().map(ControlRecord::cid));
         let is_rooted =
             |record: &ControlRecord| known.contains(&record.prev()) && known.insert(record.cid());
         let (rooted, adrift): (Vec<_>, Vec<_>) = records.into_iter().partition(is_rooted);
-        self.reissues.adrift =
-            adrift.iter().map(|record| (record.cid(), record.height())).collect();
+        self.reissues.adrift = adrift.iter().map(|record| (record.cid(), record.height())).gather();
         rooted
     }
 

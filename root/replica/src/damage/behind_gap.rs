@@ -14,7 +14,7 @@ use crate::removed::bring_back::QuarantinedRange;
 use crate::replica::Replica;
 use crate::rows::{self, EntryRow, EventRow, space};
 use crate::write::BATCH_EVENTS_MAX;
-use rhizome_block::Cid;
+use rhizome_block::{Cid, Gather};
 use rhizome_cluster::{Certificate, Entry, EntryBody};
 use rhizome_log::{BlockLocation, Clock, Event, EventId, Knowledge, LogId, RunSignature};
 use serde::{Deserialize, Serialize};
@@ -75,7 +75,8 @@ impl Replica {
     /// were built on what is not held. They can be brought back as if they were set aside.
     pub fn stranded(&self, access: &Access<'_, '_>) -> Result<Vec<QuarantinedRange>, ReplicaError> {
         let (mut found, placed) = (Vec::new(), self.placed_in_vain(access)?);
-        for log in self.behind_gap.logs.iter().chain(self.logs.keys()).collect::<BTreeSet<_>>() {
+        for log in self.behind_gap.logs.iter().chain(self.logs.keys()).gather::<BTreeSet<&LogId>>()
+        {
             let (after, mut to) = (self.opened_to(log), self.held(log));
             let [from, end] = [to + 1, u64::MAX].map(|seq| rows::event_behind_gap_key(log, seq));
             access.index.scan(&from, Some(&end), &mut |key, _| {

@@ -6,7 +6,7 @@
 //! that an index built anew is the one that was there before the damage. Drawn in
 //! `docs/format/mend.md`.
 
-use rhizome_block::{Block, CborError, Cid, Codec, Version, decode, kind, peek_kind};
+use rhizome_block::{Block, CborError, Cid, Codec, Gather, Version, decode, kind, peek_kind};
 use rhizome_log::{BlockLocation, Gap, Spot};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -147,7 +147,7 @@ impl Mends {
         let all = self.lie.iter().flat_map(|(cid, lie)| {
             lie.iter().map(|location| Spot::from(*location)).chain([self.belongs[cid].0])
         });
-        all.collect()
+        all.gather()
     }
 }
 
@@ -164,7 +164,7 @@ pub fn arranged(blocks: Vec<Stored>, begin: Spot, known: bool) -> Vec<Stored> {
     }
     let copies = mends.copies().into_iter().enumerate();
     let belongs: BTreeMap<Spot, (Spot, usize)> =
-        copies.map(|(rank, (spot, lies, _))| (lies.into(), (spot, rank + 1))).collect();
+        copies.map(|(rank, (spot, lies, _))| (lies.into(), (spot, rank + 1))).gather();
     // Place and rank there of each block; nothing for one that is not folded.
     let order = |here: Spot| match belongs.get(&here) {
         Some((spot, _)) if *spot < begin && known => None,

@@ -18,7 +18,7 @@ use crate::pins::BLOCKS_BYTES_MAX;
 use crate::replica::Replica;
 use crate::rows::{self, BlockRow, EntryRow, EventRow};
 use crate::stage::Staged;
-use rhizome_block::{BLOCK_BYTES_READ_MAX, Block, Cid, Codec};
+use rhizome_block::{BLOCK_BYTES_READ_MAX, Block, Cid, Codec, Gather};
 use rhizome_identity::DeviceId;
 use rhizome_log::{BlockLocation, Gap, LogId, Overlay, ReadError, SessionInput, Spot, read_header};
 use serde_bytes::ByteBuf;
@@ -214,7 +214,7 @@ impl Replica {
             effects.push(Effect::Close(device, CloseReason::Misbehaved));
             return self.repair_without(access, device, effects);
         }
-        let given: Given = blocks.into_iter().map(|(cid, bytes)| (cid, bytes.into_vec())).collect();
+        let given: Given = blocks.into_iter().map(|(cid, bytes)| (cid, bytes.into_vec())).gather();
         let mut copied = Vec::new();
         for at in std::mem::take(&mut one.open) {
             let Lost::Part { part, .. } = one.repair.lost[at] else { continue };

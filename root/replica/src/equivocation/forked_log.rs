@@ -20,7 +20,7 @@ use crate::removed::quarantine::ends_forked;
 use crate::replica::Replica;
 use crate::rows;
 use crate::stage::Staged;
-use rhizome_block::BLOCK_BYTES_READ_MAX;
+use rhizome_block::{BLOCK_BYTES_READ_MAX, Gather};
 use rhizome_cluster::EntryBody;
 use rhizome_identity::DeviceId;
 use rhizome_log::{Clock, Dep, Event, EventId, Head, LogId, Run, RunSignature};
@@ -62,7 +62,7 @@ impl Fork {
 fn said(run: &Run) -> Option<BTreeMap<u64, EventId>> {
     let (events, _) = run.clone().unpack().ok()?;
     let before = run.prev.map(|prev| (run.first - 1, prev));
-    Some(events.iter().map(|event| (event.header.seq, event.id)).chain(before).collect())
+    Some(events.iter().map(|event| (event.header.seq, event.id)).chain(before).gather())
 }
 
 /// What a replica knows of forked logs.
@@ -98,7 +98,7 @@ impl Forks {
         let overtaken: Option<Vec<(LogId, u64)>> = rows::get(access.index, &rows::overtaken_key())?;
         let mut forks = Self {
             dropped: dropped.unwrap_or_default(),
-            known: known.into_iter().filter_map(|(_, one)| one.fork()).collect(),
+            known: known.into_iter().filter_map(|(_, one)| one.fork()).gather(),
             ..Self::default()
         };
         forks.overtaken.extend(overtaken.into_iter().flatten());

@@ -11,6 +11,7 @@ use crate::input::{Alarm, Effect};
 use crate::peers::message::Message;
 use crate::replica::Replica;
 use crate::rows::{self, EntryRow, space};
+use rhizome_block::Gather;
 use rhizome_cluster::{Ack, AckKind, Certificate, Chain, Entry, genesis_chain};
 use rhizome_identity::DeviceId;
 use rhizome_log::ChainPosition;
@@ -45,7 +46,7 @@ impl Story {
     /// The places it tells of, if it leads to its certificate.
     fn places(&self) -> Option<BTreeMap<u64, ChainPosition>> {
         let mut chain = Chain::from(self.after);
-        let mut places = BTreeMap::from([(self.after.i, self.after)]);
+        let mut places: BTreeMap<_, _> = [(self.after.i, self.after)].gather();
         for entry in &self.entries {
             let seen = chain.extend(entry.clone()).ok()?.seen;
             places.insert(seen.i, seen);

@@ -20,7 +20,7 @@ use crate::control::command::CommandError;
 use crate::input::{Effect, Tick};
 use crate::replica::{Replica, Role};
 use crate::rows::{self, EntryRow, EventRow, space};
-use rhizome_block::Cid;
+use rhizome_block::{Cid, Gather};
 use rhizome_cluster::{Certificate, EntryBody, OrderedEntry};
 use rhizome_identity::{
     Author, ControlBody, ControlLog, ControlRecord, DeviceId, RecoveryKit, Reform, Removal,
@@ -467,5 +467,5 @@ pub(crate) fn as_reform(record: &ControlRecord) -> Option<&Reform> {
 }
 
 fn reforms_of(chain: Vec<&ControlRecord>) -> BTreeMap<u64, ChainPosition> {
-    chain.into_iter().filter_map(as_reform).map(|one| (one.generation, one.base)).collect()
+    chain.into_iter().filter_map(as_reform).map(|one| (one.generation, one.base)).gather()
 }

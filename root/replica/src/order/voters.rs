@@ -6,7 +6,7 @@
 
 use crate::input::{Effect, OrderCommand};
 use crate::replica::{Replica, Role};
-use rhizome_block::Cid;
+use rhizome_block::{Cid, Gather};
 use rhizome_cluster::{Candidate, VoterPolicy, VoterSet, plan_voters};
 use rhizome_identity::{Capability, ChangeVoters, ControlBody, ControlRecord, Device, DeviceId};
 use rhizome_log::ChainPosition;
@@ -15,8 +15,9 @@ use std::collections::{BTreeMap, BTreeSet};
 impl Replica {
     /// Voters of every generation, from the records that count.
     pub(crate) fn voter_history(&self) -> BTreeMap<u64, Vec<BTreeSet<DeviceId>>> {
-        let first = BTreeSet::from([self.control.genesis().device().device()]);
-        let mut history = BTreeMap::from([(rhizome_identity::GENERATION_FIRST, vec![first])]);
+        let first: BTreeSet<_> = [self.control.genesis().device().device()].gather();
+        let mut history: BTreeMap<_, _> =
+            [(rhizome_identity::GENERATION_FIRST, vec![first])].gather();
         for record in self.control.chain_from(1) {
             let (generation, voters) = match record.body() {
                 ControlBody::ChangeVoters(change) => (change.generation, &change.voters),
@@ -109,7 +110,7 @@ impl Replica {
             self.control.state().device(device).map(|one| (*device, one.admitted.record))
         };
         let set = |voters: &BTreeSet<DeviceId>| VoterSet {
-            admitted: voters.iter().filter_map(admitted).collect(),
+            admitted: voters.iter().filter_map(admitted).gather(),
             trusted: self.trusted_of(voters),
         };
         let sets = self.order.voters.get(&generation);
@@ -184,7 +185,7 @@ impl Replica {
     /// with an older memory.
     fn goes_on(&self, current: &BTreeSet<DeviceId>, voters: &BTreeSet<DeviceId>) -> bool {
         let sets = self.order.voters.get(&self.control.state().generation());
-        let were: BTreeSet<&DeviceId> = sets.into_iter().flatten().flatten().collect();
+        let were: BTreeSet<&DeviceId> = sets.into_iter().flatten().flatten().gather();
         let stay = voters.intersection(current).count();
         let returns = voters.difference(current).any(|device| were.contains(device));
         current.len() > 1 && voters.len() > 1 && stay > voters.len() / 2 && !returns

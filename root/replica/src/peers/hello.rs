@@ -11,6 +11,7 @@ use crate::peers::message::{Hello, Message};
 use crate::peers::{Peer, is_full};
 use crate::pins::offers::NAMES_MAX;
 use crate::replica::Replica;
+use rhizome_block::Gather;
 use rhizome_identity::DeviceId;
 use rhizome_log::{ChainPosition, LogId, Session, SessionInput};
 
@@ -148,7 +149,7 @@ impl Replica {
         }
         (peer.control, peer.control_end) = (Some(control), Some(control.record));
         (peer.order_at, peer.order_end, peer.order_sent) = (order.i, order, order.i);
-        peer.kept = pins.iter().copied().collect();
+        peer.kept = pins.iter().copied().gather();
         self.learn_sets(access, device, &pins, effects)?;
         if self.height_of(&control.record).is_some() {
             self.compare_end(access, device, order, effects)?;

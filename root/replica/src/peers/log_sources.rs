@@ -13,6 +13,7 @@ use crate::input::Effect;
 use crate::peers::Peer;
 use crate::peers::message::Message;
 use crate::replica::Replica;
+use rhizome_block::Gather;
 use rhizome_identity::DeviceId;
 use rhizome_log::{Head, LogId};
 use std::collections::BTreeSet;
@@ -106,7 +107,7 @@ impl Replica {
         let stopped = self.peers.values().flat_map(|peer| peer.enough.iter().copied());
         let orphans: BTreeSet<LogId> = stopped
             .filter(|log| log.author == gone || self.log_sources.get(log) == Some(&gone))
-            .collect();
+            .gather();
         for log in orphans {
             let held = self.held(&log);
             let holds_more = |(_, peer): &(&DeviceId, &mut Peer)| {

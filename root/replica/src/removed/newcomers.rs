@@ -13,7 +13,7 @@
 
 use crate::input::{Effect, Tick};
 use crate::replica::Replica;
-use rhizome_block::Cid;
+use rhizome_block::{Cid, Gather};
 use rhizome_identity::{
     AddDevice, Author, Capability, CertificateBody, ControlBody, ControlRecord, ControlState,
     Device, DeviceId, NEWCOMER_WAIT_MS, RevokeDevice, RevokeReason, Wrap,
@@ -114,7 +114,7 @@ impl Replica {
         let name = self.keys.open_name(&said.name_sealed).unwrap_or_default();
         let body = CertificateBody {
             name_sealed: self.keys.seal_name(&name, &tick.entropy)?,
-            capabilities: BTreeSet::from([Capability::Reader]),
+            capabilities: [Capability::Reader].gather(),
             ..said.clone()
         };
         let recipients = said.sealing.into_iter();

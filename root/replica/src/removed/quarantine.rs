@@ -12,6 +12,7 @@ use crate::access::{Access, ReplicaError};
 use crate::control::belongs;
 use crate::replica::Replica;
 use crate::rows::{self, EventRow, FloorRow};
+use rhizome_block::Gather;
 use rhizome_block::planted::{Bug, planted};
 use rhizome_cluster::Ready;
 use rhizome_identity::{ControlState, DeviceId, Revoked};
@@ -335,7 +336,7 @@ impl Replica {
     ) -> Result<&'k Knowledge, ReplicaError> {
         if known.get(log).is_none_or(|(at, _)| *at > seq) {
             let floor: Option<FloorRow> = rows::get(access.index, &rows::floor_key(log))?;
-            let knows = floor.into_iter().flat_map(|floor| floor.knows).collect();
+            let knows = floor.into_iter().flat_map(|floor| floor.knows).gather();
             let begins = self.logs.get(log).map_or(0, |state| state.row.floor);
             known.insert(*log, (begins, knows));
         }

@@ -4,7 +4,7 @@
 use super::window::Window;
 use super::{Layout, Mark, car};
 use crate::{BlockLocation, Disk};
-use rhizome_block::Cid;
+use rhizome_block::{Cid, Gather};
 use rhizome_log::{Gap, Spot};
 use std::collections::BTreeSet;
 use std::io;
@@ -145,7 +145,7 @@ pub(crate) fn scan(
     let since = if restarted { Mark::default() } else { since };
     let names = disk.list()?;
     let numbers = names.iter().filter_map(|name| car::segment_number(name));
-    let present: BTreeSet<u32> = numbers.filter(|segment| layout.counts(*segment)).collect();
+    let present: BTreeSet<u32> = numbers.filter(|segment| layout.counts(*segment)).gather();
     let last_present = present.last().copied().unwrap_or(0);
     let last_known = last_present.max(layout.last_set_aside()).max(since.segment);
     let exists = last_present > 0 && last_present == last_known;

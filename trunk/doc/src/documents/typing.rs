@@ -8,6 +8,7 @@ use crate::fold::{LoneEdit, Records, apply_edits, fitting};
 use crate::keys;
 use crate::mutation::Batch;
 use crate::record::Record;
+use rhizome_block::Gather;
 use rhizome_log::{Delivery, Position};
 use rhizome_schema::DocPath;
 
@@ -128,7 +129,7 @@ impl Work<'_, '_> {
         }
         let after = self.placed(path, after, run);
         if before.pending > 0 || self.stale.contains_key(path) {
-            self.move_beneath(Records::from([(path.clone(), after)]));
+            self.move_beneath([(path.clone(), after)].gather());
         } else {
             self.store(path, &before, None, &after)?;
         }
@@ -169,7 +170,7 @@ impl Work<'_, '_> {
 
     /// The committed record after events that were merged, each of which gets its history.
     fn placed(&mut self, path: &DocPath, record: Record, run: &[Typed]) -> Record {
-        let mut records = Records::from([(path.clone(), record)]);
+        let mut records: Records = [(path.clone(), record)].gather();
         for Typed { event, at, .. } in run {
             let at = at.unwrap_or_default();
             self.remember(event, at, &records);

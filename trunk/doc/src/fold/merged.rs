@@ -4,6 +4,7 @@
 use super::find;
 use crate::record::Record;
 use crate::shared::{self, Shared, SharedError};
+use rhizome_block::Gather;
 use rhizome_schema::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,7 +21,7 @@ impl Merging {
             let value = value_at(record, &at)?.clone();
             Some((at, (value, bytes)))
         });
-        Self(shared.collect())
+        Self(shared.gather())
     }
 
     /// Merges an edit into what merges at a field that holds `current`; returns what it holds then.
@@ -44,7 +45,7 @@ impl Merging {
         let stays = |(at, (value, bytes)): (Vec<String>, (Value, Arc<[u8]>))| {
             (value_at(record, &at) == Some(&value)).then_some((at, bytes))
         };
-        let shared = self.0.into_iter().filter_map(stays).collect();
+        let shared = self.0.into_iter().filter_map(stays).gather();
         record.shared = shared;
     }
 }
