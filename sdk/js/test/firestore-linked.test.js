@@ -371,3 +371,23 @@ test('a device that was removed meanwhile waits for nothing, and says why', { sk
   await assert.rejects(getDocFromServer(doc(db, 'notes/old')), denied);
   await assert.rejects(runTransaction(db, () => {}), denied);
 });
+
+test('a read waits for the network that was just switched on', { skip }, async (t) => {
+  const { put, open } = await behind(t);
+  const db = open();
+  await getDoc(doc(db, 'notes/old'));
+  await firestore.disableNetwork(db);
+  await put('notes/later', 3);
+  const enabled = firestore.enableNetwork(db);
+  assert.equal((await getDoc(doc(db, 'notes/later'))).get('n'), 3);
+  await enabled;
+});
+
+test('the cache knows that a document is gone which was deleted here', { skip }, async (t) => {
+  const db = (await behind(t)).open(undefined, LOCAL);
+  await getDoc(doc(db, 'notes/old'));
+  await firestore.disableNetwork(db);
+  await firestore.deleteDoc(doc(db, 'notes/old'));
+  assert.equal((await getDocFromCache(doc(db, 'notes/old'))).exists(), false);
+  await assert.rejects(getDocFromCache(doc(db, 'notes/unheard')), { code: 'unavailable' });
+});

@@ -112,3 +112,36 @@ test('the names without listeners are there for apps that import no others', asy
   assert.equal((await lite.getAggregate(notes, { all: lite.sum('n') })).data().all, 1);
   assert.equal('onSnapshot' in lite, false);
 });
+
+test('what an app does to what it was given changes nothing else', async (t) => {
+  const notes = collection(instance(t), 'notes');
+  for (const id of 'abc') await setDoc(doc(notes, id), {});
+  const found = await getDocs(notes);
+  const newestFirst = () => found.docs.reverse().map(({ id }) => id).join('');
+  assert.deepEqual([newestFirst(), newestFirst()], ['cba', 'cba']);
+  const buffer = Buffer.from('abc');
+  const bytes = Bytes.fromUint8Array(buffer);
+  buffer.fill(0);
+  assert.equal(bytes.toBase64(), btoa('abc'));
+});
+
+test('the changes of a snapshot are as they were, whenever they are asked for', async (t) => {
+  const [notes, heard] = [collection(instance(t), 'notes'), []];
+  await new Promise((first) => firestore.onSnapshot(notes, (snapshot) => first(heard.push(snapshot))));
+  await setDoc(doc(notes, 'a'), {});
+  const pending = [heard[1].docs[0], heard[1].docChanges()[0].doc].map(({ metadata }) => metadata.hasPendingWrites);
+  assert.deepEqual(pending, [true, true]);
+});
+
+test('queries and writes are taken as apps put them together', async (t) => {
+  const { and, limitToLast, or, updateDoc } = firestore;
+  const notes = collection(instance(t), 'notes');
+  for (const n of [1, 2]) await setDoc(doc(notes, `${n}`), { n });
+  const ids = async (...parts) => (await getDocs(query(...parts))).docs.map(({ id }) => id).join('');
+  assert.equal(await ids(notes, or()), '12');
+  assert.equal(await ids(notes, and(where('n', '==', 1), or(and()))), '1');
+  assert.equal(await ids(query(notes, limitToLast(1)), orderBy('n')), '2');
+  const one = doc(notes, '1');
+  await updateDoc(one, { _names: ['x'] });
+  assert.deepEqual((await getDoc(one)).data(), { n: 1, _names: ['x'] });
+});

@@ -169,7 +169,7 @@ test('a cursor at a document goes on behind it, whatever orders the result', asy
   assert.deepEqual(await ids(orderBy(new firestore.FieldPath('x y'), 'desc'), startAfter(first)), ['d']);
   assert.deepEqual(await ids(where(documentId(), 'in', ['a', doc(notes, 'd')])), ['a', 'd']);
   assert.throws(() => query(notes, startAfter(1)), refused('invalid-argument'));
-  assert.throws(() => query(notes, firestore.limitToLast(1)), refused('invalid-argument'));
+  await assert.rejects(getDocs(query(notes, firestore.limitToLast(1))), refused('invalid-argument'));
 });
 
 test('numbers and groups', async (t) => {

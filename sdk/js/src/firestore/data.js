@@ -3,7 +3,7 @@
 import { TAGS, decodeFields, encode, encodeFields, toDouble } from '../values.js';
 import { invalid } from './error.js';
 import { FieldValue } from './operations.js';
-import { fieldText, valueAt } from './paths.js';
+import { FieldPath, fieldText, valueAt } from './paths.js';
 import { check, checkPath, isMap } from './refusals.js';
 import { Bytes, GeoPoint, Timestamp, VectorValue } from './types.js';
 
@@ -48,7 +48,7 @@ const noObject = (by) => invalid(`Function ${by}() called with invalid data. Dat
 /** Changes of fields: an object with dots in its names, or names and values in turn. */
 export function writtenChanges(db, given, { by, path }) {
   const [first, ...rest] = given;
-  const isObject = typeof first === 'object' && first !== null && !('_names' in first);
+  const isObject = typeof first === 'object' && first !== null && !(first instanceof FieldPath);
   if (isObject && !isMap(first)) throw noObject(by);
   if (isObject && rest.length > 0) throw invalid(`Function ${by}() takes one object.`);
   if (!isObject && given.length % 2 === 1) throw invalid(`Function ${by}() lacks a value.`);

@@ -210,10 +210,13 @@ export function documentId(): FieldPath;
 
 export type SetOptions = { readonly merge?: boolean } | { readonly mergeFields?: Array<string | FieldPath> };
 
+/** The reference says what `T` is, and the data do not: `NoInfer`, also for TypeScript before 5.4. */
+type Given<T> = [T][T extends unknown ? 0 : never];
+
 export function setDoc<T, D extends DocumentData>(ref: DocumentReference<T, D>, data: WithFieldValue<T>): Promise<void>;
 export function setDoc<T, D extends DocumentData>(
   ref: DocumentReference<T, D>,
-  data: PartialWithFieldValue<T>,
+  data: PartialWithFieldValue<Given<T>>,
   options: SetOptions,
 ): Promise<void>;
 export function addDoc<T, D extends DocumentData>(
@@ -234,7 +237,7 @@ declare class Writes {
   set<T, D extends DocumentData>(ref: DocumentReference<T, D>, data: WithFieldValue<T>): this;
   set<T, D extends DocumentData>(
     ref: DocumentReference<T, D>,
-    data: PartialWithFieldValue<T>,
+    data: PartialWithFieldValue<Given<T>>,
     options: SetOptions,
   ): this;
   update<T, D extends DocumentData>(ref: DocumentReference<T, D>, data: UpdateData<D>): this;

@@ -53,6 +53,8 @@ export class Firestore {
   /** As `#commits`, but Node goes on for it whatever `writeAck` says. */
   #pendingWrites;
   #standing;
+  /** The network is being switched on or off. */
+  #switching;
   #ended;
 
   constructor(app, databaseId, settings) {
@@ -117,6 +119,7 @@ export class Firestore {
 
   /** Whether nothing newer is known elsewhere, and whether that cannot be known now. */
   async _standing() {
+    await this.#switching;
     const standing = await this.#once(() => this.#standing.look());
     return this._isOnline ? standing : { ...standing, isOffline: true };
   }
@@ -203,6 +206,7 @@ export class Firestore {
 
   /** For what only those that decide can say: waits for them while they may still answer. */
   async _needOthers(what) {
+    await this.#switching;
     if (this._isOnline) await this.#once(() => this.#standing.connected());
     if (!(await this._standing()).isOffline) return;
     throw new FirestoreError('unavailable', `Failed to ${what} because the client is offline.`);
@@ -214,9 +218,13 @@ export class Firestore {
     if (this._isOnline === isOnline) return;
     this._isOnline = isOnline;
     this._tellMetadata();
-    await this.#once(() => opening);
-    await reconsider(this._storage);
-    this.#standing.doubt();
+    const switched = this.#once(async () => {
+      await opening;
+      await reconsider(this._storage);
+      this.#standing.doubt();
+    });
+    this.#switching = switched.catch(() => {});
+    return switched;
   }
 
   /** Ends it, and lets go of everything. */

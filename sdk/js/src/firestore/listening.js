@@ -31,8 +31,8 @@ class Listener {
     this.#observer = observer;
     this.#all = Boolean(options.includeMetadataChanges);
     this.#isPatient = options.source !== 'cache';
-    target.firestore._listeners.add(this);
     this.#listen();
+    target.firestore._listeners.add(this);
   }
 
   get #isOpen() {
@@ -107,8 +107,8 @@ class Listener {
     if (!this.#isOpen) return;
     const snapshot = this.#snapshot(changes);
     if (this.#all) {
-      this.#pending = (snapshot.docs ?? []).map(({ metadata }) => metadata.hasPendingWrites);
-      const metadata = JSON.stringify([snapshot, ...(snapshot.docs ?? [])].map((one) => one.metadata));
+      this.#pending = (snapshot._docs ?? []).map(({ metadata }) => metadata.hasPendingWrites);
+      const metadata = JSON.stringify([snapshot, ...(snapshot._docs ?? [])].map((one) => one.metadata));
       if (!isNews && metadata === this.#metadata) return;
       this.#metadata = metadata;
     }

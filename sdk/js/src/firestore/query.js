@@ -29,11 +29,12 @@ export class QueryFilterConstraint extends QueryConstraint {
 
   /** `json` writes it for a query; `tests` are what it asks, each with its `field` and `op`. */
   constructor(type, { json, tests }) {
-    super(type, (parts, query) => ({
+    const add = (parts, query) => ({
       ...parts,
       where: [...(parts.where ?? []), json(query)],
       tests: tests.reduce(together, parts.tests ?? []),
-    }));
+    });
+    super(type, tests.length > 0 ? add : (parts) => parts);
     this._json = json;
     this._tests = tests;
   }
@@ -105,7 +106,9 @@ function idOf(value, { _group }) {
   throw invalid(`Invalid query. documentId() is compared with ${wanted} or a reference, not with ${String(value)}.`);
 }
 
-const composite = (type, name) => (...filters) => {
+/** One without any filter asks nothing: that is a list of which nothing was ticked. */
+const composite = (type, name) => (...given) => {
+  const filters = given.filter((one) => one._tests.length > 0);
   const json = (query) => `{"${name}":[${filters.map((one) => one._json(query)).join()}]}`;
   const tests = filters.flatMap((one) => one._tests);
   return new QueryCompositeFilterConstraint(type, { json, tests });
@@ -185,14 +188,15 @@ export function query(base, first, ...others) {
     throw invalid('InvalidQuery. When using composite filters, you cannot use more than one filter at the top level.');
   }
   const all = constraints.reduce((parts, one) => one._add(parts, base), base._parts);
-  if (all.last && !all.order?.length) {
-    throw invalid('limitToLast() queries require specifying at least one orderBy() clause');
-  }
   return new Query(base.firestore, base._path, { ...base._options, parts: all });
 }
 
 /** What the pod is asked, behind the name of the collection. */
 export function selection({ _group, _parts: { where: filters = [], order = [], start, end, limit: count, last } }) {
+  // Not before: the order may be given in a later step.
+  if (last && order.length === 0) {
+    throw invalid('limitToLast() queries require specifying at least one orderBy() clause');
+  }
   const text = [`"where":[${filters.join()}]`, `"order":${JSON.stringify(order)}`];
   if (_group) text.push('"group":true');
   if (start) text.push(`"start":${start}`);

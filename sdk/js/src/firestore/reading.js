@@ -33,9 +33,14 @@ export async function getDoc(ref) {
   throw new FirestoreError('unavailable', 'Failed to get document because the client is offline.');
 }
 
+/** Tells a document that was deleted from one that nobody here has heard of. */
+const hasHistory = ({ firestore, path }) =>
+  firestore._ask('data.history', `"path":${JSON.stringify(path)},"limit":1`).catch(() => false);
+
 export async function getDocFromCache(ref) {
   const { found, fromCache } = await look(ref.firestore, () => ref.firestore._get(ref.path));
-  if (found || !fromCache) return new DocumentSnapshot(ref, withStamps(ref.firestore, found), fromCache);
+  const isKnown = found || !fromCache || (await hasHistory(ref));
+  if (isKnown) return new DocumentSnapshot(ref, withStamps(ref.firestore, found), fromCache);
   const message = 'Failed to get document from cache. (However, this document may exist on the server. Run again ' +
     "without setting 'source' in the GetOptions to attempt to retrieve the document from the server.)";
   throw new FirestoreError('unavailable', message);

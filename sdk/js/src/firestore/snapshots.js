@@ -135,21 +135,26 @@ export class QuerySnapshot {
   constructor(query, docs, changes, fromCache = false) {
     this._changes = changes;
     this.query = query;
-    this.docs = docs;
+    this._docs = docs;
     const hasPendingWrites = docs.some(({ metadata }) => metadata.hasPendingWrites);
     this.metadata = new SnapshotMetadata(hasPendingWrites, fromCache || !query.firestore._isOnline);
   }
 
+  /** A new array each time: apps reverse and sort it in place. */
+  get docs() {
+    return [...this._docs];
+  }
+
   get size() {
-    return this.docs.length;
+    return this._docs.length;
   }
 
   get empty() {
-    return this.docs.length === 0;
+    return this._docs.length === 0;
   }
 
   forEach(callback, self) {
-    this.docs.forEach((doc) => callback.call(self, doc));
+    this._docs.forEach((doc) => callback.call(self, doc));
   }
 
   /** As `querySnapshotFromJSON` reads it, here and in Firestore's client. */
@@ -157,7 +162,7 @@ export class QuerySnapshot {
     const bundleName = _AutoId.newId();
     const readTime = now();
     const named = { namedQuery: { name: bundleName, bundledQuery: queryToProto(this.query), readTime } };
-    const rest = [named, ...this.docs.flatMap((doc) => bundled(doc, [bundleName]))];
+    const rest = [named, ...this._docs.flatMap((doc) => bundled(doc, [bundleName]))];
     const bundle = writeBundle({ id: bundleName, createTime: readTime }, rest);
     return { type: 'firestore/querySnapshot/1.0', bundleSource: 'QuerySnapshot', bundleName, bundle };
   }
@@ -165,12 +170,13 @@ export class QuerySnapshot {
   /** What changed; documents of which only the metadata did, if they are asked for. */
   docChanges({ includeMetadataChanges = false } = {}) {
     const changes = this._changes.filter((one) => includeMetadataChanges || !isMetadata(one));
-    return changes.map(({ kind, before: _, old_index: before, new_index: now, ...told }) => ({
-      type: kind,
-      doc: documentOf(this.query, told, this.metadata.fromCache),
-      oldIndex: before ?? -1,
-      newIndex: now ?? -1,
-    }));
+    // As it was with this snapshot: it may be asked when a write is long over.
+    const pending = new Set(this._docs.filter((doc) => doc.metadata.hasPendingWrites).map((doc) => doc.ref.path));
+    return changes.map(({ kind, before: _, old_index: before, new_index: now, ...told }) => {
+      const doc = documentOf(this.query, told);
+      doc.metadata = new SnapshotMetadata(pending.has(told.path), this.metadata.fromCache);
+      return { type: kind, doc, oldIndex: before ?? -1, newIndex: now ?? -1 };
+    });
   }
 }
 
@@ -188,7 +194,7 @@ export function documentOf({ firestore, converter }, told, fromCache) {
 export function snapshotEqual(one, other) {
   if (one instanceof QuerySnapshot) {
     const isAlike = other instanceof QuerySnapshot && one.size === other.size;
-    return isAlike && one.docs.every((doc, at) => snapshotEqual(doc, other.docs[at]));
+    return isAlike && one._docs.every((doc, at) => snapshotEqual(doc, other._docs[at]));
   }
   if (!(one instanceof DocumentSnapshot && other instanceof DocumentSnapshot)) return false;
   const text = ({ ref, _told }) => JSON.stringify([ref.path, _told?.fields, stampCount(_told)], exactly);

@@ -157,7 +157,7 @@ export class Bytes {
   }
 
   static fromUint8Array(bytes) {
-    return new Bytes(bytes.slice());
+    return new Bytes(new Uint8Array(bytes));
   }
 
   toBase64() {

@@ -165,3 +165,8 @@ export async function vote(): Promise<number> {
     return (await lite.getCount(lite.collection(lite.getFirestore(app), 'tasks'))).data().count;
   }
 }
+
+/** Helpers that merge whatever they are given. */
+export const save = <T>(path: string, data: Partial<T>) => setDoc(doc(db, path), data, { merge: true });
+export const saveLater = <T extends object>(path: string, data: Partial<T>) =>
+  writeBatch(db).set(doc(db, path), data, { merge: true });
