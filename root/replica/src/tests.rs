@@ -3,6 +3,7 @@
 mod bring_back;
 mod clock;
 mod equivocation;
+mod follow;
 mod log_sources;
 mod newcomers;
 mod newer_version;

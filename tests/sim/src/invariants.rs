@@ -12,6 +12,7 @@ mod edits;
 mod effect;
 mod events;
 mod generation;
+mod links;
 mod nonces;
 mod once;
 mod order;
@@ -28,6 +29,7 @@ use crate::world::World;
 use rhizome_identity::DeviceId;
 use rhizome_replica::{Message, OrderCommand};
 
+pub use links::check as links_suffice;
 pub use order::check as one_order;
 pub use revoked::newest as newest_keys;
 pub use writes::answered;

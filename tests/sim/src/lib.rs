@@ -7,6 +7,7 @@
 //! run, byte for byte, and a failure is its seed.
 
 pub mod book;
+pub mod busy;
 pub mod device;
 pub mod dice;
 pub mod group;

@@ -73,6 +73,16 @@ impl Network {
         self.flights.remove(&at)
     }
 
+    /// Takes all that arrives at one device until then, in its order.
+    pub fn take_for(&mut self, device: DeviceId, until_ms: u64) -> Vec<Flight> {
+        let soon = self.flights.extract_if(..=(until_ms, u64::MAX), |_, one| one.to == device);
+        let taken: Vec<Flight> = soon.map(|(_, flight)| flight).collect();
+        if !taken.is_empty() {
+            self.order.retain(|Reverse(at)| self.flights.contains_key(at));
+        }
+        taken
+    }
+
     fn send(&mut self, flight: Flight) {
         self.numbers += 1;
         let at = (flight.at_ms, self.numbers);

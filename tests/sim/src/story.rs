@@ -20,6 +20,9 @@ const DEVICES_MAX: usize = 7;
 /// How much time passes between two acts, at most.
 const PAUSE_MS: u64 = 400;
 
+/// How often a world of busy devices comes to rest.
+const ACTS_BETWEEN_LULLS: u64 = 50;
+
 /// How long a healed world may take to become quiet. Clocks, queues and the voters' turns are all
 /// much quicker; a world that needs longer is stuck.
 const HEALING_MS: u64 = 30 * 60 * 1000;
@@ -192,7 +195,7 @@ fn draw(world: &mut World) -> Act {
 /// The phase of faults: `acts` things happen, and in between whatever is on its way arrives.
 pub fn suffer(world: &mut World, acts: u64) {
     found(world);
-    for _ in 0..acts {
+    for done in 1..=acts {
         if world.counts.operations >= registers::OPERATIONS {
             break;
         }
@@ -205,7 +208,21 @@ pub fn suffer(world: &mut World, acts: u64) {
         world.tick_groups();
         invariants::one_order(world);
         invariants::acted(world);
+        // Operations on registers follow one another without a pause.
+        if world.is_busy && world.kind != Kind::Registers && done.is_multiple_of(ACTS_BETWEEN_LULLS)
+        {
+            lull(world);
+        }
     }
+}
+
+/// Nothing happens until all has arrived, between those who are connected just then.
+fn lull(world: &mut World) {
+    give_up_all(world);
+    while let Some(next_ms) = world.network.next_ms() {
+        pass(world, next_ms);
+    }
+    invariants::links_suffice(world);
 }
 
 /// Everybody has a phone or a laptop, and most people a cloud peer. Registers are for several
@@ -548,11 +565,15 @@ pub fn seal(world: &mut World) {
     pass(world, world.now_ms + HEALING_MS);
 }
 
-/// Connects everybody with everybody, also again where a connection was closed or is silent.
-pub(crate) fn mend(world: &mut World) {
+fn give_up_all(world: &mut World) {
     for (a, b) in world.network.silent_pairs() {
         world.network.cut(world.now_ms, &mut world.dice, a, b);
     }
+}
+
+/// Connects everybody with everybody, also again where a connection was closed or is silent.
+pub(crate) fn mend(world: &mut World) {
+    give_up_all(world);
     let live: Vec<DeviceId> = world.live().iter().map(|at| world.devices[*at].id()).collect();
     for (n, a) in live.iter().enumerate() {
         for b in &live[n + 1..] {

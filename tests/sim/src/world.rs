@@ -4,6 +4,7 @@
 //! happens is drawn in `story`, what must hold is asked in `invariants`.
 
 use crate::book::Book;
+use crate::busy;
 use crate::device::{Device, IndexLoss};
 use crate::dice::Dice;
 use crate::group::{Groups, Surroundings};
@@ -45,6 +46,8 @@ const BEGIN_MS: u64 = 1_770_000_000_000;
 pub struct World {
     /// What can happen.
     pub kind: Kind,
+    /// Whether devices do several things in one batch ([`crate::busy`]).
+    pub is_busy: bool,
     /// What happens by chance.
     pub dice: Dice,
     /// The true time.
@@ -113,6 +116,7 @@ impl World {
         let genesis = found(&founding).expect("a first device founds an identity");
         let mut world = Self {
             kind: Kind::Plain,
+            is_busy: seed >= busy::BUSY_SEEDS,
             dice,
             now_ms: BEGIN_MS,
             devices: Vec::new(),
@@ -264,6 +268,7 @@ impl World {
         assert!(self.counts.rewinds < REWINDS_MAX, "devices fold their disks without end");
         let span = tracing::info_span!("device", at, ms = self.now_ms - BEGIN_MS);
         let _entered = span.enter();
+        let inputs = busy::batch(self, at, inputs);
         let device = &mut self.devices[at];
         let done = device.batch(self.now_ms, &mut self.dice, inputs);
         let id = device.id();
@@ -399,6 +404,13 @@ impl World {
         let (Arrival::Up(peer) | Arrival::Down(peer) | Arrival::Said(peer, _)) = flight.arrival;
         let face = self.face(flight.to, peer);
         let Some(at) = face.filter(|at| self.devices[*at].is_on()) else { return };
+        if let Some(input) = self.receive(at, flight) {
+            self.step(at, vec![input]);
+        }
+    }
+
+    /// What a device is told of something that arrives, unless its connection is over.
+    pub(crate) fn receive(&mut self, at: usize, flight: Flight) -> Option<Input> {
         let is_current =
             |device: &Device, from: &DeviceId| device.peers.get(from) == Some(&flight.connection);
         // News of an older connection, which has ended since, may come after that of a newer one.
@@ -409,20 +421,19 @@ impl World {
             Arrival::Up(peer) if is_newest(&self.devices[at], &peer) => {
                 self.devices[at].peers.insert(peer, flight.connection);
                 self.devices[at].met.insert(peer);
-                self.step(at, vec![Input::PeerUp(peer)]);
+                Some(Input::PeerUp(peer))
             }
             Arrival::Down(peer) if is_current(&self.devices[at], &peer) => {
                 self.devices[at].peers.remove(&peer);
-                self.step(at, vec![Input::PeerDown(peer)]);
+                Some(Input::PeerDown(peer))
             }
             Arrival::Said(peer, bytes) if is_current(&self.devices[at], &peer) => {
                 self.note("said", &bytes);
                 invariants::arrived(self, &bytes);
                 let message = Message::from_bytes(&bytes).expect("a replica reads what one says");
-                let Some(message) = self.heard(at, peer, message) else { return };
-                self.step(at, vec![Input::PeerSaid(peer, message)]);
+                Some(Input::PeerSaid(peer, self.heard(at, peer, message)?))
             }
-            Arrival::Up(_) | Arrival::Down(_) | Arrival::Said(..) => {}
+            Arrival::Up(_) | Arrival::Down(_) | Arrival::Said(..) => None,
         }
     }
 

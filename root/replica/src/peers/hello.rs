@@ -11,6 +11,7 @@ use crate::peers::message::{Hello, Message};
 use crate::peers::{Peer, is_full};
 use crate::pins::offers::NAMES_MAX;
 use crate::replica::Replica;
+use crate::stage::Staged;
 use rhizome_block::Gather;
 use rhizome_identity::DeviceId;
 use rhizome_log::{ChainPosition, LogId, Session, SessionInput};
@@ -99,6 +100,18 @@ impl Replica {
         self.logs.iter().map(signed).filter(|(_, seq)| *seq > 0).collect()
     }
 
+    /// Those that can be shipped now. What this batch staged is not in the index yet, and would be
+    /// passed over; sessions hear of such a log when the batch is durable.
+    fn durable_heads(&self) -> Vec<(LogId, u64)> {
+        let mut heads = self.signed_heads();
+        for staged in &self.staged {
+            if let Staged::Signature(signature) = staged {
+                heads.retain(|(log, _)| *log != signature.log);
+            }
+        }
+        heads
+    }
+
     /// Somebody who does not belong may say hello and show control records.
     pub(crate) fn stranger_said(
         &mut self,
@@ -138,7 +151,7 @@ impl Replica {
         Hello { control, order, heads, pins }: Hello,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
-        let ours = self.signed_heads();
+        let ours = self.durable_heads();
         let Some(peer) = self.peers.get_mut(&device) else { return Ok(()) };
         self.parted.remove(&device);
         self.parted_behind.remove(&device);

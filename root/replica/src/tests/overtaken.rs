@@ -2,11 +2,12 @@
 
 use super::world::World;
 use crate::{Access, Base, Input, Message, PinPurpose, PinSet, outlasts_prune};
+use rhizome_cluster::Certificate;
 use rhizome_identity::DeviceKind::{Laptop, Phone};
 use rhizome_log::Overlay;
 
-/// Has a node begin at a checkpoint of node 0, as if that held nothing below it.
-fn begin_at_checkpoint(world: &mut World, at: usize) {
+/// Cuts a checkpoint on node 0, and what that says once it holds nothing below it.
+pub(super) fn checkpoint(world: &mut World) -> (Base, Certificate, Message) {
     let (purpose, root) = (PinPurpose::Snapshot, b"documents".to_vec());
     world.pin(0, PinSet { purpose, cut_at: None, root, cids: Vec::new(), blocks: Vec::new() });
     let (cid, _) = world.pins(0).pop_first().unwrap();
@@ -18,6 +19,12 @@ fn begin_at_checkpoint(world: &mut World, at: usize) {
         manifest: manifest.bytes.into(),
         certificate: certificate.clone(),
     };
+    (base, certificate, begin)
+}
+
+/// Has a node begin there.
+fn begin_at_checkpoint(world: &mut World, at: usize) {
+    let (base, certificate, begin) = checkpoint(world);
     let laptop = world.nodes[0].replica.device();
     world.step(at, Input::PeerUp(laptop));
     world.step(at, Input::PeerSaid(laptop, begin));

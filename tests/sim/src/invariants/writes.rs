@@ -18,7 +18,9 @@ pub fn answered(world: &World, ticket: u64, at: usize, disk_took: bool, keys: Op
     let events = world.devices[at].look(look).unwrap_or_default();
     let event = events.first();
     let event = event.unwrap_or_else(|| panic!("device {at} acknowledged what it cannot read"));
-    if let Some(newest) = keys {
+    // What stood before it in its batch may have brought other keys, and what follows it, again.
+    let kept_keys = !world.is_busy || super::newest_keys(world, at) == keys;
+    if let Some(newest) = keys.filter(|_| kept_keys) {
         super::revoked::writes(at, event.epoch, newest);
     }
 }

@@ -1,0 +1,56 @@
+//! One link is enough: once nothing is on its way, devices that are connected hold the same events.
+//!
+//! Healing connects everybody with everybody, and a third device then brings what a session left
+//! out. Devices behind routers have no third.
+
+use super::{agreement, events};
+use crate::device::Device;
+use crate::world::World;
+use rhizome_log::LogId;
+use rhizome_replica::{LogStatus, Repair};
+
+/// Asked when the network is quiet.
+pub fn check(world: &World) {
+    let working = |id| world.at(id).filter(|at| is_sound(world, &world.devices[*at]));
+    for (a, b) in world.network.pairs() {
+        let Some((one, other)) = working(a).zip(working(b)) else { continue };
+        for (from, to) in [(one, other), (other, one)] {
+            let owed = owed(world, &world.devices[from], &world.devices[to]);
+            assert!(
+                owed.is_none(),
+                "device {to} lacks events of {owed:?} that {from} holds, and none are on their way:\n{}",
+                agreement::describe(world)
+            );
+        }
+    }
+}
+
+/// Whether its disk takes writes, and gives back what it took.
+fn is_sound(world: &World, device: &Device) -> bool {
+    let is_whole = |damage: Repair| damage.lost.is_empty() && damage.gaps.is_empty();
+    device.takes_writes() && (!world.kind.rots() || device.survey().is_some_and(is_whole))
+}
+
+/// A log that the receiver would take, and has not acknowledged.
+fn owed(world: &World, from: &Device, to: &Device) -> Option<LogId> {
+    let (status, receiver) = (from.replica()?.status(), to.replica()?);
+    status.peers.iter().find(|peer| peer.device == to.id() && peer.greeted)?;
+    let base = from.look(|one, access| one.standing(access).expect("memory answers"))?;
+    if base.is_some_and(|base| base.seen.i > receiver.applied().i) {
+        // It has dropped what comes next.
+        return None;
+    }
+    // Keys of a branch that lost reach others only once an admin has taken them along.
+    let has_keys = |log: &LogId| {
+        let events = from.look(|one, access| events::behind(one, access, log, 0));
+        events.iter().flatten().all(|event| receiver.keys().has_epoch(&event.epoch))
+    };
+    let is_taken = |log: &LogId| {
+        receiver.control().state().is_live(&log.author)
+            && world.backup.forks_logs != Some(log.author)
+            && (!receiver.keys().can_read() || has_keys(log))
+    };
+    let is_owed =
+        |one: &&LogStatus| one.held > 0 && !one.held_by.contains(&to.id()) && is_taken(&one.log);
+    status.logs.iter().find(is_owed).map(|one| one.log)
+}
