@@ -61,6 +61,7 @@ impl Replica {
                     lost_epoch(record).is_some() && record.author() != Author::Device(self.device())
                 });
                 self.note_reissues(left.chain(keys).collect::<Vec<_>>());
+                self.note_passing_reform(&change.left);
                 for (cid, error) in refused {
                     tracing::warn!(%cid, %error, "refused a control record");
                 }

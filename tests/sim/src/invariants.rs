@@ -28,6 +28,7 @@ mod writes;
 use crate::world::World;
 use rhizome_identity::DeviceId;
 use rhizome_replica::{Message, OrderCommand};
+use std::collections::BTreeSet;
 
 pub use links::check as links_suffice;
 pub use order::check as one_order;
@@ -41,6 +42,17 @@ pub struct Watch {
     nonces: nonces::Nonces,
     states: states::States,
     voters: voters::Ids,
+    /// Whom the device that steps knew as removed before, if it does several things at once.
+    removed_before: Option<BTreeSet<DeviceId>>,
+}
+
+/// A device begins a batch of so many inputs.
+pub fn begins(world: &mut World, at: usize, inputs: usize) {
+    let replica = world.devices[at].replica().filter(|_| inputs > 1);
+    world.watch.removed_before = replica.map(|replica| {
+        let removed = replica.control().state().devices().filter(|(_, one)| !one.is_live());
+        removed.map(|(id, _)| id).collect()
+    });
 }
 
 /// A device says something: asked with every message, before a script may change it.

@@ -269,6 +269,7 @@ impl World {
         let span = tracing::info_span!("device", at, ms = self.now_ms - BEGIN_MS);
         let _entered = span.enter();
         let inputs = busy::batch(self, at, inputs);
+        invariants::begins(self, at, inputs.len());
         let device = &mut self.devices[at];
         let done = device.batch(self.now_ms, &mut self.dice, inputs);
         let id = device.id();

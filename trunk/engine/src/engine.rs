@@ -290,6 +290,12 @@ struct Turn<'a> {
 
 impl Turn<'_> {
     fn step(&mut self, overlay: &mut Overlay<'_>, input: Input) -> Result<(), EngineError> {
+        if let Input::PeerUp(device) = &input {
+            // What was meant for the connection before it would be said over this one.
+            self.effects.retain(
+                |effect| !matches!(effect, Effect::Send(to, _) | Effect::Close(to, _) if to == device),
+            );
+        }
         let mut access = Access { index: overlay, blocks: self.journal };
         let effects = self.engine.replica.step((self.tick)(), &mut access, input)?;
         self.effects.extend(effects);

@@ -339,7 +339,12 @@ impl Replica {
         access: &Access<'_, '_>,
     ) -> Result<(), ReplicaError> {
         for (log, first) in std::mem::take(&mut self.forks.own) {
-            self.save_from(tick, access, log, first)?;
+            if self.recent.contains_key(&(log, self.held(&log))) {
+                // What this batch wrote there is read back once it is durable, within the batch.
+                self.forks.own.push((log, first));
+            } else {
+                self.save_from(tick, access, log, first)?;
+            }
         }
         Ok(())
     }

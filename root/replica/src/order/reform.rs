@@ -76,7 +76,7 @@ pub(crate) struct Reforms {
     pub bases: BTreeMap<u64, ChainPosition>,
     /// The revision of the control log from which those and the voters were read last.
     pub read_at: Option<u64>,
-    /// Generations that two reforms began: voters of both may sign other places honestly.
+    /// Generations that two branches began: voters of both may sign other places honestly.
     contested: BTreeSet<u64>,
     /// Records that lost to what is committed here, or wait for such.
     losing: BTreeMap<Cid, LosingRecord>,
@@ -130,6 +130,15 @@ impl Reforms {
     pub(crate) fn void_to(&self, generation: u64) -> Option<u64> {
         let of = self.void_places.places.iter().filter(|one| one.seen.g == generation);
         of.map(|one| one.seen.i).max()
+    }
+}
+
+/// The generation that a record says who votes in.
+fn generation_of(record: &ControlRecord) -> Option<u64> {
+    match record.body() {
+        ControlBody::ChangeVoters(change) => Some(change.generation),
+        ControlBody::Reform(reform) => Some(reform.generation),
+        _ => None,
     }
 }
 
@@ -236,14 +245,9 @@ impl Replica {
     /// The first generation that began on this replica's branch after the fork.
     fn opened_after(&self, rival: &Rival) -> Option<u64> {
         let before = rival.log.committed_state().generation();
-        self.control.chain_from(rival.fork + 1).into_iter().find_map(|record| {
-            let generation = match record.body() {
-                ControlBody::ChangeVoters(change) => change.generation,
-                ControlBody::Reform(reform) => reform.generation,
-                _ => return None,
-            };
-            (generation > before).then_some(generation)
-        })
+        let mut begun =
+            self.control.chain_from(rival.fork + 1).into_iter().filter_map(generation_of);
+        begun.find(|generation| *generation > before)
     }
 
     /// The newest reform that counts and has no place in the order yet: it says who orders.
@@ -283,6 +287,15 @@ impl Replica {
     pub(crate) fn has_reform<'a>(&self, records: impl IntoIterator<Item = &'a Cid>) -> bool {
         let mut known = records.into_iter().filter_map(|cid| self.control.record(cid));
         known.any(|record| as_reform(record).is_some())
+    }
+
+    /// Records `left` the chain. A reform among them that came in this very batch has not made
+    /// anything void yet; but a fold meets records one by one, and would go back there. So this
+    /// replica folds now, while somebody is there who sends again what that voids.
+    pub(crate) fn note_passing_reform(&mut self, left: &[Cid]) {
+        if self.has_reform(left.iter().filter(|cid| !self.records.durable.contains(cid))) {
+            self.reforms.fold_anew();
+        }
     }
 
     /// The newest reform that counts.

@@ -36,8 +36,8 @@ fn owed(world: &World, from: &Device, to: &Device) -> Option<LogId> {
     let (status, receiver) = (from.replica()?.status(), to.replica()?);
     status.peers.iter().find(|peer| peer.device == to.id() && peer.greeted)?;
     let base = from.look(|one, access| one.standing(access).expect("memory answers"))?;
-    if base.is_some_and(|base| base.seen.i > receiver.applied().i) {
-        // It has dropped what comes next.
+    if base.is_some_and(|base| base.seen.i > receiver.applied().i || world.backup.orders_twice()) {
+        // It has dropped what comes next, or what the other has not got in its own order.
         return None;
     }
     // Keys of a branch that lost reach others only once an admin has taken them along.

@@ -34,7 +34,9 @@ pub fn writes(at: usize, sealed: EpochId, newest: EpochId) {
 pub fn says(world: &World, at: usize, to: DeviceId, message: &Message) {
     let state = world.devices[at].replica().map(|replica| replica.control().state());
     let known = state.and_then(|state| state.device(&to));
-    let removed = known.is_some_and(|one| !one.is_live());
+    // What a batch says before it comes to the removal leaves after that.
+    let is_news = world.watch.removed_before.as_ref().is_some_and(|removed| !removed.contains(&to));
+    let removed = known.is_some_and(|one| !one.is_live()) && !is_news;
     assert!(
         !removed || matches!(message, Message::Control { .. }),
         "device {at} shows a device that it knows as removed more than its removal: {message:?}"

@@ -4,7 +4,7 @@
 //! new: one that leads to a reform which overrules what was confirmed becomes the rival, and this
 //! replica rewinds.
 
-use super::{Reforms, Rival, as_reform};
+use super::{Reforms, Rival, as_reform, generation_of};
 use crate::access::{Access, ReplicaError};
 use crate::control::brings_secrets;
 use crate::input::Effect;
@@ -93,8 +93,9 @@ impl Reforms {
 impl Replica {
     /// Keeps a record that lost to what is committed: a reform may build on it.
     pub(crate) fn keep_losing_record(&mut self, record: ControlRecord, from: Option<DeviceId>) {
-        if let Some(reform) = as_reform(&record) {
-            self.reforms.contested.insert(reform.generation);
+        // A change of the voters that loses took effect only if a reform has undone it.
+        if as_reform(&record).is_some() || !self.reforms.bases.is_empty() {
+            self.reforms.contested.extend(generation_of(&record));
         }
         let (cid, bytes) = (record.cid(), record.to_bytes().len());
         if self.reforms.losing.contains_key(&cid) {
