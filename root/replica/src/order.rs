@@ -37,7 +37,11 @@ impl Replica {
             return Ok(());
         }
         match self.order.role {
-            Role::Sequencer if !self.may_lack_placed_entries() => self.place_alone(),
+            Role::Sequencer
+                if !self.may_lack_placed_entries() && !self.has_handed_over(access)? =>
+            {
+                self.place_alone();
+            }
             Role::Voter { leading: true } => {
                 let at_hosts = self.held_by_needed_hosts(access)?;
                 let bodies = self.unplaced(at_hosts.as_ref());
@@ -49,6 +53,21 @@ impl Replica {
             Role::Sequencer | Role::Voter { leading: false } | Role::Follower => {}
         }
         Ok(())
+    }
+
+    /// Whether the order that is here has left this one voter, though that has not taken effect:
+    /// an index that is built anew stops at a damaged event.
+    fn has_handed_over(&self, access: &Access<'_, '_>) -> Result<bool, ReplicaError> {
+        let end = self.order.end;
+        if self.order.applied == end || end.g != self.order.generation {
+            return Ok(end.g > self.order.generation);
+        }
+        let last: Option<EntryRow> = rows::get(access.index, &rows::entry_key(end.i))?;
+        let Some(EntryBody::Control { record }) = last.map(|row| row.body) else {
+            return Ok(false);
+        };
+        let body = self.control.record(&record).map(ControlRecord::body);
+        Ok(body.is_none_or(|body| matches!(body, ControlBody::ChangeVoters(_))))
     }
 
     /// How far the hosts hold each log without which there is no majority now. `None`: there is one

@@ -10,7 +10,7 @@
 
 use crate::access::{Access, ReplicaError};
 use crate::input::Effect;
-use crate::peers::in_messages;
+use crate::peers::{Peer, in_messages};
 use crate::replica::Replica;
 use crate::rows::space;
 use rhizome_block::{Cid, Gather};
@@ -47,7 +47,9 @@ impl Replica {
         }
         let peers: Vec<DeviceId> = self.peers.keys().copied().collect();
         for device in peers {
-            if let Some(peer) = self.peers.get_mut(&device).filter(|peer| peer.greeted) {
+            // The hello that it was told may end in one of them, and it may wait for that.
+            let is_met = |peer: &&mut Peer| peer.greeted || peer.was_told;
+            if let Some(peer) = self.peers.get_mut(&device).filter(is_met) {
                 peer.shown_losing_records = false;
                 self.show_losing_records(device, effects);
             }

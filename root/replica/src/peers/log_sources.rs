@@ -30,7 +30,8 @@ impl Replica {
 
     /// Whether another peer than this one brings a log.
     fn is_brought(&self, log: &LogId, other_than: &DeviceId) -> bool {
-        if self.brings_its_own(log) {
+        // Its hello may still wait for the end of the batch in which it became known.
+        if *other_than == log.author || self.brings_its_own(log) {
             return *other_than != log.author;
         }
         let source = self.log_sources.get(log).filter(|source| *source != other_than);
