@@ -140,4 +140,14 @@ async fn a_phone_on_its_way_hears_of_another_host_through_one_that_cannot_read_i
     cloud.start().await;
     tablet.start().await;
     tablet.meets("cloud-2").await;
+
+    // It moves, and is added again by one of them.
+    let mut moved = world.host("moved").await;
+    moved.place(&second.dir);
+    second.stop().await;
+    hide(&mut [&mut tablet]).await;
+    moved.start().await;
+    home.start().await;
+    add_peer(&home, &moved).await;
+    tablet.meets("cloud-2").await;
 }

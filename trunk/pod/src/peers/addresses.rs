@@ -45,7 +45,7 @@ pub async fn tell_addresses(pod: Pod, identity: Arc<Identity>, link: Link) {
     {
         let _ = sender.finish().await;
     }
-    other_hosts::leave(&identity, &link).await;
+    other_hosts::tell(&identity, &link).await;
 }
 
 /// What a device is told of where this one and others are. One that is let in is told as the

@@ -6,10 +6,9 @@
 
 use crate::identity::Identity;
 use crate::peers::addresses::ADDRESSES_MAX;
-use crate::peers::hosts::{self, Hosts};
-use crate::peers::{HOSTS_STREAM, is_live, is_trusted};
+use crate::peers::{HOSTS_STREAM, hosts, is_live, is_trusted};
 use rhizome_block::{decode, encode};
-use rhizome_identity::DeviceId;
+use rhizome_identity::{Device, DeviceId};
 use rhizome_net::{FrameReceiver, FrameSender, Link, PeerAddress};
 use rhizome_replica::Replica;
 use serde_bytes::ByteBuf;
@@ -30,11 +29,22 @@ fn cloud_peers(replica: &Replica) -> Vec<DeviceId> {
     devices.filter(|(_, one)| one.is_live() && !one.holds_keys()).map(|(id, _)| id).collect()
 }
 
-/// Leaves with a host where the cloud peers are, if it is one of several. It answers with what
-/// others left.
-pub(super) async fn leave(identity: &Identity, link: &Link) {
+/// A host tells a device what was left with it, also where it has been removed meanwhile: that may
+/// be the last that the device hears here. A device leaves what it knows.
+pub(super) async fn tell(identity: &Identity, link: &Link) {
+    if !identity.hosted {
+        return leave(identity, link).await;
+    }
+    let left = left(identity);
+    if !left.is_empty() {
+        send(link, &left).await;
+    }
+}
+
+/// Leaves with a host where the cloud peers are, if it is one of several.
+async fn leave(identity: &Identity, link: &Link) {
     let all = identity.handle.look(|replica, _| cloud_peers(replica)).await.unwrap_or_default();
-    if identity.hosted || all.len() < 2 || !all.contains(&link.peer()) {
+    if all.len() < 2 || !all.contains(&link.peer()) {
         return;
     }
     let Ok(known) = hosts::known(identity).await else { return };
@@ -85,14 +95,17 @@ async fn hand_on(identity: &Identity, from: DeviceId, block: Option<ByteBuf>) {
     }
 }
 
+/// What was left here. What does not read is left again when its device connects.
+fn left(identity: &Identity) -> Vec<ByteBuf> {
+    identity.home.note(LEFT).and_then(|bytes| decode(&bytes).ok()).unwrap_or_default()
+}
+
 /// All that was left here with this block, and whether it is new.
 fn keep(identity: &Identity, block: Option<ByteBuf>) -> (Vec<ByteBuf>, bool) {
     static KEEPING: Mutex<()> = Mutex::new(());
     // What is guarded is a file, which is replaced whole: a panic cannot have torn it.
     let _alone = KEEPING.lock().unwrap_or_else(PoisonError::into_inner);
-    // What does not read is left again when its device connects.
-    let left = identity.home.note(LEFT).and_then(|bytes| decode(&bytes).ok());
-    let mut left: Vec<ByteBuf> = left.unwrap_or_default();
+    let mut left = left(identity);
     let Some(block) = block.filter(|block| !left.contains(block)) else { return (left, false) };
     left.insert(0, block);
     left.truncate(LEFT_MAX);
@@ -103,34 +116,32 @@ fn keep(identity: &Identity, block: Option<ByteBuf>) -> (Vec<ByteBuf>, bool) {
     (left, true)
 }
 
-/// Notes where cloud peers are of which no address is known here. What does not open yet, or names
-/// one that does not belong yet, is asked for again when the control log changes.
+/// Notes where others say that those cloud peers are which are not connected: behind what is known
+/// of them, for who spoke last may have been away longest. What does not open yet is asked for
+/// again when the control log changes.
 async fn note(identity: &Identity, blocks: Vec<ByteBuf>) {
     let opened = identity.handle.look(move |replica, _| {
-        let told: Vec<Hosts> = blocks.iter().map(|one| hosts::open(replica.keys(), one)).collect();
-        let with_addresses = |id: &DeviceId| (id.to_string(), addresses_in(&told, id));
-        cloud_peers(replica).iter().map(with_addresses).collect::<Hosts>()
+        // The record that lets one in may still be on its way.
+        let may_belong =
+            |host: &DeviceId| replica.control().state().device(host).is_none_or(Device::is_live);
+        let told = blocks.iter().flat_map(|block| hosts::open(replica.keys(), block));
+        let told = told.filter_map(|(host, at)| Some((host.parse().ok().filter(may_belong)?, at)));
+        told.collect::<Vec<(DeviceId, Vec<String>)>>()
     });
-    let Ok(told) = opened.await else { return };
+    let Ok(mut told) = opened.await else { return };
+    told.retain(|(host, _)| identity.link(host).is_none());
     let noted = identity.home.change_meta(|meta| {
-        for (host, addresses) in told.into_iter().filter(|(_, addresses)| !addresses.is_empty()) {
-            meta.addresses.entry(host).or_insert(addresses);
+        for (host, addresses) in told {
+            for address in addresses.into_iter().filter(|one| one.parse::<PeerAddress>().is_ok()) {
+                let known = meta.addresses.entry(host.to_string()).or_default();
+                if known.len() < ADDRESSES_MAX && !known.contains(&address) {
+                    known.push(address);
+                }
+            }
         }
     });
     if let Err(error) = noted {
         tracing::warn!(%error, "cannot note an address");
     }
     identity.wake.notify_one();
-}
-
-/// Wherever somebody says that a host is: who spoke last may have been away longest.
-fn addresses_in(told: &[Hosts], host: &DeviceId) -> Vec<String> {
-    let mut addresses = Vec::new();
-    for address in told.iter().filter_map(|hosts| hosts.get(&host.to_string())).flatten() {
-        if address.parse::<PeerAddress>().is_ok() && !addresses.contains(address) {
-            addresses.push(address.clone());
-        }
-    }
-    addresses.truncate(ADDRESSES_MAX);
-    addresses
 }
