@@ -1,4 +1,4 @@
-//! One link is enough: once nothing is on its way, devices that are connected hold the same events.
+//! One link is enough: once nothing is on its way, devices that are connected hold the same.
 //!
 //! Healing connects everybody with everybody, and a third device then brings what a session left
 //! out. Devices behind routers have no third.
@@ -15,12 +15,11 @@ pub fn check(world: &World) {
     for (a, b) in world.network.pairs() {
         let Some((one, other)) = working(a).zip(working(b)) else { continue };
         for (from, to) in [(one, other), (other, one)] {
-            let owed = owed(world, &world.devices[from], &world.devices[to]);
-            assert!(
-                owed.is_none(),
-                "device {to} lacks events of {owed:?} that {from} holds, and none are on their way:\n{}",
-                agreement::describe(world)
-            );
+            let Some(owed) = owed(world, &world.devices[from], &world.devices[to]) else {
+                continue;
+            };
+            let all = agreement::describe(world);
+            panic!("device {to} lacks {owed} that {from} holds, and nothing is on its way:\n{all}");
         }
     }
 }
@@ -31,8 +30,8 @@ fn is_sound(world: &World, device: &Device) -> bool {
     device.takes_writes() && (!world.kind.rots() || device.survey().is_some_and(is_whole))
 }
 
-/// A log that the receiver would take, and has not acknowledged.
-fn owed(world: &World, from: &Device, to: &Device) -> Option<LogId> {
+/// Something that the receiver would take, and has not got.
+fn owed(world: &World, from: &Device, to: &Device) -> Option<String> {
     let (status, receiver) = (from.replica()?.status(), to.replica()?);
     status.peers.iter().find(|peer| peer.device == to.id() && peer.greeted)?;
     let base = from.look(|one, access| one.standing(access).expect("memory answers"))?;
@@ -40,6 +39,26 @@ fn owed(world: &World, from: &Device, to: &Device) -> Option<LogId> {
         // It has dropped what comes next, or what the other has not got in its own order.
         return None;
     }
+    if world.backup.orders_twice() {
+        return owed_log(world, from, to);
+    }
+    let sender = from.replica()?;
+    if receiver.control().record(&sender.control().head()).is_none()
+        && sender.control().state().height() > 0
+    {
+        return Some("control records".to_owned());
+    }
+    // What voters tell each other waits for the group's next turn.
+    let is_voter = |one: &Device| sender.control().committed_state().voters().contains(&one.id());
+    if receiver.status().end.i < status.end.i && !(is_voter(from) && is_voter(to)) {
+        return Some("places of the order".to_owned());
+    }
+    owed_log(world, from, to)
+}
+
+/// A log of which it has not acknowledged everything.
+fn owed_log(world: &World, from: &Device, to: &Device) -> Option<String> {
+    let (status, receiver) = (from.replica()?.status(), to.replica()?);
     // Keys of a branch that lost reach others only once an admin has taken them along.
     let has_keys = |log: &LogId| {
         let events = from.look(|one, access| events::behind(one, access, log, 0));
@@ -52,5 +71,5 @@ fn owed(world: &World, from: &Device, to: &Device) -> Option<LogId> {
     };
     let is_owed =
         |one: &&LogStatus| one.held > 0 && !one.held_by.contains(&to.id()) && is_taken(&one.log);
-    status.logs.iter().find(is_owed).map(|one| one.log)
+    status.logs.iter().find(is_owed).map(|one| format!("events of {:?}", one.log))
 }
