@@ -202,6 +202,7 @@ pub fn suffer(world: &mut World, acts: u64) {
         world.steps_before = world.counts.steps;
         let act = draw(world);
         world.note("act", format!("{act:?}").as_bytes());
+        world.load.rest(false);
         perform(world, act);
         let until = world.now_ms + world.dice.below(PAUSE_MS);
         pass(world, until);
@@ -209,7 +210,9 @@ pub fn suffer(world: &mut World, acts: u64) {
         invariants::one_order(world);
         invariants::acted(world);
         // Operations on registers follow one another without a pause.
-        if world.is_busy && world.kind != Kind::Registers && done.is_multiple_of(ACTS_BETWEEN_LULLS)
+        if world.is_busy()
+            && world.kind != Kind::Registers
+            && done.is_multiple_of(ACTS_BETWEEN_LULLS)
         {
             lull(world);
         }
@@ -218,6 +221,7 @@ pub fn suffer(world: &mut World, acts: u64) {
 
 /// Nothing happens until all has arrived, between those who are connected just then.
 fn lull(world: &mut World) {
+    world.load.rest(true);
     give_up_all(world);
     while let Some(next_ms) = world.network.next_ms() {
         pass(world, next_ms);
@@ -495,6 +499,7 @@ fn plan_voters(world: &mut World) {
 
 /// Everything is repaired and everybody is connected, until nothing happens any more.
 pub fn heal(world: &mut World) {
+    world.load.rest(true);
     lost::settle_fates(world);
     world.registers.closed = true;
     world.steps_before = world.counts.steps;

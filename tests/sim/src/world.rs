@@ -4,7 +4,7 @@
 //! happens is drawn in `story`, what must hold is asked in `invariants`.
 
 use crate::book::Book;
-use crate::busy;
+use crate::busy::{self, Load};
 use crate::device::{Device, IndexLoss};
 use crate::dice::Dice;
 use crate::group::{Groups, Surroundings};
@@ -47,7 +47,7 @@ pub struct World {
     /// What can happen.
     pub kind: Kind,
     /// Whether devices do several things in one batch ([`crate::busy`]).
-    pub is_busy: bool,
+    pub load: Load,
     /// What happens by chance.
     pub dice: Dice,
     /// The true time.
@@ -116,7 +116,7 @@ impl World {
         let genesis = found(&founding).expect("a first device founds an identity");
         let mut world = Self {
             kind: Kind::Plain,
-            is_busy: seed >= busy::BUSY_SEEDS,
+            load: Load::of(seed),
             dice,
             now_ms: BEGIN_MS,
             devices: Vec::new(),
@@ -258,6 +258,12 @@ impl World {
         self.trace.update(what.as_bytes());
         self.trace.update(&(bytes.len() as u64).to_be_bytes());
         self.trace.update(bytes);
+    }
+
+    /// Whether a batch may hold more than a device was asked.
+    #[must_use]
+    pub fn is_busy(&self) -> bool {
+        self.load != Load::Idle
     }
 
     /// A device does one batch, and its effects happen. `false`: its disk refused.

@@ -14,7 +14,7 @@ pub fn answered(world: &World, ticket: u64, at: usize, disk_took: bool, keys: Op
     let answered = fate != Fate::Unknown;
     assert!(answered || !disk_took, "a write on device {at} was not answered in its own batch");
     let Fate::Acknowledged { log, seq } = fate else { return };
-    if world.is_busy && world.backup.forks_logs == Some(log.author) {
+    if world.is_busy() && world.backup.forks_logs == Some(log.author) {
         // The same batch may have shown that its log is forked, and have written it again.
         return;
     }
@@ -23,7 +23,7 @@ pub fn answered(world: &World, ticket: u64, at: usize, disk_took: bool, keys: Op
     let event = events.first();
     let event = event.unwrap_or_else(|| panic!("device {at} acknowledged what it cannot read"));
     // What stood before it in its batch may have brought other keys, and what follows it, again.
-    let kept_keys = !world.is_busy || super::newest_keys(world, at) == keys;
+    let kept_keys = !world.is_busy() || super::newest_keys(world, at) == keys;
     if let Some(newest) = keys.filter(|_| kept_keys) {
         super::revoked::writes(at, event.epoch, newest);
     }
