@@ -37,11 +37,7 @@ impl Replica {
             return Ok(());
         }
         match self.order.role {
-            Role::Sequencer
-                if !self.may_lack_placed_entries() && !self.has_handed_over(access)? =>
-            {
-                self.place_alone();
-            }
+            Role::Sequencer if self.may_place_alone(access)? => self.place_alone(),
             Role::Voter { leading: true } => {
                 let at_hosts = self.held_by_needed_hosts(access)?;
                 let bodies = self.unplaced(at_hosts.as_ref());
@@ -53,6 +49,14 @@ impl Replica {
             Role::Sequencer | Role::Voter { leading: false } | Role::Follower => {}
         }
         Ok(())
+    }
+
+    /// Whether the one voter knows where its order ends. Places that others sent in this batch
+    /// may be void, or hand the order over: that shows once they are durable.
+    fn may_place_alone(&self, access: &Access<'_, '_>) -> Result<bool, ReplicaError> {
+        Ok(self.order.chain.end() == self.order.end
+            && !self.may_lack_placed_entries()
+            && !self.has_handed_over(access)?)
     }
 
     /// Whether the order that is here has left this one voter, though that has not taken effect:

@@ -190,6 +190,7 @@ impl Replica {
         let mut effects = Vec::new();
         match input {
             Input::Opened => {
+                self.sign_what_is_left();
                 self.take_behind_gap(access, &mut effects)?;
                 self.settle_missing_tail(access);
                 self.read_newer_records(access);

@@ -107,6 +107,11 @@ impl Replica {
         self.staged.push(Staged::Body(Box::new(staged)));
     }
 
+    /// Whether events of a log are held that are neither durable nor in the index yet.
+    pub(crate) fn has_staged(&self, log: &LogId) -> bool {
+        self.staged.iter().any(|one| matches!(one, Staged::Body(event) if event.log == *log))
+    }
+
     pub(crate) fn stage_entry(&mut self, placed: OrderedEntry) {
         self.blocks.push(placed.block.clone());
         self.staged.push(Staged::Entry(Box::new(placed)));

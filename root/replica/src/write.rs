@@ -238,6 +238,19 @@ impl Replica {
         Ok(())
     }
 
+    /// Signs where a log of this device ends within a run: a power cut or damage took an event
+    /// of that and left its signature. What is written next builds on those that are left, and
+    /// would wait for them on every device.
+    pub(crate) fn sign_what_is_left(&mut self) {
+        let me = self.device();
+        let cut = self
+            .logs
+            .iter()
+            .filter(|(log, state)| log.author == me && state.row.held_seq() > state.row.signed);
+        let cut: Vec<LogId> = cut.map(|(log, _)| *log).collect();
+        cut.into_iter().for_each(|log| self.sign(log));
+    }
+
     /// Signs a log of this device up to its head.
     pub(crate) fn sign(&mut self, log: LogId) {
         self.unsigned.remove(&log);

@@ -220,7 +220,13 @@ impl Replica {
             // It shows that there are two branches, and not where they part.
             effects.push(Effect::Send(from, Message::Want { log, after: placed }));
         }
-        let Some(ours) = self.pack_run(access, &log, seq.saturating_sub(1))? else { return Ok(()) };
+        let after = seq.saturating_sub(1);
+        let Some(ours) = self.pack_run(access, &log, after)? else {
+            // The branch that is here is not in the index yet: it is when the other comes again.
+            let again = Message::Want { log, after };
+            effects.extend(self.has_staged(&log).then_some(Effect::Send(from, again)));
+            return Ok(());
+        };
         let stands = self.is_sought(&log, seq, &events);
         let proof = Fork { ours, theirs: Run::pack(events, signature) };
         let Some(at) = proof.at() else { return Ok(()) };
@@ -339,7 +345,7 @@ impl Replica {
         access: &Access<'_, '_>,
     ) -> Result<(), ReplicaError> {
         for (log, first) in std::mem::take(&mut self.forks.own) {
-            if self.recent.contains_key(&(log, self.held(&log))) {
+            if self.has_staged(&log) {
                 // What this batch wrote there is read back once it is durable, within the batch.
                 self.forks.own.push((log, first));
             } else {

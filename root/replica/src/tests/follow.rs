@@ -2,7 +2,7 @@
 
 use super::overtaken::checkpoint;
 use super::world::World;
-use crate::{Alarm, Effect, Input};
+use crate::{Effect, Input, Message};
 use rhizome_identity::DeviceKind::{Browser, Laptop};
 
 /// Whether a page begins at a checkpoint of the order that it holds.
@@ -11,25 +11,21 @@ fn follows(has_seen_another_order: bool) -> bool {
     let page = world.link(0, Browser);
     world.connect(0, page);
     world.settle();
+    let laptop = world.nodes[0].replica.device();
     let before = world.fork(0);
     world.write(0, "notes", b"one");
     let (.., begin) = checkpoint(&mut world);
     world.settle();
     if has_seen_another_order {
-        world.disconnect(0, page);
         world.restore(0, before);
         world.write(0, "tasks", b"two");
-        world.write(0, "tasks", b"six");
-        world.connect(0, page);
-        // No further: the laptop would reform.
-        let is_proof =
-            |effect: &Effect| matches!(effect, Effect::Alarm(Alarm::Equivocation { .. }));
-        while !world.nodes[page].log.iter().any(is_proof) {
-            assert!(world.carry_one(), "the page is shown both orders");
-        }
+        let certificate = world.certificates(0).pop().unwrap();
+        let other = Message::Order { entries: Vec::new(), certificate };
+        world.step(page, Input::PeerUp(laptop));
+        world.step(page, Input::PeerSaid(laptop, other));
     }
     world.nodes[page].replica.prune_with_peers(true);
-    world.step(page, Input::PeerSaid(world.nodes[0].replica.device(), begin));
+    world.step(page, Input::PeerSaid(laptop, begin));
     world.nodes[page].log.iter().any(|effect| matches!(effect, Effect::Begin(_)))
 }
 

@@ -119,7 +119,7 @@ pub struct World {
     wires: VecDeque<(usize, usize, Option<Message>)>,
     links: BTreeSet<(usize, usize)>,
     /// What links that are held back still carry.
-    stalled: BTreeMap<(usize, usize), VecDeque<Option<Message>>>,
+    pub stalled: BTreeMap<(usize, usize), VecDeque<Option<Message>>>,
     pub clock_ms: u64,
     dice: u64,
     next_key: u8,
@@ -201,7 +201,7 @@ impl World {
     }
 
     /// Steps one node with several inputs that its driver found in its queue.
-    fn step_all(&mut self, at: usize, mut todo: Vec<Input>) {
+    pub fn step_all(&mut self, at: usize, mut todo: Vec<Input>) {
         todo.push(Input::Flush);
         while !todo.is_empty() {
             let input = todo.remove(0);

@@ -40,7 +40,7 @@ fn owed(world: &World, from: &Device, to: &Device) -> Option<String> {
         return None;
     }
     if world.backup.orders_twice() {
-        return owed_log(world, from, to);
+        return owed_log(from, to);
     }
     let sender = from.replica()?;
     if receiver.control().record(&sender.control().head()).is_none()
@@ -53,20 +53,25 @@ fn owed(world: &World, from: &Device, to: &Device) -> Option<String> {
     if receiver.status().end.i < status.end.i && !(is_voter(from) && is_voter(to)) {
         return Some("places of the order".to_owned());
     }
-    owed_log(world, from, to)
+    owed_log(from, to)
 }
 
 /// A log of which it has not acknowledged everything.
-fn owed_log(world: &World, from: &Device, to: &Device) -> Option<String> {
+fn owed_log(from: &Device, to: &Device) -> Option<String> {
     let (status, receiver) = (from.replica()?.status(), to.replica()?);
     // Keys of a branch that lost reach others only once an admin has taken them along.
     let has_keys = |log: &LogId| {
         let events = from.look(|one, access| events::behind(one, access, log, 0));
         events.iter().flatten().all(|event| receiver.keys().has_epoch(&event.epoch))
     };
+    let is_forked = |log: &LogId| {
+        let mut heads = receiver.signed_log_heads().into_iter();
+        heads
+            .any(|one| one.forked && (one.author, one.incarnation) == (log.author, log.incarnation))
+    };
     let is_taken = |log: &LogId| {
         receiver.control().state().is_live(&log.author)
-            && world.backup.forks_logs != Some(log.author)
+            && !is_forked(log)
             && (!receiver.keys().can_read() || has_keys(log))
     };
     let is_owed =

@@ -14,13 +14,13 @@ pub fn answered(world: &World, ticket: u64, at: usize, disk_took: bool, keys: Op
     let answered = fate != Fate::Unknown;
     assert!(answered || !disk_took, "a write on device {at} was not answered in its own batch");
     let Fate::Acknowledged { log, seq } = fate else { return };
-    if world.is_busy() && world.backup.forks_logs == Some(log.author) {
-        // The same batch may have shown that its log is forked, and have written it again.
-        return;
-    }
     let look = |one: &Replica, access: &Access<'_, '_>| behind(one, access, &log, seq - 1);
     let events = world.devices[at].look(look).unwrap_or_default();
     let event = events.first();
+    if event.is_none() && world.is_busy() && world.backup.forks_logs == Some(log.author) {
+        // The same batch has shown that its log is forked, and has written it again.
+        return;
+    }
     let event = event.unwrap_or_else(|| panic!("device {at} acknowledged what it cannot read"));
     // What stood before it in its batch may have brought other keys, and what follows it, again.
     let kept_keys = !world.is_busy() || super::newest_keys(world, at) == keys;

@@ -127,7 +127,8 @@ struct ActiveActor {
 
 impl ActiveActor {
     fn open(mut self) -> Self {
-        if let Err(error) = self.actor.batch(Vec::new(), Some(Input::Opened)) {
+        let opened = self.actor.batch(Vec::new(), Some(Input::Opened));
+        if let Err(error) = opened.or_else(|error| self.actor.recover(error)) {
             tracing::error!(error = &error as &dyn std::error::Error, "identity does not start");
         }
         self

@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Most devices whose addresses one message may tell.
-const DEVICES_MAX: usize = 256;
+pub(super) const DEVICES_MAX: usize = 256;
 
 /// How large such a message may be: many short texts take far more memory than they have bytes, and
 /// who sends them may be anybody.
@@ -79,7 +79,7 @@ pub async fn hear_addresses(identity: Arc<Identity>, link: Link, mut receiver: F
     if frame.len() > ADDRESSES_BYTES_MAX {
         return;
     }
-    let told = match decode::<Addresses>(&frame) {
+    let mut told = match decode::<Addresses>(&frame) {
         Ok(told) => told,
         Err(error) => {
             tracing::warn!(peer = %device.short(), %error, "addresses are not understood");
@@ -90,6 +90,10 @@ pub async fn hear_addresses(identity: Arc<Identity>, link: Link, mut receiver: F
     tokio::select! {
         known = identity.handle.until(known) => if known.is_ok() {
             voters::hear_room(&identity, device, told.full).await;
+            if !is_trusted(&identity, device).await {
+                // A host knows of no other device, and could only mislead.
+                told.others.clear();
+            }
             // Not before: a stranger has no names looked up here.
             let is_there = leads_there(&told.addresses, &link).await;
             note_addresses(&identity, device, told, is_there);

@@ -5,7 +5,7 @@
 //! others left. Otherwise a second host would be of no use on the day that the first one is gone.
 
 use crate::identity::Identity;
-use crate::peers::addresses::ADDRESSES_MAX;
+use crate::peers::addresses::{ADDRESSES_MAX, DEVICES_MAX};
 use crate::peers::{HOSTS_STREAM, hosts, is_live, is_trusted};
 use rhizome_block::{decode, encode};
 use rhizome_identity::{Device, DeviceId};
@@ -120,10 +120,12 @@ fn keep(identity: &Identity, block: Option<ByteBuf>) -> (Vec<ByteBuf>, bool) {
 /// of them, for who spoke last may have been away longest. What does not open yet is asked for
 /// again when the control log changes.
 async fn note(identity: &Identity, blocks: Vec<ByteBuf>) {
+    let has_room = identity.home.meta().is_ok_and(|meta| meta.addresses.len() < DEVICES_MAX);
     let opened = identity.handle.look(move |replica, _| {
-        // The record that lets one in may still be on its way.
-        let may_belong =
-            |host: &DeviceId| replica.control().state().device(host).is_none_or(Device::is_live);
+        // The record that lets one in may still be on its way. Ids can be made up, too.
+        let may_belong = |host: &DeviceId| {
+            replica.control().state().device(host).map_or(has_room, Device::is_live)
+        };
         let told = blocks.iter().flat_map(|block| hosts::open(replica.keys(), block));
         let told = told.filter_map(|(host, at)| Some((host.parse().ok().filter(may_belong)?, at)));
         told.collect::<Vec<(DeviceId, Vec<String>)>>()

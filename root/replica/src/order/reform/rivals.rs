@@ -93,10 +93,6 @@ impl Reforms {
 impl Replica {
     /// Keeps a record that lost to what is committed: a reform may build on it.
     pub(crate) fn keep_losing_record(&mut self, record: ControlRecord, from: Option<DeviceId>) {
-        // A change of the voters that loses took effect only if a reform has undone it.
-        if as_reform(&record).is_some() || !self.reforms.bases.is_empty() {
-            self.reforms.contested.extend(generation_of(&record));
-        }
         let (cid, bytes) = (record.cid(), record.to_bytes().len());
         if self.reforms.losing.contains_key(&cid) {
             return;
@@ -107,6 +103,14 @@ impl Replica {
         self.reforms.losing.insert(cid, losing);
     }
 
+    /// Notes the generation that a record would have begun which lost, and holds where it stands.
+    /// A change of the voters that loses had taken effect only if a reform has undone it.
+    fn note_contested(&mut self, lost: &ControlRecord) {
+        if as_reform(lost).is_some() || self.newest_reform().is_some() {
+            self.reforms.contested.extend(generation_of(lost));
+        }
+    }
+
     /// Keeps records that lost to one that is committed now: a reform may build on them.
     pub(crate) fn keep_losing_records(&mut self, lost: Vec<ControlRecord>) {
         if !lost.is_empty() {
@@ -114,6 +118,7 @@ impl Replica {
         }
         for record in lost.into_iter().filter(|_| !planted(Bug::AsideLost)) {
             self.reforms.losing.remove(&record.cid());
+            self.note_contested(&record);
             self.keep_losing_record(record.clone(), None);
             if let Some(losing) = self.reforms.losing.get_mut(&record.cid()) {
                 (losing.staged, losing.proven) = (true, true);
@@ -150,6 +155,7 @@ impl Replica {
             if brings_secrets(&record) {
                 self.keys.hold(state);
             }
+            self.note_contested(&record);
             for record in &path {
                 self.stage_losing_record(record);
             }
@@ -187,6 +193,7 @@ impl Replica {
             return;
         }
         for record in lost.iter().take(LOSING_RECORDS_MAX) {
+            self.note_contested(record);
             // Power may have failed between a reform that wins and the going back.
             let seen = !is_reform(record);
             let (record, from) = (record.clone(), None);
