@@ -47,11 +47,13 @@ impl Replica {
         if news.control || self.may_begin() {
             self.control_changed(effects);
         }
-        if news.control || committed != self.control.committed_head() {
+        // The order may have chosen another branch than the one that peers were sent.
+        let control = news.control || committed != self.control.committed_head();
+        if control {
             self.greet_again(access, effects)?;
             self.greet_known(access, effects)?;
         }
-        self.tell_peers(access, &news.moved, before, news.control, effects)?;
+        self.tell_peers(access, &news.moved, before, control, effects)?;
         self.tell_kept(access, &news.kept, effects)?;
         if news.mended || news.control {
             self.begin_again(access, effects)?;

@@ -8,6 +8,7 @@ use crate::rows::{self, EventRow, FloorRow};
 use crate::stage::{Staged, StagedEvent};
 use rhizome_block::Version;
 use rhizome_block::planted::{Bug, planted};
+use rhizome_identity::EpochId;
 use rhizome_log::{
     Clock, DEPS_MAX, Dep, Event, EventError, EventId, Head, LogId, LogTag, Payload, PayloadKind,
     RUN_BYTES_MAX, RunSignature, Slot,
@@ -59,6 +60,16 @@ impl Replica {
             }
         }
         Ok(())
+    }
+
+    /// Whether the record that brings the newest keys is only staged. The driver makes it durable
+    /// before anything is written: a power cut may keep an event of an append and lose the record,
+    /// and then nobody could ever open that event, or what is ordered behind it.
+    #[must_use]
+    pub fn has_staged_keys(&self) -> bool {
+        self.keys.newest_epoch().is_some_and(|EpochId { record, .. }| {
+            !self.records.durable.contains(&record) && self.control.record(&record).is_some()
+        })
     }
 
     pub(crate) fn may_write(&self) -> Result<(), CommandError> {

@@ -219,12 +219,11 @@ impl Engine {
         let mut turn = Turn { engine: self, tick, journal, effects: Vec::new() };
         for one in work {
             match one {
-                Work::Input(input) => turn.step(&mut overlay, input)?,
+                Work::Input(input) => turn.take(&mut overlay, input)?,
                 Work::Edit(edit) => edited.push(edit(&mut overlay)),
             }
         }
-        turn.step(&mut overlay, Input::Flush)?;
-        let effects = turn.settle(&mut overlay)?;
+        let effects = turn.finish(&mut overlay)?;
         let (deliveries, effects) = split(effects);
         let changes = match self.deliver(&mut overlay, &deliveries) {
             Ok(changes) => changes,
@@ -254,8 +253,7 @@ impl Engine {
         let mut overlay = Overlay::new(index);
         let mut turn = Turn { engine: self, tick, journal, effects: Vec::new() };
         turn.step(&mut overlay, Input::Seal(seen, state))?;
-        turn.step(&mut overlay, Input::Flush)?;
-        let sealed = turn.settle(&mut overlay)?;
+        let sealed = turn.finish(&mut overlay)?;
         match write(index, journal, overlay) {
             Ok(()) => Ok(sealed),
             Err(error) => Err(error.after(sealed)),
@@ -289,33 +287,40 @@ struct Turn<'a> {
 }
 
 impl Turn<'_> {
-    fn step(&mut self, overlay: &mut Overlay<'_>, input: Input) -> Result<(), EngineError> {
-        if let Input::PeerUp(device) = &input {
+    /// Steps the replica with one of several inputs.
+    fn take(&mut self, overlay: &mut Overlay<'_>, input: Input) -> Result<(), EngineError> {
+        match &input {
             // What was meant for the connection before it would be said over this one.
-            self.effects.retain(
-                |effect| !matches!(effect, Effect::Send(to, _) | Effect::Close(to, _) if to == device),
-            );
+            Input::PeerUp(device) => self.effects.retain(|effect| !is_for(effect, device)),
+            Input::Write(_) | Input::BringBack(_) if self.engine.replica.has_staged_keys() => {
+                self.settle(overlay)?;
+            }
+            _ => {}
         }
+        self.step(overlay, input)
+    }
+
+    fn step(&mut self, overlay: &mut Overlay<'_>, input: Input) -> Result<(), EngineError> {
         let mut access = Access { index: overlay, blocks: self.journal };
         let effects = self.engine.replica.step((self.tick)(), &mut access, input)?;
         self.effects.extend(effects);
         Ok(())
     }
 
-    /// Makes appends durable until none is left; returns all other effects in their order.
-    fn settle(mut self, overlay: &mut Overlay<'_>) -> Result<Vec<Effect>, EngineError> {
-        let mut settled = Vec::with_capacity(self.effects.len());
+    /// Ends the batch; returns all effects but its appends.
+    fn finish(mut self, overlay: &mut Overlay<'_>) -> Result<Vec<Effect>, EngineError> {
+        self.settle(overlay)?;
+        spare_removed(&mut self.effects);
+        Ok(self.effects)
+    }
+
+    /// Makes what is staged durable, until nothing is; all other effects stay in their order.
+    fn settle(&mut self, overlay: &mut Overlay<'_>) -> Result<(), EngineError> {
         loop {
-            let mut appended = None;
-            for effect in std::mem::take(&mut self.effects) {
-                match effect {
-                    Effect::Append(blocks) => appended = Some(blocks),
-                    effect => settled.push(effect),
-                }
-            }
-            let Some(blocks) = appended else {
-                spare_removed(&mut settled);
-                return Ok(settled);
+            self.step(overlay, Input::Flush)?;
+            let is_append = |effect: &mut Effect| matches!(effect, Effect::Append(_));
+            let Some(Effect::Append(blocks)) = self.effects.pop_if(is_append) else {
+                return Ok(());
             };
             let places = match self.journal.append(&blocks) {
                 Ok(places) => places,
@@ -323,12 +328,18 @@ impl Turn<'_> {
                     vec![BlockLocation::default(); blocks.len()]
                 }
                 // What was appended before is written: whoever asked for it must not ask again.
-                Err(error) => return Err(EngineError::from(error).after(settled)),
+                Err(error) => {
+                    return Err(EngineError::from(error).after(std::mem::take(&mut self.effects)));
+                }
             };
             self.step(overlay, Input::Durable(places))?;
-            self.step(overlay, Input::Flush)?;
         }
     }
+}
+
+/// Whether it happens on the connection to a device.
+fn is_for(effect: &Effect, device: &DeviceId) -> bool {
+    matches!(effect, Effect::Send(to, _) | Effect::Close(to, _) if to == device)
 }
 
 /// Who turned out to be removed hears that, and nothing else that was meant for it before.

@@ -58,6 +58,9 @@ impl Replica {
         if head.seq > self.held(&log) || self.event_id(access, &log, head.seq)? != Some(head.id) {
             return Ok(false);
         }
+        if self.lacks_signature(&log, head) {
+            return Ok(false);
+        }
         let signed = self.logs.get(&log).map_or(0, |state| state.row.signed);
         let brought = self.is_brought(&log, &from);
         if let Some(peer) = self.peers.get_mut(&from) {

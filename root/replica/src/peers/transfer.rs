@@ -13,7 +13,7 @@ use rhizome_block::{Cid, Codec};
 use rhizome_cluster::Certificate;
 use rhizome_identity::DeviceId;
 use rhizome_log::{
-    BlockLocation, Event, LogId, Payload, RUN_BYTES_MAX, RUN_EVENTS_MAX, Run, RunSignature,
+    BlockLocation, Event, Head, LogId, Payload, RUN_BYTES_MAX, RUN_EVENTS_MAX, Run, RunSignature,
 };
 use serde_bytes::ByteBuf;
 use std::ops::ControlFlow;
@@ -214,7 +214,8 @@ impl Replica {
         if let Some(seq) = self.fork_in(access, &log, &events)? {
             return self.take_fork(access, from, seq, (events, signature), effects);
         }
-        if signature.head.seq <= held_seq || self.refuses_branch(access, &log, &events) {
+        let is_old = signature.head.seq <= held_seq && !self.lacks_signature(&log, signature.head);
+        if is_old || self.refuses_branch(access, &log, &events) {
             let heads = vec![(log, held_seq)];
             effects.push(Effect::Send(from, Message::Heads { heads }));
             return Ok(());
@@ -229,6 +230,13 @@ impl Replica {
         }
         self.stage_signature(signature);
         Ok(())
+    }
+
+    /// Whether a log ends in `head` here, and damage has taken the signature for that.
+    pub(crate) fn lacks_signature(&self, log: &LogId, head: Head) -> bool {
+        let row = self.logs.get(log).map(|state| &state.row);
+        row.is_some_and(|row| row.held == Some(head) && row.signed < head.seq)
+            && !self.unsigned.contains_key(log)
     }
 
     /// Opens a received event; one that does not open takes effect as nothing, on every device
