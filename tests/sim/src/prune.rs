@@ -81,18 +81,17 @@ pub fn drop_damaged(world: &mut World) {
     }
 }
 
-/// Whether there was a checkpoint that may stand for what lies below it.
+/// Whether it has dropped history. Damage above its newest checkpoint takes another one.
 fn prune_at(world: &mut World, at: usize, forget: bool) -> bool {
-    let journal_start = world.devices[at].prunable(forget);
-    if let Some(journal_start) = &journal_start {
-        let documents = |world: &World| {
-            Documents::new(APP).state_hash(world.devices[at].index()).expect("memory answers")
-        };
-        let before = documents(world);
-        world.counts.prunes += u64::from(world.begin(at, journal_start));
-        assert!(before == documents(world), "{at} has other documents without their history");
-    }
-    journal_start.is_some()
+    let Some(journal_start) = world.devices[at].prunable(forget) else { return false };
+    let documents = |world: &World| {
+        Documents::new(APP).state_hash(world.devices[at].index()).expect("memory answers")
+    };
+    let before = documents(world);
+    let has_begun = world.begin(at, &journal_start);
+    world.counts.prunes += u64::from(has_begun);
+    assert!(before == documents(world), "{at} has other documents without their history");
+    has_begun
 }
 
 /// A device that is off counts as away: nobody waits for it.

@@ -39,8 +39,8 @@ const WORLDS: &[Worlds] = &[
     Worlds { flag: Some("--voters"), daily: 10, long: 5_000, busy: 0 },
 ];
 
-/// From this seed on devices are busy (`tests/sim/src/busy.rs`).
-const BUSY_SEEDS: u64 = 1_000_000;
+/// From this seed on devices are busy, and apps write meanwhile (`tests/sim/src/busy.rs`).
+const BUSY_SEEDS: u64 = 2_000_000;
 
 const PROGRAM: &str = "rhizome-sim";
 
@@ -110,7 +110,7 @@ mod tests {
         let daily = lines(Options::default());
         assert!(daily[1].ends_with("rhizome-sim --listed"), "{daily:?}");
         assert!(daily[2].ends_with("rhizome-sim --seeds 0..100"), "{daily:?}");
-        assert!(daily.iter().any(|line| line.ends_with("--seeds 1000000..1000020")), "{daily:?}");
+        assert!(daily.iter().any(|line| line.ends_with("--seeds 2000000..2000020")), "{daily:?}");
         let options = Options { long: true, seeds: Some((3, 9)), ..Options::default() };
         let named = lines(options);
         assert!(named[0].contains("--release"), "{named:?}");

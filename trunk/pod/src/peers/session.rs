@@ -181,14 +181,24 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
         }
     }
     [hearing, blocks, reach, stranger, watch].iter().for_each(JoinHandle::abort);
+    part(&identity, (device, connection), why, dialled).await;
+}
+
+/// Ends the session of a link, and notes why that ended.
+async fn part(
+    identity: &Arc<Identity>,
+    (device, connection): (DeviceId, u64),
+    why: Option<LinkError>,
+    dialled: bool,
+) {
     // Strangers who dial are not noted: there may be any number.
     match why.as_ref().and_then(told_why).filter(|_| dialled) {
         Some(missed) => identity.missed().insert(device, missed),
         None => identity.missed().remove(&device),
     };
-    end(&identity, device, connection).await;
-    if matches!(why, Some(LinkError::Silent)) && is_live(&identity, device).await {
-        last_seen::fell_silent(&identity, device);
+    end(identity, device, connection).await;
+    if matches!(why, Some(LinkError::Silent)) && is_live(identity, device).await {
+        last_seen::fell_silent(identity, device);
     }
 }
 
