@@ -264,7 +264,7 @@ fn open_socket(
     state.set_recv_buffer_size((&socket).into(), SOCKET_BUFFER_BYTES).ok();
     state.set_send_buffer_size((&socket).into(), SOCKET_BUFFER_BYTES).ok();
     let runtime = Arc::new(quinn::TokioRuntime);
-    let settings = config.reset_secret.map_or_else(quinn::EndpointConfig::default, reset::settings);
+    let settings = reset::settings(config.reset_secret);
     let quinn = quinn::Endpoint::new(settings, Some(server), socket, runtime)?;
     let local = quinn.local_addr()?;
     Ok((quinn, local))

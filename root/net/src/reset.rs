@@ -1,25 +1,28 @@
-//! Stateless resets that survive a restart (RFC 9000, section 10.3).
+//! Connection ids, and stateless resets that survive a restart (RFC 9000, sections 5.1 and 10.3).
 //!
-//! A process that was killed knows nothing of its old connections. If its connection ids and reset
-//! tokens come from a stored secret, it can still tell a peer that goes on talking that nobody is
-//! there any more, and the peer dials again at once instead of waiting for its idle timeout.
+//! A process that was killed knows nothing of its old connections. If its reset tokens come from a
+//! stored secret, it can still tell a peer that goes on talking that nobody is there any more, and
+//! the peer dials again at once instead of waiting for its idle timeout.
 
 use quinn::EndpointConfig;
 use quinn::crypto::{CryptoError, HmacKey};
-use quinn_proto::HashedConnectionIdGenerator;
+use quinn_proto::RandomConnectionIdGenerator;
 use std::sync::Arc;
 
-/// Domains that keep what is derived from the secret apart.
+/// Keeps the tokens apart from whatever else is derived from the secret.
 const TOKEN_CONTEXT: &str = "rhizome 2026 quic reset token v1";
-const ID_CONTEXT: &str = "rhizome 2026 quic connection id v1";
 
-/// Settings of an endpoint whose resets come from `secret`.
-pub(crate) fn settings(secret: [u8; 32]) -> EndpointConfig {
-    let mut settings =
-        EndpointConfig::new(Arc::new(Tokens(blake3::derive_key(TOKEN_CONTEXT, &secret))));
-    let key = blake3::derive_key(ID_CONTEXT, &secret);
-    let key = u64::from_be_bytes(*key.first_chunk().expect("32 bytes hold 8"));
-    settings.cid_generator(move || Box::new(HashedConnectionIdGenerator::from_key(key)));
+/// Length of a connection id, all of it random. Of quinn's own ids only three bytes are, and the
+/// one that a Retry hands out is not compared with those in use: where they are the same, the
+/// handshake is taken for a packet of that other link, and is never answered.
+const ID_BYTES: usize = 8;
+
+/// Settings of an endpoint whose resets come from `secret`, or else last as long as it does.
+pub(crate) fn settings(secret: Option<[u8; 32]>) -> EndpointConfig {
+    let mut settings = secret.map_or_else(EndpointConfig::default, |secret| {
+        EndpointConfig::new(Arc::new(Tokens(blake3::derive_key(TOKEN_CONTEXT, &secret))))
+    });
+    settings.cid_generator(|| Box::new(RandomConnectionIdGenerator::new(ID_BYTES)));
     settings
 }
 

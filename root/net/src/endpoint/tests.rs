@@ -4,7 +4,7 @@ use super::*;
 use crate::cable::Cable;
 use crate::frame::{FRAME_BYTES_MAX, FrameError};
 use crate::tls::device_of;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 /// The key of the server in most tests, and of the client.
 const SERVER: [u8; 32] = [1; 32];
@@ -426,25 +426,52 @@ async fn the_dialling_side_alone_keeps_a_quiet_link_alive() {
     assert!(dialled.ended().is_none());
 }
 
-/// Begins `n` handshakes at `to` and never goes on: each first datagram is a real client's, caught
-/// on its way and sent on from a socket that ignores the answer.
+/// The first datagram of a real client's handshake, caught on its way.
+async fn first_datagram() -> Vec<u8> {
+    let catcher = tokio::net::UdpSocket::bind("127.0.0.1:0").await.unwrap();
+    let client = quinn::Endpoint::client("127.0.0.1:0".parse().unwrap()).unwrap();
+    let (tls, _) = Tls::new().client(&CLIENT, Expect::Any).unwrap();
+    let crypto = QuicClientConfig::try_from(tls).unwrap();
+    let config = quinn::ClientConfig::new(Arc::new(crypto));
+    let _dial = client.connect_with(config, catcher.local_addr().unwrap(), NAME).unwrap();
+    let mut first = [0; 2048];
+    let (bytes, _) = catcher.recv_from(&mut first).await.unwrap();
+    first[..bytes].to_vec()
+}
+
+/// Begins `n` handshakes at `to` and never goes on: each from a socket that ignores the answer.
 async fn half_open(to: SocketAddr, n: usize) -> Vec<UdpSocket> {
     let mut sockets = Vec::new();
     for _ in 0..n {
-        let catcher = tokio::net::UdpSocket::bind("127.0.0.1:0").await.unwrap();
-        let client = quinn::Endpoint::client("127.0.0.1:0".parse().unwrap()).unwrap();
-        let (tls, _) = Tls::new().client(&CLIENT, Expect::Any).unwrap();
-        let crypto = QuicClientConfig::try_from(tls).unwrap();
-        let config = quinn::ClientConfig::new(Arc::new(crypto));
-        let dial = client.connect_with(config, catcher.local_addr().unwrap(), NAME).unwrap();
-        let mut first = [0; 2048];
-        let (bytes, _) = catcher.recv_from(&mut first).await.unwrap();
-        drop(dial);
         let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
-        socket.send_to(&first[..bytes], to).unwrap();
+        socket.send_to(&first_datagram().await, to).unwrap();
         sockets.push(socket);
     }
     sockets
+}
+
+/// The id under which the sender of a Retry wants to be called (RFC 9000, section 17.2.5).
+fn id_given_in(retry: &[u8]) -> Vec<u8> {
+    assert_eq!(retry[0] & 0xb0, 0xb0, "not a Retry");
+    let (ours, theirs) = (usize::from(retry[5]), &retry[6..]);
+    theirs[ours + 1..][..usize::from(theirs[ours])].to_vec()
+}
+
+/// Among this many ids of 24 random bits, eight pairs would be the same.
+#[tokio::test]
+async fn no_two_who_are_told_to_retry_are_given_the_same_id() {
+    for reset_secret in [None, Some([9; 32])] {
+        let server = bind(NetConfig { retry_above: 0, reset_secret, ..NetConfig::default() });
+        let first = first_datagram().await;
+        let socket = tokio::net::UdpSocket::bind("127.0.0.1:0").await.unwrap();
+        let (mut ids, mut retry) = (HashSet::new(), [0; 2048]);
+        for _ in 0..16_384 {
+            socket.send_to(&first, server.local_addr()).await.unwrap();
+            let heard = tokio::time::timeout(PATIENCE, socket.recv(&mut retry)).await;
+            let id = id_given_in(&retry[..heard.unwrap().unwrap()]);
+            assert!(ids.insert(id), "an id came twice among {}", ids.len());
+        }
+    }
 }
 
 #[tokio::test]
