@@ -11,6 +11,7 @@ use openraft::{ChangeMembers, EmptyNode, LogIdOptionExt, ServerState};
 use rhizome_identity::DeviceId;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::task::JoinHandle;
 use tokio::time::MissedTickBehavior;
@@ -54,8 +55,8 @@ pub(crate) async fn keep(shared: Arc<Shared>, raft: Raft) {
 struct Keeper {
     shared: Arc<Shared>,
     raft: Raft,
-    /// What was last reported.
-    leader: Option<Option<DeviceId>>,
+    /// Who was last reported to lead, and in which term.
+    leader: Option<Option<(DeviceId, u64)>>,
     /// Order index of the last commit record.
     noted: u64,
     /// A membership change under way.
@@ -100,12 +101,19 @@ impl Keeper {
         self.shared.state().elections.is_outnumbered = is_outnumbered;
     }
 
+    /// A lead may be lost and won again between two rounds: the term shows that.
     fn report_leader(&mut self) {
-        let leader = self.raft.server_metrics().borrow().current_leader;
-        let leader = leader.and_then(|node| self.shared.state().voters.device_of(&node));
-        if self.leader != Some(leader)
-            && self.shared.events.try_send(RaftEvent::Leader(leader)).is_ok()
-        {
+        let server = self.raft.server_metrics().borrow().clone();
+        let device_of = |node| self.shared.state().voters.device_of(&node);
+        let device = server.current_leader.and_then(device_of);
+        let leader = device.map(|device| (device, server.vote.leader_id.term));
+        let is_new = self.leader != Some(leader);
+        if !self.shared.repeats_leader.swap(false, Ordering::SeqCst) && !is_new {
+            return;
+        }
+        if self.shared.events.try_send(RaftEvent::Leader(device)).is_err() {
+            self.shared.repeats_leader.store(true, Ordering::SeqCst);
+        } else if is_new {
             metrics::counter!("rhizome_raft_leader_changes_total").increment(1);
             self.leader = Some(leader);
         }

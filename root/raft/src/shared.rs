@@ -36,6 +36,8 @@ pub(crate) struct Shared {
     pub(crate) gate: tokio::sync::Mutex<()>,
     /// Wakes the keeper.
     pub(crate) wake: Notify,
+    /// Whether the keeper owes news of the lead, changed or not.
+    pub(crate) repeats_leader: AtomicBool,
     pub(crate) stopped: AtomicBool,
     started: Instant,
 }
@@ -68,6 +70,7 @@ impl Shared {
             raft: OnceLock::new(),
             gate: tokio::sync::Mutex::new(()),
             wake: Notify::new(),
+            repeats_leader: AtomicBool::new(false),
             stopped: AtomicBool::new(false),
             started: Instant::now(),
         })

@@ -260,6 +260,13 @@ impl RaftVoter {
         self.shared.wake.notify_one();
     }
 
+    /// Has [`RaftEvent::Leader`] said once more, for whoever has lost proposals, or track of who
+    /// leads. Unlike an answer of [`Self::is_leader`], it cannot come after newer news.
+    pub fn repeat_leader(&self) {
+        self.shared.repeats_leader.store(true, Ordering::SeqCst);
+        self.shared.wake.notify_one();
+    }
+
     /// Whether this device leads, as far as it knows.
     #[must_use]
     pub fn is_leader(&self) -> bool {

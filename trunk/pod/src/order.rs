@@ -324,8 +324,7 @@ async fn tell_spread(identity: Weak<Identity>, is_spreading: Arc<AtomicBool>) {
 /// Has the replica propose again whatever is not placed.
 pub async fn repeat(identity: &Identity) {
     if let Some(order) = identity.order.current().await {
-        let news = OrderNews::Leading(order.is_leader());
-        let _ = identity.handle.order_news(news).await;
+        order.repeat_leader();
     }
 }
 
@@ -334,14 +333,15 @@ async fn propose(identity: &Arc<Identity>, bodies: Vec<EntryBody>) {
     match order.propose(bodies).await {
         Ok(()) => {}
         Err(ProposeError::Busy) => {
-            let handle = identity.handle.clone();
             tokio::spawn(async move {
                 tokio::time::sleep(BUSY_PAUSE).await;
                 // The replica proposes again whatever is not placed.
-                let _ = handle.order_news(OrderNews::Leading(order.is_leader())).await;
+                order.repeat_leader();
             });
         }
-        Err(ProposeError::NotLeader { .. } | ProposeError::Stopped) => {
+        // It may lead again by now.
+        Err(ProposeError::NotLeader { .. }) => order.repeat_leader(),
+        Err(ProposeError::Stopped) => {
             let _ = identity.handle.order_news(OrderNews::Leading(false)).await;
         }
         Err(error) => tracing::warn!(%error, "proposals were not taken"),

@@ -62,6 +62,21 @@ async fn a_group_restarts_from_its_disks() {
     world.stop().await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn who_leads_is_said_again_when_it_is_asked_for() {
+    let set = voter_set(&[1, 2, 3], &[]);
+    let mut world = World::empty(&set);
+    let quiet = RaftConfig { founding: false, ..config(3, &set) };
+    world.start(3, quiet, Arc::default(), Arc::default()).await;
+    let mut log = world.voter(3).log.clone();
+    for times in 1..=3 {
+        let said = tokio::time::timeout(PATIENCE, log.wait_for(|log| log.leaders.len() >= times));
+        assert_eq!(said.await.expect("it is said").unwrap().leaders, vec![None; times]);
+        world.voter(3).order.repeat_leader();
+    }
+    world.stop().await;
+}
+
 /// Asks voter 3 for its vote in the name of `n`.
 async fn ask(world: &World, n: u8, term: u64) -> bool {
     let cid = *world.set.admitted.get(&device(n)).unwrap();

@@ -216,6 +216,7 @@ impl Holdings for Stock {
 pub(super) struct Log {
     pub(super) entries: Vec<Entry>,
     pub(super) certificates: Vec<Certificate>,
+    pub(super) leaders: Vec<Option<DeviceId>>,
     pub(super) refused: Vec<String>,
     pub(super) failed: Option<String>,
 }
@@ -424,7 +425,8 @@ impl Log {
             }
             RaftEvent::Refused { reason, .. } => self.refused.push(reason.to_string()),
             RaftEvent::Failed(what) => self.failed = Some(what),
-            RaftEvent::Leader(_) | RaftEvent::Superseded { .. } => {}
+            RaftEvent::Leader(leader) => self.leaders.push(leader),
+            RaftEvent::Superseded { .. } => {}
         }
     }
 }
