@@ -55,12 +55,13 @@ impl Replica {
             Ok(Inserted::Placed { placed, refused, change }) => {
                 let record = |cid: &Cid| self.control.record(cid).cloned();
                 let left = change.left.iter().filter_map(record);
-                // Others wrote under keys that come on a branch that does not win.
+                // Others wrote under keys that come on a branch that does not win. A record of
+                // this device comes there if its disk had lost it.
                 let beside = placed.iter().filter(|cid| !change.entered.contains(cid));
-                let keys = beside.filter_map(record).filter(|record| {
-                    lost_epoch(record).is_some() && record.author() != Author::Device(self.device())
+                let owed = beside.filter_map(record).filter(|record| {
+                    lost_epoch(record).is_some() || record.author() == Author::Device(self.device())
                 });
-                self.note_reissues(left.chain(keys).collect::<Vec<_>>());
+                self.note_reissues(left.chain(owed).collect::<Vec<_>>());
                 self.note_passing_reform(&change.left);
                 for (cid, error) in refused {
                     tracing::warn!(%cid, %error, "refused a control record");

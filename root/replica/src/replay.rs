@@ -317,7 +317,8 @@ impl Replica {
         let Ok(signature) = RunSignature::read(bytes) else { return Ok(()) };
         let (log, signed) = (signature.log, signature.head.seq);
         if log.author == self.device() {
-            replay.signed.insert(log, signed);
+            // What is left of a run that was cut is signed later, and ends earlier.
+            replay.signed.insert(log, signed.max(replay.signed.get(&log).copied().unwrap_or(0)));
         }
         let mut news = News::default();
         let mut behind_gap = Vec::new();

@@ -67,9 +67,9 @@ impl Replica {
     /// and then nobody could ever open that event, or what is ordered behind it.
     #[must_use]
     pub fn has_staged_keys(&self) -> bool {
-        self.keys.newest_epoch().is_some_and(|EpochId { record, .. }| {
-            !self.records.durable.contains(&record) && self.control.record(&record).is_some()
-        })
+        let newest = self.keys.newest_epoch().map(|EpochId { record, .. }| record);
+        let fresh = newest.filter(|record| !self.records.durable.contains(record));
+        fresh.is_some_and(|record| self.blocks.iter().any(|block| block.cid == record))
     }
 
     pub(crate) fn may_write(&self) -> Result<(), CommandError> {

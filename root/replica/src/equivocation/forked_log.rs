@@ -345,8 +345,8 @@ impl Replica {
         access: &Access<'_, '_>,
     ) -> Result<(), ReplicaError> {
         for (log, first) in std::mem::take(&mut self.forks.own) {
-            if self.has_staged(&log) {
-                // What this batch wrote there is read back once it is durable, within the batch.
+            if self.has_staged(&log) || self.has_staged_keys() {
+                // Once what this batch has staged is durable, and still within the batch.
                 self.forks.own.push((log, first));
             } else {
                 self.save_from(tick, access, log, first)?;

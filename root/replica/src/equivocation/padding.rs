@@ -51,6 +51,7 @@ impl Replica {
             && self.missing_tail.is_none()
             && !self.is_rewinding()
             && self.may_write().is_ok()
+            && !self.has_staged_keys()
             && others.all(|(id, _)| self.forks.heard.contains(&(*log, id)))
     }
 

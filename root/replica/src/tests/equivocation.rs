@@ -1,8 +1,10 @@
 //! A device that signs two events for one place: what the others make of it.
 
 use super::world::World;
-use crate::{Alarm, Command, Effect, Fork, RevokeReason};
+use crate::{Alarm, Command, Effect, Fork, Input, RevokeReason, Ticket};
 use rhizome_identity::DeviceKind::{Laptop, Phone};
+use rhizome_log::read_header;
+use std::collections::VecDeque;
 
 /// What the phone is told; the laptop hears of "one" and "two".
 const STORIES: [&[&str]; 3] = [&["ten"], &["ten", "six"], &["ten", "six", "nine"]];
@@ -158,6 +160,32 @@ fn a_device_that_is_shown_its_fork_twice_at_once_writes_again_only_once() {
         world.stall(0, phone);
         world.connect(0, phone);
         world.go_on_in_bursts(0, phone);
+        assert_healed(&mut world, phone, other);
+    }
+}
+
+/// A power cut may keep an event of an append, and lose the record that brought its keys.
+#[test]
+fn what_is_written_again_shares_no_append_with_its_keys() {
+    for other in STORIES {
+        let (mut world, phone) = put_back(other);
+        let laptop = world.nodes[0].replica.device();
+        world.stall(0, phone);
+        world.connect(0, phone);
+        for _ in 0..6 {
+            let held = world.stalled.insert((0, phone), VecDeque::new()).into_iter().flatten();
+            let said = held.flatten().map(|message| Input::PeerSaid(laptop, message));
+            let rotate = Input::Command(Ticket(9), Command::Rotate);
+            world.step_all(phone, [rotate].into_iter().chain(said).collect());
+            world.settle();
+        }
+        world.go_on_in_bursts(0, phone);
+        for effect in &world.nodes[phone].log {
+            let Effect::Append(blocks) = effect else { continue };
+            for header in blocks.iter().filter_map(|block| read_header(&block.bytes).ok()) {
+                assert!(blocks.iter().all(|block| block.cid != header.epoch.record), "{other:?}");
+            }
+        }
         assert_healed(&mut world, phone, other);
     }
 }

@@ -5,12 +5,13 @@ use super::reform::{LAPTOP, agree, meet, part, three};
 use super::world::World;
 use crate::control::command::Command;
 use crate::rows::{EventRow, parse, space};
-use crate::{Input, Message};
+use crate::{Effect, Input, Message, Ticket, Write};
 use rhizome_block::{Cid, Codec};
 use rhizome_identity::DeviceKind::{Laptop, Phone};
 use rhizome_identity::{Author, ControlBody, ControlRecord};
-use rhizome_log::Clock;
+use rhizome_log::{Clock, read_header};
 use serde_bytes::ByteBuf;
+use std::collections::BTreeSet;
 
 /// Folds the blocks of a node into an empty index, which must give the same rows.
 #[track_caller]
@@ -166,4 +167,29 @@ fn whoever_fills_the_room_for_records_that_lost_keeps_no_reform_out() {
     meet(&mut world, &[LAPTOP, phone, tablet]);
     agree(&world, &[LAPTOP, phone, tablet], &["begin", "by the phone"]);
     assert!(world.nodes[LAPTOP].replica.status().sequencer, "it removed more");
+}
+
+#[test]
+fn a_log_that_was_cut_does_not_go_on_after_what_was_left_of_it_was_signed() {
+    let mut world = World::new(Laptop);
+    let phone = world.link(LAPTOP, Phone);
+    world.disconnect(LAPTOP, phone);
+    let write = |body: &str| {
+        let (ticket, app) = (Ticket(0), "notes".to_owned());
+        Input::Write(Write { ticket, app, schema: None, body: body.into() })
+    };
+    world.step_all(phone, vec![write("one"), write("two")]);
+    let shelf = world.nodes[phone].shelf.clone();
+    let last = shelf.whole().iter().rposition(|(_, _, bytes)| read_header(bytes).is_ok());
+    shelf.damage(|block| Some(block) == last);
+    for _ in 0..2 {
+        world.reopen(phone, false);
+        world.step(phone, Input::Opened);
+    }
+    world.write(phone, "notes", b"six");
+    let places = world.nodes[phone].log.iter().filter_map(|effect| match effect {
+        Effect::Written { log, seq, .. } => Some((log.incarnation, *seq)),
+        _ => None,
+    });
+    assert_eq!(places.collect::<BTreeSet<_>>().len(), 3, "a place was signed twice");
 }
