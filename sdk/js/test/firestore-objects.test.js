@@ -105,6 +105,17 @@ test('arguments that are missing are taken as Firestore takes them', async (t) =
   assert.ok(aggregateQuerySnapshotEqual(await counts(), await counts()));
 });
 
+test('snapshots of the same documents differ where their queries or converters do', async (t) => {
+  const notes = collection(instance(t), 'notes');
+  await setDoc(doc(notes, 'one'), { n: 1 });
+  const converted = notes.withConverter({ toFirestore: (note) => note, fromFirestore: (found) => found.data() });
+  const equals = async (get, one, other) => firestore.snapshotEqual(await get(one), await get(other));
+  assert.equal(await equals(getDocs, query(notes, limit(5)), query(notes, limit(5))), true);
+  assert.equal(await equals(getDocs, query(notes, limit(5)), query(notes, limit(6))), false);
+  assert.equal(await equals(getDoc, doc(converted, 'one'), doc(converted, 'one')), true);
+  assert.equal(await equals(getDoc, doc(converted, 'one'), doc(notes, 'one')), false);
+});
+
 test('the names without listeners are there for apps that import no others', async (t) => {
   const notes = lite.collection(instance(t), 'notes');
   await lite.addDoc(notes, { n: 1 });

@@ -3,6 +3,7 @@
 // One file for each thing that apps do; what documents and queries mean is the replica's.
 
 export * from './accepted.js';
+export { aggregateFieldEqual, aggregateQuerySnapshotEqual, snapshotEqual } from './equality.js';
 export { FirestoreError } from './error.js';
 export {
   Firestore,
@@ -53,8 +54,6 @@ export {
 export {
   AggregateField,
   AggregateQuerySnapshot,
-  aggregateFieldEqual,
-  aggregateQuerySnapshotEqual,
   average,
   count,
   getAggregateFromCache,
@@ -78,13 +77,7 @@ export {
   doc,
   refEqual,
 } from './references.js';
-export {
-  DocumentSnapshot,
-  QueryDocumentSnapshot,
-  QuerySnapshot,
-  SnapshotMetadata,
-  snapshotEqual,
-} from './snapshots.js';
+export { DocumentSnapshot, QueryDocumentSnapshot, QuerySnapshot, SnapshotMetadata } from './snapshots.js';
 export { Transaction, runTransaction } from './transaction.js';
 export { Bytes, GeoPoint, Timestamp, VectorValue, vector } from './types.js';
 export { WriteBatch, addDoc, deleteDoc, setDoc, updateDoc, writeBatch } from './writing.js';

@@ -3,7 +3,7 @@
 import { read } from './data.js';
 import { FirestoreError, invalid } from './error.js';
 import { fieldText } from './paths.js';
-import { queryEqual, selection } from './query.js';
+import { selection } from './query.js';
 import { DocumentSnapshot, QuerySnapshot, documentOf, withStamps } from './snapshots.js';
 
 /** Reads a document that is confirmed. */
@@ -150,11 +150,3 @@ export async function getAggregateFromServer(query, spec) {
 }
 
 export const getCountFromServer = (query) => getAggregateFromServer(query, { count: count() });
-
-export function aggregateFieldEqual(one, other) {
-  return one.aggregateType === other.aggregateType && one._field === other._field;
-}
-
-export function aggregateQuerySnapshotEqual(one, other) {
-  return queryEqual(one.query, other.query) && JSON.stringify(one.data()) === JSON.stringify(other.data());
-}

@@ -35,7 +35,7 @@ export function withStamps(db, told) {
   return stamps.length === stampCount(told) ? told : { ...told, stamps };
 }
 
-const stampCount = (told) => told?.stamps?.length ?? 0;
+export const stampCount = (told) => told?.stamps?.length ?? 0;
 
 /** A document, there or not. */
 export class DocumentSnapshot {
@@ -190,15 +190,3 @@ export function documentOf({ firestore, converter }, told, fromCache) {
   const ref = new DocumentReference(firestore, told.path, converter);
   return new QueryDocumentSnapshot(ref, told, fromCache);
 }
-
-export function snapshotEqual(one, other) {
-  if (one instanceof QuerySnapshot) {
-    const isAlike = other instanceof QuerySnapshot && one.size === other.size;
-    return isAlike && one._docs.every((doc, at) => snapshotEqual(doc, other._docs[at]));
-  }
-  if (!(one instanceof DocumentSnapshot && other instanceof DocumentSnapshot)) return false;
-  const text = ({ ref, _told }) => JSON.stringify([ref.path, _told?.fields, stampCount(_told)], exactly);
-  return one.ref.firestore === other.ref.firestore && text(one) === text(other);
-}
-
-const exactly = (_, value) => (typeof value === 'bigint' ? `${value}n` : value);

@@ -1,0 +1,25 @@
+// Whether two things that were read are the same.
+
+import { queryEqual } from './query.js';
+import { refEqual } from './references.js';
+import { DocumentSnapshot, QuerySnapshot, stampCount } from './snapshots.js';
+
+export function snapshotEqual(one, other) {
+  if (one instanceof QuerySnapshot) {
+    const isAlike = other instanceof QuerySnapshot && queryEqual(one.query, other.query) && one.size === other.size;
+    return isAlike && one._docs.every((doc, at) => snapshotEqual(doc, other._docs[at]));
+  }
+  if (!(one instanceof DocumentSnapshot && other instanceof DocumentSnapshot)) return false;
+  const text = ({ _told }) => JSON.stringify([_told?.fields, stampCount(_told)], exactly);
+  return refEqual(one.ref, other.ref) && text(one) === text(other);
+}
+
+const exactly = (_, value) => (typeof value === 'bigint' ? `${value}n` : value);
+
+export function aggregateFieldEqual(one, other) {
+  return one.aggregateType === other.aggregateType && one._field === other._field;
+}
+
+export function aggregateQuerySnapshotEqual(one, other) {
+  return queryEqual(one.query, other.query) && JSON.stringify(one.data()) === JSON.stringify(other.data());
+}
