@@ -81,8 +81,8 @@ fn from_sources(build: &[&str]) -> Step {
         .set("RUSTC_WORKSPACE_WRAPPER", "")
         .set("CARGO_TARGET_WASM32_UNKNOWN_UNKNOWN_LINKER", SYSTEM_LINKER)
         .set("RUSTC_BOOTSTRAP", "1")
-        // Nobody reads in a page what a panic says, and every visitor would load it.
-        .set("RUSTFLAGS", "-Zunstable-options -Cpanic=immediate-abort")
+        // Nobody reads in a page what a panic says, or where, and every visitor would load it.
+        .set("RUSTFLAGS", "-Zunstable-options -Cpanic=immediate-abort -Zlocation-detail=none")
 }
 
 /// The replica that [`run`] built.
