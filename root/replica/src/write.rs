@@ -118,10 +118,11 @@ impl Replica {
     pub(crate) fn own_log(&mut self, entropy: &[u8; 32], tag: LogTag) -> LogId {
         let author = self.device();
         let newest = self.newest_own(tag).map(|log| log.incarnation);
-        let cut = self.next_incarnations.remove(&tag).filter(|_| !planted(Bug::SequenceReused));
+        let cut = self.next_incarnations.remove(&tag);
         let free = newest.map_or(0, |newest| newest.saturating_add(1)).max(cut.unwrap_or(0));
         let free = free.max(self.first_incarnation);
         let incarnation = match self.incarnation_skip(entropy, tag) {
+            _ if planted(Bug::SequenceReused) => newest.unwrap_or(0),
             Some(skip) => free.saturating_add(skip),
             None if cut.is_some() => free.saturating_add(self.apart_from_original(entropy, tag)),
             None => newest.unwrap_or(0).max(self.first_incarnation),

@@ -8,6 +8,7 @@
 //! both majorities once.
 
 use crate::dice::Dice;
+use crate::unsteady::Turn;
 use rhizome_block::planted::{Bug, planted};
 use rhizome_cluster::{Ack, Certificate, Chain, EntryBody, OrderedEntry, VoterSet};
 use rhizome_identity::{DeviceId, SigningKeys};
@@ -95,6 +96,7 @@ impl Groups {
         }
         let mut chain = Chain::from(group.end());
         for body in bodies {
+            group.check_leaves_no_gap(&body);
             let is_record = matches!(body, EntryBody::Control { .. });
             if !(is_record && group.log.iter().any(|placed| placed.entry.body == body)) {
                 group.log.push(chain.push(name.0, body));
@@ -103,15 +105,18 @@ impl Groups {
     }
 
     /// Time passes: elections, commits, and news of them.
-    pub fn tick(&mut self, dice: &mut Dice, world: &dyn Surroundings) -> Vec<News> {
+    pub fn tick(&mut self, turn: Turn, dice: &mut Dice, world: &dyn Surroundings) -> Vec<News> {
         let mut news = Vec::new();
         for (name, group) in &mut self.groups {
             let part: BTreeSet<DeviceId> =
                 self.part.iter().filter(|(_, in_)| *in_ == name).map(|(d, _)| *d).collect();
+            if turn == Turn::Fall && group.committed < group.log.len() {
+                news.extend(group.depose(dice));
+            }
             let had_leader = group.leader.is_some();
             group.elect(dice, world, &part, &mut news);
             // A leader is asked to place things as soon as it leads, and commits some time after.
-            if had_leader || dice.chance(50) {
+            if turn == Turn::Commit && (had_leader || dice.chance(50)) {
                 group.commit(world, &part);
             }
             group.tell(world, &part, &mut news);
@@ -165,6 +170,19 @@ impl Group {
 
     fn end(&self) -> ChainPosition {
         self.log.last().map_or(self.base, |entry| entry.seen)
+    }
+
+    /// A leader may place events twice, and must leave none out: the next write to their log would
+    /// place them after all, but there may be none.
+    fn check_leaves_no_gap(&self, body: &EntryBody) {
+        let EntryBody::Range { log, from, .. } = body else { return };
+        let ends = self.log.iter().filter_map(|placed| match &placed.entry.body {
+            EntryBody::Range { log: other, head, .. } if other == log => Some(head.seq),
+            _ => None,
+        });
+        if let Some(end) = ends.max() {
+            assert!(*from <= end + 1, "{log:?} is placed up to {end}, and goes on at {from}");
+        }
     }
 
     /// The sets whose majorities count now: the one in force, and the one that is to follow.

@@ -25,6 +25,7 @@ pub mod report;
 pub mod rot;
 pub mod story;
 pub mod sweep;
+pub mod unsteady;
 pub mod voters;
 pub mod world;
 

@@ -7,6 +7,7 @@
 
 use crate::hostile::{self, Verdict};
 use crate::sweep::{self, Broken};
+use crate::unsteady::UNSTEADY_SEEDS;
 use crate::{Kind, run};
 use rhizome_block::planted::{Bug, plant};
 use std::fmt::Write as _;
@@ -17,11 +18,13 @@ use std::ops::Range;
 pub enum Hunt {
     /// One of honest devices.
     Honest(Kind),
+    /// The same, with busy devices and [unsteady](crate::unsteady) voters.
+    Unsteady(Kind),
     /// One with a hostile device that plays this script.
     Hostile(&'static str),
 }
 
-use Hunt::{Honest, Hostile};
+use Hunt::{Honest, Hostile, Unsteady};
 use Kind::{Contested, Lost, Plain, Pruned};
 
 /// The worlds that can show a bug.
@@ -33,7 +36,9 @@ pub const fn hunts(bug: Bug) -> &'static [Hunt] {
         | Bug::RemovedCounts
         | Bug::RemovedStaysConnected
         | Bug::RemovedStaysShown => &[Honest(Contested)],
-        Bug::FenceIgnored | Bug::AsideLost => &[Honest(Lost)],
+        Bug::FenceIgnored => &[Honest(Lost)],
+        Bug::AsideLost => &[Honest(Lost), Unsteady(Lost)],
+        Bug::NotProposedAgain => &[Unsteady(Plain)],
         Bug::UnknownEpochTaken => &[Honest(Lost), Honest(Contested)],
         Bug::UnsentDropped => &[Honest(Pruned)],
         Bug::HeadUnchecked => &[Hostile("ciphertext-swap")],
@@ -71,6 +76,7 @@ pub fn find(bug: Bug, seeds: Range<u64>, jobs: usize) -> Option<Found> {
 fn name(hunt: Hunt) -> String {
     match hunt {
         Honest(kind) => kind.name().to_owned(),
+        Unsteady(kind) => format!("{}, unsteady", kind.name()),
         Hostile(script) => format!("hostile, {script}"),
     }
 }
@@ -79,6 +85,7 @@ fn name(hunt: Hunt) -> String {
 fn show(hunt: Hunt, seed: u64) -> Option<Broken> {
     match hunt {
         Honest(kind) => sweep::attempt(|| run(seed, kind)).err(),
+        Unsteady(kind) => show(Honest(kind), UNSTEADY_SEEDS + seed),
         Hostile(script) => {
             let entry = hostile::scripts().into_iter().find(|entry| entry.name == script)?;
             match hostile::run(&entry, seed) {

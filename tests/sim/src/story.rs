@@ -8,6 +8,7 @@ use crate::prune;
 use crate::put_back;
 use crate::registers;
 use crate::rot;
+use crate::unsteady::Turn;
 use crate::world::World;
 use rhizome_cluster::VoterPolicy;
 use rhizome_identity::{Capability, DeviceId, DeviceKind};
@@ -206,7 +207,8 @@ pub fn suffer(world: &mut World, acts: u64) {
         perform(world, act);
         let until = world.now_ms + world.dice.below(PAUSE_MS);
         pass(world, until);
-        world.tick_groups();
+        let turn = if world.is_unsteady { Turn::draw(&mut world.dice) } else { Turn::Commit };
+        world.turn_groups(turn);
         invariants::one_order(world);
         invariants::acted(world);
         // Operations on registers follow one another without a pause.
@@ -229,19 +231,20 @@ fn lull(world: &mut World) {
     invariants::links_suffice(world);
 }
 
-/// Everybody has a phone or a laptop, and most people a cloud peer. Registers are for several
-/// voters, so there are enough devices for them.
+/// Everybody has a phone or a laptop, and most people a cloud peer. Where it is about several
+/// voters, there are enough devices for them.
 fn found(world: &mut World) {
     let kinds = [DeviceKind::CloudPeer, DeviceKind::Phone, DeviceKind::Desktop];
     let steady = [DeviceKind::CloudPeer, DeviceKind::Desktop, DeviceKind::Desktop];
-    let (kinds, percent) = match world.kind {
-        Kind::Registers => (steady, 100),
-        _ => (kinds, 70),
-    };
+    let has_voters = world.kind == Kind::Registers || world.is_unsteady;
+    let (kinds, percent) = if has_voters { (steady, 100) } else { (kinds, 70) };
     for kind in kinds {
         if world.dice.chance(percent) {
             link(world, kind);
         }
+    }
+    if world.is_unsteady {
+        perform(world, Act::Tend);
     }
 }
 

@@ -16,6 +16,7 @@ use crate::put_back::Backup;
 use crate::registers::{self, Registers};
 use crate::report::Counts;
 use crate::story::Kind;
+use crate::unsteady::{Turn, UNSTEADY_SEEDS};
 use rhizome_block::Cid;
 use rhizome_cluster::EntryBody;
 use rhizome_engine::Done;
@@ -48,6 +49,8 @@ pub struct World {
     pub kind: Kind,
     /// Whether devices do several things in one batch ([`crate::busy`]).
     pub load: Load,
+    /// Whether commits wait and leaders fall ([`crate::unsteady`]).
+    pub is_unsteady: bool,
     /// What happens by chance.
     pub dice: Dice,
     /// The true time.
@@ -117,6 +120,7 @@ impl World {
         let mut world = Self {
             kind: Kind::Plain,
             load: Load::of(seed),
+            is_unsteady: seed >= UNSTEADY_SEEDS,
             dice,
             now_ms: BEGIN_MS,
             devices: Vec::new(),
@@ -446,9 +450,14 @@ impl World {
 
     /// Voters elect, commit, and hear of it.
     pub fn tick_groups(&mut self) {
+        self.turn_groups(Turn::Commit);
+    }
+
+    /// The same, unless something else befalls them.
+    pub fn turn_groups(&mut self, turn: Turn) {
         let mut groups = std::mem::take(&mut self.groups);
         let mut dice = Dice::new(self.dice.roll());
-        let news = groups.tick(&mut dice, self);
+        let news = groups.tick(turn, &mut dice, self);
         self.groups = groups;
         for (voter, news) in news {
             if let Some(at) = self.at(voter).filter(|at| self.devices[*at].is_on()) {

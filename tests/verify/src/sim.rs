@@ -17,30 +17,31 @@ struct Worlds {
     daily: u64,
     /// How many in the long variant.
     long: u64,
-    /// How many more run daily in which devices are busy; the long variant has as many of those
-    /// as of the others.
-    busy: u64,
+    /// How many more run daily from each of [`HARDER_SEEDS`] on; the long variant has as many of
+    /// those as of the others.
+    harder: u64,
 }
 
 /// Plain ones are most; a world with registers takes as long as a hundred of them; scripts of
 /// hostile devices are twenty plays for each seed; groups of voters are quick.
 const WORLDS: &[Worlds] = &[
-    Worlds { flag: None, daily: 100, long: 5_000, busy: 20 },
-    Worlds { flag: Some("--contested"), daily: 6, long: 1_000, busy: 2 },
-    Worlds { flag: Some("--lost"), daily: 6, long: 1_000, busy: 2 },
-    Worlds { flag: Some("--joined"), daily: 6, long: 1_000, busy: 2 },
-    Worlds { flag: Some("--pruned"), daily: 6, long: 1_000, busy: 2 },
-    Worlds { flag: Some("--damaged"), daily: 6, long: 1_000, busy: 2 },
-    Worlds { flag: Some("--worn"), daily: 6, long: 1_000, busy: 2 },
-    Worlds { flag: Some("--restored"), daily: 6, long: 1_000, busy: 2 },
-    Worlds { flag: Some("--copied"), daily: 4, long: 1_000, busy: 0 },
-    Worlds { flag: Some("--registers"), daily: 1, long: 1_000, busy: 0 },
-    Worlds { flag: Some("--hostile"), daily: 1, long: 60, busy: 0 },
-    Worlds { flag: Some("--voters"), daily: 10, long: 5_000, busy: 0 },
+    Worlds { flag: None, daily: 100, long: 5_000, harder: 20 },
+    Worlds { flag: Some("--contested"), daily: 6, long: 1_000, harder: 2 },
+    Worlds { flag: Some("--lost"), daily: 6, long: 1_000, harder: 2 },
+    Worlds { flag: Some("--joined"), daily: 6, long: 1_000, harder: 2 },
+    Worlds { flag: Some("--pruned"), daily: 6, long: 1_000, harder: 2 },
+    Worlds { flag: Some("--damaged"), daily: 6, long: 1_000, harder: 2 },
+    Worlds { flag: Some("--worn"), daily: 6, long: 1_000, harder: 2 },
+    Worlds { flag: Some("--restored"), daily: 6, long: 1_000, harder: 2 },
+    Worlds { flag: Some("--copied"), daily: 4, long: 1_000, harder: 0 },
+    Worlds { flag: Some("--registers"), daily: 1, long: 1_000, harder: 0 },
+    Worlds { flag: Some("--hostile"), daily: 1, long: 60, harder: 0 },
+    Worlds { flag: Some("--voters"), daily: 10, long: 5_000, harder: 0 },
 ];
 
-/// From this seed on devices are busy, and apps write meanwhile (`tests/sim/src/busy.rs`).
-const BUSY_SEEDS: u64 = 2_000_000;
+/// From these seeds on devices are busy (`tests/sim/src/busy.rs`), and voters unsteady besides
+/// (`tests/sim/src/unsteady.rs`).
+const HARDER_SEEDS: [u64; 2] = [2_000_000, 3_000_000];
 
 const PROGRAM: &str = "rhizome-sim";
 
@@ -88,10 +89,11 @@ fn steps(target: &OsString, options: Options) -> Vec<Step> {
         let seeds = format!("{from}..{to}");
         steps.push(program.clone().with(&["--seeds", &seeds]).with(worlds.flag.as_slice()));
     }
-    for worlds in WORLDS.iter().filter(|worlds| worlds.busy > 0 && options.seeds.is_none()) {
-        let many = if options.long { worlds.long } else { worlds.busy };
-        let seeds = format!("{BUSY_SEEDS}..{}", BUSY_SEEDS + many);
-        steps.push(program.clone().with(&["--seeds", &seeds]).with(worlds.flag.as_slice()));
+    for worlds in WORLDS.iter().filter(|worlds| worlds.harder > 0 && options.seeds.is_none()) {
+        let many = if options.long { worlds.long } else { worlds.harder };
+        for seeds in HARDER_SEEDS.map(|from| format!("{from}..{}", from + many)) {
+            steps.push(program.clone().with(&["--seeds", &seeds]).with(worlds.flag.as_slice()));
+        }
     }
     steps
 }
@@ -111,6 +113,7 @@ mod tests {
         assert!(daily[1].ends_with("rhizome-sim --listed"), "{daily:?}");
         assert!(daily[2].ends_with("rhizome-sim --seeds 0..100"), "{daily:?}");
         assert!(daily.iter().any(|line| line.ends_with("--seeds 2000000..2000020")), "{daily:?}");
+        assert!(daily.iter().any(|line| line.ends_with("--seeds 3000000..3000020")), "{daily:?}");
         let options = Options { long: true, seeds: Some((3, 9)), ..Options::default() };
         let named = lines(options);
         assert!(named[0].contains("--release"), "{named:?}");
