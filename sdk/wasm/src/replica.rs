@@ -146,9 +146,10 @@ impl Replica {
             actor,
         };
         replica.engine.prune_with_peers(true);
-        replica.work(clock, Work::Input(Input::Opened))?;
-        // Where that fails, what is there can be read, and the standing tells of the rest.
-        let _ = replica.salvage(clock);
+        // Both may have to write. Where the disk refuses, what is there can be read; the next write
+        // tells of the disk, and the standing of the rest.
+        let opened = replica.work(clock, Work::Input(Input::Opened));
+        let _ = opened.and_then(|_| replica.salvage(clock));
         Ok(replica)
     }
 

@@ -204,6 +204,32 @@ fn a_full_disk_refuses_a_write_and_loses_nothing() {
     assert_eq!(host.title(&mut again, "notes/2"), "later");
 }
 
+/// What is left of a run that lost its end has to be signed, and there is no room for that.
+#[test]
+fn a_full_disk_with_a_run_that_was_cut_is_opened_and_read() {
+    for from_end in (1..2500).step_by(100) {
+        let mut host = Host::new();
+        let disk = Arc::new(FaultDisk::new(Arc::new(host.disk.clone())));
+        let mut replica = host.open_on(Arc::clone(&disk) as Arc<dyn Disk>);
+        host.set(&mut replica, "notes/1", "kept");
+        let writes: Vec<_> = (2..19).map(|n| setting(&format!("notes/{n}"), "cut")).collect();
+        host.ask_all(&mut replica, &writes);
+        drop(replica);
+        let segment = host.disk.list().unwrap().pop().unwrap();
+        let mut bytes = host.disk.bytes(&segment).unwrap();
+        *bytes.iter_mut().nth_back(from_end).unwrap() ^= 1;
+        host.disk.put(&segment, bytes);
+        disk.faults().space_bytes = Some(0);
+        let mut replica = host.open_on(Arc::clone(&disk) as Arc<dyn Disk>);
+        assert_eq!(host.title(&mut replica, "notes/1"), "kept");
+        assert_eq!(host.set(&mut replica, "notes/1", "refused")["error"]["id"], "RZ-0302");
+        disk.faults().space_bytes = None;
+        assert_eq!(host.set(&mut replica, "notes/1", "later")["ok"], true);
+        let mut again = host.open();
+        assert_eq!(host.title(&mut again, "notes/1"), "later");
+    }
+}
+
 #[test]
 fn what_a_disk_gives_back_later_never_happened() {
     let mut host = Host::new();
