@@ -8,10 +8,12 @@
 //! In this folder:
 //!
 //! - `invitations`: codes that let somebody be hosted here
+//! - `arrivals`: one device at a time brings an identity
 //! - `tenants`: who is hosted here: naming, limiting and removing them
 //! - `quota`: how much each may store
 //! - `idle`: closing those that nobody uses
 
+pub mod arrivals;
 pub mod idle;
 pub mod invitations;
 pub mod quota;
@@ -34,7 +36,7 @@ use rhizome_api::peer::{AddAnswer, Peer};
 use rhizome_api::{ApiError, Problem, word};
 use rhizome_identity::{
     Acceptance, Author, ControlLog, ControlRecord, DeviceId, DeviceKeys, DeviceKind, Genesis,
-    KeyFile,
+    KeyFile, Signature,
 };
 use rhizome_net::{
     Expect, FrameReceiver, FrameSender, Incoming, InviteError, Link, PeerAddress, PeerInvite,
@@ -218,20 +220,7 @@ async fn ask(
         HostMessage::Accept { device, signature } => (device, signature),
         other => return Err(unexpected(host, &other)),
     };
-    let root = identity.handle.look(|replica, _| replica.control().state().root()).await;
-    let root = root?;
-    let known = identity.handle.look(move |replica, _| replica.control().state().is_live(&device));
-    let known = known.await?;
-    if !known {
-        let acceptance =
-            Acceptance { root, signing: device, sealing: None, kind: DeviceKind::CloudPeer };
-        let name = free_name(identity).await?;
-        let asked = (device.to_string(), host.to_string());
-        identity.home.change_meta(|meta| meta.unanswered.extend([asked]))?;
-        let command = Command::Admit { acceptance, signature, name };
-        let admitted = identity.handle.command(command).await;
-        admitted.map_err(|error| ApiError::from_error(Problem::NOT_PERMITTED, &error))?;
-    }
+    let is_new = admit(identity, host, device, signature).await?;
     let hosted = async {
         let (_, records) = self::records(identity).await?;
         say(&mut sender, &HostMessage::Admitted { records }).await?;
@@ -241,14 +230,37 @@ async fn ask(
         }
     };
     let hosted = hosted.await;
-    if hosted.is_err() && !known {
+    if hosted.is_err() && is_new {
         // It would stay in the list as a device that nobody ever hears of.
         let revoke = Command::Revoke { device, reason: RevokeReason::Retired };
         if let Err(error) = identity.handle.command(revoke).await {
-            tracing::warn!(%error, "a host that refused stays a device");
+            tracing::warn!(error = &error as &dyn std::error::Error, "a host that refused stays");
         }
     }
     hosted
+}
+
+/// Lets the key of a host in. `false`: it belongs already, as when another device was quicker.
+async fn admit(
+    identity: &Identity,
+    host: &PeerAddress,
+    device: DeviceId,
+    signature: Signature,
+) -> Result<bool, ApiError> {
+    if is_live(identity, device).await {
+        return Ok(false);
+    }
+    let root = identity.handle.look(|replica, _| replica.control().state().root()).await?;
+    let acceptance =
+        Acceptance { root, signing: device, sealing: None, kind: DeviceKind::CloudPeer };
+    let name = free_name(identity).await?;
+    let asked = (device.to_string(), host.to_string());
+    identity.home.change_meta(|meta| meta.unanswered.extend([asked]))?;
+    match identity.handle.command(Command::Admit { acceptance, signature, name }).await {
+        Ok(_) => Ok(true),
+        Err(_) if is_live(identity, device).await => Ok(false),
+        Err(error) => Err(ApiError::from_error(Problem::NOT_PERMITTED, &error)),
+    }
 }
 
 /// `cloud`, or with a number behind it where another device is called so.
@@ -306,6 +318,10 @@ async fn converse(
     genesis.verify().map_err(|error| ApiError::from_error(Problem::PEER_REFUSED, &error))?;
     let home = pod.inner.home.identity(&genesis.identity_id());
     let code = code.unwrap_or_default();
+    let is_invited = pod.inner.invitations.lets_in(&code);
+    // Whoever merely knows of an identity keeps nobody waiting.
+    let _turn =
+        if is_invited { pod.inner.arrivals.turn(genesis.identity_id()).await } else { None };
     let before = match home.genesis() {
         Ok(_) if !home.meta()?.hosted => {
             return Err(refused("this pod holds that identity itself"));
@@ -314,7 +330,7 @@ async fn converse(
         Err(_) if fs4::available_space(pod.dir()).is_ok_and(|free| free < FREE_BYTES_TAKEN_IN) => {
             return Err(refused(DISK_FULL));
         }
-        Err(_) if !pod.inner.invitations.lets_in(&code) => return Err(refused(NOT_INVITED)),
+        Err(_) if !is_invited => return Err(refused(NOT_INVITED)),
         Err(_) => None,
     };
     let device = match &before {

@@ -22,6 +22,7 @@ pub use unserved::Unserved;
 
 use crate::clock;
 use crate::home::{Home, HomeError, IdentityHome};
+use crate::hosting::arrivals::Arrivals;
 use crate::hosting::invitations::Invitations;
 use crate::hosting::{idle, tenants};
 use crate::identity::Identity;
@@ -99,6 +100,8 @@ pub(crate) struct Inner {
     pub apps: Apps,
     /// Who may be hosted.
     pub invitations: Invitations,
+    /// Who is being taken in.
+    pub arrivals: Arrivals,
     /// Who asks to be let in.
     pub consent: crate::web::Consent,
     /// Whether a browser or an app may want to reach this pod.
@@ -160,6 +163,7 @@ impl Pod {
         let inner = Inner {
             apps: Apps::open(home.dir()),
             invitations: Invitations::open(home.dir()),
+            arrivals: Arrivals::default(),
             consent: crate::web::Consent::default(),
             door: crate::web::Door::default(),
             web: watch::channel(None).0,

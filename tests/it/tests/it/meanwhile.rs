@@ -1,11 +1,14 @@
 //! Commands while something changes under them: the identity in use, the place of the folder, the
 //! address of a peer, the way to it.
 
-use crate::support::{World, add_peer, folder, laptop_and_phone, lone_laptop, rhizome};
+use crate::support::{
+    Node, World, add_peer, agree, folder, household, laptop_and_phone, link, lone_laptop, rhizome,
+};
+use rhizome_api::admin::InviteRequest;
 use rhizome_api::data::GetRequest;
 use rhizome_api::identity::UseRequest;
 use rhizome_api::peer::AddRequest;
-use rhizome_api::{DataGet, DeviceKind, IdentityUse, PeerAdd};
+use rhizome_api::{DataGet, DeviceKind, IdentityUse, InviteCreate, PeerAdd};
 use serde_json::json;
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -104,6 +107,26 @@ async fn a_host_is_reached_at_its_new_address_while_the_old_one_is_still_dialled
     let address = format!("127.0.0.1:{}", cloud.listen.port());
     laptop.ask::<PeerAdd>(&AddRequest { address }).await;
     tokio::time::timeout(SOON, laptop.meets("cloud")).await.expect("they meet");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_host_that_is_added_twice_at_once_is_one_device() {
+    for by_both in [false, true] {
+        let world = World::new();
+        let (laptop, phone, cloud) = household(&world).await;
+        link(&laptop, &phone, DeviceKind::Phone).await;
+        let add = async |node: &Node| {
+            let invite = cloud.ask::<InviteCreate>(&InviteRequest::default()).await;
+            node.client.ask::<PeerAdd>(&AddRequest { address: invite.url }).await
+        };
+        let (one, other) = tokio::join!(add(&laptop), add(if by_both { &phone } else { &laptop }));
+        assert_eq!(one.unwrap().peer.device.id, other.unwrap().peer.device.id);
+        laptop.ordered_by(&["cloud"]).await;
+        phone.commit("notes/after", json!({})).await;
+        agree(&[&laptop, &phone]).await;
+        let devices = laptop.devices().await;
+        assert_eq!(devices.len(), 3, "{devices:?}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
