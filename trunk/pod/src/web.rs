@@ -38,7 +38,8 @@ use crate::web::apps::{Admitted, Fate, confine, installed};
 use crate::web::handshakes::Handshakes;
 use axum::Router;
 use axum::body::{Body, BodyDataStream, Bytes};
-use axum::extract::{ConnectInfo, Request, State};
+use axum::extract::{ConnectInfo, FromRequestParts, Request, State, WebSocketUpgrade};
+use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method as Verb, StatusCode, header};
 use axum::response::Response;
 use axum::routing::get;
@@ -296,11 +297,17 @@ fn is_origin(app: &Admitted, origin: Option<&HeaderValue>) -> bool {
     app.grant.origin.as_deref().map(str::as_bytes) == origin.map(HeaderValue::as_bytes)
 }
 
-/// Answers an app that was let in. What it follows ends when it is sent away.
+/// Answers an app that was let in. What it asked and follows ends when it is sent away.
 async fn ask(pod: &Pod, app: Arc<Admitted>, name: &str, body: &Bytes) -> Response {
     let asked = pod_of(pod, &app).and_then(|pod| Ok((pod, confine(&app.grant, name, body)?)));
     let response = match asked {
-        Ok((pod, body)) => methods::answer(pod, name, body).await,
+        Ok((asked, body)) => tokio::select! {
+            biased;
+            // What still waits for its turn is not done. One that only moved gets its answer: it
+            // would ask again for what was done.
+            Fate::SentAway = pod.inner.apps.gone(&app) => return refuse(name, &not_let_in()),
+            response = methods::answer(asked, name, body) => response,
+        },
         Err(error) => return refuse(name, &error),
     };
     if !is_stream(&response) {
@@ -351,6 +358,14 @@ fn pod_of(pod: &Pod, app: &Admitted) -> Result<Pod, ApiError> {
 
 fn is_stream(response: &Response) -> bool {
     response.headers().get(header::CONTENT_TYPE) == Some(&LINES_TYPE)
+}
+
+/// Begins a WebSocket whose messages have so many bytes at most. Frames are bounded, too: room for
+/// one is made before it counts as a message.
+async fn websocket(parts: &mut Parts, bytes_max: usize) -> Result<WebSocketUpgrade, String> {
+    let upgrade = WebSocketUpgrade::from_request_parts(parts, &()).await;
+    let upgrade = upgrade.map_err(|refusal| refusal.body_text())?;
+    Ok(upgrade.max_message_size(bytes_max).max_frame_size(bytes_max))
 }
 
 fn forbidden(message: &str) -> Response {

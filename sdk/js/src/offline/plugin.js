@@ -10,7 +10,7 @@ const MANIFEST = 'app.webmanifest';
 const ICON = 'app.svg';
 
 /** What is there for whoever serves the app, and given to no page; or only for who looks for bugs. */
-const FOR_HOSTS = /(^|\/)(\.[^/]*|_headers|_redirects|_routes\.json|CNAME|[^/]*\.map)$/;
+const FOR_HOSTS = /(^|\/)(\..*|_headers|_redirects|_routes\.json|CNAME|[^/]*\.map)$/;
 
 /**
  * Has the worker keep the app, and asks for a new version at once: browsers do that by themselves a while after a page

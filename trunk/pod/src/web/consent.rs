@@ -10,15 +10,14 @@
 //! no other user of this computer lets itself in. The app makes the code and shows it with the
 //! command: who types it decides about that app, and not about one that asks in its name.
 
-use super::{Held, forbidden};
+use super::{Held, forbidden, websocket};
 use crate::clock;
 use crate::identity::Identity;
 use crate::local_api::methods::app;
-use crate::local_api::{JSON_TYPE, check_kind, read, read_json, refuse};
+use crate::local_api::{JSON_TYPE, check_kind, read, read_json, refuse, request_of};
 use crate::pod::Pod;
 use axum::body::Body;
-use axum::extract::FromRequestParts;
-use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
+use axum::extract::ws::{Message, WebSocket};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, Method as Verb, header};
 use axum::response::{IntoResponse, Response};
@@ -45,8 +44,12 @@ const SCRIPT: &str = include_str!("consent.js");
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; script-src 'self'; \
     connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-/// Most apps that wait at once, and the longest question of one.
-const WAITING_MAX: usize = 16;
+/// Most apps that wait at once: more than a browser opens connections. Those of one page, or all
+/// programs together, get a part of that.
+const WAITING_MAX: usize = 256;
+const WAITING_OF_ORIGIN_MAX: usize = 16;
+
+/// The longest question of one.
 const QUESTION_BYTES_MAX: usize = 64 * 1024;
 
 /// How long an app may take to say what it wants, and the person to decide.
@@ -107,15 +110,16 @@ impl Consent {
         let key = HEXLOWER.encode(&clock::random::<32>());
         let one = Arc::new(Waiting { key, code, request, decided });
         let entered = self.0.send_if_modified(|waiting| {
-            let fits = waiting.len() < WAITING_MAX;
+            let alike = waiting.iter().filter(|other| other.request.origin == one.request.origin);
+            let fits = waiting.len() < WAITING_MAX && alike.count() < WAITING_OF_ORIGIN_MAX;
             waiting.extend(fits.then(|| Arc::clone(&one)));
             fits
         });
         if entered {
             return Ok(Place { consent: self, one });
         }
-        let message = format!("{WAITING_MAX} apps wait to be let in already");
-        Err(ApiError::new(Problem::TOO_LARGE, message).hint("rhizome app connect"))
+        let error = ApiError::new(Problem::TOO_LARGE, "too many apps wait to be let in already");
+        Err(error.hint("close some that ask, and ask again"))
     }
 
     /// The app whose page has this key.
@@ -149,8 +153,8 @@ pub async fn open(pod: Pod, parts: &mut Parts, origin: Option<HeaderValue>) -> R
         Ok(origin) => origin,
         Err(_) => return forbidden("no page has this origin"),
     };
-    match WebSocketUpgrade::from_request_parts(parts, &()).await {
-        Ok(upgrade) => upgrade.max_message_size(QUESTION_BYTES_MAX).on_upgrade(|mut socket| {
+    match websocket(parts, QUESTION_BYTES_MAX).await {
+        Ok(upgrade) => upgrade.on_upgrade(|mut socket| {
             async move {
                 let text = match ask(&pod, &mut socket, origin).await {
                     // Nobody decided: the app may ask again.
@@ -162,7 +166,7 @@ pub async fn open(pod: Pod, parts: &mut Parts, origin: Option<HeaderValue>) -> R
                 let _ = socket.send(Message::Text(text.into())).await;
             }
         }),
-        Err(refusal) => forbidden(&refusal.body_text()),
+        Err(why) => forbidden(&why),
     }
 }
 
@@ -170,13 +174,18 @@ fn to_text(envelope: &impl serde::Serialize) -> String {
     serde_json::to_string(envelope).expect("answers have a JSON form")
 }
 
-/// What an app wants.
-#[derive(Debug, Deserialize)]
-struct Question {
-    #[serde(flatten)]
-    asked: GrantRequest,
-    #[serde(default)]
-    code: String,
+/// What an app wants, and the code that it shows. A list whose name is mistyped is refused: without
+/// it the app would ask for everything.
+fn read_question(text: &str) -> Result<(GrantRequest, String), ApiError> {
+    #[derive(Deserialize)]
+    struct Question {
+        #[serde(flatten)]
+        asked: serde_json::Map<String, serde_json::Value>,
+        #[serde(default)]
+        code: String,
+    }
+    let Question { asked, code } = read_json(text.as_bytes())?;
+    Ok((request_of::<AppGrant>(&to_text(&asked).into())?, code))
 }
 
 /// Hears what an app wants, and waits for what the person decides. Nothing if that does not happen.
@@ -189,8 +198,8 @@ async fn ask(
     let Ok(Some(Ok(Message::Text(text)))) = asked else {
         return Err(ApiError::new(Problem::USAGE, "the first message says what the app wants"));
     };
-    let Question { asked, code } = read_json(text.as_bytes())?;
-    let request = GrantRequest { origin, days: None, ..asked };
+    let (asked, code) = read_question(&text)?;
+    let request = GrantRequest { origin, ..asked };
     app::check(&request)?;
     if request.app == DEFAULT_APP {
         // What the person typed and imported is there: too much for a page that asks by itself.

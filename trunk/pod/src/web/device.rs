@@ -6,8 +6,8 @@
 
 mod wire;
 
-use super::forbidden;
 use super::handshakes::Handshakes;
+use super::{forbidden, websocket};
 use crate::clock;
 use crate::identity::Identity;
 use crate::linking::{self, Caller};
@@ -16,8 +16,7 @@ use crate::peers::session::{self, FRAMES_AT_ONCE, OUTBOX_MAX};
 use crate::peers::{addresses, last_seen};
 use crate::pod::Pod;
 use axum::body::Bytes;
-use axum::extract::FromRequestParts;
-use axum::extract::ws::{CloseFrame, Message as Packet, WebSocket, WebSocketUpgrade};
+use axum::extract::ws::{CloseFrame, Message as Packet, WebSocket};
 use axum::http::request::Parts;
 use axum::response::Response;
 use rhizome_channel::{
@@ -59,9 +58,9 @@ pub async fn open(
     greeted: &'static Handshakes,
     parts: &mut Parts,
 ) -> Response {
-    match WebSocketUpgrade::from_request_parts(parts, &()).await {
+    match websocket(parts, MESSAGE_BYTES_MAX).await {
         Ok(upgrade) => {
-            upgrade.max_message_size(MESSAGE_BYTES_MAX).on_upgrade(move |socket| async move {
+            upgrade.on_upgrade(move |socket| async move {
                 let mut socket = socket;
                 if let Some(reason) = talk(pod, from, greeted, &mut socket).await {
                     let frame = CloseFrame { code: CLOSED, reason: reason.into() };
@@ -70,7 +69,7 @@ pub async fn open(
                 }
             })
         }
-        Err(refusal) => forbidden(&refusal.body_text()),
+        Err(why) => forbidden(&why),
     }
 }
 

@@ -15,14 +15,13 @@
 //! Questions take effect in their order (`local_api/pipelining.rs`), and nobody has to wait for an
 //! answer before asking the next one.
 
-use super::{admitted, ask, forbidden, is_stream};
+use super::{admitted, ask, forbidden, is_stream, websocket};
 use crate::local_api::pipelining::Sequence;
 use crate::local_api::{REQUEST_BYTES_MAX, read_json, refuse};
 use crate::pod::Pod;
 use crate::web::apps::{Admitted, Fate};
 use axum::body::Bytes;
-use axum::extract::FromRequestParts;
-use axum::extract::ws::{CloseFrame, Message, WebSocket, WebSocketUpgrade, close_code};
+use axum::extract::ws::{CloseFrame, Message, WebSocket, close_code};
 use axum::http::HeaderValue;
 use axum::http::request::Parts;
 use axum::response::Response;
@@ -40,6 +39,9 @@ use tokio::time::timeout;
 
 /// How long a caller may take to show its token.
 const GREETING: Duration = Duration::from_secs(10);
+
+/// The longest message that is read of whoever is turned away: it shows a token.
+const GREETING_BYTES_MAX: usize = 4 << 10;
 
 /// Most questions that wait for their turn on one connection: no more are read meanwhile.
 const WAITING_MAX: usize = 64;
@@ -89,21 +91,19 @@ fn body_of(question: &[u8]) -> Result<Bytes, ApiError> {
 
 /// Opens a WebSocket for a page or program; what it may ask is decided once it shows its token.
 pub async fn open(pod: Pod, parts: &mut Parts, origin: Option<HeaderValue>) -> Response {
-    match WebSocketUpgrade::from_request_parts(parts, &()).await {
-        Ok(upgrade) => upgrade
-            .max_message_size(REQUEST_BYTES_MAX)
-            .on_upgrade(|socket| talk(pod, socket, origin)),
-        Err(refusal) => forbidden(&refusal.body_text()),
+    match websocket(parts, REQUEST_BYTES_MAX).await {
+        Ok(upgrade) => upgrade.on_upgrade(|socket| talk(pod, socket, origin)),
+        Err(why) => forbidden(&why),
     }
 }
 
-/// Opens one for a page that nobody was let in for, and closes it without reading a word.
+/// Opens one for a page that nobody was let in for, and closes it whatever it says.
 pub async fn turn_away(parts: &mut Parts) -> Response {
-    match WebSocketUpgrade::from_request_parts(parts, &()).await {
+    match websocket(parts, GREETING_BYTES_MAX).await {
         Ok(upgrade) => upgrade.on_upgrade(async |mut socket| {
             close(&mut socket, (NOT_ADMITTED, "no app was let in for this page")).await;
         }),
-        Err(refusal) => forbidden(&refusal.body_text()),
+        Err(why) => forbidden(&why),
     }
 }
 

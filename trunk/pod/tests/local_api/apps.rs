@@ -27,6 +27,7 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
+use tokio::task::JoinSet;
 use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
@@ -227,12 +228,17 @@ async fn whoever_was_not_let_in_is_refused_before_anything_is_read() {
     assert!(!foreign.headers().contains_key("access-control-allow-origin"));
 }
 
+/// A WebSocket that a page opens.
+async fn websocket(pod: &GrantAnswer, path: &str, page: &str) -> WebSocketStream<TcpStream> {
+    let mut request = format!("ws://{}/v1/{path}", host(pod)).into_client_request().unwrap();
+    request.headers_mut().insert("origin", page.parse().unwrap());
+    let stream = TcpStream::connect(host(pod)).await.unwrap();
+    tokio_tungstenite::client_async(request, stream).await.unwrap().0
+}
+
 /// A WebSocket of the page, on which it has shown a token.
 async fn socket_of(page: &GrantAnswer, token: &str) -> WebSocketStream<TcpStream> {
-    let mut request = format!("ws://{}/v1/socket", host(page)).into_client_request().unwrap();
-    request.headers_mut().insert("origin", PAGE.parse().unwrap());
-    let stream = TcpStream::connect(host(page)).await.unwrap();
-    let (mut socket, _) = tokio_tungstenite::client_async(request, stream).await.unwrap();
+    let mut socket = websocket(page, "socket", PAGE).await;
     socket.send(Message::text(json!({ "token": token }).to_string())).await.unwrap();
     socket
 }
@@ -374,6 +380,7 @@ async fn an_installed_app_opens_at_a_name_of_its_own_also_after_a_restart() {
     std::fs::create_dir(built.path().join("assets")).unwrap();
     std::fs::write(built.path().join("index.html"), "<h1>Todo</h1>").unwrap();
     std::fs::write(built.path().join("assets/app.js"), "go()").unwrap();
+    std::fs::write(built.path().join(".env"), "SECRET=1").unwrap();
     let folder = built.path().to_string_lossy().into_owned();
     let request = InstallRequest { name: "todo".into(), folder };
     pod.call::<AppInstall>(&request).await.unwrap();
@@ -391,6 +398,7 @@ async fn an_installed_app_opens_at_a_name_of_its_own_also_after_a_restart() {
     let (status, script) = page(&todo, Verb::GET, "/assets/app.js?v=1").await;
     assert!(status == StatusCode::OK && script.ends_with("javascript go()"), "{script}");
     for (verb, path, status) in [
+        (Verb::GET, "/.env", StatusCode::NOT_FOUND),
         (Verb::GET, "/../apps.json", StatusCode::NOT_FOUND),
         (Verb::GET, "/%2e%2e/%2e%2e/apps.json", StatusCode::NOT_FOUND),
         (Verb::POST, "/v1/status", StatusCode::METHOD_NOT_ALLOWED),
@@ -430,10 +438,7 @@ async fn an_installed_app_opens_at_a_name_of_its_own_also_after_a_restart() {
 
 /// Asks to be let in, as a page does.
 async fn ask_in(pod: &GrantAnswer, page: &str, app: &str) -> WebSocketStream<TcpStream> {
-    let mut request = format!("ws://{}/v1/consent", host(pod)).into_client_request().unwrap();
-    request.headers_mut().insert("origin", page.parse().unwrap());
-    let stream = TcpStream::connect(host(pod)).await.unwrap();
-    let (mut socket, _) = tokio_tungstenite::client_async(request, stream).await.unwrap();
+    let mut socket = websocket(pod, "consent", page).await;
     let question = json!({ "app": app, "write": ["todos"], "code": app }).to_string();
     socket.send(Message::text(question)).await.unwrap();
     socket
@@ -451,6 +456,68 @@ async fn on_consent_page(pod: &GrantAnswer, what: &str, said: Json) -> Json {
     let request = Request::post(format!("/consent/{what}")).header("host", host(pod));
     let request = request.header("origin", &pod.address).header("content-type", "application/json");
     json_of(send(pod, request, &said).await).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_room_is_made_for_a_long_frame_of_a_stranger() {
+    let pod = TestPod::new().await;
+    let granted = grant(&pod, Some(PAGE)).await;
+    for path in ["socket", "consent", "device"] {
+        let mut socket = websocket(&granted, path, "https://example.org").await;
+        let stream = socket.get_mut();
+        let head = [&[0x82, 0xff][..], &(15_u64 << 20).to_be_bytes(), &[0; 4]].concat();
+        stream.write_all(&head).await.unwrap();
+        // Sooner than whoever is silent is given up.
+        let mut said = Vec::new();
+        let closed = tokio::time::timeout(Duration::from_secs(8), stream.read_to_end(&mut said));
+        assert!(closed.await.is_ok(), "{path} waits for it");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_page_that_asks_again_and_again_keeps_no_other_from_asking() {
+    let pod = TestPod::new().await;
+    let (granted, mut sockets) = (grant(&pod, None).await, Vec::new());
+    for app in (0..16).map(|n| format!("org.example.greedy{n}")) {
+        sockets.push(ask_in(&granted, "https://example.org", &app).await);
+        consent_key(&pod, &app).await;
+    }
+    let mut more = ask_in(&granted, "https://example.org", "org.example.more").await;
+    assert!(more.next().await.unwrap().unwrap().to_text().unwrap().contains("too many apps"));
+    let _socket = ask_in(&granted, PAGE, "org.example.todo").await;
+    tokio::time::timeout(LIMIT, consent_key(&pod, "org.example.todo")).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_app_that_mistypes_what_it_wants_does_not_ask_for_everything() {
+    let pod = TestPod::new().await;
+    let mut socket = websocket(&grant(&pod, None).await, "consent", PAGE).await;
+    let question = json!({ "app": "org.example.todo", "writes": ["todos"], "code": "1" });
+    socket.send(Message::text(question.to_string())).await.unwrap();
+    let told = tokio::time::timeout(LIMIT, socket.next()).await.unwrap().unwrap().unwrap();
+    assert!(told.to_text().unwrap().contains("`writes`"), "{told}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn edits_that_wait_for_their_turn_are_not_made_once_their_app_is_sent_away() {
+    const EDITS: usize = 40;
+    let pod = TestPod::new().await;
+    let app = grant(&pod, None).await;
+    let first = json!({ "path": "todos/1", "fields": { "text": "" } });
+    send(&app, question(&app, "data.set"), &first).await;
+    let changes = json!([{ "at": 0, "delete": 0, "insert": "x".repeat(20_000) }]);
+    let edit = json!({ "path": "todos/1", "field": "text", "changes": changes });
+    let ask = async |app: GrantAnswer, edit: Json| {
+        json_of(send(&app, question(&app, "text.edit"), &edit).await).await["ok"] == true
+    };
+    let mut edits: JoinSet<_> = (0..EDITS).map(|_| ask(app.clone(), edit.clone())).collect();
+    for _ in 0..3 {
+        assert!(edits.join_next().await.unwrap().unwrap());
+    }
+    pod.call::<AppRevoke>(&RevokeRequest { which: app.grant.app }).await.unwrap();
+    let before = std::iter::from_fn(|| edits.try_join_next()).count();
+    let after = edits.join_all().await.into_iter().filter(|is_made| *is_made).count();
+    assert!(after < EDITS / 2, "{before} before, and {after} after");
 }
 
 #[tokio::test(flavor = "multi_thread")]

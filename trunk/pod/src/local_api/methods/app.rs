@@ -3,6 +3,7 @@
 use crate::pod::Pod;
 use crate::web::apps::installed;
 use crate::web::{self, Held};
+use axum::http::uri::Authority;
 use rhizome_api::app::{
     ConnectAnswer, ConnectRequest, Grant, GrantAnswer, GrantRequest, InstallRequest, Installed,
     ListAnswer, RevokeAnswer, RevokeRequest, UninstallRequest,
@@ -31,7 +32,8 @@ pub fn check(request: &GrantRequest) -> Result<(), ApiError> {
         rhizome_request::collection(collection)?;
     }
     if let Some(origin) = request.origin.as_deref().filter(|origin| !is_origin(origin)) {
-        let message = format!("`{origin}` is no origin; one looks like http://localhost:5173");
+        let message =
+            format!("`{origin}` is no origin such as http://localhost:5173 or https://a.org");
         return Err(ApiError::new(Problem::INVALID, message));
     }
     Ok(())
@@ -87,11 +89,15 @@ async fn address(pod: &Pod) -> Result<String, ApiError> {
 /// Whether browsers would name a page's origin like this: scheme, host, and port if it is not the
 /// usual one, in lower case (RFC 6454, 6.2).
 fn is_origin(text: &str) -> bool {
-    let host = text.strip_prefix("http://").or_else(|| text.strip_prefix("https://"));
-    let plain = |letter: char| {
-        letter.is_ascii_lowercase() || letter.is_ascii_digit() || "-.:[]".contains(letter)
+    let (rest, usual) = match text.split_once("://") {
+        Some(("http", rest)) => (rest, 80),
+        Some(("https", rest)) => (rest, 443),
+        _ => return false,
     };
-    host.is_some_and(|host| !host.is_empty() && host.chars().all(plain))
+    let Ok(authority) = rest.parse::<Authority>() else { return false };
+    let host = authority.host().to_ascii_lowercase();
+    let port = authority.port_u16().filter(|port| *port != usual);
+    !host.is_empty() && rest == port.map_or(host.clone(), |port| format!("{host}:{port}"))
 }
 
 /// What the identity in use granted; without one, all that was.
@@ -139,11 +145,15 @@ mod tests {
 
     #[test]
     fn an_origin_is_what_browsers_send() {
-        for right in ["http://localhost:5173", "https://todo.example.org", "http://[::1]:80"] {
+        for right in ["http://localhost:5173", "https://todo.example.org", "http://[::1]:81"] {
             assert!(is_origin(right), "{right}");
         }
         for wrong in
             ["null", "*", "http://", "localhost", "http://a/b", "https://A.org", "http://a "]
+        {
+            assert!(!is_origin(wrong), "{wrong}");
+        }
+        for wrong in ["http://a:80", "https://a:443", "http://:::", "http://a:99999", "http://u@a"]
         {
             assert!(!is_origin(wrong), "{wrong}");
         }

@@ -52,6 +52,8 @@ impl Place {
         let Some(edit) = edit else {
             return Ok(EditAnswer { version: seen.to_string(), written: None });
         };
+        // That may have taken long: whoever was sent away meanwhile gets no further.
+        tokio::task::yield_now().await;
         let op = Mutation::update(self.path, vec![(self.field, FieldOp::Edit(edit.change))]);
         let batch = Batch::new(vec![op]);
         let written = turn.write(writes::write(&self.identity, &self.app, &batch, wait)).await?;

@@ -175,7 +175,8 @@ fn remove(folder: &Path) -> io::Result<()> {
     }
 }
 
-/// Visits the files and links below a folder, with their paths there. No link is followed.
+/// Visits the files and links below a folder, with their paths there. No link is followed. What is
+/// hidden, such as `.env` or `.git`, is no part of an app: every user of the computer could load it.
 fn walk(
     folder: &Path,
     visit: &mut impl FnMut(&fs::DirEntry, &Path) -> io::Result<()>,
@@ -184,6 +185,9 @@ fn walk(
     while let Some(below) = folders.pop() {
         for entry in fs::read_dir(folder.join(&below))? {
             let entry = entry?;
+            if entry.file_name().as_encoded_bytes().starts_with(b".") {
+                continue;
+            }
             let (kind, path) = (entry.file_type()?, below.join(entry.file_name()));
             if kind.is_dir() {
                 folders.push(path);
