@@ -244,8 +244,12 @@ impl Context {
         }
         let mut out = std::io::stdout().lock();
         if let Err(error) = out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
-            let broken = error.kind() == ErrorKind::BrokenPipe;
-            std::process::exit(i32::from(!broken));
+            if error.kind() == ErrorKind::BrokenPipe {
+                std::process::exit(0);
+            }
+            let error = ApiError::new(Problem::DISK, "output cannot be written").caused_by(&error);
+            crate::failure::report(&error, &Look::bare(), None);
+            std::process::exit(i32::from(error.exit));
         }
     }
 

@@ -78,7 +78,14 @@ pub(crate) fn report_unread(unread: &clap::Error, words: &[OsString]) -> ExitCod
 
 fn usage_error(unread: &clap::Error) -> ApiError {
     let text = unread.to_string();
-    let message = text.lines().next().unwrap_or_default().trim_start_matches("error: ").to_owned();
+    let message = match text.strip_prefix("error: ") {
+        // Its first paragraph names what is missing.
+        Some(said) => {
+            let lines = said.lines().map(str::trim).take_while(|line| !line.is_empty());
+            lines.collect::<Vec<_>>().join(" ")
+        }
+        None => "a command is missing; --help lists them".to_owned(),
+    };
     let tip = text.lines().find_map(|line| line.trim().strip_prefix("tip: ").map(str::to_owned));
     let error = ApiError::new(Problem::USAGE, message);
     match tip {
@@ -159,5 +166,14 @@ mod tests {
               "exit": 2
             }"#]]
         .assert_eq(&serde_json::to_string_pretty(&error).unwrap());
+    }
+
+    #[test]
+    fn programs_hear_what_is_missing_from_a_command_line() {
+        for (line, missing) in [("rhizome data get", "<PATH>"), ("rhizome data", "a command")] {
+            let words: Vec<OsString> = line.split(' ').map(OsString::from).collect();
+            let error = usage_error(&crate::arguments::read(&words).unwrap_err());
+            assert!(error.message.contains(missing), "{error}");
+        }
     }
 }

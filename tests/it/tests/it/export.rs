@@ -14,10 +14,14 @@ async fn notes_and_a_table_of_one_collection_are_exported_as_what_they_were() {
     run(&["import", "markdown", &at("a.md")]);
     run(&["import", "csv", &at("notes.csv")]);
     laptop.set("notes/listed", json!({ "id": 2, "name": ["Ben"] })).await;
+    // Imports keep their own notes there.
+    std::fs::write(at("wine.md"), "Bordeaux").unwrap();
+    run(&["import", "markdown", &at("wine.md"), "--collection", "imports"]);
     let said = String::from_utf8(run(&["export", &at("out")])).unwrap();
     let read = |name: &str| std::fs::read_to_string(at(name)).unwrap();
     assert_eq!(read("out/tables/notes.csv").lines().collect::<Vec<_>>(), ["id,name", "1,Ana"]);
     assert_eq!(read("out/notes/a/a.md"), "a note");
+    assert_eq!(read("out/notes/wine/wine.md"), "Bordeaux");
     let back = read("out/README.md");
     let all = "```sh\nrhizome data import documents.jsonl\n```";
     assert!(back.contains(all), "{back}");

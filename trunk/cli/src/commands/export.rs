@@ -19,11 +19,11 @@ use crate::progress::Progress;
 use crate::render;
 use clap::Args;
 use notes::Notes;
-use origins::{IMPORTS, Origins};
+use origins::Origins;
 use rhizome_api::data::{ExportDocument, ExportEvent, ExportRequest};
 use rhizome_api::import::Item;
 use rhizome_api::{ApiError, DataExport, Empty, Envelope, Exit, Problem, Status, schema_name};
-use rhizome_pod::{DEFAULT_APP, Next};
+use rhizome_pod::Next;
 use serde::Serialize;
 use std::fs::File;
 use std::io::{BufRead, BufReader, BufWriter, Write};
@@ -107,8 +107,8 @@ async fn export(args: ExportArgs, context: &Context) -> Result<Exit, ApiError> {
         tables.add(&origins, &document)?;
     }
     lines.into_inner().map_err(|error| failed(error.into_error()))?.sync_all().map_err(failed)?;
-    if let (0, Some(collection)) = (done.documents, &request.collection) {
-        let message = format!("there are no documents in `{collection}`");
+    if let (0, Some(name)) = (done.documents, request.collection.or(request.app)) {
+        let message = format!("there are no documents in `{name}`");
         return Err(ApiError::new(Problem::NOT_FOUND, message).hint("rhizome data ls"));
     }
 
@@ -118,7 +118,7 @@ async fn export(args: ExportArgs, context: &Context) -> Result<Exit, ApiError> {
         let line = line.map_err(failed)?;
         let document: ExportDocument = serde_json::from_str(&line)
             .map_err(|error| ApiError::from_error(Problem::INTERNAL, &error))?;
-        let is_ours = document.app == DEFAULT_APP && document.path.starts_with(IMPORTS);
+        let is_ours = notes.is_of_ledger(&document);
         let may_be_row = !is_ours && !notes.was_imported(&document);
         let is_row = may_be_row && tables.write(&mut target, &document)?;
         if !is_ours && !is_row {

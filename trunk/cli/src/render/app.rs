@@ -53,7 +53,8 @@ pub(crate) fn granted(answer: &GrantAnswer, _look: &Look) -> String {
 pub(crate) fn list(answer: &ListAnswer, look: &Look) -> String {
     let mut table = Table::new(&["id", "app", "asks from", "may", "since", "until"]);
     for grant in &answer.apps {
-        let until = grant.expires_ms.map_or_else(String::new, moment);
+        let end = |ms| if ms > look.now_ms { moment(ms) } else { format!("{} (over)", moment(ms)) };
+        let until = grant.expires_ms.map_or_else(String::new, end);
         let since = look.when(grant.created_ms);
         table.row(&[&grant.id, &grant.app, from(grant), &may(&grant.access), &since, &until]);
     }

@@ -53,6 +53,11 @@ impl Notes {
         self.origins.is_note(&document.app, &document.path)
     }
 
+    /// Whether a document is what an import noted about itself.
+    pub(super) fn is_of_ledger(&self, document: &ExportDocument) -> bool {
+        self.origins.is_of_ledger(&document.app, &document.path)
+    }
+
     /// Writes whatever a document is beside its line of JSON.
     pub(super) async fn write(
         &mut self,

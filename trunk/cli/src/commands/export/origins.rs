@@ -10,11 +10,13 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// Where imports note what they did; no documents of a person.
-pub(super) const IMPORTS: &str = "imports/";
+const IMPORTS: &str = "imports/";
 
 /// What imports noted.
 #[derive(Debug, Default)]
 pub(super) struct Origins {
+    /// The names of the imports.
+    batches: BTreeSet<String>,
     /// The source of each note, by the hash of its path: there may be a million.
     notes: HashMap<u64, usize>,
     /// What sources are called here, each once.
@@ -31,6 +33,7 @@ impl Origins {
     pub(super) async fn read(client: &Client) -> Result<Self, ApiError> {
         let mut origins = Self::default();
         let batches = client.call::<ImportList>(&Empty {}).await?.0.batches;
+        origins.batches.extend(batches.iter().map(|batch| batch.id.clone()));
         for batch in batches.iter().rev().filter(|batch| !batch.undone) {
             let collection = Some(format!("{IMPORTS}{}/items", batch.id));
             let request = ExportRequest { app: Some(DEFAULT_APP.to_owned()), collection };
@@ -40,6 +43,12 @@ impl Origins {
             }
         }
         Ok(origins)
+    }
+
+    /// Whether an import noted a document about itself. A person may have others beside those.
+    pub(super) fn is_of_ledger(&self, app: &str, path: &str) -> bool {
+        let batch = path.strip_prefix(IMPORTS).and_then(|rest| rest.split('/').next());
+        app == DEFAULT_APP && batch.is_some_and(|batch| self.batches.contains(batch))
     }
 
     fn note(&mut self, item: &Value) {
