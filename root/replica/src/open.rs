@@ -31,7 +31,7 @@ impl OrderState {
             spread_to: 0,
             checked: None,
             closing: false,
-            proposed_control: 0,
+            proposed_control: None,
         }
     }
 }

@@ -141,13 +141,13 @@ impl Replica {
         if self.order.closing {
             return bodies;
         }
-        let committed = self.control.committed_state().height().max(self.order.proposed_control);
+        let committed = self.control.committed_state().height().max(self.proposed_height());
         // What leads to a reform is placed in one go: whoever begins that generation at that place
         // gives these records the same places, and no filler comes between them.
         let governs = self.governing().and(self.newest_reform()).map_or(0, ControlRecord::height);
         for record in self.control.chain_from(committed + 1) {
             bodies.push(EntryBody::Control { record: record.cid() });
-            self.order.proposed_control = record.height();
+            self.order.proposed_control = Some(record.cid());
             if changes_voters(record) && record.height() >= governs {
                 self.order.closing = true;
                 return bodies;
@@ -171,6 +171,13 @@ impl Replica {
             }
         }
         bodies
+    }
+
+    /// How far the control log is on its way into the order. Nothing of it is if what was proposed
+    /// has lost to what an earlier leader left open: others will stand at those heights.
+    pub(crate) fn proposed_height(&self) -> u64 {
+        let record = self.order.proposed_control.and_then(|cid| self.control.record(&cid));
+        record.map_or(0, ControlRecord::height)
     }
 
     /// What was ordered once and is to be ordered anew comes first, as it came before.
@@ -217,7 +224,7 @@ impl Replica {
             return;
         }
         self.order.closing = false;
-        self.order.proposed_control = 0;
+        self.order.proposed_control = None;
         for state in self.logs.values_mut() {
             state.proposed = state.row.placed;
         }

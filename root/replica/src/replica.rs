@@ -73,8 +73,8 @@ pub(crate) struct OrderState {
     pub spread_to: u64,
     /// A change of voters was placed: nothing may be placed until it is applied.
     pub closing: bool,
-    /// Control records placed but not yet seen committed.
-    pub proposed_control: u64,
+    /// The last control record that was placed, though it may not be committed yet.
+    pub proposed_control: Option<Cid>,
     /// What the voter on this device handed over last, having checked its signatures.
     pub checked: Option<Certificate>,
 }

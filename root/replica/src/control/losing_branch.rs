@@ -56,6 +56,15 @@ impl Replica {
         }
     }
 
+    /// Shows a fellow voter the records that are behind so far. A leader may have placed one, and
+    /// until a majority holds it nothing is committed, so it does not lose either.
+    pub(crate) fn show_outrun_records(&self, device: DeviceId, effects: &mut Vec<Effect>) {
+        let is_outrun = |record: &&ControlRecord| self.height_of(&record.cid()).is_none();
+        let outrun = self.control.tentative().into_iter().filter(is_outrun);
+        let records = outrun.map(|record| ByteBuf::from(record.to_bytes()));
+        effects.extend(in_messages(records).map(|message| Effect::Send(device, message)));
+    }
+
     /// Sends a peer those records that lost and that entries it is about to get name, with those
     /// that they follow: without its parent a record proves nothing, and is not kept.
     pub(crate) fn send_lost(

@@ -44,7 +44,7 @@ impl Replica {
             voters.remove(&self.device());
         }
         let was = (self.order.role, self.order.generation);
-        self.order.closing &= self.control.committed_state().height() < self.order.proposed_control;
+        self.order.closing &= self.control.committed_state().height() < self.proposed_height();
         self.order.generation = generation;
         self.order.role = match (voters.contains(&self.device()), voters.len()) {
             (false, _) => Role::Follower,
@@ -58,7 +58,7 @@ impl Replica {
             for state in self.logs.values_mut() {
                 state.proposed = state.row.placed;
             }
-            self.order.proposed_control = 0;
+            self.order.proposed_control = None;
         }
         if let Some(run) = self.group() {
             effects.push(Effect::Order(run));

@@ -4,7 +4,7 @@
 use super::world::World;
 use crate::control::command::{Command, RevokeReason};
 use rhizome_identity::ControlBody;
-use rhizome_identity::DeviceKind::{CloudPeer, Laptop, Phone};
+use rhizome_identity::DeviceKind::{CloudPeer, Desktop, Laptop, Phone};
 
 const LAPTOP: usize = 0;
 
@@ -205,4 +205,27 @@ fn whom_a_device_let_in_while_its_removal_lost_goes_with_it() {
         let stay = [stolen, planted, honest].map(|device| belongs(&world, cloud, device));
         assert_eq!(stay, [false, false, true], "by the kit: {by_kit}");
     }
+}
+
+/// A leader may have placed the record that is behind by now, and commits nothing until it is held.
+#[test]
+fn a_voter_is_shown_both_branches_though_it_follows_the_same() {
+    let mut world = World::new(Laptop);
+    let (desk, cloud) = (world.link(LAPTOP, Desktop), world.link(LAPTOP, CloudPeer));
+    world.connect(LAPTOP, desk);
+    world.connect(LAPTOP, cloud);
+    world.plan(LAPTOP);
+    world.settle();
+    world.disconnect(LAPTOP, desk);
+    world.disconnect(LAPTOP, cloud);
+    let heads = [LAPTOP, desk].map(|at| {
+        world.command(at, Command::Rotate);
+        world.nodes[at].replica.control().head()
+    });
+    world.connect(LAPTOP, desk);
+    let control = world.nodes[LAPTOP].replica.control();
+    let winner = Box::new(control.record(&control.head()).unwrap().clone());
+    world.command(cloud, Command::Take(winner));
+    world.connect(LAPTOP, cloud);
+    assert_eq!(heads.map(|head| world.nodes[cloud].replica.knows_record(&head)), [true; 2]);
 }

@@ -48,8 +48,9 @@ fn owed(world: &World, from: &Device, to: &Device) -> Option<String> {
     {
         return Some("control records".to_owned());
     }
-    // What voters tell each other waits for the group's next turn.
-    let is_voter = |one: &Device| sender.control().committed_state().voters().contains(&one.id());
+    // What voters tell each other waits for the group's next turn; those to come are in it.
+    let states = [sender.control().committed_state(), sender.control().state()];
+    let is_voter = |one: &Device| states.iter().any(|state| state.voters().contains(&one.id()));
     if receiver.status().end.i < status.end.i && !(is_voter(from) && is_voter(to)) {
         return Some("places of the order".to_owned());
     }

@@ -185,10 +185,13 @@ impl Replica {
         (holds && log.state_after(lost).is_some()).then_some(log)
     }
 
-    /// What earlier runs set aside: peers may need it.
+    /// What earlier runs set aside: peers may need it, and fellow voters confirm nothing behind a
+    /// place that names it until they hold it.
     pub(crate) fn remember_losing_records(&mut self, lost: &[ControlRecord]) {
         let is_reform = |record: &ControlRecord| as_reform(record).is_some();
-        let wanted = lost.iter().any(is_reform) || self.knows_newcomers(lost);
+        let voters = self.control.committed_state().voters();
+        let votes = voters.len() > 1 && voters.contains(&self.device());
+        let wanted = votes || lost.iter().any(is_reform) || self.knows_newcomers(lost);
         if self.reforms.bases.is_empty() && !wanted {
             return;
         }
