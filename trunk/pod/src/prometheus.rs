@@ -6,7 +6,7 @@
 
 use crate::identity::facts::Facts;
 use crate::pod::Pod;
-use crate::web::server::serve;
+use crate::web::server::{Callers, serve};
 use axum::Router;
 use axum::extract::State;
 use axum::http::header;
@@ -44,7 +44,8 @@ pub async fn start(pod: &Pod, address: SocketAddr) -> io::Result<SocketAddr> {
     let handle = record()?;
     let app = Router::new().route("/metrics", get(scrape)).with_state((pod.clone(), handle));
     let stopping = pod.clone();
-    tokio::spawn(serve(listener, app, async move { stopping.asked_to_stop().await }));
+    let stopped = async move { stopping.asked_to_stop().await };
+    tokio::spawn(serve(listener, Callers::Anybody, app, stopped));
     tracing::info!(%listening, "figures are served");
     Ok(listening)
 }

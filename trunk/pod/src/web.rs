@@ -36,6 +36,7 @@ use crate::local_api::{LINES_TYPE, REQUEST_BYTES_MAX, check_kind, read, refuse};
 use crate::pod::Pod;
 use crate::web::apps::{Admitted, Fate, confine, installed};
 use crate::web::handshakes::Handshakes;
+use crate::web::server::Callers;
 use axum::Router;
 use axum::body::{Body, BodyDataStream, Bytes};
 use axum::extract::{ConnectInfo, FromRequestParts, Request, State, WebSocketUpgrade};
@@ -136,7 +137,7 @@ async fn serve(pod: &Pod) -> io::Result<()> {
     let desk = Desk { pod: pod.clone(), port: address.port() };
     let app = Router::new().fallback(answer).with_state(desk);
     tokio::select! {
-        () = server::serve(listener, app, unwanted(pod.clone())) => {}
+        () = server::serve(listener, Callers::Local, app, unwanted(pod.clone())) => {}
         // Whoever does not read on keeps nobody else from coming in again.
         () = async {
             let _ = pod.inner.web.subscribe().wait_for(Option::is_none).await;
@@ -154,7 +155,7 @@ pub async fn serve_devices(pod: &Pod, address: SocketAddr) -> io::Result<SocketA
     let (stopping, pod) = (pod.clone(), pod.clone());
     let app = Router::new().route(DEVICE_PATH, get(answer_device)).with_state(pod);
     let stopped = async move { stopping.asked_to_stop().await };
-    tokio::spawn(server::serve(listener, app, stopped));
+    tokio::spawn(server::serve(listener, Callers::Anybody, app, stopped));
     tracing::info!(%listening, "browsers are served");
     Ok(listening)
 }
@@ -401,6 +402,7 @@ fn readable_by(mut response: Response, origin: Option<HeaderValue>) -> Response 
 mod tests {
     use super::*;
     use crate::PodOptions;
+    use std::future::pending;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpStream;
 
@@ -426,5 +428,19 @@ mod tests {
             assert!(answer.starts_with(&format!("HTTP/1.1 {status}")), "{line}: {answer}");
         }
         pod.stop().await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn strangers_who_open_many_connections_lose_their_first() {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
+        let address = listener.local_addr().unwrap();
+        tokio::spawn(server::serve(listener, Callers::Anybody, Router::new(), pending()));
+        let mut streams = Vec::new();
+        for _ in 0..300 {
+            streams.push(TcpStream::connect(address).await.unwrap());
+        }
+        // Sooner than whoever is silent is sent away.
+        let closed = tokio::time::timeout(Duration::from_secs(20), streams[0].read_u8()).await;
+        assert!(closed.is_ok());
     }
 }

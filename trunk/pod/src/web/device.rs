@@ -45,11 +45,21 @@ const ASKED: Duration = Duration::from_secs(25);
 /// somebody types.
 const NEWCOMER_ASKED: Duration = Duration::from_secs(8);
 
+/// How much a newcomer may say in all: its messages have a kilobyte or so, and anybody may be one.
+const NEWCOMER_BYTES_MAX: u64 = 128 << 10;
+
+/// Most bytes that wait to leave: a few messages. Answers to the pings of somebody who does not read
+/// would pile up there.
+const UNSENT_BYTES_MAX: usize = 8 * MESSAGE_BYTES_MAX;
+
 /// How often it is told where the other devices are, if that changed.
 const TOLD: Duration = Duration::from_secs(60);
 
 /// Why a connection is closed, from the range that is free for applications (RFC 6455, 7.4.2).
 const CLOSED: u16 = 4000;
+
+/// What somebody is told who had to make way.
+const CROWDED: &str = "too many at once";
 
 /// Opens a WebSocket for a device that dials from `from`; its handshake counts among `greeted`.
 pub async fn open(
@@ -60,8 +70,7 @@ pub async fn open(
 ) -> Response {
     match websocket(parts, MESSAGE_BYTES_MAX).await {
         Ok(upgrade) => {
-            upgrade.on_upgrade(move |socket| async move {
-                let mut socket = socket;
+            upgrade.max_write_buffer_size(UNSENT_BYTES_MAX).on_upgrade(async move |mut socket| {
                 if let Some(reason) = talk(pod, from, greeted, &mut socket).await {
                     let frame = CloseFrame { code: CLOSED, reason: reason.into() };
                     // Whoever is gone need not hear it.
@@ -80,15 +89,17 @@ async fn talk(
     greeted: &Handshakes,
     socket: &mut WebSocket,
 ) -> Option<&'static str> {
-    let Some(greeted) = greeted.run(from, timeout(GREETING, greet(&pod, socket))).await else {
-        return Some("too many at once");
+    let Some(proven) = greeted.run(from, timeout(GREETING, greet(&pod, socket))).await else {
+        return Some(CROWDED);
     };
-    let greeted = greeted.ok().flatten();
-    let Some((name, channel)) = greeted else { return Some("this is no device of ours") };
+    let Ok(Some((name, channel))) = proven else { return Some("this is no device of ours") };
     let device = channel.peer();
     let line = Wire::new(socket, channel);
     if name == LINK_NAME {
-        return timeout(LINKED_WITHIN, link_newcomer(&pod, from, line)).await.ok().flatten();
+        // It has proven nothing yet, so its handshake goes on.
+        let linking = link_newcomer(&pod, from, line.hearing(NEWCOMER_BYTES_MAX));
+        let linked = greeted.run(from, timeout(LINKED_WITHIN, linking)).await;
+        return linked.map_or(Some(CROWDED), |linked| linked.ok().flatten());
     }
     let home = pod.by_name(&name)?;
     match pod.open(&home) {

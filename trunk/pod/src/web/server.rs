@@ -1,6 +1,7 @@
 //! Connections to the ports that strangers may reach. Whoever opens one and does not ask is sent
 //! away, so that many who keep silent leave room for others.
 
+use super::handshakes::Handshakes;
 use axum::extract::ConnectInfo;
 use axum::serve::Listener;
 use axum::{Extension, Router};
@@ -8,6 +9,7 @@ use hyper::server::conn::http1::Builder;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use std::pin::pin;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
@@ -16,8 +18,24 @@ use tokio::task::JoinSet;
 /// How long the head of a request may take, and a connection between two requests stay idle.
 const ASKED_WITHIN: Duration = Duration::from_secs(30);
 
+/// Who reaches a port.
+#[derive(Clone, Copy, Eq, PartialEq)]
+pub enum Callers {
+    /// Those of this computer, which may follow many things for long.
+    Local,
+    /// Anybody. Each connection takes a descriptor that files need, so until it is a WebSocket it
+    /// counts as one of some [`Handshakes`].
+    Anybody,
+}
+
 /// Answers with `app`, which may ask for [`ConnectInfo`], until `end`; then whatever is under way.
-pub async fn serve(mut listener: TcpListener, app: Router, end: impl Future<Output = ()>) {
+pub async fn serve(
+    mut listener: TcpListener,
+    callers: Callers,
+    app: Router,
+    end: impl Future<Output = ()>,
+) {
+    let handshakes = Arc::new(Handshakes::new());
     let (ending, mut open, mut end) = (watch::Sender::new(false), JoinSet::new(), pin!(end));
     loop {
         let (stream, from) = tokio::select! {
@@ -25,7 +43,14 @@ pub async fn serve(mut listener: TcpListener, app: Router, end: impl Future<Outp
             () = &mut end => break,
         };
         while open.try_join_next().is_some() {}
-        open.spawn(answer(stream, app.clone().layer(Extension(ConnectInfo(from))), &ending));
+        let answering = answer(stream, app.clone().layer(Extension(ConnectInfo(from))), &ending);
+        let handshakes = Arc::clone(&handshakes);
+        open.spawn(async move {
+            match callers {
+                Callers::Local => answering.await,
+                Callers::Anybody => handshakes.run(from.ip(), answering).await.unwrap_or_default(),
+            }
+        });
     }
     drop(listener);
     ending.send_replace(true);

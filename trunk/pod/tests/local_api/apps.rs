@@ -338,6 +338,23 @@ async fn no_page_knows_a_pod_again() {
     assert_ne!(who_answers(1).await, who_answers(2).await);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn whoever_calls_itself_a_newcomer_is_not_heard_at_length() {
+    let pod = TestPod::new().await;
+    let mut socket = websocket(&grant(&pod, None).await, "device", PAGE).await;
+    let (dialling, call) = Dialling::begin(LINK_NAME, None, &[1; 32]);
+    socket.send(Message::binary(call)).await.unwrap();
+    let answer = socket.next().await.unwrap().unwrap().into_data();
+    let (mut channel, last) = dialling.finish(&answer, &SigningKeys::from_secret([1; 32])).unwrap();
+    let begun = channel.seal(0, &vec![0; 1 << 20]).unwrap().into_iter().take(4);
+    for message in [last].into_iter().chain(begun) {
+        // It may have hung up by now.
+        let _ = socket.send(Message::binary(message)).await;
+    }
+    let closed = async { while let Some(Ok(_)) = socket.next().await {} };
+    tokio::time::timeout(Duration::from_secs(30), closed).await.expect("it hangs up");
+}
+
 /// Asks for a file of an installed app, as a browser does.
 async fn page(address: &str, verb: Verb, path: &str) -> (StatusCode, String) {
     load(address, verb, path, "*/*").await

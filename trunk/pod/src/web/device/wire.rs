@@ -30,11 +30,18 @@ pub(super) struct Wire<'a> {
     channel: Channel,
     unsent: VecDeque<Packet>,
     heard: Instant,
+    /// How many more bytes are heard.
+    room: u64,
 }
 
 impl<'a> Wire<'a> {
     pub(super) fn new(socket: &'a mut WebSocket, channel: Channel) -> Self {
-        Self { socket, channel, unsent: VecDeque::new(), heard: Instant::now() }
+        Self { socket, channel, unsent: VecDeque::new(), heard: Instant::now(), room: u64::MAX }
+    }
+
+    /// The same, which ends once the other side has said more than so many bytes.
+    pub(super) fn hearing(self, room: u64) -> Self {
+        Self { room, ..self }
     }
 
     /// Says a frame, which leaves while [`Self::next`] or [`Self::flush`] is waited for.
@@ -79,16 +86,17 @@ impl<'a> Wire<'a> {
         }
         while let Some(Ok(packet)) = ready!(self.socket.poll_next_unpin(context)) {
             self.heard = Instant::now();
-            match packet {
-                Packet::Binary(bytes) => match self.channel.open(&bytes) {
-                    Ok(Some((stream, frame))) => {
-                        return Poll::Ready(Some(News::Frame(stream, frame)));
-                    }
-                    Ok(None) => {}
-                    Err(_) => break,
-                },
+            let bytes = match packet {
+                Packet::Binary(bytes) => bytes,
                 Packet::Close(_) => break,
-                Packet::Text(_) | Packet::Ping(_) | Packet::Pong(_) => {}
+                Packet::Text(_) | Packet::Ping(_) | Packet::Pong(_) => continue,
+            };
+            let Some(room) = self.room.checked_sub(bytes.len() as u64) else { break };
+            self.room = room;
+            match self.channel.open(&bytes) {
+                Ok(Some((stream, frame))) => return Poll::Ready(Some(News::Frame(stream, frame))),
+                Ok(None) => {}
+                Err(_) => break,
             }
         }
         Poll::Ready(None)
