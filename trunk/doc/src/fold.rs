@@ -12,7 +12,7 @@
 //!   before them; a later assignment folded after them replaces the sum. If something else than a
 //!   number or a list is there, they are an assignment of their operand and follow the rule above.
 //! - Edits of a text or a list merge. One that was made to a text which is not there any more
-//!   becomes a conflict: what it inserted.
+//!   becomes a conflict: what it inserted. It changes nothing else, and revives nothing.
 //! - An update of a document whose removal its writer did not know revives it when later, and
 //!   becomes a conflict when earlier. An update of one its writer knew to be gone is refused.
 //!
@@ -27,10 +27,11 @@ use crate::shared::inserted_by;
 use crate::stamp::{Stamp, StampTree, Writer};
 use edits::bytes_of;
 pub(crate) use edits::{LoneEdit, apply_edits, fitting};
-use merged::Merging;
+use merged::{Merging, empties, is_adrift};
 use rhizome_block::planted::{Bug, planted};
 use rhizome_schema::{
-    Code, DEPTH_MAX, DOCUMENT_BYTES_MAX, DocPath, Fields, Number, Value, compare, union_key,
+    Code, DEPTH_MAX, DOCUMENT_BYTES_MAX, DocPath, FieldPath, Fields, Number, Value, compare,
+    union_key,
 };
 use std::borrow::Cow;
 use std::cmp::Ordering;
@@ -159,7 +160,7 @@ fn apply(record: &mut Record, mutation: &Mutation, writer: Writer<'_>) -> Result
     let mut fold = Fold { writer, at: Vec::new(), lost: Vec::new(), merging, deep: None };
     match &mutation.op {
         Op::Delete => fold.root(record, None),
-        Op::Update(ops) => fold.fields(record, ops.iter().map(|(at, op)| (at.names(), op.into()))),
+        Op::Update(ops) => fold.update(record, ops),
         Op::Set { value, merge: Merge::None, ops } => {
             fold.root(record, Some(value));
             fold.fields(record, ops.iter().map(|(at, op)| (at.names(), op.into())));
@@ -211,6 +212,7 @@ fn keep_conflicts(record: &mut Record, lost: Vec<Conflict>) {
         }
     }
     record.conflicts.sort_by(|a, b| (a.stamp, &a.field).cmp(&(b.stamp, &b.field)));
+    thin_out(&mut record.conflicts);
     let mut room = CONFLICTS_BYTES_MAX;
     let fits = |conflict: &&Conflict| {
         let left = room.checked_sub(conflict.lost.as_ref().map_or(0, Value::size));
@@ -220,6 +222,23 @@ fn keep_conflicts(record: &mut Record, lost: Vec<Conflict>) {
     let kept = record.conflicts.iter().rev().take(CONFLICTS_MAX).take_while(fits).count();
     let surplus = record.conflicts.len() - kept;
     record.conflicts.drain(..surplus);
+}
+
+/// Where there are too many, those go first that their log followed with another in the same field:
+/// each letter that is typed into a text which is gone is one, and the last brings back all.
+fn thin_out(conflicts: &mut Vec<Conflict>) {
+    // Only the newest stay in any case.
+    conflicts.drain(..conflicts.len().saturating_sub(2 * CONFLICTS_MAX));
+    let mut at = 0;
+    while conflicts.len() > CONFLICTS_MAX
+        && let [one, later @ ..] = &conflicts[at..]
+    {
+        if later.iter().any(|other| other.stamp.log == one.stamp.log && other.field == one.field) {
+            conflicts.remove(at);
+        } else {
+            at += 1;
+        }
+    }
 }
 
 /// The paths a merging set assigns: all that are not maps with something in them.
@@ -299,6 +318,25 @@ impl Fold<'_> {
         let new = new.cloned().map(Value::Map);
         let result = self.lay(&mut record.stamps, None, current, new, true);
         put_value(record, result);
+    }
+
+    /// An update. An edit whose text is gone loses before any way is made to it: it would revive
+    /// an empty document, or put an empty map in the place of a value.
+    fn update(&mut self, record: &mut Record, ops: &[(FieldPath, FieldOp)]) {
+        let mut left = Vec::new();
+        for (at, op) in ops {
+            match op {
+                FieldOp::Edit(edit) if is_adrift(record, at.names(), edit) => {
+                    let (field, lost) = (at.names().to_vec(), Some(inserted_by(edit)));
+                    let (stamp, why) = (self.writer.stamp, Why::Yielded);
+                    self.lost.push(Conflict { field, lost, stamp, why });
+                }
+                op => left.push((at.names(), op.into())),
+            }
+        }
+        if !left.is_empty() || ops.is_empty() {
+            self.fields(record, left.into_iter());
+        }
     }
 
     /// Everything that assigns single fields.
@@ -501,8 +539,7 @@ impl Fold<'_> {
         current: Option<Value>,
         edit: &[u8],
     ) -> Option<Value> {
-        // A field that is not there is an empty one of what the edit was made to.
-        let empty = [Value::Text(String::new()), Value::Array(Vec::new())];
+        let empty = empties();
         let edited = current.as_ref().map_or(empty.as_slice(), std::slice::from_ref);
         let merge = |value| self.merging.edit(&self.at, value, edit).ok();
         if let Some(merged) = edited.iter().find_map(merge) {

@@ -119,7 +119,7 @@ fn edits_of(event: &OpenEvent, path: &DocPath, field: &FieldPath) -> Vec<Vec<u8>
 mod tests {
     use super::*;
     use crate::fixture::*;
-    use crate::{Splice, Text};
+    use crate::{Mutation, Splice, Text};
 
     /// Two devices type `words` in turns at the end of `plain`; these are their events.
     fn typed(plain: &str, words: &[&str]) -> Vec<OpenEvent> {
@@ -146,6 +146,39 @@ mod tests {
         let mut events = typed(">", &["a", "b", "c", "d", "e", "f"]);
         events.sort_by_key(|event| event.log);
         assert_eq!(taken(">", &events), Some(Value::Text(">abcdef".to_owned())));
+    }
+
+    fn folded(before: &[Mutation], events: &[OpenEvent]) -> Record {
+        let each = (1..)
+            .zip(before)
+            .map(|(seq, one)| event(1, seq, 10 + seq, &[], body(std::slice::from_ref(one))));
+        let events: Vec<_> = each.chain(events.iter().cloned()).collect();
+        Record::default().after(&path("n/a"), &events).unwrap()
+    }
+
+    #[test]
+    fn an_edit_of_a_document_that_was_deleted_leaves_no_empty_one() {
+        let before = [set("n/a", r#"{"t":">","other":1}"#), delete("n/a")];
+        let record = folded(&before, &typed(">", &["a"]));
+        assert_eq!(record.value, None);
+        let lost: Vec<_> = record.conflicts.iter().map(|one| one.field.concat()).collect();
+        assert_eq!(lost, ["t"]);
+    }
+
+    #[test]
+    fn letters_that_lose_push_no_other_conflict_out() {
+        let before = [set("n/a", r#"{"t":">"}"#), set("n/a", r#"{"t":"anew","other":1}"#)];
+        let other = event(4, 1, 15, &[(1, 1)], body(&[assign("n/a", "other", "2")]));
+        let record = folded(&before, &[vec![other], typed(">", &["a"; 100])].concat());
+        assert_eq!(record.conflicts.len(), 64);
+        assert_eq!(record.conflicts[0].lost, Some(Value::Int(1)));
+    }
+
+    #[test]
+    fn no_text_is_begun_in_the_place_of_what_has_no_fields() {
+        let record = folded(&[set("n/a", r#"{"tags":["a"],"map":{}}"#)], &[]);
+        let text_at = |field: &str| record.shared(&field.parse().unwrap(), Shape::Text).is_ok();
+        assert_eq!(["tags.t", "map.t", "new.t"].map(text_at), [false, true, true]);
     }
 
     #[test]

@@ -5,13 +5,16 @@
 //! went, or the other way round, nothing else counts as written anew: two people who type within
 //! one word do not get it twice.
 
+mod anchors;
+
 use crate::text::Splice;
+use anchors::anchors;
 use similar::DiffOp;
 use similar::algorithms::{Capture, Compact, Replace, myers};
 use std::ops::Range;
 
 /// Most lines, or words of one part, that are compared with each other. The time grows with their
-/// square; beyond this the part counts as written anew.
+/// square. More are cut at their [`anchors`]; where there are none, they count as written anew.
 const COMPARED_MAX: usize = 8_000;
 
 /// A part of the old text, in bytes, and what stands there in the new one.
@@ -78,28 +81,55 @@ fn narrowed((old, new): (&str, &str), part: Part) -> Part {
 /// The parts of a part that differ, cut into pieces.
 fn changed((old, new): (&str, &str), part: &Part, pieces: impl Fn(&str) -> Vec<&str>) -> Vec<Part> {
     let (old, new) = (pieces(&old[part.old.clone()]), pieces(&new[part.new.clone()]));
-    let same = old.iter().zip(&new).take_while(|(old, new)| old == new).count();
-    let rest = old[same..].iter().rev().zip(new[same..].iter().rev());
-    let same_end = rest.take_while(|(old, new)| old == new).count();
-    let (old_end, new_end) = (old.len() - same_end, new.len() - same_end);
-    let differ = (same..old_end, same..new_end);
-    let differ = match differ.0.len() + differ.1.len() {
-        0 => Vec::new(),
-        many if many > COMPARED_MAX => vec![differ],
-        _ => {
-            let (old, new) = (&old[differ.0.clone()], &new[differ.1.clone()]);
-            let ops = compared(old, new).into_iter();
-            let ops = ops.filter(|op| !matches!(op, DiffOp::Equal { .. }));
-            let moved = |range: Range<usize>| range.start + same..range.end + same;
-            ops.map(|op| (moved(op.old_range()), moved(op.new_range()))).collect()
-        }
-    };
+    let differ = between_anchors(&old, &new).into_iter();
+    let differ: Vec<_> = differ.flat_map(|span| differing(&old, &new, span)).collect();
     let (old, new) = (starts(part.old.start, &old), starts(part.new.start, &new));
     let part = |(a, b): (Range<usize>, Range<usize>)| Part {
         old: old[a.start]..old[a.end],
         new: new[b.start]..new[b.end],
     };
     differ.into_iter().map(part).collect()
+}
+
+/// Some pieces of the old text, and those that stand there in the new one.
+type Span = (Range<usize>, Range<usize>);
+
+/// The spans to compare: one, unless that is too long.
+fn between_anchors(old: &[&str], new: &[&str]) -> Vec<Span> {
+    let (a, b) = trimmed(old, new, (0..old.len(), 0..new.len()));
+    if a.len() + b.len() <= COMPARED_MAX {
+        return vec![(a, b)];
+    }
+    let ends = anchors(&old[a.clone()], &new[b.clone()]).into_iter().chain([(a.len(), b.len())]);
+    let spans = ends.scan((0, 0), |from, (x, y)| {
+        let (after_x, after_y) = std::mem::replace(from, (x + 1, y + 1));
+        Some((a.start + after_x..a.start + x, b.start + after_y..b.start + y))
+    });
+    spans.collect()
+}
+
+/// A span without what begins and ends both sides alike.
+fn trimmed(old: &[&str], new: &[&str], (a, b): Span) -> Span {
+    let (old, new) = (&old[a.clone()], &new[b.clone()]);
+    let same = old.iter().zip(new).take_while(|(old, new)| old == new).count();
+    let rest = old[same..].iter().rev().zip(new[same..].iter().rev());
+    let same_end = rest.take_while(|(old, new)| old == new).count();
+    (a.start + same..a.end - same_end, b.start + same..b.end - same_end)
+}
+
+/// What differs within a span.
+fn differing(old: &[&str], new: &[&str], span: Span) -> Vec<Span> {
+    let (a, b) = trimmed(old, new, span);
+    match a.len() + b.len() {
+        0 => Vec::new(),
+        many if many > COMPARED_MAX => vec![(a, b)],
+        _ => {
+            let ops = compared(&old[a.clone()], &new[b.clone()]).into_iter();
+            let ops = ops.filter(|op| !matches!(op, DiffOp::Equal { .. }));
+            let moved = |range: Range<usize>, by: usize| range.start + by..range.end + by;
+            ops.map(|op| (moved(op.old_range(), a.start), moved(op.new_range(), b.start))).collect()
+        }
+    }
 }
 
 /// What `similar::capture_diff_slices` finds with this algorithm. It would bring all others into
@@ -197,6 +227,22 @@ mod tests {
         let long = |word: &str| (0..40_000).map(|n| format!("{word}{n} ")).collect::<String>();
         let found = splices(&long("a"), &format!("{}end", long("b")));
         assert_eq!(found.len(), 1);
+    }
+
+    #[test]
+    fn small_changes_far_apart_in_a_long_text_stay_small() {
+        for gap in ["\n", " "] {
+            let mut pieces: Vec<String> = (0..9_000).map(|n| format!("n{n}{gap}")).collect();
+            let old = pieces.concat();
+            pieces[0].insert(0, 'a');
+            pieces[8_999].insert(0, 'b');
+            let moved = pieces.remove(4_500);
+            pieces.insert(8_000, moved);
+            let new = pieces.concat();
+            told(&old, &new);
+            let sizes = splices(&old, &new).into_iter().map(|one| one.delete + one.insert.len());
+            assert_eq!(sizes.collect::<Vec<_>>(), [1, 6, 6, 1]);
+        }
     }
 
     proptest! {

@@ -104,6 +104,12 @@ pub enum SharedError {
         /// What it should hold.
         wanted: &'static str,
     },
+    /// The field would lie within something that has no fields.
+    #[error("the field would lie in a list or a plain value, which would be lost")]
+    Below,
+    /// The text is no version.
+    #[error("that is no version: give one as it was read")]
+    Version,
     /// The bytes are no edit.
     #[error("bytes are no edit")]
     Edit,
@@ -143,9 +149,10 @@ impl SharedError {
     pub const fn code(&self) -> Code {
         match self {
             Self::Stored => Code::DataLoss,
-            Self::Other { .. } => Code::FailedPrecondition,
+            Self::Other { .. } | Self::Below => Code::FailedPrecondition,
             Self::Replaced | Self::Outdated => Code::Aborted,
             Self::Edit
+            | Self::Version
             | Self::Long
             | Self::Marks
             | Self::LongMark
@@ -350,7 +357,7 @@ impl FromStr for SharedVersion {
     type Err = SharedError;
 
     fn from_str(text: &str) -> Result<Self, SharedError> {
-        let hashes = text.split('.').map(|hash| hash.parse().map_err(|_| SharedError::Replaced));
+        let hashes = text.split('.').map(|hash| hash.parse().map_err(|_| SharedError::Version));
         hashes.collect::<Result<_, _>>().map(Self)
     }
 }
@@ -365,8 +372,13 @@ impl Record {
         let shared = match self.shared.get(field.names()) {
             Some(stored) => recent::open(stored)?,
             None => {
-                let fields = self.value.as_deref();
-                let plain = fields.and_then(|fields| crate::fold::find(fields, field.names()));
+                let (fields, names) = (self.value.as_deref(), field.names());
+                let find = |levels| crate::fold::find(fields?, &names[..levels]);
+                // A map would take the place of whatever else is on the way.
+                if (1..names.len()).filter_map(find).any(|one| !matches!(one, Value::Map(_))) {
+                    return Err(SharedError::Below);
+                }
+                let plain = find(names.len());
                 Shared::of(plain.unwrap_or(&empty)).ok_or(SharedError::Other { wanted })?
             }
         };

@@ -50,6 +50,16 @@ impl Merging {
     }
 }
 
+/// A field that is not there is an empty one of what an edit was made to.
+pub(super) const fn empties() -> [Value; 2] {
+    [Value::Text(String::new()), Value::Array(Vec::new())]
+}
+
+/// Whether an edit was made to something, and nothing is there now.
+pub(super) fn is_adrift(record: &Record, at: &[String], edit: &[u8]) -> bool {
+    value_at(record, at).is_none() && empties().iter().all(|empty| begin(empty, &[edit]).is_err())
+}
+
 /// Merges edits into a plain value.
 pub(super) fn begin(plain: &Value, edits: &[&[u8]]) -> Result<shared::Merged, SharedError> {
     let begun = Shared::of(plain).ok_or(SharedError::Replaced)?;
