@@ -1,7 +1,7 @@
 //! What `rhizome export` makes of what was imported.
 
 use crate::support::{World, lone_laptop, rhizome};
-use serde_json::json;
+use serde_json::{Value as Json, json};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn notes_and_a_table_of_one_collection_are_exported_as_what_they_were() {
@@ -79,4 +79,31 @@ async fn one_command_brings_all_of_an_export_into_another_pod_with_its_attachmen
     run(&laptop.dir, &["export", &at("newer"), "--collection", "work"]);
     let said = run(&other.dir, &["data", "import", &at("newer/documents.jsonl")]);
     assert!(said.contains("2 unchanged, 1 different here"), "{said}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_attachment_whose_folders_cannot_be_made_keeps_none_from_being_written() {
+    let world = World::new();
+    let laptop = lone_laptop(&world).await;
+    let at = |name: &str| world.dir().join(name).display().to_string();
+    let run = |words: &[&str]| {
+        let done = rhizome(&laptop.dir, words).output().unwrap();
+        assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
+        String::from_utf8(done.stdout).unwrap()
+    };
+    std::fs::create_dir(at("vault")).unwrap();
+    std::fs::write(at("vault/a.md"), "![](a.png)").unwrap();
+    std::fs::write(at("vault/a.png"), "picture").unwrap();
+    run(&["import", "markdown", &at("vault")]);
+    let note: Json = serde_json::from_str(&run(&["data", "export", "notes"])).unwrap();
+    let content = &note["fields"]["attachments"][0]["content"];
+    let deep = format!("{}/", "d".repeat(150)).repeat(27) + "deep.png";
+    for (n, path) in ["pics", "pics/below.png", &deep, "z.png"].into_iter().enumerate() {
+        laptop.set(&format!("odd/{n}"), json!({ "a": { "content": content, "path": path } })).await;
+    }
+    run(&["data", "files", "odd", "--to", &at("files")]);
+    for name in ["pics", "below.png", "deep.png", "z.png"] {
+        assert_eq!(std::fs::read_to_string(at(&format!("files/{name}"))).unwrap(), "picture");
+    }
+    run(&["export", &at("out")]);
 }

@@ -31,7 +31,7 @@ use rhizome_schema::{BlobRef, DocPath, Fields};
 use rhizome_seal::open_block;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
-use std::io::{self, Write};
+use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
@@ -152,8 +152,8 @@ async fn write(
     names: &mut BTreeSet<PathBuf>,
 ) -> Result<(String, String), Unsaved> {
     let (inside, name) = reference.file.rsplit_once('/').unwrap_or(("", &reference.file));
+    let inside = make_folders(folder, inside)?;
     let place = folder.join(inside);
-    std::fs::create_dir_all(&place)?;
     let mut draft = Draft::begin(&place)?;
     draft.write_all(reference.front.as_bytes())?;
     let sha256 = fill(identity, &mut draft, &reference.blob).await?;
@@ -165,6 +165,16 @@ async fn write(
     let name = kept.file_name().unwrap_or_default().to_string_lossy().into_owned();
     names.insert(kept);
     Ok((if inside.is_empty() { name } else { format!("{inside}/{name}") }, sha256))
+}
+
+/// Makes the folders that a document names for a file, and returns them. None where a file is in
+/// their way: that must keep no other from being written.
+fn make_folders<'a>(folder: &Path, inside: &'a str) -> io::Result<&'a str> {
+    let is_in_the_way = |kind| [ErrorKind::AlreadyExists, ErrorKind::NotADirectory].contains(&kind);
+    match std::fs::create_dir_all(folder.join(inside)) {
+        Err(error) if is_in_the_way(error.kind()) => Ok(""),
+        made => made.map(|()| inside),
+    }
 }
 
 /// Returns the SHA-256 of what it wrote, in hex.

@@ -7,6 +7,9 @@ use std::path::Path;
 /// Longest name of a file, without a number that tells it from another one.
 const NAME_BYTES_MAX: usize = 200;
 
+/// Longest path at which a file is put: the folder that was asked for needs room before it.
+const PATH_BYTES_MAX: usize = 2_048;
+
 /// A file that a document refers to.
 #[derive(Debug, Eq, PartialEq)]
 pub struct Reference {
@@ -79,6 +82,10 @@ fn refer(
     has_path: bool,
 ) -> Reference {
     let told = text(around, "path").filter(|_| has_path).and_then(|path| safe_path(path).ok());
+    let told = told.map(|path| match path.rsplit_once('/') {
+        Some((_, name)) if path.len() > PATH_BYTES_MAX => name.to_owned(),
+        _ => path,
+    });
     let file = match &told {
         Some(path) => path.split('/').map(fitting).collect::<Vec<_>>().join("/"),
         None => fitting(&name_of(document, &field, &blob, around)),
