@@ -105,7 +105,9 @@ impl Keeper {
     fn report_leader(&mut self) {
         let server = self.raft.server_metrics().borrow().clone();
         let device_of = |node| self.shared.state().voters.device_of(&node);
-        let device = server.current_leader.and_then(device_of);
+        // A leader that was voted out is still named, and takes no proposals.
+        let leads = |node: &NodeId| *node != server.id || server.state == ServerState::Leader;
+        let device = server.current_leader.filter(leads).and_then(device_of);
         let leader = device.map(|device| (device, server.vote.leader_id.term));
         let is_new = self.leader != Some(leader);
         if !self.shared.repeats_leader.swap(false, Ordering::SeqCst) && !is_new {

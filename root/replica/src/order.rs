@@ -551,7 +551,7 @@ pub fn past_control(
 }
 
 /// After such a record others may order: nothing is placed behind it in the same breath.
-fn changes_voters(record: &ControlRecord) -> bool {
+pub(crate) fn changes_voters(record: &ControlRecord) -> bool {
     matches!(record.body(), ControlBody::ChangeVoters(_) | ControlBody::Reform(_))
 }
 

@@ -341,6 +341,7 @@ impl Replica {
         for device in devices {
             if control {
                 self.send_control(device, effects);
+                self.show_outrun_records(device, effects);
             }
             if self.order.end.i > before.i {
                 self.keep_in_step(access, device, effects)?;
@@ -469,7 +470,7 @@ impl Replica {
             if from >= self.order.end.i || from - peer.order_at >= ENTRIES_UNDER_WAY_MAX {
                 return Ok(());
             }
-            let Some((entries, certificate)) = self.pack_order(access, from)? else {
+            let Some((entries, certificate)) = self.pack_order_of_one_set(access, from)? else {
                 return self.show_base(access, device, effects);
             };
             let to = certificate.seen.i;

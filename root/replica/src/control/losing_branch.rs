@@ -59,6 +59,9 @@ impl Replica {
     /// Shows a fellow voter the records that are behind so far. A leader may have placed one, and
     /// until a majority holds it nothing is committed, so it does not lose either.
     pub(crate) fn show_outrun_records(&self, device: DeviceId, effects: &mut Vec<Effect>) {
+        if !self.votes_with(&device) {
+            return;
+        }
         let is_outrun = |record: &&ControlRecord| self.height_of(&record.cid()).is_none();
         let outrun = self.control.tentative().into_iter().filter(is_outrun);
         let records = outrun.map(|record| ByteBuf::from(record.to_bytes()));

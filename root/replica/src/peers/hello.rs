@@ -178,9 +178,7 @@ impl Replica {
         self.show_forks(device, effects);
         self.show_unplaced_heads(access, device, effects)?;
         self.seek_from(access, device, effects)?;
-        if self.votes_with(&device) {
-            self.show_outrun_records(device, effects);
-        }
+        self.show_outrun_records(device, effects);
         if self.votes_with(&device) || self.knows_newcomers(self.reforms.lost()) {
             self.show_losing_records(device, effects);
         }

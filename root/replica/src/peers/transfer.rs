@@ -2,7 +2,7 @@
 
 use crate::access::{Access, ReplicaError};
 use crate::input::{CloseReason, Effect};
-use crate::order::ENTRIES_MAX;
+use crate::order::{ENTRIES_MAX, changes_voters};
 use crate::peers::message::Message;
 use crate::replica::Replica;
 use crate::rows::{self, EntryRow, EventRow, space};
@@ -10,7 +10,7 @@ use crate::stage::StagedEvent;
 use crate::write::BATCH_EVENTS_MAX;
 use rhizome_block::planted::{Bug, planted};
 use rhizome_block::{Cid, Codec};
-use rhizome_cluster::Certificate;
+use rhizome_cluster::{Certificate, EntryBody};
 use rhizome_identity::DeviceId;
 use rhizome_log::{
     BlockLocation, Event, Head, LogId, Payload, RUN_BYTES_MAX, RUN_EVENTS_MAX, Run, RunSignature,
@@ -152,15 +152,41 @@ impl Replica {
         access: &Access<'_, '_>,
         from: u64,
     ) -> Result<Option<(Vec<ByteBuf>, Certificate)>, ReplicaError> {
-        let Some(certificate) = last_certificate(access, from)? else { return Ok(None) };
-        let mut entries = Vec::new();
-        for i in from + 1..=certificate.seen.i {
+        self.pack_order_until(access, from, |_| false)
+    }
+
+    /// The same, up to the first certificate over a change of the voters. Whoever follows another
+    /// branch of the control log knows nothing of the new ones until it has applied that.
+    pub(crate) fn pack_order_of_one_set(
+        &self,
+        access: &Access<'_, '_>,
+        from: u64,
+    ) -> Result<Option<(Vec<ByteBuf>, Certificate)>, ReplicaError> {
+        self.pack_order_until(access, from, |record| {
+            self.control.record(record).is_some_and(changes_voters)
+        })
+    }
+
+    fn pack_order_until(
+        &self,
+        access: &Access<'_, '_>,
+        from: u64,
+        is_last: impl Fn(&Cid) -> bool,
+    ) -> Result<Option<(Vec<ByteBuf>, Certificate)>, ReplicaError> {
+        let within = last_certificate(access, from, from + ENTRIES_MAX as u64)?;
+        let Some(mut certificate) = within else { return Ok(None) };
+        let (mut entries, mut i) = (Vec::new(), from);
+        while i < certificate.seen.i {
+            i += 1;
             let row: Option<EntryRow> = rows::get(access.index, &rows::entry_key(i))?;
             let Some(row) = row else { return Ok(None) };
             let Some(bytes) = read_or_report(access, row.location, &row.cid)? else {
                 return Ok(None);
             };
             entries.push(ByteBuf::from(bytes));
+            if matches!(&row.body, EntryBody::Control { record } if is_last(record)) {
+                certificate = last_certificate(access, i - 1, i)?.unwrap_or(certificate);
+            }
         }
         Ok(Some((entries, certificate)))
     }
@@ -287,9 +313,11 @@ fn signatures_after(
     broken.map_or(Ok(found), |error| Err(error.into()))
 }
 
+/// The last certificate of one generation after `from` and up to `to`, or else the first beyond.
 fn last_certificate(
     access: &Access<'_, '_>,
     from: u64,
+    to: u64,
 ) -> Result<Option<Certificate>, ReplicaError> {
     let mut last: Option<Certificate> = None;
     let mut broken = None;
@@ -298,7 +326,7 @@ fn last_certificate(
         Some(&[space::CERTIFICATE + 1]),
         &mut |_, value| match rows::parse::<Certificate>(value) {
             Ok(certificate) => {
-                let far = certificate.seen.i > from + ENTRIES_MAX as u64;
+                let far = certificate.seen.i > to;
                 let other = last.as_ref().is_some_and(|last| last.seen.g != certificate.seen.g);
                 if last.is_some() && (far || other) {
                     return ControlFlow::Break(());

@@ -210,6 +210,10 @@ fn whom_a_device_let_in_while_its_removal_lost_goes_with_it() {
 /// A leader may have placed the record that is behind by now, and commits nothing until it is held.
 #[test]
 fn a_voter_is_shown_both_branches_though_it_follows_the_same() {
+    [false, true].into_iter().for_each(voter_is_shown_both_branches);
+}
+
+fn voter_is_shown_both_branches(is_connected_before: bool) {
     let mut world = World::new(Laptop);
     let (desk, cloud) = (world.link(LAPTOP, Desktop), world.link(LAPTOP, CloudPeer));
     world.connect(LAPTOP, desk);
@@ -222,10 +226,21 @@ fn a_voter_is_shown_both_branches_though_it_follows_the_same() {
         world.command(at, Command::Rotate);
         world.nodes[at].replica.control().head()
     });
-    world.connect(LAPTOP, desk);
-    let control = world.nodes[LAPTOP].replica.control();
-    let winner = Box::new(control.record(&control.head()).unwrap().clone());
-    world.command(cloud, Command::Take(winner));
-    world.connect(LAPTOP, cloud);
+    let records = [(LAPTOP, heads[0]), (desk, heads[1])]
+        .map(|(at, head)| world.nodes[at].replica.control().record(&head).unwrap().clone());
+    let mut control = world.nodes[LAPTOP].replica.control().clone();
+    control.insert(records[1].clone()).unwrap();
+    let winner = usize::from(control.head() == heads[1]);
+    let holder = [LAPTOP, desk][winner];
+    let take = |which: usize| Command::Take(Box::new(records[which].clone()));
+    world.command(cloud, take(winner));
+    if is_connected_before {
+        world.connect(holder, cloud);
+    }
+    world.command(holder, take(1 - winner));
+    if !is_connected_before {
+        world.connect(holder, cloud);
+    }
+    world.settle();
     assert_eq!(heads.map(|head| world.nodes[cloud].replica.knows_record(&head)), [true; 2]);
 }

@@ -195,7 +195,7 @@ impl Replica {
         if self.reforms.bases.is_empty() && !wanted {
             return;
         }
-        for record in lost.iter().take(LOSING_RECORDS_MAX) {
+        for record in &lost[lost.len().saturating_sub(LOSING_RECORDS_MAX)..] {
             self.note_contested(record);
             // Power may have failed between a reform that wins and the going back.
             let seen = !is_reform(record);
