@@ -216,11 +216,11 @@ async fn ask(
         link.open(HOST_STREAM).await.map_err(|error| api_error::internal(&error))?;
     let (genesis, records) = records(identity).await?;
     say(&mut sender, &HostMessage::Ask { genesis, records, code }).await?;
-    let (device, signature) = match hear_host(pod, link, &mut receiver).await? {
-        HostMessage::Accept { device, signature } => (device, signature),
+    let (device, signature, in_use) = match hear_host(pod, link, &mut receiver).await? {
+        HostMessage::Accept { device, signature, in_use } => (device, signature, in_use),
         other => return Err(unexpected(host, &other)),
     };
-    let is_new = admit(identity, host, device, signature).await?;
+    let is_new = admit(identity, host, device, signature).await? && !in_use;
     let hosted = async {
         let (_, records) = self::records(identity).await?;
         say(&mut sender, &HostMessage::Admitted { records }).await?;
@@ -333,13 +333,13 @@ async fn converse(
         Err(_) if !is_invited => return Err(refused(NOT_INVITED)),
         Err(_) => None,
     };
-    let device = match &before {
-        Some((device, false)) => device.clone(),
-        _ => DeviceKeys::from_bytes(&clock::random()),
+    let (device, in_use) = match &before {
+        Some((device, false)) => (device.clone(), true),
+        _ => (DeviceKeys::from_bytes(&clock::random()), false),
     };
     let acceptance = Acceptance::of(&device, genesis.root(), DeviceKind::CloudPeer);
     let signature = acceptance.sign(&device.signing);
-    say(sender, &HostMessage::Accept { device: device.device_id(), signature }).await?;
+    say(sender, &HostMessage::Accept { device: device.device_id(), signature, in_use }).await?;
     let HostMessage::Admitted { records } = hear(receiver).await? else {
         return Err(refused("the device was not admitted"));
     };

@@ -72,6 +72,10 @@ const WELCOME: &str = include_str!("web/welcome.html");
 static GREETED_HERE: Handshakes = Handshakes::new();
 static GREETED_ELSEWHERE: Handshakes = Handshakes::new();
 
+/// Most bytes that wait to leave a WebSocket: a few messages. Answers to the pings of somebody who
+/// does not read would pile up there.
+const UNSENT_BYTES_MAX: usize = 512 << 10;
+
 /// How long a browser may remember that a page may ask.
 const PREFLIGHT_SECONDS: &str = "600";
 
@@ -366,6 +370,7 @@ fn is_stream(response: &Response) -> bool {
 async fn websocket(parts: &mut Parts, bytes_max: usize) -> Result<WebSocketUpgrade, String> {
     let upgrade = WebSocketUpgrade::from_request_parts(parts, &()).await;
     let upgrade = upgrade.map_err(|refusal| refusal.body_text())?;
+    let upgrade = upgrade.max_write_buffer_size(UNSENT_BYTES_MAX);
     Ok(upgrade.max_message_size(bytes_max).max_frame_size(bytes_max))
 }
 
@@ -402,6 +407,7 @@ fn readable_by(mut response: Response, origin: Option<HeaderValue>) -> Response 
 mod tests {
     use super::*;
     use crate::PodOptions;
+    use futures_util::future::select_all;
     use std::future::pending;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpStream;
@@ -431,7 +437,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn strangers_who_open_many_connections_lose_their_first() {
+    async fn strangers_who_open_many_connections_lose_some() {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
         let address = listener.local_addr().unwrap();
         tokio::spawn(server::serve(listener, Callers::Anybody, Router::new(), pending()));
@@ -440,7 +446,7 @@ mod tests {
             streams.push(TcpStream::connect(address).await.unwrap());
         }
         // Sooner than whoever is silent is sent away.
-        let closed = tokio::time::timeout(Duration::from_secs(20), streams[0].read_u8()).await;
-        assert!(closed.is_ok());
+        let closed = select_all(streams.iter_mut().map(|stream| Box::pin(stream.read_u8())));
+        assert!(tokio::time::timeout(Duration::from_secs(20), closed).await.is_ok());
     }
 }

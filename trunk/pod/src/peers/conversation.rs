@@ -74,6 +74,9 @@ pub enum HostMessage {
         device: DeviceId,
         /// Its acceptance.
         signature: Signature,
+        /// Whether it hosts the identity with this key already: another device has admitted it.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        in_use: bool,
     },
     /// It is admitted by these records.
     Admitted {
@@ -232,6 +235,7 @@ mod tests {
             HostMessage::Accept {
                 device: device.device_id(),
                 signature: accepted.sign(&device.signing),
+                in_use: false,
             },
             HostMessage::Admitted { records: vec![bytes(b"record")] },
             HostMessage::Hosted,

@@ -48,10 +48,6 @@ const NEWCOMER_ASKED: Duration = Duration::from_secs(8);
 /// How much a newcomer may say in all: its messages have a kilobyte or so, and anybody may be one.
 const NEWCOMER_BYTES_MAX: u64 = 128 << 10;
 
-/// Most bytes that wait to leave: a few messages. Answers to the pings of somebody who does not read
-/// would pile up there.
-const UNSENT_BYTES_MAX: usize = 8 * MESSAGE_BYTES_MAX;
-
 /// How often it is told where the other devices are, if that changed.
 const TOLD: Duration = Duration::from_secs(60);
 
@@ -69,43 +65,43 @@ pub async fn open(
     parts: &mut Parts,
 ) -> Response {
     match websocket(parts, MESSAGE_BYTES_MAX).await {
-        Ok(upgrade) => {
-            upgrade.max_write_buffer_size(UNSENT_BYTES_MAX).on_upgrade(async move |mut socket| {
-                if let Some(reason) = talk(pod, from, greeted, &mut socket).await {
-                    let frame = CloseFrame { code: CLOSED, reason: reason.into() };
-                    // Whoever is gone need not hear it.
-                    let _ = timeout(SILENT_MAX, socket.send(Packet::Close(Some(frame)))).await;
+        Ok(upgrade) => upgrade.on_upgrade(async move |mut socket| {
+            let (reason, patience) = match receive(&pod, from, greeted, &mut socket).await {
+                Ok((identity, channel)) => {
+                    let (device, wire) = (channel.peer(), Wire::new(&mut socket, channel));
+                    (serve(&pod, &identity, device, wire).await, SILENT_MAX)
                 }
-            })
-        }
+                // Nobody waits for a stranger who does not read.
+                Err(reason) => (reason, Duration::ZERO),
+            };
+            if let Some(reason) = reason {
+                let frame = CloseFrame { code: CLOSED, reason: reason.into() };
+                // Whoever is gone need not hear it.
+                let _ = timeout(patience, socket.send(Packet::Close(Some(frame)))).await;
+            }
+        }),
         Err(why) => forbidden(&why),
     }
 }
 
-/// Returns why it ends, if there is somebody to tell.
-async fn talk(
-    pod: Pod,
+/// The identity that a caller comes for. Otherwise why it ends, if there is somebody to tell; a
+/// newcomer has been linked by then.
+async fn receive(
+    pod: &Pod,
     from: IpAddr,
     greeted: &Handshakes,
     socket: &mut WebSocket,
-) -> Option<&'static str> {
-    let Some(proven) = greeted.run(from, timeout(GREETING, greet(&pod, socket))).await else {
-        return Some(CROWDED);
-    };
-    let Ok(Some((name, channel))) = proven else { return Some("this is no device of ours") };
-    let device = channel.peer();
-    let line = Wire::new(socket, channel);
+) -> Result<(Arc<Identity>, Channel), Option<&'static str>> {
+    let proven = greeted.run(from, timeout(GREETING, greet(pod, socket))).await.ok_or(CROWDED)?;
+    let (name, channel) = proven.ok().flatten().ok_or("this is no device of ours")?;
     if name == LINK_NAME {
         // It has proven nothing yet, so its handshake goes on.
-        let linking = link_newcomer(&pod, from, line.hearing(NEWCOMER_BYTES_MAX));
-        let linked = greeted.run(from, timeout(LINKED_WITHIN, linking)).await;
-        return linked.map_or(Some(CROWDED), |linked| linked.ok().flatten());
+        let wire = Wire::new(socket, channel).hearing(NEWCOMER_BYTES_MAX);
+        let linking = timeout(LINKED_WITHIN, link_newcomer(pod, from, wire));
+        return Err(greeted.run(from, linking).await.ok_or(CROWDED)?.ok().flatten());
     }
-    let home = pod.by_name(&name)?;
-    match pod.open(&home) {
-        Ok(identity) => serve(&pod, &identity, device, line).await,
-        Err(_) => Some("identity is not available"),
-    }
+    let home = pod.by_name(&name).ok_or(None)?;
+    Ok((pod.open(&home).map_err(|_| "identity is not available")?, channel))
 }
 
 /// Both sides prove who they are. Returns what was asked for.

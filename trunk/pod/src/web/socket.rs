@@ -92,7 +92,10 @@ fn body_of(question: &[u8]) -> Result<Bytes, ApiError> {
 /// Opens a WebSocket for a page or program; what it may ask is decided once it shows its token.
 pub async fn open(pod: Pod, parts: &mut Parts, origin: Option<HeaderValue>) -> Response {
     match websocket(parts, REQUEST_BYTES_MAX).await {
-        Ok(upgrade) => upgrade.on_upgrade(|socket| talk(pod, socket, origin)),
+        // An answer is one message, however long.
+        Ok(upgrade) => {
+            upgrade.max_write_buffer_size(usize::MAX).on_upgrade(|socket| talk(pod, socket, origin))
+        }
         Err(why) => forbidden(&why),
     }
 }

@@ -72,7 +72,7 @@ async fn become_host(laptop: &Pod, cloud: &Pod) {
     sender.send(&encode(&ask).unwrap()).await.unwrap();
     sender.flush().await.unwrap();
     let answer: Envelope = decode(&receiver.receive().await.unwrap().unwrap()).unwrap();
-    let HostMessage::Accept { device, signature } = answer.body else {
+    let HostMessage::Accept { device, signature, .. } = answer.body else {
         panic!("it does not accept")
     };
     let kind = DeviceKind::CloudPeer;

@@ -97,7 +97,10 @@ fn is_origin(text: &str) -> bool {
     let Ok(authority) = rest.parse::<Authority>() else { return false };
     let host = authority.host().to_ascii_lowercase();
     let port = authority.port_u16().filter(|port| *port != usual);
-    !host.is_empty() && rest == port.map_or(host.clone(), |port| format!("{host}:{port}"))
+    let plain = |letter: char| letter.is_ascii_alphanumeric() || "-_.:[]".contains(letter);
+    !host.is_empty()
+        && host.chars().all(plain)
+        && rest == port.map_or(host.clone(), |port| format!("{host}:{port}"))
 }
 
 /// What the identity in use granted; without one, all that was.
@@ -157,5 +160,6 @@ mod tests {
         {
             assert!(!is_origin(wrong), "{wrong}");
         }
+        assert!(!is_origin("https://*.example.org"));
     }
 }
