@@ -8,10 +8,11 @@ use rhizome_api::data::{
 };
 use rhizome_api::{ApiError, Problem, word};
 use rhizome_doc::{
-    Batch, Conflict, Documents, HistoryEntry, LostEdits, Merge, Mutation, Op, Record, Stamp, find,
+    Batch, Conflict, Documents, FieldOp, HistoryEntry, LostEdits, Merge, Mutation, Op, Record,
+    Stamp, Why, find,
 };
 use rhizome_log::{Index, OpenEvent};
-use rhizome_schema::{DocPath, Fields, Value};
+use rhizome_schema::{DocPath, FieldPath, Fields, Value};
 use serde_json::{Map, Value as Json, json};
 use std::sync::Arc;
 
@@ -138,8 +139,11 @@ impl Past {
             |one: &OpenEvent| (one.log, one.seq) == (conflict.stamp.log, conflict.stamp.seq);
         let Some(at) = changes.iter().position(is_its) else { return Ok(None) };
         let exists = self.record.value.is_some();
-        let edits = LostEdits::of((&self.path, &self.record), conflict, changes).filter(|_| exists);
-        let lost = match edits {
+        let edits = LostEdits::of((&self.path, &self.record), conflict, changes);
+        let lost = match edits.filter(|_| exists || conflict.why == Why::Yielded) {
+            Some(edits) if !exists => {
+                return self.revived(&conflict.field, &edits, &changes[..=at]).map(Some);
+            }
             Some(edits) => Some(self.edited(&edits, &changes[..=at])?),
             None => match self.seen_after(&changes[..=at]) {
                 Ok(seen) if !exists => return Ok(Some(self.writing(seen.value))),
@@ -163,6 +167,21 @@ impl Past {
             let list = format!("rhizome conflict list {}", word(self.path.as_str()));
             ApiError::new(Problem::PRECONDITION, message).hint(command_for(&self.app, &list))
         })
+    }
+
+    /// A deleted document as whoever made the last of these changes saw it, with what all have
+    /// typed into one of its fields.
+    fn revived(
+        &self,
+        field: &[String],
+        edits: &LostEdits,
+        changes: &[OpenEvent],
+    ) -> Result<Mutation, ApiError> {
+        let typed = FieldOp::Assign(self.edited(edits, changes)?);
+        let field = FieldPath::new(field.to_vec()).map_err(|error| api_error::invalid(&error))?;
+        let value = Arc::unwrap_or_clone(self.seen_after(changes)?.value.unwrap_or_default());
+        let op = Op::Set { value, merge: Merge::None, ops: vec![(field, typed)] };
+        Ok(Mutation::new(self.path.clone(), op))
     }
 
     /// What these changes left.
@@ -242,11 +261,12 @@ pub fn assigned(batch: &Batch, path: &DocPath) -> Json {
 mod tests {
     use super::*;
     use rhizome_block::{Cid, Codec};
-    use rhizome_doc::{FieldOp, Splice, Text};
+    use rhizome_doc::{Splice, Text};
     use rhizome_log::{Clock, EventId, LogId};
 
     const LAPTOP: u8 = 1;
     const PHONE: u8 = 2;
+    const TABLET: u8 = 3;
 
     fn path() -> DocPath {
         "notes/a".parse().unwrap()
@@ -301,6 +321,36 @@ mod tests {
             change((PHONE, 2), 50, 3, append(&mut new, PHONE, " P")),
         ];
         assert_eq!(taken(&changes).unwrap(), "new L P");
+    }
+
+    #[test]
+    fn a_deleted_document_comes_back_whole_with_what_all_have_typed() {
+        let event = |at: (u8, u64), ms, write: Mutation| {
+            let body = Batch::new(vec![write]).to_body().unwrap();
+            let knows = Arc::new([(LogId::from_bytes(&[LAPTOP; 52]), 1)].into_iter().collect());
+            let log = LogId::from_bytes(&[at.0; 52]);
+            OpenEvent { log, body, knows, ..change((PHONE, at.1), ms, 0, assign("")) }
+        };
+        let typed = |author, word| {
+            let edit = append(&mut Text::of("old"), author, word);
+            Mutation::update(path(), vec![("t".parse().unwrap(), edit)])
+        };
+        let fields = |text| {
+            rhizome_schema::json::fields_from_json(&format!(r#"{{"n":1,"t":"{text}"}}"#)).unwrap()
+        };
+        let mut changes = vec![
+            event((LAPTOP, 1), 10, Mutation::set(path(), fields("old"))),
+            event((LAPTOP, 2), 20, Mutation::delete(path())),
+            event((PHONE, 1), 30, typed(PHONE, " P")),
+            event((TABLET, 1), 40, typed(TABLET, " T")),
+        ];
+        let record = Record::default().after(&path(), &changes).unwrap();
+        let id = id_of(&record.conflicts[0]);
+        let (app, start) = ("a".to_owned(), Record::default());
+        let past = Past { app, path: path(), record, start, changes: Vec::new() };
+        changes.push(event((LAPTOP, 3), 50, past.taking(&changes, &id).unwrap().unwrap()));
+        let record = Record::default().after(&path(), &changes).unwrap();
+        assert_eq!(record.value.as_deref(), Some(&fields("old T P")));
     }
 
     #[test]
