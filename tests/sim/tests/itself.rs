@@ -92,7 +92,7 @@ fn every_bug_is_looked_for_and_hostile_scripts_that_are_to_show_one_exist() {
         assert!(!hunts(*bug).is_empty(), "{}", bug.name());
         for hunt in hunts(*bug) {
             let known = match hunt {
-                Hunt::Honest(_) => true,
+                Hunt::Honest(_) | Hunt::Unsteady(_) => true,
                 Hunt::Hostile(script) => scripts.contains(script),
             };
             assert!(known, "{}: there is no such script", bug.name());
