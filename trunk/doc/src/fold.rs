@@ -11,6 +11,7 @@
 //!   are folded, and leave the greater of the two stamps. So they count on top of any value folded
 //!   before them; a later assignment folded after them replaces the sum. If something else than a
 //!   number or a list is there, they are an assignment of their operand and follow the rule above.
+//!   Whoever replaces a value without knowing all that went into it makes a conflict of it.
 //! - Edits of a text or a list merge. One that was made to a text which is not there any more
 //!   becomes a conflict: what it inserted. It changes nothing else, and revives nothing.
 //! - An update of a document whose removal its writer did not know revives it when later, and
@@ -117,6 +118,9 @@ pub const MERGED_BYTES_MAX: usize = 8 * DOCUMENT_BYTES_MAX;
 /// Most levels of a document after an edit of a list: one more than a writer may make of it by
 /// itself, for appending to a list could always make as many.
 const MERGED_LEVELS_MAX: usize = DEPTH_MAX + 1;
+
+/// Most stamps beside that of a value: each is of another log that wrote at the same time.
+const BESIDE_MAX: usize = 8;
 
 /// Records by document path.
 pub(crate) type Records = BTreeMap<DocPath, Record>;
@@ -328,7 +332,7 @@ impl Fold<'_> {
             match op {
                 FieldOp::Edit(edit) if is_adrift(record, at.names(), edit) => {
                     let (field, lost) = (at.names().to_vec(), Some(inserted_by(edit)));
-                    let (stamp, why) = (self.writer.stamp, Why::Yielded);
+                    let (stamp, why) = (self.writer.stamp, Why::Adrift);
                     self.lost.push(Conflict { field, lost, stamp, why });
                 }
                 op => left.push((at.names(), op.into())),
@@ -370,8 +374,11 @@ impl Fold<'_> {
         });
     }
 
-    fn unknown(&self, stamp: Option<Stamp>) -> Option<Stamp> {
-        stamp.filter(|stamp| !self.writer.knows(stamp))
+    /// The latest of what made a value that the writer did not know. The value is being replaced,
+    /// so nothing stands beside its stamp from then on.
+    fn unknown(&self, node: &mut StampTree, covered: Option<Stamp>) -> Option<Stamp> {
+        let stamps = std::mem::take(&mut node.beside).into_iter().chain(covered);
+        stamps.filter(|stamp| !self.writer.knows(stamp)).max()
     }
 
     /// Walks down to the end of `path` and does `leaf` there. `current` is the value at this node,
@@ -417,7 +424,7 @@ impl Fold<'_> {
                     }
                     return other;
                 }
-                if let Some(stamp) = self.unknown(covered) {
+                if let Some(stamp) = self.unknown(node, covered) {
                     let map = Value::Map(Fields::new());
                     self.lose(other.as_ref(), Some(&map), stamp, Why::Overwritten, false);
                 }
@@ -458,9 +465,10 @@ impl Fold<'_> {
         }
         let removal = node.own.is_some();
         let children = std::mem::take(&mut node.below);
+        let unknown = self.unknown(node, covered);
         node.own = Some(mine);
         if children.is_empty() {
-            if let Some(stamp) = self.unknown(covered) {
+            if let Some(stamp) = unknown {
                 self.lose(current.as_ref(), new.as_ref(), stamp, Why::Overwritten, removal);
             }
             return new;
@@ -488,7 +496,7 @@ impl Fold<'_> {
         }
         let old = old_map.map(Value::Map).or(old_scalar);
         let new = new_map.map(Value::Map).or(new_scalar);
-        if let Some(stamp) = self.unknown(covered) {
+        if let Some(stamp) = unknown {
             self.lose(old.as_ref(), new.as_ref(), stamp, Why::Overwritten, removal);
         }
         match new {
@@ -551,15 +559,26 @@ impl Fold<'_> {
             return Some(merged);
         }
         let lost = inserted_by(edit);
-        self.lose(Some(&lost), current.as_ref(), self.writer.stamp, Why::Yielded, true);
+        self.lose(Some(&lost), current.as_ref(), self.writer.stamp, Why::Adrift, true);
         current
     }
 
-    /// Leaves the greater of the two stamps, after something that applies to whatever is there.
+    /// Leaves the greatest stamp after something that applies to whatever is there, and beside it
+    /// those that no writer has known so far.
     fn touch(&self, node: &mut StampTree, cover: Option<Stamp>) {
-        if node.own.or(cover).is_none_or(|covered| covered < self.writer.stamp) {
-            node.own = Some(self.writer.stamp);
-            prune(node, self.writer.stamp);
+        let (mine, covered) = (self.writer.stamp, node.own.or(cover));
+        let lesser = match covered {
+            Some(covered) if covered >= mine => Some(mine).filter(|mine| *mine != covered),
+            _ => {
+                node.own = Some(mine);
+                prune(node, mine);
+                covered.filter(|covered| !self.writer.knows(covered))
+            }
+        };
+        node.beside.retain(|stamp| !self.writer.knows(stamp));
+        if let Some(lesser) = lesser {
+            node.beside.insert(node.beside.partition_point(|stamp| *stamp < lesser), lesser);
+            node.beside.drain(..node.beside.len().saturating_sub(BESIDE_MAX));
         }
     }
 
@@ -614,6 +633,7 @@ fn split(value: Option<Value>) -> (Option<Fields>, Option<Value>) {
 fn prune(node: &mut StampTree, stamp: Stamp) {
     node.below.retain(|_, child| {
         child.own = child.own.filter(|own| *own > stamp);
+        child.beside.retain(|beside| *beside > stamp);
         prune(child, stamp);
         !child.is_empty()
     });

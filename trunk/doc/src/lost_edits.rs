@@ -166,6 +166,29 @@ mod tests {
     }
 
     #[test]
+    fn whoever_edits_and_then_assigns_hides_no_edit_that_it_did_not_know() {
+        let edit = |author: u8, ms, word: &str| {
+            let splice = Splice { at: 1, delete: 0, insert: word.to_owned() };
+            let edit = Text::of(">").edit([author; 16], None, &[splice]).unwrap().unwrap();
+            let edit = update("n/a", &[("t", FieldOp::Edit(edit.change))]);
+            event(author, 1, ms, &[(1, 1)], body(&[edit]))
+        };
+        for (ms, last) in [(21, delete("n/a")), (19, assign("n/a", "t", r#""anew""#))] {
+            for knows in [&[(1, 1)][..], &[(1, 1), (2, 1)]] {
+                let last = event(3, 2, 30, knows, body(std::slice::from_ref(&last)));
+                for edits in
+                    [[edit(2, 20, "a"), edit(3, ms, "b")], [edit(3, ms, "b"), edit(2, 20, "a")]]
+                {
+                    let events = [&edits[..], std::slice::from_ref(&last)].concat();
+                    let record = folded(&[set("n/a", r#"{"t":">"}"#)], &events);
+                    let lost: Vec<_> = record.conflicts.iter().map(|one| one.stamp.log).collect();
+                    assert_eq!(lost, [log(2)][..2 - knows.len()]);
+                }
+            }
+        }
+    }
+
+    #[test]
     fn letters_that_lose_push_no_other_conflict_out() {
         let before = [set("n/a", r#"{"t":">"}"#), set("n/a", r#"{"t":"anew","other":1}"#)];
         let other = event(4, 1, 15, &[(1, 1)], body(&[assign("n/a", "other", "2")]));

@@ -19,6 +19,9 @@ use std::sync::Arc;
 const VERSION_SHARED: u8 = 4;
 const VERSION_PLAIN: u8 = 2;
 
+/// The version of the few that have stamps beside others, or edits that lost.
+const VERSION_CONCURRENT: u8 = 5;
+
 /// Versions that are read, and written as what they are now: the first does not name the last
 /// change, and the texts of the third have no [`Header`].
 pub(crate) const VERSIONS_EARLIER: [u8; 2] = [1, 3];
@@ -37,6 +40,8 @@ pub enum Why {
     Yielded,
     /// A later writer, who did not know it, wrote over it.
     Overwritten,
+    /// It is what an edit inserted into a text or a list that is not there any more.
+    Adrift,
 }
 
 /// A value that lost to one its writer did not know (or whose writer did not know it).
@@ -89,7 +94,8 @@ impl Record {
         logs.sort_unstable();
         logs.dedup();
         let mut out = Vec::with_capacity(128 + self.value.as_deref().map_or(0, Value::fields_size));
-        out.push(if self.shared.is_empty() { VERSION_PLAIN } else { VERSION_SHARED });
+        let version = self.version();
+        out.push(version);
         for number in [self.pending, self.changes, self.created_ms, self.updated_ms] {
             binary::put_number(&mut out, number);
         }
@@ -109,7 +115,7 @@ impl Record {
             }
         }
         put_stamp(&mut out, &stamps, self.pending_last);
-        put_tree(&mut out, &stamps, &self.stamps);
+        put_tree(&mut out, version, &stamps, &self.stamps);
         binary::put_number(&mut out, self.conflicts.len() as u64);
         self.conflicts.iter().for_each(|conflict| put_conflict(&mut out, &stamps, conflict));
         match &self.value {
@@ -119,7 +125,7 @@ impl Record {
                 binary::put_fields(&mut out, fields);
             }
         }
-        if !self.shared.is_empty() {
+        if version > VERSION_PLAIN {
             binary::put_number(&mut out, self.shared.len() as u64);
         }
         for (field, text) in &self.shared {
@@ -127,6 +133,18 @@ impl Record {
             binary::put_bytes(&mut out, text);
         }
         out
+    }
+
+    /// The earliest version that can say all of it.
+    fn version(&self) -> u8 {
+        let is_adrift = |conflict: &Conflict| conflict.why == Why::Adrift;
+        if self.stamps.has_any_beside() || self.conflicts.iter().any(is_adrift) {
+            VERSION_CONCURRENT
+        } else if self.shared.is_empty() {
+            VERSION_PLAIN
+        } else {
+            VERSION_SHARED
+        }
     }
 
     /// All stamps, sorted, each once.
@@ -144,7 +162,7 @@ impl Record {
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, BinaryError> {
         let mut reader = Reader::new(bytes);
         let version = reader.byte()?;
-        if !(1..=VERSION_SHARED).contains(&version) {
+        if !(1..=VERSION_CONCURRENT).contains(&version) {
             return Err(BinaryError { what: "version of a document" });
         }
         let mut record = Self {
@@ -162,7 +180,7 @@ impl Record {
         }
         let stamps = take_stamps(&mut reader, &logs)?;
         record.pending_last = take_stamp(&mut reader, &stamps)?;
-        record.stamps = take_tree(&mut reader, &stamps, 0)?;
+        record.stamps = take_tree(&mut reader, version, &stamps, 0)?;
         let conflicts = reader.count()?;
         record.conflicts = (0..conflicts)
             .map(|_| take_conflict(&mut reader, &stamps))
@@ -176,6 +194,9 @@ impl Record {
             record.shared = take_shared(&mut reader, version)?;
         }
         reader.finish()?;
+        if (version == VERSION_CONCURRENT) != (record.version() == VERSION_CONCURRENT) {
+            return Err(BinaryError { what: "version of a document" });
+        }
         Ok(record)
     }
 
@@ -220,12 +241,16 @@ fn put_stamp(out: &mut Vec<u8>, stamps: &[Stamp], stamp: Option<Stamp>) {
     binary::put_number(out, place);
 }
 
-fn put_tree(out: &mut Vec<u8>, stamps: &[Stamp], tree: &StampTree) {
+fn put_tree(out: &mut Vec<u8>, version: u8, stamps: &[Stamp], tree: &StampTree) {
     put_stamp(out, stamps, tree.own);
+    if version == VERSION_CONCURRENT {
+        binary::put_number(out, tree.beside.len() as u64);
+        tree.beside.iter().for_each(|stamp| put_stamp(out, stamps, Some(*stamp)));
+    }
     binary::put_number(out, tree.below.len() as u64);
     for (name, child) in &tree.below {
         binary::put_bytes(out, name.as_bytes());
-        put_tree(out, stamps, child);
+        put_tree(out, version, stamps, child);
     }
 }
 
@@ -240,6 +265,7 @@ fn put_conflict(out: &mut Vec<u8>, stamps: &[Stamp], conflict: &Conflict) {
     out.push(match conflict.why {
         Why::Yielded => 0,
         Why::Overwritten => 1,
+        Why::Adrift => 2,
     });
     match &conflict.lost {
         None => out.push(0),
@@ -283,6 +309,7 @@ fn take_stamp(reader: &mut Reader<'_>, stamps: &[Stamp]) -> Result<Option<Stamp>
 
 fn take_tree(
     reader: &mut Reader<'_>,
+    version: u8,
     stamps: &[Stamp],
     depth: usize,
 ) -> Result<StampTree, BinaryError> {
@@ -290,9 +317,13 @@ fn take_tree(
         return Err(BinaryError { what: "depth of stamps" });
     }
     let own = take_stamp(reader, stamps)?;
+    let mut beside = Vec::new();
+    for _ in 0..if version == VERSION_CONCURRENT { reader.count()? } else { 0 } {
+        beside.push(take_stamp(reader, stamps)?.ok_or(BinaryError { what: "stamp" })?);
+    }
     let count = reader.count()?;
-    let child = |_| Ok((reader.text()?.to_owned(), take_tree(reader, stamps, depth + 1)?));
-    Ok(StampTree { own, below: (0..count).map(child).try_gather()? })
+    let child = |_| Ok((reader.text()?.to_owned(), take_tree(reader, version, stamps, depth + 1)?));
+    Ok(StampTree { own, beside, below: (0..count).map(child).try_gather()? })
 }
 
 fn take_path(reader: &mut Reader<'_>) -> Result<Vec<String>, BinaryError> {
@@ -305,11 +336,11 @@ fn take_shared(
     version: u8,
 ) -> Result<BTreeMap<Vec<String>, Arc<[u8]>>, BinaryError> {
     let count = reader.count()?;
-    if count == 0 {
+    if count == 0 && version < VERSION_CONCURRENT {
         return Err(BinaryError { what: "shared" });
     }
     let current = |stored: &[u8]| match version {
-        VERSION_SHARED => stored.into(),
+        VERSION_SHARED.. => stored.into(),
         _ => shared::upgrade(stored).into(),
     };
     (0..count).map(|_| Ok((take_path(reader)?, current(reader.bytes()?)))).try_gather()
@@ -321,6 +352,7 @@ fn take_conflict(reader: &mut Reader<'_>, stamps: &[Stamp]) -> Result<Conflict, 
     let why = match reader.byte()? {
         0 => Why::Yielded,
         1 => Why::Overwritten,
+        2 => Why::Adrift,
         _ => return Err(BinaryError { what: "reason of a conflict" }),
     };
     let lost = match reader.byte()? {

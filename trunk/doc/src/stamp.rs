@@ -90,6 +90,9 @@ impl Writer<'_> {
 pub struct StampTree {
     /// The latest assignment of exactly this path.
     pub own: Option<Stamp>,
+    /// Operations that went into the value here, and that the writer of its stamp did not know:
+    /// whoever assigns it may know that stamp and not these. Ascending.
+    pub beside: Vec<Stamp>,
     /// Later assignments below.
     pub below: BTreeMap<String, StampTree>,
 }
@@ -98,12 +101,17 @@ impl StampTree {
     /// Whether nothing is stamped here.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.own.is_none() && self.below.is_empty()
+        self.own.is_none() && self.beside.is_empty() && self.below.is_empty()
+    }
+
+    /// Whether a stamp stands beside another anywhere.
+    pub(crate) fn has_any_beside(&self) -> bool {
+        !self.beside.is_empty() || self.below.values().any(Self::has_any_beside)
     }
 
     /// Calls `visit` with each stamp.
     pub(crate) fn each(&self, visit: &mut impl FnMut(Stamp)) {
-        self.own.into_iter().for_each(&mut *visit);
+        self.own.iter().chain(&self.beside).copied().for_each(&mut *visit);
         self.below.values().for_each(|child| child.each(visit));
     }
 }

@@ -148,8 +148,10 @@ pub fn reviving(
     }))
 }
 
+/// Records of earlier versions say of an edit that it yielded.
 fn may_be_edit(conflict: &Conflict) -> bool {
-    conflict.why == Why::Yielded && matches!(conflict.lost, Some(Value::Text(_) | Value::Array(_)))
+    conflict.why != Why::Overwritten
+        && matches!(conflict.lost, Some(Value::Text(_) | Value::Array(_)))
 }
 
 /// Each letter that was typed loses by itself, and taking one settles all: so the last is taken.
@@ -158,6 +160,14 @@ pub(crate) fn last_like<'r>(record: &'r Record, taken: &'r Conflict) -> &'r Conf
         may_be_edit(later) && (later.stamp.log, &later.field) == (taken.stamp.log, &taken.field)
     };
     record.conflicts.iter().rfind(goes_on).filter(|_| may_be_edit(taken)).unwrap_or(taken)
+}
+
+/// Why an edit is not taken whose text is nowhere: a few letters would replace a whole one.
+pub(crate) fn adrift(app: &str, path: &DocPath) -> ApiError {
+    let message = "what this was typed into is set aside or no longer kept; \
+                   what was typed can be copied from the list";
+    let list = format!("rhizome conflict list {}", word(path.as_str()));
+    ApiError::new(Problem::PRECONDITION, message).hint(command_for(app, &list))
 }
 
 /// The write that settles the conflicts of a document: one value comes back, or all stays as it is.
@@ -185,6 +195,9 @@ pub fn settling(
         None => kept,
         Some(id) => {
             let wanted = record.conflicts.iter().find(|conflict| id_of(conflict) == *id);
+            if wanted.is_some_and(|conflict| conflict.why == Why::Adrift) {
+                return Err(adrift(&app, &path));
+            }
             wanted.and_then(|conflict| conflict.taken(&path))
         }
     };

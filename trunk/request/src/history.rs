@@ -1,7 +1,7 @@
 //! What happened to a document: telling it, and going back to an earlier state.
 
 use crate::api_error::{self, command_for, missing};
-use crate::conflict::{id_of, last_like};
+use crate::conflict::{adrift, id_of, last_like};
 use crate::{fields_json, operation_json, position, value_json};
 use rhizome_api::data::{
     CHECKPOINT, HISTORY_DEFAULT, HISTORY_MAX, HistoryEntry as Told, HistoryRequest, RestoreRequest,
@@ -140,18 +140,23 @@ impl Past {
         let Some(at) = changes.iter().position(is_its) else { return Ok(None) };
         let exists = self.record.value.is_some();
         let edits = LostEdits::of((&self.path, &self.record), conflict, changes);
-        let lost = match edits.filter(|_| exists || conflict.why == Why::Yielded) {
-            Some(edits) if !exists => {
-                return self.revived(&conflict.field, &edits, &changes[..=at]).map(Some);
-            }
+        let lost = match edits.filter(|_| exists || conflict.why != Why::Overwritten) {
             Some(edits) => Some(self.edited(&edits, &changes[..=at])?),
             None => match self.seen_after(&changes[..=at]) {
-                Ok(seen) if !exists => return Ok(Some(self.writing(seen.value))),
-                Ok(seen) => seen.value.and_then(|seen| find(&seen, &conflict.field).cloned()),
+                Ok(seen) => {
+                    let value = seen.value.as_deref().and_then(|seen| find(seen, &conflict.field));
+                    if value.is_none() && !exists {
+                        return Ok(Some(self.writing(seen.value)));
+                    }
+                    value.cloned()
+                }
                 Err(error) if error.id == Problem::PRECONDITION.id => return Ok(None),
                 Err(error) => return Err(error),
             },
         };
+        if let Some(value) = lost.as_ref().filter(|_| !exists) {
+            return self.revived(conflict, value.clone(), changes).map(Some);
+        }
         let whole = Conflict { lost, ..conflict.clone() }.taken(&self.path);
         let odd = || ApiError::new(Problem::DAMAGED, "a value that lost is no part of a document");
         whole.map(Some).ok_or_else(odd)
@@ -161,26 +166,27 @@ impl Past {
     /// else the one that the last of these changes was made to.
     fn edited(&self, edits: &LostEdits, changes: &[OpenEvent]) -> Result<Value, ApiError> {
         let seen = || edits.merged_into(&self.seen_after(changes).ok()?);
-        edits.merged_into(&self.record).or_else(seen).ok_or_else(|| {
-            let message = "what this was typed into is set aside or no longer kept; \
-                           what was typed can be copied from the list";
-            let list = format!("rhizome conflict list {}", word(self.path.as_str()));
-            ApiError::new(Problem::PRECONDITION, message).hint(command_for(&self.app, &list))
-        })
+        edits.merged_into(&self.record).or_else(seen).ok_or_else(|| adrift(&self.app, &self.path))
     }
 
-    /// A deleted document as whoever made the last of these changes saw it, with what all have
-    /// typed into one of its fields.
+    /// A deleted document as the author of `conflict` had it last: bringing it back settles all
+    /// that this author lost. One field holds `value`.
     fn revived(
         &self,
-        field: &[String],
-        edits: &LostEdits,
+        conflict: &Conflict,
+        value: Value,
         changes: &[OpenEvent],
     ) -> Result<Mutation, ApiError> {
-        let typed = FieldOp::Assign(self.edited(edits, changes)?);
-        let field = FieldPath::new(field.to_vec()).map_err(|error| api_error::invalid(&error))?;
-        let value = Arc::unwrap_or_clone(self.seen_after(changes)?.value.unwrap_or_default());
-        let op = Op::Set { value, merge: Merge::None, ops: vec![(field, typed)] };
+        let lost = |one: &OpenEvent| {
+            one.log == conflict.stamp.log
+                && self.record.conflicts.iter().any(|lost| lost.stamp == Stamp::of(one))
+        };
+        let last = changes.iter().rposition(lost).ok_or_else(gone)?;
+        let seen = self.seen_after(&changes[..=last])?.value.unwrap_or_default();
+        let field = FieldPath::new(conflict.field.clone());
+        let ops =
+            vec![(field.map_err(|error| api_error::invalid(&error))?, FieldOp::Assign(value))];
+        let op = Op::Set { value: Arc::unwrap_or_clone(seen), merge: Merge::None, ops };
         Ok(Mutation::new(self.path.clone(), op))
     }
 
@@ -335,13 +341,13 @@ mod tests {
             let edit = append(&mut Text::of("old"), author, word);
             Mutation::update(path(), vec![("t".parse().unwrap(), edit)])
         };
-        let fields = |text| {
-            rhizome_schema::json::fields_from_json(&format!(r#"{{"n":1,"t":"{text}"}}"#)).unwrap()
-        };
+        let fields = |json| rhizome_schema::json::fields_from_json(json).unwrap();
+        let other = Mutation::update(path(), vec![("n".parse().unwrap(), assign("2"))]);
         let mut changes = vec![
-            event((LAPTOP, 1), 10, Mutation::set(path(), fields("old"))),
+            event((LAPTOP, 1), 10, Mutation::set(path(), fields(r#"{"n":"1","o":0,"t":"old"}"#))),
             event((LAPTOP, 2), 20, Mutation::delete(path())),
-            event((PHONE, 1), 30, typed(PHONE, " P")),
+            event((PHONE, 1), 12, typed(PHONE, " P")),
+            event((PHONE, 2), 15, other),
             event((TABLET, 1), 40, typed(TABLET, " T")),
         ];
         let record = Record::default().after(&path(), &changes).unwrap();
@@ -350,7 +356,7 @@ mod tests {
         let past = Past { app, path: path(), record, start, changes: Vec::new() };
         changes.push(event((LAPTOP, 3), 50, past.taking(&changes, &id).unwrap().unwrap()));
         let record = Record::default().after(&path(), &changes).unwrap();
-        assert_eq!(record.value.as_deref(), Some(&fields("old T P")));
+        assert_eq!(record.value.as_deref(), Some(&fields(r#"{"n":"2","o":0,"t":"old T P"}"#)));
     }
 
     #[test]

@@ -241,7 +241,7 @@ fn edits_of_one_text_merge_and_an_assignment_begins_anew() {
         ],
         &expect![[r#"
             {"t":"green tea"}
-              [t] ", eggs" by 4 Yielded
+              [t] ", eggs" by 4 Adrift
         "#]],
     );
 }

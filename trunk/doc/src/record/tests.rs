@@ -47,6 +47,31 @@ fn version_4_has_texts_and_is_read_from_its_fixture() {
     assert_eq!(record.to_bytes(), stored);
 }
 
+/// Two devices count at once, and a third edits a text that is not there.
+fn concurrent() -> Vec<u8> {
+    let count = || update("n/a", &[("n", FieldOp::Increment(rhizome_schema::Number::Int(1)))]);
+    let splice = Splice { at: 0, delete: 0, insert: "oat ".to_owned() };
+    let edit = Text::of("milk").edit([2; 16], None, &[splice]).unwrap().unwrap().change;
+    let mut replica = Replica::default();
+    replica.commit(&event(1, 1, 10, &[], body(&[set("n/a", "{\"n\":0}")])));
+    for (author, write) in
+        (2..).zip([count(), count(), update("n/a", &[("t", FieldOp::Edit(edit))])])
+    {
+        replica.commit(&event(author, 1, 20, &[(1, 1)], body(&[write])));
+    }
+    documents().record(&replica.index, &path("n/a")).unwrap().unwrap().to_bytes()
+}
+
+#[test]
+fn version_5_has_what_happened_at_once_and_is_read_from_its_fixture() {
+    let at = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/document-v5.bin");
+    let stored = stored(at, concurrent);
+    assert_eq!(concurrent(), stored);
+    let record = Record::from_bytes(&stored).unwrap();
+    assert_eq!((record.stamps.below["n"].beside.len(), record.conflicts[0].why), (1, Why::Adrift));
+    assert_eq!(record.to_bytes(), stored);
+}
+
 #[test]
 fn version_3_in_a_snapshot_gives_the_state_that_its_events_give() {
     let at = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/document-v3.bin");
