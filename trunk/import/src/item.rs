@@ -107,6 +107,9 @@ pub struct Known {
     /// If another device wrote it: since when it is as it is, in milliseconds since 1970. An item
     /// that was last changed before does not take its place.
     pub elsewhere_ms: Option<i64>,
+    /// The hash that it had when this device wrote it last. An item that is still like that was not
+    /// changed here, whatever the date of its file says.
+    pub hash_here: Option<ContentHash>,
 }
 
 /// What an import will do with an item.
@@ -269,7 +272,7 @@ impl Known {
         }
         let content_hash = fields.get("contentHash")?.as_text()?.parse().ok()?;
         let batch = fields.get("batch")?.as_text()?.to_owned();
-        Some(Known { content_hash, batch, elsewhere_ms: None })
+        Some(Known { content_hash, batch, elsewhere_ms: None, hash_here: None })
     }
 }
 
@@ -493,7 +496,7 @@ mod tests {
         };
         let known = Known::from_field(&provenance.to_field("b1")).unwrap();
         let (content_hash, batch) = (ContentHash([7; 32]), "b1".to_owned());
-        assert_eq!(known, Known { content_hash, batch, elsewhere_ms: None });
+        assert_eq!(known, Known { content_hash, batch, elsewhere_ms: None, hash_here: None });
         assert_eq!(Known::from_field(&Field::Null), None);
     }
 }

@@ -158,7 +158,7 @@ fn judge(item: &Item, known: Option<&Known>, edited: impl FnOnce() -> bool) -> A
         Action::Same
     } else if edited() {
         Action::Skip(SkipReason::Edited)
-    } else if known.elsewhere_ms.is_some_and(is_old) {
+    } else if known.elsewhere_ms.is_some_and(is_old) || known.hash_here == Some(item.content_hash) {
         Action::Skip(SkipReason::Older)
     } else {
         Action::Update

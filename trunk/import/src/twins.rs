@@ -120,6 +120,7 @@ mod tests {
             content_hash: hash(text),
             batch: String::new(),
             elsewhere_ms: None,
+            hash_here: None,
         };
         let items = before.iter().map(|(name, text)| ((*name).to_owned(), known(text))).collect();
         let earlier = Earlier { items, ..Earlier::default() };

@@ -53,7 +53,12 @@ fn outcome(source: &MemorySource, importer: Importer) -> Value {
             Action::New => {
                 let read = import.read_item(item).unwrap();
                 let content_hash = read.provenance.content_hash;
-                let known = Known { content_hash, batch: "first".to_owned(), elsewhere_ms: None };
+                let known = Known {
+                    content_hash,
+                    batch: "first".to_owned(),
+                    elsewhere_ms: None,
+                    hash_here: None,
+                };
                 earlier.items.insert(item.key.original_id.clone(), known);
                 shown["document"] = json!(format!("{}/{}", read.collection, read.id));
                 shown["contentHash"] = json!(read.provenance.content_hash);

@@ -104,7 +104,9 @@ async fn export(args: ExportArgs, context: &Context) -> Result<Exit, ApiError> {
         writeln!(lines, "{}", document.line()).map_err(failed)?;
         done.documents += 1;
         progress.set(done.documents, None, 0);
-        tables.add(&origins, &document)?;
+        if !origins.is_of_ledger(&document.app, &document.path) {
+            tables.add(&origins, &document)?;
+        }
     }
     lines.into_inner().map_err(|error| failed(error.into_error()))?.sync_all().map_err(failed)?;
     if let (0, Some(name)) = (done.documents, request.collection.or(request.app)) {

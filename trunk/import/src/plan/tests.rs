@@ -35,7 +35,7 @@ fn run(source: &dyn Source, pod: &mut Earlier) -> Report {
 }
 
 fn known(content_hash: ContentHash) -> Known {
-    Known { content_hash, batch: "earlier".to_owned(), elsewhere_ms: None }
+    Known { content_hash, batch: "earlier".to_owned(), elsewhere_ms: None, hash_here: None }
 }
 
 #[test]

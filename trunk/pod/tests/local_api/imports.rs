@@ -1,7 +1,7 @@
 //! Imports through the socket.
 
 use crate::client::{Lines, TestPod};
-use crate::household::{create, link, status, until};
+use crate::household::{create, has, link, status, until};
 use rhizome_api::data::{DeleteRequest, GetRequest, LsRequest, SetRequest, UpdateRequest};
 use rhizome_api::file::{SaveEvent, SaveRequest};
 use rhizome_api::import::{
@@ -376,6 +376,13 @@ async fn what_another_device_imported_is_there_and_gives_way_only_to_what_is_new
     let (_, done) = apply(&tablet, &notes).await;
     assert_eq!((done.imported, done.updated, done.unchanged), (0, 1, 3), "{done:?}");
     assert_eq!((done.skipped.len(), done.skipped[0].path.as_str()), (1, "a.md"));
+
+    // What the laptop has is as it was, whatever its date says.
+    tablet.set("notes/after", json!({})).await;
+    has(&laptop, "notes/after").await;
+    write("b.md", "b.md").set_modified(now + Duration::from_secs(3_600)).unwrap();
+    let (_, done) = apply(&laptop, &notes).await;
+    assert!(done.skipped.iter().any(|one| one.path == "b.md"), "{done:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -412,6 +419,27 @@ async fn one_note(pod: &TestPod) -> (tempfile::TempDir, String, String) {
     let plan = pod.call::<ImportPlan>(&PlanRequest { kind, path, collection: None }).await.unwrap();
     let batch = apply(pod, dir.path()).await.1.batch;
     (dir, plan.sample[0].path.clone(), batch)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_change_by_hand_that_lost_to_an_import_is_not_settled_by_the_next() {
+    let (mut desk, mut tablet) = (TestPod::reachable(false).await, TestPod::reachable(false).await);
+    create(&desk, "desk").await;
+    let (folder, path, _) = one_note(&desk).await;
+    link(&desk, &tablet, "tablet", DeviceKind::Laptop).await;
+    has(&tablet, &path).await;
+    desk.stop().await;
+    tablet.set(&path, json!({ "body": "by hand" })).await;
+    tablet.set("notes/after", json!({})).await;
+    tablet.stop().await;
+    desk.start().await;
+    std::fs::write(folder.path().join("a.md"), "second").unwrap();
+    assert_eq!(apply(&desk, folder.path()).await.1.updated, 1);
+    tablet.start().await;
+    has(&desk, "notes/after").await;
+    std::fs::write(folder.path().join("a.md"), "third").unwrap();
+    let (_, done) = apply(&desk, folder.path()).await;
+    assert_eq!((done.updated, done.skipped.len()), (0, 1));
 }
 
 /// Writes a note by hand, imports its folder, and finds the note as it was written.

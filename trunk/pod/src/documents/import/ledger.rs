@@ -282,11 +282,14 @@ impl Ledger {
             _ => i64::try_from(batch.at_ms).unwrap_or(i64::MAX),
         };
         let read = |fields: &Fields| {
-            let known = Known {
-                content_hash: text(fields, "contentHash")?.parse::<ContentHash>().ok()?,
-                batch: batch.id.clone(),
-                elsewhere_ms: (!batch.is_here(identity)).then_some(since_ms),
+            let content_hash = text(fields, "contentHash")?.parse::<ContentHash>().ok()?;
+            let mut of_item = self.known.get(id).into_iter().flatten();
+            let before = of_item.find(|before| before.document == row.document);
+            let (elsewhere_ms, hash_here) = match batch.is_here(identity) {
+                true => (None, Some(content_hash)),
+                false => (Some(since_ms), before.and_then(|before| before.known.hash_here)),
             };
+            let known = Known { content_hash, batch: batch.id.clone(), elsewhere_ms, hash_here };
             Some((text(fields, "originalId")?.to_owned(), known))
         };
         let Some((name, known)) = fields.and_then(read) else { return Ok(()) };
@@ -325,7 +328,8 @@ impl Ledger {
         last.any(|entry| entry.known.batch != batch)
     }
 
-    /// Whether somebody changed what an import wrote.
+    /// Whether somebody changed what an import wrote, though that may have lost: writing it anew
+    /// would settle the conflict.
     pub fn is_edited(
         &self,
         identity: &Identity,
@@ -334,7 +338,12 @@ impl Ledger {
     ) -> Result<bool, ApiError> {
         let mut of_item = self.known.get(id.as_str()).into_iter().flatten();
         let Some(entry) = of_item.find(|entry| entry.is_in(collection)) else { return Ok(false) };
-        let now = fields_of(identity, &entry.document)?;
-        Ok(now.is_some_and(|now| fingerprint(&now) != entry.fingerprint))
+        let now =
+            identity.handle.documents(DEFAULT_APP).record(identity.handle.index(), &entry.document);
+        let Some(now) = now.map_err(|error| crate::api_error::documents(&error))? else {
+            return Ok(false);
+        };
+        let differs = |fields: &Fields| fingerprint(fields) != entry.fingerprint;
+        Ok(now.value.is_some_and(|fields| differs(&fields) || !now.conflicts.is_empty()))
     }
 }

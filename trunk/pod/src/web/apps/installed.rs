@@ -176,7 +176,7 @@ fn remove(folder: &Path) -> io::Result<()> {
 }
 
 /// Visits the files and links below a folder, with their paths there. No link is followed. What is
-/// hidden, such as `.env` or `.git`, is no part of an app: every user of the computer could load it.
+/// hidden, such as `.env` or `.git`, is no part of an app: other users could load it.
 fn walk(
     folder: &Path,
     visit: &mut impl FnMut(&fs::DirEntry, &Path) -> io::Result<()>,
