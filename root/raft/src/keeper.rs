@@ -113,7 +113,10 @@ impl Keeper {
         if !self.shared.repeats_leader.swap(false, Ordering::SeqCst) && !is_new {
             return;
         }
-        if self.shared.events.try_send(RaftEvent::Leader(device)).is_err() {
+        let is_me = server.state == ServerState::Leader;
+        let inherited = is_me.then(|| RaftEvent::Inherited(self.shared.state().last_record()));
+        let mut events = inherited.into_iter().chain([RaftEvent::Leader(device)]);
+        if events.any(|event| self.shared.events.try_send(event).is_err()) {
             self.shared.repeats_leader.store(true, Ordering::SeqCst);
         } else if is_new {
             metrics::counter!("rhizome_raft_leader_changes_total").increment(1);

@@ -402,6 +402,13 @@ impl State {
         self.recorded.contains(&record) || self.raft_log.iter().rev().any(holds)
     }
 
+    /// The last control record in the log, and where its batch ends in the order.
+    pub(crate) fn last_record(&self) -> Option<(u64, Cid)> {
+        self.raft_log.iter().rev().find_map(|held| {
+            Some((held.end.i, held.entry.payload.bodies().iter().rev().find_map(record_of)?))
+        })
+    }
+
     /// The next batch to hand to openraft, if the pipeline has room.
     pub(crate) fn next_batch(&mut self) -> Option<Batch> {
         if self.in_flight >= PROPOSALS_IN_FLIGHT_MAX || self.proposals.is_empty() || !self.leads() {

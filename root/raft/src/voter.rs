@@ -13,6 +13,7 @@ use crate::types::{Raft, Waiting};
 use crate::voters::{KnownSet, Voters};
 use crate::{DiskError, GuardError, Holdings, NodeId, RaftConfig, RaftDisk, RaftTransport, keeper};
 use openraft::{Config, EmptyNode, ServerState, SnapshotPolicy};
+use rhizome_block::Cid;
 use rhizome_cluster::{Certificate, Entry, EntryBody, VoterSet};
 use rhizome_identity::{DeviceId, SigningKeys};
 use rhizome_log::ChainPosition;
@@ -36,6 +37,9 @@ pub enum RaftEvent {
         /// The proof. It may cover more than these entries.
         certificate: Certificate,
     },
+    /// Said before this voter is said to lead: the last control record in its log, and a place of
+    /// the order by which that has been passed. Nothing may follow one that ends the generation.
+    Inherited(Option<(u64, Cid)>),
     /// Who leads now, if anybody is known to. What was proposed to another leader and is not
     /// committed must be proposed again.
     Leader(Option<DeviceId>),

@@ -51,6 +51,9 @@ pub enum OrderNews {
         /// are those of a majority is judged here again, by the control log.
         certificate: Certificate,
     },
+    /// Said before this device leads: the last control record in the log of the voters, committed
+    /// or not, and a place of the order by which it has been passed.
+    Inherited(Option<(u64, Cid)>),
     /// Whether this device leads now.
     Leading(bool),
     /// Entries were committed so long ago that every voter whom the leader reaches has them.

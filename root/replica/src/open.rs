@@ -32,6 +32,7 @@ impl OrderState {
             checked: None,
             closing: false,
             proposed_control: None,
+            inherited: None,
         }
     }
 }

@@ -38,7 +38,7 @@ impl Replica {
         }
         match self.order.role {
             Role::Sequencer if self.may_place_alone(access)? => self.place_alone(),
-            Role::Voter { leading: true } => {
+            Role::Voter { leading: true } if !self.awaits_inherited() => {
                 let at_hosts = self.held_by_needed_hosts(access)?;
                 let bodies = self.unplaced(at_hosts.as_ref());
                 if !bodies.is_empty() {
@@ -46,9 +46,17 @@ impl Replica {
                 }
             }
             // One voter that may have forgotten what it placed would place something else there.
-            Role::Sequencer | Role::Voter { leading: false } | Role::Follower => {}
+            Role::Sequencer | Role::Voter { .. } | Role::Follower => {}
         }
         Ok(())
+    }
+
+    /// Whether an earlier leader placed a record that is not of the branch followed here, and has
+    /// not been passed. It may end the generation: the places behind it are then the next one's.
+    fn awaits_inherited(&self) -> bool {
+        let is_open = |(i, _): &(u64, _)| *i > self.order.applied.i;
+        let open = self.order.inherited.filter(is_open);
+        open.is_some_and(|(_, record)| self.height_of(&record).is_none())
     }
 
     /// Whether the one voter knows where its order ends. Places that others sent in this batch
@@ -201,7 +209,12 @@ impl Replica {
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
         match news {
+            OrderNews::Inherited(record) => {
+                self.order.inherited = record;
+                Ok(())
+            }
             OrderNews::Leading(leading) => {
+                self.order.inherited.take_if(|_| !leading);
                 if let Role::Voter { .. } = self.order.role {
                     self.order.role = Role::Voter { leading };
                     self.forget_proposals();

@@ -75,6 +75,8 @@ pub(crate) struct OrderState {
     pub closing: bool,
     /// The last control record that was placed, though it may not be committed yet.
     pub proposed_control: Option<Cid>,
+    /// What [`OrderNews::Inherited`](crate::OrderNews::Inherited) said for this lead.
+    pub inherited: Option<(u64, Cid)>,
     /// What the voter on this device handed over last, having checked its signatures.
     pub checked: Option<Certificate>,
 }

@@ -9,6 +9,7 @@
 
 use crate::dice::Dice;
 use crate::unsteady::Turn;
+use rhizome_block::Cid;
 use rhizome_block::planted::{Bug, planted};
 use rhizome_cluster::{Ack, Certificate, Chain, EntryBody, OrderedEntry, VoterSet};
 use rhizome_identity::{DeviceId, SigningKeys};
@@ -22,6 +23,8 @@ pub trait Surroundings {
     fn linked(&self, a: DeviceId, b: DeviceId) -> bool;
     /// Whether a voter is on and holds, durably, what a body names.
     fn holds(&self, voter: DeviceId, body: &EntryBody) -> bool;
+    /// How far a voter has applied the order.
+    fn applied(&self, voter: DeviceId) -> u64;
     /// Its signing keys.
     fn keys(&self, voter: DeviceId) -> SigningKeys;
 }
@@ -234,8 +237,17 @@ impl Group {
         let able: Vec<DeviceId> = part.iter().filter(able).copied().collect();
         if let Some(leader) = dice.pick(&able) {
             self.leader = Some(leader);
+            let open = self.last_record().filter(|(i, _)| *i > world.applied(leader));
+            news.extend(open.map(|_| (leader, OrderNews::Inherited(open))));
             news.push((leader, OrderNews::Leading(true)));
         }
+    }
+
+    fn last_record(&self) -> Option<(u64, Cid)> {
+        self.log.iter().rev().find_map(|placed| match placed.entry.body {
+            EntryBody::Control { record } => Some((placed.seen.i, record)),
+            EntryBody::Range { .. } => None,
+        })
     }
 
     /// What was not committed may be lost with the lead.

@@ -545,6 +545,11 @@ impl Surroundings for World {
         replica.is_some_and(|replica| replica.holds(body))
     }
 
+    fn applied(&self, voter: DeviceId) -> u64 {
+        let replica = self.at(voter).and_then(|at| self.devices[at].replica());
+        replica.map_or(0, |replica| replica.applied().i)
+    }
+
     fn keys(&self, voter: DeviceId) -> SigningKeys {
         let at = self.at(voter).expect("voters are devices of this world");
         self.devices[at].keys.signing.clone()

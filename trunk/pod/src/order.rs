@@ -281,6 +281,7 @@ async fn hear(identity: Weak<Identity>, mut events: mpsc::Receiver<RaftEvent>) {
             RaftEvent::Committed { entries, certificate } => {
                 OrderNews::Committed { entries, certificate }
             }
+            RaftEvent::Inherited(record) => OrderNews::Inherited(record),
             RaftEvent::Leader(leader) => OrderNews::Leading(leader == Some(identity.handle.device)),
             RaftEvent::Refused { from, reason } => {
                 tracing::warn!(peer = %from.short(), %reason, "a voter broke a rule");

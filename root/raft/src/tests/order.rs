@@ -5,6 +5,7 @@ use crate::testing::{device, identity, voter_set};
 use crate::wire::{Answer, ReplyEnvelope, Request, RequestEnvelope, RequestKind, VoteCall};
 use crate::{Ballot, NodeId, ProposeError, RaftConfig};
 use rhizome_block::Version;
+use rhizome_cluster::EntryBody;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -74,6 +75,19 @@ async fn who_leads_is_said_again_when_it_is_asked_for() {
         assert_eq!(said.await.expect("it is said").unwrap().leaders, vec![None; times]);
         world.voter(3).order.repeat_leader();
     }
+    world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_hears_of_the_last_record_that_was_placed_before_it() {
+    let mut world = World::of(&[1, 2, 3], &[]).await;
+    world.commit(5).await;
+    let leader = world.leader().await;
+    let last = world.crash(leader).await.log.borrow().entries.last().cloned().unwrap();
+    let mut log = world.voter(world.leader().await).log.clone();
+    let is_last = |(i, record)| i >= last.i && last.body == EntryBody::Control { record };
+    let heard = log.wait_for(|log| log.inherited.is_some_and(is_last));
+    assert!(tokio::time::timeout(PATIENCE, heard).await.is_ok());
     world.stop().await;
 }
 

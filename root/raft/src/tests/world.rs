@@ -216,6 +216,7 @@ impl Holdings for Stock {
 pub(super) struct Log {
     pub(super) entries: Vec<Entry>,
     pub(super) certificates: Vec<Certificate>,
+    pub(super) inherited: Option<(u64, rhizome_block::Cid)>,
     pub(super) leaders: Vec<Option<DeviceId>>,
     pub(super) refused: Vec<String>,
     pub(super) failed: Option<String>,
@@ -425,6 +426,7 @@ impl Log {
             }
             RaftEvent::Refused { reason, .. } => self.refused.push(reason.to_string()),
             RaftEvent::Failed(what) => self.failed = Some(what),
+            RaftEvent::Inherited(record) => self.inherited = record,
             RaftEvent::Leader(leader) => self.leaders.push(leader),
             RaftEvent::Superseded { .. } => {}
         }

@@ -58,7 +58,7 @@ impl Replica {
             for state in self.logs.values_mut() {
                 state.proposed = state.row.placed;
             }
-            self.order.proposed_control = None;
+            (self.order.proposed_control, self.order.inherited) = (None, None);
         }
         if let Some(run) = self.group() {
             effects.push(Effect::Order(run));

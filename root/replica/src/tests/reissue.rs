@@ -3,6 +3,8 @@
 
 use super::world::World;
 use crate::control::command::{Command, RevokeReason};
+use crate::{Effect, Input, OrderCommand, OrderNews};
+use rhizome_block::{Cid, Codec};
 use rhizome_identity::ControlBody;
 use rhizome_identity::DeviceKind::{CloudPeer, Desktop, Laptop, Phone};
 
@@ -213,7 +215,8 @@ fn a_voter_is_shown_both_branches_though_it_follows_the_same() {
     [false, true].into_iter().for_each(voter_is_shown_both_branches);
 }
 
-fn voter_is_shown_both_branches(is_connected_before: bool) {
+/// A laptop, a desktop and a cloud peer that are to vote, and do not hear each other.
+fn three_voters() -> (World, usize, usize) {
     let mut world = World::new(Laptop);
     let (desk, cloud) = (world.link(LAPTOP, Desktop), world.link(LAPTOP, CloudPeer));
     world.connect(LAPTOP, desk);
@@ -222,6 +225,11 @@ fn voter_is_shown_both_branches(is_connected_before: bool) {
     world.settle();
     world.disconnect(LAPTOP, desk);
     world.disconnect(LAPTOP, cloud);
+    (world, desk, cloud)
+}
+
+fn voter_is_shown_both_branches(is_connected_before: bool) {
+    let (mut world, desk, cloud) = three_voters();
     let heads = [LAPTOP, desk].map(|at| {
         world.command(at, Command::Rotate);
         world.nodes[at].replica.control().head()
@@ -243,4 +251,22 @@ fn voter_is_shown_both_branches(is_connected_before: bool) {
     }
     world.settle();
     assert_eq!(heads.map(|head| world.nodes[cloud].replica.knows_record(&head)), [true; 2]);
+}
+
+/// That record may end the generation.
+#[test]
+fn a_leader_places_nothing_behind_an_open_record_of_another_branch() {
+    for (is_ours, is_open, proposes) in
+        [(false, true, false), (true, true, true), (false, false, true)]
+    {
+        let (mut world, ..) = three_voters();
+        world.command(LAPTOP, Command::Rotate);
+        let replica = &world.nodes[LAPTOP].replica;
+        let record = if is_ours { replica.control().head() } else { Cid::of(Codec::DagCbor, b"") };
+        let inherited =
+            OrderNews::Inherited(Some((replica.applied().i + u64::from(is_open), record)));
+        world.step_all(LAPTOP, [inherited, OrderNews::Leading(true)].map(Input::Order).into());
+        let is_proposal = |effect| matches!(effect, &Effect::Order(OrderCommand::Propose(_)));
+        assert_eq!(world.nodes[LAPTOP].log.iter().any(is_proposal), proposes);
+    }
 }

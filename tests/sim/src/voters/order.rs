@@ -75,6 +75,7 @@ impl Order {
                 }
                 state.certificates.push(certificate);
             }
+            RaftEvent::Inherited(_) => {}
             RaftEvent::Leader(leader) => state.leaders += u64::from(leader == Some(id)),
             RaftEvent::Refused { from, reason } => {
                 // Who votes, and under which id, is heard of at different times, and what voters of
