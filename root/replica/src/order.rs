@@ -51,12 +51,15 @@ impl Replica {
         Ok(())
     }
 
-    /// Whether an earlier leader placed a record that is not of the branch followed here, and has
-    /// not been passed. It may end the generation: the places behind it are then the next one's.
+    /// Whether an earlier leader placed a record that has not been passed, and may end the
+    /// generation: the places behind it are then the next one's. At one of the branch that is
+    /// followed here, [`Self::unplaced`] stops by itself.
     fn awaits_inherited(&self) -> bool {
-        let is_open = |(i, _): &(u64, _)| *i > self.order.applied.i;
-        let open = self.order.inherited.filter(is_open);
-        open.is_some_and(|(_, record)| self.height_of(&record).is_none())
+        let open = self.order.inherited.filter(|(i, _)| *i > self.order.applied.i);
+        open.is_some_and(|(_, cid)| match self.control.record(&cid) {
+            Some(record) => changes_voters(record) && self.height_of(&cid).is_none(),
+            None => !self.knows_record(&cid),
+        })
     }
 
     /// Whether the one voter knows where its order ends. Places that others sent in this batch
