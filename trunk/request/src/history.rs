@@ -148,7 +148,11 @@ impl Past {
                     if value.is_none() && !exists {
                         return Ok(Some(self.writing(seen.value)));
                     }
-                    value.cloned()
+                    // What was written over is known as it was, with all that had merged into it.
+                    let is_all = |lost: &&Value| {
+                        conflict.why == Why::Overwritten && !matches!(lost, Value::Map(_))
+                    };
+                    conflict.lost.as_ref().filter(is_all).or(value).cloned()
                 }
                 Err(error) if error.id == Problem::PRECONDITION.id => return Ok(None),
                 Err(error) => return Err(error),
@@ -179,7 +183,11 @@ impl Past {
     ) -> Result<Mutation, ApiError> {
         let lost = |one: &OpenEvent| {
             one.log == conflict.stamp.log
-                && self.record.conflicts.iter().any(|lost| lost.stamp == Stamp::of(one))
+                && self
+                    .record
+                    .conflicts
+                    .iter()
+                    .any(|lost| (lost.stamp.log, lost.stamp.seq) == (one.log, one.seq))
         };
         let last = changes.iter().rposition(lost).ok_or_else(gone)?;
         let seen = self.seen_after(&changes[..=last])?.value.unwrap_or_default();
@@ -357,6 +365,15 @@ mod tests {
         changes.push(event((LAPTOP, 3), 50, past.taking(&changes, &id).unwrap().unwrap()));
         let record = Record::default().after(&path(), &changes).unwrap();
         assert_eq!(record.value.as_deref(), Some(&fields(r#"{"n":"2","o":0,"t":"old T P"}"#)));
+
+        // The same where the delete comes last, and knows of neither.
+        let changes = [
+            event((LAPTOP, 1), 10, Mutation::set(path(), fields(r#"{"t":"old"}"#))),
+            event((TABLET, 1), 25, typed(TABLET, " T")),
+            event((PHONE, 1), 20, typed(PHONE, " P")),
+            event((LAPTOP, 2), 30, Mutation::delete(path())),
+        ];
+        assert_eq!(taken(&changes).unwrap(), "old T P");
     }
 
     #[test]

@@ -333,6 +333,14 @@ fn fields_of(
     Ok(found.map(|doc| Arc::clone(&doc.fields)))
 }
 
+/// Whether values of a document lost: to write it whole would settle that.
+fn is_contested(identity: &Identity, path: &rhizome_schema::DocPath) -> Result<bool, ApiError> {
+    let documents = identity.handle.documents(crate::DEFAULT_APP);
+    let record = documents.record(identity.handle.index(), path);
+    let record = record.map_err(|error| api_error::documents(&error))?;
+    Ok(record.is_some_and(|record| !record.conflicts.is_empty()))
+}
+
 /// By which it is seen whether a document is still what an import wrote.
 fn fingerprint(fields: &rhizome_schema::Fields) -> String {
     let text = rhizome_schema::json::fields_to_json(fields);

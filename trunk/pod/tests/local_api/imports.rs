@@ -434,12 +434,14 @@ async fn a_change_by_hand_that_lost_to_an_import_is_not_settled_by_the_next() {
     tablet.stop().await;
     desk.start().await;
     std::fs::write(folder.path().join("a.md"), "second").unwrap();
-    assert_eq!(apply(&desk, folder.path()).await.1.updated, 1);
+    let (_, second) = apply(&desk, folder.path()).await;
+    assert_eq!(second.updated, 1);
     tablet.start().await;
     has(&desk, "notes/after").await;
     std::fs::write(folder.path().join("a.md"), "third").unwrap();
     let (_, done) = apply(&desk, folder.path()).await;
     assert_eq!((done.updated, done.skipped.len()), (0, 1));
+    assert_eq!(undo(&desk, &second.batch).await.kept.len(), 1);
 }
 
 /// Writes a note by hand, imports its folder, and finds the note as it was written.

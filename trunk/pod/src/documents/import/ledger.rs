@@ -1,6 +1,6 @@
 //! What imports know of themselves: documents `imports/<batch>` and `imports/<batch>/items/<id>`.
 
-use super::{fields_of, fingerprint, importer, value};
+use super::{fields_of, fingerprint, importer, is_contested, value};
 use crate::DEFAULT_APP;
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
@@ -328,8 +328,7 @@ impl Ledger {
         last.any(|entry| entry.known.batch != batch)
     }
 
-    /// Whether somebody changed what an import wrote, though that may have lost: writing it anew
-    /// would settle the conflict.
+    /// Whether somebody changed what an import wrote, though that may have lost.
     pub fn is_edited(
         &self,
         identity: &Identity,
@@ -338,12 +337,7 @@ impl Ledger {
     ) -> Result<bool, ApiError> {
         let mut of_item = self.known.get(id.as_str()).into_iter().flatten();
         let Some(entry) = of_item.find(|entry| entry.is_in(collection)) else { return Ok(false) };
-        let now =
-            identity.handle.documents(DEFAULT_APP).record(identity.handle.index(), &entry.document);
-        let Some(now) = now.map_err(|error| crate::api_error::documents(&error))? else {
-            return Ok(false);
-        };
-        let differs = |fields: &Fields| fingerprint(fields) != entry.fingerprint;
-        Ok(now.value.is_some_and(|fields| differs(&fields) || !now.conflicts.is_empty()))
+        let Some(now) = fields_of(identity, &entry.document)? else { return Ok(false) };
+        Ok(fingerprint(&now) != entry.fingerprint || is_contested(identity, &entry.document)?)
     }
 }

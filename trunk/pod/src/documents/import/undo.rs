@@ -1,7 +1,7 @@
 //! Taking an import back, as far as nothing was built on it.
 
 use super::ledger::{self, BatchRow, ItemRow, Ledger};
-use super::{LISTED_MAX, fields_of, fingerprint};
+use super::{LISTED_MAX, fields_of, fingerprint, is_contested};
 use crate::DEFAULT_APP;
 use crate::api_error;
 use crate::identity::Identity;
@@ -87,7 +87,7 @@ fn step(
     if ledger.is_newer(batch, &item.document) {
         return Ok(Step::Keep("a later import wrote it".to_owned()));
     }
-    if fingerprint(&now) != item.fingerprint {
+    if fingerprint(&now) != item.fingerprint || is_contested(identity, &item.document)? {
         return Ok(Step::Keep("it was changed since".to_owned()));
     }
     if item.new {
