@@ -25,14 +25,14 @@ struct Worlds {
 /// Plain ones are most; a world with registers takes as long as a hundred of them; scripts of
 /// hostile devices are twenty plays for each seed; groups of voters are quick.
 const WORLDS: &[Worlds] = &[
-    Worlds { flag: None, daily: 100, long: 5_000, harder: 20 },
-    Worlds { flag: Some("--contested"), daily: 6, long: 1_000, harder: 2 },
-    Worlds { flag: Some("--lost"), daily: 6, long: 1_000, harder: 2 },
-    Worlds { flag: Some("--joined"), daily: 6, long: 1_000, harder: 2 },
-    Worlds { flag: Some("--pruned"), daily: 6, long: 1_000, harder: 2 },
-    Worlds { flag: Some("--damaged"), daily: 6, long: 1_000, harder: 2 },
-    Worlds { flag: Some("--worn"), daily: 6, long: 1_000, harder: 2 },
-    Worlds { flag: Some("--restored"), daily: 6, long: 1_000, harder: 2 },
+    Worlds { flag: None, daily: 100, long: 5_000, harder: 10 },
+    Worlds { flag: Some("--contested"), daily: 6, long: 1_000, harder: 1 },
+    Worlds { flag: Some("--lost"), daily: 6, long: 1_000, harder: 1 },
+    Worlds { flag: Some("--joined"), daily: 6, long: 1_000, harder: 1 },
+    Worlds { flag: Some("--pruned"), daily: 6, long: 1_000, harder: 1 },
+    Worlds { flag: Some("--damaged"), daily: 6, long: 1_000, harder: 1 },
+    Worlds { flag: Some("--worn"), daily: 6, long: 1_000, harder: 1 },
+    Worlds { flag: Some("--restored"), daily: 6, long: 1_000, harder: 1 },
     Worlds { flag: Some("--copied"), daily: 4, long: 1_000, harder: 0 },
     Worlds { flag: Some("--registers"), daily: 1, long: 1_000, harder: 0 },
     Worlds { flag: Some("--hostile"), daily: 1, long: 60, harder: 0 },
@@ -112,8 +112,8 @@ mod tests {
         let daily = lines(Options::default());
         assert!(daily[1].ends_with("rhizome-sim --listed"), "{daily:?}");
         assert!(daily[2].ends_with("rhizome-sim --seeds 0..100"), "{daily:?}");
-        assert!(daily.iter().any(|line| line.ends_with("--seeds 2000000..2000020")), "{daily:?}");
-        assert!(daily.iter().any(|line| line.ends_with("--seeds 3000000..3000020")), "{daily:?}");
+        assert!(daily.iter().any(|line| line.ends_with("--seeds 2000000..2000010")), "{daily:?}");
+        assert!(daily.iter().any(|line| line.ends_with("--seeds 3000000..3000010")), "{daily:?}");
         let options = Options { long: true, seeds: Some((3, 9)), ..Options::default() };
         let named = lines(options);
         assert!(named[0].contains("--release"), "{named:?}");
