@@ -310,8 +310,23 @@ impl Turn<'_> {
     /// Ends the batch; returns all effects but its appends.
     fn finish(mut self, overlay: &mut Overlay<'_>) -> Result<Vec<Effect>, EngineError> {
         self.settle(overlay)?;
+        self.part_from_closed(overlay)?;
         spare_removed(&mut self.effects);
         Ok(self.effects)
+    }
+
+    /// Whoever is hung up on is gone, whether the driver says so later or not: the replica would
+    /// wait for what that one brings.
+    fn part_from_closed(&mut self, overlay: &mut Overlay<'_>) -> Result<(), EngineError> {
+        let closed = self.effects.iter().filter_map(|effect| match effect {
+            Effect::Close(device, _) => Some(*device),
+            _ => None,
+        });
+        for device in closed.collect::<Vec<DeviceId>>() {
+            self.step(overlay, Input::PeerDown(device))?;
+            self.settle(overlay)?;
+        }
+        Ok(())
     }
 
     /// Makes what is staged durable, until nothing is; all other effects stay in their order.

@@ -268,6 +268,17 @@ fn what_was_written_before_the_disk_was_full_is_told_as_written() {
 }
 
 #[test]
+fn whoever_is_hung_up_on_is_gone_without_a_word_of_the_driver() {
+    let mut device = Device::new();
+    let stranger = rhizome_identity::DeviceId([9; 32]);
+    device.work(Input::PeerUp(stranger)).unwrap();
+    assert_eq!(device.engine.replica().status().peers.len(), 1);
+    let said = Input::PeerSaid(stranger, rhizome_replica::Message::Introduce);
+    assert!(matches!(device.work(said).unwrap()[..], [Effect::Close(..)]));
+    assert_eq!(device.engine.replica().status().peers.len(), 0);
+}
+
+#[test]
 fn an_edit_is_told_once_its_rows_are_written() {
     let mut device = Device::new();
     let (tell, told) = std::sync::mpsc::channel();
