@@ -303,7 +303,7 @@ impl Replica {
             }
             return Ok(());
         }
-        if !self.begins_rightly(&placed) {
+        if !self.begins_rightly(access, &placed)? {
             // It may go on what this batch has only begun with: it is sent again after that.
             self.retry_after_control.insert(from);
             self.show_reform(from, effects);

@@ -164,7 +164,16 @@ pub fn mend(world: &mut World, round: u64) {
     let stuck = (round == 9 * PATIENCE - 1).then(|| survivors.first().copied()).flatten();
     if let Some(at) = at.or(stuck) {
         reform_by(world, at, at, BTreeSet::new());
+    } else if let Some(at) = survivors.into_iter().find(|at| needs_words(world, *at)) {
+        world.recall(at);
     }
+}
+
+/// Whether a device asks for the words, and no admin is left that would take lost keys along.
+fn needs_words(world: &World, at: usize) -> bool {
+    let Some(replica) = world.devices[at].replica() else { return false };
+    let is_there = |id| world.at(id).is_some_and(|at| world.live().contains(&at));
+    replica.waits_for_words() && !replica.control().state().admins().any(is_there)
 }
 
 /// In a healed world of another kind: a device was removed by one that had not heard yet that the

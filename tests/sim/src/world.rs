@@ -500,6 +500,15 @@ impl World {
         signed?.ok()
     }
 
+    /// The words are typed on a device, and open keys that it lacks.
+    pub fn recall(&mut self, at: usize) {
+        let tick = Tick { now_ms: self.now_ms, entropy: self.dice.bytes32() };
+        let recalled = self.devices[at].replica().map(|one| one.recalled(tick, &self.kit));
+        if let Some(Ok(Some(record))) = recalled {
+            self.command(at, Command::Take(Box::new(record)));
+        }
+    }
+
     /// Cuts the power of a device.
     pub fn switch_off(&mut self, at: usize, loss: IndexLoss) {
         if !self.devices[at].is_on() {

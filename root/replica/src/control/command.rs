@@ -370,8 +370,7 @@ impl Replica {
             return Err(CommandError::OtherKit);
         }
         let body = self.removal(tick, device, reason, Some(kit))?;
-        let (clock, seen) = (tick.now_ms << 16, Some(self.order.applied));
-        Ok(self.control.draft(Author::Recovery, clock, seen, body).sign(&kit.recovery()))
+        Ok(self.signed_by_kit(tick, body, kit))
     }
 
     /// Removes a device, with its last event held here as the last one accepted.

@@ -113,7 +113,8 @@ impl Replica {
     }
 
     /// The record by which the next epoch takes along what the kit opens. One at a time: `None`
-    /// once nothing is left.
+    /// once nothing is left. The kit signs it where this device may not: all that administer may be
+    /// lost.
     pub fn recalled(
         &self,
         tick: Tick,
@@ -124,7 +125,22 @@ impl Replica {
         });
         let Some(along) = opened else { return Ok(None) };
         let change = self.epoch_change_with(Some(kit), tick, &[], &[along])?;
-        Ok(Some(self.signed(tick, ControlBody::RotateEpoch(change))))
+        let body = ControlBody::RotateEpoch(change);
+        Ok(Some(match self.control.state().may(&self.device(), Capability::Admin) {
+            true => self.signed(tick, body),
+            false => self.signed_by_kit(tick, body, kit),
+        }))
+    }
+
+    /// A record at the head that needs nobody else's signature.
+    pub(crate) fn signed_by_kit(
+        &self,
+        tick: Tick,
+        body: ControlBody,
+        kit: &RecoveryKit,
+    ) -> ControlRecord {
+        let (clock, seen) = (tick.now_ms << 16, Some(self.order.applied));
+        self.control.draft(Author::Recovery, clock, seen, body).sign(&kit.recovery())
     }
 
     /// Devices that were removed on a branch that lost, and belong again. A device that was removed

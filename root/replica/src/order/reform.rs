@@ -23,8 +23,7 @@ use crate::rows::{self, EntryRow, EventRow, space};
 use rhizome_block::{Cid, Gather};
 use rhizome_cluster::{Certificate, EntryBody, OrderedEntry};
 use rhizome_identity::{
-    Author, ControlBody, ControlLog, ControlRecord, DeviceId, RecoveryKit, Reform, Removal,
-    RevokeReason,
+    ControlBody, ControlLog, ControlRecord, DeviceId, RecoveryKit, Reform, Removal, RevokeReason,
 };
 use rhizome_log::{BlockLocation, ChainPosition, Head, LogId};
 use serde::{Deserialize, Serialize};
@@ -191,8 +190,9 @@ impl Replica {
         // is not the one that leads there, and ends before that could be seen.
         let is_all_void =
             self.reforms.rival.is_some() && !found.iter().any(|(_, row)| is_void(&row.seen));
-        let rows =
-            found.into_iter().map(|(_, row)| row).filter(|row| is_all_void || is_void(&row.seen));
+        // Each place names the one before it, so none counts behind one that does not.
+        let rows = found.into_iter().map(|(_, row)| row);
+        let rows = rows.skip_while(|row| !is_all_void && !is_void(&row.seen));
         let void =
             rows.map(|EntryRow { seen, body, location, .. }| VoidPlace { seen, body, location });
         Ok(void.skip_while(|one| self.is_shared(&one.seen, &one.body)).collect())
@@ -317,18 +317,41 @@ impl Replica {
     /// Whether entries that begin the generation of a reform are of the one that counts here: they
     /// place the records that lead to it, and it, before all else. One voter may have begun it for
     /// another reform, too.
-    pub(crate) fn begins_rightly(&self, placed: &[OrderedEntry]) -> bool {
-        let Some(reform) = self.governing() else { return true };
-        for one in placed.iter().filter(|one| one.entry.g == reform.generation) {
-            let EntryBody::Control { record } = &one.entry.body else { return false };
+    pub(crate) fn begins_rightly(
+        &self,
+        access: &Access<'_, '_>,
+        placed: &[OrderedEntry],
+    ) -> Result<bool, ReplicaError> {
+        let Some(reform) = self.governing() else { return Ok(true) };
+        let held = self.records_behind(access, reform.base)?;
+        let new = placed.iter().filter(|one| one.entry.g == reform.generation);
+        for body in held.iter().chain(new.map(|one| &one.entry.body)) {
+            let EntryBody::Control { record } = body else { return Ok(false) };
             if self.height_of(record).is_none() {
-                return false;
+                return Ok(false);
             }
             if self.control.record(record).and_then(as_reform) == Some(reform) {
-                return true;
+                return Ok(true);
             }
         }
-        true
+        Ok(true)
+    }
+
+    /// The places of control records that follow `base` here, in a later generation.
+    fn records_behind(
+        &self,
+        access: &Access<'_, '_>,
+        base: ChainPosition,
+    ) -> Result<Vec<EntryBody>, ReplicaError> {
+        let mut bodies = Vec::new();
+        for i in base.i + 1..=self.order.end.i {
+            let row: Option<EntryRow> = rows::get(access.index, &rows::entry_key(i))?;
+            match row.filter(|row| row.seen.g > base.g).map(|row| row.body) {
+                Some(body @ EntryBody::Control { .. }) => bodies.push(body),
+                _ => break,
+            }
+        }
+        Ok(bodies)
     }
 
     /// Answers whoever follows a generation that is over with the control log that says so.
@@ -355,11 +378,25 @@ impl Replica {
         if self.reforms.rival.is_some()
             || self.is_fenced(&self.order.end)
             || is_too_early(&self.reforms.bases, &self.order.end)
+            || self.waits_behind_fence(access)?
             || self.strayed_from(access, &self.reforms.bases)?.is_some()
         {
             self.reforms.rewinds = true;
         }
         Ok(())
+    }
+
+    /// Whether the order here goes on behind the base of a reform, up to one that lost and began
+    /// the same generation. That would show when it takes effect, but what the places before it
+    /// name may be lost for good.
+    fn waits_behind_fence(&self, access: &Access<'_, '_>) -> Result<bool, ReplicaError> {
+        for (_, base) in self.reforms.bases.range(self.order.applied.g + 1..) {
+            let row: Option<EntryRow> = rows::get(access.index, &rows::entry_key(base.i + 1))?;
+            if row.is_some_and(|row| self.is_fenced(&row.seen)) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Whether nothing may be ordered before the driver has rewound.
@@ -461,8 +498,7 @@ impl Replica {
             return Err(CommandError::OtherKit);
         }
         let body = self.reform_body(tick, access, plan, Some(kit))?;
-        let (clock, seen) = (tick.now_ms << 16, Some(self.order.applied));
-        Ok(self.control.draft(Author::Recovery, clock, seen, body).sign(&kit.recovery()))
+        Ok(self.signed_by_kit(tick, body, kit))
     }
 }
 

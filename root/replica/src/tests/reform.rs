@@ -4,7 +4,7 @@
 use super::world::World;
 use crate::control::command::{Command, CommandError, RevokeReason};
 use crate::order::ENTRIES_MAX;
-use crate::{Alarm, Effect};
+use crate::{Alarm, Effect, Message};
 use rhizome_identity::DeviceKind::{CloudPeer, Laptop, Phone};
 use rhizome_identity::{Capability, ControlError};
 use std::collections::{BTreeMap, BTreeSet};
@@ -226,6 +226,45 @@ fn of_two_reforms_at_once_one_wins_everywhere() {
         }
         agree(&world, &[LAPTOP, phone, tablet], &all);
     }
+}
+
+/// Lets a device hear the records and the order of another, and none of its events.
+fn hear_all_but_events(world: &mut World, from: usize, to: usize) {
+    world.stall(from, to);
+    world.connect(from, to);
+    let is_run = |said: &Option<Message>| matches!(said, Some(Message::Run { .. }));
+    while let Some(held) = world.stalled.get_mut(&(from, to)).filter(|held| !held.is_empty()) {
+        held.retain(|said| !is_run(said));
+        let device = world.nodes[from].replica.device();
+        for message in std::mem::take(held).into_iter().flatten() {
+            world.step(to, crate::Input::PeerSaid(device, message));
+        }
+        world.settle();
+    }
+    world.stalled.clear();
+    world.disconnect(from, to);
+}
+
+#[test]
+fn places_of_a_reform_that_lost_are_void_also_where_they_never_took_effect() {
+    let (mut world, phone, cloud) = three();
+    let tablet = world.link(LAPTOP, Phone);
+    meet(&mut world, &[LAPTOP, phone, tablet, cloud]);
+    part(&mut world, &[LAPTOP, phone, tablet, cloud]);
+    world.connect(phone, cloud);
+    world.write(phone, "notes", b"lost with the phone");
+    world.settle();
+    world.reform(phone, phone, &[]);
+    hear_all_but_events(&mut world, phone, tablet);
+    let status = world.nodes[tablet].replica.status();
+    assert!(status.applied.g < status.end.g, "it waits for an event before the reform");
+    world.reform_by_kit(LAPTOP, LAPTOP, &[]);
+    world.write(LAPTOP, "notes", b"on");
+    meet(&mut world, &[LAPTOP, tablet]);
+    agree(&world, &[LAPTOP, tablet], &["begin", "on"]);
+    world.reopen(tablet, false);
+    world.step(tablet, crate::Input::Opened);
+    agree(&world, &[LAPTOP, tablet], &["begin", "on"]);
 }
 
 #[test]

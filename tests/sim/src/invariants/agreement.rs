@@ -3,9 +3,9 @@
 use crate::book::APP;
 use crate::device::Device;
 use crate::world::World;
+use rhizome_cluster::{Entry, EntryBody};
 use rhizome_doc::Documents;
 use rhizome_identity::{Author, ControlBody, ControlLog, DeviceKind};
-use rhizome_replica::space;
 
 pub fn check(world: &World) {
     let documents = Documents::new(APP);
@@ -94,8 +94,8 @@ pub(super) fn describe(world: &World) -> String {
         let tail_witnesses: Vec<_> = tail_witnesses.iter().map(|id| world.at(*id)).collect();
         text += &format!(
             "{at} {:?}{removed} {}: order {}.{} applied {}.{}, control {height} of which \
-             {committed} committed, {} beside, voters {:?}, knows {}, talks with {}, \
-             still to hear {tail_witnesses:?}\n",
+             {committed} committed, {} beside, voters {:?}, admins {:?}, knows {}, \
+             talks with {}, still to hear {tail_witnesses:?}\n",
             device.kind,
             device.id(),
             end.g,
@@ -104,11 +104,12 @@ pub(super) fn describe(world: &World) -> String {
             applied.i,
             control.tentative().len(),
             control.committed_state().voters().iter().map(|id| world.at(*id)).collect::<Vec<_>>(),
+            control.state().admins().map(|id| world.at(id)).collect::<Vec<_>>(),
             known.join(" "),
             greeted.join(" "),
         );
         text += &format!("    {}\n", decided(world, control));
-        text += &format!("    next is {}\n", next_place(device, applied.i, control));
+        text += &format!("    next is {}\n", next_place(world, device, applied.i, control));
         for log in &status.logs {
             text += &format!(
                 "    log of {:?} {}: held {} placed {} effective {}\n",
@@ -124,18 +125,18 @@ pub(super) fn describe(world: &World) -> String {
 }
 
 /// What the place says that a device has not applied yet.
-fn next_place(device: &Device, applied: u64, control: &ControlLog) -> String {
-    let key = [&[space::ENTRY][..], &(applied + 1).to_be_bytes()].concat();
-    let row = device.index().get(&key).expect("an index in memory");
-    let Some(row) = row else { return "not here".to_owned() };
-    let beside = control.tentative();
-    let waits = beside.iter().find(|record| {
-        let cid = record.cid().to_bytes();
-        row.windows(cid.len()).any(|bytes| bytes == cid)
-    });
-    match waits {
-        Some(record) => format!("a record beside the chain: {:?}", record.body()),
-        None => String::from_utf8_lossy(&row).escape_debug().to_string(),
+fn next_place(world: &World, device: &Device, applied: u64, control: &ControlLog) -> String {
+    let packed = device.look(|one, access| one.pack_order(access, applied).ok()?).flatten();
+    let next = packed.and_then(|(entries, _)| Entry::read(entries.first()?).ok());
+    match next.map(|entry| entry.body) {
+        None => "not here".to_owned(),
+        Some(EntryBody::Range { log, from, head }) => {
+            format!("log of {:?} {}, {from} to {}", world.at(log.author), log.incarnation, head.seq)
+        }
+        Some(EntryBody::Control { record }) => match control.record(&record) {
+            Some(record) => format!("a record: {:?}", record.body()),
+            None => "a record that is not in the control log".to_owned(),
+        },
     }
 }
 
@@ -154,8 +155,9 @@ fn decided(world: &World, control: &ControlLog) -> String {
             ControlBody::Reform(reform) => {
                 let removed = reform.revoked.iter().map(|one| world.at(one.device));
                 format!(
-                    "reforms to {}, without {:?}",
+                    "reforms to {} from {}, without {:?}",
                     reform.generation,
+                    reform.base.i,
                     removed.collect::<Vec<_>>()
                 )
             }
