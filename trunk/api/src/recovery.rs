@@ -85,7 +85,7 @@ pub struct TestAnswer {
     /// as far as they have reached it.
     #[serde(default)]
     pub newer_here: u64,
-    /// The attachments that the peer said it keeps, if there are any.
+    /// The attachments, if there are any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attachments: Option<TestedAttachments>,
 }
@@ -99,6 +99,9 @@ pub struct TestedAttachments {
     pub asked: u64,
     /// How many of those lack a part there.
     pub damaged: u64,
+    /// How many that documents refer to the peer does not keep.
+    #[serde(default, skip_serializing_if = "crate::log::is_zero")]
+    pub lacking: u64,
 }
 
 /// Brings everything back.
@@ -112,8 +115,8 @@ pub struct RestoreRequest {
     /// Or the path of a file that `snapshot.export` wrote, absolute.
     #[serde(default)]
     pub file: Option<String>,
-    /// Whether to read the file alone, and not to ask the cloud peers that it names for what came
-    /// after it.
+    /// Whether to read the file alone, and not to call the cloud peers that it names, now or
+    /// later.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub offline: bool,
     /// Whether to bring back what there is from a file that was cut off so early that attachments
@@ -132,6 +135,9 @@ pub struct RestoreRequest {
     /// Only looks what is there.
     #[serde(default)]
     pub dry_run: bool,
+    /// Whether a dry run reads all documents and attachments of the file.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub check: bool,
 }
 
 /// How the recovery goes on.
@@ -204,6 +210,12 @@ pub struct RestoreAnswer {
     pub bytes: u64,
     /// The devices that were removed.
     pub retired: Vec<String>,
+    /// How many changes came and are set aside: a removed device wrote them.
+    #[serde(default, skip_serializing_if = "crate::log::is_zero")]
+    pub set_aside: u64,
+    /// Addresses of the cloud peers that the file names, where it was read alone.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub hosts_not_asked: Vec<String>,
     /// Devices that order and cannot be reached: without them nothing is confirmed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub waiting_for: Vec<String>,

@@ -64,8 +64,11 @@ pub struct VerifyAnswer {
     pub root_matches: bool,
     /// How many blocks were read and hashed again.
     pub blocks: u64,
-    /// Blocks of it that are not here or are damaged.
+    /// Blocks of it that should be here and are not, or are damaged.
     pub missing: Vec<String>,
+    /// How many of its blocks were never here: another device cut it. Then only holders are asked.
+    #[serde(default, skip_serializing_if = "crate::log::is_zero")]
+    pub elsewhere: u64,
     /// What each holder that is connected answered when asked for random blocks.
     #[serde(default)]
     pub holders: Vec<Audit>,

@@ -9,6 +9,8 @@
 //!
 //! - `restore`: bringing everything back
 //! - `rehearsal`: trying that, which changes nothing
+//! - `backup_check`: the same for a file
+//! - `folder`: where it is brought, and whether an earlier attempt can go on there
 //! - `source`: the encrypted copy that is read, at a cloud peer or in a file
 //! - `copies`: what copies say of the identity, and what they say together
 //! - `checkpoint`: reading the documents of one
@@ -18,9 +20,11 @@
 //! - `host_side`: a cloud peer that is asked
 
 mod attachments;
+mod backup_check;
 mod catch_up;
 mod checkpoint;
 mod copies;
+mod folder;
 mod host_side;
 mod lost_devices;
 mod rehearsal;
@@ -38,6 +42,7 @@ use rhizome_api::recovery::{ConfirmAnswer, ConfirmRequest, KitAnswer};
 use rhizome_api::{ApiError, Problem, Secret};
 use rhizome_identity::{ControlLog, DeviceId, DeviceKeys, RecoveryKit};
 use rhizome_replica::ReplicaKeys;
+use std::collections::BTreeSet;
 
 /// Kind of the stream that carries this conversation.
 const RECOVER_STREAM: u8 = 6;
@@ -73,7 +78,8 @@ pub async fn confirm(pod: &Pod, request: ConfirmRequest) -> Result<ConfirmAnswer
         .kit
         .map(RecoveryKit::from_entropy)
         .ok_or_else(|| ApiError::new(Problem::KIT_WIPED, "the kit was confirmed before"))?;
-    let right = request.answers.len() >= rhizome_identity::KIT_CHECK_WORDS
+    let positions: BTreeSet<u64> = request.answers.iter().map(|answer| answer.position).collect();
+    let right = positions.len() >= rhizome_identity::KIT_CHECK_WORDS
         && request.answers.iter().all(|answer| {
             usize::try_from(answer.position)
                 .is_ok_and(|position| kit.has_word(position, answer.word.expose()))

@@ -264,15 +264,21 @@ pub async fn find(
 pub async fn verify(pod: &Pod, request: VerifyRequest) -> Result<VerifyAnswer, ApiError> {
     let identity = pod.current()?;
     let (snapshot, manifest, checkpoint) = find(&identity, request.id).await?;
-    let mut missing = Vec::new();
+    let (mut missing, mut elsewhere) = (Vec::new(), 0);
     for cid in &manifest.blocks {
-        let block = identity.handle.block(*cid).await?;
-        if block.is_none() {
-            missing.push(cid.to_string());
+        if identity.handle.block(*cid).await?.is_some() {
+            continue;
+        }
+        let stored = block_bytes(identity.handle.index(), &[*cid].into());
+        let was_stored = stored.map_err(|error| api_error::internal(&error))? > 0;
+        match was_stored || manifest.author == identity.handle.device {
+            true => missing.push(cid.to_string()),
+            false => elsewhere += 1,
         }
     }
+    let is_here = missing.is_empty() && elsewhere == 0;
     let mut state = StateHash::default();
-    if missing.is_empty() {
+    if is_here {
         for (_, root) in &checkpoint.apps {
             let mut records = read_all(&identity, *root).await?;
             records.sort();
@@ -283,9 +289,10 @@ pub async fn verify(pod: &Pod, request: VerifyRequest) -> Result<VerifyAnswer, A
     }
     let holders = audit(&identity, &manifest, &snapshot.pinned_by).await?;
     Ok(VerifyAnswer {
-        root_matches: missing.is_empty() && state.0 == checkpoint.state,
+        root_matches: is_here && state.0 == checkpoint.state,
         blocks: manifest.blocks.len() as u64,
         missing,
+        elsewhere,
         holders,
         snapshot,
     })

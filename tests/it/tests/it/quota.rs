@@ -5,10 +5,10 @@ use crate::support::{
 };
 use rhizome_api::admin::{InviteRequest, QuotaRequest};
 use rhizome_api::import::ApplyRequest;
-use rhizome_api::recovery::RestoreRequest;
+use rhizome_api::recovery::{RestoreRequest, TestRequest};
 use rhizome_api::{
     AlarmList, Durability, Empty, ImportApply, InviteCreate, RecoveryKit, RecoveryRestore,
-    TenantList, TenantQuota,
+    RecoveryTest, SnapshotCreate, TenantList, TenantQuota,
 };
 use serde_json::json;
 
@@ -106,6 +106,9 @@ async fn a_restore_waits_for_attachments_and_counts_those_that_the_host_had_no_r
     add_peer(&laptop, &cloud).await;
     laptop.ordered_by(&["cloud"]).await;
     let words = laptop.ask::<RecoveryKit>(&Empty {}).await.words;
+    laptop.commit("notes/first", json!({ "n": 1 })).await;
+    laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    laptop.settle(Durability::Pinned).await;
     limit(&cloud, 1 << 20).await;
     for (name, parts) in [("small", 1), ("large", 100)] {
         let notes = world.dir().join(name);
@@ -118,12 +121,19 @@ async fn a_restore_waits_for_attachments_and_counts_those_that_the_host_had_no_r
         laptop.settle(Durability::Committed).await;
         is_whole(&laptop, "cloud").await;
     }
+    let rehearsed = async || {
+        let rehearsal = laptop.stream::<RecoveryTest>(&TestRequest::default()).await;
+        rehearsal.finish(|_| {}).await.map_err(|error| error.message)
+    };
+    let tested = until("the host has the checkpoint", PATIENCE, rehearsed).await.attachments;
+    assert_eq!(tested.map(|tested| (tested.kept, tested.lacking)), Some((1, 1)));
     laptop.kill();
 
     let request = RestoreRequest {
         words,
         peer: Some(cloud.ask::<InviteCreate>(&InviteRequest::default()).await.url),
-        retire: vec!["laptop".into()],
+        // It is heard out before it goes.
+        retire: vec!["laptop".into(), "cloud".into()],
         incomplete: true,
         ..RestoreRequest::default()
     };

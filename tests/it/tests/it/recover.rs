@@ -10,11 +10,13 @@ use rhizome_api::cluster::ReformRequest;
 use rhizome_api::device::LostRequest;
 use rhizome_api::peer::TestRequest;
 use rhizome_api::quarantine::{AcceptRequest, ListRequest};
-use rhizome_api::recovery::{KitAnswer, RestoreAnswer, RestoreEvent, RestoreRequest};
+use rhizome_api::recovery::{
+    KitAnswer, RestoreAnswer, RestoreEvent, RestoreRequest, TestRequest as RehearsalRequest,
+};
 use rhizome_api::snapshot::ExportRequest;
 use rhizome_api::{
     ApiError, ClusterReform, DeviceKind, DeviceLost, Durability, Empty, InviteCreate, PeerTest,
-    Problem, QuarantineAccept, QuarantineList, RecoveryKit, RecoveryRestore, Secret,
+    Problem, QuarantineAccept, QuarantineList, RecoveryKit, RecoveryRestore, RecoveryTest, Secret,
     SnapshotCreate, SnapshotExport,
 };
 use serde_json::json;
@@ -510,6 +512,82 @@ async fn a_host_that_was_handed_nothing_takes_nothing_from_a_backup() {
     other.get("notes/one").await.unwrap();
 }
 
+/// Makes it look as if the restore of a device had not come to its end.
+async fn interrupt(node: &mut Node) {
+    node.stop().await;
+    let folder = std::fs::read_dir(node.dir.join("identities")).unwrap().next().unwrap().unwrap();
+    let meta = folder.path().join("meta.json");
+    let text = std::fs::read_to_string(&meta).unwrap();
+    let mut fields: serde_json::Value = serde_json::from_str(&text).unwrap();
+    fields["restoring"] = json!("checkpoint");
+    // Without it the file counts as it stands.
+    fields.as_object_mut().unwrap().remove("sum").unwrap();
+    std::fs::write(&meta, fields.to_string()).unwrap();
+    node.start().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restore_that_has_begun_with_one_backup_refuses_a_newer_one() {
+    let world = World::new();
+    let (mut laptop, mut other) = (world.node("laptop").await, world.node("other").await);
+    laptop.start().await;
+    laptop.create("Ana", DeviceKind::Laptop).await;
+    laptop.commit("notes/old", json!({ "n": 1 })).await;
+    let (words, older) = back_up(&world, &laptop).await;
+    laptop.commit("notes/new", json!({ "n": 2 })).await;
+    let newer = world.dir().join("newer.car").display().to_string();
+    laptop.ask::<SnapshotExport>(&ExportRequest { to: newer.clone(), id: None }).await;
+    other.start().await;
+    restore_file(&other, &words, &older, &["laptop"]).await;
+    interrupt(&mut other).await;
+    let request = RestoreRequest { words, file: Some(newer), ..RestoreRequest::default() };
+    let refused = other.stream::<RecoveryRestore>(&request).await.finish(|_| {}).await.unwrap_err();
+    assert!(refused.hint.unwrap().contains("--dir NEW"), "{}", refused.message);
+    assert_eq!(restore_file(&other, &request.words, &older, &["laptop"]).await.documents, 1);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backup_that_is_read_alone_meets_its_host_only_when_that_is_asked_for() {
+    let world = World::new();
+    let (mut laptop, mut cloud) = (world.node("laptop").await, world.host("cloud").await);
+    founded(&mut laptop, &mut cloud, false).await;
+    let (words, file) = back_up(&world, &laptop).await;
+    laptop.commit("notes/newer", json!({ "n": 1 })).await;
+    let mut other = world.node("other").await;
+    other.start().await;
+    // It is called as the lost one is.
+    let (file, name) = (Some(file), Some("laptop".to_owned()));
+    let request = RestoreRequest { words, file, name, offline: true, ..RestoreRequest::default() };
+    let alone = other.stream::<RecoveryRestore>(&request).await.finish(|_| {}).await.unwrap();
+    let folder = std::fs::read_dir(other.dir.join("identities")).unwrap().next().unwrap().unwrap();
+    let meta = std::fs::read_to_string(folder.path().join("meta.json")).unwrap();
+    let [host] = &alone.hosts_not_asked[..] else { panic!("{:?}", alone.hosts_not_asked) };
+    assert!(!meta.contains(host.as_str()), "it would be dialled");
+
+    let (peer, retire) = (Some(host.clone()), vec!["laptop".to_owned()]);
+    let mut request = RestoreRequest { peer, file: None, offline: false, ..request };
+    let met = other.stream::<RecoveryRestore>(&request).await.finish(|_| {}).await.unwrap();
+    assert_eq!((alone.documents, met.documents), (40, 41));
+    interrupt(&mut other).await;
+    request.retire = retire;
+    other.stream::<RecoveryRestore>(&request).await.finish(|_| {}).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_rehearsal_takes_no_words_of_a_neighbour_at_the_same_host() {
+    let world = World::new();
+    let (mut laptop, mut cloud) = (world.node("laptop").await, world.host("cloud").await);
+    let words = Some(founded(&mut laptop, &mut cloud, false).await.words);
+    laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    laptop.settle(Durability::Pinned).await;
+    let mut neighbour = world.node("neighbour").await;
+    neighbour.start().await;
+    neighbour.create("Ben", DeviceKind::Laptop).await;
+    add_peer(&neighbour, &cloud).await;
+    let rehearsal = neighbour.stream::<RecoveryTest>(&RehearsalRequest { words }).await;
+    assert_eq!(rehearsal.finish(|_| {}).await.unwrap_err().id, Problem::KIT_OTHER.id);
+}
+
 /// As after an attempt that was given up while it waited for the last changes.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restore_that_is_repeated_takes_nothing_back() {
@@ -523,16 +601,7 @@ async fn a_restore_that_is_repeated_takes_nothing_back() {
     other.commit("notes/30", json!({ "text": "newest" })).await;
     let (before, exported) = export(&other).await;
 
-    other.stop().await;
-    let folder = std::fs::read_dir(other.dir.join("identities")).unwrap().next().unwrap().unwrap();
-    let meta = folder.path().join("meta.json");
-    let text = std::fs::read_to_string(&meta).unwrap();
-    let mut fields: serde_json::Value = serde_json::from_str(&text).unwrap();
-    fields["restoring"] = json!("checkpoint");
-    // Without it the file counts as it stands.
-    fields.as_object_mut().unwrap().remove("sum").unwrap();
-    std::fs::write(&meta, fields.to_string()).unwrap();
-    other.start().await;
+    interrupt(&mut other).await;
     let again = restore(&other, &cloud, &kit.words, &["laptop"]).await;
     assert_eq!(again.documents, before.len() as u64);
     assert_eq!(export(&other).await.1, exported);

@@ -13,7 +13,7 @@ use rhizome_api::recovery::{
 };
 use rhizome_api::{
     ApiError, Empty, Exit, Method, Problem, RecoveryConfirm, RecoveryKit, RecoveryRestore,
-    RecoveryTest, Secret,
+    RecoveryTest, Secret, word,
 };
 use rhizome_pod::{Client, Next};
 use std::path::PathBuf;
@@ -72,7 +72,7 @@ pub(crate) struct RestoreArgs {
     /// A backup that `rhizome snapshot export` wrote.
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
-    /// Read the file alone: do not ask the cloud peers that it names for what came after it.
+    /// Read the file alone: do not call the cloud peers that it names, now or later.
     #[arg(long, requires = "file")]
     offline: bool,
     /// Bring back what there is, though the file was cut off, or the peer was removed or full.
@@ -90,7 +90,7 @@ pub(crate) struct RestoreArgs {
     /// A device that is gone; may be given again.
     #[arg(long, value_name = "DEVICE")]
     retire: Vec<String>,
-    /// Only look what is there.
+    /// Only look what is there; a file is read to its end, and checked.
     #[arg(long)]
     dry_run: bool,
 }
@@ -173,10 +173,15 @@ async fn rehearse(args: TestArgs, context: &Context) -> Result<Exit, ApiError> {
     if !context.json {
         context.print(&render::recovery::tested(&answer, &context.data));
     }
-    if answer.attachments.is_some_and(|attachments| attachments.damaged > 0) {
+    let attachments = answer.attachments.unwrap_or_default();
+    if attachments.damaged > 0 {
         let why = "again in a minute: the host gets good copies from your devices";
         context.next_steps(&[("rhizome recovery test", why)]);
         return Ok(Exit::Damaged);
+    }
+    if answer.complete && attachments.lacking > 0 {
+        context.next_steps(&[("rhizome status", "see whether they are on their way")]);
+        return Ok(Exit::Partial);
     }
     Ok(if answer.complete { Exit::Ok } else { Exit::Damaged })
 }
@@ -212,6 +217,7 @@ async fn restore(args: RestoreArgs, context: &Context) -> Result<Exit, ApiError>
         kind: args.kind.map(Into::into),
         retire: args.retire,
         dry_run: args.dry_run,
+        check: args.dry_run,
     };
     let client = context.client().await?;
     if !request.dry_run && context.may_ask() && !context.yes {
@@ -227,31 +233,37 @@ async fn restore(args: RestoreArgs, context: &Context) -> Result<Exit, ApiError>
     if !context.json {
         context.print(&render::recovery::restored(&answer, request.dry_run, &context.data));
     }
-    if !request.dry_run && !answer.waiting_for.is_empty() {
-        let gone = answer.waiting_for.join(" and ");
-        let why = format!("if {gone} is gone for good: nothing is confirmed without it");
-        let newer = format!("once {gone} runs again: it has what came after the backup");
-        let runs = format!("if {gone} is a cloud peer that still runs: it may have newer changes");
-        let host = match request.file {
-            Some(_) => ("rhizome status", newer.as_str()),
-            None => ("rhizome peer add ADDRESS", runs.as_str()),
-        };
-        context.next_steps(&[host, ("rhizome cluster reform", &why)]);
-    } else if !request.dry_run {
-        let mut steps = vec![
-            ("rhizome status", "see how it is"),
-            ("rhizome device list", "see who is still missing"),
-        ];
-        if answer.identity.name == UNNAMED {
-            steps.push(("rhizome identity rename NAME", "nobody here knew what it was called"));
-        }
-        context.next_steps(&steps);
+    if !request.dry_run {
+        tell_what_next(&answer, &request, context);
+    }
+    Ok(if answer.attachments_missing > 0 { Exit::Partial } else { Exit::Ok })
+}
+
+/// What to do once everything is back.
+fn tell_what_next(answer: &RestoreAnswer, request: &RestoreRequest, context: &Context) {
+    let gone = answer.waiting_for.join(" and ");
+    let reform = format!("if {gone} is gone for good: nothing is confirmed without it");
+    let newer = format!("once {gone} runs again: it has what came after the backup");
+    let runs = format!("if {gone} is a cloud peer that still runs: it may have newer changes");
+    let not_asked = answer.hosts_not_asked.first();
+    let not_asked = not_asked.map(|host| format!("rhizome recovery restore --peer {}", word(host)));
+    let mut steps = match (&not_asked, &request.file) {
+        (Some(ask), _) => vec![(ask.as_str(), "if it still runs: what came after the backup")],
+        _ if gone.is_empty() => vec![("rhizome status", "see how it is")],
+        (None, Some(_)) => vec![("rhizome status", newer.as_str())],
+        (None, None) => vec![("rhizome peer add ADDRESS", runs.as_str())],
+    };
+    steps.push(match gone.is_empty() {
+        true => ("rhizome device list", "see who is still missing"),
+        false => ("rhizome cluster reform", &reform),
+    });
+    if answer.identity.name == UNNAMED {
+        steps.push(("rhizome identity rename NAME", "nobody here knew what it was called"));
     }
     if answer.attachments_missing > 0 {
-        context.next_steps(&[("rhizome data files --to FOLDER", "it says which are missing")]);
-        return Ok(Exit::Partial);
+        steps.push(("rhizome data files --to FOLDER", "it says which are missing"));
     }
-    Ok(Exit::Ok)
+    context.next_steps(&steps);
 }
 
 fn names(typed: &str) -> Vec<String> {

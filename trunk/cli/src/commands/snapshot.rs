@@ -90,10 +90,11 @@ pub(super) async fn perform(command: SnapshotCommand, context: &Context) -> Resu
             let request = VerifyRequest { id: args.id };
             let answer =
                 context.answer::<SnapshotVerify>(&request, render::snapshot::verified).await?;
-            if !answer.root_matches || !answer.missing.is_empty() {
+            if !answer.missing.is_empty() || !answer.root_matches && answer.elsewhere == 0 {
                 return Ok(Exit::Damaged);
             }
-            if answer.holders.iter().any(|holder| holder.had < holder.asked) {
+            let is_unchecked = answer.elsewhere > 0 && answer.holders.is_empty();
+            if is_unchecked || answer.holders.iter().any(|holder| holder.had < holder.asked) {
                 return Ok(Exit::Partial);
             }
         }
@@ -106,9 +107,13 @@ pub(super) async fn perform(command: SnapshotCommand, context: &Context) -> Resu
                 None => "with the words: all documents, on any computer",
             };
             let request = ExportRequest { to: absolute(&args.to)?, id: args.id };
-            context.answer::<SnapshotExport>(&request, render::snapshot::exported).await?;
+            let answer =
+                context.answer::<SnapshotExport>(&request, render::snapshot::exported).await?;
             let restore = format!("rhizome recovery restore --file {}", word(&file));
             context.next_steps(&[(&restore, what)]);
+            if answer.left_out > 0 {
+                return Ok(Exit::Partial);
+            }
         }
         SnapshotCommand::Prune(PruneArgs { forget_history: forget }) => {
             let context = &context.staying().await?;

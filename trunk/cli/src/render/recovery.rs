@@ -2,7 +2,7 @@
 
 use crate::format::{bytes, count, counted, moment, span};
 use crate::look::{Look, Tone, clean_line};
-use crate::render::{device, done};
+use crate::render::{device, done, short};
 use crate::table::Table;
 use rhizome_api::device::Device;
 use rhizome_api::recovery::{
@@ -63,16 +63,17 @@ pub(crate) fn tested(answer: &TestAnswer, look: &Look) -> String {
             format!("{cross} {came} of {here} documents came back from {from} in {took}.\n")
         }
     };
-    if let Some(TestedAttachments { kept, asked, damaged }) = answer.attachments {
-        let of = counted(kept, "attachment", "attachments");
-        out += &match damaged {
-            0 => done(&format!("{} of {of} read, all whole.", count(asked)), look),
-            _ => format!(
-                "{} {} of {of} not whole there.\n",
-                look.paint(Tone::Bad, "✘"),
-                count(damaged)
-            ),
-        };
+    if let Some(TestedAttachments { kept, asked, damaged, lacking }) = answer.attachments {
+        let of = counted(kept + lacking, "attachment", "attachments");
+        let cross = look.paint(Tone::Bad, "✘");
+        if damaged > 0 {
+            out += &format!("{cross} {} of {of} not whole there.\n", count(damaged));
+        } else if asked > 0 {
+            out += &done(&format!("{} of {of} read, all whole.", count(asked)), look);
+        }
+        if lacking > 0 {
+            out += &format!("{cross} {} of {of} not there.\n", count(lacking));
+        }
     }
     if answer.newer_here > 0 {
         let changes = counted(answer.newer_here, "change", "changes");
@@ -92,9 +93,9 @@ pub(crate) fn found(
     let last = last_change_ms.map_or_else(|| "unknown".to_owned(), |then| look.when(then));
     let name = look.paint(Tone::Strong, clean_line(name));
     let number = counted(devices.len() as u64, "device", "devices");
-    let mut table = Table::new(&["name", "what"]);
+    let mut table = Table::new(&["name", "what", "id"]);
     for one in devices {
-        table.row(&[&one.name, device::sort(one)]);
+        table.row(&[&one.name, device::sort(one), &short(&one.id)]);
     }
     format!("Found {name}, last change {last}, {number}\n{}", table.text(look).trim_end())
 }
@@ -109,35 +110,50 @@ pub(crate) fn waiting(device: &str, changes: u64) -> String {
 }
 
 /// What to know of a backup that is not as it was written.
-fn damaged(answer: &RestoreAnswer, so: &str, look: &Look) -> String {
+fn damaged(answer: &RestoreAnswer, look: &Look) -> String {
     if !answer.file_damaged {
         return String::new();
     }
     let mark = look.paint(Tone::Attention, "warning:");
     let whole = "Its documents lie in it twice, and are whole.";
-    format!("{mark} The backup is cut off or damaged. {whole}\n  {so}\n")
+    let newer = "Keep a newer one: rhizome snapshot export FILE";
+    format!("{mark} The backup is cut off or damaged. {whole}\n  {newer}\n")
+}
+
+/// The attachments that are not in a copy, and what `that` means.
+fn missing(answer: &RestoreAnswer, that: &str, look: &Look) -> String {
+    if answer.attachments_missing == 0 {
+        return String::new();
+    }
+    let lost = counted(answer.attachments_missing, "attachment", "attachments");
+    format!("{} {lost} {that}.\n", look.paint(Tone::Bad, "✘"))
 }
 
 /// Everything is back, or would be.
 pub(crate) fn restored(answer: &RestoreAnswer, dry_run: bool, look: &Look) -> String {
     let name = &answer.identity.name;
-    if dry_run {
-        let can = done(&format!("The words open the copy of {name}; nothing was changed."), look);
-        return can + &damaged(answer, "Attachments may be missing.", look);
-    }
     let documents = counted(answer.documents, "document", "documents");
+    if dry_run {
+        let mut out =
+            done(&format!("The words open the copy of {name}; nothing was changed."), look);
+        if answer.bytes > 0 {
+            out += &done(&format!("{documents} read, all whole."), look);
+        }
+        out += &damaged(answer, look);
+        return out + &missing(answer, "would not come back: missing or damaged in the file", look);
+    }
     let (size, took) = (bytes(answer.bytes), span(answer.took_ms));
     let mut out = done(&format!("{name} is back: {documents}, {size}, in {took}."), look);
     if answer.documents == 0 {
         out += "  This copy has no documents: the lost device had not handed any over yet.\n";
         out += "  Other devices bring what they have as soon as they are online.\n";
     }
-    out += &damaged(answer, "Keep a newer one: rhizome snapshot export FILE", look);
-    if answer.attachments_missing > 0 {
-        let lost = counted(answer.attachments_missing, "attachment", "attachments");
-        let cross = look.paint(Tone::Bad, "✘");
-        let why = "missing or damaged in the copy, or the connection was lost";
-        out += &format!("{cross} {lost} did not come back: {why}.\n");
+    out += &damaged(answer, look);
+    let why = "did not come back: missing or damaged in the copy, or the connection was lost";
+    out += &missing(answer, why, look);
+    if answer.set_aside > 0 {
+        let changes = counted(answer.set_aside, "change is", "changes are");
+        out += &format!("  {changes} set aside: rhizome quarantine list\n");
     }
     if let Some(newest) = answer.newest_ms {
         out += &format!("  The newest change is of {}.\n", moment(newest));

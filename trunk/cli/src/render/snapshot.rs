@@ -55,6 +55,9 @@ pub(crate) fn verified(answer: &VerifyAnswer, look: &Look) -> String {
     let blocks = counted(answer.blocks, "block", "blocks");
     let mut out = match (answer.root_matches, answer.missing.as_slice()) {
         (true, []) => done(&format!("{id}: {blocks} whole, with what it was cut of."), look),
+        (false, []) if answer.elsewhere > 0 => {
+            format!("{id} was cut by another device, and is not kept on this one.\n")
+        }
         (false, []) => {
             let cross = look.paint(Tone::Bad, "✘");
             format!("{cross} {id}: its blocks hold other documents than it was cut of.\n")

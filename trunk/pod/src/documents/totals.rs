@@ -75,6 +75,12 @@ impl Totals {
         self.attachments.len() as u64
     }
 
+    /// How many attachments begin with none of these blocks.
+    pub fn not_among<'a>(&self, blocks: impl Iterator<Item = &'a Cid>) -> u64 {
+        let among: BTreeSet<&Cid> = blocks.filter(|cid| self.attachments.contains(cid)).collect();
+        (self.attachments.len() - among.len()) as u64
+    }
+
     /// How many attachments are not on this device as a whole.
     pub fn missing(&self, index: &dyn Index) -> Result<u64, ApiError> {
         let kept = pins::kept_of(index, self.attachments.iter().copied())?;

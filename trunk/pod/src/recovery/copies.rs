@@ -51,6 +51,11 @@ impl Found {
         )))
     }
 
+    /// Whether this is the device that keeps the copy.
+    pub fn is_host(&self, device: &DeviceId) -> bool {
+        self.host.as_ref().is_some_and(|(host, _)| host == device)
+    }
+
     /// The devices of the identity, with the names the kit can open.
     pub fn devices(&self, keys: &ReplicaKeys) -> Vec<Device> {
         let device = |(id, one): (DeviceId, &rhizome_identity::Device)| {

@@ -20,15 +20,17 @@ const PLACE_WAIT: Duration = Duration::from_secs(10);
 const ID_START_MIN: usize = 8;
 
 /// The devices that are meant by names or ids, before anything is changed. Those that an earlier
-/// attempt removed are among them.
+/// attempt removed are among them; `me`, which it let in, may have the name of a lost one.
 pub(super) fn named(
     found: &Found,
     keys: &ReplicaKeys,
     wanted: &[String],
+    me: Option<DeviceId>,
 ) -> Result<Vec<(DeviceId, String)>, ApiError> {
     let state = found.control.state();
     let known: Vec<(DeviceId, String)> = state
         .devices()
+        .filter(|(id, _)| Some(*id) != me)
         .map(|(id, one)| {
             (id, keys.open_name(&one.certificate.body().name_sealed).unwrap_or_default())
         })

@@ -38,6 +38,10 @@ pub async fn test(
                 .hint("rhizome recovery test --words-file FILE")
         })?,
     };
+    if kit.root().public() != identity.home.genesis()?.root() {
+        let message = format!("these are not the words of {}", identity.home.meta()?.name);
+        return Err(ApiError::new(Problem::KIT_OTHER, message).hint("rhizome identity list"));
+    }
     let mut last = None;
     for address in hosts::known(&identity).await?.into_values().flatten() {
         match Source::at_host(pod, &address, &kit).await {
@@ -52,9 +56,9 @@ pub async fn test(
                 };
                 let read = read_checkpoint(&mut source, &checkpoint, None, &mut tell);
                 let came = read.await?;
-                let attachments = read_attachments(&identity, &mut source, &found).await?;
                 let facts = Facts::of(&identity).await?;
                 let here = block_in_place(|| Totals::of(&identity, &facts))?;
+                let attachments = read_attachments(&identity, &mut source, &found, &here).await?;
                 return Ok(TestAnswer {
                     complete: came.records == checkpoint.documents,
                     documents: came.documents,
@@ -62,7 +66,8 @@ pub async fn test(
                     from: address,
                     took_ms: u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX),
                     newer_here: facts.status.applied.i.saturating_sub(checkpoint.base.seen.i),
-                    attachments: Some(attachments).filter(|tested| tested.kept > 0),
+                    attachments: Some(attachments)
+                        .filter(|tested| tested.kept + tested.lacking > 0),
                 });
             }
             Err(error) => last = Some(error),
@@ -86,17 +91,19 @@ async fn read_attachments(
     identity: &Identity,
     source: &mut Source,
     found: &Found,
+    here: &Totals,
 ) -> Result<TestedAttachments, ApiError> {
     let pins = identity.handle.look(Replica::pins).await?;
     let is_kept = |(list, holders): &(Manifest, BTreeSet<DeviceId>)| {
-        let is_there = found.host.as_ref().is_some_and(|(host, _)| holders.contains(host));
-        list.purpose == PinPurpose::Attachment && is_there
+        list.purpose == PinPurpose::Attachment && holders.iter().any(|one| found.is_host(one))
     };
     let pins = pins.map_err(|error| api_error::internal(&error))?;
     let mut kept: Vec<_> = pins.into_values().filter(is_kept).collect();
     let first = u32::from_le_bytes(clock::random()) as usize % kept.len().max(1);
     kept.rotate_left(first);
-    let mut tested = TestedAttachments { kept: kept.len() as u64, ..TestedAttachments::default() };
+    let lacking = here.not_among(kept.iter().flat_map(|(list, _)| &list.blocks));
+    let mut tested =
+        TestedAttachments { kept: kept.len() as u64, lacking, ..TestedAttachments::default() };
     let mut bytes = 0;
     for (list, _) in kept {
         let mut is_whole = true;

@@ -3,9 +3,11 @@
 //! What was fetched is durable, so an interrupted restore goes on where it was.
 
 use super::attachments::await_attachments;
+use super::backup_check::{check_backup, no_checkpoint};
 use super::catch_up::catch_up_with;
 use super::checkpoint::read_checkpoint;
 use super::copies::Found;
+use super::folder::{NO_CHECKPOINT, earlier_device, has_begun, prepare, without_others};
 use super::lost_devices::{back, named, recall, removed, retire};
 use super::source::Source;
 use super::{kit_keys, parse_kit};
@@ -13,12 +15,11 @@ use crate::api_error;
 use crate::clock;
 use crate::device_kind;
 use crate::documents::totals::Totals;
-use crate::home::{IdentityHome, IdentityMeta};
 use crate::identity::Identity;
 use crate::identity::device::describe;
 use crate::identity::facts::Facts;
 use crate::identity::handle::AskError;
-use crate::identity::rebuild::rebuild_index;
+use crate::local_api::methods::quarantine;
 use crate::order::voters::plan_voters;
 use crate::platform;
 use crate::pod::Pod;
@@ -28,7 +29,7 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, Cid};
 use rhizome_cluster::Certificate;
 use rhizome_engine::Checkpoint;
-use rhizome_identity::{ControlError, ControlRecord, DeviceKeys, KeyFile, RecoveryKit};
+use rhizome_identity::{ControlError, ControlRecord, DeviceId, RecoveryKit};
 use rhizome_replica::{Base, Command, CommandError, Outcome, ReplicaKeys, recovery_record};
 use serde_bytes::ByteBuf;
 use std::path::Path;
@@ -40,9 +41,6 @@ use tokio::task::block_in_place;
 /// How often a host is asked to let this device in: people change who belongs rarely.
 const ADMISSIONS_MAX: u32 = 3;
 
-/// What an unfinished restore is noted with before it reads a checkpoint.
-const NO_CHECKPOINT: &str = "checkpoint";
-
 /// Brings everything back.
 pub async fn restore(
     pod: &Pod,
@@ -51,11 +49,20 @@ pub async fn restore(
 ) -> Result<RestoreAnswer, ApiError> {
     let may_go_without = request.file.is_some() && !request.offline;
     let of_host = [Problem::PEER_UNREACHABLE, Problem::PEER_REFUSED, Problem::NOT_CONFIRMED];
-    let restored = bring_back(pod, request, events).await;
-    restored.map_err(|error| match of_host.iter().any(|one| one.id == error.id) {
-        true if may_go_without => error.hint("the same with --offline: it reads the file alone"),
-        _ => error,
-    })
+    let in_use = pod.find_chosen().ok().and_then(|home| home.genesis().ok());
+    let mut error = match bring_back(pod, request, events).await {
+        Ok(answer) => return Ok(answer),
+        Err(error) => error,
+    };
+    // What is written next is not meant for an identity that is half there.
+    if let Some(genesis) = in_use {
+        pod.choose(&genesis.identity_id())?;
+    }
+    if may_go_without && of_host.iter().any(|one| one.id == error.id) {
+        let better = error.hint.take().map(|hint| format!("{hint}; else ")).unwrap_or_default();
+        error = error.hint(format!("{better}the same with --offline: it reads the file alone"));
+    }
+    Err(error)
 }
 
 async fn bring_back(
@@ -77,7 +84,7 @@ async fn bring_back(
     };
     // A client that went away does not stop a restore.
     let _ = events.send(told).await;
-    let mut gone = named(&found, &keys, &request.retire)?;
+    let gone = named(&found, &keys, &request.retire, earlier_device(pod, &found))?;
     if request.dry_run {
         let identity = ApiIdentity {
             id: found.control.state().identity().to_string(),
@@ -85,11 +92,19 @@ async fn bring_back(
             kit_key_id: kit.key_id().to_string(),
             ..ApiIdentity::default()
         };
-        let file_damaged = source.is_damaged();
-        return Ok(RestoreAnswer { identity, file_damaged, ..RestoreAnswer::default() });
+        let answer = match request.file.as_ref().filter(|_| request.check) {
+            Some(path) => check_backup(Path::new(path), &kit, request.incomplete, &events).await?,
+            None => RestoreAnswer { file_damaged: source.is_damaged(), ..RestoreAnswer::default() },
+        };
+        return Ok(RestoreAnswer { identity, ..answer });
     }
     refuse_less(&found, &keys, &request, checkpoint.is_some())?;
-    let mut identity = prepare(pod, &kit, &found, &called).await?;
+    let newest = checkpoint.as_ref().map(|(_, checkpoint)| checkpoint);
+    let mut identity = prepare(pod, &kit, &found, (&called, newest)).await?;
+    let hosts_not_asked = match request.offline {
+        true => std::mem::take(&mut found.hosts).into_values().flatten().collect(),
+        false => Vec::new(),
+    };
     let (mut bytes, mut base) = (0, None);
     // What is here since an earlier attempt began is newer than any checkpoint.
     if !has_begun(&identity).await? {
@@ -106,19 +121,39 @@ async fn bring_back(
     let ground = base.map(|base| (base, proof.cloned()));
     let record = let_in(pod, &identity, &kit, &request, (&mut source, &mut found)).await?;
     enter(&identity, record, ground).await?;
-    gone.extend(recall(&identity, &kit).await?);
-    let removed = removed(&identity).await?;
-    gone.extend(catch_up_with(&kit, &identity, &found, request.incomplete, &events).await?);
-    gone.extend(back(&identity, removed).await?);
-    gone.sort();
-    gone.dedup();
-    let retired = retire(&identity, &kit, gone).await?;
-    plan_voters(&identity).await;
-    source.bring_attachments(&identity).await?;
+    let retired = go_on(&identity, &kit, (&found, gone), request.incomplete, &events).await?;
+    source.read_attachments(Some(&identity)).await?;
     identity.home.change_meta(|meta| meta.restoring = None)?;
     let answer = restored(&identity, &kit, &found, &events).await?;
     let took_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
-    Ok(RestoreAnswer { file_damaged: source.is_damaged(), bytes, retired, took_ms, ..answer })
+    let file_damaged = source.is_damaged();
+    Ok(RestoreAnswer { file_damaged, bytes, retired, hosts_not_asked, took_ms, ..answer })
+}
+
+/// Fetches what came after the checkpoint, and goes on without the devices that are gone. Returns
+/// their names.
+async fn go_on(
+    identity: &Arc<Identity>,
+    kit: &RecoveryKit,
+    (found, mut gone): (&Found, Vec<(DeviceId, String)>),
+    takes_less: bool,
+    events: &mpsc::Sender<RestoreEvent>,
+) -> Result<Vec<String>, ApiError> {
+    gone.extend(recall(identity, kit).await?);
+    let removed = removed(identity).await?;
+    gone.extend(catch_up_with(kit, identity, found, takes_less, events).await?);
+    gone.extend(back(identity, removed).await?);
+    gone.sort();
+    gone.dedup();
+    if gone.iter().any(|(device, _)| found.is_host(device)) {
+        // Once it is removed it sends nothing.
+        let facts = Facts::of(identity).await?;
+        let totals = block_in_place(|| Totals::of(identity, &facts))?;
+        await_attachments(identity, &totals, events).await?;
+    }
+    let retired = retire(identity, kit, gone).await?;
+    plan_voters(identity).await;
+    Ok(retired)
 }
 
 /// Reads the newest checkpoint of which the copy has all blocks; says how many bytes that were, and
@@ -167,7 +202,7 @@ fn refuse_less(
         return Err(refused);
     }
     if found.host.is_none() && !has_checkpoint {
-        return Err(ApiError::new(Problem::DAMAGED, "the backup has no checkpoint that opens"));
+        return Err(no_checkpoint());
     }
     Ok(())
 }
@@ -183,7 +218,7 @@ async fn restored(
     let facts = Facts::of(identity).await?;
     // Some came after the checkpoint.
     let totals = block_in_place(|| Totals::of(identity, &facts))?;
-    if found.host.is_some() {
+    if facts.others().any(|one| found.is_host(&one.id)) {
         await_attachments(identity, &totals, events).await?;
     }
     let away = facts.voters_away().map(|voter| facts.name(voter));
@@ -201,6 +236,7 @@ async fn restored(
         device: Some(describe(identity, identity.handle.device).await),
         documents: totals.documents,
         attachments_missing: block_in_place(|| totals.missing(identity.handle.index()))?,
+        set_aside: quarantine::summary(identity, &facts).await?.waiting,
         waiting_for,
         newest_ms: totals.newest_ms,
         ..RestoreAnswer::default()
@@ -234,76 +270,6 @@ async fn copy(
 /// When something in a checkpoint was changed last.
 fn newest_of(checkpoint: &Checkpoint) -> Option<u64> {
     checkpoint.apps.iter().map(|(_, root)| root.newest).max().filter(|ms| *ms > 0)
-}
-
-/// The folder of the identity: a new one, or that of a restore that was interrupted.
-async fn prepare(
-    pod: &Pod,
-    kit: &RecoveryKit,
-    found: &Found,
-    name: &str,
-) -> Result<Arc<Identity>, ApiError> {
-    let genesis = found.control.genesis();
-    let home: IdentityHome = pod.inner.home.identity(&genesis.identity_id());
-    if home.genesis().is_err() {
-        let meta = IdentityMeta {
-            name: name.to_owned(),
-            kit_key_id: kit.key_id().to_string(),
-            kit_confirmed_ms: Some(clock::now_ms()),
-            restoring: Some(NO_CHECKPOINT.to_owned()),
-            ..IdentityMeta::default()
-        };
-        let keys = KeyFile { device: DeviceKeys::from_bytes(&clock::random()), kit: None };
-        pod.inner.home.create(genesis, &keys, &meta)?;
-    } else if home.meta().is_ok_and(|meta| meta.restoring.is_none())
-        && !meets_again(pod, &home, found).await
-    {
-        let message = "this identity is on this machine already";
-        return Err(ApiError::new(Problem::EXISTS, message).hint("rhizome status"));
-    }
-    pod.choose(&genesis.identity_id())?;
-    pod.admit(&home)?;
-    let identity = pod.open(&home)?;
-    take(&identity, &found.records).await?;
-    Ok(identity)
-}
-
-/// Notes which checkpoint is read. An earlier attempt may have brought documents of another one,
-/// which would count as if they were of this one: they go first.
-fn without_others(
-    pod: &Pod,
-    mut identity: Arc<Identity>,
-    this: String,
-) -> Result<Arc<Identity>, ApiError> {
-    let meta = identity.home.meta()?;
-    let read = meta.restoring.filter(|read| read != NO_CHECKPOINT);
-    if read.is_some_and(|read| read != this) {
-        identity = rebuild_index(pod, identity)?;
-    }
-    let noted = identity.home.change_meta(|meta| meta.restoring = Some(this));
-    noted?;
-    Ok(identity)
-}
-
-/// Whether this device went on without a host that it has met again since: the host was never told
-/// of it, or what came meanwhile is under keys that only the words open. A host that does not know
-/// even what was known when this device was let in is none.
-async fn meets_again(pod: &Pod, home: &IdentityHome, found: &Found) -> bool {
-    let is_own = home.meta().is_ok_and(|meta| !meta.hosted);
-    let Some(identity) = pod.open(home).ok().filter(|_| is_own && found.host.is_some()) else {
-        return false;
-    };
-    let (me, theirs) = (identity.handle.device, found.control.clone());
-    let look = identity.handle.look(move |replica, _| {
-        let control = replica.control();
-        let here = control.state().device(&me);
-        let let_in = here.and_then(|here| control.record(&here.admitted.record));
-        let before = let_in.map(ControlRecord::prev);
-        let knows = |cid| cid == theirs.genesis().identity_id().0 || theirs.record(&cid).is_some();
-        let is_stranger = theirs.state().device(&me).is_none();
-        replica.waits_for_words() || (is_stranger && before.is_some_and(knows))
-    });
-    look.await.unwrap_or(false)
 }
 
 /// Takes the control records that a copy has.
@@ -405,12 +371,6 @@ async fn admission(
     let record = recovery_record(&control, kit, &device, &name, (device_kind, None), now)
         .map_err(|error| ApiError::from_error(Problem::KIT_OTHER, &error))?;
     Ok(Some(record))
-}
-
-/// Whether anything has taken effect here.
-async fn has_begun(identity: &Identity) -> Result<bool, ApiError> {
-    let begun = identity.handle.look(|replica, _| replica.applied().i > 0).await;
-    begun.map_err(|error| api_error::internal(&error))
 }
 
 /// Where the journal begins whose documents are those of a checkpoint.

@@ -165,33 +165,40 @@ impl Source {
         }
     }
 
-    /// Brings what documents refer to out of the file, as far as it is whole there. Hosts send it
-    /// as they do to every device.
-    pub async fn bring_attachments(&mut self, identity: &Identity) -> Result<(), ApiError> {
+    /// Reads what documents refer to out of the file, and has `target` keep what is whole; says how
+    /// many are not. Hosts send it as they do to every device.
+    pub async fn read_attachments(&mut self, target: Option<&Identity>) -> Result<u64, ApiError> {
+        let mut broken = 0;
         for (block, list) in std::mem::take(&mut self.attachments) {
             let cid = block.cid;
-            match self.bring(identity, &list).await {
-                Ok(true) => {
-                    identity.handle.keep(vec![block]).await?;
+            match (self.read_set(target, &list).await, target) {
+                (Ok(true), Some(identity)) => drop(identity.handle.keep(vec![block]).await?),
+                (Ok(true), None) => {}
+                (Err(error), _) if error.id != Problem::DAMAGED.id => return Err(error),
+                (read, _) => {
+                    let error = read.err().map(|error| error.message);
+                    tracing::warn!(%cid, ?error, "an attachment is not whole in the backup");
+                    broken += 1;
                 }
-                Ok(false) => tracing::warn!(%cid, "the backup lacks parts of an attachment"),
-                Err(error) if error.id == Problem::DAMAGED.id => {
-                    tracing::warn!(%cid, %error, "an attachment is damaged in the backup");
-                }
-                Err(error) => return Err(error),
             }
         }
-        Ok(())
+        Ok(broken)
     }
 
-    /// Keeps the blocks of a set; `false`: some are not in the copy.
-    async fn bring(&mut self, identity: &Identity, list: &Manifest) -> Result<bool, ApiError> {
+    /// Reads the blocks of a set; `false`: some are not in the copy.
+    async fn read_set(
+        &mut self,
+        target: Option<&Identity>,
+        list: &Manifest,
+    ) -> Result<bool, ApiError> {
         for cids in list.blocks.chunks(BLOCKS_AT_ONCE) {
             let blocks = self.blocks(cids.to_vec()).await?;
             if blocks.len() < cids.len() {
                 return Ok(false);
             }
-            identity.handle.keep(blocks).await?;
+            if let Some(identity) = target {
+                identity.handle.keep(blocks).await?;
+            }
         }
         Ok(true)
     }

@@ -38,6 +38,7 @@ async fn ask(
 fn request(file: &Path, words: &Secret, dry_run: bool) -> RestoreRequest {
     RestoreRequest {
         dry_run,
+        check: dry_run,
         words: words.clone(),
         file: Some(file.display().to_string()),
         kind: Some(DeviceKind::Laptop),
@@ -105,13 +106,21 @@ async fn from_a_damaged_copy(other: &TestPod, file: &Path, words: &Secret) {
         let both = places(cid);
         assert_eq!(both.len(), 2);
         damage(&both);
+        let refused = look(other, &bad, words).await.unwrap_err();
+        assert_eq!(refused.exit, 8, "{refused:?}");
         let refused = restore(other, &bad, words).await.unwrap_err();
         assert_eq!(refused.exit, 8, "{refused:?}");
     }
+    // Whoever has another identity goes on with that one.
+    let owner = TestPod::new().await;
+    let in_use = status(&owner).await.identity.map(|identity| identity.id);
+    restore(&owner, &bad, words).await.unwrap_err();
+    assert_eq!(status(&owner).await.identity.map(|identity| identity.id), in_use);
     // Also where it is not known any more where the next block begins. A damaged attachment keeps
     // nobody from the documents.
     let length = sections[0].start - Cid::BYTES - 1;
     damage(&[length, places(sealed[0])[1], places(roots[0])[0], places(*once)[0]]);
+    assert_eq!(look(other, &bad, words).await.unwrap().attachments_missing, 1);
     assert_eq!(restore(other, &bad, words).await.unwrap().attachments_missing, 1);
 }
 

@@ -330,12 +330,13 @@ fn a_rehearsal_says_whether_all_came_back() {
     );
     test.complete = false;
     test.documents = 1_200;
-    test.attachments = Some(TestedAttachments { kept: 9, asked: 9, damaged: 1 });
+    test.attachments = Some(TestedAttachments { kept: 9, asked: 9, damaged: 1, lacking: 2 });
     check(
         &render::recovery::tested(&test, &LOOK),
         &expect![[r#"
         ✘ 1 200 of 1 284 documents came back from cloud in 2.1 s.
-        ✘ 1 of 9 attachments not whole there.
+        ✘ 1 of 11 attachments not whole there.
+        ✘ 2 of 11 attachments not there.
           2 changes came after that checkpoint; a restore gets those that have reached the peer.
     "#]],
     );

@@ -1,0 +1,121 @@
+//! The folder that a restore fills: a new one, or that of an earlier attempt if it can go on there.
+
+use super::copies::Found;
+use super::restore::take;
+use crate::clock;
+use crate::home::{IdentityHome, IdentityMeta};
+use crate::identity::Identity;
+use crate::identity::rebuild::rebuild_index;
+use crate::pod::Pod;
+use rhizome_api::{ApiError, Problem};
+use rhizome_engine::Checkpoint;
+use rhizome_identity::{ControlRecord, DeviceId, DeviceKeys, KeyFile, RecoveryKit};
+use rhizome_replica::BaseLog;
+use std::sync::Arc;
+
+/// What an unfinished restore is noted with before it reads a checkpoint.
+pub(super) const NO_CHECKPOINT: &str = "checkpoint";
+
+/// Where a copy is restored that cannot be here.
+const ELSEWHERE: &str = "rhizome --dir NEW recovery restore";
+
+/// The device that an earlier attempt made of this machine.
+pub(super) fn earlier_device(pod: &Pod, found: &Found) -> Option<DeviceId> {
+    let home = pod.inner.home.identity(&found.control.genesis().identity_id());
+    Some(home.keys().ok()?.device.signing.device_id())
+}
+
+/// Opens the identity, and makes it the one in use. `newest` is the checkpoint of the copy.
+pub(super) async fn prepare(
+    pod: &Pod,
+    kit: &RecoveryKit,
+    found: &Found,
+    (name, newest): (&str, Option<&Checkpoint>),
+) -> Result<Arc<Identity>, ApiError> {
+    let genesis = found.control.genesis();
+    let home: IdentityHome = pod.inner.home.identity(&genesis.identity_id());
+    if home.genesis().is_err() {
+        let meta = IdentityMeta {
+            name: name.to_owned(),
+            kit_key_id: kit.key_id().to_string(),
+            kit_confirmed_ms: Some(clock::now_ms()),
+            restoring: Some(NO_CHECKPOINT.to_owned()),
+            ..IdentityMeta::default()
+        };
+        let keys = KeyFile { device: DeviceKeys::from_bytes(&clock::random()), kit: None };
+        pod.inner.home.create(genesis, &keys, &meta)?;
+    } else if home.meta().is_ok_and(|meta| meta.restoring.is_none())
+        && !meets_again(pod, &home, found).await
+    {
+        let message = "this identity is on this machine already";
+        let hint = format!("rhizome status. To look into this copy: {ELSEWHERE}");
+        return Err(ApiError::new(Problem::EXISTS, message).hint(hint));
+    }
+    pod.choose(&genesis.identity_id())?;
+    pod.admit(&home)?;
+    let identity = pod.open(&home)?;
+    if let Some(checkpoint) = newest.filter(|_| found.host.is_none()) {
+        refuse_newer(&identity, checkpoint).await?;
+    }
+    take(&identity, &found.records).await?;
+    Ok(identity)
+}
+
+/// Whether anything has taken effect here.
+pub(super) async fn has_begun(identity: &Identity) -> Result<bool, ApiError> {
+    Ok(identity.handle.look(|replica, _| replica.applied().i > 0).await?)
+}
+
+/// An attempt that has begun at one checkpoint reads no other, and a file does not have the changes
+/// between two: what is newer in it would be left out.
+async fn refuse_newer(identity: &Identity, checkpoint: &Checkpoint) -> Result<(), ApiError> {
+    let here = identity.handle.look(|replica, _| replica.status().logs).await?;
+    let is_newer = |theirs: &BaseLog| {
+        let held = here.iter().find(|one| one.log == theirs.log).map_or(0, |one| one.held);
+        theirs.head.is_some_and(|head| head.seq > held)
+    };
+    if !has_begun(identity).await? || !checkpoint.base.logs.iter().any(is_newer) {
+        return Ok(());
+    }
+    let message = "this backup is newer than the copy that an earlier restore began with here";
+    let hint = format!("{ELSEWHERE} --file FILE, or go on here with the earlier copy");
+    Err(ApiError::new(Problem::PRECONDITION, message).hint(hint))
+}
+
+/// Notes which checkpoint is read. An earlier attempt may have brought documents of another one,
+/// which would count as if they were of this one: they go first.
+pub(super) fn without_others(
+    pod: &Pod,
+    mut identity: Arc<Identity>,
+    this: String,
+) -> Result<Arc<Identity>, ApiError> {
+    let meta = identity.home.meta()?;
+    let read = meta.restoring.filter(|read| read != NO_CHECKPOINT);
+    if read.is_some_and(|read| read != this) {
+        identity = rebuild_index(pod, identity)?;
+    }
+    let noted = identity.home.change_meta(|meta| meta.restoring = Some(this));
+    noted?;
+    Ok(identity)
+}
+
+/// Whether this device went on without a host that it has met again since: the host was never told
+/// of it, or what came meanwhile is under keys that only the words open. A host that does not know
+/// even what was known when this device was let in is none.
+async fn meets_again(pod: &Pod, home: &IdentityHome, found: &Found) -> bool {
+    let is_own = home.meta().is_ok_and(|meta| !meta.hosted);
+    let Some(identity) = pod.open(home).ok().filter(|_| is_own && found.host.is_some()) else {
+        return false;
+    };
+    let (me, theirs) = (identity.handle.device, found.control.clone());
+    let look = identity.handle.look(move |replica, _| {
+        let control = replica.control();
+        let here = control.state().device(&me);
+        let let_in = here.and_then(|here| control.record(&here.admitted.record));
+        let before = let_in.map(ControlRecord::prev);
+        let knows = |cid| cid == theirs.genesis().identity_id().0 || theirs.record(&cid).is_some();
+        let is_stranger = theirs.state().device(&me).is_none();
+        replica.waits_for_words() || (is_stranger && before.is_some_and(knows))
+    });
+    look.await.unwrap_or(false)
+}
