@@ -72,12 +72,24 @@ pub struct PlanAnswer {
     /// What would be left out, and why.
     #[serde(default)]
     pub skipped: Vec<Item>,
+    /// How many more there are than the lists hold, which end at 1,000 items.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unlisted: Option<Unlisted>,
     /// How many documents of earlier imports the source no longer has. They stay.
     #[serde(default)]
     pub gone: u64,
     /// What the source seems to be instead, if nothing in it is of this kind.
     #[serde(default)]
     pub other_kind: Option<ImportKind>,
+}
+
+/// Items that a list had no room for.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct Unlisted {
+    /// Those that are left out.
+    pub skipped: u64,
+    /// Those that cannot be read.
+    pub failed: u64,
 }
 
 /// One document as it would look.
@@ -183,6 +195,9 @@ pub struct ApplyAnswer {
     pub bytes: u64,
     /// How long it took.
     pub took_ms: u64,
+    /// How many more there are than the lists hold, which end at 1,000 items.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unlisted: Option<Unlisted>,
     /// How many documents of earlier imports the source no longer has. They stay.
     #[serde(default)]
     pub gone: u64,

@@ -18,6 +18,7 @@ use crate::item::{ItemError, LossKind};
 use crate::names::{collection_name, cut, field_name};
 use crate::path::{extension, stem};
 use crate::plan::ITEMS_MAX;
+use crate::report::REPORT_LINES_MAX;
 use crate::text::decode;
 
 pub use write::TableWriter;
@@ -37,8 +38,9 @@ const CELLS_READ_MAX: usize = 1 << 20;
 /// Extensions of tables.
 pub(crate) const EXTENSIONS: [&str; 2] = ["csv", "tsv"];
 
-/// Delimiters that are tried, the likeliest first.
-const DELIMITERS: [u8; 4] = [b',', b';', b'\t', b'|'];
+/// Delimiters that are tried. Of two that fit alike the first is taken: commas stand in prose and
+/// in numbers, too.
+const DELIMITERS: [u8; 4] = [b'\t', b';', b',', b'|'];
 
 /// How much of a table is looked at to find its delimiter.
 const SNIFF_BYTES: usize = 64 * 1024;
@@ -119,7 +121,15 @@ pub(crate) fn load(origin: &Origin<'_>, path: &str) -> Result<Table, ItemError> 
         for (kind, cell) in kinds.iter_mut().zip(&record) {
             narrow(kind, cell);
         }
-        rows.push(ids.name(&record, start_of(&record, reader.get_ref().get_ref())));
+        let text = reader.get_ref().get_ref();
+        let at = start_of(&record, text);
+        let written = from(text, &at).get(..(reader.position().byte() - at.byte()) as usize);
+        if losses.len() < REPORT_LINES_MAX
+            && has_stray_quote(written.unwrap_or_default(), delimiter)
+        {
+            losses.push(LossKind::StrayQuote { line: at.line() });
+        }
+        rows.push(ids.name(&record, at));
     }
     let last = rows.last().map(|row| &row.at).filter(|_| rows.len() < ITEMS_MAX);
     if let Some(at) = last.filter(|at| is_open(from(reader.get_ref().get_ref(), at), delimiter)) {
@@ -152,6 +162,22 @@ fn widest_row(text: &[u8], delimiter: u8) -> usize {
         }
     }
     widest
+}
+
+/// Whether text follows a closing quote in a row, which RFC 4180 does not allow.
+fn has_stray_quote(row: &[u8], delimiter: u8) -> bool {
+    let (mut is_quoted, mut may_open, mut has_closed) = (false, true, false);
+    for &byte in row {
+        if byte == b'"' && (is_quoted || may_open) {
+            (has_closed, is_quoted, may_open) = (is_quoted, !is_quoted, true);
+        } else if !is_quoted {
+            may_open = matches!(byte, b'\n' | b'\r') || byte == delimiter;
+            if std::mem::take(&mut has_closed) && !may_open {
+                return true;
+            }
+        }
+    }
+    false
 }
 
 /// Where a row starts. The reader counts from before the line ends that it skips.
@@ -251,7 +277,7 @@ fn dialect(text: &str, extension: &str) -> (u8, usize) {
         return (b'\t', 0);
     }
     let sample = cut(text, SNIFF_BYTES);
-    let mut best = (DELIMITERS[0], (0, 0));
+    let mut best = (b',', (0, 0));
     for delimiter in DELIMITERS {
         let score = fitness(sample, delimiter);
         if score > best.1 {

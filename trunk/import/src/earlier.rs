@@ -114,7 +114,7 @@ impl Common {
 
 /// Whether a source continues an earlier import: what both hold decides. Half of the notes must
 /// have the same names, or most of those that have must be equal; tables must have the same
-/// columns, or most of them where they lay before. On another device a file of the same name says
+/// columns, or most of them where they lay before, unless most rows are equal. On another device a file of the same name says
 /// little: most items must be equal there.
 pub(crate) fn continues(place: Place, items: Common, columns: Option<Common>) -> bool {
     if items.theirs == 0 {
@@ -128,7 +128,7 @@ pub(crate) fn continues(place: Place, items: Common, columns: Option<Common>) ->
         Some(columns) => {
             let all = columns.ours + columns.theirs - columns.named;
             let same = columns.named == all || place == Place::Same && most(columns.named, all);
-            same && is_known && (equal || place != Place::OtherDevice)
+            equal || same && is_known && place != Place::OtherDevice
         }
         None if place == Place::OtherDevice => equal,
         None => is_known && items.named * 2 >= smaller || most(items.equal, items.named),

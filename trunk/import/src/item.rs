@@ -104,9 +104,11 @@ pub struct Known {
     pub content_hash: ContentHash,
     /// The batch that wrote it.
     pub batch: String,
-    /// If another device wrote it: since when it is as it is, in milliseconds since 1970. An item
-    /// that was last changed before does not take its place.
-    pub elsewhere_ms: Option<i64>,
+    /// Since when it is as it is, in milliseconds since 1970, if it says so itself or another
+    /// device wrote it. An item that was last changed before does not take its place.
+    pub since_ms: Option<i64>,
+    /// How many attachments its document has.
+    pub attachments: u64,
     /// The hash that it had when this device wrote it last. An item that is still like that was not
     /// changed here, whatever the date of its file says.
     pub hash_here: Option<ContentHash>,
@@ -158,9 +160,12 @@ pub enum SkipReason {
     /// Somebody changed the document here, and the item changed, too.
     #[error("it was changed here since; delete it to import it anew")]
     Edited,
-    /// The item was not changed since another device imported what is here.
-    #[error("another device imported a newer one since; delete that to import this")]
+    /// The item was not changed since what is here was.
+    #[error("a newer one was imported before; delete that to import this")]
     Older,
+    /// The item was not changed since, and lacks attachments that it has here.
+    #[error("it is here with attachments that this source lacks")]
+    Poorer,
     /// An archive inside the source; it may be imported by itself.
     #[error("archive inside the source: unpack it and import it by itself")]
     NestedArchive,
@@ -272,7 +277,7 @@ impl Known {
         }
         let content_hash = fields.get("contentHash")?.as_text()?.parse().ok()?;
         let batch = fields.get("batch")?.as_text()?.to_owned();
-        Some(Known { content_hash, batch, elsewhere_ms: None, hash_here: None })
+        Some(Known { content_hash, batch, since_ms: None, attachments: 0, hash_here: None })
     }
 }
 
@@ -362,6 +367,14 @@ pub enum LossKind {
     /// A quote is never closed, so all that follows is one cell.
     #[error("row on line {line} opens a quote and never closes it: all that follows is in it")]
     OpenQuote {
+        /// Where the row starts.
+        line: u64,
+    },
+    /// Text follows a closing quote: most likely a quote that was meant as a letter opened the cell.
+    #[error(
+        "row on line {line} has a stray quote: it may have swallowed other rows, or lost quotes"
+    )]
+    StrayQuote {
         /// Where the row starts.
         line: u64,
     },
@@ -496,7 +509,10 @@ mod tests {
         };
         let known = Known::from_field(&provenance.to_field("b1")).unwrap();
         let (content_hash, batch) = (ContentHash([7; 32]), "b1".to_owned());
-        assert_eq!(known, Known { content_hash, batch, elsewhere_ms: None, hash_here: None });
+        assert_eq!(
+            known,
+            Known { content_hash, batch, since_ms: None, attachments: 0, hash_here: None }
+        );
         assert_eq!(Known::from_field(&Field::Null), None);
     }
 }

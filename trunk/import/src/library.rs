@@ -84,13 +84,18 @@ impl Library {
     }
 
     /// The file that `target` means in the item at `from`: beside it, from the top, or, as note
-    /// takers do, the file of this name that is nearest the top.
+    /// takers do, the file nearest the top whose path ends so, or at least has this name.
     pub(crate) fn find(&self, from: &str, target: &str) -> Option<String> {
         let beside = join(folder(from), target);
         let top = join("", target);
         let found = beside.into_iter().chain(top).find_map(|path| self.spelled(path));
-        let name = || composed(file_name(target)).to_lowercase();
-        found.or_else(|| self.by_name.get(&name())?.first().cloned())
+        found.or_else(|| {
+            let end = format!("/{}", composed(target).to_lowercase());
+            let named = self.by_name.get(file_name(&end))?;
+            let ends_so = |path: &&String| composed(path).to_lowercase().ends_with(&end);
+            let has_folder = target.contains('/');
+            named.iter().take_while(|_| has_folder).find(ends_so).or(named.first()).cloned()
+        })
     }
 
     /// The file of this path, whichever way it is spelled.

@@ -90,7 +90,9 @@ fn attach(
         let found = origin.library.find(path, wanted);
         let ending = extension(found.as_deref().unwrap_or(wanted));
         let note = EXTENSIONS.contains(&ending.as_str());
-        let embedded_note = embed.kind == EmbedKind::Wiki && ending.is_empty() && found.is_none();
+        let is_named = || origin.library.find(path, &format!("{wanted}.md")).is_some();
+        let embedded_note =
+            embed.kind == EmbedKind::Wiki && found.is_none() && (ending.is_empty() || is_named());
         if note || embedded_note {
             links.push(wanted.clone());
             continue;

@@ -154,12 +154,16 @@ impl Survey {
 fn judge(item: &Item, known: Option<&Known>, edited: impl FnOnce() -> bool) -> Action {
     let Some(known) = known else { return Action::New };
     let is_old = |since_ms: i64| item.changed_ms.is_none_or(|changed_ms| changed_ms < since_ms);
+    let is_as_old = |since_ms: i64| item.changed_ms == Some(since_ms);
     if known.content_hash == item.content_hash {
         Action::Same
     } else if edited() {
         Action::Skip(SkipReason::Edited)
-    } else if known.elsewhere_ms.is_some_and(is_old) || known.hash_here == Some(item.content_hash) {
+    } else if known.since_ms.is_some_and(is_old) || known.hash_here == Some(item.content_hash) {
         Action::Skip(SkipReason::Older)
+    } else if item.attachments < known.attachments && known.since_ms.is_some_and(is_as_old) {
+        // A Takeout of several parts has a note in one, and its picture in another.
+        Action::Skip(SkipReason::Poorer)
     } else {
         Action::Update
     }

@@ -33,8 +33,12 @@ pub struct Report {
     pub failed: Vec<ReportLine>,
     /// What could not be taken over of documents that were imported.
     pub losses: Vec<Loss>,
-    /// How many lines did not fit.
-    pub left_out: u64,
+    /// How many were skipped, also those that did not fit.
+    pub skipped_count: u64,
+    /// How many failed, also those that did not fit.
+    pub failed_count: u64,
+    /// How many losses did not fit.
+    pub losses_left_out: u64,
     /// Whether it was stopped before its end; running it again continues.
     pub stopped: bool,
 }
@@ -64,18 +68,15 @@ impl Report {
             skipped: Vec::new(),
             failed: Vec::new(),
             losses: plan.table_losses.clone(),
-            left_out: 0,
+            skipped_count: 0,
+            failed_count: 0,
+            losses_left_out: 0,
             stopped: false,
         };
         for item in &plan.items {
-            let line = |reason: String| ReportLine { path: item.path.clone(), reason };
             match &item.action {
-                Action::Skip(reason) => {
-                    push(&mut report.skipped, line(reason.to_string()), &mut report.left_out);
-                }
-                Action::Fail(reason) => {
-                    push(&mut report.failed, line(reason.clone()), &mut report.left_out);
-                }
+                Action::Skip(reason) => report.kept(&item.path, reason.to_string()),
+                Action::Fail(reason) => report.failed_for(&item.path, reason.clone()),
                 Action::New | Action::Update | Action::Same => {}
             }
         }
@@ -91,7 +92,7 @@ impl Report {
         self.attachments += item.attachments.len() as u64;
         self.attachment_bytes += item.attachments.iter().map(|file| file.bytes).sum::<u64>();
         for loss in &item.losses {
-            push(&mut self.losses, loss.clone(), &mut self.left_out);
+            self.losses_left_out += u64::from(!push(&mut self.losses, loss.clone()));
         }
     }
 
@@ -102,14 +103,14 @@ impl Report {
 
     /// An item could not be written, for a reason that lies with the pod.
     pub fn failed_for(&mut self, path: &str, reason: String) {
-        let line = ReportLine { path: path.to_owned(), reason };
-        push(&mut self.failed, line, &mut self.left_out);
+        self.failed_count += 1;
+        push(&mut self.failed, ReportLine { path: path.to_owned(), reason });
     }
 
     /// An item stays as it is here.
     pub fn kept(&mut self, path: &str, reason: String) {
-        let line = ReportLine { path: path.to_owned(), reason };
-        push(&mut self.skipped, line, &mut self.left_out);
+        self.skipped_count += 1;
+        push(&mut self.skipped, ReportLine { path: path.to_owned(), reason });
     }
 
     /// Whether something is missing that the person may expect: exit code 9.
@@ -119,10 +120,11 @@ impl Report {
     }
 }
 
-fn push<T>(lines: &mut Vec<T>, line: T, left_out: &mut u64) {
-    if lines.len() < REPORT_LINES_MAX {
+/// Adds a line if there is room, and says whether.
+fn push<T>(lines: &mut Vec<T>, line: T) -> bool {
+    let has_room = lines.len() < REPORT_LINES_MAX;
+    if has_room {
         lines.push(line);
-    } else {
-        *left_out += 1;
     }
+    has_room
 }

@@ -119,7 +119,8 @@ mod tests {
         let known = |text: &str| Known {
             content_hash: hash(text),
             batch: String::new(),
-            elsewhere_ms: None,
+            since_ms: None,
+            attachments: 0,
             hash_here: None,
         };
         let items = before.iter().map(|(name, text)| ((*name).to_owned(), known(text))).collect();

@@ -12,7 +12,7 @@ use zip::read::ZipFileEntry;
 use zip::result::ZipError;
 
 use crate::names::cut;
-use crate::path::{SEGMENT_BYTES_MAX, safe_path};
+use crate::path::{SEGMENT_BYTES_MAX, hidden_part, safe_path};
 use crate::source::{Entry, Listed, Refusal, Source, SourceError};
 use crate::time;
 
@@ -104,6 +104,28 @@ impl<R: Read + Seek> ZipSource<R> {
         };
         opened.list(length, &repeated)?;
         Ok(opened)
+    }
+
+    /// Leaves `folder` out of the paths if everything lies in it, as in an archive that was made of
+    /// that folder: they are then those of the folder itself.
+    #[must_use]
+    pub fn unwrapped(mut self, folder: &str) -> ZipSource<R> {
+        let folder = format!("{folder}/");
+        let is_wrapped = |path: &String| path.starts_with(&folder) || hidden_part(path).is_some();
+        let is_doubled = |path: &String| {
+            path.strip_prefix(&folder).is_some_and(|within| self.entries.contains_key(within))
+        };
+        if !self.entries.keys().all(is_wrapped) || self.entries.keys().any(is_doubled) {
+            return self;
+        }
+        let within = |path: &str| path.strip_prefix(&folder).unwrap_or(path).to_owned();
+        self.entries = self.entries.iter().map(|(path, at)| (within(path), *at)).collect();
+        for listed in &mut self.listed {
+            if let Listed::Entry(entry) = listed {
+                entry.path = within(&entry.path);
+            }
+        }
+        self
     }
 
     fn list(&mut self, length: u64, repeated: &BTreeSet<Vec<u8>>) -> Result<(), ZipOpenError> {

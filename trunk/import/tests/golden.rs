@@ -54,9 +54,10 @@ fn outcome(source: &MemorySource, importer: Importer) -> Value {
                 let read = import.read_item(item).unwrap();
                 let content_hash = read.provenance.content_hash;
                 let known = Known {
+                    attachments: 0,
                     content_hash,
                     batch: "first".to_owned(),
-                    elsewhere_ms: None,
+                    since_ms: None,
                     hash_here: None,
                 };
                 earlier.items.insert(item.key.original_id.clone(), known);

@@ -30,8 +30,9 @@ pub(crate) fn plan(plan: &PlanAnswer, look: &Look) -> String {
     }
     out += &rest(plan.gone, plan.other_kind, &plan.path, look);
     out += &losses("would be lost", &plan.losses, look);
-    out += &items("would be skipped", &plan.skipped, look);
-    out + &items("cannot be read", &plan.failed, look)
+    let unlisted = plan.unlisted.unwrap_or_default();
+    out += &items("would be skipped", &plan.skipped, unlisted.skipped, look);
+    out + &items("cannot be read", &plan.failed, unlisted.failed, look)
 }
 
 /// What the source no longer has, and what it is instead if nothing was found in it.
@@ -65,27 +66,30 @@ fn losses(what: &str, losses: &[Loss], look: &Look) -> String {
     losses.iter().map(line).collect()
 }
 
-fn items(what: &str, items: &[Item], look: &Look) -> String {
+/// The first items of a list, behind which there were so many `unlisted` ones.
+fn items(what: &str, items: &[Item], unlisted: u64, look: &Look) -> String {
     let mut out = String::new();
     for item in items.iter().take(ITEMS_SHOWN) {
         let mark = look.paint(Tone::Attention, format!("{what}:"));
         out += &format!("{mark} {}: {}\n", clean_line(&item.path), clean_line(&item.reason));
     }
     if let Some(more) = items.len().checked_sub(ITEMS_SHOWN).filter(|more| *more > 0) {
-        out += &format!("  … and {more} more; --json lists all\n");
+        let listed = if unlisted == 0 { "all".to_owned() } else { count(items.len() as u64) };
+        out += &format!("  … and {} more; --json lists {listed}\n", count(more as u64 + unlisted));
     }
     out
 }
 
 /// What an import did.
 pub(crate) fn report(answer: &ApplyAnswer, path: &str, look: &Look) -> String {
+    let unlisted = answer.unlisted.unwrap_or_default();
     let summary = format!(
         "{} imported, {} updated, {} already there, {} skipped, {} failed, {}, {} in {}",
         count(answer.imported),
         count(answer.updated),
         count(answer.unchanged),
-        answer.skipped.len(),
-        answer.failed.len(),
+        count(answer.skipped.len() as u64 + unlisted.skipped),
+        count(answer.failed.len() as u64 + unlisted.failed),
         counted(answer.attachments, "attachment", "attachments"),
         bytes(answer.bytes),
         span(answer.took_ms),
@@ -93,8 +97,8 @@ pub(crate) fn report(answer: &ApplyAnswer, path: &str, look: &Look) -> String {
     done(&summary, look)
         + &rest(answer.gone, answer.other_kind, path, look)
         + &losses("lost", &answer.losses, look)
-        + &items("skipped", &answer.skipped, look)
-        + &items("failed", &answer.failed, look)
+        + &items("skipped", &answer.skipped, unlisted.skipped, look)
+        + &items("failed", &answer.failed, unlisted.failed, look)
 }
 
 /// What was taken back.
@@ -104,7 +108,7 @@ pub(crate) fn undone(answer: &UndoAnswer, look: &Look) -> String {
     if answer.restored > 0 {
         text += &format!(", {} as before", count(answer.restored));
     }
-    done(&(text + "."), look) + &items("kept", &answer.kept, look)
+    done(&(text + "."), look) + &items("kept", &answer.kept, 0, look)
 }
 
 /// The answer to `import list`.

@@ -40,6 +40,29 @@ fn check(text: impl Into<Vec<u8>>, expected: &Expect) {
 }
 
 #[test]
+fn a_stray_quote_that_swallows_rows_is_reported() {
+    check(
+        "id,note\n1,\"5 inch\n2,ok\n3,\"fine\"\n4,\"a \"\"b\"\"\"\r\n5,5\" wide\n",
+        &expect![[r#"
+            people people.csv#id=1
+              {"id":1,"note":"5 inch\n2,ok\n3,fine\""}
+            people people.csv#id=4
+              {"id":4,"note":"a \"b\""}
+            people people.csv#id=5
+              {"id":5,"note":"5\" wide"}
+            ! row on line 2 has a stray quote: it may have swallowed other rows, or lost
+            »  quotes
+        "#]],
+    );
+}
+
+#[test]
+fn commas_in_numbers_do_not_part_a_table_of_semicolons() {
+    assert_eq!(dialect("Name;Preis, EUR\nTee;1,50\nBrot;2,10\n", "csv"), (b';', 0));
+    assert_eq!(dialect("alone\n", "csv"), (b',', 0));
+}
+
+#[test]
 fn contacts_and_calendars_are_no_tables() {
     check(
         "BEGIN:VCARD\r\nVERSION:4.0\r\nFN:Ana\r\nEND:VCARD\r\n",

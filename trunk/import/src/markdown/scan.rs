@@ -54,7 +54,7 @@ pub(super) enum EmbedKind {
     Wiki,
     /// `![](target)`
     Image,
-    /// `[text](target)`
+    /// `[text](target)`, or `[[target]]` with an ending
     Link,
 }
 
@@ -111,6 +111,9 @@ fn scan_part(body: &str, scan: &mut Scan) {
                 scan.refer(link_type, &dest_url, true);
             }
             Event::End(TagEnd::Link | TagEnd::Image) => in_link = in_link.saturating_sub(1),
+            Event::Html(html) | Event::InlineHtml(html) => {
+                sources(&html).for_each(|source| scan.refer(LinkType::Inline, source, true));
+            }
             Event::Code(code) => push_heading(&mut heading, &code),
             Event::Text(text) => {
                 push_heading(&mut heading, &text);
@@ -126,6 +129,14 @@ fn scan_part(body: &str, scan: &mut Scan) {
         }
     }
     scan.take_tags(body, prose);
+}
+
+/// What the `src` attributes in a piece of HTML say.
+fn sources(html: &str) -> impl Iterator<Item = &str> {
+    html.split(" src=").skip(1).filter_map(|rest| {
+        let quote = rest.chars().next().filter(|quote| matches!(quote, '"' | '\''))?;
+        Some(rest[1..].split_once(quote)?.0)
+    })
 }
 
 fn push_heading(heading: &mut Option<String>, text: &str) {
@@ -148,7 +159,10 @@ impl Scan {
         let kind = match (wiki, shown) {
             (true, false) => {
                 self.links.push(plain.to_owned());
-                return;
+                if !plain.contains('.') {
+                    return;
+                }
+                EmbedKind::Link
             }
             (true, true) => EmbedKind::Wiki,
             (false, true) => EmbedKind::Image,

@@ -28,6 +28,18 @@ fn check(source: &MemorySource, expected: &Expect) {
 }
 
 #[test]
+fn files_are_found_however_a_note_refers_to_them() {
+    let note = "![[sub/a.png]] [[paper.pdf]] ![[v1.2 notes]] [[v1.3]] <img alt='' src='b.png'>";
+    let files = ["x/sub/a.png", "y/a.png", "paper.pdf", "b.png", "v1.2 notes.md"];
+    let source = MemorySource::new().with("a.md", note);
+    let item = import(&files.iter().fold(source, |source, file| source.with(file, *file)));
+    let taken: Vec<&str> = item.attachments.iter().map(|file| file.path.as_str()).collect();
+    assert_eq!(taken, ["x/sub/a.png", "paper.pdf", "b.png"]);
+    assert_eq!(item.fields["links"].to_json().to_string(), r#"["paper.pdf","v1.3","v1.2 notes"]"#);
+    assert_eq!(item.losses, []);
+}
+
+#[test]
 fn a_note_becomes_a_document_with_its_text_untouched() {
     let note = "---\ntitle: Tea\ntags: [drinks, '#warm']\ncreated: 2024-02-29T12:30:00Z\n---\n\
                 # Ignored\r\n#warm #green\r\n[[Cups|cup]] ![[leaf.png]]\r\n";

@@ -110,8 +110,8 @@ fn embed(path: &str) -> String {
     let is_shown =
         ["image/", "audio/", "video/"].iter().any(|kind| media_type(path).starts_with(kind));
     let mut target = path.replace('%', "%25");
-    for (letter, code) in [('<', "%3C"), ('>', "%3E"), ('\\', "%5C"), ('\n', "%0A")] {
-        target = target.replace(letter, code);
+    for letter in ['<', '>', '\\', '\n', '#', '?'] {
+        target = target.replace(letter, &format!("%{:02X}", u32::from(letter)));
     }
     let name = file_name(path).replace('[', "\\[").replace(']', "\\]");
     format!("{}[{name}](<{target}>)", if is_shown { "!" } else { "" })

@@ -35,7 +35,13 @@ fn run(source: &dyn Source, pod: &mut Earlier) -> Report {
 }
 
 fn known(content_hash: ContentHash) -> Known {
-    Known { content_hash, batch: "earlier".to_owned(), elsewhere_ms: None, hash_here: None }
+    Known {
+        content_hash,
+        batch: "earlier".to_owned(),
+        since_ms: None,
+        attachments: 0,
+        hash_here: None,
+    }
 }
 
 #[test]
@@ -114,7 +120,9 @@ fn everything_found_is_in_the_report_with_its_reason() {
               "what": "attachment not found: gone.png"
             }
           ],
-          "left_out": 0,
+          "skipped_count": 3,
+          "failed_count": 2,
+          "losses_left_out": 0,
           "stopped": false
         }
     "#]]
@@ -180,7 +188,7 @@ fn what_was_changed_here_or_is_newer_stays_and_is_said_before() {
     run(&source, &mut pod);
     let mut later = MemorySource::new();
     for (name, time_ms) in [("edited.md", 3_000), ("newer.md", 3_000), ("older.md", 1_999)] {
-        pod.items.get_mut(name).unwrap().elsewhere_ms = Some(2_000);
+        pod.items.get_mut(name).unwrap().since_ms = Some(2_000);
         later.insert(name, "other".into(), Some(time_ms));
     }
     let mut import = Import::open(&later, Importer::Markdown, Options::default()).unwrap();

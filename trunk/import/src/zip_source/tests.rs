@@ -87,6 +87,18 @@ fn deflated(name: &str, data: &[u8]) -> Vec<u8> {
 }
 
 #[test]
+fn the_archive_of_a_folder_has_the_paths_of_that_folder() {
+    let read = |names: &[&str], path: &str| {
+        let entries: Vec<Raw<'_>> = names.iter().map(|name| raw(name, b"text")).collect();
+        let source = ZipSource::open(Cursor::new(archive(&entries))).unwrap();
+        source.unwrapped("vault").read(path, 100).is_ok()
+    };
+    assert!(read(&["vault/sub/a.md", "__MACOSX/vault/._a.md"], "sub/a.md"));
+    assert!(read(&["vault/a.md", "b.md"], "vault/a.md"));
+    assert!(read(&["notes/a.md"], "notes/a.md"));
+}
+
+#[test]
 fn an_ordinary_archive_is_listed_and_read() {
     let source = open(archive(&[raw("b/ü.md", b"two"), raw("./a.md", b"one"), raw("b/", b"")]));
     assert_eq!(listing(&source), ["a.md 3", "b/ü.md 3"]);

@@ -21,7 +21,7 @@ use folder::FolderSource;
 use ledger::Ledger;
 use rhizome_api::import::{
     ApplyAnswer, ApplyEvent, ApplyRequest, ImportKind, Item, ListAnswer, Loss, PlanAnswer,
-    PlanRequest, SampleDocument, UndoAnswer, UndoRequest,
+    PlanRequest, SampleDocument, UndoAnswer, UndoRequest, Unlisted,
 };
 use rhizome_api::{ApiError, Problem};
 use rhizome_doc::{Batch, Mutation};
@@ -147,7 +147,8 @@ impl Job {
         let open = || -> Result<ZipSource<File>, ZipOpenError> {
             ZipSource::open(File::open(&self.path)?)
         };
-        Ok(Box::new(open().map_err(|error| failed(&error))?))
+        let name = self.path.file_stem().unwrap_or_default().to_string_lossy();
+        Ok(Box::new(open().map_err(|error| failed(&error))?.unwrapped(&name)))
     }
 
     fn open<'s>(&self, source: &'s dyn Source) -> Result<Import<'s>, ApiError> {
@@ -210,6 +211,7 @@ impl Job {
             losses: losses(plan.table_losses.iter().chain(&plan.losses), plan.losses_left_out),
             failed: plan.items.iter().filter_map(failure_of).take(LISTED_MAX).collect(),
             skipped: plan.items.iter().filter_map(skipped_of).take(LISTED_MAX).collect(),
+            unlisted: unlisted(totals.skip, totals.fail),
             gone: totals.gone,
             other_kind: other_kind(&mut import, &plan),
         })
@@ -293,6 +295,13 @@ fn losses<'a>(
         losses.push(Loss { what, count: left_out, path: String::new() });
     }
     losses
+}
+
+/// How many of so many skipped and failed items an answer has no room for, if any.
+fn unlisted(skipped: u64, failed: u64) -> Option<Unlisted> {
+    let beyond = |count: u64| count.saturating_sub(LISTED_MAX as u64);
+    Some(Unlisted { skipped: beyond(skipped), failed: beyond(failed) })
+        .filter(|unlisted| *unlisted != Unlisted::default())
 }
 
 /// What a source is instead, if nothing in it is what was said.

@@ -13,6 +13,7 @@ mod find_again;
 mod household;
 mod identities;
 mod imports;
+mod imports_again;
 mod naming;
 mod one_moment;
 mod places;

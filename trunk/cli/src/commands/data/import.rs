@@ -128,7 +128,11 @@ fn lines(from: &Path) -> Result<impl Iterator<Item = io::Result<String>> + use<>
 
 fn unreadable(from: &Path, error: &io::Error) -> ApiError {
     let message = format!("file {} cannot be read", from.display());
-    ApiError::new(Problem::LOCAL_FILE, message).caused_by(error)
+    let error = ApiError::new(Problem::LOCAL_FILE, message).caused_by(error);
+    match from.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("zip")) {
+        true => error.hint("unpack it, then: rhizome data import documents.jsonl"),
+        false => error,
+    }
 }
 
 /// One line.

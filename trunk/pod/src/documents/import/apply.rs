@@ -2,7 +2,9 @@
 
 use super::attachments::Attachments;
 use super::ledger::{self, BatchRow, ItemRow, Ledger};
-use super::{Job, LISTED_MAX, fields_of, fingerprint, importer, losses, other_kind, scope, value};
+use super::{
+    Job, LISTED_MAX, fields_of, fingerprint, importer, losses, other_kind, scope, unlisted, value,
+};
 use crate::DEFAULT_APP;
 use crate::clock;
 use crate::error_chain::error_chain;
@@ -307,7 +309,7 @@ impl Writing<'_> {
         }
         let counts = ledger::counts(&self.job.identity, &self.row.id)?;
         (self.row.imported, self.row.updated) = counts;
-        self.row.failed = self.report.failed.len() as u64;
+        self.row.failed = self.report.failed_count;
         self.row.finished = true;
         self.note_batch()
     }
@@ -325,9 +327,10 @@ impl Writing<'_> {
             updated: self.report.updated,
             unchanged: self.report.same,
             attachments: self.report.attachments,
+            unlisted: unlisted(self.report.skipped_count, self.report.failed_count),
             skipped: lines(self.report.skipped),
             failed: lines(self.report.failed),
-            losses: losses(&self.report.losses, self.report.left_out),
+            losses: losses(&self.report.losses, self.report.losses_left_out),
             bytes: self.written_bytes,
             took_ms: u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX),
             gone: self.gone,

@@ -277,19 +277,26 @@ impl Ledger {
         let Some(row) = fields.and_then(ItemRow::from_fields) else { return Ok(()) };
         let Some(now) = fields_of(identity, &row.document)? else { return Ok(()) };
         // Keep says when a note was edited; the time of a file may be that of a copy.
+        let is_here = batch.is_here(identity);
         let since_ms = match (batch.kind, now.get("modifiedAt")) {
-            (ImportKind::Keep, Some(Value::Timestamp(edited))) => edited.micros / 1_000,
-            _ => i64::try_from(batch.at_ms).unwrap_or(i64::MAX),
+            (ImportKind::Keep, Some(Value::Timestamp(edited))) => Some(edited.micros / 1_000),
+            _ if is_here => None,
+            _ => Some(i64::try_from(batch.at_ms).unwrap_or(i64::MAX)),
+        };
+        let attachments = match now.get("attachments") {
+            Some(Value::Array(files)) if batch.kind == ImportKind::Keep => files.len() as u64,
+            _ => 0,
         };
         let read = |fields: &Fields| {
             let content_hash = text(fields, "contentHash")?.parse::<ContentHash>().ok()?;
             let mut of_item = self.known.get(id).into_iter().flatten();
             let before = of_item.find(|before| before.document == row.document);
-            let (elsewhere_ms, hash_here) = match batch.is_here(identity) {
-                true => (None, Some(content_hash)),
-                false => (Some(since_ms), before.and_then(|before| before.known.hash_here)),
+            let hash_here = match is_here {
+                true => Some(content_hash),
+                false => before.and_then(|before| before.known.hash_here),
             };
-            let known = Known { content_hash, batch: batch.id.clone(), elsewhere_ms, hash_here };
+            let batch = batch.id.clone();
+            let known = Known { content_hash, batch, since_ms, attachments, hash_here };
             Some((text(fields, "originalId")?.to_owned(), known))
         };
         let Some((name, known)) = fields.and_then(read) else { return Ok(()) };

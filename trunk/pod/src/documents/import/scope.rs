@@ -101,5 +101,5 @@ fn on_disk(path: &Path) -> PathBuf {
 }
 
 fn is_archive(path: &Path) -> bool {
-    path.extension().is_some_and(|ending| ending == "zip")
+    path.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("zip"))
 }
