@@ -169,11 +169,12 @@ pub fn mend(world: &mut World, round: u64) {
     }
 }
 
-/// Whether a device asks for the words, and no admin is left that would take lost keys along.
+/// Whether a device asks for the words, and no admin is left that has the keys it lacks.
 fn needs_words(world: &World, at: usize) -> bool {
+    let asks = |at: usize| world.devices[at].replica().is_some_and(|one| one.waits_for_words());
     let Some(replica) = world.devices[at].replica() else { return false };
-    let is_there = |id| world.at(id).is_some_and(|at| world.live().contains(&at));
-    replica.waits_for_words() && !replica.control().state().admins().any(is_there)
+    let admins = replica.control().state().admins().filter_map(|id| world.at(id));
+    asks(at) && admins.filter(|at| world.live().contains(at)).all(asks)
 }
 
 /// In a healed world of another kind: a device was removed by one that had not heard yet that the
