@@ -25,7 +25,12 @@ pub(crate) fn collection_name(stem: &str) -> String {
         }
     }
     let name = cut(name.trim_matches(|edge| edge == '-' || edge == '_'), NAME_BYTES_MAX);
-    if name.is_empty() { "table".to_owned() } else { name.to_owned() }
+    match name {
+        "" => "table".to_owned(),
+        // The pod keeps its own notes there, and neither counts nor searches them.
+        "imports" | "quarantine" => format!("{name}-table"),
+        name => name.to_owned(),
+    }
 }
 
 /// Longest name of a file that is made up, with room for a number that tells it from another one.
@@ -83,6 +88,7 @@ mod tests {
         assert_eq!(collection_name("my people (2024)"), "my-people-2024");
         assert_eq!(collection_name("家計簿"), "家計簿");
         assert_eq!(collection_name("//.."), "table");
+        assert_eq!(collection_name("imports"), "imports-table");
     }
 
     #[test]
