@@ -162,7 +162,7 @@ pub struct Deleted {
     pub path: String,
     /// When, by the clock of who did.
     pub deleted_ms: u64,
-    /// The device that did.
+    /// The device that did; empty if history does not go back so far.
     pub by: String,
     /// The change after which it was as shown here, for `data.restore`.
     #[serde(default)]

@@ -44,6 +44,15 @@ pub fn brought_back(log: &LogId, seq: u64, mut batch: Batch) -> Result<Batch, Ap
     Ok(batch)
 }
 
+/// Whether a mutation only notes that a change was brought back.
+#[must_use]
+pub fn is_note(mutation: &Mutation) -> bool {
+    let path = mutation.path.as_str();
+    mutation.exists == Some(false)
+        && path.strip_prefix(DECISIONS).is_some_and(|rest| rest.starts_with('/'))
+        && path.split('/').nth(2) == Some("changes")
+}
+
 /// What is stored of a decision, with its version.
 #[must_use]
 pub fn decision_fields(one: Option<(&str, Value)>) -> Fields {

@@ -6,6 +6,7 @@
 //! its verdict.
 
 use crate::conflict::id_of_change;
+use crate::quarantine::is_note;
 use crate::{api_error, assigned};
 use rhizome_api::ApiError;
 use rhizome_api::conflict::Lost;
@@ -71,9 +72,18 @@ impl Refused {
         (at_ms, device): (u64, &str),
     ) -> Result<Vec<Left>, ApiError> {
         let mut left = Vec::new();
-        for mutation in batch.ops.iter().filter(|_| batch.terms.is_none()) {
+        let record_of = |mutation: &Mutation| {
             let record = Documents::new(app).record(index, &mutation.path);
-            let record = record.map_err(|error| api_error::documents(&error))?;
+            record.map_err(|error| api_error::documents(&error))
+        };
+        // Another device brought the same back: it counts, once.
+        if let Some(note) = batch.ops.last().filter(|last| is_note(last))
+            && record_of(note)?.is_some_and(|record| record.value.is_some())
+        {
+            return Ok(left);
+        }
+        for mutation in batch.ops.iter().filter(|op| batch.terms.is_none() && !is_note(op)) {
+            let record = record_of(mutation)?;
             if self.is_followed_up(record.as_ref()) || matches!(mutation.op, Op::Delete) {
                 continue;
             }

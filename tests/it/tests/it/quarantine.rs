@@ -1,7 +1,7 @@
 //! A phone that was removed while it was offline kept writing. Found again and linked again, it
 //! brings that along: every device shows it, none counts it, and a person decides about it.
 
-use crate::support::{Node, PATIENCE, World, agree, link, until};
+use crate::support::{Node, PATIENCE, World, agree, laptop_and_phone, link, until};
 use rhizome_api::data::{HistoryRequest, Merge, SetRequest};
 use rhizome_api::device::LostRequest;
 use rhizome_api::quarantine::{
@@ -9,8 +9,8 @@ use rhizome_api::quarantine::{
 };
 use rhizome_api::status::{DoctorRequest, StateWord};
 use rhizome_api::{
-    DataHistory, DataSet, DeviceKind, DeviceLost, Doctor, Durability, Problem, QuarantineAccept,
-    QuarantineDiscard, QuarantineList, QuarantineShow,
+    ConflictList, DataHistory, DataSet, DeviceKind, DeviceLost, Doctor, Durability, Problem,
+    QuarantineAccept, QuarantineDiscard, QuarantineList, QuarantineShow,
 };
 use serde_json::json;
 
@@ -31,9 +31,7 @@ async fn what_a_removed_phone_wrote_is_shown_and_comes_back_if_it_is_wanted() {
     phone.hears("notes/list").await;
 
     phone.kill();
-    let lost =
-        LostRequest { device: "phone".into(), confirm: Some("phone".into()), ..Default::default() };
-    assert!(laptop.ask::<DeviceLost>(&lost).await.done);
+    lose_phone(&laptop).await;
     laptop.kill();
     tablet.kill();
     phone.start().await;
@@ -76,6 +74,58 @@ async fn what_a_removed_phone_wrote_is_shown_and_comes_back_if_it_is_wanted() {
     for mut node in [laptop, phone, tablet] {
         node.stop().await;
     }
+}
+
+/// A laptop, and a phone that is linked again and whose four changes are set aside.
+async fn found_again(world: &World) -> (Node, Node) {
+    let (mut laptop, mut phone) = laptop_and_phone(world).await;
+    laptop.commit("notes/list", json!({ "title": "Milk" })).await;
+    phone.hears("notes/list").await;
+    phone.kill();
+    lose_phone(&laptop).await;
+    laptop.kill();
+    phone.start().await;
+    write_offline(&phone).await;
+    laptop.start().await;
+    phone.start_over(&laptop).await;
+    waiting(&laptop, 2).await;
+    (laptop, phone)
+}
+
+async fn lose_phone(laptop: &Node) {
+    let lost =
+        LostRequest { device: "phone".into(), confirm: Some("phone".into()), ..Default::default() };
+    assert!(laptop.ask::<DeviceLost>(&lost).await.done);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_two_devices_bring_back_at_once_is_no_conflict() {
+    let world = World::new();
+    let (mut laptop, mut phone) = found_again(&world).await;
+    agree(&[&laptop, &phone]).await;
+    phone.stop().await;
+    laptop.accepts(4).await;
+    laptop.stop().await;
+    phone.start().await;
+    phone.accepts(4).await;
+    laptop.start().await;
+    phone.settle(Durability::Committed).await;
+    agree(&[&laptop, &phone]).await;
+    assert_eq!(laptop.ask::<ConflictList>(&Default::default()).await, Default::default());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_is_set_aside_does_not_come_along_into_another_identity() {
+    let world = World::new();
+    let (laptop, mut phone) = found_again(&world).await;
+    phone.kill();
+    lose_phone(&laptop).await;
+    let mut other = world.node("other").await;
+    other.start().await;
+    other.create("Ben", DeviceKind::Laptop).await;
+    link(&other, &laptop, DeviceKind::Laptop).await;
+    assert_eq!(laptop.get("notes/list").await.unwrap(), json!({ "title": "Milk" }));
+    assert!(laptop.get("notes/trip").await.is_err());
 }
 
 /// The phone has not heard that it was removed.

@@ -166,6 +166,8 @@ async fn set(args: SetArgs, context: &Context) -> Result<(), ApiError> {
         let nothing = wrong("no fields are given".to_owned());
         return Err(nothing.hint("for a document without any: '{}'"));
     }
+    // A pipe may take its time.
+    let context = &if args.from.is_some() { context.staying().await? } else { context.clone() };
     let fields = match &args.from {
         Some(path) => parse::object(&prompt::read_document(path)?),
         None => parse::fields(&args.fields),

@@ -124,6 +124,7 @@ async fn bring(kind: ImportKind, args: SourceArgs, context: &Context) -> Result<
 }
 
 async fn undo(args: UndoArgs, context: &Context) -> Result<Exit, ApiError> {
+    let context = &context.staying().await?;
     prompt::confirm(context, &format!("Take back import {}?", args.batch)).await?;
     let request = UndoRequest { batch: args.batch };
     let answer = context.answer::<ImportUndo>(&request, render::import::undone).await?;

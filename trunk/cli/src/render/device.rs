@@ -133,8 +133,8 @@ pub(crate) fn bring(identity: &str, documents: u64) -> String {
         some => counted(some, "document", "documents"),
     };
     format!(
-        "{} has {documents} here. What it has comes along, and every device of the identity that \
-         this one joins reads it. Go on?",
+        "{} has {documents} here. What it has comes along, also earlier versions and what was \
+         deleted, and every device of the identity that this one joins reads it. Go on?",
         clean_line(identity)
     )
 }

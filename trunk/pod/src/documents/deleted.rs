@@ -7,7 +7,7 @@ use rhizome_api::data::{
     CHECKPOINT, Deleted, DeletedAnswer, DeletedRequest, HistoryRequest, RestoreRequest,
 };
 use rhizome_api::{ApiError, Problem};
-use rhizome_doc::{Mutation, Op};
+use rhizome_doc::{Mutation, Op, Summary};
 use rhizome_request::walk::Walk;
 use rhizome_request::{fields_json, is_note};
 
@@ -55,7 +55,8 @@ impl Identity {
         let mut deleted = Deleted { path, deleted_ms, ..Deleted::default() };
         let past = self.past(Some(app.to_owned()), &deleted.path)?;
         let all = HistoryRequest::default();
-        let mut changes = past.asked(&all);
+        // The deletion may lie in a checkpoint, and an older change have come since.
+        let mut changes = past.asked(&all).skip_while(|change| change.summary != Summary::Delete);
         let Some(last) = changes.next() else { return Ok(deleted) };
         deleted.by = Facts::of(self).await?.name(&last.log.author);
         let checkpoint = (past.earlier() > 0).then(|| CHECKPOINT.to_owned());

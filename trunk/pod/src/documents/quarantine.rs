@@ -20,7 +20,7 @@ use rhizome_doc::{Batch, FieldOp, Merge, Mutation, Op};
 use rhizome_identity::DeviceId;
 use rhizome_log::{LogId, Payload};
 use rhizome_replica::{Access, QuarantinedRange, Replica};
-use rhizome_request::quarantine::{DECISIONS, WRITTEN_BY, decision_fields, id_of};
+use rhizome_request::quarantine::{DECISIONS, WRITTEN_BY, decision_fields, id_of, is_note};
 use rhizome_request::walk::Walk;
 use rhizome_schema::{DocPath, FieldPath, Number, Value};
 use std::collections::BTreeMap;
@@ -138,15 +138,6 @@ pub fn first_by(batch: &Batch) -> Option<DeviceId> {
         Some(Value::Text(device)) => device.parse().ok(),
         _ => None,
     }
-}
-
-/// Whether a mutation only notes that a change was brought back.
-#[must_use]
-pub fn is_note(mutation: &Mutation) -> bool {
-    let path = mutation.path.as_str();
-    mutation.exists == Some(false)
-        && path.strip_prefix(DECISIONS).is_some_and(|rest| rest.starts_with('/'))
-        && path.split('/').nth(2) == Some("changes")
 }
 
 /// The batch that hides a log up to a place. Of two that hide, the one that hides more counts.

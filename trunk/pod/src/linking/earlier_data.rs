@@ -3,8 +3,9 @@
 //! Where this device may administer and has the earlier identity for itself, the logs of that are
 //! grafted onto the new one: they go along unchanged, bytes and signatures, and an `Adopt` record
 //! holds their keys, sealed under the new identity's epoch. The earlier identity is kept, and
-//! marked as living on. Elsewhere its documents are written anew ([`documents`]). Attachments and
-//! the apps that were let in follow either way.
+//! marked as living on. Elsewhere, and where they would mean something else ([`graftable`]), its
+//! documents are written anew ([`documents`]). Attachments and the apps that were let in follow
+//! either way.
 //!
 //! A note in the new identity's folder says whose documents are to come along until all of them
 //! did: the pod may be killed, the disk may be full, and the record may lose to another one that
@@ -12,6 +13,7 @@
 
 mod attachments;
 mod documents;
+mod graftable;
 
 use crate::api_error;
 use crate::clock;
@@ -306,10 +308,8 @@ async fn adopt_earlier(earlier: &Identity, identity: &Identity) -> Result<Option
 /// Has the new identity adopt the earlier one, if it can.
 async fn adopt(earlier: &Identity, identity: &Identity) -> Result<bool, ApiError> {
     let heads = heads(earlier).await?;
-    let look = earlier.handle.look(rhizome_replica::Replica::standing);
-    let standing = look.await?;
-    if standing.map_err(|error| api_error::internal(&error))?.is_some() {
-        // It began at a checkpoint, and logs are grafted from their first event on.
+    if let Some(why) = graftable::obstacle(earlier).await? {
+        tracing::info!(why, "earlier logs are not grafted: their documents are copied");
         return Ok(false);
     }
     let target = identity.handle.look(|replica, _| replica.keys().newest_secret().cloned()).await?;

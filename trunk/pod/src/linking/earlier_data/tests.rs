@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::PodOptions;
-use rhizome_doc::{Batch, Mutation};
+use rhizome_doc::{Batch, Mutation, Terms};
 use rhizome_identity::DeviceKind;
 use rhizome_schema::{Fields, Value};
 
@@ -18,11 +18,17 @@ async fn two_identities(dir: &std::path::Path) -> (Pod, Arc<Identity>, Arc<Ident
     (pod, earlier, joined)
 }
 
-async fn write(identity: &Identity, path: &str, text: &str) -> Result<(), AskError> {
+fn set(path: &str, text: &str) -> Mutation {
     let fields = Fields::from_iter([("text".to_owned(), Value::Text(text.to_owned()))]);
-    let batch = Batch::new(vec![Mutation::set(path.parse().unwrap(), fields)]);
-    let body = batch.to_body().unwrap();
-    identity.handle.write(crate::DEFAULT_APP, None, body).await.map(drop)
+    Mutation::set(path.parse().unwrap(), fields)
+}
+
+async fn apply(identity: &Identity, batch: &Batch) -> Result<(), AskError> {
+    identity.handle.write(crate::DEFAULT_APP, None, batch.to_body().unwrap()).await.map(drop)
+}
+
+async fn write(identity: &Identity, path: &str, text: &str) -> Result<(), AskError> {
+    apply(identity, &Batch::new(vec![set(path, text)])).await
 }
 
 fn text(identity: &Identity, path: &str) -> Option<Value> {
@@ -88,6 +94,35 @@ async fn an_identity_that_cannot_be_adopted_now_stays_in_use() {
     assert!(adopt_earlier(&earlier, &joined).await.is_err());
     write(&earlier, "notes/2", "it goes on").await.unwrap();
     assert_eq!(pod.current().unwrap().id(), earlier.id());
+    drop((earlier, joined));
+    pod.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_a_transaction_wrote_comes_along() {
+    let dir = tempfile::tempdir().unwrap();
+    let (pod, earlier, joined) = two_identities(dir.path()).await;
+    write(&joined, "others/1", "takes the first place here").await.unwrap();
+    let read = earlier.handle.look(|replica, _| replica.applied()).await.unwrap();
+    let terms = Terms { reads: vec![("notes/1".parse().unwrap(), Some(read.into()))], until: 9 };
+    apply(&earlier, &Batch::transaction(terms, vec![set("notes/1", "decided")])).await.unwrap();
+    let decided = Some(Value::Text("decided".to_owned()));
+    assert_eq!(text(&earlier, "notes/1"), decided);
+    assert_eq!(bring_from(&pod, &earlier, &joined).await.unwrap().adopted, 1);
+    assert_eq!(text(&joined, "notes/1"), decided);
+    drop((earlier, joined));
+    pod.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_identity_whose_documents_are_all_deleted_brings_nothing() {
+    let dir = tempfile::tempdir().unwrap();
+    let (pod, earlier, joined) = two_identities(dir.path()).await;
+    write(&joined, "notes/1", "of the others").await.unwrap();
+    apply(&earlier, &Batch::new(vec![Mutation::delete("notes/1".parse().unwrap())])).await.unwrap();
+    let before = heads(&joined).await.unwrap();
+    assert_eq!(bring_from(&pod, &earlier, &joined).await.unwrap().adopted, 0);
+    assert_eq!(heads(&joined).await.unwrap(), before);
     drop((earlier, joined));
     pod.stop().await;
 }

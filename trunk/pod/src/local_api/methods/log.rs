@@ -239,7 +239,8 @@ fn summary(event: &Opened) -> String {
         return "padding of a forked log".to_owned();
     }
     let Some(batch) = &event.batch else { return "not a batch of mutations".to_owned() };
-    let ops: Vec<_> = batch.ops.iter().filter(|op| !quarantine::is_note(op)).collect();
+    let ops: Vec<_> =
+        batch.ops.iter().filter(|op| !rhizome_request::quarantine::is_note(op)).collect();
     let named: Vec<String> = ops.iter().copied().take(NAMED_MAX).map(one).collect();
     let all = match ops.len().saturating_sub(NAMED_MAX) {
         0 => named.join(", "),

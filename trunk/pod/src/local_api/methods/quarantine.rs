@@ -246,7 +246,8 @@ async fn bring(
         match outcome.map_err(|error| api_error::documents(&error))? {
             Some(outcome) => drop(bringing.left.insert(seq, outcome.reason)),
             None => {
-                let content = batch.ops.iter().filter(|op| !kept::is_note(op));
+                let content =
+                    batch.ops.iter().filter(|op| !rhizome_request::quarantine::is_note(op));
                 bringing.paths.extend(content.map(|op| op.path.as_str().to_owned()));
             }
         }
