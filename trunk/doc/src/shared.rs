@@ -7,6 +7,7 @@
 //! somebody does, the same one everywhere. What becomes of it when somebody assigns the field is in
 //! [`crate::fold`]'s care.
 
+mod anchors;
 mod counters;
 mod edit;
 mod recent;
@@ -221,7 +222,7 @@ impl Shared {
         &mut self,
         actor: [u8; 16],
         version: Option<&SharedVersion>,
-        change: impl FnOnce(&mut Self) -> Result<(), SharedError>,
+        change: impl Fn(&mut Self) -> Result<(), SharedError>,
     ) -> Result<Option<SharedEdit>, SharedError> {
         let now = self.version();
         let seen = version.unwrap_or(&now);
@@ -233,6 +234,26 @@ impl Shared {
         if self.is_outdated {
             self.doc.isolate(&seen.0);
         }
+        let Some(mut made) = self.commit(&change)? else { return Ok(None) };
+        if self.is_outdated && anchors::holds_unseen(&mut self.doc, &made, &seen.0) {
+            let Some(apart) = self.commit_apart(made.actor_id(), seen, &change)? else {
+                return Ok(None);
+            };
+            made = apart;
+        }
+        let change = made;
+        let (before, edit) = (self.stored.clone(), change.raw_bytes().to_vec());
+        let marks = edit::marks(&change.decode().operations);
+        stored::append(&mut self.stored, &mut self.doc, &[(&edit, marks)]);
+        recent::note(before, &edit, self);
+        Ok(Some(SharedEdit { change: edit, version: SharedVersion(vec![change.hash()]) }))
+    }
+
+    /// Makes one change of automerge out of what `change` does, or none.
+    fn commit(
+        &mut self,
+        change: impl Fn(&mut Self) -> Result<(), SharedError>,
+    ) -> Result<Option<Change>, SharedError> {
         let mut done = change(self);
         if self.doc.pending_ops() > EDIT_OPS_MAX {
             done = Err(SharedError::Long);
@@ -244,13 +265,24 @@ impl Shared {
         let hash = self.doc.commit_with(at_no_time());
         self.doc.integrate();
         done?;
-        let change = hash.and_then(|hash| self.doc.get_change_by_hash(&hash));
-        let Some(change) = change else { return Ok(None) };
-        let (before, edit) = (self.stored.clone(), change.raw_bytes().to_vec());
-        let marks = edit::marks(&change.decode().operations);
-        stored::append(&mut self.stored, &mut self.doc, &[(&edit, marks)]);
-        recent::note(before, &edit, self);
-        Ok(Some(SharedEdit { change: edit, version: SharedVersion(vec![change.hash()]) }))
+        Ok(hash.and_then(|hash| self.doc.get_change_by_hash(&hash)))
+    }
+
+    /// Drops the change that is not stored yet, and makes it anew in a copy that has nothing but the
+    /// version `seen`. That takes as long as reading all of it.
+    fn commit_apart(
+        &mut self,
+        actor: &ActorId,
+        seen: &SharedVersion,
+        change: impl Fn(&mut Self) -> Result<(), SharedError>,
+    ) -> Result<Option<Change>, SharedError> {
+        *self = Self::from_bytes(&self.stored)?;
+        let doc = self.doc.fork_at(&seen.0).map_err(|_| SharedError::Stored)?;
+        let (doc, at) = (doc.with_actor(actor.clone()), self.at.clone());
+        let mut apart = Self { doc, at, shape: self.shape, stored: Vec::new(), is_outdated: false };
+        let made = apart.commit(change)?;
+        self.doc.apply_changes(made.clone()).map_err(|_| SharedError::Stored)?;
+        Ok(made)
     }
 
     /// Refuses an edit of so many parts if it would take too long.
@@ -280,15 +312,20 @@ impl Shared {
     /// taken alone; then this is not to be used any more.
     pub(crate) fn merge(&mut self, edits: &[&[u8]]) -> Result<(), SharedError> {
         let (mut changes, mut hashes) = (Vec::new(), HashSet::new());
+        let mut coming = anchors::Operations::default();
         for edit in edits {
-            let (change, marks) = edit::read(edit, self.shape)?;
+            let (change, operations) = edit::read(edit, self.shape)?;
             let misses = |hash: &ChangeHash| !hashes.contains(hash) && !self.has(hash);
             if change.deps().iter().any(misses) {
                 return Err(SharedError::Replaced);
             }
-            if !self.has(&change.hash()) && hashes.insert(change.hash()) {
-                changes.push((change, (*edit, marks)));
+            if self.has(&change.hash()) || !hashes.insert(change.hash()) {
+                continue;
             }
+            if !coming.admit(&self.doc, &change, &operations) {
+                return Err(SharedError::Replaced);
+            }
+            changes.push((change, (*edit, edit::marks(&operations))));
         }
         let (changes, edits): (Vec<Change>, Vec<_>) = changes.into_iter().unzip();
         if changes.len() > 1 && edit::refer_ahead(&changes) {

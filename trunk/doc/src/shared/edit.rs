@@ -15,12 +15,12 @@ const PLAIN_CHUNK: u8 = 1;
 /// An edit that was merged, and whether it marks anything.
 pub(super) type Taken<'a> = (&'a [u8], bool);
 
-/// Reads an edit of a text or of a list; says also whether it marks anything.
-pub(super) fn read(edit: &[u8], shape: Shape) -> Result<(Change, bool), SharedError> {
+/// Reads an edit of a text or of a list, with its operations.
+pub(super) fn read(edit: &[u8], shape: Shape) -> Result<(Change, Vec<Op>), SharedError> {
     let change = decode(edit).ok_or(SharedError::Edit)?;
     let operations = guarded(|| Some(change.decode().operations)).ok_or(SharedError::Edit)?;
     let fits = operations.iter().all(|one| is_edit(one, shape)) && marks_end(&operations);
-    if fits { Ok((change, marks(&operations))) } else { Err(SharedError::Edit) }
+    if fits { Ok((change, operations)) } else { Err(SharedError::Edit) }
 }
 
 /// The hash of an edit, and those of the changes that it follows.
