@@ -59,6 +59,11 @@ export class Database {
     return this.#rhizome.ask(method, `{"app":${JSON.stringify(this.app)},${members}}`);
   }
 
+  /** @private Has the pod stay open until an edit that waits for its turn has ended. */
+  _finish(edit) {
+    this.#rhizome._finish?.(edit);
+  }
+
   /**
    * Keeps a result up to date, and tells it after each change. `fail` hears why there is none; if
    * nobody listens, the error is nobody's and ends the program, as any other.

@@ -26,6 +26,5 @@ export function changeOf(told, tags) {
 
 /** A value that lost. */
 export function lostOf({ id, field, value, device, at_ms, overwritten }, tags) {
-  const lost = value === null || value === undefined ? value : decode(value, tags);
-  return { id, field: field ?? undefined, value: lost ?? undefined, device, at: new Date(at_ms), overwritten };
+  return { id, field: field ?? undefined, value: decode(value, tags), device, at: new Date(at_ms), overwritten };
 }

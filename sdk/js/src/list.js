@@ -3,7 +3,7 @@
 import { RhizomeError } from './error.js';
 import { opaque } from './opaque.js';
 import { Shared } from './shared.js';
-import { decode, encode } from './values.js';
+import { decode, encode, parse } from './values.js';
 
 /** A list as somebody sees it. What others insert and remove meanwhile stays inserted and removed. */
 export class List {
@@ -20,7 +20,7 @@ export class List {
     this.#tags = tags;
   }
 
-  /** The elements, with edits that are under way. Each change makes a new array. */
+  /** The elements, with edits that are under way. Each change makes a new array, which is frozen. */
   get values() {
     return this.#shared.value;
   }
@@ -33,7 +33,7 @@ export class List {
     return this.#shared.refresh(({ values, changes, isAnother }) => {
       const told = isAnother ? [{ at: 0, delete: this.values.length, insert: values }] : changes;
       const read = (change) => ({ ...change, insert: decode(change.insert, this.#tags) });
-      return { value: decode(values, this.#tags), changes: told.map(read) };
+      return { value: Object.freeze(decode(values, this.#tags)), changes: told.map(read) };
     });
   }
 
@@ -43,8 +43,10 @@ export class List {
     if (![at, length].every((count) => Number.isInteger(count) && count >= 0) || at + length > shown.length) {
       throw RhizomeError.invalid(`the list has no ${length} elements from ${at} on`);
     }
-    const change = `{"at":${at},"delete":${length},"insert":${encode(insert, 'insert')}}`;
-    await this.#shared.edit(shown.toSpliced(at, length, ...insert), `"changes":[${change}]`);
+    const inserted = encode(insert, 'insert');
+    // Whoever gave them may change them.
+    const values = Object.freeze(shown.toSpliced(at, length, ...decode(parse(inserted), this.#tags)));
+    await this.#shared.edit(values, `"changes":[{"at":${at},"delete":${length},"insert":${inserted}}]`);
   }
 
   /** Adds elements at the end. */

@@ -13,6 +13,8 @@ export class Rhizome {
   }
 
   #seat;
+  /** Edits of texts and lists that are under way. */
+  #edits = new Set();
 
   /** @private `seat` is the replica here, or the way to the tab that has it. */
   constructor(seat) {
@@ -99,8 +101,15 @@ export class Rhizome {
     return this.#seat.watch(request, hear, fail);
   }
 
-  /** Closes it. What was written is on the disk already. */
+  /** @private As [`Database._finish`]. */
+  _finish(edit) {
+    this.#edits.add(edit);
+    edit.then(() => this.#edits.delete(edit));
+  }
+
+  /** Closes it, once what is being written is on the disk. */
   async close() {
+    if (this.#edits.size > 0) await Promise.all(this.#edits);
     await this.#seat.close();
   }
 }

@@ -3,18 +3,21 @@
 /** A field that several people edit, as one of them sees it. */
 export class Shared {
   #ask;
+  #finish;
   #version;
   /** As it is shown, with edits that are under way. */
   value;
-  /** The value without those, and the last of them. */
+  /** The value without those, the last edit, and whether it is under way. */
   #kept;
-  #last = Promise.resolve();
+  #last;
+  #isBusy = false;
   #refreshed = Promise.resolve();
 
   /** `kind` is `text` or `list`; `empty` is shown until it is refreshed. */
   constructor(db, { kind, path, field, empty }) {
     const place = `"path":${JSON.stringify(path)},"field":${JSON.stringify(field)}`;
     this.#ask = (verb, ...members) => db.ask(`${kind}.${verb}`, [place, ...members].join());
+    this.#finish = (edit) => db._finish(edit);
     [this.value, this.#kept] = [empty, empty];
   }
 
@@ -32,7 +35,7 @@ export class Shared {
   async #refresh(take) {
     for (;;) {
       const last = this.#last;
-      await last.catch(() => {});
+      await last?.catch(() => {});
       const read = await this.#readSince(this.#version);
       if (last !== this.#last) continue;
       const { value, changes } = take(read);
@@ -54,17 +57,17 @@ export class Shared {
   /** Shows `value` and sends the edit that leads there. Each is an edit of what the one before left. */
   edit(value, members) {
     this.value = value;
-    const mine = this.#last.then(async () => {
+    const send = async () => {
       const edited = await this.#ask('edit', `"version":${JSON.stringify(this.#version)}`, members);
       [this.#kept, this.#version] = [value, edited.version];
-    });
-    this.#last = mine;
-    mine.catch(() => {
-      // What was built on it fails, too; then the value is what it was, and can be edited again.
-      if (this.#last !== mine) return;
-      this.value = this.#kept;
-      this.#last = Promise.resolve();
-    });
+    };
+    // What was built on one that fails, fails too; then the value is what it was, and can be edited again.
+    const mine = this.#isBusy ? this.#last.then(send) : send();
+    const ended = () => {
+      if (this.#last === mine) [this.value, this.#isBusy] = [this.#kept, false];
+    };
+    [this.#last, this.#isBusy] = [mine, true];
+    this.#finish(mine.then(ended, ended));
     return mine;
   }
 }

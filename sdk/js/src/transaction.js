@@ -42,9 +42,17 @@ export class Transaction extends Writes {
     return told && new Document(this.#db, told);
   }
 
+  /** @private Calls `update` with it; whatever is written after that has ended is refused. */
+  async _run(update) {
+    try {
+      return await update(this);
+    } finally {
+      this.#isOver = true;
+    }
+  }
+
   /** @private Does the writes, if all that was read is still so. */
   async _commit() {
-    this.#isOver = true;
     if (this.#source !== this.#db._source) throw wentOver();
     const reads = Array.from(this.#reads, ([path, version]) => ({ path, version }));
     await this.#db.ask('data.batch', `"ops":[${this._ops.join()}],"reads":${JSON.stringify(reads)}`);
@@ -64,7 +72,7 @@ export async function transact(db, update, { maxAttempts = ATTEMPTS } = {}) {
   });
   for (let attempt = 1; ; attempt += 1) {
     const [transaction, begun] = [new Transaction(db), performance.now()];
-    const result = await update(transaction);
+    const result = await transaction._run(update);
     try {
       await transaction._commit();
       return result;

@@ -1,8 +1,11 @@
 // Lists, and marks in texts, that two devices edit without knowing of each other.
 
 import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'node:test';
-import { Timestamp } from '../src/index.js';
+import { Rhizome, Timestamp } from '../src/index.js';
 import { testCluster } from '../src/test/index.js';
 
 /** One document on two devices that are cut off from each other. */
@@ -14,6 +17,51 @@ async function apart(t, fields) {
   net.partition([a], [b]);
   return { here: a.doc('notes/1'), there: b.doc('notes/1'), net };
 }
+
+test('typing behind a link that is not shown yet, in a text that is assigned anew, ends no pod', async (t) => {
+  const { here, there, net } = await apart(t, { text: 'abc' });
+  await net.healAndSettle();
+  const [mine, theirs] = [await here.text('text'), await there.text('text')];
+  await mine.mark(1, 2, 'link', 'x', { grows: false });
+  await net.settle();
+  await Promise.all([theirs.splice(3, 0, '!'), here.update({ text: 'other' }), here.update({ text: 'abc' })]);
+  await net.settle();
+  assert.deepEqual((await here.get()).data, (await there.get()).data);
+});
+
+test('a list shows what was inserted, whatever becomes of that, and an edit comes before later writes', async (t) => {
+  const { here } = await apart(t, { items: [] });
+  const [list, item] = [await here.list('items'), { n: 1 }];
+  const [pushed, read] = [list.push(item), here.get()];
+  item.n = 2;
+  await pushed;
+  assert.deepEqual([list.values, (await read).data.items], [[{ n: 1 }], [{ n: 1 }]]);
+  assert.throws(() => list.values.reverse().pop(), TypeError);
+});
+
+test('what was typed before the pod is closed is in its folder, wherever the program has gone', async (t) => {
+  const [before, folder] = [process.cwd(), mkdtempSync(join(tmpdir(), 'rhizome-'))];
+  t.after(() => rmSync(folder, { recursive: true }));
+  process.chdir(folder);
+  const pod = await Rhizome.open('data').finally(() => process.chdir(before));
+  const note = pod.connect('org.example.notes').doc('notes/1');
+  await note.set({ text: '' });
+  await pod.forgetHistory();
+  const text = await note.text('text');
+  await Promise.all([...Array.from('hello', (letter, at) => text.splice(at, 0, letter)), pod.close()]);
+  const again = await Rhizome.open(join(folder, 'data'));
+  const { data } = await again.connect('org.example.notes').doc('notes/1').get();
+  await again.close();
+  assert.equal(data.text, 'hello');
+});
+
+test('a null that lost is not told as a removal', async (t) => {
+  const { here, there, net } = await apart(t, { x: 1 });
+  await Promise.all([here.update({ x: null }), there.update({ x: null, y: 1 })]);
+  await there.update({ x: 2 });
+  await net.healAndSettle();
+  assert.deepEqual((await here.conflicts()).map(({ value }) => value), [null]);
+});
 
 test('a list keeps what each device inserted and removed', async (t) => {
   const { here, there, net } = await apart(t, { items: ['milk', 'tea'] });

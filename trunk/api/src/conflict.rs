@@ -49,8 +49,8 @@ pub struct Lost {
     /// The field; nothing for the whole document.
     #[serde(default)]
     pub field: Option<String>,
-    /// The value; nothing if a removal lost.
-    #[serde(default)]
+    /// The value, which may be null; left out if a removal lost.
+    #[serde(default, deserialize_with = "given", skip_serializing_if = "Option::is_none")]
     pub value: Option<Value>,
     /// The name of the device that wrote it.
     pub device: String,
@@ -58,6 +58,11 @@ pub struct Lost {
     pub at_ms: u64,
     /// Whether a later writer wrote over it; otherwise it came late, and was written earlier.
     pub overwritten: bool,
+}
+
+/// Reads a value that is there, also null.
+fn given<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<Value>, D::Error> {
+    Value::deserialize(from).map(Some)
 }
 
 /// Settles the conflicts of a document.

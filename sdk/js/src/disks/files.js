@@ -65,7 +65,10 @@ class FileDisk extends Host {
     this.#store = join(folder, 'store');
   }
 
-  static async open(folder) {
+  static async open(name) {
+    if (name === '') throw RhizomeError.invalid('the folder of a pod has a name');
+    // The program may go to another folder.
+    const folder = resolve(name);
     const disk = new FileDisk(folder);
     const made = mkdirSync(disk.#store, { recursive: true, mode: FOLDER_MODE });
     // A folder of our own may lie within a project, and it has secrets.
