@@ -209,6 +209,10 @@ pub struct JoinAnswer {
     /// same names.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub apart: Option<String>,
+    /// The identity that keeps earlier versions, conflicts and marks of those that came, where they
+    /// were written anew.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub history_in: Option<String>,
     /// Why what was here before does not come along yet; it is tried again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waits: Option<String>,

@@ -88,6 +88,9 @@ pub struct Change {
     pub path: String,
     /// What it is: `set`, `merge`, `update` or `delete`.
     pub kind: String,
+    /// Whether it is part of a transaction, which may have failed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub transaction: bool,
     /// What it assigns, by field path; operations as in `data.update`.
     #[serde(default)]
     pub fields: Value,
@@ -98,6 +101,10 @@ pub struct Change {
 pub struct AcceptRequest {
     /// Its id, or the start of it.
     pub id: String,
+    /// The places of the transactions that come back. Others stay: they may have failed, and have
+    /// been tried again.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub transactions: Vec<u64>,
 }
 
 /// What was brought back.

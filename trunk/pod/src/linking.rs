@@ -71,6 +71,8 @@ pub struct Desk {
     newcomer: tokio::sync::Mutex<Option<JoinHandle<()>>>,
     /// Held while a device that joined brings along what it had.
     pub settling: tokio::sync::Mutex<()>,
+    /// Held while one that was linked again brings back what it wrote.
+    pub bringing_along: tokio::sync::Mutex<()>,
 }
 
 enum DeskInput {

@@ -81,9 +81,10 @@ async fn look_after_earlier(pod: &Pod, identity: &Arc<Identity>) {
         return;
     }
     crate::hosting::dial_unanswered(identity).await;
-    if let Err(error) = relink::bring_along(pod, identity).await {
-        tracing::warn!(%error, "what this device wrote before waits");
+    if let Err(error) = crate::linking::earlier_data::bring_again(pod, identity).await {
+        tracing::warn!(%error, "what was here before this device joined waits");
     }
+    relink::bring_along(pod, identity).await;
 }
 
 /// Looks after an open identity: hears its notices and keeps its links up.

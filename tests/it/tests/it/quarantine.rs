@@ -184,7 +184,9 @@ async fn accept(laptop: &Node, phone: &Node, notes: &Entry) {
     let expected = [("notes/trip", "set"), ("notes/trip", "set"), ("notes/list", "merge")];
     assert_eq!(told, expected);
     laptop.commit("notes/list", json!({ "title": "Nothing", "count": 2 })).await;
-    let done = laptop.ask::<QuarantineAccept>(&AcceptRequest { id: notes.id.clone() }).await;
+    let done = laptop
+        .ask::<QuarantineAccept>(&AcceptRequest { id: notes.id.clone(), ..Default::default() })
+        .await;
     assert_eq!((done.accepted, done.left.len(), done.entry.waiting), (3, 0, 0), "{done:?}");
     assert_eq!(done.paths, ["notes/list", "notes/trip"]);
     laptop.settle(Durability::Committed).await;
@@ -195,7 +197,9 @@ async fn accept(laptop: &Node, phone: &Node, notes: &Entry) {
     let entry = phone.ask::<DataHistory>(&history).await.entries.swap_remove(0);
     let who = (entry.device.as_str(), entry.first_by.as_deref(), entry.durability);
     assert_eq!(who, ("laptop", Some("phone"), Durability::Committed));
-    let again = laptop.ask::<QuarantineAccept>(&AcceptRequest { id: notes.id.clone() }).await;
+    let again = laptop
+        .ask::<QuarantineAccept>(&AcceptRequest { id: notes.id.clone(), ..Default::default() })
+        .await;
     assert_eq!((again.accepted, again.left.len()), (0, 0), "what came back comes back once");
 }
 

@@ -304,7 +304,7 @@ async fn what_came_after_a_backup_comes_back(host: Host) {
             entries.pop().ok_or("nothing is set aside".to_owned())
         };
         let id = until("what is of the laptop is there", PATIENCE, aside).await.id;
-        let done = other.ask::<QuarantineAccept>(&AcceptRequest { id }).await;
+        let done = other.ask::<QuarantineAccept>(&AcceptRequest { id, ..Default::default() }).await;
         assert_eq!(done.paths, ["notes/since"]);
     }
     other.hears("notes/since").await;
@@ -379,7 +379,7 @@ async fn what_a_lost_device_wrote_that_the_backup_does_not_know_is_set_aside() {
         entries.pop().ok_or("nothing is set aside".to_owned())
     };
     let id = until("what is of the phone is there", PATIENCE, aside).await.id;
-    let done = other.ask::<QuarantineAccept>(&AcceptRequest { id }).await;
+    let done = other.ask::<QuarantineAccept>(&AcceptRequest { id, ..Default::default() }).await;
     assert_eq!(done.paths, ["notes/phone"]);
     other.settle(Durability::Committed).await;
     other.get("notes/phone").await.unwrap();

@@ -53,6 +53,10 @@ pub(crate) struct ShowArgs {
 pub(crate) struct AcceptArgs {
     /// The entry, or the start of its id.
     id: String,
+    /// Also this transaction, by the number that `show` tells; may be given again. Others stay:
+    /// they may have failed, and have been tried again.
+    #[arg(long = "transaction", value_name = "NUMBER")]
+    transactions: Vec<u64>,
 }
 
 /// Flags of `quarantine discard`.
@@ -111,7 +115,7 @@ pub(super) async fn perform(
             Ok(Exit::Ok)
         }
         QuarantineCommand::Accept(args) => {
-            let request = AcceptRequest { id: args.id };
+            let request = AcceptRequest { id: args.id, transactions: args.transactions };
             let answer =
                 context.answer::<QuarantineAccept>(&request, render::quarantine::accepted).await?;
             Ok(if answer.left.is_empty() { Exit::Ok } else { Exit::Partial })

@@ -161,6 +161,9 @@ pub(crate) fn join_done(answer: &JoinAnswer, look: &Look) -> String {
         let rest = if answer.adopted > 0 { "Others" } else { "Those that were here before" };
         out += &format!("  {rest} stay in {name}: rhizome identity list\n");
     }
+    if let Some(name) = answer.history_in.as_deref().map(clean_line) {
+        out += &format!("  Their earlier versions, conflicts and marks stay in {name}.\n");
+    }
     if let Some(why) = answer.waits.as_deref().map(clean_line) {
         out +=
             &format!("  What was here before does not come along yet, and is tried again: {why}\n");

@@ -54,7 +54,11 @@ pub(crate) fn show(answer: &ShowAnswer, look: &Look) -> String {
     let mut table = Table::new(&["when", "document", "did", "fields"]);
     for change in &answer.changes {
         let fields = one_line(&change.fields, ROW_CHARACTERS, look);
-        table.row(&[&look.when(change.at_ms), &change.path, &change.kind, &fields]);
+        let did = match change.transaction {
+            true => format!("{} in transaction {}", change.kind, change.at),
+            false => change.kind.clone(),
+        };
+        table.row(&[&look.when(change.at_ms), &change.path, &did, &fields]);
     }
     if look.plain {
         return table.text(look);

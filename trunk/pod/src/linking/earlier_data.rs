@@ -22,7 +22,7 @@ use crate::home::HomeError;
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
 use crate::identity::handle::AskError;
-use crate::linking::first_sync;
+use crate::linking::{first_sync, relink};
 use crate::pod::Pod;
 use rhizome_api::device::JoinEvent;
 use rhizome_api::{ApiError, Problem};
@@ -57,6 +57,8 @@ pub struct Earlier {
     pub adopted: u64,
     /// The name of the identity in which others stay, if any do.
     pub apart: Option<String>,
+    /// The name of the identity that keeps the history of those that came, if it did not.
+    pub history_in: Option<String>,
     /// Why none comes yet; it is tried again.
     pub waits: Option<String>,
     /// Hosts that keep a copy of those, and none of the new identity.
@@ -91,6 +93,23 @@ pub fn resume(pod: &Pod, identity: &Arc<Identity>) {
     }
 }
 
+/// Brings along once more what an identity had adopted and has forgotten: it came back from a backup
+/// that is older, or the record lost and its author cannot say it again.
+pub async fn bring_again(pod: &Pod, identity: &Arc<Identity>) -> Result<(), ApiError> {
+    let by = Some(identity.id().to_string());
+    for earlier in pod.identities() {
+        if earlier.home.meta()?.adopted_by == by
+            && !brings(identity)
+            && belongs(identity).await?
+            && adopted_heads(&earlier, identity).await?.is_none()
+        {
+            remember(pod, identity, &earlier)?;
+            resume(pod, identity);
+        }
+    }
+    Ok(())
+}
+
 /// Has a device that joined fetch what there is, and bring along what it held before; then people
 /// and apps use the identity. All of it goes on if nobody waits for it any more.
 pub async fn settle_in(
@@ -120,7 +139,7 @@ async fn settle(
             // One that is brought along elsewhere is not brought here as well.
             let _alone = pod.inner.link.settling.lock().await;
             match bring(&pod, &identity, &mut tell).await {
-                Ok(()) => return,
+                Ok(()) => break,
                 Err(error) => error,
             }
         };
@@ -135,6 +154,8 @@ async fn settle(
             _ = pulse.wait_for(|pulse| pulse.ended.is_some()) => return,
         }
     }
+    // What it wrote on top of these documents, if it was linked again, has waited for them.
+    relink::bring_along(&pod, &identity).await;
 }
 
 /// What a note says.
@@ -230,10 +251,12 @@ async fn bring_from(
         // They would lose sight of this device.
         return Ok(Earlier { apart: Some(meta.name), ..Earlier::default() });
     }
-    let (adopted, stay) = match adopt_earlier(earlier, identity).await? {
+    let grafted = adopt_earlier(earlier, identity).await?;
+    let (adopted, stay) = match grafted {
         Some(adopted) => (adopted, 0),
         None => documents::copy(earlier, identity).await?,
     };
+    let history_in = (grafted.is_none() && adopted > 0).then(|| meta.name.clone());
     let apart = (stay > 0).then_some(meta.name);
     // The others are hosts.
     let left = match ours.others().all(|device| device.trusted) {
@@ -241,7 +264,7 @@ async fn bring_from(
         false => Vec::new(),
     };
     let outdated_kit = meta.kit_confirmed_ms.map(|_| meta.kit_key_id);
-    let told = Earlier { adopted, apart, waits: None, left, outdated_kit };
+    let told = Earlier { adopted, apart, history_in, waits: None, left, outdated_kit };
     crate::documents::import::follow(identity, &earlier.handle.device).await?;
     // Last of all: apps that are connected come back at once, and ask the identity in use.
     pod.inner.apps.follow(&earlier.id(), &identity.id())?;
@@ -308,7 +331,7 @@ async fn adopt_earlier(earlier: &Identity, identity: &Identity) -> Result<Option
 /// Has the new identity adopt the earlier one, if it can.
 async fn adopt(earlier: &Identity, identity: &Identity) -> Result<bool, ApiError> {
     let heads = heads(earlier).await?;
-    if let Some(why) = graftable::obstacle(earlier).await? {
+    if let Some(why) = graftable::obstacle(earlier, identity).await? {
         tracing::info!(why, "earlier logs are not grafted: their documents are copied");
         return Ok(false);
     }

@@ -203,11 +203,9 @@ async fn newcomer(
     // Whatever lacks sooner than that was written a moment ago.
     let incomplete = began.elapsed() >= FIRST_SYNC
         && !identity.handle.look(|replica, _| has_caught_up(replica)).await?;
-    let Earlier { adopted, apart, waits, left, outdated_kit } = earlier;
+    let Earlier { adopted, apart, history_in, waits, left, outdated_kit } = earlier;
     plan_voters(&identity).await;
-    if let Err(error) = relink::bring_along(pod, &identity).await {
-        tracing::warn!(%error, "what this device wrote before waits");
-    }
+    relink::bring_along(pod, &identity).await;
     if identity.handle.store.is_full() {
         let message = "this device is linked, and its disk has no room for the documents";
         let hint = "make room on the disk: they come by themselves then";
@@ -223,6 +221,7 @@ async fn newcomer(
         apart,
         waits,
         left,
+        history_in,
         outdated_kit,
         quarantined,
         incomplete,

@@ -11,6 +11,7 @@
 use super::is_greeted_by;
 use crate::api_error;
 use crate::clock;
+use crate::documents::quarantine::{self as kept, Entry, OPENED_MAX};
 use crate::home::IdentityHome;
 use crate::identity::Identity;
 use crate::identity::close::close_and_wait;
@@ -21,14 +22,20 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_identity::{
     Capability, ControlLog, ControlRecord, DeviceId, DeviceKeys, Genesis, IdentityId, KeyFile,
 };
+use rhizome_log::{Dep, LogId};
 use rhizome_replica::{Command, RevokeReason};
 use serde_bytes::ByteBuf;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tokio::task::block_in_place;
 
 /// Keys of the device that this one was before, until what that wrote is looked after.
 const EARLIER_NOTE: &str = "earlier-keys";
+
+/// Entries of which something did not come along, a line each: the rest is for a person, because
+/// each try leaves a change that was refused.
+const TRIED_NOTE: &str = "earlier-tried";
 
 /// What becomes of the trusted device when this one refuses.
 pub const WAITS: &str = "the other one waits until `rhizome device link --cancel` is said there";
@@ -129,27 +136,66 @@ pub async fn renew(
 }
 
 /// Brings back what this device wrote as the one that it was before, unless somebody removed that.
-pub async fn bring_along(pod: &Pod, identity: &Arc<Identity>) -> Result<(), ApiError> {
-    let Some(earlier) = earlier_keys(&identity.home) else { return Ok(()) };
-    let earlier = earlier.device_id();
-    let entries = crate::documents::quarantine::entries(identity).await?;
-    let own = entries.into_iter().filter(|entry| entry.range.log.author == earlier);
-    let own: Vec<_> = own.collect();
+pub async fn bring_along(pod: &Pod, identity: &Arc<Identity>) {
+    let Some(earlier) = earlier_keys(&identity.home) else { return };
+    if super::earlier_data::brings(identity) {
+        return;
+    }
+    let _alone = pod.inner.link.bringing_along.lock().await;
+    if let Err(error) = accept_own(pod, identity, earlier.device_id()).await {
+        tracing::warn!(%error, "what this device wrote before waits");
+    }
+}
+
+async fn accept_own(
+    pod: &Pod,
+    identity: &Arc<Identity>,
+    earlier: DeviceId,
+) -> Result<(), ApiError> {
+    let entries = kept::entries(identity).await?.into_iter();
+    let (own, others): (Vec<_>, Vec<_>) = entries.partition(|one| one.range.log.author == earlier);
     let pod = pod.speaking_of(Arc::clone(identity));
     retire(identity, earlier).await?;
     // What was removed is for a person to decide about, and may need the earlier keys until then.
     let mut is_done = !own.is_empty() && own.iter().all(|entry| entry.removed.is_none());
     for entry in own.iter().filter(|entry| entry.removed.is_none()) {
-        let request = AcceptRequest { id: entry.id.clone() };
+        let mut tried = identity.home.note(TRIED_NOTE).unwrap_or_default();
+        let line = format!("{} {}\n", entry.id, entry.range.to);
+        let was_tried = String::from_utf8_lossy(&tried).contains(&line);
+        if was_tried || builds_on(identity, entry, &others).await? {
+            is_done &= entry.waiting().is_empty();
+            continue;
+        }
+        let request = AcceptRequest { id: entry.id.clone(), ..AcceptRequest::default() };
         let answer = quarantine::accept(&pod, request).await?;
         // What does not come along now needs the earlier keys later.
         is_done &= answer.left.is_empty();
+        if !answer.left.is_empty() && answer.entry.closed == 0 {
+            tried.extend(line.bytes());
+            identity.home.write_note(TRIED_NOTE, &tried)?;
+        }
         tracing::info!(changes = answer.accepted, "what this device wrote before came along");
     }
     if is_done {
         identity.home.remove_note(EARLIER_NOTE);
+        identity.home.remove_note(TRIED_NOTE);
     }
     Ok(())
+}
+
+/// Whether changes were made after others that still wait for a person: brought back before these,
+/// they would come to something that never was.
+async fn builds_on(identity: &Identity, entry: &Entry, others: &[Entry]) -> Result<bool, ApiError> {
+    let first_waiting = |other: &Entry| Some((other.range.log, *other.waiting().first()?));
+    let waiting: BTreeMap<LogId, u64> = others.iter().filter_map(first_waiting).collect();
+    let waits = |dep: &Dep| waiting.get(&dep.log).is_some_and(|first| *first <= dep.seq);
+    for places in entry.waiting().chunks(OPENED_MAX).take_while(|_| !waiting.is_empty()) {
+        let opened = kept::open(identity, entry.range.log, places.to_vec()).await?.into_iter();
+        if opened.filter_map(|(_, payload)| payload).any(|one| one.deps.iter().any(waits)) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Removes the device that this one was before, where others let it in again: nobody is it any

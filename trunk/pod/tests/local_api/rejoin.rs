@@ -12,7 +12,7 @@ use rhizome_api::{
     DeviceKind, DeviceList, Empty, PeerAdd, QuarantineAccept, QuarantineList, RecoveryKit,
     RecoveryRestore, Secret, SnapshotExport,
 };
-use serde_json::json;
+use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -79,6 +79,96 @@ async fn comes_back(before: &[&str]) {
     }
 }
 
+/// A laptop with a backup of one document, and a tablet that is not linked yet.
+async fn backed_up(folder: &Path) -> (TestPod, TestPod, (Secret, String)) {
+    let (laptop, tablet) = (TestPod::reachable(false).await, TestPod::reachable(false).await);
+    create(&laptop, "laptop").await;
+    laptop.set("sums/1", json!({ "n": 100 })).await;
+    let words = laptop.call::<RecoveryKit>(&Empty {}).await.unwrap().words;
+    let file = back_up(&laptop, folder).await;
+    (laptop, tablet, (words, file))
+}
+
+/// Asks with JSON, and returns the envelope.
+async fn ask(pod: &TestPod, method: &str, request: Value) -> Value {
+    serde_json::from_str(&pod.ask(method, &request.to_string()).await.unwrap()).unwrap()
+}
+
+async fn add(pod: &TestPod, path: &str, n: i64) {
+    let fields = json!({ "n": { "$increment": n } });
+    let request = json!({ "path": path, "fields": fields, "wait": "committed" });
+    assert_eq!(ask(pod, "data.update", request).await["ok"], true);
+}
+
+async fn sum(pod: &TestPod, path: &str) -> Value {
+    ask(pod, "data.get", json!({ "path": path })).await["data"]["document"]["fields"]["n"].take()
+}
+
+/// The entries that wait, oldest first, once they have so many changes.
+async fn set_aside(pod: &TestPod, changes: u64) -> Vec<String> {
+    until("changes are set aside", || async {
+        let entries = pod.call::<QuarantineList>(&ListRequest::default()).await.unwrap().entries;
+        let are_all = entries.iter().map(|entry| entry.waiting).sum::<u64>() == changes;
+        are_all.then(|| entries.into_iter().rev().map(|entry| entry.id).collect())
+    })
+    .await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_it_had_before_it_joined_comes_along_once_more() {
+    let out = tempfile::tempdir().unwrap();
+    let (mut laptop, tablet, (words, file)) = backed_up(out.path()).await;
+    create(&tablet, "tablet").await;
+    tablet.set("sums/own", json!({ "n": 5 })).await;
+    link(&laptop, &tablet, "tablet", DeviceKind::Laptop).await;
+    add(&tablet, "sums/own", 1).await;
+    laptop.stop().await;
+    let new = restored(words, file).await;
+    link(&new, &tablet, "tablet", DeviceKind::Laptop).await;
+    until("both changes came", || async { (sum(&new, "sums/own").await == 6).then_some(()) }).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_transaction_comes_back_only_if_it_is_named() {
+    let out = tempfile::tempdir().unwrap();
+    let (mut laptop, tablet, (words, file)) = backed_up(out.path()).await;
+    link(&laptop, &tablet, "tablet", DeviceKind::Laptop).await;
+    let read = ask(&tablet, "data.get", json!({ "path": "sums/1" })).await;
+    let reads = json!([{ "path": "sums/1", "version": read["data"]["document"]["version"] }]);
+    let ops =
+        json!([{ "op": "update", "path": "sums/1", "fields": { "n": { "$increment": -80 } } }]);
+    for counts in [true, false] {
+        let done = ask(&tablet, "data.batch", json!({ "ops": ops, "reads": reads })).await;
+        assert_eq!(done["ok"], counts, "{done}");
+    }
+    tablet.set("notes/last", json!({})).await;
+    laptop.stop().await;
+    let new = restored(words, file).await;
+    link(&new, &tablet, "tablet", DeviceKind::Laptop).await;
+    has(&new, "notes/last").await;
+    assert_eq!(sum(&new, "sums/1").await, 100);
+    let id = set_aside(&tablet, 2).await.remove(0);
+    let done = tablet.call::<QuarantineAccept>(&AcceptRequest { id, transactions: vec![1] }).await;
+    assert_eq!((done.unwrap().left.len(), sum(&tablet, "sums/1").await), (1, json!(20)));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_builds_on_changes_of_the_lost_device_waits_for_those() {
+    let out = tempfile::tempdir().unwrap();
+    let (mut laptop, tablet, (words, file)) = backed_up(out.path()).await;
+    link(&laptop, &tablet, "tablet", DeviceKind::Laptop).await;
+    laptop.set("sums/1", json!({ "n": 0 })).await;
+    until("it is reset", || async { (sum(&tablet, "sums/1").await == 0).then_some(()) }).await;
+    add(&tablet, "sums/1", 1).await;
+    laptop.stop().await;
+    let new = restored(words, file).await;
+    link(&new, &tablet, "tablet", DeviceKind::Laptop).await;
+    for id in set_aside(&tablet, 2).await {
+        tablet.call::<QuarantineAccept>(&AcceptRequest { id, ..Default::default() }).await.unwrap();
+    }
+    assert_eq!(sum(&tablet, "sums/1").await, 1);
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn what_it_wrote_comes_along() {
     comes_back(&["notes/one"]).await;
@@ -122,7 +212,9 @@ async fn a_host_that_was_added_after_the_backup_can_be_added_again() {
         aside.entries.into_iter().find(|entry| entry.waiting == 1)
     })
     .await;
-    new.call::<QuarantineAccept>(&AcceptRequest { id: aside.id }).await.unwrap();
+    new.call::<QuarantineAccept>(&AcceptRequest { id: aside.id, ..Default::default() })
+        .await
+        .unwrap();
     has(&new, "notes/two").await;
 }
 

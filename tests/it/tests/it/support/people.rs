@@ -118,7 +118,8 @@ impl Node {
             if waiting == changes { Ok(entries) } else { Err(format!("{waiting} changes wait")) }
         };
         for entry in until("all of them wait for a decision", PATIENCE, set_aside).await {
-            self.ask::<QuarantineAccept>(&AcceptRequest { id: entry.id }).await;
+            self.ask::<QuarantineAccept>(&AcceptRequest { id: entry.id, ..Default::default() })
+                .await;
         }
     }
 

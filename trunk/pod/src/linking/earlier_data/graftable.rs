@@ -1,7 +1,8 @@
 //! Whether the logs of an identity make the same documents in another one.
 //!
 //! Grafted events get new places, and their authors' removals do not go along. So whatever was
-//! decided by the earlier order or control log would be decided anew, and otherwise.
+//! decided by the earlier order or control log would be decided anew, and otherwise; and among
+//! documents that its author never saw.
 
 use crate::api_error;
 use crate::documents::quarantine;
@@ -9,15 +10,15 @@ use crate::documents::totals::count;
 use crate::identity::Identity;
 use rhizome_api::ApiError;
 use rhizome_doc::{Batch, Documents};
-use rhizome_log::{LogId, Payload};
-use rhizome_replica::Replica;
-use rhizome_request::walk::apps;
+use rhizome_replica::{LogStatus, Replica};
+use rhizome_request::walk::{Walk, apps};
+use rhizome_schema::DocPath;
 
 /// Events that are opened at once: the identity does nothing else meanwhile.
 const AT_ONCE: usize = 256;
 
 /// Why they do not, if so. Its documents are written anew then.
-pub async fn obstacle(earlier: &Identity) -> Result<Option<&'static str>, ApiError> {
+pub async fn obstacle(earlier: &Identity, to: &Identity) -> Result<Option<&'static str>, ApiError> {
     let standing = earlier.handle.look(Replica::standing).await?;
     if standing.map_err(|error| api_error::internal(&error))?.is_some() {
         return Ok(Some("it began at a checkpoint, and logs are grafted from their first event"));
@@ -31,9 +32,12 @@ pub async fn obstacle(earlier: &Identity) -> Result<Option<&'static str>, ApiErr
     if has_refusals(earlier)? {
         return Ok(Some("what did not count might"));
     }
+    if deletes_theirs(earlier, to)? {
+        return Ok(Some("what was deleted in it would be deleted for the others"));
+    }
     for log in earlier.handle.look(|replica, _| replica.status().logs).await? {
-        if has_transactions(earlier, log.log, log.held).await? {
-            return Ok(Some("transactions name places of its order, and would fail"));
+        if may_fail(earlier, &log, to).await? {
+            return Ok(Some("a change that counted would be refused"));
         }
     }
     Ok(None)
@@ -50,14 +54,48 @@ fn has_refusals(earlier: &Identity) -> Result<bool, ApiError> {
     Ok(false)
 }
 
-async fn has_transactions(earlier: &Identity, log: LogId, held: u64) -> Result<bool, ApiError> {
-    let has_terms =
-        |payload: Payload| Batch::from_body(&payload.body).is_ok_and(|it| it.terms.is_some());
-    for first in (1..=held).step_by(AT_ONCE) {
-        let opened = quarantine::open(earlier, log, (first..=held).take(AT_ONCE).collect()).await?;
-        if opened.into_iter().filter_map(|(_, payload)| payload).any(has_terms) {
+/// Whether a document that was deleted in one is there in the other: the deletion would take it,
+/// and without a conflict if both had been the same.
+fn deletes_theirs(earlier: &Identity, to: &Identity) -> Result<bool, ApiError> {
+    let mut deleted = Vec::new();
+    for app in apps(earlier.handle.index())? {
+        Walk::new(earlier.handle.index(), &app, None, None).each_record(|path, record| {
+            deleted.extend(record.value.is_none().then(|| (app.clone(), path)));
+            true
+        })?;
+    }
+    for (app, path) in deleted {
+        if exists(to, &app, &path)? == Some(true) {
             return Ok(true);
         }
     }
     Ok(false)
+}
+
+/// Whether a change of a log was made on a condition that may not hold in the other identity. A
+/// transaction names places of the earlier order.
+async fn may_fail(earlier: &Identity, log: &LogStatus, to: &Identity) -> Result<bool, ApiError> {
+    let Some(app) = &log.app else { return Ok(false) };
+    for first in (1..=log.held).step_by(AT_ONCE) {
+        let places = (first..=log.held).take(AT_ONCE).collect();
+        let opened = quarantine::open(earlier, log.log, places).await?.into_iter();
+        for batch in opened.filter_map(|(_, payload)| Batch::from_body(&payload?.body).ok()) {
+            if batch.terms.is_some() {
+                return Ok(true);
+            }
+            for (path, wanted) in batch.ops.iter().filter_map(|op| Some((&op.path, op.exists?))) {
+                if exists(to, app, path)? == Some(!wanted) {
+                    return Ok(true);
+                }
+            }
+        }
+    }
+    Ok(false)
+}
+
+/// Whether a document is there or was deleted; `None` if there never was one.
+fn exists(identity: &Identity, app: &str, path: &DocPath) -> Result<Option<bool>, ApiError> {
+    let record = Documents::new(app).record(identity.handle.index(), path);
+    let record = record.map_err(|error| api_error::internal(&error))?;
+    Ok(record.map(|record| record.value.is_some()))
 }

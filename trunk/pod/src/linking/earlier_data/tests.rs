@@ -128,6 +128,25 @@ async fn an_identity_whose_documents_are_all_deleted_brings_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn what_was_deleted_or_created_here_takes_nothing_from_the_others() {
+    let shared = || "notes/both".parse().unwrap();
+    let deleted = vec![set("notes/both", "same"), Mutation::delete(shared()), set("notes/2", "b")];
+    let created = vec![set("notes/both", "mine").if_exists(false), set("notes/2", "b")];
+    for ops in [deleted, created] {
+        let dir = tempfile::tempdir().unwrap();
+        let (pod, earlier, joined) = two_identities(dir.path()).await;
+        write(&joined, "notes/both", "same").await.unwrap();
+        apply(&earlier, &Batch::new(ops)).await.unwrap();
+        let told = bring_from(&pod, &earlier, &joined).await.unwrap();
+        let texts = ["notes/both", "notes/2"].map(|path| text(&joined, path));
+        assert_eq!(texts, ["same", "b"].map(|text| Some(Value::Text(text.to_owned()))));
+        assert_eq!(told.history_in.as_deref(), Some("earlier"));
+        drop((earlier, joined));
+        pod.stop().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn documents_are_copied_where_there_are_none_of_that_name() {
     let dir = tempfile::tempdir().unwrap();
     let (pod, earlier, joined) = two_identities(dir.path()).await;

@@ -87,7 +87,8 @@ pub async fn accept(pod: &Pod, request: AcceptRequest) -> Result<AcceptAnswer, A
     let entry = find(&identity, &request.id).await?;
     let waiting = entry.waiting();
     let after = entry.accepted.values().next_back().copied();
-    let mut bringing = Bringing { after, ..Bringing::default() };
+    let mut bringing =
+        Bringing { after, transactions: request.transactions, ..Bringing::default() };
     for places in waiting.chunks(OPENED_MAX) {
         bring(&identity, &entry, places, &mut bringing).await?;
     }
@@ -204,6 +205,7 @@ fn lines(seq: u64, payload: &Payload) -> Vec<Change> {
         fields: rhizome_request::assigned(&batch, &path),
         path: path.as_str().to_owned(),
         kind: does.as_str().to_owned(),
+        transaction: batch.terms.is_some(),
     };
     paths.into_iter().map(line).collect()
 }
@@ -213,6 +215,8 @@ fn lines(seq: u64, payload: &Payload) -> Vec<Change> {
 struct Bringing {
     /// Where the last change stands now.
     after: Option<Written>,
+    /// The transactions that are wanted.
+    transactions: Vec<u64>,
     /// The documents that changed.
     paths: BTreeSet<String>,
     /// What cannot be brought back, and why.
@@ -228,7 +232,7 @@ async fn bring(
 ) -> Result<(), ApiError> {
     let mut batches = Vec::new();
     for (seq, payload) in kept::open(identity, entry.range.log, places.to_vec()).await? {
-        match prepared(entry, seq, payload) {
+        match prepared(entry, seq, payload, bringing.transactions.contains(&seq)) {
             Ok(batch) => batches.push((seq, batch)),
             Err(why) => drop(bringing.left.insert(seq, why)),
         }
@@ -256,10 +260,20 @@ async fn bring(
 }
 
 /// What is written to bring a change back, or why it cannot be.
-fn prepared(entry: &Entry, seq: u64, payload: Option<Payload>) -> Result<(Batch, Vec<u8>), String> {
+fn prepared(
+    entry: &Entry,
+    seq: u64,
+    payload: Option<Payload>,
+    is_named: bool,
+) -> Result<(Batch, Vec<u8>), String> {
     let payload = payload.ok_or("this device has no keys that open it")?;
     let batch = Batch::from_body(&payload.body);
     let batch = batch.map_err(|error| format!("it is no change of documents: {error}"))?;
+    if batch.terms.is_some() && !batch.ops.is_empty() && !is_named {
+        return Err(format!(
+            "it is a transaction that may have failed; --transaction {seq} takes it"
+        ));
+    }
     let batch = brought_back(&entry.range.log, seq, batch).map_err(|error| error.message)?;
     let body = batch.to_body().map_err(|error| error.to_string())?;
     Ok((batch, body))
