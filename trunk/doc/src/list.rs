@@ -67,8 +67,9 @@ impl List {
             let done = list.doc.splice(&list.at, *at, places, insert.iter().map(to_scalar));
             done.map_err(|_| SharedError::Stored)
         };
-        self.0.change(actor, version, |list| {
-            list.check_parts(splices.len())?;
+        let touched = |one: &ListSplice| one.delete.saturating_add(one.insert.len() + 1);
+        let seeks = splices.iter().map(touched).fold(0, usize::saturating_add);
+        self.0.change(actor, (version, seeks), |list| {
             splices.iter().try_for_each(|one| splice(list, one))
         })
     }

@@ -39,9 +39,9 @@ pub(crate) const EDIT_MARKS_MAX: usize = 1_000;
 /// Most bytes of the name and the value of a mark: each piece that it is cut into tells them again.
 pub(crate) const MARK_BYTES_MAX: usize = 8 << 10;
 
-/// Most places that an edit of an earlier version goes through. Automerge goes through all of them
-/// for each part of such an edit, while other edits wait.
-const WALKED_MAX: usize = 100_000_000;
+/// Most places that an edit of an earlier version looks for within the present one. Automerge goes
+/// through all that there ever was for each: beyond so many, a copy of that version is quicker.
+const SEEKS_MAX: usize = 64;
 
 /// Positions in texts count Unicode code points.
 const ENCODING: TextEncoding = TextEncoding::UnicodeCodePoint;
@@ -75,8 +75,6 @@ pub(crate) struct Shared {
     pub(crate) at: ObjId,
     shape: Shape,
     stored: Vec<u8>,
-    /// Whether the edit under way is one of an earlier version.
-    is_outdated: bool,
 }
 
 /// What a text or a list was made of at some moment: the changes that nothing else followed then.
@@ -126,9 +124,6 @@ pub enum SharedError {
     /// A mark is too long.
     #[error("a mark has {MARK_BYTES_MAX} bytes at most; keep more in a document that it names")]
     LongMark,
-    /// The edit is of an earlier version, and has so many parts that it would hold up all others.
-    #[error("the field changed since it was read, and the edit has too many parts to be merged")]
-    Outdated,
     /// A place lies outside.
     #[error("{length} places from {at} on lie outside of {of}")]
     Outside {
@@ -151,7 +146,7 @@ impl SharedError {
         match self {
             Self::Stored => Code::DataLoss,
             Self::Other { .. } | Self::Below => Code::FailedPrecondition,
-            Self::Replaced | Self::Outdated => Code::Aborted,
+            Self::Replaced => Code::Aborted,
             Self::Edit
             | Self::Version
             | Self::Long
@@ -181,7 +176,7 @@ impl Shared {
         }
         .expect("a new object takes its first value");
         doc.commit_with(at_no_time());
-        Some(Self { stored: stored::begin(&mut doc), doc, at, shape, is_outdated: false })
+        Some(Self { stored: stored::begin(&mut doc), doc, at, shape })
     }
 
     /// Reads stored bytes.
@@ -195,7 +190,7 @@ impl Shared {
             }
         });
         let (shape, at) = found.ok_or(SharedError::Stored)?;
-        Ok(Self { doc, at, shape, stored: bytes.to_vec(), is_outdated: false })
+        Ok(Self { doc, at, shape, stored: bytes.to_vec() })
     }
 
     /// What is stored: all changes there ever were.
@@ -217,11 +212,11 @@ impl Shared {
     }
 
     /// Changes it as it was at a version, in the name of an `actor` whom no other device shares.
-    /// Returns nothing if nothing changed.
+    /// `seeks` is how many places that touches. Returns nothing if nothing changed.
     pub(crate) fn change(
         &mut self,
         actor: [u8; 16],
-        version: Option<&SharedVersion>,
+        (version, seeks): (Option<&SharedVersion>, usize),
         change: impl Fn(&mut Self) -> Result<(), SharedError>,
     ) -> Result<Option<SharedEdit>, SharedError> {
         let now = self.version();
@@ -230,18 +225,12 @@ impl Shared {
             return Err(SharedError::Replaced);
         }
         self.doc.set_actor(ActorId::from(actor));
-        self.is_outdated = *seen != now;
-        if self.is_outdated {
-            self.doc.isolate(&seen.0);
-        }
-        let Some(mut made) = self.commit(&change)? else { return Ok(None) };
-        if self.is_outdated && anchors::holds_unseen(&mut self.doc, &made, &seen.0) {
-            let Some(apart) = self.commit_apart(made.actor_id(), seen, &change)? else {
-                return Ok(None);
-            };
-            made = apart;
-        }
-        let change = made;
+        let made = match *seen == now {
+            true => self.commit(change)?,
+            false if seeks > SEEKS_MAX => self.commit_apart(actor, seen, change)?,
+            false => self.commit_isolated(actor, seen, change)?,
+        };
+        let Some(change) = made else { return Ok(None) };
         let (before, edit) = (self.stored.clone(), change.raw_bytes().to_vec());
         let marks = edit::marks(&change.decode().operations);
         stored::append(&mut self.stored, &mut self.doc, &[(&edit, marks)]);
@@ -268,27 +257,39 @@ impl Shared {
         Ok(hash.and_then(|hash| self.doc.get_change_by_hash(&hash)))
     }
 
-    /// Drops the change that is not stored yet, and makes it anew in a copy that has nothing but the
-    /// version `seen`. That takes as long as reading all of it.
-    fn commit_apart(
+    /// The same for the earlier version `seen`, with all that came since hidden.
+    fn commit_isolated(
         &mut self,
-        actor: &ActorId,
+        actor: [u8; 16],
         seen: &SharedVersion,
         change: impl Fn(&mut Self) -> Result<(), SharedError>,
     ) -> Result<Option<Change>, SharedError> {
+        self.doc.isolate(&seen.0);
+        let made = self.commit(&change)?;
+        if !made.as_ref().is_some_and(|made| anchors::holds_unseen(&mut self.doc, made, &seen.0)) {
+            return Ok(made);
+        }
         *self = Self::from_bytes(&self.stored)?;
-        let doc = self.doc.fork_at(&seen.0).map_err(|_| SharedError::Stored)?;
-        let (doc, at) = (doc.with_actor(actor.clone()), self.at.clone());
-        let mut apart = Self { doc, at, shape: self.shape, stored: Vec::new(), is_outdated: false };
-        let made = apart.commit(change)?;
-        self.doc.apply_changes(made.clone()).map_err(|_| SharedError::Stored)?;
-        Ok(made)
+        self.commit_apart(actor, seen, change)
     }
 
-    /// Refuses an edit of so many parts if it would take too long.
-    pub(crate) fn check_parts(&self, parts: usize) -> Result<(), SharedError> {
-        let walked = || parts.saturating_mul(self.doc.length(&self.at));
-        if self.is_outdated && walked() > WALKED_MAX { Err(SharedError::Outdated) } else { Ok(()) }
+    /// The same in a copy that has nothing but that version, which takes as long as reading it.
+    fn commit_apart(
+        &mut self,
+        actor: [u8; 16],
+        seen: &SharedVersion,
+        change: impl Fn(&mut Self) -> Result<(), SharedError>,
+    ) -> Result<Option<Change>, SharedError> {
+        // The actor may have written since. One that is named after what there is now has not.
+        let mut unused = actor;
+        for head in self.doc.get_heads() {
+            unused.iter_mut().zip(head.0).for_each(|(byte, other)| *byte ^= other);
+        }
+        let doc = self.doc.fork_at(&seen.0).map_err(|_| SharedError::Stored)?;
+        let (doc, at) = (doc.with_actor(ActorId::from(unused)), self.at.clone());
+        let made = Self { doc, at, shape: self.shape, stored: Vec::new() }.commit(change)?;
+        self.doc.apply_changes(made.clone()).map_err(|_| SharedError::Stored)?;
+        Ok(made)
     }
 
     /// How many places from `at` on are there, if that many are.
@@ -339,6 +340,14 @@ impl Shared {
         }
         stored::append(&mut self.stored, &mut self.doc, &edits);
         Ok(())
+    }
+
+    /// The string that it was at a version.
+    pub(crate) fn text_at(&mut self, version: &SharedVersion) -> Result<String, SharedError> {
+        if !self.has_all(&version.0) {
+            return Err(SharedError::Replaced);
+        }
+        self.doc.text_at(&self.at, &version.0).map_err(|_| SharedError::Stored)
     }
 
     /// What changed since a version, each after the one before.

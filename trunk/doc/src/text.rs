@@ -123,7 +123,15 @@ impl Text {
         version: Option<&SharedVersion>,
         splices: &[Splice],
     ) -> Result<Option<SharedEdit>, SharedError> {
-        self.0.change(actor, version, |text| splice_all(text, splices))
+        let inserted: usize = splices.iter().map(|one| one.insert.chars().count()).sum();
+        // What is too long takes long, too: that is said before it is tried.
+        if inserted > EDIT_OPS_MAX {
+            return Err(SharedError::Long);
+        }
+        let seeks = splices.iter().map(|one| one.delete).fold(splices.len(), usize::saturating_add);
+        self.0.change(actor, (version, seeks), |text| {
+            splices.iter().try_for_each(|one| splice(text, one))
+        })
     }
 
     /// Makes the text as it was at a version into `new`: the words that differ are the edit.
@@ -133,9 +141,11 @@ impl Text {
         version: Option<&SharedVersion>,
         new: &str,
     ) -> Result<Option<SharedEdit>, SharedError> {
-        let rewrite =
-            |text: &mut Shared| splice_all(text, &crate::rewrite::splices(&string(text), new));
-        self.0.change(actor, version, rewrite)
+        let old = match version {
+            Some(seen) => self.0.text_at(seen)?,
+            None => self.value(),
+        };
+        self.edit(actor, version, &crate::rewrite::splices(&old, new))
     }
 
     /// Marks the text as it was at a version, or takes marks away.
@@ -162,8 +172,7 @@ impl Text {
             let mark = Stored::new(name.clone(), value, *at, at + length);
             text.doc.mark(&text.at, mark, end).map_err(|_| SharedError::Stored)
         };
-        self.0.change(actor, version, |text| {
-            text.check_parts(marks.len())?;
+        self.0.change(actor, (version, 2 * marks.len()), |text| {
             marks.iter().filter(|mark| mark.length > 0).try_for_each(|one| mark(text, one))
         })
     }
@@ -198,15 +207,6 @@ impl Record {
     pub fn text(&self, field: &FieldPath) -> Result<Text, SharedError> {
         self.shared(field, Shape::Text).map(Text)
     }
-}
-
-fn splice_all(text: &mut Shared, splices: &[Splice]) -> Result<(), SharedError> {
-    // What is too long takes long, too: that is said before it is tried.
-    if splices.iter().map(|one| one.insert.chars().count()).sum::<usize>() > EDIT_OPS_MAX {
-        return Err(SharedError::Long);
-    }
-    text.check_parts(splices.len())?;
-    splices.iter().try_for_each(|one| splice(text, one))
 }
 
 fn splice(text: &mut Shared, Splice { at, delete, insert }: &Splice) -> Result<(), SharedError> {
@@ -352,13 +352,18 @@ mod tests {
     }
 
     #[test]
-    fn an_edit_of_an_earlier_version_that_would_take_minutes_is_refused() {
-        let mut text = Text::of(&"x".repeat(10_000));
-        let (earlier, nothing) = (text.version(), vec![splice(9_000, 0, ""); 10_001]);
-        edit(&mut text, 1, &[splice(0, 0, "y")]);
-        let refused = text.edit([2; 16], Some(&earlier), &nothing);
-        assert!(matches!(refused, Err(SharedError::Outdated)), "{refused:?}");
-        assert!(text.edit([2; 16], None, &nothing).unwrap().is_none());
+    fn large_edits_of_an_earlier_version_merge_with_what_came_since() {
+        let plain = "x".repeat(10_000);
+        let (mut text, mut other) = (Text::of(&plain), Text::of(&plain));
+        let earlier = text.version();
+        other.merge(&edit(&mut text, 1, &[splice(5_000, 0, "y")])).unwrap();
+        // Within the present version each of these would take minutes.
+        for splices in [vec![splice(0, 9_999, "")], vec![splice(9_000, 0, "z"); 10_001]] {
+            let made = text.edit([1; 16], Some(&earlier), &splices).unwrap().unwrap();
+            other.merge(&made.change).unwrap();
+        }
+        assert_eq!(text.value(), format!("y{}x", "z".repeat(10_001)));
+        assert_eq!(other.value(), text.value());
     }
 
     #[test]
