@@ -1,6 +1,7 @@
 // A text that several people write, in a text field of a page: each letter is an edit, and what others type
 // moves in around the caret.
 
+import { RhizomeError } from './error.js';
 import { difference } from './text.js';
 
 /** How often, in milliseconds, it is asked what became of an edit while the pod does not answer. */
@@ -12,6 +13,10 @@ const ASK_AGAIN_MS = 500;
  * listens, the error is nobody's, as any other.
  */
 export function bindText(field, ref, name, fail = unheard) {
+  // What these take from a text would be written as if it was deleted.
+  if (field.selectionStart === null || field.type === 'url') {
+    throw RhizomeError.invalid(`an input of type ${field.type} does not show any text as it is`);
+  }
   const bound = new BoundField(field, ref, name, fail);
   return () => bound.letGo();
 }
@@ -37,6 +42,8 @@ class BoundField {
     // Letters of a text that the field leaves out: its line ends are one letter, and an `<input>` has none.
     this.unseen = field.localName === 'textarea' ? /\r(?=\n)/g : /[\r\n]/g;
     field.value = '';
+    this.#keepOnReset();
+    this.#undoNothingEarlier();
     this.#on('input', () => this.#sync());
     this.#on('compositionstart', () => (this.#isComposing = true));
     this.#on('compositionend', () => this.#endComposing());
@@ -45,6 +52,22 @@ class BoundField {
 
   #on(event, act) {
     this.field.addEventListener(event, act, { signal: this.#over.signal });
+  }
+
+  /** A form that is reset, as React does after each action, would empty the field without a word. */
+  #keepOnReset() {
+    const { field } = this;
+    const keep = ({ target }) => target === field.form && (field.defaultValue = field.value);
+    (field.form ?? field.ownerDocument)?.addEventListener('reset', keep, { capture: true, signal: this.#over.signal });
+  }
+
+  /** Until something is typed, what a browser would undo is of the text that the field showed before. */
+  #undoNothingEarlier() {
+    let hasTyped = false;
+    this.#on('beforeinput', (event) => {
+      hasTyped ||= !event.inputType.startsWith('history');
+      if (!hasTyped) event.preventDefault();
+    });
   }
 
   letGo() {
@@ -121,8 +144,13 @@ class BoundField {
     };
     // What others wrote right before letters that were replaced is none of them.
     const at = typed && now(typed.at, typed.delete > 0);
-    // If others deleted those letters, what they wrote there is none of them, either.
-    if (typed) this.#edit(at, Math.max(at, now(typed.at + typed.delete)) - at, typed.insert);
+    if (typed) {
+      const whole = [typed.at, typed.at + typed.delete].map((place) => this.#inText(shown, place));
+      const parts = news.reduce(leftOf, [whole]);
+      const [, end = at] = parts[0]?.[0] === at ? parts.shift() : [];
+      for (const [from, to] of parts.reverse()) this.#edit(from, to - from, '');
+      this.#edit(at, end - at, typed.insert);
+    }
     this.#shown = this.#text.value;
     if (this.#seen(this.#shown) === field.value) return;
     // What was typed moves with its place.
@@ -218,6 +246,13 @@ function isAmong(edit, changes) {
 function moved(place, change, isBehind = false) {
   if (place < change.at || (place === change.at && !isBehind)) return place;
   return Math.max(change.at, place - change.delete) + change.insert.length;
+}
+
+/** Where stretches of letters are after a change, without what that inserted among them or deleted of them. */
+function leftOf(stretches, { at, delete: length, insert }) {
+  const shift = insert.length - length;
+  const around = ([from, to]) => [[from, Math.min(to, at)], [Math.max(from, at + length) + shift, to + shift]];
+  return stretches.flatMap(around).filter(([from, to]) => from < to);
 }
 
 function unheard(error) {

@@ -54,6 +54,42 @@ async function inputMethod(browser, page) {
 /** Until what others wrote has arrived, though the field does not show it. */
 const pause = (page) => page.evaluate(() => new Promise((resolve) => setTimeout(resolve, 200)));
 
+test('what others write among letters that are put together stays', { skip }, async (t) => {
+  const browser = await Browser.start(t);
+  const ana = await writer(browser);
+  await ana.evaluate(() => db.doc('notes/1').set({ body: 'abc' }));
+  await shows(ana, 'abc');
+  await select(ana, 3);
+  const method = await inputMethod(browser, ana);
+  await method.compose('ka');
+  await isWritten(ana, 'abcka');
+  await ana.evaluate(async () => (await db.doc('notes/1').text('body')).splice(4, 0, 'X'));
+  await pause(ana);
+  await method.commit('か');
+  await agree([ana], 'abcかX');
+});
+
+test('neither a form that is reset nor undoing in another text changes a text', { skip }, async (t) => {
+  const ana = await writer(await Browser.start(t));
+  await select(ana, 0);
+  await ana.keyboard.type('secret');
+  await isWritten(ana, 'secret');
+  const afterReset = await ana.evaluate(() => {
+    const form = document.body.appendChild(document.createElement('form'));
+    form.id = 'form';
+    field.setAttribute('form', form.id);
+    form.reset();
+    return field.value;
+  });
+  assert.equal(afterReset, 'secret');
+  await select(ana, 0, 6);
+  await ana.keyboard.press('Delete');
+  await isWritten(ana, '');
+  await ana.evaluate(() => [letGo(), bind('notes/2')]);
+  await ana.keyboard.press('Control+z');
+  assert.equal(await ana.evaluate(() => field.value), '');
+});
+
 test('two people write in one word, and neither loses a letter or their place', { skip }, async (t) => {
   const browser = await Browser.start(t);
   const [ana, ben] = [await writer(browser), await writer(browser)];
