@@ -5,7 +5,7 @@
 use crate::device::IndexLoss;
 use crate::world::World;
 use rhizome_identity::{DeviceId, DeviceKind};
-use rhizome_replica::{Command, ReformPlan, RevokeReason};
+use rhizome_replica::{Command, ReformPlan, Replica, RevokeReason};
 use std::collections::BTreeSet;
 
 /// How often the voters of a world vanish, at most.
@@ -171,7 +171,7 @@ pub fn mend(world: &mut World, round: u64) {
 
 /// Whether a device asks for the words, and no admin is left that has the keys it lacks.
 fn needs_words(world: &World, at: usize) -> bool {
-    let asks = |at: usize| world.devices[at].replica().is_some_and(|one| one.waits_for_words());
+    let asks = |at: usize| world.devices[at].replica().is_some_and(Replica::waits_for_words);
     let Some(replica) = world.devices[at].replica() else { return false };
     let admins = replica.control().state().admins().filter_map(|id| world.at(id));
     asks(at) && admins.filter(|at| world.live().contains(at)).all(asks)

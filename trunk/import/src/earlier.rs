@@ -114,8 +114,8 @@ impl Common {
 
 /// Whether a source continues an earlier import: what both hold decides. Half of the notes must
 /// have the same names, or most of those that have must be equal; tables must have the same
-/// columns, or most of them where they lay before, unless most rows are equal. On another device a file of the same name says
-/// little: most items must be equal there.
+/// columns, or most of them where they lay before, unless most rows are equal. On another device a
+/// file of the same name says little: most items must be equal there.
 pub(crate) fn continues(place: Place, items: Common, columns: Option<Common>) -> bool {
     if items.theirs == 0 {
         return false;

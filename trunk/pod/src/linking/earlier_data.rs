@@ -93,8 +93,8 @@ pub fn resume(pod: &Pod, identity: &Arc<Identity>) {
     }
 }
 
-/// Brings along once more what an identity had adopted and has forgotten: it came back from a backup
-/// that is older, or the record lost and its author cannot say it again.
+/// Brings along once more what an identity had adopted and has forgotten: it came back from an
+/// older backup, or the record lost and its author cannot say it again.
 pub async fn bring_again(pod: &Pod, identity: &Arc<Identity>) -> Result<(), ApiError> {
     let by = Some(identity.id().to_string());
     for earlier in pod.identities() {
