@@ -105,6 +105,9 @@ pub struct AcceptRequest {
     /// been tried again.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub transactions: Vec<u64>,
+    /// Whether those others failed. Otherwise later changes of their documents stay, too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub others_failed: bool,
 }
 
 /// What was brought back.

@@ -285,7 +285,7 @@ impl Shared {
         for head in self.doc.get_heads() {
             unused.iter_mut().zip(head.0).for_each(|(byte, other)| *byte ^= other);
         }
-        let doc = self.doc.fork_at(&seen.0).map_err(|_| SharedError::Stored)?;
+        let doc = guarded(|| self.doc.fork_at(&seen.0).ok()).ok_or(SharedError::Stored)?;
         let (doc, at) = (doc.with_actor(ActorId::from(unused)), self.at.clone());
         let made = Self { doc, at, shape: self.shape, stored: Vec::new() }.commit(change)?;
         self.doc.apply_changes(made.clone()).map_err(|_| SharedError::Stored)?;

@@ -47,10 +47,9 @@ pub(crate) fn read(origin: &mut Origin<'_>, path: &str) -> Result<Option<Draft>,
     let (true, Some(first)) = (marked, created.or(edited)) else { return Ok(None) };
 
     // The time of creation stays when a note is renamed. Only notes that Keep imported share one.
-    // Early Takeouts do not tell it.
-    let name = file_name(path);
-    let mut draft = Draft::new(NOTES, created.map_or_else(|| name.to_owned(), |at| at.to_string()));
-    draft.twin = Some(format!("{}/{}", draft.original_id, created.map_or(path, |_| name)));
+    let original_id = if created.is_some() { first.to_string() } else { path.to_owned() };
+    let mut draft = Draft::new(NOTES, original_id);
+    draft.twin = created.map(|created| format!("{created}/{}", file_name(path)));
     draft.losses.extend(decoded.loss);
     draft.original_time_ms = Some(first / 1_000);
     draft.changed_ms = edited.or(created).map(|micros| micros / 1_000);

@@ -371,7 +371,7 @@ pub enum LossKind {
         line: u64,
     },
     /// Text follows a closing quote: most likely a quote that was meant as a letter opened the cell.
-    #[error("row on line {line} has a stray quote: it may have swallowed rows, or lost quotes")]
+    #[error("row on line {line} has a stray quote: it may have swallowed other rows")]
     StrayQuote {
         /// Where the row starts.
         line: u64,

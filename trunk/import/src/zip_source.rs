@@ -106,16 +106,17 @@ impl<R: Read + Seek> ZipSource<R> {
         Ok(opened)
     }
 
-    /// Leaves `folder` out of the paths if everything lies in it, as in an archive that was made of
+    /// Leaves `folder` out of the paths if most files lie in it, as in an archive that was made of
     /// that folder: they are then those of the folder itself.
     #[must_use]
     pub fn unwrapped(mut self, folder: &str) -> ZipSource<R> {
         let folder = format!("{folder}/");
-        let is_wrapped = |path: &String| path.starts_with(&folder) || hidden_part(path).is_some();
+        let shown = self.entries.keys().filter(|path| hidden_part(path).is_none());
+        let (within, beside): (Vec<_>, Vec<_>) = shown.partition(|path| path.starts_with(&folder));
         let is_doubled = |path: &String| {
             path.strip_prefix(&folder).is_some_and(|within| self.entries.contains_key(within))
         };
-        if !self.entries.keys().all(is_wrapped) || self.entries.keys().any(is_doubled) {
+        if within.len() <= beside.len() || self.entries.keys().any(is_doubled) {
             return self;
         }
         let within = |path: &str| path.strip_prefix(&folder).unwrap_or(path).to_owned();

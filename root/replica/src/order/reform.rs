@@ -344,7 +344,7 @@ impl Replica {
         base: ChainPosition,
     ) -> Result<Vec<EntryBody>, ReplicaError> {
         let mut bodies = Vec::new();
-        for i in base.i + 1..=self.order.end.i {
+        for i in base.i.saturating_add(1)..=self.order.end.i {
             let row: Option<EntryRow> = rows::get(access.index, &rows::entry_key(i))?;
             match row.filter(|row| row.seen.g > base.g).map(|row| row.body) {
                 Some(body @ EntryBody::Control { .. }) => bodies.push(body),
@@ -391,7 +391,8 @@ impl Replica {
     /// name may be lost for good.
     fn waits_behind_fence(&self, access: &Access<'_, '_>) -> Result<bool, ReplicaError> {
         for (_, base) in self.reforms.bases.range(self.order.applied.g + 1..) {
-            let row: Option<EntryRow> = rows::get(access.index, &rows::entry_key(base.i + 1))?;
+            let row: Option<EntryRow> =
+                rows::get(access.index, &rows::entry_key(base.i.saturating_add(1)))?;
             if row.is_some_and(|row| self.is_fenced(&row.seen)) {
                 return Ok(true);
             }

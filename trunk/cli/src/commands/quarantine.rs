@@ -57,6 +57,9 @@ pub(crate) struct AcceptArgs {
     /// they may have failed, and have been tried again.
     #[arg(long = "transaction", value_name = "NUMBER")]
     transactions: Vec<u64>,
+    /// The other transactions failed: bring back the later changes of their documents without them.
+    #[arg(long)]
+    others_failed: bool,
 }
 
 /// Flags of `quarantine discard`.
@@ -115,7 +118,8 @@ pub(super) async fn perform(
             Ok(Exit::Ok)
         }
         QuarantineCommand::Accept(args) => {
-            let request = AcceptRequest { id: args.id, transactions: args.transactions };
+            let AcceptArgs { id, transactions, others_failed } = args;
+            let request = AcceptRequest { id, transactions, others_failed };
             let answer =
                 context.answer::<QuarantineAccept>(&request, render::quarantine::accepted).await?;
             Ok(if answer.left.is_empty() { Exit::Ok } else { Exit::Partial })

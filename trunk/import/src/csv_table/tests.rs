@@ -50,8 +50,7 @@ fn a_stray_quote_that_swallows_rows_is_reported() {
               {"id":4,"note":"a \"b\""}
             people people.csv#id=5
               {"id":5,"note":"5\" wide"}
-            ! row on line 2 has a stray quote: it may have swallowed rows, or lost quote
-            » s
+            ! row on line 2 has a stray quote: it may have swallowed other rows
         "#]],
     );
 }

@@ -23,6 +23,9 @@ const TITLE_BYTES_MAX: usize = 1_000;
 /// Longest tag.
 const TAG_BYTES_MAX: usize = 255;
 
+/// Elements of HTML that show or play a file.
+const MEDIA_TAGS: [&str; 5] = ["img", "audio", "video", "source", "embed"];
+
 /// What was found.
 #[derive(Debug, Default)]
 pub(super) struct Scan {
@@ -131,9 +134,12 @@ fn scan_part(body: &str, scan: &mut Scan) {
     scan.take_tags(body, prose);
 }
 
-/// What the `src` attributes in a piece of HTML say.
+/// The files that a piece of HTML shows or plays, unless it begins a comment.
 fn sources(html: &str) -> impl Iterator<Item = &str> {
-    html.split(" src=").skip(1).filter_map(|rest| {
+    let tags = html.split('<').take_while(|tag| !tag.starts_with("!--"));
+    tags.filter_map(|tag| {
+        let (name, _) = tag.split_once(' ')?;
+        let (_, rest) = tag.split_once(" src=").filter(|_| MEDIA_TAGS.contains(&name))?;
         let quote = rest.chars().next().filter(|quote| matches!(quote, '"' | '\''))?;
         Some(rest[1..].split_once(quote)?.0)
     })

@@ -29,7 +29,8 @@ fn check(source: &MemorySource, expected: &Expect) {
 
 #[test]
 fn files_are_found_however_a_note_refers_to_them() {
-    let note = "![[sub/a.png]] [[paper.pdf]] ![[v1.2 notes]] [[v1.3]] <img alt='' src='b.png'>";
+    let note = "![[sub/a.png]] [[paper.pdf]] ![[v1.2 notes]] [[v1.3]] <img alt='' src='b.png'> \
+                <!-- <img src='old.png'> --> <script src='app.js'></script>";
     let files = ["x/sub/a.png", "y/a.png", "paper.pdf", "b.png", "v1.2 notes.md"];
     let source = MemorySource::new().with("a.md", note);
     let item = import(&files.iter().fold(source, |source, file| source.with(file, *file)));

@@ -95,6 +95,7 @@ fn the_archive_of_a_folder_has_the_paths_of_that_folder() {
     };
     assert!(read(&["vault/sub/a.md", "__MACOSX/vault/._a.md"], "sub/a.md"));
     assert!(read(&["vault/a.md", "b.md"], "vault/a.md"));
+    assert!(read(&["vault/a.md", "vault/b.md", "README.txt"], "a.md"));
     assert!(read(&["notes/a.md"], "notes/a.md"));
 }
 

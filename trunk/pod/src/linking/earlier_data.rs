@@ -146,8 +146,7 @@ async fn settle(
         tracing::error!(%error, "what was here before does not come along yet");
         let causes = error.causes.last().map(|cause| format!(": {cause}")).unwrap_or_default();
         let waits = Some(format!("{}{causes}", error.message));
-        // Whoever asked may have gone away.
-        let _ = tell.take().map(|tell| tell.send(Earlier { waits, ..Earlier::default() }));
+        answer(&mut tell, Earlier { waits, ..Earlier::default() });
         let mut pulse = identity.handle.pulse();
         tokio::select! {
             () = tokio::time::sleep(LATER) => {}
@@ -156,6 +155,13 @@ async fn settle(
     }
     // What it wrote on top of these documents, if it was linked again, has waited for them.
     relink::bring_along(&pod, &identity).await;
+}
+
+/// Tells whoever asked, once; they may have gone away.
+fn answer(tell: &mut Option<oneshot::Sender<Earlier>>, told: Earlier) {
+    if let Some(tell) = tell.take() {
+        let _ = tell.send(told);
+    }
 }
 
 /// What a note says.
@@ -198,8 +204,7 @@ async fn bring(
         if !documents_came {
             let told = bring_documents(pod, &earlier, identity).await?;
             let comes = told.adopted > 0;
-            // Whoever asked may have gone away.
-            let _ = tell.take().map(|tell| tell.send(told));
+            answer(tell, told);
             if !comes {
                 identity.home.remove_note(EARLIER_NOTE);
                 return Ok(());

@@ -19,11 +19,12 @@ use crate::local_api::methods::quarantine;
 use crate::pod::Pod;
 use rhizome_api::quarantine::AcceptRequest;
 use rhizome_api::{ApiError, Problem};
+use rhizome_doc::Batch;
 use rhizome_identity::{
     Capability, ControlLog, ControlRecord, DeviceId, DeviceKeys, Genesis, IdentityId, KeyFile,
 };
-use rhizome_log::{Dep, LogId};
 use rhizome_replica::{Command, RevokeReason};
+use rhizome_schema::DocPath;
 use serde_bytes::ByteBuf;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -161,13 +162,13 @@ async fn accept_own(
     for entry in own.iter().filter(|entry| entry.removed.is_none()) {
         let mut tried = identity.home.note(TRIED_NOTE).unwrap_or_default();
         let line = format!("{} {}\n", entry.id, entry.range.to);
-        let was_tried = String::from_utf8_lossy(&tried).contains(&line);
-        if was_tried || builds_on(identity, entry, &others).await? {
+        if String::from_utf8_lossy(&tried).contains(&line) {
             is_done &= entry.waiting().is_empty();
             continue;
         }
         let request = AcceptRequest { id: entry.id.clone(), ..AcceptRequest::default() };
-        let answer = quarantine::accept(&pod, request).await?;
+        let held = changed_by(identity, &others, entry).await?;
+        let answer = quarantine::accept_but(&pod, request, held).await?;
         // What does not come along now needs the earlier keys later.
         is_done &= answer.left.is_empty();
         if !answer.left.is_empty() && answer.entry.closed == 0 {
@@ -183,19 +184,23 @@ async fn accept_own(
     Ok(())
 }
 
-/// Whether changes were made after others that still wait for a person: brought back before these,
-/// they would come to something that never was.
-async fn builds_on(identity: &Identity, entry: &Entry, others: &[Entry]) -> Result<bool, ApiError> {
-    let first_waiting = |other: &Entry| Some((other.range.log, *other.waiting().first()?));
-    let waiting: BTreeMap<LogId, u64> = others.iter().filter_map(first_waiting).collect();
-    let waits = |dep: &Dep| waiting.get(&dep.log).is_some_and(|first| *first <= dep.seq);
-    for places in entry.waiting().chunks(OPENED_MAX).take_while(|_| !waiting.is_empty()) {
-        let opened = kept::open(identity, entry.range.log, places.to_vec()).await?.into_iter();
-        if opened.filter_map(|(_, payload)| payload).any(|one| one.deps.iter().any(waits)) {
-            return Ok(true);
+/// The documents of the app of `own` that other entries change, which wait for a person. What this
+/// device made of them may build on that.
+async fn changed_by(
+    identity: &Identity,
+    others: &[Entry],
+    own: &Entry,
+) -> Result<BTreeMap<DocPath, String>, ApiError> {
+    let mut changed = BTreeMap::new();
+    for entry in others.iter().filter(|entry| entry.range.app == own.range.app) {
+        for places in entry.waiting().chunks(OPENED_MAX) {
+            let opened = kept::open(identity, entry.range.log, places.to_vec()).await?.into_iter();
+            let batches = opened.filter_map(|(_, payload)| Batch::from_body(&payload?.body).ok());
+            let paths = batches.flat_map(|batch| batch.ops).map(|op| op.path);
+            changed.extend(paths.map(|path| (path, format!("entry {}", entry.id))));
         }
     }
-    Ok(false)
+    Ok(changed)
 }
 
 /// Removes the device that this one was before, where others let it in again: nobody is it any

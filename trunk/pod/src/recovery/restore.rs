@@ -55,8 +55,12 @@ pub async fn restore(
         Err(error) => error,
     };
     // What is written next is not meant for an identity that is half there.
-    if let Some(genesis) = in_use {
-        pod.choose(&genesis.identity_id())?;
+    let is_half =
+        pod.find_chosen().is_ok_and(|home| home.meta().is_ok_and(|it| it.restoring.is_some()));
+    if let Some(genesis) = in_use.filter(|_| is_half)
+        && let Err(error) = pod.choose(&genesis.identity_id())
+    {
+        tracing::warn!(%error, "the identity that is not restored stays in use");
     }
     if may_go_without && of_host.iter().any(|one| one.id == error.id) {
         let better = error.hint.take().map(|hint| format!("{hint}; else ")).unwrap_or_default();

@@ -141,15 +141,19 @@ async fn a_transaction_comes_back_only_if_it_is_named() {
         let done = ask(&tablet, "data.batch", json!({ "ops": ops, "reads": reads })).await;
         assert_eq!(done["ok"], counts, "{done}");
     }
+    add(&tablet, "sums/1", 5).await;
     tablet.set("notes/last", json!({})).await;
     laptop.stop().await;
     let new = restored(words, file).await;
     link(&new, &tablet, "tablet", DeviceKind::Laptop).await;
     has(&new, "notes/last").await;
     assert_eq!(sum(&new, "sums/1").await, 100);
-    let id = set_aside(&tablet, 2).await.remove(0);
-    let done = tablet.call::<QuarantineAccept>(&AcceptRequest { id, transactions: vec![1] }).await;
-    assert_eq!((done.unwrap().left.len(), sum(&tablet, "sums/1").await), (1, json!(20)));
+    let id = set_aside(&tablet, 3).await.remove(0);
+    for (others_failed, left, expected) in [(false, 2, 20), (true, 1, 25)] {
+        let request = AcceptRequest { id: id.clone(), transactions: vec![1], others_failed };
+        let done = tablet.call::<QuarantineAccept>(&request).await.unwrap();
+        assert_eq!((done.left.len(), sum(&tablet, "sums/1").await), (left, json!(expected)));
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -160,9 +164,11 @@ async fn what_builds_on_changes_of_the_lost_device_waits_for_those() {
     laptop.set("sums/1", json!({ "n": 0 })).await;
     until("it is reset", || async { (sum(&tablet, "sums/1").await == 0).then_some(()) }).await;
     add(&tablet, "sums/1", 1).await;
+    tablet.set("notes/unrelated", json!({})).await;
     laptop.stop().await;
     let new = restored(words, file).await;
     link(&new, &tablet, "tablet", DeviceKind::Laptop).await;
+    has(&new, "notes/unrelated").await;
     for id in set_aside(&tablet, 2).await {
         tablet.call::<QuarantineAccept>(&AcceptRequest { id, ..Default::default() }).await.unwrap();
     }

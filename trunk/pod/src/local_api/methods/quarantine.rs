@@ -83,12 +83,20 @@ pub async fn show(pod: &Pod, request: ShowRequest) -> Result<ShowAnswer, ApiErro
 
 /// Brings back what waits in an entry, as changes of this device.
 pub async fn accept(pod: &Pod, request: AcceptRequest) -> Result<AcceptAnswer, ApiError> {
+    accept_but(pod, request, BTreeMap::new()).await
+}
+
+/// The same, without what changes the documents that are `held` back; each says why it is.
+pub async fn accept_but(
+    pod: &Pod,
+    request: AcceptRequest,
+    held: BTreeMap<DocPath, String>,
+) -> Result<AcceptAnswer, ApiError> {
     let identity = pod.current()?;
     let entry = find(&identity, &request.id).await?;
     let waiting = entry.waiting();
     let after = entry.accepted.values().next_back().copied();
-    let mut bringing =
-        Bringing { after, transactions: request.transactions, ..Bringing::default() };
+    let mut bringing = Bringing { after, request, held, ..Bringing::default() };
     for places in waiting.chunks(OPENED_MAX) {
         bring(&identity, &entry, places, &mut bringing).await?;
     }
@@ -215,12 +223,35 @@ fn lines(seq: u64, payload: &Payload) -> Vec<Change> {
 struct Bringing {
     /// Where the last change stands now.
     after: Option<Written>,
-    /// The transactions that are wanted.
-    transactions: Vec<u64>,
+    /// What is wanted.
+    request: AcceptRequest,
+    /// Documents of which an earlier change stays, and why: later ones would come to something that
+    /// never was.
+    held: BTreeMap<DocPath, String>,
     /// The documents that changed.
     paths: BTreeSet<String>,
     /// What cannot be brought back, and why.
     left: BTreeMap<u64, String>,
+}
+
+impl Bringing {
+    /// Says why a change stays, if it does, and holds back what follows it.
+    fn admit(&mut self, seq: u64, batch: &Batch) -> Result<(), String> {
+        let paths = || batch.ops.iter().map(|op| op.path.clone());
+        let is_unsure = batch.terms.is_some() && !batch.ops.is_empty();
+        if is_unsure && !self.request.transactions.contains(&seq) {
+            let why = format!("transaction {seq}: say --transaction {seq}, or --others-failed");
+            for path in paths().filter(|_| !self.request.others_failed) {
+                self.held.entry(path).or_insert_with(|| why.clone());
+            }
+            return Err(format!("it is a transaction that may have failed: --transaction {seq}"));
+        }
+        let Some(why) = paths().find_map(|path| self.held.get(&path).cloned()) else {
+            return Ok(());
+        };
+        self.held.extend(paths().map(|path| (path, why.clone())));
+        Err(format!("it follows {why}"))
+    }
 }
 
 /// Brings back some changes, in one breath.
@@ -232,7 +263,7 @@ async fn bring(
 ) -> Result<(), ApiError> {
     let mut batches = Vec::new();
     for (seq, payload) in kept::open(identity, entry.range.log, places.to_vec()).await? {
-        match prepared(entry, seq, payload, bringing.transactions.contains(&seq)) {
+        match prepared(entry, seq, payload, bringing) {
             Ok(batch) => batches.push((seq, batch)),
             Err(why) => drop(bringing.left.insert(seq, why)),
         }
@@ -264,16 +295,12 @@ fn prepared(
     entry: &Entry,
     seq: u64,
     payload: Option<Payload>,
-    is_named: bool,
+    bringing: &mut Bringing,
 ) -> Result<(Batch, Vec<u8>), String> {
     let payload = payload.ok_or("this device has no keys that open it")?;
     let batch = Batch::from_body(&payload.body);
     let batch = batch.map_err(|error| format!("it is no change of documents: {error}"))?;
-    if batch.terms.is_some() && !batch.ops.is_empty() && !is_named {
-        return Err(format!(
-            "it is a transaction that may have failed; --transaction {seq} takes it"
-        ));
-    }
+    bringing.admit(seq, &batch)?;
     let batch = brought_back(&entry.range.log, seq, batch).map_err(|error| error.message)?;
     let body = batch.to_body().map_err(|error| error.to_string())?;
     Ok((batch, body))
