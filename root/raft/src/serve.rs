@@ -181,7 +181,11 @@ impl Shared {
             state.placed_again = fate == Fate::PlacedAgain;
             let commit = match fate {
                 Fate::Missed => return Ok((Answer::Conflict, Vec::new())),
-                Fate::Stays => guard::cap_commit(append.commit, state.certified),
+                // What lies behind the place up to which the logs agree may be placed again.
+                Fate::Stays => {
+                    let agreed = state.raft_log.end_at(append.prev).and(matched);
+                    guard::cap_commit(append.commit, state.certified).min(agreed)
+                }
                 // What is certified is about to be another entry.
                 Fate::PlacedAgain => None,
             };

@@ -190,15 +190,14 @@ async fn certified_entries_are_never_cut_off_or_replaced() {
     scene.goes_on().await;
 }
 
-/// It had guessed what comes next. The certificate is about the order and fits its entry, too; the
-/// group has that order in another one.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_usurped_entry_that_was_certified_makes_way() {
-    let mut scene = Scene::new().await;
+/// A victim that is cut off, and takes an entry of the hostile voter for certified: that had guessed
+/// what comes next. The certificate is about the order and fits its entry, too; the group has that
+/// order in another one. Returns what the entry carries.
+async fn certify_usurped(scene: &mut Scene) -> Payload {
     let (leader, hostile, victim) = (scene.leader, scene.hostile, scene.victim);
     scene.world.net.cut(victim);
     let next = Payload::Bodies(batch(&[scene.world.next]));
-    let append = scene.usurp(vec![scene.usurped_entry(next)]);
+    let append = scene.usurp(vec![scene.usurped_entry(next.clone())]);
     let answer = scene.send(hostile, &envelope(Request::Append(append))).await;
     assert!(matches!(answer, Answer::Appended(_)), "{answer:?}");
     scene.world.commit_on(1, &[leader, hostile]).await;
@@ -207,6 +206,34 @@ async fn a_usurped_entry_that_was_certified_makes_way() {
     assert_eq!(scene.send(hostile, &news).await, Answer::Noted);
     let certified = scene.world.voter(victim).order.metrics().certified;
     assert!(certified.i > scene.end.i, "the victim takes the usurped entry for certified");
+    next
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_that_looks_for_where_the_logs_part_commits_nothing_behind_that() {
+    let mut scene = Scene::new().await;
+    let payload = certify_usurped(&mut scene).await;
+    let ballot =
+        Ballot { term: scene.ballot.term + 1_000, node: node(scene.leader), granted: true };
+    let at =
+        |behind| LogAt { term: ballot.term, node: ballot.node, index: scene.last.index + behind };
+    let send = async |prev, entries| {
+        let append =
+            Append { ballot, prev: Some(prev), chain: scene.end, entries, commit: Some(at(5)) };
+        scene.send(scene.leader, &envelope(Request::Append(append))).await
+    };
+    assert_eq!(send(at(5), Vec::new()).await, Answer::Conflict);
+    assert!(matches!(send(scene.last, Vec::new()).await, Answer::Appended(_)));
+    let answer = send(scene.last, vec![RaftEntry { at: at(1), payload }]).await;
+    assert!(matches!(answer, Answer::Appended(_)), "{answer:?}");
+    scene.world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_usurped_entry_that_was_certified_makes_way() {
+    let mut scene = Scene::new().await;
+    certify_usurped(&mut scene).await;
+    let victim = scene.victim;
     // It must follow, not lead with that entry.
     scene.world.voter(victim).order.set_may_lead(false);
     scene.world.net.heal();
