@@ -431,7 +431,7 @@ impl State {
     /// A repetition of the last bodies, when a voter needs something to sign: what is placed twice
     /// takes effect once.
     pub(crate) fn next_nudge(&mut self) -> Option<Batch> {
-        let wanted = std::mem::take(&mut self.nudge);
+        let wanted = std::mem::take(&mut self.nudge) || self.withholds_own_events();
         let idle = self.in_flight == 0 && self.proposals.is_empty();
         if !wanted || !idle || !self.leads() || self.uncertified() == 0 {
             return None;
@@ -439,6 +439,14 @@ impl State {
         let batch = self.raft_log.last_batch()?.clone();
         self.in_flight += 1;
         Some(batch)
+    }
+
+    /// Whether this voter cannot sign the last place itself; it may be the one that holds keys. A
+    /// control record is not repeated for that: it may end the generation.
+    fn withholds_own_events(&self) -> bool {
+        let has_no_record = |batch: &Batch| batch.0.iter().all(|body| record_of(body).is_none());
+        self.raft_log.last().is_some_and(|at| self.withholds(at))
+            && self.raft_log.last_batch().is_some_and(has_no_record)
     }
 }
 

@@ -5,6 +5,7 @@ use crate::testing::{
     at, batch, bodies_entry, body, device, entry, identity, signing_keys, voter_set, voters,
 };
 use crate::{Payload, RaftEntry};
+use rhizome_log::{EventId, Head, LogId, LogTag};
 
 const ORIGIN: ChainPosition = ChainPosition { g: 1, i: 10, c: [1; 32] };
 
@@ -154,6 +155,20 @@ fn a_position_signed_on_a_dead_branch_is_withheld_and_the_leader_repeats_somethi
     leader.nudge = true;
     assert_eq!(leader.next_nudge(), Some(batch(&[2])));
     assert!(leader.next_nudge().is_none(), "once for each time it is needed");
+}
+
+#[test]
+fn a_leader_that_withholds_a_place_itself_repeats_events_and_no_record() {
+    let log = LogId { author: device(1), tag: LogTag([1; 16]), incarnation: 0 };
+    let head = Head { seq: 1, id: EventId(record_of(&body(1)).unwrap()) };
+    let events = Batch(Arc::new(vec![EntryBody::Range { log, from: 1, head }]));
+    for (last, is_repeated) in [(events, true), (batch(&[9]), false)] {
+        let mut state = leader(2);
+        state.set_ballot(Ballot { term: 2, node: state.me, granted: true });
+        state.truncate(2).unwrap();
+        push(&mut state, [entry(2, 2, Payload::Bodies(last.clone()))]);
+        assert_eq!(state.next_nudge(), is_repeated.then_some(last));
+    }
 }
 
 #[test]

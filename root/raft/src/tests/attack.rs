@@ -190,9 +190,9 @@ async fn certified_entries_are_never_cut_off_or_replaced() {
     scene.goes_on().await;
 }
 
-/// A victim that is cut off, and takes an entry of the hostile voter for certified: that had guessed
-/// what comes next. The certificate is about the order and fits its entry, too; the group has that
-/// order in another one. Returns what the entry carries.
+/// A victim that is cut off, and takes an entry of the hostile voter for certified: that had
+/// guessed what comes next. The certificate is about the order and fits its entry, too; the group
+/// has that order in another one. Returns what the entry carries.
 async fn certify_usurped(scene: &mut Scene) -> Payload {
     let (leader, hostile, victim) = (scene.leader, scene.hostile, scene.victim);
     scene.world.net.cut(victim);
