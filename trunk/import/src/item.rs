@@ -370,7 +370,7 @@ pub enum LossKind {
         /// Where the row starts.
         line: u64,
     },
-    /// Text follows a closing quote: most likely a quote that was meant as a letter opened the cell.
+    /// Text follows a closing quote: most likely one that was meant as a letter opened the cell.
     #[error("row on line {line} has a stray quote: it may have swallowed other rows")]
     StrayQuote {
         /// Where the row starts.

@@ -307,7 +307,8 @@ async fn what_a_device_has_comes_along_only_if_somebody_says_so() {
         &["device", "join"],
         &expect![
             "\n\nexit 2: no terminal to ask on: Ana has 2 documents here. What it has comes \
-             along, and every device of the identity that this one joins reads it. Go on? [y/N]\n"
+             along, also earlier versions and what was deleted, and every device of the identity \
+             that this one joins reads it. Go on? [y/N]\n"
         ],
     )
     .await;
@@ -400,7 +401,7 @@ async fn a_peer_that_cannot_be_reached_ends_with_1_and_undo_asks_first() {
     )
     .await;
     check(
-        &[PING],
+        &[PING, IN_USE],
         &["import", "undo", "b1"],
         &expect![[r#"
 
@@ -416,7 +417,7 @@ async fn documents_that_are_gone_on_both_sides_are_no_conflict() {
         "conflict.list",
         JSON,
         &[r#"{"schema":"rhizome.conflict.list/1","ok":true,"data":{"documents":[{"path":"notes/1",
-            "fields":null,"lost":[{"id":"1f","field":null,"value":null,"device":"phone","at_ms":0,
+            "fields":null,"lost":[{"id":"1f","field":null,"device":"phone","at_ms":0,
             "overwritten":true}]}],"more":false}}"#],
     );
     check(

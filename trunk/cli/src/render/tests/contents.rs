@@ -349,9 +349,9 @@ fn what_is_found_and_what_is_back_after_a_loss() {
         &found,
         &expect![[r#"
             Found Ana, last change 24 h ago (2026-02-28T14:02:11Z), 2 devices
-            NAME   WHAT
-            phone  phone
-            cloud  encrypted copy"#]],
+            NAME   WHAT            ID
+            phone  phone           bafyreia3jgn
+            cloud  encrypted copy  bafyreia4kjm"#]],
     );
     let restored = RestoreAnswer {
         identity: ana(),
@@ -373,17 +373,19 @@ fn what_is_found_and_what_is_back_after_a_loss() {
     check(
         &render::recovery::restored(&restored, true, &LOOK),
         &expect![[r#"
-        ✔ The words open the copy of Ana; nothing was changed.
-    "#]],
+            ✔ The words open the copy of Ana; nothing was changed.
+            ✔ 1 284 documents read, all whole.
+        "#]],
     );
     let cut = RestoreAnswer { file_damaged: true, ..restored };
     check(
         &render::recovery::restored(&cut, true, &LOOK),
         &expect![[r#"
-        ✔ The words open the copy of Ana; nothing was changed.
-        warning: The backup is cut off or damaged. Its documents lie in it twice, and are whole.
-          Attachments may be missing.
-    "#]],
+            ✔ The words open the copy of Ana; nothing was changed.
+            ✔ 1 284 documents read, all whole.
+            warning: The backup is cut off or damaged. Its documents lie in it twice, and are whole.
+              Keep a newer one: rhizome snapshot export FILE
+        "#]],
     );
 }
 

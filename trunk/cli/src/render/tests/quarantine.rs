@@ -47,6 +47,7 @@ fn a_list_says_who_wrote_what_when_and_why_it_does_not_count() {
 #[test]
 fn its_changes_are_shown_with_what_cannot_be_opened() {
     let change = Change {
+        transaction: false,
         at: 13,
         at_ms: NOW - 7_200_000,
         path: "notes/1".into(),
