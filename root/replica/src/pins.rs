@@ -301,7 +301,7 @@ impl Replica {
             !fetch.asked.is_empty()
         });
         let holders = self.fetching.values().flat_map(|fetch| fetch.asked.keys().copied());
-        let next: BTreeSet<DeviceId> = holders.collect();
+        let next: BTreeSet<DeviceId> = holders.gather();
         next.into_iter().for_each(|device| self.ask_for_blocks(device, effects));
     }
 

@@ -69,7 +69,7 @@ impl List {
         };
         let touched = |one: &ListSplice| one.delete.saturating_add(one.insert.len() + 1);
         let seeks = splices.iter().map(touched).fold(0, usize::saturating_add);
-        self.0.change(actor, (version, seeks), |list| {
+        self.0.change(actor, (version, seeks), &|list| {
             splices.iter().try_for_each(|one| splice(list, one))
         })
     }

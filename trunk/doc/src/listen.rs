@@ -111,7 +111,7 @@ impl Listener {
             docs.iter().map(|doc| (doc.path.clone(), Arc::clone(doc))).collect();
         if held.len() < docs.len() || !docs.is_sorted_by(|a, b| target.compare(a, b).is_le()) {
             docs = held.values().cloned().collect();
-            docs.sort_by(|a, b| target.compare(a, b));
+            crate::run_query::sort(&mut docs, &|a, b| target.compare(a, b));
         }
         let pending = docs.iter().filter(|doc| doc.pending).count();
         Self { target, docs: Arc::new(docs), held, pending }

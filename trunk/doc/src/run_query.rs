@@ -199,11 +199,16 @@ fn step(query: &Query, branch: &Branch, known: &[FieldIndex]) -> Result<Step, Ve
     }
 }
 
+/// Sorts documents. One sort for all orders: each of its own would be loaded by every page.
+pub(crate) fn sort(docs: &mut [Arc<Doc>], compare: &dyn Fn(&Doc, &Doc) -> std::cmp::Ordering) {
+    docs.sort_by(|a, b| compare(a, b));
+}
+
 /// Documents that were found, each once, as one result.
 fn merged(query: &Query, mut docs: Vec<Arc<Doc>>) -> Vec<Arc<Doc>> {
     let mut paths = FxHashSet::with_capacity_and_hasher(docs.len(), FxBuildHasher);
     docs.retain(|doc| paths.insert(doc.path.clone()));
-    docs.sort_by(|a, b| query.compare(a, b));
+    sort(&mut docs, &|a, b| query.compare(a, b));
     docs.truncate(query.limit.unwrap_or(usize::MAX));
     docs
 }

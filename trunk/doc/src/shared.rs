@@ -50,6 +50,9 @@ const ENCODING: TextEncoding = TextEncoding::UnicodeCodePoint;
 /// everywhere.
 const NOBODY: [u8; 16] = [0; 16];
 
+/// What an edit does. It may be done twice, the second time to a copy.
+type Editing<'a> = &'a dyn Fn(&mut Shared) -> Result<(), SharedError>;
+
 /// What merges.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Shape {
@@ -217,7 +220,7 @@ impl Shared {
         &mut self,
         actor: [u8; 16],
         (version, seeks): (Option<&SharedVersion>, usize),
-        change: impl Fn(&mut Self) -> Result<(), SharedError>,
+        change: Editing<'_>,
     ) -> Result<Option<SharedEdit>, SharedError> {
         let now = self.version();
         let seen = version.unwrap_or(&now);
@@ -239,10 +242,7 @@ impl Shared {
     }
 
     /// Makes one change of automerge out of what `change` does, or none.
-    fn commit(
-        &mut self,
-        change: impl Fn(&mut Self) -> Result<(), SharedError>,
-    ) -> Result<Option<Change>, SharedError> {
+    fn commit(&mut self, change: Editing<'_>) -> Result<Option<Change>, SharedError> {
         let mut done = change(self);
         if self.doc.pending_ops() > EDIT_OPS_MAX {
             done = Err(SharedError::Long);
@@ -262,10 +262,10 @@ impl Shared {
         &mut self,
         actor: [u8; 16],
         seen: &SharedVersion,
-        change: impl Fn(&mut Self) -> Result<(), SharedError>,
+        change: Editing<'_>,
     ) -> Result<Option<Change>, SharedError> {
         self.doc.isolate(&seen.0);
-        let made = self.commit(&change)?;
+        let made = self.commit(change)?;
         if !made.as_ref().is_some_and(|made| anchors::holds_unseen(&mut self.doc, made, &seen.0)) {
             return Ok(made);
         }
@@ -278,7 +278,7 @@ impl Shared {
         &mut self,
         actor: [u8; 16],
         seen: &SharedVersion,
-        change: impl Fn(&mut Self) -> Result<(), SharedError>,
+        change: Editing<'_>,
     ) -> Result<Option<Change>, SharedError> {
         // The actor may have written since. One that is named after what there is now has not.
         let mut unused = actor;

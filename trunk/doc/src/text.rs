@@ -129,7 +129,7 @@ impl Text {
             return Err(SharedError::Long);
         }
         let seeks = splices.iter().map(|one| one.delete).fold(splices.len(), usize::saturating_add);
-        self.0.change(actor, (version, seeks), |text| {
+        self.0.change(actor, (version, seeks), &|text| {
             splices.iter().try_for_each(|one| splice(text, one))
         })
     }
@@ -172,7 +172,7 @@ impl Text {
             let mark = Stored::new(name.clone(), value, *at, at + length);
             text.doc.mark(&text.at, mark, end).map_err(|_| SharedError::Stored)
         };
-        self.0.change(actor, (version, 2 * marks.len()), |text| {
+        self.0.change(actor, (version, 2 * marks.len()), &|text| {
             marks.iter().filter(|mark| mark.length > 0).try_for_each(|one| mark(text, one))
         })
     }

@@ -365,7 +365,7 @@ fn spare_removed(effects: &mut Vec<Effect>) {
             Effect::Close(device, CloseReason::Revoked) => Some(*device),
             _ => None,
         })
-        .collect();
+        .gather();
     effects.retain(|effect| match effect {
         Effect::Send(device, message) => {
             matches!(message, Message::Control { .. }) || !removed.contains(device)

@@ -4,7 +4,7 @@
 //! twice does it once. Drawn in `docs/format/quarantine.md`. Writing is for whoever has a replica.
 
 use rhizome_api::ApiError;
-use rhizome_block::{Cid, Codec};
+use rhizome_block::{Cid, Codec, Gather};
 use rhizome_doc::{Batch, Mutation};
 use rhizome_log::LogId;
 use rhizome_schema::{DocPath, Fields, Value};
@@ -57,5 +57,5 @@ pub fn is_note(mutation: &Mutation) -> bool {
 #[must_use]
 pub fn decision_fields(one: Option<(&str, Value)>) -> Fields {
     let version = ("v", Value::Int(VERSION));
-    one.into_iter().chain([version]).map(|(name, value)| (name.to_owned(), value)).collect()
+    one.into_iter().chain([version]).map(|(name, value)| (name.to_owned(), value)).gather()
 }

@@ -12,6 +12,7 @@ use crate::path::{DocPath, PathError};
 use crate::time::TimestampError;
 use crate::value::{Fields, READ_DEPTH_MAX, Timestamp, Value};
 use data_encoding::BASE64;
+use rhizome_block::Gather;
 use serde_json::Value as Json;
 pub use whole::check as check_numbers;
 
@@ -106,7 +107,7 @@ pub fn meant(value: Value) -> Value {
 }
 
 fn meant_inside(fields: Fields) -> Value {
-    Value::Map(fields.into_iter().map(|(name, value)| (name, meant(value))).collect())
+    Value::Map(fields.into_iter().map(|(name, value)| (name, meant(value))).gather())
 }
 
 /// What a map stands for in JSON, if that is something else.
@@ -231,7 +232,7 @@ fn read_fields(object: &serde_json::Map<String, Json>, depth: usize) -> Result<F
     if depth > READ_DEPTH_MAX {
         return Err(JsonError::Deep);
     }
-    object.iter().map(|(name, json)| Ok((name.clone(), read(json, depth + 1)?))).collect()
+    object.iter().map(|(name, json)| Ok((name.clone(), read(json, depth + 1)?))).try_gather()
 }
 
 fn read(json: &Json, depth: usize) -> Result<Value, JsonError> {

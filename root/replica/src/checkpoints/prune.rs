@@ -304,8 +304,10 @@ impl Replica {
             records.push(Block { cid: Cid::of(Codec::DagCbor, bytes), bytes: bytes.to_vec() });
             ControlFlow::Continue(())
         })?;
-        records.sort_by_key(|record| !chain.contains(&record.cid));
-        Ok(records)
+        let (mut counting, lost): (Vec<_>, Vec<_>) =
+            records.into_iter().partition(|record| chain.contains(&record.cid));
+        counting.extend(lost);
+        Ok(counting)
     }
 
     /// Adds the blocks of a set and its manifest; `false` if one of them is not here.

@@ -21,6 +21,7 @@ use crate::order::reform::as_reform;
 use crate::replica::Replica;
 use crate::rows::{self, space};
 use rhizome_block::Cid;
+use rhizome_block::Gather;
 use rhizome_identity::{Device, DeviceId};
 use rhizome_log::{LogId, LogTag};
 use serde::{Deserialize, Serialize};
@@ -74,7 +75,7 @@ impl Replica {
     pub(crate) fn note_awaited(&mut self, access: &mut Access<'_, '_>) {
         let state = self.control.state();
         let here = state.devices().filter(|(_, one)| one.is_live() && !one.dormant);
-        let here: BTreeSet<DeviceId> = here.map(|(device, _)| device).collect();
+        let here: BTreeSet<DeviceId> = here.map(|(device, _)| device).gather();
         let has_gaps = self.has_gaps();
         if let Some(tail) = &mut self.missing_tail
             && tail.row.awaited.is_none()

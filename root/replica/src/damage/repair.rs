@@ -271,9 +271,11 @@ impl Replica {
         self.stage_copies(vec![Copied { blocks: vec![(block, Some(spot))], part }]);
     }
 
-    fn stage_copies(&mut self, mut copied: Vec<Copied>) {
+    fn stage_copies(&mut self, copied: Vec<Copied>) {
         // What the mend names stands directly behind it.
-        copied.sort_by_key(|one| one.blocks.iter().any(|(_, spot)| spot.is_none()));
+        let is_named = |one: &Copied| one.blocks.iter().all(|(_, spot)| spot.is_some());
+        let (mut copied, others): (Vec<_>, Vec<_>) = copied.into_iter().partition(is_named);
+        copied.extend(others);
         let spots = copied.iter().flat_map(|one| &one.blocks);
         let moved =
             spots.filter_map(|(block, spot)| Some(Moved { cid: block.cid, spot: (*spot)? }));

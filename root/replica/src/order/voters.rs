@@ -167,7 +167,7 @@ impl Replica {
             })
             .map(candidate)
             .collect();
-        let current: BTreeSet<DeviceId> = state.voters().iter().copied().collect();
+        let current: BTreeSet<DeviceId> = state.voters().iter().copied().gather();
         let voters = plan_voters(&candidates, &current, policy);
         if voters == current || voters.is_empty() || !self.may_change_voters(&current, present) {
             return None;

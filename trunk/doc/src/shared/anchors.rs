@@ -6,21 +6,23 @@
 
 use automerge::legacy::{Op, OpId};
 use automerge::{ActorId, AutoCommit, Change, ChangeHash, ObjId};
-use std::collections::HashMap;
 use std::ops::RangeInclusive;
 
-/// Operations, by who made them: a stretch of numbers for each change.
+/// Operations, by who made them: a stretch of numbers for each change. Few actors write at once.
 #[derive(Default)]
-pub(super) struct Operations(HashMap<ActorId, Vec<RangeInclusive<u64>>>);
+pub(super) struct Operations(Vec<(ActorId, Vec<RangeInclusive<u64>>)>);
 
 impl Operations {
     /// Adds those of a change, which comes after all others of its actor.
     fn add(&mut self, actor: &ActorId, numbers: RangeInclusive<u64>) {
-        self.0.entry(actor.clone()).or_default().push(numbers);
+        match self.0.iter_mut().find(|(known, _)| known == actor) {
+            Some((_, stretches)) => stretches.push(numbers),
+            None => self.0.push((actor.clone(), vec![numbers])),
+        }
     }
 
     fn has(&self, id: &OpId) -> bool {
-        self.0.get(id.actor()).is_some_and(|stretches| {
+        self.0.iter().find(|(actor, _)| actor == id.actor()).is_some_and(|(_, stretches)| {
             let at = stretches.partition_point(|numbers| *numbers.end() < id.counter());
             stretches.get(at).is_some_and(|numbers| numbers.contains(&id.counter()))
         })

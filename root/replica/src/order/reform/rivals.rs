@@ -212,9 +212,9 @@ impl Replica {
         {
             return;
         }
-        let mut records: Vec<&ControlRecord> =
-            self.reforms.losing.values().map(|losing| &losing.record).collect();
-        records.sort_by_key(|record| record.height());
+        let mut records: Vec<ControlRecord> =
+            self.reforms.losing.values().map(|losing| losing.record.clone()).collect();
+        records.sort_by_key(ControlRecord::height);
         let records = records.into_iter().map(|record| ByteBuf::from(record.to_bytes()));
         effects.extend(in_messages(records).map(|message| Effect::Send(device, message)));
     }
