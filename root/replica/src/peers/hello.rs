@@ -24,8 +24,9 @@ impl Replica {
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
         self.tell_removed(device, effects);
+        // The link before it may have ended unnoticed; what was heard there holds until it greets.
+        self.part_from(device);
         self.peers.insert(device, Peer::new());
-        // The link before it may have ended unnoticed.
         self.fetch_from_others(device, effects);
         self.repair_without(access, device, effects)?;
         self.tell_reach(effects);
