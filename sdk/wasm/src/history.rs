@@ -8,7 +8,7 @@ use rhizome_api::data::{
 };
 use rhizome_api::{ApiError, Durability, Problem};
 use rhizome_doc::{Doc, HistoryEntry as Change, Mutation};
-use rhizome_engine::{Opened, device_name, record_at_start, taken_in};
+use rhizome_engine::{Opened, device_name, record_at_start, said, taken_in};
 use rhizome_log::{LogId, OpenEvent};
 use rhizome_replica::Known;
 use rhizome_request::{Left, Past, document_json};
@@ -86,11 +86,10 @@ impl Replica {
         let refused = rhizome_request::refused(&self.index, &app, path)?;
         self.look(|_, access| {
             let mut left = Vec::new();
-            for one in refused {
-                let opened = Opened::read(self.engine().replica(), access, &one.log, one.seq);
-                let Some(Opened { at_ms, batch: Some(batch), .. }) = opened else { continue };
-                let written = (at_ms, &*self.writer(&one.log));
-                left.extend(one.left((&self.index, &app), &batch, written)?);
+            for mut one in refused {
+                let read = || said(self.engine().replica(), access, &one.log, one.seq);
+                one.said = one.said.or_else(read);
+                left.extend(one.left(&self.index, &app, &self.writer(&one.log))?);
             }
             Ok(left)
         })

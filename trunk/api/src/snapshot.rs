@@ -14,7 +14,7 @@ pub struct Snapshot {
     pub index: u64,
     /// When it was cut, in milliseconds since 1970.
     pub created_ms: u64,
-    /// How many documents it holds.
+    /// How many records it holds: documents, traces of deleted ones, and notes of the pod.
     pub documents: u64,
     /// How many bytes its blocks take.
     pub bytes: u64,

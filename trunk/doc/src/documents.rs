@@ -406,7 +406,7 @@ impl<'a, 'b> Work<'a, 'b> {
         reason: String,
         kind: OutcomeKind,
     ) {
-        let outcome = Outcome { id: event.id, at, kind, reason };
+        let outcome = Outcome { id: event.id, at, kind, reason, said: None };
         let key = self.keys.event(keys::OUTCOME, &event.log, event.seq);
         self.overlay.put(key, outcome.to_bytes());
     }

@@ -315,6 +315,17 @@ pub struct Outcome {
     pub kind: OutcomeKind,
     /// Why, in words.
     pub reason: String,
+    /// What it says, where a checkpoint stands for the event.
+    pub said: Option<Said>,
+}
+
+/// What an event says.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct Said {
+    /// When its author wrote it, by the author's clock, in milliseconds since 1970.
+    pub at_ms: u64,
+    /// Its body: a [`Batch`].
+    pub body: Vec<u8>,
 }
 
 impl Outcome {
@@ -330,6 +341,10 @@ impl Outcome {
         binary::put_number(&mut out, at.g);
         binary::put_number(&mut out, at.i);
         binary::put_bytes(&mut out, self.reason.as_bytes());
+        if let Some(said) = &self.said {
+            binary::put_number(&mut out, said.at_ms);
+            binary::put_bytes(&mut out, &said.body);
+        }
         out
     }
 
@@ -346,8 +361,12 @@ impl Outcome {
         let at = Position { g: reader.number()?, i: reader.number()? };
         let at = (at != Position::default()).then_some(at);
         let reason = reader.text()?.to_owned();
+        let said = match reader.is_empty() {
+            true => None,
+            false => Some(Said { at_ms: reader.number()?, body: reader.bytes()?.to_vec() }),
+        };
         reader.finish()?;
-        Ok(Self { id, at, kind, reason })
+        Ok(Self { id, at, kind, reason, said })
     }
 }
 

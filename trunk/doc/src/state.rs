@@ -9,6 +9,7 @@ use crate::documents::{DocumentError, Documents, Work, damaged};
 use crate::field_index::{self, FieldIndex};
 use crate::keys;
 use crate::record::{Record, VERSIONS_EARLIER};
+use crate::refused::REFUSED_KEY;
 use crate::scope::Scope;
 use rhizome_log::{Index, Overlay, scan_prefix};
 use rhizome_schema::DocPath;
@@ -140,7 +141,7 @@ impl Documents {
     }
 
     /// The committed record beneath a view, if there is one.
-    fn committed_bytes(
+    pub(crate) fn committed_bytes(
         &self,
         index: &dyn Index,
         path_key: &[u8],
@@ -159,7 +160,8 @@ impl Documents {
 
     /// Puts a record that [`Documents::export_committed`] gave out in its place, as the committed
     /// state of its document; what is pending here is folded on top. Later events fold as they
-    /// would have on the device it came from.
+    /// would have on the device it came from. It takes what [`Documents::export_refused`] gave out,
+    /// too.
     pub fn import_committed(
         &self,
         overlay: &mut Overlay<'_>,
@@ -167,6 +169,10 @@ impl Documents {
         bytes: &[u8],
     ) -> Result<Vec<Change>, DocumentError> {
         let wrong = |what| damaged("snapshot entry")(BinaryError { what });
+        if let [REFUSED_KEY, event @ ..] = path_key {
+            self.import_refused(overlay, event, bytes).map_err(damaged("snapshot entry"))?;
+            return Ok(Vec::new());
+        }
         let path = DocPath::from_key(path_key).ok_or_else(|| wrong("path"))?;
         let record = Record::from_bytes(bytes).map_err(damaged("snapshot entry"))?;
         let is_earlier = bytes.first().is_some_and(|version| VERSIONS_EARLIER.contains(version));

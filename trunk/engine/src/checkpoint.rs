@@ -6,13 +6,14 @@
 //! are `root/replica`'s; when a checkpoint is cut, and who keeps it, is the driver's. Drawn in
 //! `docs/format/checkpoint.md`.
 
+use crate::history::said;
 use rhizome_block::prolly::{self, Reader, Root};
 use rhizome_block::tree::CHUNK_BYTES;
 use rhizome_block::{
     BLOCK_BYTES_MAX, Block, CborError, Cid, Gather, Link, Version, decode, encode, kind,
 };
-use rhizome_doc::{DocumentError, Documents, Record};
-use rhizome_log::Index;
+use rhizome_doc::{DocumentError, Documents, REFUSED_KEY, Record};
+use rhizome_log::{Index, LogId};
 use rhizome_replica::{
     Access, Base, Manifest, PIN_BLOCKS_MAX, PinPurpose, PinSet, Replica, ReplicaError, ReplicaKeys,
 };
@@ -49,6 +50,8 @@ kind! {
 enum Trees {
     Sparse = 1,
     Dense = 2,
+    /// Either, with [refused batches](Documents::export_refused) behind the records.
+    WithRefused = 3,
 }
 
 impl From<Trees> for u8 {
@@ -61,6 +64,7 @@ impl<'de> Deserialize<'de> for Trees {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         match u64::deserialize(deserializer)? {
             2 => Ok(Self::Dense),
+            3 => Ok(Self::WithRefused),
             other => Version::<1>::deserialize(other.into_deserializer()).map(|_| Self::Sparse),
         }
     }
@@ -96,7 +100,7 @@ pub struct Checkpoint {
     /// Hash over the committed records of all apps.
     #[serde(with = "serde_bytes")]
     pub state: [u8; 32],
-    /// Documents, tombstones included.
+    /// Entries of all trees: documents, tombstones and refused batches.
     pub documents: u64,
     /// When it was cut.
     pub made_ms: u64,
@@ -185,7 +189,10 @@ impl Cut {
                 entries.push((key.to_vec(), bytes.to_vec(), newest));
                 ControlFlow::Continue(())
             };
-            Documents::new(&app).export_committed(index, &mut put).ok()?;
+            let documents = Documents::new(&app);
+            documents.export_committed(index, &mut put).ok()?;
+            let read = |log: &LogId, seq| said(replica, access, log, seq);
+            documents.export_refused(index, &read, &mut put).ok()?;
             apps.push((app, entries));
         }
         Some(Self { base, secret, boundary, apps })
@@ -222,9 +229,12 @@ impl Cut {
             link
         };
         let (mut state, mut documents, mut apps) = (StateHash::default(), 0, Vec::new());
-        let trees = Trees::of(&self.apps);
+        let mut trees = Trees::of(&self.apps);
         let build = if trees == Trees::Dense { prolly::build_dense } else { prolly::build };
         for (app, entries) in self.apps {
+            if entries.last().is_some_and(|(key, ..)| key.starts_with(&[REFUSED_KEY])) {
+                trees = Trees::WithRefused;
+            }
             documents += entries.len() as u64;
             entries.iter().for_each(|(key, bytes, _)| state.put(key, bytes));
             apps.push((app, build(entries.into_iter(), &self.boundary, &mut seal)?));
@@ -352,6 +362,7 @@ mod tests {
 
     const STORED: &[u8] = include_bytes!("../fixtures/checkpoint-v1.cbor");
     const STORED_DENSE: &[u8] = include_bytes!("../fixtures/checkpoint-v2.cbor");
+    const STORED_WITH_REFUSED: &[u8] = include_bytes!("../fixtures/checkpoint-v3.cbor");
 
     fn base() -> Base {
         Base {
@@ -383,7 +394,7 @@ mod tests {
     }
 
     #[test]
-    fn checkpoints_of_versions_1_and_2_read_back_and_others_are_refused_by_their_number() {
+    fn checkpoints_of_versions_1_to_3_read_back_and_others_are_refused_by_their_number() {
         let link = Link { cid: Cid::of(Codec::Raw, b"block"), key: [3; 32] };
         let root = Root { link, count: 2, newest: 1_700_000_000_000, depth: 0 };
         let checkpoint = Checkpoint {
@@ -402,10 +413,13 @@ mod tests {
         let dense = Checkpoint { v: Trees::Dense, ..checkpoint };
         assert_eq!(dense.to_bytes(), STORED_DENSE);
         assert_eq!(Checkpoint::read(STORED_DENSE).unwrap(), dense);
+        let with_refused = Checkpoint { v: Trees::WithRefused, ..dense };
+        assert_eq!(with_refused.to_bytes(), STORED_WITH_REFUSED);
+        assert_eq!(Checkpoint::read(STORED_WITH_REFUSED).unwrap(), with_refused);
         let mut newer = STORED.to_vec();
         let at = newer.windows(3).position(|three| three == b"\x61v\x01").unwrap();
-        newer[at + 2] = 3;
+        newer[at + 2] = 4;
         let newer = Checkpoint::read(&newer).unwrap_err();
-        assert!(matches!(newer, CheckpointError::Version { version: 3 }), "{newer}");
+        assert!(matches!(newer, CheckpointError::Version { version: 4 }), "{newer}");
     }
 }

@@ -1,7 +1,7 @@
 //! Events as they were written: read back from the journal and opened with the keys at hand, for
 //! whoever asks what happened.
 
-use rhizome_doc::{Batch, HistoryEntry};
+use rhizome_doc::{Batch, HistoryEntry, Said};
 use rhizome_log::{Event, LogId, OpenEvent};
 use rhizome_replica::{Access, Known, Replica};
 use rhizome_seal::EventKey;
@@ -34,6 +34,13 @@ impl Opened {
         let (at_ms, is_padding) = (payload.hlc.ms(), payload.body.is_empty());
         Some(Self { at_ms, is_padding, batch: Batch::from_body(&payload.body).ok() })
     }
+}
+
+/// What an event says, unread. `None`: it is not here, or sealed under other keys.
+#[must_use]
+pub fn said(replica: &Replica, access: &Access<'_, '_>, log: &LogId, seq: u64) -> Option<Said> {
+    let payload = replica.payload(access, log, seq).ok()??;
+    Some(Said { at_ms: payload.hlc.ms(), body: payload.body })
 }
 
 /// A change as the documents of `app` took it in, to be folded again by

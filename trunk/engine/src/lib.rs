@@ -29,7 +29,7 @@ pub use checkpoint::{
 pub use device_name::{device_name, short_device_name};
 pub use engine::{Done, Edit, Edited, Engine, EngineError, Work};
 pub use fold::Others;
-pub use history::{Opened, taken_in};
+pub use history::{Opened, said, taken_in};
 pub use journal::{Journal, JournalError};
 pub use prune::{forget, wipe};
 pub use sealing::state_root;

@@ -10,7 +10,7 @@ use crate::quarantine::is_note;
 use crate::{api_error, assigned};
 use rhizome_api::ApiError;
 use rhizome_api::conflict::Lost;
-use rhizome_doc::{Batch, Documents, Merge, Mutation, Op, OutcomeKind, Record};
+use rhizome_doc::{Batch, Documents, Merge, Mutation, Op, OutcomeKind, Record, Said};
 use rhizome_log::{Index, LogId, Position};
 use rhizome_schema::{DocPath, Fields};
 use std::cmp::Reverse;
@@ -18,13 +18,15 @@ use std::cmp::Reverse;
 /// Most such changes that are looked at: the newest.
 const LOOKED_AT_MAX: usize = 500;
 
-/// One of them, not opened yet.
-#[derive(Clone, Copy, Debug)]
+/// One of them.
+#[derive(Clone, Debug)]
 pub struct Refused {
     /// Its log.
     pub log: LogId,
     /// Its place there.
     pub seq: u64,
+    /// What it says, if a checkpoint carried that. Else it is to be read from the journal.
+    pub said: Option<Said>,
     at: Position,
 }
 
@@ -49,7 +51,9 @@ pub fn refused(index: &dyn Index, app: &str, path: Option<&str>) -> Result<Vec<R
     let outcomes = outcomes.map_err(|error| api_error::documents(&error))?.into_iter();
     let mut refused: Vec<Refused> = outcomes
         .filter(|(.., outcome)| outcome.kind == OutcomeKind::Refused)
-        .filter_map(|(log, seq, outcome)| Some(Refused { log, seq, at: outcome.at? }))
+        .filter_map(|(log, seq, outcome)| {
+            Some(Refused { log, seq, at: outcome.at?, said: outcome.said })
+        })
         .filter(|one| !one.is_followed_up(record.as_ref()))
         .collect();
     refused.sort_unstable_by_key(|one| Reverse((one.at, one.log, one.seq)));
@@ -64,14 +68,11 @@ impl Refused {
         record.is_some_and(|record| record.pending_last.is_some() || is_later(record.at))
     }
 
-    /// What is left of it: `batch` was written at `at_ms` by a device of that name.
-    pub fn left(
-        &self,
-        (index, app): (&dyn Index, &str),
-        batch: &Batch,
-        (at_ms, device): (u64, &str),
-    ) -> Result<Vec<Left>, ApiError> {
+    /// What is left of it, which a device of that name wrote. Nothing, unless it was read.
+    pub fn left(&self, index: &dyn Index, app: &str, device: &str) -> Result<Vec<Left>, ApiError> {
         let mut left = Vec::new();
+        let Some(Said { at_ms, body }) = &self.said else { return Ok(left) };
+        let Ok(batch) = Batch::from_body(body) else { return Ok(left) };
         let record_of = |mutation: &Mutation| {
             let record = Documents::new(app).record(index, &mutation.path);
             record.map_err(|error| api_error::documents(&error))
@@ -92,7 +93,7 @@ impl Refused {
                 id: id_of_change(&self.log, self.seq, &[]),
                 value: Some(assigned(&alone, &mutation.path)),
                 device: device.to_owned(),
-                at_ms,
+                at_ms: *at_ms,
                 ..Lost::default()
             };
             left.push(Left { path: mutation.path.clone(), lost, again: again(mutation) });

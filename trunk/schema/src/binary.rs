@@ -104,6 +104,12 @@ impl<'a> Reader<'a> {
         Self { rest: bytes }
     }
 
+    /// Whether nothing is left.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.rest.is_empty()
+    }
+
     /// Ends the reading; nothing may be left.
     pub fn finish(self) -> Result<(), BinaryError> {
         if self.rest.is_empty() { Ok(()) } else { Err(BinaryError { what: "bytes at the end" }) }

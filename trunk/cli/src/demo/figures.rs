@@ -262,7 +262,7 @@ impl Figures {
 
     fn rows_at_end(&self) -> Vec<Row> {
         let (checkpoint, recovery) = (&self.checkpoint, &self.recovery);
-        let cut = counted(checkpoint.documents, "document", "documents");
+        let cut = counted(checkpoint.documents, "record", "records");
         let cut = format!("{cut}, {}", bytes(checkpoint.bytes));
         let back = counted(recovery.documents, "document", "documents");
         let back = format!("{back}, {}, from 24 words and ciphertext", bytes(recovery.bytes));

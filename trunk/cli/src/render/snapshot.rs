@@ -12,8 +12,8 @@ use rhizome_api::snapshot::{
 pub(crate) fn created(answer: &CreateAnswer, look: &Look) -> String {
     let cut = &answer.snapshot;
     let size = format!("{}, {} of them new", bytes(cut.bytes), bytes(cut.new_bytes));
-    let documents = counted(cut.documents, "document", "documents");
-    let mut out = done(&format!("Checkpoint {}: {documents}, {size}.", short(&cut.id)), look);
+    let records = counted(cut.documents, "record", "records");
+    let mut out = done(&format!("Checkpoint {}: {records}, {size}.", short(&cut.id)), look);
     out += &format!("  {}\n", kept(cut));
     if !answer.waiting_for.is_empty() {
         out += &format!("  Waiting for {}.\n", clean_line(&answer.waiting_for.join(", ")));
@@ -34,7 +34,7 @@ fn kept(snapshot: &Snapshot) -> String {
 
 /// The answer to `snapshot list`.
 pub(crate) fn list(answer: &ListAnswer, look: &Look) -> String {
-    let mut table = Table::new(&["checkpoint", "when", "documents", "size", "sealed", "kept by"]);
+    let mut table = Table::new(&["checkpoint", "when", "records", "size", "sealed", "kept by"]);
     for snapshot in &answer.snapshots {
         let id = if look.plain { snapshot.id.clone() } else { short(&snapshot.id) };
         let sealed = if snapshot.sealed { "yes" } else { "not yet" };

@@ -11,7 +11,7 @@ use rhizome_api::conflict::{self, ResolveRequest};
 use rhizome_api::data::{HistoryAnswer, HistoryEntry, HistoryRequest, RestoreRequest, WriteAnswer};
 use rhizome_api::{ApiError, Durability, Problem};
 use rhizome_doc::{Batch, Mutation};
-use rhizome_engine::{Opened, record_at_start, taken_in};
+use rhizome_engine::{Opened, record_at_start, said, taken_in};
 use rhizome_log::{LogId, OpenEvent};
 use rhizome_replica::{Access, Known, Replica};
 use rhizome_request::{Left, Past};
@@ -103,12 +103,18 @@ impl Identity {
     ) -> Result<Vec<Left>, ApiError> {
         let (app, index) = (rhizome_request::app(app)?, self.handle.index());
         let refused = block_in_place(|| rhizome_request::refused(index, &app, path))?;
-        let opened = self.opened(refused.iter().map(|one| (one.log, one.seq))).await?;
         let mut left = Vec::new();
-        for (one, opened) in refused.into_iter().zip(opened) {
-            let Some(Opened { at_ms, batch: Some(batch), .. }) = opened else { continue };
-            let written = (at_ms, &*facts.name(&one.log.author));
-            left.extend(one.left((index, &app), &batch, written)?);
+        for portion in refused.chunks(LOOK_EVENTS) {
+            let mut portion = portion.to_vec();
+            let read = move |replica: &Replica, access: &Access<'_, '_>| {
+                for one in portion.iter_mut().filter(|one| one.said.is_none()) {
+                    one.said = said(replica, access, &one.log, one.seq);
+                }
+                portion
+            };
+            for one in self.handle.look(read).await? {
+                left.extend(one.left(index, &app, &facts.name(&one.log.author))?);
+            }
         }
         Ok(left)
     }

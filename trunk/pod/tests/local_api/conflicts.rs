@@ -6,9 +6,10 @@ use crate::imports::apply;
 use rhizome_api::conflict::{ListRequest, ResolveRequest};
 use rhizome_api::data::{GetRequest, HistoryRequest, LsRequest, RestoreRequest};
 use rhizome_api::log::{TailEvent, TailRequest};
+use rhizome_api::snapshot::PruneRequest;
 use rhizome_api::{
     ConflictList, ConflictResolve, DataDelete, DataGet, DataHistory, DataLs, DataRestore,
-    DeviceKind, LogTail,
+    DeviceKind, LogTail, SnapshotCreate, SnapshotPrune,
 };
 use serde_json::{Value as Json, json};
 
@@ -134,6 +135,17 @@ async fn what_a_batch_said_that_did_not_count_can_be_written_after_all() {
     let (events, _) = tablet.stream::<LogTail>(&TailRequest::default()).await.all().await.unwrap();
     let refused = |TailEvent::Entry(entry): &TailEvent| entry.summary.contains("did not count");
     assert_eq!(events.iter().filter(|event| refused(event)).count(), 1);
+
+    // The second checkpoint is cut from the first alone.
+    for round in 0..2 {
+        tablet.set("rounds/last", json!({ "round": round })).await;
+        until("history is dropped", || async {
+            tablet.call::<SnapshotCreate>(&Default::default()).await.ok()?;
+            tablet.call::<SnapshotPrune>(&PruneRequest { forget: true }).await.ok()
+        })
+        .await;
+        assert_eq!(lost("diary/1").await.as_ref(), Some(&id), "a checkpoint carries it");
+    }
 
     let take = ResolveRequest { path: "diary/1".into(), take: Some(id), ..Default::default() };
     tablet.call::<ConflictResolve>(&take).await.unwrap();

@@ -233,18 +233,18 @@ fn checkpoints() {
     check(
         &render::snapshot::created(&cut, &LOOK),
         &expect![[r#"
-        ✔ Checkpoint bafyreiacig7: 1 284 documents, 2.2 MiB, 79.1 KiB of them new.
-          Kept by cloud.
-          Waiting for phone.
-    "#]],
+            ✔ Checkpoint bafyreiacig7: 1 284 records, 2.2 MiB, 79.1 KiB of them new.
+              Kept by cloud.
+              Waiting for phone.
+        "#]],
     );
     let list = Snapshots { snapshots: vec![checkpoint()] };
     check(
         &render::snapshot::list(&list, &LOOK),
         &expect![[r#"
-        CHECKPOINT    WHEN                            DOCUMENTS  SIZE     SEALED  KEPT BY
-        bafyreiacig7  1 h ago (2026-03-01T13:02:11Z)  1 284      2.2 MiB  yes     cloud
-    "#]],
+            CHECKPOINT    WHEN                            RECORDS  SIZE     SEALED  KEPT BY
+            bafyreiacig7  1 h ago (2026-03-01T13:02:11Z)  1 284    2.2 MiB  yes     cloud
+        "#]],
     );
     let audit = |holder: &str, had| Audit { holder: holder.into(), asked: 8, had };
     let mut verified = SnapshotVerifyAnswer {
