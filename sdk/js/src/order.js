@@ -1,5 +1,7 @@
 // In which order the documents of a query come, and what of a document says where it stands there.
 
+import { isMap } from './values.js';
+
 /** Stands for a document's name in a query. */
 export const NAME = '__name__';
 
@@ -35,9 +37,6 @@ export function namesIn(path) {
 
 /** The value under these names; `undefined` if there is none. */
 export function valueIn(fields, names) {
-  const inner = (value, name) => {
-    const isMap = value !== null && typeof value === 'object' && Object.hasOwn(value, name);
-    return isMap ? value[name] : undefined;
-  };
+  const inner = (value, name) => (isMap(value) && Object.hasOwn(value, name) ? value[name] : undefined);
   return names.reduce(inner, fields);
 }

@@ -123,9 +123,15 @@ function array(values, at) {
   return `[${Array.from(values, (value, n) => encode(value, `${at}[${n}]`)).join()}]`;
 }
 
+/** Whether a value is a map, and no object of some class. */
+export function isMap(value) {
+  if (value === null || typeof value !== 'object') return false;
+  const prototype = Object.getPrototypeOf(value);
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
+}
+
 function map(fields, at) {
-  const prototype = Object.getPrototypeOf(fields);
-  if (prototype !== null && Object.getPrototypeOf(prototype) !== null) throw refused(fields, at);
+  if (!isMap(fields)) throw refused(fields, at);
   const names = Object.keys(fields);
   const field = (name) => {
     const path = at ? `${at}.${name}` : name;
@@ -168,7 +174,7 @@ export function decode(json, tags) {
   if (json === null || typeof json !== 'object') return tags.plain ? tags.plain(json) : json;
   if (Array.isArray(json)) return json.map((value) => decode(value, tags));
   const names = Object.keys(json);
-  const read = names.length === 1 && Object.hasOwn(tags, names[0]) && tags[names[0]];
+  const read = names.length === 1 && names[0][0] === '$' && tags[names[0]];
   return read ? read(json[names[0]], tags) : decodeFields(json, tags);
 }
 

@@ -40,6 +40,29 @@ test('whatever compares objects tells values and snapshots apart', async (t) => 
   }
 });
 
+test('a map is read as it was written, whatever its only field is called', async (t) => {
+  const one = doc(instance(t), 'notes/one');
+  const fields = { body: { plain: 'hi' }, list: [{ plain: true }], price: { $double: '1' } };
+  await setDoc(one, fields);
+  assert.deepEqual((await getDoc(one)).data(), fields);
+  await setDoc(one, { totals: { $AAPL: firestore.increment(2) } }, { mergeFields: ['totals', 'totals'] });
+  assert.deepEqual((await getDoc(one)).get('totals'), { $AAPL: 2 });
+});
+
+test('a path leads through maps alone', async (t) => {
+  const one = doc(instance(t), 'notes/one');
+  await setDoc(one, { list: [1], at: new Date(), ref: one });
+  const read = await getDoc(one);
+  for (const path of ['list.0', 'list.length', 'at.seconds', 'ref.path']) assert.equal(read.get(path), undefined);
+});
+
+test('a cursor at a document has all the digits of a long integer', async (t) => {
+  const notes = collection(instance(t), 'notes');
+  for (const n of [0n, 1n]) await setDoc(doc(notes, `${n}`), { id: 1700000000000000001n + n });
+  const next = query(notes, orderBy('id'), firestore.startAfter(await getDoc(doc(notes, '0'))));
+  assert.deepEqual((await getDocs(next)).docs.map(({ id }) => id), ['1']);
+});
+
 /** The module as another package brings it. */
 async function secondCopy(t) {
   const folder = mkdtempSync(join(tmpdir(), 'rhizome-'));

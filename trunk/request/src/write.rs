@@ -60,6 +60,7 @@ fn data(name: &str, json: &Json) -> Result<Data, ApiError> {
             Ok(Data::Array(items.collect::<Result<_, _>>()?))
         }
         Json::Object(object) => match object.iter().next().filter(|_| object.len() == 1) {
+            Some((tag, Json::Object(inner))) if tag == "$map" => Ok(Data::Map(data_map(inner)?)),
             Some((tag, operand)) if tag.starts_with('$') => match operation(name, tag, operand)? {
                 Some(operation) => Ok(Data::Op(operation)),
                 None => Ok(Data::Value(value(json)?)),

@@ -1,10 +1,10 @@
 // Fields of documents: from apps to the pod, and back.
 
-import { TAGS, decodeFields, encode, encodeFields, toDouble } from '../values.js';
+import { TAGS, decodeFields, encode, encodeFields, isMap, toDouble } from '../values.js';
 import { invalid } from './error.js';
 import { FieldValue } from './operations.js';
 import { FieldPath, fieldText, valueAt } from './paths.js';
-import { check, checkPath, isMap } from './refusals.js';
+import { check, checkPath } from './refusals.js';
 import { Bytes, GeoPoint, Timestamp, VectorValue } from './types.js';
 
 /** Where a field cannot be deleted. */

@@ -165,13 +165,15 @@ export const endBefore = cursor('endBefore', 'end', false);
 function atDocument(parts, query, { side, inclusive, doc }) {
   if (!doc.exists()) throw invalid(`Can't use a DocumentSnapshot that doesn't exist in a query.`);
   const order = wholeOrder(parts);
+  // A long integer that is rounded would stand before or behind its own document.
+  const exact = doc._values((value) => value);
   const values = order.map(({ field }) => {
     if (isDocumentId(field)) return doc.ref.path;
     const path = readFieldText(field);
     if (doc._told.stamps?.some(({ names }) => isSameField(names, path._names))) {
       throw invalid(`Invalid query. The field '${field}' of the document is an uncommitted server timestamp.`);
     }
-    const value = valueAt(doc._values(), path);
+    const value = valueAt(exact, path);
     if (value !== undefined) return value;
     throw invalid(`Invalid query. The document lacks the field '${field}', which the query orders by.`);
   });

@@ -1,6 +1,7 @@
 // What Firestore's client refuses before it writes anything. The pod would refuse it, too, but later: an app
 // that does not wait for the promise would not hear of it where it made the mistake.
 
+import { isMap } from '../values.js';
 import { invalid } from './error.js';
 import { FieldValue } from './operations.js';
 import { fieldPath } from './paths.js';
@@ -11,13 +12,6 @@ const RESERVED = /^__.*__$/s;
 
 /** What operations are called that are not called as their tag. */
 const NAMES = { $serverTime: 'serverTimestamp', $delete: 'deleteField' };
-
-/** Whether a value is a map, and no object of some class. */
-export function isMap(value) {
-  if (value === null || typeof value !== 'object') return false;
-  const prototype = Object.getPrototypeOf(value);
-  return prototype === null || Object.getPrototypeOf(prototype) === null;
-}
 
 /**
  * Throws if a value cannot stand there. Of the place it is known why it takes no operations, or no deletions, if

@@ -10,7 +10,7 @@ import { doc } from './references.js';
 export function setting(ref, data, options = {}, by = 'setDoc') {
   const { converter, firestore, path } = ref;
   const { mergeFields: named } = options;
-  const merge = named ? named.map(fieldText) : Boolean(options.merge);
+  const merge = named ? [...new Set(named.map(fieldText))] : Boolean(options.merge);
   // A converter may tell a merge by how many arguments there are.
   const fields = converter ? converter.toFirestore(data, ...(merge ? [options] : [])) : data;
   const text = writtenFields(firestore, fields, { by, path, isMerged: Boolean(merge), named });

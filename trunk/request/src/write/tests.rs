@@ -32,6 +32,8 @@ fn operations_are_told_from_values() {
     check(json!({"m": {"x": 1}}), "m Assign(Map({\"x\": Int(1)}))");
     check(json!({"m": {"$map": {"$increment": 1}}}), "m Assign(Map({\"$increment\": Int(1)}))");
     check(json!({"m": {"x": {"$minimum": 1}}}), "m Assign(Map({})); m.x Minimum(Int(1))");
+    let wrapped = json!({"m": {"$map": {"$x": {"$minimum": 1}}}});
+    check(wrapped, "m Assign(Map({})); m.`$x` Minimum(Int(1))");
 }
 
 #[test]
