@@ -23,6 +23,9 @@ pub struct AddAnswer {
     /// What it cannot see, a phrase each.
     #[serde(default)]
     pub cannot_see: Vec<String>,
+    /// Whether it was a cloud peer of this identity before. An invitation is not used then.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub known: bool,
 }
 
 /// One peer.

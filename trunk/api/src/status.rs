@@ -151,6 +151,9 @@ pub struct Storage {
     /// Whether segments are known to be damaged, so that documents may be missing.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub damaged: bool,
+    /// Whether a restore has begun and not ended, so that documents may be missing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub restoring: bool,
 }
 
 /// How far the events known here have travelled. Each is counted once, where it is furthest.

@@ -90,6 +90,10 @@ fn doubt(status: &StatusAnswer) -> Option<String> {
     if status.durability.local_only > 0 {
         return Some(format!("{} on this device only.", changes(status.durability.local_only)));
     }
+    // They are of a device that is not known here, and are not shown.
+    if status.durability.copied > 0 {
+        return Some(format!("Saved here; {} not confirmed.", changes(status.durability.copied)));
+    }
     if status.durability.full_copies == 0 || !others.clone().any(|device| device.holds_all) {
         return Some("Saved here; nobody else acknowledged holding everything.".to_owned());
     }

@@ -69,7 +69,8 @@ pub struct Home {
 /// Folder of the index of all hosted identities.
 const HOSTING_INDEX: &str = "hosting-index";
 
-/// Whether a pod of this folder has hosted others: one without `--host` would not serve them.
+/// Whether a pod of this folder has hosted others: one without `--host` takes nobody in, and is not
+/// administered.
 #[must_use]
 pub fn is_host(dir: &Path) -> bool {
     dir.join(HOSTING_INDEX).is_dir()

@@ -90,7 +90,9 @@ pub async fn add(pod: &Pod, address: &str) -> Result<AddAnswer, ApiError> {
         let seed: [u8; 32] = clock::random();
         match pod.inner.endpoint.connect(socket, HOST_NAME, seed, expect).await {
             Ok(link) => {
+                let before = Facts::of(&identity).await?;
                 let device = ask(pod, &identity, &link, &target, code).await?;
+                let known = before.members.contains_key(&device);
                 note_address(&identity, device, &target)?;
                 tell_all(pod, &identity);
                 let peer = Peer {
@@ -99,7 +101,8 @@ pub async fn add(pod: &Pod, address: &str) -> Result<AddAnswer, ApiError> {
                     ..Peer::default()
                 };
                 let words = |words: &[&str]| words.iter().map(ToString::to_string).collect();
-                return Ok(AddAnswer { peer, sees: words(SEES), cannot_see: words(CANNOT_SEE) });
+                let (sees, cannot_see) = (words(SEES), words(CANNOT_SEE));
+                return Ok(AddAnswer { peer, sees, cannot_see, known });
             }
             Err(error) => last = Some(error),
         }

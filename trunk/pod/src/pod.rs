@@ -147,8 +147,11 @@ impl Pod {
         let transport = home.transport_key(clock::random())?;
         let ring = Arc::new(Ring::default());
         ring.add(LINK_NAME, &transport);
-        if options.host {
+        // Whoever is hosted here is served, and counts on getting its copy back.
+        if options.host || crate::is_host(&options.dir) {
             ring.add(RECOVER_NAME, &transport);
+        }
+        if options.host {
             ring.add(HOST_NAME, &transport);
         }
         // Who is not known by then would count as gone for those who dial.

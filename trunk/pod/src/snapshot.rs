@@ -63,6 +63,7 @@ pub async fn create(pod: &Pod) -> Result<CreateAnswer, ApiError> {
 
 /// Cuts a checkpoint of one identity.
 pub async fn cut(identity: &Identity) -> Result<CreateAnswer, ApiError> {
+    refuse_half_restored(identity)?;
     let held = identity.handle.look(|replica, _| replica.status().logs).await?;
     let due = cut_above(identity, held.into()).await?;
     let cut = due.ok_or_else(|| {
@@ -80,6 +81,15 @@ pub async fn cut(identity: &Identity) -> Result<CreateAnswer, ApiError> {
     let waiting_for =
         if snapshot.pinned_by.is_empty() { cloud_peers(identity).await } else { Vec::new() };
     Ok(CreateAnswer { snapshot, waiting_for, unsealed_by })
+}
+
+/// A checkpoint or a backup of what is half there would pass for the newest and whole.
+fn refuse_half_restored(identity: &Identity) -> Result<(), ApiError> {
+    if identity.home.meta()?.restoring.is_none() {
+        return Ok(());
+    }
+    let half = ApiError::new(Problem::PRECONDITION, "the restore of this identity has not ended");
+    Err(half.hint("rhizome recovery restore, as before"))
 }
 
 /// Cuts where these logs have taken effect.

@@ -109,6 +109,21 @@ impl Replica {
         Ok(ours.is_some_and(|ours| ours != *theirs && !self.may_differ(&ours, theirs)))
     }
 
+    /// A device that said its last hello from a place which is another one here. Where the two
+    /// orders have chosen other voters, neither takes the other's certificates as proof, and only
+    /// this tells of it.
+    pub fn follows_another_order(
+        &self,
+        access: &Access<'_, '_>,
+    ) -> Result<Option<DeviceId>, ReplicaError> {
+        for (device, peer) in &self.peers {
+            if self.control.state().is_live(device) && self.contradicts(access, &peer.order_end)? {
+                return Ok(Some(*device));
+            }
+        }
+        Ok(None)
+    }
+
     /// Names a place at `i`, for whoever holds another order to compare with.
     pub(crate) fn go_back(
         &self,

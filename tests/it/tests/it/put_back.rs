@@ -3,11 +3,17 @@
 
 use crate::support::folder::{files, lay_out, put_back, store};
 use crate::support::{
-    Node, PATIENCE, World, agree, export, laptop_and_phone, link, three_that_order, until,
+    Node, PATIENCE, World, add_peer, agree, export, household, laptop_and_phone, link,
+    three_that_order, until,
 };
+use rhizome_api::cluster::ReformRequest;
 use rhizome_api::device::LostRequest;
+use rhizome_api::recovery::RestoreRequest;
 use rhizome_api::status::StateWord;
-use rhizome_api::{AlarmList, DeviceKind, DeviceLost, Durability, Empty, RecoveryKit, Secret};
+use rhizome_api::{
+    AlarmList, ClusterReform, DeviceKind, DeviceLost, Durability, Empty, InviteCreate, RecoveryKit,
+    RecoveryRestore, Secret,
+};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -216,4 +222,47 @@ async fn removed_and_put_back(mut stays: Node, mut gone: Node, words: Secret) {
         stays.hears(path).await;
         gone.hears(path).await;
     }
+}
+
+/// Neither side knows the voters of the other, so no certificate proves anything.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restore_from_a_host_that_was_put_back_is_told_of_and_mended_by_a_reform() {
+    let world = World::new();
+    let (mut laptop, mut desktop, mut cloud) = household(&world).await;
+    add_peer(&laptop, &cloud).await;
+    laptop.ordered_by(&["cloud"]).await;
+    let words = laptop.ask::<RecoveryKit>(&Empty {}).await.words;
+    cloud.stop().await;
+    let backup = files(&cloud.dir);
+    cloud.start().await;
+    link(&laptop, &desktop, DeviceKind::Desktop).await;
+    laptop.ordered_by(&["cloud", "laptop", "phone"]).await;
+    desktop.commit("notes/forgotten", json!({})).await;
+    laptop.hears("notes/forgotten").await;
+    for node in [&mut laptop, &mut desktop, &mut cloud] {
+        node.stop().await;
+    }
+
+    put_back(&cloud, &backup);
+    cloud.start().await;
+    let mut new = world.node("new").await;
+    new.start().await;
+    let peer = Some(cloud.ask::<InviteCreate>(&Default::default()).await.url);
+    let request = RestoreRequest { words, peer, name: Some("new".into()), ..Default::default() };
+    new.stream::<RecoveryRestore>(&request).await.finish(|_| {}).await.unwrap();
+    new.commit("notes/since", json!({})).await;
+    laptop.start().await;
+    desktop.start().await;
+    let is_told = async || {
+        let states = [laptop.status().await.state, new.status().await.state];
+        let is_split = |reason: &String| reason.contains("follows another order");
+        let is_told = states.iter().any(|state| state.reason.as_ref().is_some_and(is_split));
+        is_told.then_some(()).ok_or_else(|| format!("{states:?}"))
+    };
+    until("the split is told of", PATIENCE, is_told).await;
+
+    let reform = ReformRequest { anyway: true, confirm: Some("new".into()), ..Default::default() };
+    new.ask::<ClusterReform>(&reform).await;
+    new.hears("notes/forgotten").await;
+    laptop.hears("notes/since").await;
 }

@@ -540,6 +540,9 @@ async fn a_restore_that_has_begun_with_one_backup_refuses_a_newer_one() {
     other.start().await;
     restore_file(&other, &words, &older, &["laptop"]).await;
     interrupt(&mut other).await;
+    assert!(other.status().await.storage.restoring);
+    let half = ExportRequest { to: format!("{newer}.half"), id: None };
+    assert!(other.client.ask::<SnapshotExport>(&half).await.is_err(), "half of it is no backup");
     let request = RestoreRequest { words, file: Some(newer), ..RestoreRequest::default() };
     let refused = other.stream::<RecoveryRestore>(&request).await.finish(|_| {}).await.unwrap_err();
     assert!(refused.hint.unwrap().contains("--dir NEW"), "{}", refused.message);

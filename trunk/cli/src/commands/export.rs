@@ -92,6 +92,9 @@ async fn export(args: ExportArgs, context: &Context) -> Result<Exit, ApiError> {
     if status.storage.damaged {
         context.warn("this pod is damaged, and documents may be missing: rhizome log verify");
     }
+    if status.storage.restoring {
+        context.warn("a restore has not ended, and documents may be missing: rhizome status");
+    }
     let mut tables = Tables::default();
     let mut done = Exported { to: target.shown(), ..Exported::default() };
     let request = ExportRequest { app: args.app, collection: args.collection };

@@ -78,6 +78,9 @@ pub(super) async fn perform(args: RunArgs, context: &Context) -> Result<Exit, Ap
         keep_history: config.keep_history.unwrap_or(false),
     };
     let is_host = options.host;
+    if !is_host && rhizome_pod::is_host(&context.dir) {
+        context.warn("this folder hosts others: without --host, `rhizome admin` does not see them");
+    }
     let started = |pod: &Pod| {
         greet(pod, is_host, context);
         tokio::spawn(end_when_asked(pod.clone()));

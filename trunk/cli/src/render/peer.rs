@@ -9,7 +9,13 @@ use rhizome_api::peer::{AddAnswer, ListAnswer, TestAnswer};
 /// The answer to `peer add`.
 pub(crate) fn added(answer: &AddAnswer, look: &Look) -> String {
     let name = &answer.peer.device.name;
-    let mut out = done(&format!("Added {name}. It stores encrypted data."), look);
+    let mut out = match answer.known {
+        false => done(&format!("Added {name}. It stores encrypted data."), look),
+        true => {
+            let more = "  An invitation is not used up by that, and gives no more room.\n";
+            done(&format!("{name} is a cloud peer of yours already."), look) + more
+        }
+    };
     let told = [("It can see", &answer.sees), ("It cannot see", &answer.cannot_see)];
     for (lead, what) in told {
         if !what.is_empty() {

@@ -115,6 +115,7 @@ fn pod() -> StatusAnswer {
             attachments_missing: 0,
             free_bytes: Some(41 << 30),
             damaged: false,
+            restoring: false,
         },
         durability: DurabilitySummary {
             committed: 84,
@@ -380,6 +381,7 @@ fn peers_say_what_they_see() {
         last_error: None,
     };
     let added = AddAnswer {
+        known: false,
         peer: peer.clone(),
         sees: vec!["your IP".into(), "when you sync".into()],
         cannot_see: vec!["contents".into(), "names".into()],

@@ -48,6 +48,11 @@ fn each_missing_acknowledgement_takes_the_green_away() {
         "3 changes on this device only.",
     );
     check(
+        |status| status.durability.copied = 2,
+        Level::Waiting,
+        "Saved here; 2 changes not confirmed.",
+    );
+    check(
         |status| status.durability.full_copies = 0,
         Level::Waiting,
         "Saved here; nobody else acknowledged holding everything.",

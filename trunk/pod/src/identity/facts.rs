@@ -107,6 +107,8 @@ pub struct Facts {
     pub fences: Fences,
     /// Who leads the voters, if there are several.
     leading: Option<DeviceId>,
+    /// A device that is connected and holds another order; looked for on demand.
+    pub of_another_order: Option<DeviceId>,
     /// How many attachments nobody else acknowledged holding; counted on demand.
     pub attachments_only_here: u64,
     /// How many attachments that are here each other device lacks; counted on demand.
@@ -248,6 +250,7 @@ impl Facts {
             meta: IdentityMeta::default(),
             fences: replica.fences(),
             leading: None,
+            of_another_order: None,
             attachments_only_here: 0,
             attachments_lacking: BTreeMap::new(),
             connected: BTreeSet::new(),

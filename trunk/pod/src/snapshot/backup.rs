@@ -31,6 +31,7 @@ pub use read::Backup;
 /// changed since the newest, another one is made first.
 pub async fn export(pod: &Pod, request: ExportRequest) -> Result<ExportAnswer, ApiError> {
     let identity = pod.current()?;
+    snapshot::refuse_half_restored(&identity)?;
     let id = match request.id {
         Some(id) => id,
         None => match snapshot::current(&identity).await? {

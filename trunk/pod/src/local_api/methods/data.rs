@@ -263,10 +263,13 @@ pub async fn settle(pod: &Pod, request: SettleRequest) -> Result<SettleAnswer, A
         writes::has_reached(request.level, facts, is_copied, certified)
     };
     let facts = writes::wait_until(&identity, wait, is_near, far_enough).await?;
+    // Changes of a device that is not known here are held, and nobody waits for their place.
+    let is_ordered = request.level >= Durability::Committed;
+    let reached = |log: &LogStatus| if is_ordered { log.placed } else { log.held };
     Ok(SettleAnswer {
         is_cut_off: !identity.handle.look(|replica, _| replica.may_order()).await?,
         level: request.level,
-        events: facts.status.logs.iter().filter(is_meant).map(|log| log.held).sum(),
+        events: facts.status.logs.iter().filter(is_meant).map(reached).sum(),
         waited_ms: u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX),
     })
 }

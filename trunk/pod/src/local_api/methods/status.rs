@@ -81,6 +81,8 @@ async fn status_of(
 ) -> Result<StatusAnswer, ApiError> {
     let mut facts = Facts::of(&identity).await?;
     block_in_place(|| facts.count_attachments(identity.handle.index()))?;
+    let another = identity.handle.look(|replica, access| replica.follows_another_order(access));
+    facts.of_another_order = another.await?.unwrap_or_default();
     let facts = facts;
     answer.identity = Some(identity::describe(pod, &identity.home).await?);
     answer.devices = facts.devices();
@@ -355,6 +357,7 @@ fn storage(
             attachments_missing: totals.missing(index)?,
             free_bytes,
             damaged: identity.is_damaged(),
+            restoring: facts.meta.restoring.is_some(),
         })
     })
 }
@@ -443,8 +446,8 @@ fn state(identity: &Identity, facts: &Facts, answer: &StatusAnswer) -> State {
         );
     }
     let trouble = trouble(identity, facts, answer.storage.free_bytes);
-    let others =
-        || [replaced, estranged, unopened, left_behind, full].into_iter().find_map(|is| is(facts));
+    let others = [replaced, estranged, unopened, left_behind, split, full];
+    let others = || others.into_iter().find_map(|is| is(facts));
     trouble.or_else(others).unwrap_or_else(|| travelling(facts, answer))
 }
 
@@ -472,6 +475,16 @@ fn left_behind(facts: &Facts) -> Option<State> {
         None => format!("if this lasts: rhizome status, on {}", member.name),
     };
     Some(attention(reason, &action))
+}
+
+/// Two orders do not become one by waiting. A reform does not undo what the words have decided, so
+/// it must be made on their side.
+fn split(facts: &Facts) -> Option<State> {
+    let name = facts.name(facts.of_another_order.as_ref()?);
+    let reason = format!("{name} follows another order: a device was put back to an earlier copy");
+    let action =
+        "rhizome cluster reform --anyway, on the device that was restored since, else here";
+    Some(attention(reason, action))
 }
 
 /// A host that was away while this device was restored from a backup is there again.
@@ -526,7 +539,8 @@ fn replaced(facts: &Facts) -> Option<State> {
     if missed.instead == Instead::Renewed {
         let reason = format!("{host} was added again, and this device has not heard of that");
         let action = "bring another device online; if one was restored or reformed since, link \
-                      this one again: rhizome device link there, rhizome device join here";
+                      this one again: rhizome device link there, rhizome device join here; if \
+                      the host was put back to an earlier copy: rhizome peer add ADDRESS";
         return Some(attention(reason, action));
     }
     let action = format!(
