@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // Begins an app: copies one of the repository's examples, and has it use the published package.
 
-import { cpSync, existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
@@ -63,11 +63,12 @@ if (values.help) {
   fail('What is the app called?');
 } else if (!Object.hasOwn(TEMPLATES, values.template)) {
   fail(`There is no template ${values.template}.`);
-} else if (existsSync(folder) && readdirSync(folder).length > 0) {
+} else if (existsSync(folder) && (statSync(folder).isFile() || readdirSync(folder).length > 0)) {
   fail(`${folder} is there already, and not empty.`);
 } else {
   copy(values.template, folder);
   rename(folder);
   const run = values.template === 'node' ? 'npm start' : 'npm run dev';
-  console.log(`${folder} is ready. Next:\n\n  cd ${folder}\n  npm install\n  ${run}`);
+  const typed = /\s/.test(folder) ? `"${folder}"` : folder;
+  console.log(`${folder} is ready. Next:\n\n  cd ${typed}\n  npm install\n  ${run}`);
 }

@@ -8,7 +8,7 @@ const [command, ...words] = process.argv.slice(2);
 
 if (command === 'add') await todos.add({ text: words.join(' '), done: false, at: new Date() });
 const open = await todos.where('done', '==', false).orderBy('at').get();
-if (command === 'done') await open.splice(words[0] - 1, 1)[0]?.ref.update({ done: true });
+if (command === 'done' && words[0] >= 1) await open.splice(words[0] - 1, 1)[0]?.ref.update({ done: true });
 
 for (const [at, { data }] of open.entries()) console.log(`${at + 1}  ${data.text}`);
 if (open.length === 0) console.log('nothing to do');

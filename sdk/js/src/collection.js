@@ -158,6 +158,8 @@ export class Query {
    * returns what ends that.
    */
   watch(listener, fail) {
+    // The pod would follow the document of that name.
+    if (this.path.split('/').length % 2 === 0) throw RhizomeError.invalid(`\`${this.path}\` names no collection`);
     return this.#db.watch({ path: this.path, selection: this.selection() }, listener, fail);
   }
 }

@@ -25,6 +25,8 @@ class BoundField {
   #text;
   #opening;
   #isMissing = false;
+  /** The document holds something else there, so that what is typed has nowhere to go. */
+  #isNoText = false;
   /** The text when the field last showed it, and what others did since. */
   #shown = '';
   #news = [];
@@ -54,10 +56,18 @@ class BoundField {
     this.field.addEventListener(event, act, { signal: this.#over.signal });
   }
 
-  /** A form that is reset, as React does after each action, would empty the field without a word. */
+  /**
+   * A form that is reset, as React does after each action, would empty the field without a word, at once or when its
+   * default is set next. So the field is of no form for that moment.
+   */
   #keepOnReset() {
     const { field } = this;
-    const keep = ({ target }) => target === field.form && (field.defaultValue = field.value);
+    const keep = ({ target }) => {
+      if (target !== field.form) return;
+      const owner = field.getAttribute('form');
+      field.setAttribute('form', ' ');
+      setTimeout(() => (owner === null ? field.removeAttribute('form') : field.setAttribute('form', owner)));
+    };
     (field.form ?? field.ownerDocument)?.addEventListener('reset', keep, { capture: true, signal: this.#over.signal });
   }
 
@@ -76,7 +86,7 @@ class BoundField {
     // The field may show another text next: what was typed into this one is written from a copy.
     const { value, selectionEnd } = this.field;
     this.field = { value, selectionEnd };
-    if (this.#text || !value) this.stop();
+    if (this.#text || !value || this.#isNoText) this.stop();
   }
 
   #endComposing() {
@@ -86,6 +96,7 @@ class BoundField {
 
   /** The document changed, or there is none. */
   async #follow(doc) {
+    this.#isNoText = false;
     if (doc) {
       this.#opening ??= this.#open();
       await this.#opening;
@@ -105,7 +116,7 @@ class BoundField {
       this.#text = await this.ref.text(this.name);
     } catch (error) {
       // After the next change it may be a text.
-      this.#opening = undefined;
+      [this.#opening, this.#isNoText] = [undefined, true];
       throw error;
     } finally {
       if (this.#over.signal.aborted) this.stop();

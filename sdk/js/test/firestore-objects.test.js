@@ -49,6 +49,22 @@ test('a map is read as it was written, whatever its only field is called', async
   assert.deepEqual((await getDoc(one)).get('totals'), { $AAPL: 2 });
 });
 
+test('a timestamp that was computed is stored as the instant it stands for', async (t) => {
+  const one = doc(instance(t), 'notes/one');
+  await setDoc(one, { at: new firestore.Timestamp(1700000000, 0.067 * 1e9) });
+  assert.equal((await getDoc(one)).get('at').nanoseconds, 67_000_000);
+});
+
+test('a snapshot with odd numbers and names comes back from its JSON', async (t) => {
+  const db = instance(t);
+  const one = doc(db, 'notes/one');
+  await setDoc(one, { near: vector([NaN, -0, Infinity]), ref: doc(db, 'notes/two\nlines') });
+  const read = await getDoc(one);
+  const again = firestore.documentSnapshotFromJSON(db, JSON.parse(JSON.stringify(read)));
+  assert.deepEqual(again.get('near').toArray(), [NaN, -0, Infinity]);
+  assert.equal(again.get('ref').id, 'two\nlines');
+});
+
 test('a path leads through maps alone', async (t) => {
   const one = doc(instance(t), 'notes/one');
   await setDoc(one, { list: [1], at: new Date(), ref: one });

@@ -258,7 +258,10 @@ pub fn assigned(batch: &Batch, path: &DocPath) -> Json {
                 }
                 ops
             }
-            Op::Set { value, ops, .. } => {
+            Op::Set { value, ops, merge } => {
+                if *merge == Merge::None {
+                    fields.clear();
+                }
                 if let Json::Object(assigned) = fields_json(value) {
                     fields.extend(assigned);
                 }

@@ -21,7 +21,7 @@ export function nameOf({ _databaseId: { projectId, database } }, path = '') {
 
 /** The path in a whole name, whichever project it is of: a bundle may come from elsewhere. */
 export function pathOf(name) {
-  const found = /^projects\/[^/]+\/databases\/[^/]+\/documents(?:\/(.+))?$/.exec(name);
+  const found = /^projects\/[^/]+\/databases\/[^/]+\/documents(?:\/(.+))?$/s.exec(name);
   if (!found) throw invalid(`Invalid bundle format: ${name} names no document.`);
   return found[1] ?? '';
 }
@@ -41,7 +41,7 @@ export function toProto(value) {
     return { geoPointValue: { latitude: value.latitude, longitude: value.longitude } };
   }
   if (value instanceof VectorValue) {
-    const values = value.toArray().map((one) => ({ doubleValue: one }));
+    const values = value.toArray().map(doubleToProto);
     return { mapValue: { fields: { ...VECTOR, value: { arrayValue: { values } } } } };
   }
   return { mapValue: { fields: fieldsToProto(value) } };
@@ -53,13 +53,17 @@ export function fieldsToProto(fields) {
 
 function numberToProto(value) {
   if (Number.isSafeInteger(value) && !Object.is(value, -0)) return { integerValue: String(value) };
+  return doubleToProto(value);
+}
+
+function doubleToProto(value) {
   const isPlain = Number.isFinite(value) && !Object.is(value, -0);
   return { doubleValue: isPlain ? value : Object.is(value, -0) ? '-0' : String(value) };
 }
 
 export const timeToProto = ({ seconds, nanoseconds }) => {
   const whole = new Date(seconds * 1000).toISOString().slice(0, 19);
-  return `${whole}.${String(nanoseconds).padStart(9, '0')}Z`;
+  return `${whole}.${String(Math.floor(nanoseconds)).padStart(9, '0')}Z`;
 };
 
 /** An instant: as text, or as the admin SDK writes it into bundles. */

@@ -97,7 +97,7 @@ export class Timestamp {
 
   [TO_TEXT]() {
     const whole = new Date(this.seconds * 1000).toISOString().slice(0, 19);
-    const micros = String(this.nanoseconds).padStart(9, '0').slice(0, 6).replace(/0+$/, '');
+    const micros = String(Math.floor(this.nanoseconds)).padStart(9, '0').slice(0, 6).replace(/0+$/, '');
     return tagged('$timestamp', `"${whole}${micros && `.${micros}`}Z"`);
   }
 }

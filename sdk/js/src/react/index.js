@@ -36,7 +36,14 @@ export function usePermission(access, collection) {
 export function useText(ref, name) {
   const same = useSame(ref);
   const [field, setField] = useState(null);
-  useEffect(() => (field && same ? bindText(field, same, name) : undefined), [field, same, name]);
+  useEffect(() => {
+    if (!field || !same) return undefined;
+    const letGo = bindText(field, same, name);
+    return () => {
+      letGo();
+      field.value = '';
+    };
+  }, [field, same, name]);
   return setField;
 }
 
@@ -50,10 +57,14 @@ function useWatched(asked, first, read) {
     const watch = (tell) => {
       let last = first;
       const hear = (news) => tell((last = { ...read(news), isLoading: false, error: undefined }));
-      return same?.watch(hear, (error) => {
-        // What a page shows of a pod that is lost may be the last copy.
-        tell({ ...(error.code === 'data-loss' ? last : first), isLoading: false, error });
-      });
+      // What a page shows of a pod that is lost may be the last copy.
+      const fail = (error) => tell({ ...(error.code === 'data-loss' ? last : first), isLoading: false, error });
+      try {
+        return same?.watch(hear, fail);
+      } catch (error) {
+        // A path may come from an address that somebody typed.
+        return fail(error);
+      }
     };
     return new Store(watch, first);
   }, [same]);

@@ -79,15 +79,29 @@ test('neither a form that is reset nor undoing in another text changes a text', 
     form.id = 'form';
     field.setAttribute('form', form.id);
     form.reset();
+    // As React does whenever it renders a `<textarea>`.
+    field.defaultValue = '';
     return field.value;
   });
   assert.equal(afterReset, 'secret');
+  await ana.waitForFunction(() => field.form?.id === 'form');
   await select(ana, 0, 6);
   await ana.keyboard.press('Delete');
   await isWritten(ana, '');
   await ana.evaluate(() => [letGo(), bind('notes/2')]);
   await ana.keyboard.press('Control+z');
   assert.equal(await ana.evaluate(() => field.value), '');
+});
+
+test('a field that was let go of where there was no text writes nothing later', { skip }, async (t) => {
+  const ana = await writer(await Browser.start(t));
+  await ana.evaluate(() => db.doc('notes/1').set({ body: null }));
+  await ana.waitForFunction(() => failed.length > 0);
+  await select(ana, 0);
+  await ana.keyboard.type('old');
+  await ana.evaluate(() => [letGo(), db.doc('notes/1').delete()].at(-1));
+  await pause(ana);
+  assert.equal(await ana.evaluate(() => db.doc('notes/1').get()), undefined);
 });
 
 test('two people write in one word, and neither loses a letter or their place', { skip }, async (t) => {

@@ -37,6 +37,8 @@ test('useDoc follows a document, and then another', { skip: !program && 'no Chro
     [() => show('notes/2'), 'tea'],
     [() => db.doc('notes/2').delete(), 'missing'],
     [() => show('notes/__reserved__'), 'invalid-argument'],
+    [() => show('notes/1'), 'milk'],
+    [() => show('notes/a/b'), 'invalid-argument'],
   ];
   for (const [act, shown] of steps) {
     await page.evaluate(act);
