@@ -52,6 +52,7 @@ pub use checkpoints::bootstrap::{JournalBase, JournalStart};
 pub use checkpoints::prune::{Keep, PruneObstacle, Pruned, is_pruned, outlasts_prune};
 pub use control::command::{Command, CommandError, Outcome, RevokeReason};
 pub use control::genesis::{FOLD_VERSION, Founding, found};
+pub use control::lost_removal::OverruledRemoval;
 pub use control::recovery::{RecoveryError, recovery_record};
 pub use damage::inventory::{Inventory, LOST_MAX, Lost};
 pub use damage::mend::{Mend, MendKind, Mends, Moved, Stored, arranged};

@@ -4,8 +4,23 @@
 //! does just that. Whoever decided did not know of those, so they go before it.
 
 use crate::input::{Effect, Tick};
+use crate::order::reform::as_reform;
 use crate::replica::Replica;
-use rhizome_identity::{Author, ControlBody, ControlRecord, Device, DeviceId, RevokeDevice};
+use rhizome_identity::{
+    Author, ControlBody, ControlRecord, Device, DeviceId, RevokeDevice, RevokeReason,
+};
+use rhizome_log::Clock;
+
+/// A removal that a reform went back on.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub struct OverruledRemoval {
+    /// Who belongs again.
+    pub device: DeviceId,
+    /// Who had removed it.
+    pub by: DeviceId,
+    /// When the reform was made, by the clock of who made it, in milliseconds since 1970.
+    pub at_ms: u64,
+}
 
 impl Replica {
     /// The other device that a record removes, if that belongs all the same.
@@ -72,5 +87,25 @@ impl Replica {
             Author::Recovery | Author::Root => true,
         };
         self.reissues.records().filter(ours).find_map(|record| self.still_belongs(record))
+    }
+
+    /// Removals by other devices that a reform went back on, and that nobody has said again. Those
+    /// by a device that was taken for a thief's are not among them, nor those of the reformer.
+    #[must_use]
+    pub fn removals_overruled(&self) -> Vec<OverruledRemoval> {
+        let reform = self.reforms.lost().next().and_then(|_| self.newest_reform());
+        let Some(reform) = reform else { return Vec::new() };
+        let state = self.control.state();
+        let overruled = |record: &ControlRecord| {
+            let (device, Author::Device(by)) = (self.still_belongs(record)?, record.author())
+            else {
+                return None;
+            };
+            let reason = state.device(&by)?.revoked.as_ref().map(|revoked| revoked.reason);
+            let is_reformer = as_reform(reform).is_some_and(|it| it.voters.contains(&device));
+            let counts = reason != Some(RevokeReason::Compromised) && !is_reformer;
+            counts.then_some(OverruledRemoval { device, by, at_ms: Clock(reform.clock()).ms() })
+        };
+        self.reforms.lost().filter_map(overruled).collect()
     }
 }

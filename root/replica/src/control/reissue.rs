@@ -173,10 +173,16 @@ impl Replica {
     }
 
     /// Whether this device says a record again. A removal by the kit every admin does that knows of
-    /// it: the record does not tell on which the words were typed.
+    /// it: the record does not tell on which the words were typed. One by another admin, who may
+    /// have vanished with the quorum, the device does that stands in after a reform.
     fn owes(&self, record: &ControlRecord) -> bool {
-        self.is_own(record)
-            || (record.author() == Author::Recovery && self.still_belongs(record).is_some())
+        let speaks_for_author = || match record.author() {
+            Author::Device(author) => {
+                self.stands_in() && self.control.state().may(&author, Capability::Admin)
+            }
+            author => author == Author::Recovery,
+        };
+        self.is_own(record) || (self.still_belongs(record).is_some() && speaks_for_author())
     }
 
     /// Whether this device says a record again if it loses: it wrote it, or speaks for who did.

@@ -6,7 +6,7 @@ use crate::control::command::{Command, CommandError, RevokeReason};
 use crate::order::ENTRIES_MAX;
 use crate::{Alarm, Effect, Message};
 use rhizome_identity::DeviceKind::{CloudPeer, Laptop, Phone};
-use rhizome_identity::{Capability, ControlError};
+use rhizome_identity::{Capability, ControlError, DeviceId, DeviceKind};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) const LAPTOP: usize = 0;
@@ -531,4 +531,40 @@ fn places_that_came_while_a_weaker_reform_made_them_void_are_asked_for_again() {
     world.settle();
     world.go_on(tablet, LAPTOP);
     assert_eq!(world.effective(tablet), ["begin", "two"]);
+}
+
+/// The laptop removes a device and is lost; the phone, which had not heard of that, reforms.
+fn removal_behind_a_reform(removes_laptop: bool) -> (World, usize, DeviceId) {
+    let (mut world, phone, cloud) = three();
+    let stolen = world.link(LAPTOP, DeviceKind::Browser);
+    meet(&mut world, &[LAPTOP, phone, cloud]);
+    part(&mut world, &[LAPTOP, phone, cloud, stolen]);
+    world.connect(LAPTOP, cloud);
+    let device = world.nodes[stolen].replica.device();
+    world.command(LAPTOP, Command::Revoke { device, reason: RevokeReason::Lost });
+    world.settle();
+    assert!(!world.nodes[cloud].replica.control().committed_state().is_live(&device));
+    world.disconnect(LAPTOP, cloud);
+    world.reform(phone, phone, if removes_laptop { &[LAPTOP] } else { &[] });
+    meet(&mut world, &[phone, cloud]);
+    (world, phone, device)
+}
+
+#[test]
+fn a_removal_that_a_reform_went_back_on_is_said_again_without_its_author() {
+    let (world, phone, stolen) = removal_behind_a_reform(false);
+    assert!(!world.nodes[phone].replica.control().committed_state().is_live(&stolen));
+    assert_eq!(world.nodes[phone].replica.removals_overruled(), []);
+}
+
+#[test]
+fn a_removal_by_a_device_that_the_reform_removed_is_told_of() {
+    let (mut world, phone, stolen) = removal_behind_a_reform(true);
+    let told = |world: &World| Some(world.nodes[phone].replica.removals_overruled().pop()?.device);
+    assert_eq!(told(&world), Some(stolen));
+    world.reopen(phone, true);
+    world.step(phone, crate::Input::Opened);
+    assert_eq!(told(&world), Some(stolen));
+    world.command(phone, Command::Revoke { device: stolen, reason: RevokeReason::Lost });
+    assert_eq!(told(&world), None);
 }

@@ -241,8 +241,8 @@ async fn restore(args: RestoreArgs, context: &Context) -> Result<Exit, ApiError>
 
 /// What to do once everything is back.
 fn tell_what_next(answer: &RestoreAnswer, request: &RestoreRequest, context: &Context) {
-    let gone = answer.waiting_for.join(" and ");
-    let reform = format!("if {gone} is gone for good: nothing is confirmed without it");
+    let gone = answer.waiting_for.join(" or ");
+    let reform = format!("if {gone} does not come back: nothing is confirmed until then");
     let newer = format!("once {gone} runs again: it has what came after the backup");
     let runs = format!("if {gone} is a cloud peer that still runs: it may have newer changes");
     let not_asked = answer.hosts_not_asked.first();

@@ -16,7 +16,9 @@ use rhizome_doc::Record;
 use rhizome_engine::{device_name, short_device_name};
 use rhizome_identity::{Author, ControlLog, DeviceId, EpochId};
 use rhizome_log::{ChainPosition, Index, LogId, Position};
-use rhizome_replica::{Access, Fences, LogStatus, PeerStatus, Replica, RevokeReason, Status};
+use rhizome_replica::{
+    Access, Fences, LogStatus, OverruledRemoval, PeerStatus, Replica, RevokeReason, Status,
+};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::sync::Mutex;
@@ -89,6 +91,8 @@ pub struct Facts {
     pub overruled: bool,
     /// A device whose removal lost to another decision, and could not be said again.
     pub removal_undone: Option<DeviceId>,
+    /// Removals by other devices that a reform went back on.
+    pub removals_overruled: Vec<OverruledRemoval>,
     /// How this device was removed from the identity, if it was.
     pub removed: Option<Removed>,
     /// Whether changes may wait for the words of the recovery kit.
@@ -243,6 +247,7 @@ impl Facts {
             outdated: replica.is_outdated(access).unwrap_or(false),
             overruled: replica.is_overruled(),
             removal_undone: replica.removal_undone(),
+            removals_overruled: replica.removals_overruled(),
             control: (control.head(), control.committed_head()),
             epoch: state.epoch().id,
             status,

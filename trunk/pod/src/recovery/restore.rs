@@ -225,8 +225,13 @@ async fn restored(
     if facts.others().any(|one| found.is_host(&one.id)) {
         await_attachments(identity, &totals, events).await?;
     }
-    let away = facts.voters_away().map(|voter| facts.name(voter));
-    let waiting_for = if facts.lacks_quorum() { away.collect() } else { Vec::new() };
+    // One that was retired just now is named only where nobody else could help.
+    let mut away: Vec<_> = facts.voters_away().filter(|_| facts.lacks_quorum()).collect();
+    let belongs = |voter: &&DeviceId| facts.members.get(voter).is_some_and(|one| one.live);
+    if away.iter().any(belongs) {
+        away.retain(belongs);
+    }
+    let waiting_for = away.into_iter().map(|voter| facts.name(voter)).collect();
     Ok(RestoreAnswer {
         identity: ApiIdentity {
             id: identity.id().to_string(),

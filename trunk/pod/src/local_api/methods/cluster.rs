@@ -85,8 +85,9 @@ fn planned(facts: &Facts, plan: &ReformPlan) -> ReformAnswer {
     let unreachable: Vec<String> = facts.voters_away().map(|id| facts.name(id)).collect();
     let mut steps = vec![
         format!("{name} orders from now on; what waits is confirmed by it"),
-        "what was confirmed up to here stays; what others confirmed behind it is ordered anew, \
-         and no change is lost"
+        "what was confirmed up to here stays; what others confirmed behind it is ordered anew. \
+         Transactions among that fail as a rule, and rhizome log tail shows them; no other change \
+         is lost"
             .to_owned(),
         "a device that comes back follows, and brings what it wrote; if it has pruned since this \
          one heard of it, it cannot, and you carry its documents over"

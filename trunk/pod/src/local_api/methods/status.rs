@@ -437,18 +437,30 @@ fn state(identity: &Identity, facts: &Facts, answer: &StatusAnswer) -> State {
         let contest = "if a thief did that: rhizome device lost NAME --words-file FILE";
         return attention(OVERRULED.to_owned(), &format!("{CARRY_OVER}; {contest}"));
     }
-    if let Some(device) = &facts.removal_undone {
-        let name = facts.name(device);
-        let reason = format!("{name} belongs again: its removal lost to another decision");
-        return attention(
-            reason,
-            &format!("rhizome device lost {} --words-file FILE", word(&name)),
-        );
+    if let Some(back) = belongs_again(facts, answer.now_ms) {
+        return back;
     }
     let trouble = trouble(identity, facts, answer.storage.free_bytes);
     let others = [replaced, estranged, unopened, left_behind, split, full];
     let others = || others.into_iter().find_map(|is| is(facts));
     trouble.or_else(others).unwrap_or_else(|| travelling(facts, answer))
+}
+
+/// A device was removed, and reads all the same. If who removed it was removed, too, that may have
+/// been a thief, and there is nothing to do: so that is not told for ever.
+fn belongs_again(facts: &Facts, now_ms: u64) -> Option<State> {
+    let remove = |name: &str| format!("rhizome device lost {} --words-file FILE", word(name));
+    if let Some(device) = &facts.removal_undone {
+        let name = facts.name(device);
+        let reason = format!("{name} belongs again: its removal lost to another decision");
+        return Some(attention(reason, &remove(&name)));
+    }
+    let belongs = |by| facts.members.get(by).is_some_and(|one| one.live);
+    let mut removals = facts.removals_overruled.iter();
+    let one = removals.find(|one| belongs(&one.by) || one.at_ms + LIE_TOLD_MS > now_ms)?;
+    let (name, by) = (facts.name(&one.device), facts.name(&one.by));
+    let reason = format!("{name} belongs again: a reform went back on its removal by {by}");
+    Some(attention(reason, &format!("unless a thief removed it: {}", remove(&name))))
 }
 
 /// A device answers, and what it was said to hold is of no use.
