@@ -112,7 +112,8 @@ pub struct RaftStatus {
     pub leader: Option<DeviceId>,
     /// Who votes now. Two sets' worth while the group changes.
     pub voters: Vec<DeviceId>,
-    /// Whether the group is what [`RaftVoter::reconcile`] asked for.
+    /// Whether the group is what [`RaftVoter::reconcile`] asked for, and that is committed: until
+    /// then a next leader may need the voters of before.
     pub settled: bool,
     /// The end of the log.
     pub end: ChainPosition,
@@ -288,6 +289,13 @@ impl RaftVoter {
     #[must_use]
     pub fn metrics(&self) -> RaftStatus {
         let leader = self.leader();
+        let is_committed = {
+            let metrics = self.raft.metrics();
+            let metrics = metrics.borrow();
+            let membership = &metrics.membership_config;
+            membership.membership().get_joint_config().len() == 1
+                && *membership.log_id() <= metrics.last_applied
+        };
         let state = self.shared.state();
         let members = state.raft_log.members();
         let configs = || members.iter().flat_map(|members| members.configs.iter());
@@ -299,7 +307,7 @@ impl RaftVoter {
             term: state.ballot.term,
             leader,
             voters,
-            settled: configs().eq([&state.voters.wanted().ids]),
+            settled: is_committed && configs().eq([&state.voters.wanted().ids]),
             end: state.raft_log.end(),
             certified: state.certified_seen,
             held: state.raft_log.iter().count() as u64,
