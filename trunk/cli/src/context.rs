@@ -8,6 +8,7 @@ use rhizome_api::{ApiError, Envelope, Method, Problem, StreamLine};
 use rhizome_pod::{Client, Events, Next, usual_folder};
 use std::io::{ErrorKind, IsTerminal, Write};
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::time::timeout;
 
@@ -52,6 +53,15 @@ enum Sink {
     /// To a test: data and messages in the order they were written.
     #[cfg(test)]
     Kept(std::sync::Arc<std::sync::Mutex<String>>),
+}
+
+/// Whether standard output was found closed.
+static IS_UNREAD: AtomicBool = AtomicBool::new(false);
+
+fn end_if_unread() {
+    if IS_UNREAD.load(Ordering::Relaxed) {
+        std::process::exit(0);
+    }
 }
 
 impl Context {
@@ -222,6 +232,7 @@ impl Context {
         M::Answer: Clone,
         M::Event: Clone,
     {
+        end_if_unread();
         let next = events.next().await?;
         if self.json {
             let line: StreamLine<M> = match &next {
@@ -235,7 +246,8 @@ impl Context {
         Ok(next)
     }
 
-    /// Data, for standard output. When nobody reads on, there is nothing left to do.
+    /// Data, for standard output. When nobody reads on, nothing more is printed or waited for; but
+    /// a last answer still has its exit code.
     pub(crate) fn print(&self, text: &str) {
         #[cfg(test)]
         if let Sink::Kept(kept) = &self.sink {
@@ -245,7 +257,9 @@ impl Context {
         let mut out = std::io::stdout().lock();
         if let Err(error) = out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
             if error.kind() == ErrorKind::BrokenPipe {
-                std::process::exit(0);
+                end_if_unread();
+                IS_UNREAD.store(true, Ordering::Relaxed);
+                return;
             }
             let error = ApiError::new(Problem::DISK, "output cannot be written").caused_by(&error);
             crate::failure::report(&error, &Look::bare(), None);

@@ -164,12 +164,19 @@ fn filter(text: &str) -> Result<Filter, String> {
         (sign || after.starts_with(char::is_whitespace)).then_some((*op, after.trim()))
     });
     match found {
-        // `===` is a slip, not a comparison with `=`, which can be said as `"="`.
-        Some((op, typed)) if !field.is_empty() && !typed.is_empty() && !typed.starts_with('=') => {
+        Some((op, typed)) if !field.is_empty() && !typed.is_empty() && !is_slip(typed) => {
             Ok(Filter { field: field.to_owned(), op, value: value(typed)? })
         }
         _ => Err(wrong()),
     }
+}
+
+/// Whether what stands for a value is the rest of a sign (`===`, `<>`) or a further condition. A
+/// text like that can be said in quotes.
+fn is_slip(typed: &str) -> bool {
+    let is_json = serde_json::from_str::<Value>(typed).is_ok();
+    !is_json
+        && (typed.starts_with(['=', '<', '>']) || typed.contains(" && ") || typed.contains(" || "))
 }
 
 /// `FIELD`, `FIELD:asc` or `FIELD:desc`.
@@ -182,6 +189,12 @@ pub(crate) fn order(text: &str) -> Result<OrderBy, String> {
         Some((_, other)) => return Err(format!("`{other}` is neither asc nor desc")),
         None => (text, Direction::Ascending),
     };
+    if let Some((name, way @ ("asc" | "desc" | "ASC" | "DESC"))) = field.rsplit_once(' ') {
+        return Err(format!(
+            "a colon goes before the direction, as in {name}:{}",
+            way.to_lowercase()
+        ));
+    }
     if field.is_empty() {
         return Err("order needs a field".to_owned());
     }
@@ -259,6 +272,11 @@ mod tests {
         {
             assert!(filter(wrong).is_err(), "{wrong}");
         }
+        for slip in ["n <> 1", "n >> 1", "n != 3 && n != 4"] {
+            assert!(filter(slip).is_err(), "{slip}");
+        }
+        assert_eq!(read("t == \"a && b\""), "t Equal \"a && b\"");
+        assert!(order("due desc").unwrap_err().ends_with("due:desc"));
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Everything that differs between systems: owners of files, processes of their own.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// Creates a folder and those above it, for its owner alone.
@@ -81,11 +81,19 @@ pub(crate) async fn hand_over(mut command: Command) -> io::Error {
     }
 }
 
-/// Makes the process a group of its own, so that Ctrl-C for us does not reach it.
+/// A path that stays right whichever folder above it is the working one, or is renamed.
+pub(crate) fn real_path(path: &Path) -> io::Result<PathBuf> {
+    // Windows would spell it in a way that people do not know.
+    if cfg!(unix) { path.canonicalize() } else { std::path::absolute(path) }
+}
+
+/// Makes the process a group of its own, so that Ctrl-C for us does not reach it, and hands it none
+/// of the files that we were given: a script would wait for its lock or its pipe for ever.
 pub(crate) fn detach(command: &mut Command) {
     #[cfg(unix)]
     {
         use std::os::unix::process::CommandExt;
+        close_fds::set_fds_cloexec_threadsafe(3, &[]);
         command.process_group(0);
     }
     #[cfg(not(unix))]

@@ -58,19 +58,26 @@ pub(crate) async fn secret(
 ) -> Result<Secret, ApiError> {
     let text = match file {
         None => line(context, question, flag).await?,
-        Some(path) => read_text(path)?,
+        Some(path) => read_text(path).await?,
     };
     Ok(Secret(text.split_whitespace().collect::<Vec<_>>().join(" ")))
 }
 
 /// Reads a small file, or standard input for `-`.
-pub(crate) fn read_text(path: &Path) -> Result<String, ApiError> {
-    read_bounded(path, SECRET_BYTES_MAX)
+pub(crate) async fn read_text(path: &Path) -> Result<String, ApiError> {
+    read_aside(path, SECRET_BYTES_MAX).await
 }
 
 /// Reads a file that holds a document, or standard input for `-`.
-pub(crate) fn read_document(path: &Path) -> Result<String, ApiError> {
-    read_bounded(path, DOCUMENT_BYTES_MAX)
+pub(crate) async fn read_document(path: &Path) -> Result<String, ApiError> {
+    read_aside(path, DOCUMENT_BYTES_MAX).await
+}
+
+/// Reads on a thread of its own, so that Ctrl-C is heard while nothing comes.
+async fn read_aside(path: &Path, bytes_max: u64) -> Result<String, ApiError> {
+    let path = path.to_owned();
+    let read = tokio::task::spawn_blocking(move || read_bounded(&path, bytes_max)).await;
+    read.map_err(|error| ApiError::from_error(Problem::INTERNAL, &error))?
 }
 
 fn read_bounded(path: &Path, bytes_max: u64) -> Result<String, ApiError> {
@@ -126,9 +133,9 @@ mod tests {
         std::fs::write(&path, "abandon  ability\nable\n").unwrap();
         let secret = secret(&Context::for_tests(), Some(&path), "Words?", "--words-file").await;
         assert_eq!(secret.unwrap().expose(), "abandon ability able");
-        let missing = read_text(&dir.path().join("none")).unwrap_err();
+        let missing = read_text(&dir.path().join("none")).await.unwrap_err();
         assert_eq!(missing.id, "RZ-0008");
         std::fs::write(&path, vec![b'x'; 20 << 10]).unwrap();
-        assert_eq!(read_text(&path).unwrap_err().id, "RZ-0112");
+        assert_eq!(read_text(&path).await.unwrap_err().id, "RZ-0112");
     }
 }

@@ -38,13 +38,33 @@ pub struct Door {
 }
 
 /// Shows others that a pod listens here; dropping it takes that away.
-pub struct Sign(PathBuf);
+pub struct Sign {
+    path: PathBuf,
+    file: Option<FileId>,
+}
+
+impl Sign {
+    fn at(path: PathBuf) -> Self {
+        Self { file: system::file_id(&path), path }
+    }
+}
 
 impl Drop for Sign {
     fn drop(&mut self) {
-        // If it stays, the next pod removes it.
-        let _ = std::fs::remove_file(&self.0);
+        // Another folder may be in the place of this one's by now, with a pod of its own.
+        if system::file_id(&self.path) == self.file {
+            // If it stays, the next pod removes it.
+            let _ = std::fs::remove_file(&self.path);
+        }
     }
+}
+
+/// Tells a file from another one that has taken its name: its device, and its number there.
+pub type FileId = (u64, u64);
+
+/// Which file a pod of this folder locks, where the system tells. A copy of the folder has another.
+pub fn lock_id(dir: &Path) -> Option<FileId> {
+    system::file_id(&dir.join("run").join(LOCK))
 }
 
 /// This process's claim on a pod's folder. It is taken before anything there is opened and let go
@@ -75,7 +95,7 @@ pub async fn claim(dir: &Path) -> io::Result<Claim> {
     let lock = OpenOptions::new().create(true).truncate(false).write(true).open(run.join(LOCK))?;
     if lock_in_time(&lock, || !sign.exists()).await? {
         // What a pod left that was killed would tell others that this one listens already.
-        drop(Sign(sign));
+        drop(Sign::at(sign));
         return Ok(Claim { _lock: lock });
     }
     Err(io::Error::new(io::ErrorKind::AddrInUse, "another pod serves this folder"))
@@ -106,7 +126,7 @@ async fn lock_in_time(file: &File, goes_on: impl Fn() -> bool) -> io::Result<boo
 pub async fn open_door(dir: &Path) -> io::Result<Door> {
     let dir = real_folder(dir);
     let (listener, token, sign) = system::listen(&dir, &socket_path(&dir)).await?;
-    Ok(Door { listener, token, sign: Sign(sign) })
+    Ok(Door { listener, token, sign: Sign::at(sign) })
 }
 
 /// A connection to the local API of a pod.
@@ -234,6 +254,10 @@ mod system {
         Ok((listener, None, sign(path)))
     }
 
+    pub(super) fn file_id(path: &Path) -> Option<super::FileId> {
+        std::fs::symlink_metadata(path).ok().map(|found| (found.dev(), found.ino()))
+    }
+
     /// The socket itself.
     pub(super) fn sign(path: &Path) -> PathBuf {
         path.to_owned()
@@ -262,6 +286,11 @@ mod system {
     /// Programs cannot ask a pod here yet.
     pub(super) async fn connect(_path: &Path, _dir: &Path) -> io::Result<Connection> {
         Err(io::Error::new(io::ErrorKind::Unsupported, "no Unix sockets on this system"))
+    }
+
+    /// A folder with open files cannot be moved here.
+    pub(super) const fn file_id(_path: &Path) -> Option<super::FileId> {
+        None
     }
 
     /// The file beside where the socket would be.

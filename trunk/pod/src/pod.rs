@@ -28,6 +28,7 @@ use crate::hosting::{idle, tenants};
 use crate::identity::Identity;
 use crate::identity::shared_index::SharedIndex;
 use crate::peers;
+use crate::platform;
 use crate::web::apps::Apps;
 use addresses::leads_somewhere;
 use key_ring::{Known, Ring};
@@ -95,6 +96,8 @@ pub(crate) struct Inner {
     pub endpoint: Endpoint,
     pub transport: SigningKeys,
     pub started_ms: u64,
+    /// The lock of its folder, as it was then.
+    lock_id: Option<platform::FileId>,
     pub link: crate::linking::Desk,
     /// Who is let in from outside.
     pub apps: Apps,
@@ -138,6 +141,13 @@ impl Inner {
 }
 
 impl Pod {
+    /// Whether its folder was moved or removed, and another one may have taken the name.
+    #[must_use]
+    pub fn is_moved(&self) -> bool {
+        matches!(self.dir().try_exists(), Ok(false))
+            || platform::lock_id(self.dir()) != self.inner.lock_id
+    }
+
     /// Opens the folder, starts the identities of this device, and listens.
     pub async fn start(options: PodOptions) -> Result<Self, PodError> {
         if let Some(address) = options.advertise.iter().find(|one| !leads_somewhere(one)) {
@@ -172,6 +182,7 @@ impl Pod {
             web: watch::channel(None).0,
             shared: SharedIndex::new(&home.hosting_index()),
             home,
+            lock_id: platform::lock_id(&options.dir),
             options,
             endpoint,
             transport,

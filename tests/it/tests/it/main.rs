@@ -37,6 +37,8 @@ mod repair;
 mod routers;
 mod salvage;
 mod sealed;
+#[cfg(unix)]
+mod shell;
 mod slow_line;
 mod stolen;
 mod support;

@@ -4,7 +4,8 @@ use crate::context::Context;
 use crate::render;
 use clap::{Args, Subcommand};
 use rhizome_api::conflict::{ListRequest, ResolveRequest};
-use rhizome_api::{ApiError, ConflictList, ConflictResolve, Exit, Method, word};
+use rhizome_api::data::LsRequest;
+use rhizome_api::{ApiError, ConflictList, ConflictResolve, DataLs, Exit, Method, word};
 
 /// Shown before the verbs.
 pub(crate) const EXAMPLES: &str = "Examples:
@@ -58,6 +59,30 @@ impl ConflictCommand {
     }
 }
 
+/// Nothing was listed. That says nothing of the documents of other apps, so these are looked at.
+async fn tell_of_other_apps(asked: &ListRequest, context: &Context) -> Result<(), ApiError> {
+    let client = context.client().await?;
+    let mut others = Vec::new();
+    if asked.app.is_none() && asked.path.is_none() && !context.json {
+        for app in client.call::<DataLs>(&LsRequest::default()).await?.0.apps {
+            let request = ListRequest { app: Some(app.clone()), ..ListRequest::default() };
+            let (answer, _) = client.call::<ConflictList>(&request).await?;
+            if !render::conflict::rows(&answer, &context.data).is_empty() {
+                others.push(app);
+            }
+        }
+    }
+    match others.first() {
+        None => context.say("Nothing lost against anything."),
+        Some(first) => {
+            context.say(&format!("Values lost in documents of apps: {}", others.join(", ")));
+            let list = format!("rhizome conflict list --app {}", word(first));
+            context.next_steps(&[(&list, "see them")]);
+        }
+    }
+    Ok(())
+}
+
 /// Does what was asked for.
 pub(super) async fn perform(command: ConflictCommand, context: &Context) -> Result<Exit, ApiError> {
     match command {
@@ -68,7 +93,7 @@ pub(super) async fn perform(command: ConflictCommand, context: &Context) -> Resu
             let answer = context.answer::<ConflictList>(&request, render::conflict::list).await?;
             match render::conflict::rows(&answer, &context.data).first() {
                 None if answer.more => {}
-                None => context.say("Nothing lost against anything."),
+                None => tell_of_other_apps(&request, context).await?,
                 Some((document, lost)) => {
                     let keep = format!("rhizome conflict resolve {}{of}", word(&document.path));
                     let take = format!("{keep} --take {}", lost.id);

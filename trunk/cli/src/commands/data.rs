@@ -169,7 +169,7 @@ async fn set(args: SetArgs, context: &Context) -> Result<(), ApiError> {
     // A pipe may take its time.
     let context = &if args.from.is_some() { context.staying().await? } else { context.clone() };
     let fields = match &args.from {
-        Some(path) => parse::object(&prompt::read_document(path)?),
+        Some(path) => parse::object(&prompt::read_document(path).await?),
         None => parse::fields(&args.fields),
     };
     let (wait, timeout_ms) = how_far(&args.write);

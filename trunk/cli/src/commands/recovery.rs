@@ -118,7 +118,7 @@ pub(super) async fn perform(command: RecoveryCommand, context: &Context) -> Resu
 
 async fn kit(args: KitArgs, context: &Context) -> Result<Exit, ApiError> {
     if let Some(file) = args.answers_file {
-        let typed = parse::kit_words(&prompt::read_text(&file)?)
+        let typed = parse::kit_words(&prompt::read_text(&file).await?)
             .map_err(|message| ApiError::new(Problem::USAGE, message))?;
         let words = typed.into_iter().map(|(at, word)| kit_word(at, word)).collect();
         let request = ConfirmRequest { answers: words };

@@ -6,7 +6,7 @@ use crate::daemon::is_started_by_hand;
 use crate::format::counted;
 use crate::platform;
 use clap::Args;
-use rhizome_api::{ApiError, Empty, Exit, PodStop};
+use rhizome_api::{ApiError, Empty, Exit, PodStop, Problem};
 use rhizome_pod::{Pod, PodOptions};
 use std::net::SocketAddr;
 use tracing_subscriber::EnvFilter;
@@ -121,6 +121,11 @@ fn greet(pod: &Pod, is_host: bool, context: &Context) {
 /// Asks the pod that runs to end. If none does, that is what was wanted.
 pub(super) async fn stop(context: &Context) -> Result<Exit, ApiError> {
     let Some(client) = context.running_client().await? else {
+        if !rhizome_pod::is_let_go(&context.dir).await {
+            let message = "a pod has this folder open, and cannot be reached: its socket is gone";
+            let hint = "end the process `rhizome run` with kill; nothing is lost by that";
+            return Err(ApiError::new(Problem::POD_UNREACHABLE, message).hint(hint));
+        }
         context.say("No pod is running.");
         context.show::<PodStop>(&Empty {}, &[], |_, _| String::new());
         return Ok(Exit::Ok);

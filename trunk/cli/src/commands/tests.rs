@@ -420,8 +420,14 @@ async fn documents_that_are_gone_on_both_sides_are_no_conflict() {
             "fields":null,"lost":[{"id":"1f","field":null,"device":"phone","at_ms":0,
             "overwritten":true}]}],"more":false}}"#],
     );
+    const APPS: Served = (
+        "data.ls",
+        JSON,
+        &[r#"{"schema":"rhizome.data.ls/1","ok":true,
+            "data":{"collections":[],"documents":[],"apps":["org.example.notes"]}}"#],
+    );
     check(
-        &[PING, GONE],
+        &[PING, GONE, APPS],
         &["conflict", "list"],
         &expect![[r#"
         DOCUMENT  FIELD  NOW  LOST  WRITTEN  BY  ID

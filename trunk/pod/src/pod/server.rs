@@ -38,7 +38,11 @@ impl PodServer {
     /// Serves the local API until the pod is asked to end, and ends it.
     pub async fn serve(self) -> Result<(), PodError> {
         let served = crate::local_api::serve(self.pod.clone()).await.map_err(PodError::Serve);
-        self.pod.stop().await;
+        // What is written at the end would go into the folder that has its name now. To leave it
+        // out loses no more than a power cut does.
+        if !self.pod.is_moved() {
+            self.pod.stop().await;
+        }
         drop(self.claim);
         served
     }

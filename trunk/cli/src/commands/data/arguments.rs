@@ -265,7 +265,8 @@ pub(crate) struct SelectArgs {
     /// a number and "5" text; 2024-01-31 is a day.
     #[arg(long = "where", value_name = "CONDITION", value_parser = parse::condition)]
     conditions: Vec<Condition>,
-    /// A condition of which one is enough, where several are given.
+    /// A condition of which one is enough, where several are given. With <, > or != in one of
+    /// them, only documents that have that field are found.
     #[arg(long = "any", value_name = "CONDITION", value_parser = parse::alternative)]
     any: Vec<Condition>,
     /// An order, FIELD or FIELD:desc; the first counts most.

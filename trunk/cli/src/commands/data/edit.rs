@@ -26,10 +26,16 @@ pub(super) async fn edit(args: EditArgs, context: &Context) -> Result<(), ApiErr
     let (before, _) = context.client().await?.call::<TextRead>(&request).await?;
     let mut typed = Typed { context, file: None };
     let new = match &args.from {
-        Some(from) => prompt::read_document(from)?,
+        Some(from) => prompt::read_document(from).await?,
         None => {
-            let file = typed.file.insert(tokio::task::block_in_place(|| edited(&before.text))?);
-            std::fs::read_to_string(file.path()).map_err(failed)?
+            let (file, is_done) = tokio::task::block_in_place(|| edited(&before.text))?;
+            let new = std::fs::read_to_string(file.path());
+            typed.file = Some(file).filter(|_| new.as_ref().ok() != Some(&before.text));
+            if !is_done {
+                let message = "the editor ended with an error, so nothing was written";
+                return Err(ApiError::new(Problem::INTERRUPTED, message));
+            }
+            new.map_err(failed)?
         }
     };
     let (wait, timeout_ms) = how_far(&args.write);
@@ -68,8 +74,8 @@ fn failed(error: impl Error + 'static) -> ApiError {
     ApiError::from_error(Problem::LOCAL_FILE, &error)
 }
 
-/// What somebody makes of a text in their editor.
-fn edited(text: &str) -> Result<NamedTempFile, ApiError> {
+/// What somebody makes of a text in their editor, and whether that ended well.
+fn edited(text: &str) -> Result<(NamedTempFile, bool), ApiError> {
     let editor = VARIABLES.iter().filter_map(std::env::var_os).find(|editor| !editor.is_empty());
     let editor = editor.ok_or_else(|| {
         ApiError::new(Problem::USAGE, "no editor is set").hint("export EDITOR=nano")
@@ -77,13 +83,9 @@ fn edited(text: &str) -> Result<NamedTempFile, ApiError> {
     let mut file = tempfile::Builder::new().suffix(".md").tempfile().map_err(failed)?;
     file.write_all(text.as_bytes()).map_err(failed)?;
     file.flush().map_err(failed)?;
-    // Through the shell, because the variable may hold flags, too.
-    let command = format!("{} \"$1\"", editor.to_string_lossy());
+    // Through the shell, because the variable may hold flags, too. Ctrl-C is the editor's.
+    let command = format!("trap : INT; {} \"$1\"", editor.to_string_lossy());
     let mut shell = Command::new("sh");
     let status = shell.args(["-c", &command, "sh"]).arg(file.path()).status().map_err(failed)?;
-    if !status.success() {
-        let message = "the editor ended with an error, so nothing was written";
-        return Err(ApiError::new(Problem::INTERRUPTED, message));
-    }
-    Ok(file)
+    Ok((file, status.success()))
 }

@@ -20,6 +20,7 @@ use serde_json::Value;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::Path;
+use tokio::sync::mpsc::{self, Receiver};
 
 /// What `--json` calls the answer.
 pub(super) const NAME: &str = "data.import";
@@ -64,7 +65,7 @@ pub(crate) struct Refused {
 
 /// Reads the file to its end.
 pub(super) async fn import(args: ImportArgs, context: &Context) -> Result<Exit, ApiError> {
-    let lines = lines(&args.from)?;
+    let mut lines = read_aside(lines(&args.from)?);
     let attachments = match args.from == Path::new(STANDARD_INPUT) {
         true => Attachments::default(),
         false => Attachments::beside(&args.from)?,
@@ -79,7 +80,8 @@ pub(super) async fn import(args: ImportArgs, context: &Context) -> Result<Exit, 
         done: Imported::default(),
     };
     let progress = Progress::new(context, "documents");
-    for (at, line) in (1_u64..).zip(lines) {
+    for at in 1_u64.. {
+        let Some(line) = lines.recv().await else { break };
         let line = line.map_err(|error| unreadable(&args.from, &error));
         match line.and_then(|line| Ok((read(&line, at)?, line.len()))) {
             Ok((Some(document), bytes)) => import.take(document, bytes).await?,
@@ -113,7 +115,7 @@ pub(super) async fn import(args: ImportArgs, context: &Context) -> Result<Exit, 
 const LINE_BYTES_MAX: u64 = 64 << 20;
 
 fn lines(from: &Path) -> Result<impl Iterator<Item = io::Result<String>> + use<>, ApiError> {
-    let mut reader: BufReader<Box<dyn Read>> =
+    let mut reader: BufReader<Box<dyn Read + Send>> =
         BufReader::new(match from == Path::new(STANDARD_INPUT) {
             true => Box::new(io::stdin()),
             false => Box::new(File::open(from).map_err(|error| unreadable(from, &error))?),
@@ -124,6 +126,18 @@ fn lines(from: &Path) -> Result<impl Iterator<Item = io::Result<String>> + use<>
         let too_long = || io::Error::other("a line is longer than any document");
         Some(if limited.limit() == 0 { Err(too_long()) } else { line })
     }))
+}
+
+/// Lines that are read ahead.
+const LINES_AHEAD: usize = 16;
+
+/// Reads on a thread of its own, so that Ctrl-C is heard while nothing comes.
+fn read_aside<T: Send + 'static>(lines: impl Iterator<Item = T> + Send + 'static) -> Receiver<T> {
+    let (sender, receiver) = mpsc::channel(LINES_AHEAD);
+    tokio::task::spawn_blocking(move || {
+        lines.into_iter().all(|it| sender.blocking_send(it).is_ok())
+    });
+    receiver
 }
 
 fn unreadable(from: &Path, error: &io::Error) -> ApiError {

@@ -14,7 +14,7 @@ pub async fn ping(pod: &Pod) -> Result<PingAnswer, ApiError> {
         pid: std::process::id(),
         dir: pod.dir().display().to_string(),
         started_ms: pod.inner.started_ms,
-        moved: matches!(pod.dir().try_exists(), Ok(false)),
+        moved: pod.is_moved(),
     })
 }
 

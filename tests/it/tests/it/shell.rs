@@ -1,0 +1,100 @@
+//! What scripts and people do around the command line: pipes, editors, signals, and a folder that
+//! is replaced beneath its pod.
+
+use crate::support::{PATIENCE, World, binary, until};
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+
+/// A shell in a folder of its own. `$POD` is a folder, and `r` a command for its pod, which is
+/// started on demand and ended with this.
+struct Shell {
+    world: World,
+    pod: PathBuf,
+}
+
+impl Shell {
+    fn new(folder: &str) -> Self {
+        let world = World::new();
+        let shell = Self { pod: world.dir().join(folder), world };
+        shell.says("r init --name Ana >/dev/null");
+        shell
+    }
+
+    fn command(&self, script: &str) -> Command {
+        let mut shell = Command::new("bash");
+        let r = r#"r() { "$RHIZOME" --dir "$POD" --no-input "$@"; }"#;
+        shell.args(["-c", &format!("{r}; {script}")]).current_dir(self.world.dir());
+        shell.env("RHIZOME", binary()).env("POD", &self.pod).env("TMPDIR", self.world.dir());
+        shell.env("RHIZOME_LAN", "false");
+        shell
+    }
+
+    /// What a script prints.
+    fn says(&self, script: &str) -> String {
+        let output = self.command(script).stderr(Stdio::null()).output().unwrap();
+        String::from_utf8(output.stdout).unwrap().trim().to_owned()
+    }
+}
+
+impl Drop for Shell {
+    fn drop(&mut self) {
+        self.says(r#"r stop; [ -d old ] && POD=old r stop"#);
+    }
+}
+
+/// With a name so long, the socket lies outside of the folder.
+#[test]
+fn a_pod_does_not_answer_for_a_copy_that_has_taken_the_place_of_its_folder() {
+    let shell = Shell::new(&"long".repeat(25));
+    shell.says(r#"r stop; cp -a "$POD" copy; r data set notes/1 n=1"#);
+    shell.says(r#"mv "$POD" old; cp -a copy "$POD""#);
+    assert_eq!(shell.says("r data set notes/2 n=2 >/dev/null; echo $?"), "6");
+    shell.says("r stop");
+    assert_eq!(shell.says(r#"sleep 1; diff -r -x run copy "$POD""#), "");
+    assert_eq!(shell.says("POD=old r data get notes/1 >/dev/null; echo $?"), "0");
+}
+
+#[test]
+fn a_pod_that_ends_leaves_the_socket_of_another_one() {
+    let shell = Shell::new("pod");
+    shell.says(r#"r stop; cp -a pod copy; r data ls; mv pod old; mv copy pod; r data ls"#);
+    assert_eq!(shell.says("POD=old r stop; r --no-start data ls >/dev/null; echo $?"), "0");
+}
+
+#[test]
+fn a_pod_that_is_started_on_demand_keeps_no_file_of_the_script_open() {
+    let shell = Shell::new("pod");
+    let held = "exec 3< <(r data ls 4>&1 >/dev/null); read -t 20 -u 3; echo $?";
+    assert_eq!(shell.says(&format!("r stop; {held}")), "1", "1 is the end of the pipe");
+}
+
+#[test]
+fn what_was_typed_into_an_editor_that_failed_is_kept() {
+    let shell = Shell::new("pod");
+    let edit = r#"EDITOR='f() { echo typed >>"$1"; exit 1; }; f' r data edit notes/1 body"#;
+    assert_eq!(
+        shell.says(&format!("r data set notes/1 body= >/dev/null; {edit}; cat .*.md")),
+        "typed"
+    );
+}
+
+#[test]
+fn a_failure_is_one_though_nobody_reads_of_it() {
+    let shell = Shell::new("pod");
+    let import = r#"(sleep 1; echo '{"path":"odd","fields":{}}') | r data import - | true"#;
+    assert_eq!(shell.says(&format!("{import}; echo ${{PIPESTATUS[1]}}")), "9");
+}
+
+#[tokio::test]
+async fn ctrl_c_ends_a_command_that_waits_for_its_input() {
+    let shell = Shell::new("pod");
+    for command in ["data import -", "data set notes/1 --from -"] {
+        let script = format!(r#"exec "$RHIZOME" --dir "$POD" {command}"#);
+        let mut child =
+            shell.command(&script).stdin(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
+        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+        shell.says(&format!("kill -INT {}", child.id()));
+        let has_ended = || std::future::ready(child.try_wait().unwrap().ok_or(command.to_owned()));
+        assert!(!until("it has ended", PATIENCE, has_ended).await.success());
+    }
+}
