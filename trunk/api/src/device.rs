@@ -262,6 +262,20 @@ pub struct AwayAnswer {
     pub device: Device,
 }
 
+/// Says that a device is to stay whose removal did not hold.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct KeepRequest {
+    /// Its name, its id, or the start of its id.
+    pub device: String,
+}
+
+/// The device that stays.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct KeepAnswer {
+    /// The device.
+    pub device: Device,
+}
+
 /// Removes a device that is lost.
 #[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
 pub struct LostRequest {

@@ -76,6 +76,8 @@ methods! {
     DeviceRename = "device.rename": device::RenameRequest => device::RenameAnswer;
     /// Counts a device as away for long, so that nobody waits for it, or as back.
     DeviceAway = "device.away": device::AwayRequest => device::AwayAnswer;
+    /// Says that a device is to stay whose removal did not hold: status here warns of it no more.
+    DeviceKeep = "device.keep": device::KeepRequest => device::KeepAnswer;
     /// Removes a device and rotates the keys, or says what that would do.
     DeviceLost = "device.lost": device::LostRequest => device::LostAnswer;
 

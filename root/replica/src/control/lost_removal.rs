@@ -4,22 +4,19 @@
 //! does just that. Whoever decided did not know of those, so they go before it.
 
 use crate::input::{Effect, Tick};
-use crate::order::reform::as_reform;
 use crate::replica::Replica;
-use rhizome_identity::{
-    Author, ControlBody, ControlRecord, Device, DeviceId, RevokeDevice, RevokeReason,
-};
-use rhizome_log::Clock;
+use rhizome_block::Cid;
+use rhizome_identity::{Author, ControlBody, ControlRecord, Device, DeviceId, RevokeDevice};
 
 /// A removal that a reform went back on.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct OverruledRemoval {
     /// Who belongs again.
     pub device: DeviceId,
-    /// Who had removed it.
-    pub by: DeviceId,
-    /// When the reform was made, by the clock of who made it, in milliseconds since 1970.
-    pub at_ms: u64,
+    /// Who had removed it; nobody for the recovery kit.
+    pub by: Option<DeviceId>,
+    /// By which record.
+    pub record: Cid,
 }
 
 impl Replica {
@@ -89,23 +86,31 @@ impl Replica {
         self.reissues.records().filter(ours).find_map(|record| self.still_belongs(record))
     }
 
-    /// Removals by other devices that a reform went back on, and that nobody has said again. Those
-    /// by a device that was taken for a thief's are not among them, nor those of the reformer.
+    /// Removals that lost, since there has been a reform, and that nobody has said again. Whether
+    /// they were a thief's only the person knows.
     #[must_use]
     pub fn removals_overruled(&self) -> Vec<OverruledRemoval> {
-        let reform = self.reforms.lost().next().and_then(|_| self.newest_reform());
-        let Some(reform) = reform else { return Vec::new() };
-        let state = self.control.state();
-        let overruled = |record: &ControlRecord| {
-            let (device, Author::Device(by)) = (self.still_belongs(record)?, record.author())
-            else {
-                return None;
+        let mut overruled = Vec::new();
+        for record in self.reforms.lost().filter(|_| !self.reforms.bases.is_empty()) {
+            let by = match record.author() {
+                Author::Device(by) => Some(by),
+                Author::Recovery | Author::Root => None,
             };
-            let reason = state.device(&by)?.revoked.as_ref().map(|revoked| revoked.reason);
-            let is_reformer = as_reform(reform).is_some_and(|it| it.voters.contains(&device));
-            let counts = reason != Some(RevokeReason::Compromised) && !is_reformer;
-            counts.then_some(OverruledRemoval { device, by, at_ms: Clock(reform.clock()).ms() })
-        };
-        self.reforms.lost().filter_map(overruled).collect()
+            for device in removed_by(record) {
+                if self.control.state().is_live(&device) && device != self.device() {
+                    overruled.push(OverruledRemoval { device, by, record: record.cid() });
+                }
+            }
+        }
+        overruled
+    }
+}
+
+/// The devices that a record removes.
+pub(super) fn removed_by(record: &ControlRecord) -> Vec<DeviceId> {
+    match record.body() {
+        ControlBody::RevokeDevice(revoke) => vec![revoke.device],
+        ControlBody::Reform(reform) => reform.revoked.iter().map(|one| one.device).collect(),
+        _ => Vec::new(),
     }
 }

@@ -6,6 +6,7 @@
 //! devices that are lost, and for the kit. With the words these keys go along with the next epoch.
 
 use crate::control::command::CommandError;
+use crate::control::lost_removal::removed_by;
 use crate::control::reissue::lost_epoch;
 use crate::input::Tick;
 use crate::keys::{epoch_info, seal_name, wrap_all};
@@ -165,14 +166,7 @@ impl Replica {
             }),
             Author::Recovery | Author::Root => true,
         };
-        let removed =
-            self.reissues.records().filter(counts).flat_map(|record| match record.body() {
-                ControlBody::RevokeDevice(revoke) => vec![revoke.device],
-                ControlBody::Reform(reform) => {
-                    reform.revoked.iter().map(|one| one.device).collect()
-                }
-                _ => Vec::new(),
-            });
+        let removed = self.reissues.records().filter(counts).flat_map(removed_by);
         removed.filter(|device| state.is_live(device) && *device != self.device()).collect()
     }
 }

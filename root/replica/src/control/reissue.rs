@@ -12,6 +12,7 @@
 
 use crate::access::{Access, ReplicaError};
 use crate::control::command::{ADMINS_WANTED, capabilities};
+use crate::control::lost_removal::removed_by;
 use crate::input::{Effect, Tick};
 use crate::replica::Replica;
 use crate::rows::{self, space};
@@ -323,9 +324,8 @@ impl Replica {
         let state = self.control.state();
         let Author::Device(author) = record.author() else { return false };
         let newcomer = add.certificate.device();
-        let is_removed = self.reissues.records().any(|record| {
-            matches!(record.body(), ControlBody::RevokeDevice(one) if one.device == newcomer)
-        });
+        let is_removed =
+            self.reissues.records().any(|record| removed_by(record).contains(&newcomer));
         state.device(&newcomer).is_none() && !is_removed && state.may(&author, Capability::Admin)
     }
 

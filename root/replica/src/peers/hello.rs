@@ -180,7 +180,10 @@ impl Replica {
         self.show_unplaced_heads(access, device, effects)?;
         self.seek_from(access, device, effects)?;
         self.show_outrun_records(device, effects);
-        if self.votes_with(&device) || self.knows_newcomers(self.reforms.lost()) {
+        if self.votes_with(&device)
+            || self.knows_newcomers(self.reforms.lost())
+            || !self.removals_overruled().is_empty()
+        {
             self.show_losing_records(device, effects);
         }
         self.offer_all(access, device, effects)?;

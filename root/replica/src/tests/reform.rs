@@ -565,6 +565,24 @@ fn a_removal_by_a_device_that_the_reform_removed_is_told_of() {
     world.reopen(phone, true);
     world.step(phone, crate::Input::Opened);
     assert_eq!(told(&world), Some(stolen));
+    let newcomer = world.link(phone, Phone);
+    meet(&mut world, &[phone, newcomer]);
+    assert_eq!(world.nodes[newcomer].replica.removals_overruled().len(), 1);
     world.command(phone, Command::Revoke { device: stolen, reason: RevokeReason::Lost });
     assert_eq!(told(&world), None);
+}
+
+#[test]
+fn a_removal_by_a_reform_that_lost_is_told_of() {
+    let (mut world, phone, cloud) = three();
+    let stolen = world.link(LAPTOP, DeviceKind::Browser);
+    meet(&mut world, &[LAPTOP, phone, cloud]);
+    part(&mut world, &[LAPTOP, phone, cloud, stolen]);
+    world.reform(LAPTOP, LAPTOP, &[stolen]);
+    meet(&mut world, &[LAPTOP, cloud]);
+    world.disconnect(LAPTOP, cloud);
+    world.reform_by_kit(phone, phone, &[]);
+    meet(&mut world, &[phone, cloud]);
+    let told = world.nodes[phone].replica.removals_overruled().pop().map(|one| one.device);
+    assert_eq!(told, Some(world.nodes[stolen].replica.device()));
 }

@@ -3,12 +3,12 @@
 
 use crate::support::{Node, PATIENCE, World, add_peer, agree, household, link, until};
 use rhizome_api::cluster::ReformRequest;
-use rhizome_api::device::{AwayRequest, LostRequest};
+use rhizome_api::device::{AwayRequest, KeepRequest, LostRequest};
 use rhizome_api::recovery::TestRequest;
 use rhizome_api::status::StateWord;
 use rhizome_api::{
-    ClusterReform, DeviceAway, DeviceKind, DeviceLost, Durability, Empty, Problem, RecoveryKit,
-    RecoveryTest, Secret, SnapshotCreate, SnapshotList,
+    ClusterReform, DeviceAway, DeviceKeep, DeviceKind, DeviceLost, Durability, Empty, Problem,
+    RecoveryKit, RecoveryTest, Secret, SnapshotCreate, SnapshotList,
 };
 use serde_json::json;
 
@@ -206,4 +206,39 @@ async fn a_checkpoint_that_a_reform_made_void_counts_for_nothing() {
     agree(&[&laptop, &phone]).await;
     assert_eq!(laptop.ask::<SnapshotList>(&Empty {}).await.snapshots, []);
     assert_eq!(laptop.status().await.durability.pinned, 0);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_removal_that_a_reform_went_back_on_wants_attention_until_the_person_decides() {
+    let world = World::new();
+    let (mut laptop, mut phone, mut cloud) = household(&world).await;
+    let mut old = world.node("old").await;
+    old.start().await;
+    add_peer(&laptop, &cloud).await;
+    link(&laptop, &phone, DeviceKind::Phone).await;
+    link(&laptop, &old, DeviceKind::Phone).await;
+    laptop.commit("notes/all", json!({})).await;
+    agree(&[&laptop, &phone, &old]).await;
+    let words = Some(laptop.ask::<RecoveryKit>(&Empty {}).await.words);
+    phone.stop().await;
+    old.stop().await;
+    let (device, confirm) = ("old".to_owned(), Some("old".to_owned()));
+    laptop.ask::<DeviceLost>(&LostRequest { device, confirm, ..LostRequest::default() }).await;
+    laptop.settle(Durability::Committed).await;
+    laptop.stop().await;
+    cloud.stop().await;
+
+    phone.start().await;
+    let (revoke, confirm) = (vec!["laptop".to_owned()], Some("phone".to_owned()));
+    let reform = ReformRequest { revoke, confirm, words, ..ReformRequest::default() };
+    phone.ask::<ClusterReform>(&reform).await;
+    cloud.start().await;
+    let is_told = async || {
+        let state = phone.status().await.state;
+        let is_told = state.action.as_ref().is_some_and(|it| it.contains("device keep old"));
+        is_told.then_some(()).ok_or_else(|| format!("{state:?}"))
+    };
+    until("it is told that the old phone is back", PATIENCE, is_told).await;
+    phone.ask::<DeviceKeep>(&KeepRequest { device: "old".to_owned() }).await;
+    assert!(is_told().await.is_err());
 }

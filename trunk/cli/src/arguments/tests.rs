@@ -36,6 +36,7 @@ fn every_verb_asks_for_its_method() {
     method(&["device", "link", "--session", "s", "--digits", "1"], "device.link.confirm");
     method(&["device", "join", "--at", "[::1]:7"], "device.join");
     method(&["device", "rename", "a", "b"], "device.rename");
+    method(&["device", "keep", "a"], "device.keep");
     method(&["device", "away", "a", "--back"], "device.away");
     method(&["device", "lost", "a", "--confirm=a"], "device.lost");
     method(&["cluster", "reform", "--confirm=a"], "cluster.reform");
@@ -226,6 +227,7 @@ fn help_of_a_bare_noun() {
               rename  Give a device another name
               away    Count a device as away for long, so that nobody waits for it
               lost    Remove a device that is lost, and change the keys
+              keep    Let a device stay whose removal did not hold, and hear no more of that
 
             Options:
               -h, --help  Print help

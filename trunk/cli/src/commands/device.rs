@@ -7,13 +7,14 @@ use crate::{prompt, render};
 use clap::{Args, Subcommand};
 use rhizome_api::data::LsRequest;
 use rhizome_api::device::{
-    AwayRequest, JoinEvent, JoinRequest, LinkConfirmRequest, LinkEvent, LinkRequest, LostRequest,
-    RenameRequest,
+    AwayRequest, JoinEvent, JoinRequest, KeepRequest, LinkConfirmRequest, LinkEvent, LinkRequest,
+    LostRequest, RenameRequest,
 };
 use rhizome_api::identity::Identity;
 use rhizome_api::{
-    ApiError, DataLs, DeviceAway, DeviceJoin, DeviceLink, DeviceLinkCancel, DeviceLinkConfirm,
-    DeviceList, DeviceLost, DeviceRename, Empty, Exit, IdentityList, Method, Problem,
+    ApiError, DataLs, DeviceAway, DeviceJoin, DeviceKeep, DeviceLink, DeviceLinkCancel,
+    DeviceLinkConfirm, DeviceList, DeviceLost, DeviceRename, Empty, Exit, IdentityList, Method,
+    Problem,
 };
 use rhizome_pod::{Client, Next};
 use std::path::PathBuf;
@@ -42,6 +43,8 @@ pub(crate) enum DeviceCommand {
     Away(AwayArgs),
     /// Remove a device that is lost, and change the keys.
     Lost(LostArgs),
+    /// Let a device stay whose removal did not hold, and hear no more of that.
+    Keep(KeepArgs),
 }
 
 /// Flags of `device link`.
@@ -96,6 +99,16 @@ pub(crate) struct RenameArgs {
     name: String,
 }
 
+/// Flags of `device keep`.
+#[derive(Args, Debug)]
+#[command(before_help = "Examples:
+  rhizome device keep phone    a thief had removed it
+")]
+pub(crate) struct KeepArgs {
+    /// Its name, its id, or the start of its id.
+    device: String,
+}
+
 /// Flags of `device away`.
 #[derive(Args, Debug)]
 #[command(before_help = "Examples:
@@ -140,6 +153,7 @@ impl DeviceCommand {
             Self::Link(_) => DeviceLink::NAME,
             Self::Join(_) => DeviceJoin::NAME,
             Self::Rename(_) => DeviceRename::NAME,
+            Self::Keep(_) => DeviceKeep::NAME,
             Self::Away(_) => DeviceAway::NAME,
             Self::Lost(_) => DeviceLost::NAME,
         }
@@ -161,6 +175,10 @@ pub(super) async fn perform(command: DeviceCommand, context: &Context) -> Result
         DeviceCommand::Away(args) => {
             let request = AwayRequest { device: args.device, back: args.back };
             context.answer::<DeviceAway>(&request, render::device::away).await?;
+        }
+        DeviceCommand::Keep(args) => {
+            let request = KeepRequest { device: args.device };
+            context.answer::<DeviceKeep>(&request, render::device::kept).await?;
         }
         DeviceCommand::Lost(args) => lost(args, context).await?,
     }

@@ -7,7 +7,8 @@ use crate::render::{done, short};
 use crate::table::Table;
 use rhizome_api::DeviceKind;
 use rhizome_api::device::{
-    AwayAnswer, Device, JoinAnswer, LinkEvent, ListAnswer, LostAnswer, RenameAnswer, Role,
+    AwayAnswer, Device, JoinAnswer, KeepAnswer, LinkEvent, ListAnswer, LostAnswer, RenameAnswer,
+    Role,
 };
 use rhizome_api::identity::Identity;
 
@@ -196,6 +197,12 @@ pub(crate) fn away(answer: &AwayAnswer, look: &Look) -> String {
         true => done(&format!("{name} counts as away: nobody waits for it."), look),
         false => done(&format!("{name} counts as here."), look),
     }
+}
+
+/// The answer to `device keep`.
+pub(crate) fn kept(answer: &KeepAnswer, look: &Look) -> String {
+    let name = clean_line(&answer.device.name);
+    done(&format!("{name} stays. Other devices warn until they are told so, too."), look)
 }
 
 /// What losing a device does or did.

@@ -5,9 +5,10 @@
 
 use super::Unread;
 use rhizome_block::{Cid, Codec};
+use rhizome_replica::OverruledRemoval;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Version of the file.
 const VERSION: u64 = 2;
@@ -59,6 +60,9 @@ pub struct IdentityMeta {
     /// Addresses of hosts that were let in and have not answered yet, by device id.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub unanswered: BTreeMap<String, String>,
+    /// Removals that did not hold and are not wanted, each as its record, `/`, and the device.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub kept: BTreeSet<String>,
     /// What it is as a tenant of this pod.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tenancy: Option<Tenancy>,
@@ -107,7 +111,22 @@ fn sum(fields: &Map<String, Value>) -> Value {
     Value::String(Cid::of(Codec::Raw, &bytes).to_string())
 }
 
+fn name_of(removal: &OverruledRemoval) -> String {
+    format!("{}/{}", removal.record, removal.device)
+}
+
 impl IdentityMeta {
+    /// Notes that the person does not want a removal which did not hold.
+    pub fn keep(&mut self, removal: &OverruledRemoval) {
+        self.kept.insert(name_of(removal));
+    }
+
+    /// Whether that was noted.
+    #[must_use]
+    pub fn keeps(&self, removal: &OverruledRemoval) -> bool {
+        self.kept.contains(&name_of(removal))
+    }
+
     /// The file as it is written.
     pub(super) fn to_bytes(&self) -> Vec<u8> {
         let value = serde_json::to_value(self).expect("text and numbers have a JSON form");

@@ -91,7 +91,7 @@ pub struct Facts {
     pub overruled: bool,
     /// A device whose removal lost to another decision, and could not be said again.
     pub removal_undone: Option<DeviceId>,
-    /// Removals by other devices that a reform went back on.
+    /// Removals that a reform went back on.
     pub removals_overruled: Vec<OverruledRemoval>,
     /// How this device was removed from the identity, if it was.
     pub removed: Option<Removed>,

@@ -99,6 +99,7 @@ table! {
     stream DeviceJoin => crate::linking::join;
     plain DeviceRename => device::rename;
     plain DeviceAway => device::away;
+    plain DeviceKeep => device::keep;
     plain DeviceLost => device::lost;
     plain ClusterReform => cluster::reform;
     plain PeerAdd => peer::add;

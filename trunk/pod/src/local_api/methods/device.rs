@@ -13,8 +13,8 @@ use crate::order::voters::{plan_own_voters, plan_voters};
 use crate::pod::Pod;
 use crate::recovery;
 use rhizome_api::device::{
-    AwayAnswer, AwayRequest, Device, ListAnswer, LostAnswer, LostRequest, RenameAnswer,
-    RenameRequest,
+    AwayAnswer, AwayRequest, Device, KeepAnswer, KeepRequest, ListAnswer, LostAnswer, LostRequest,
+    RenameAnswer, RenameRequest,
 };
 use rhizome_api::{ApiError, Problem, word};
 use rhizome_identity::{ControlBody, ControlRecord, DeviceId, DeviceKind, EpochId};
@@ -57,6 +57,20 @@ pub async fn rename(pod: &Pod, request: RenameRequest) -> Result<RenameAnswer, A
     }
     renamed?;
     Ok(RenameAnswer { device: shown(&Facts::of(&identity).await?, &id) })
+}
+
+/// Notes that a device is to stay whose removal did not hold.
+pub async fn keep(pod: &Pod, request: KeepRequest) -> Result<KeepAnswer, ApiError> {
+    let identity = pod.current()?;
+    let facts = Facts::of(&identity).await?;
+    let member = facts.find(&request.device)?;
+    let removals = || facts.removals_overruled.iter().filter(|one| one.device == member.id);
+    if removals().next().is_none() {
+        let message = format!("no removal of {} was overruled by a reform", member.name);
+        return Err(ApiError::new(Problem::PRECONDITION, message).hint("rhizome status"));
+    }
+    identity.home.change_meta(|meta| removals().for_each(|one| meta.keep(one)))?;
+    Ok(KeepAnswer { device: facts.device(member) })
 }
 
 /// Counts a device as away for long, or as back.

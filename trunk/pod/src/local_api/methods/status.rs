@@ -286,6 +286,9 @@ fn wants_vote(facts: &Facts, voter: &DeviceId) -> String {
         false if let Some((_, address)) = estranged => {
             return format!("rhizome recovery restore --peer {address}");
         }
+        false if facts.members.get(voter).is_some_and(|one| !one.live) && facts.lacks_quorum() => {
+            return "it was removed, and cannot confirm that: rhizome cluster reform".into();
+        }
         false if is_unlocated_host(facts, voter) => wants_address(&name),
         false => test,
     };
@@ -437,7 +440,7 @@ fn state(identity: &Identity, facts: &Facts, answer: &StatusAnswer) -> State {
         let contest = "if a thief did that: rhizome device lost NAME --words-file FILE";
         return attention(OVERRULED.to_owned(), &format!("{CARRY_OVER}; {contest}"));
     }
-    if let Some(back) = belongs_again(facts, answer.now_ms) {
+    if let Some(back) = belongs_again(facts) {
         return back;
     }
     let trouble = trouble(identity, facts, answer.storage.free_bytes);
@@ -446,21 +449,20 @@ fn state(identity: &Identity, facts: &Facts, answer: &StatusAnswer) -> State {
     trouble.or_else(others).unwrap_or_else(|| travelling(facts, answer))
 }
 
-/// A device was removed, and reads all the same. If who removed it was removed, too, that may have
-/// been a thief, and there is nothing to do: so that is not told for ever.
-fn belongs_again(facts: &Facts, now_ms: u64) -> Option<State> {
+/// A device was removed, and reads all the same. Who removed it may have been a thief.
+fn belongs_again(facts: &Facts) -> Option<State> {
     let remove = |name: &str| format!("rhizome device lost {} --words-file FILE", word(name));
     if let Some(device) = &facts.removal_undone {
         let name = facts.name(device);
         let reason = format!("{name} belongs again: its removal lost to another decision");
         return Some(attention(reason, &remove(&name)));
     }
-    let belongs = |by| facts.members.get(by).is_some_and(|one| one.live);
-    let mut removals = facts.removals_overruled.iter();
-    let one = removals.find(|one| belongs(&one.by) || one.at_ms + LIE_TOLD_MS > now_ms)?;
-    let (name, by) = (facts.name(&one.device), facts.name(&one.by));
-    let reason = format!("{name} belongs again: a reform went back on its removal by {by}");
-    Some(attention(reason, &format!("unless a thief removed it: {}", remove(&name))))
+    let one = facts.removals_overruled.iter().find(|one| !facts.meta.keeps(one))?;
+    let name = facts.name(&one.device);
+    let by = one.by.map_or_else(|| "the recovery kit".to_owned(), |by| facts.name(&by));
+    let reason = format!("{name} belongs, though {by} had removed it: that did not hold");
+    let keep = format!("rhizome device keep {}", word(&name));
+    Some(attention(reason, &format!("{}; if it is to stay: {keep}", remove(&name))))
 }
 
 /// A device answers, and what it was said to hold is of no use.
