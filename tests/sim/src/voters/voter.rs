@@ -13,6 +13,7 @@ use rhizome_log::ChainPosition;
 use rhizome_raft::{Holdings, RaftConfig, RaftVoter};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
+use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
 const GENERATION: u64 = 2;
@@ -29,12 +30,14 @@ pub struct Voter {
     net: Arc<Net>,
     order: Arc<Order>,
     raft: Option<RaftVoter>,
+    /// Takes what it says.
+    hearing: Option<JoinHandle<()>>,
 }
 
 impl Voter {
     pub fn new(keys: SigningKeys, mut dice: Dice, net: Arc<Net>, order: Arc<Order>) -> Self {
         let disk = Arc::new(Disk::new(Dice::new(dice.roll())));
-        Self { id: keys.device_id(), keys, dice, disk, net, order, raft: None }
+        Self { id: keys.device_id(), keys, dice, disk, net, order, raft: None, hearing: None }
     }
 
     pub fn is_on(&self) -> bool {
@@ -72,11 +75,11 @@ impl Voter {
         self.net.join(self.id, raft.clone());
         self.raft = Some(raft);
         let (id, order) = (self.id, Arc::clone(&self.order));
-        tokio::spawn(async move {
+        self.hearing = Some(tokio::spawn(async move {
             while let Some(event) = events.recv().await {
                 order.take(id, event);
             }
-        });
+        }));
     }
 
     /// The control log says who is to vote.
@@ -97,6 +100,8 @@ impl Voter {
     pub async fn crash(&mut self) {
         self.disk.cut_power();
         self.net.leave(&self.id);
+        // What it had not said yet would be taken for the words of its next run.
+        self.hearing.take().inspect(JoinHandle::abort);
         if let Some(raft) = self.raft.take() {
             raft.stop().await;
         }
