@@ -116,7 +116,7 @@ class BoundField {
       this.#text = await this.ref.text(this.name);
     } catch (error) {
       // After the next change it may be a text.
-      [this.#opening, this.#isNoText] = [undefined, true];
+      [this.#opening, this.#isNoText] = [undefined, error.code !== 'unavailable'];
       throw error;
     } finally {
       if (this.#over.signal.aborted) this.stop();

@@ -5,6 +5,7 @@ use crate::pod::{Pod, PodError, PodOptions};
 use rhizome_api::{ApiError, Problem};
 
 /// Starts a pod, shows it to `started`, serves its local API, and returns when it is asked to end.
+/// It is for a process that ends then.
 pub async fn run(options: PodOptions, started: impl FnOnce(&Pod)) -> Result<(), ApiError> {
     if rhizome_seal::UNSEALED {
         let message = "this program was built without sealing, for a test; it holds no real data";
@@ -12,7 +13,13 @@ pub async fn run(options: PodOptions, started: impl FnOnce(&Pod)) -> Result<(), 
     }
     let server = PodServer::start(options).await.map_err(|error| error.told())?;
     started(server.pod());
-    server.serve().await.map_err(|error| error.told())
+    let served = server.answer().await;
+    // What is written at the end would go into the folder that has its name now. The process ends
+    // next, so that to leave it out loses no more than a power cut does.
+    if !server.pod.is_moved() {
+        server.pod.stop().await;
+    }
+    served.map_err(|error| error.told())
 }
 
 /// A pod that has its folder for itself, and lets others ask it.
@@ -37,13 +44,13 @@ impl PodServer {
 
     /// Serves the local API until the pod is asked to end, and ends it.
     pub async fn serve(self) -> Result<(), PodError> {
-        let served = crate::local_api::serve(self.pod.clone()).await.map_err(PodError::Serve);
-        // What is written at the end would go into the folder that has its name now. To leave it
-        // out loses no more than a power cut does.
-        if !self.pod.is_moved() {
-            self.pod.stop().await;
-        }
+        let served = self.answer().await;
+        self.pod.stop().await;
         drop(self.claim);
         served
+    }
+
+    async fn answer(&self) -> Result<(), PodError> {
+        crate::local_api::serve(self.pod.clone()).await.map_err(PodError::Serve)
     }
 }

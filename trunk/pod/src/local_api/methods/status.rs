@@ -26,7 +26,7 @@ use rhizome_api::status::{
 use rhizome_api::{ApiError, DeviceKind, Problem, word};
 use rhizome_identity::{DeviceId, IdentityId};
 use rhizome_log::ChainPosition;
-use rhizome_replica::Alarm as Unproven;
+use rhizome_replica::{Alarm as Unproven, Replica};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::task::block_in_place;
@@ -81,7 +81,7 @@ async fn status_of(
 ) -> Result<StatusAnswer, ApiError> {
     let mut facts = Facts::of(&identity).await?;
     block_in_place(|| facts.count_attachments(identity.handle.index()))?;
-    let another = identity.handle.look(|replica, access| replica.follows_another_order(access));
+    let another = identity.handle.look(Replica::follows_another_order);
     facts.of_another_order = another.await?.unwrap_or_default();
     let facts = facts;
     answer.identity = Some(identity::describe(pod, &identity.home).await?);
@@ -452,7 +452,8 @@ fn state(identity: &Identity, facts: &Facts, answer: &StatusAnswer) -> State {
 /// A device was removed, and reads all the same. Who removed it may have been a thief.
 fn belongs_again(facts: &Facts) -> Option<State> {
     let remove = |name: &str| format!("rhizome device lost {} --words-file FILE", word(name));
-    if let Some(device) = &facts.removal_undone {
+    let is_overruled = |device| facts.removals_overruled.iter().any(|one| one.device == device);
+    if let Some(device) = &facts.removal_undone.filter(|device| !is_overruled(*device)) {
         let name = facts.name(device);
         let reason = format!("{name} belongs again: its removal lost to another decision");
         return Some(attention(reason, &remove(&name)));
@@ -495,10 +496,13 @@ fn left_behind(facts: &Facts) -> Option<State> {
 /// it must be made on their side.
 fn split(facts: &Facts) -> Option<State> {
     let name = facts.name(facts.of_another_order.as_ref()?);
-    let reason = format!("{name} follows another order: a device was put back to an earlier copy");
-    let action =
-        "rhizome cluster reform --anyway, on the device that was restored since, else here";
-    Some(attention(reason, action))
+    let reason = format!("{name} says that it follows another order");
+    let action = format!(
+        "if a device or a host was put back to an earlier copy: rhizome cluster reform --anyway, \
+         on the device that was restored since, else here; if not: rhizome device lost {}",
+        word(&name)
+    );
+    Some(attention(reason, &action))
 }
 
 /// A host that was away while this device was restored from a backup is there again.
