@@ -280,7 +280,9 @@ impl Replica {
         self.logs.get(log).map_or(0, |state| state.row.opened)
     }
 
-    pub(crate) fn held(&self, log: &LogId) -> u64 {
+    /// How far a log is held here, what is set aside of it included.
+    #[must_use]
+    pub fn held(&self, log: &LogId) -> u64 {
         self.logs.get(log).map_or(0, |state| state.row.held_seq())
     }
 }

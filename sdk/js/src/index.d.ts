@@ -70,6 +70,8 @@ export interface Status {
   alarms: number;
   /** Changes are missing because the storage is damaged: given up at opening, or waited for from other devices. */
   damaged: boolean;
+  /** There if a reform went on from before the history that this device has: it hears nothing new until it is linked again. */
+  overruled?: true;
 }
 
 export class Rhizome {

@@ -281,6 +281,41 @@ test('a device that was removed is told, and hears nothing new', { skip }, async
   await assert.rejects(secret.set({}), { code: 'permission-denied', message: /removed from the identity/ });
 });
 
+test('a device that is linked once more brings what it changed meanwhile', { skip }, async (t) => {
+  const device = await linked(t);
+  const { pod, folder } = device;
+  for (const id of ['changed', 'deleted', 'both', 'theirs']) await set(pod, `notes/${id}`, { n: 1 });
+  let db = device.rhizome.connect(APP);
+  await until('the program has them', has(db, 'notes/theirs'));
+  await pod.stop();
+  await db.doc('notes/changed').update({ n: increment(1) });
+  await db.doc('notes/deleted').delete();
+  await db.doc('notes/both').set({ n: 2 });
+  await device.rhizome.close();
+  await pod.run();
+  await pod.ask('device.lost', { device: 'script', confirm: 'script' });
+  for (const id of ['both', 'theirs']) await set(pod, `notes/${id}`, { n: 3 });
+
+  device.rhizome = await pod.link((options) => Rhizome.join(folder, { as: 'again', ...options }));
+  await until('all is confirmed', async () => (await device.rhizome.status()).settled);
+  db = device.rhizome.connect(APP);
+  const notes = (await db.collection('notes').get()).map(({ id, data }) => [id, data.n]);
+  assert.deepEqual(Object.fromEntries(notes), { both: 3, changed: 2, theirs: 3 });
+  const { documents } = await pod.ask('conflict.list', { app: APP });
+  assert.deepEqual(documents.map(({ path, lost }) => [path, lost[0].value]), [['notes/both', { n: 2 }]]);
+});
+
+test('a device goes on with whoever of its identity answers where another one did', { skip }, async (t) => {
+  const device = await linked(t);
+  await device.rhizome.close();
+  const { id: own } = (await device.pod.ask('device.list', {})).devices.find(({ name }) => name === 'script');
+  const file = join(device.folder, 'peers');
+  writeFileSync(file, readFileSync(file, 'utf8').replace(/"device":"[^"]*"/g, `"device":"${own}"`));
+  await set(device.pod, 'notes/laptop', {});
+  device.rhizome = await Rhizome.open(device.folder);
+  await until('the program hears of it', has(device.rhizome.connect(APP), 'notes/laptop'));
+});
+
 test('where history is left as a checkpoint only, a newcomer begins there', { skip }, async (t) => {
   const pod = await NativePod.start(t);
   for (let n = 0; n < 30; n += 1) await set(pod, `notes/${n % 3}`, { n });

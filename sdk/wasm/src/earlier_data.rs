@@ -6,9 +6,11 @@
 
 use crate::group_commit::GROUP_BYTES_MAX;
 use crate::replica::{Clock, Replica};
+use crate::writing::Checked;
 use rhizome_api::ApiError;
 use rhizome_doc::{Batch, Documents};
-use rhizome_request::earlier_data::{Move, every, plan_move, stays};
+use rhizome_log::LogId;
+use rhizome_request::earlier_data::{Move, Side, every, plan_move, plan_return, stays};
 use rhizome_schema::DocPath;
 
 /// Most documents that are written with one append, each by an event of its own.
@@ -23,7 +25,7 @@ pub struct EarlierData {
 impl EarlierData {
     /// Takes all documents of an identity.
     pub fn of(earlier: Replica) -> Result<Self, ApiError> {
-        let rest = every(&earlier.index)?;
+        let rest = every(&earlier.index, true)?;
         Ok(Self { earlier, rest })
     }
 }
@@ -38,12 +40,11 @@ impl Replica {
         let (mut writes, mut bytes) = (Vec::new(), 0);
         for _ in 0..AT_ONCE {
             let Some((app, path)) = data.rest.pop_if(|_| bytes < GROUP_BYTES_MAX) else { break };
-            let Move::Write(write) = plan_move(&data.earlier.index, &self.index, &app, &path)?
-            else {
-                continue;
+            let checked = match data.earlier.identity() == self.identity() {
+                true => self.returning(&data.earlier, &app, &path),
+                false => self.moving(&data.earlier, &app, &path),
             };
-            let checked = self.check(Documents::new(&app), &Batch::new(vec![write]));
-            if let Some(checked) = unless_it_stays(checked)? {
+            if let Some(checked) = unless_it_stays(checked)?.flatten() {
                 bytes += checked.body.len();
                 writes.push(checked);
             }
@@ -52,6 +53,39 @@ impl Replica {
             unless_it_stays(outcome)?;
         }
         Ok(!data.rest.is_empty())
+    }
+
+    /// The write for a document of another identity.
+    fn moving(
+        &self,
+        earlier: &Self,
+        app: &str,
+        path: &DocPath,
+    ) -> Result<Option<Checked>, ApiError> {
+        let Move::Write(write) = plan_move(&earlier.index, &self.index, app, path)? else {
+            return Ok(None);
+        };
+        self.check(Documents::new(app), &Batch::new(vec![write])).map(Some)
+    }
+
+    /// The write for a document as this device had it before it was linked once more.
+    fn returning(
+        &self,
+        earlier: &Self,
+        app: &str,
+        path: &DocPath,
+    ) -> Result<Option<Checked>, ApiError> {
+        let [held_then, held_now] = [earlier, self]
+            .map(|one| move |log: &LogId, seq| one.engine().replica().held(log) >= seq);
+        let from = Side { index: &earlier.index, holds: &held_then };
+        let to = Side { index: &self.index, holds: &held_now };
+        let is_own = |log: &LogId| log.author == earlier.device();
+        let Some(write) = plan_return((&from, &to), &is_own, app, path)? else {
+            return Ok(None);
+        };
+        // It is not checked against what is here: it may be meant to be refused.
+        let batch = Batch::new(vec![write]);
+        Ok(batch.to_body().ok().map(|body| Checked::of(Documents::new(app), &batch, body)))
     }
 }
 

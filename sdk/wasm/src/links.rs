@@ -29,7 +29,8 @@ pub enum Outgoing {
 }
 
 enum Stage {
-    Dialling(Box<Dialling>),
+    /// This side dialled, and hopes for that device.
+    Dialling(Box<Dialling>, DeviceId),
     /// The other side dialled, and says first what it wants.
     Called,
     Answered(Box<Answered>),
@@ -97,11 +98,12 @@ impl Links {
 }
 
 impl Replica {
-    /// Begins a connection, which the host has just opened, to a device of the identity.
+    /// Begins a connection, which the host has just opened, to a device of the identity. Another one
+    /// may answer there, as after a restore: the replica tells whether that belongs.
     pub fn dial(&mut self, clock: &mut Clock<'_>, device: DeviceId) -> LinkId {
         let name = server_name(&self.identity());
-        let (dialling, call) = Dialling::begin(&name, Some(device), &clock().entropy);
-        let link = self.links.begin(Stage::Dialling(Box::new(dialling)));
+        let (dialling, call) = Dialling::begin(&name, None, &clock().entropy);
+        let link = self.links.begin(Stage::Dialling(Box::new(dialling), device));
         self.links.outgoing.push_back(Outgoing::Say(link, call));
         link
     }
@@ -119,16 +121,22 @@ impl Replica {
         bytes: &[u8],
     ) -> Result<(), ApiError> {
         match self.links.stages.remove(&link) {
-            Some(Stage::Dialling(dialling)) => match dialling.finish(bytes, &self.signing()) {
-                Ok((channel, last)) => {
-                    self.links.outgoing.push_back(Outgoing::Say(link, last));
-                    self.opened(clock, link, channel)
+            Some(Stage::Dialling(dialling, device)) => {
+                // A second connection to whoever answers in its place would end the first.
+                let is_wanted = |(channel, _): &(Channel, _)| {
+                    channel.peer() == device || self.links.to(&channel.peer()).is_none()
+                };
+                match dialling.finish(bytes, &self.signing()).ok().filter(is_wanted) {
+                    Some((channel, last)) => {
+                        self.links.outgoing.push_back(Outgoing::Say(link, last));
+                        self.opened(clock, link, channel)
+                    }
+                    None => {
+                        self.links.close(link);
+                        Ok(())
+                    }
                 }
-                Err(_) => {
-                    self.links.close(link);
-                    Ok(())
-                }
-            },
+            }
             Some(Stage::Called) => {
                 let called = Called::hear(bytes, &clock().entropy).ok();
                 match called.filter(|one| one.name() == server_name(&self.identity())) {

@@ -51,6 +51,9 @@ pub struct Standing {
     /// Whether changes are missing because the storage is damaged: given up when this was opened,
     /// or waited for from other devices.
     pub damaged: bool,
+    /// Whether the others go on from before the history that is left here: it must be linked again.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub overruled: bool,
 }
 
 /// One device of an identity. Alone, it orders what it writes by itself.
@@ -178,6 +181,7 @@ impl Replica {
             removed: !replica.control().state().is_live(&replica.device()),
             alarms: self.alarms,
             damaged: self.has_given_up || self.lacks_changes(),
+            overruled: replica.is_overruled(),
         }
     }
 

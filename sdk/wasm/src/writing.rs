@@ -32,6 +32,16 @@ pub struct Checked {
     is_transaction: bool,
 }
 
+impl Checked {
+    /// A batch, and the body that says it.
+    pub(crate) fn of(documents: Documents, batch: &Batch, body: Vec<u8>) -> Self {
+        let mut seen = BTreeSet::new();
+        let paths = batch.ops.iter().map(|mutation| &mutation.path);
+        let paths = paths.filter(|path| seen.insert(path.as_str())).cloned().collect();
+        Self { documents, body, paths, is_transaction: batch.terms.is_some() }
+    }
+}
+
 /// A field that merges.
 pub struct Field {
     documents: Documents,
@@ -97,10 +107,7 @@ impl Replica {
     pub(crate) fn check(&self, documents: Documents, batch: &Batch) -> Result<Checked, ApiError> {
         let body = documents.check(&Overlay::new(&self.index), batch);
         let body = body.map_err(|error| api_error::write(&error))?;
-        let mut seen = BTreeSet::new();
-        let paths = batch.ops.iter().map(|mutation| &mutation.path);
-        let paths = paths.filter(|path| seen.insert(path.as_str())).cloned().collect();
-        Ok(Checked { documents, body, paths, is_transaction: batch.terms.is_some() })
+        Ok(Checked::of(documents, batch, body))
     }
 
     fn write(&mut self, clock: &mut Clock<'_>, write: Checked) -> Result<WriteAnswer, ApiError> {

@@ -85,6 +85,13 @@ pub struct Record {
 }
 
 impl Record {
+    /// The events that it names, each by its log and its place there: the last ones, and those
+    /// that assigned what it has.
+    #[must_use]
+    pub fn changes_named(&self) -> Vec<(LogId, u64)> {
+        self.all_stamps().iter().map(|stamp| (stamp.log, stamp.seq)).chain(self.last).collect()
+    }
+
     /// The stored bytes.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {

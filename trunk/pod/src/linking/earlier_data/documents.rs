@@ -15,7 +15,7 @@ const AT_ONCE: usize = 64;
 /// Copies all documents; returns how many are there, and how many stay where they are. To begin
 /// again does no harm.
 pub async fn copy(earlier: &Identity, to: &Identity) -> Result<(u64, u64), ApiError> {
-    let all = every(earlier.handle.index())?;
+    let all = every(earlier.handle.index(), false)?;
     let copied = stream::iter(all).map(|(app, path)| copy_one(earlier, to, app, path));
     let count = |(there, stay), is_there| async move {
         Ok(if is_there { (there + 1, stay) } else { (there, stay + 1) })
