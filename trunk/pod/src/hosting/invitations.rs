@@ -142,7 +142,12 @@ impl Invitations {
     /// Ends the one that is called so.
     pub fn revoke(&self, which: &str) -> Result<Invitation, ApiError> {
         let is_it = |one: &Invitation| one.id == which || one.label.as_deref() == Some(which);
-        let meant: Vec<Invitation> = self.all().into_iter().filter(is_it).collect();
+        let mut meant: Vec<Invitation> = self.all().into_iter().filter(is_it).collect();
+        if meant.is_empty() {
+            // One that has expired by a clock that is ahead would be open again.
+            let kept = self.0.now().invitations.clone();
+            meant.extend(kept.into_iter().filter(|one| one.left > 0 && is_it(one)));
+        }
         let message = match meant.as_slice() {
             [one] => {
                 self.0.change(|kept| kept.invitations.retain(|other| other.id != one.id))?;

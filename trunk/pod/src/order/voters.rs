@@ -153,19 +153,25 @@ fn connected(identity: &Identity) -> BTreeSet<DeviceId> {
 async fn present(identity: &Identity) -> BTreeSet<DeviceId> {
     last_seen::note_relayed(identity).await;
     let (meta, voters) = (identity.home.meta().unwrap_or_default(), voters(identity).await);
-    let since_ms = clock::now_ms().saturating_sub(AWAY_MS);
-    let lately =
-        |voter: &&DeviceId| voted_ms(&meta, &voters, voter).max(identity.opened_ms) >= since_ms;
+    // What lies far ahead was noted by a clock that has been corrected since.
+    let is_lately = |ms: u64| ms.abs_diff(clock::now_ms()) <= AWAY_MS;
+    let lately = |voter: &&DeviceId| {
+        is_lately(identity.opened_ms) || voted_ms(&meta, &voters, voter).any(is_lately)
+    };
     connected(identity).into_iter().chain(voters.iter().filter(lately).copied()).collect()
 }
 
 /// When a voter was last known to take part: it was heard here, or by another voter. Two computers
 /// behind routers both vote through the cloud peer.
-fn voted_ms(meta: &IdentityMeta, voters: &[DeviceId], voter: &DeviceId) -> u64 {
+fn voted_ms(
+    meta: &IdentityMeta,
+    voters: &[DeviceId],
+    voter: &DeviceId,
+) -> impl Iterator<Item = u64> {
     let id = voter.to_string();
     let is_voter = |by: &str| by.parse().is_ok_and(|by| voters.contains(&by));
     let told_ms = meta.heard_of.get(&id).filter(|word| is_voter(&word.by)).map(|word| word.at_ms);
-    told_ms.max(meta.heard_ms.get(&id).copied()).unwrap_or_default()
+    told_ms.into_iter().chain(meta.heard_ms.get(&id).copied())
 }
 
 /// Hosts that are connected and said that they are full.
@@ -191,9 +197,9 @@ async fn without_room(identity: &Identity) -> BTreeSet<DeviceId> {
     hosts
 }
 
-/// Whether a host may vote that was full at some time.
+/// Whether a host may vote that was full at some time, which a clock may have noted that was ahead.
 const fn may_vote_again(full_ms: u64, now_ms: u64, holds_everything: bool) -> bool {
-    now_ms.saturating_sub(full_ms) > FULL_MS && holds_everything
+    now_ms.abs_diff(full_ms) > FULL_MS && holds_everything
 }
 
 fn was_any_full(identity: &Identity) -> bool {
@@ -225,8 +231,8 @@ mod tests {
             heard_of: [(laptop.to_string(), word)].into(),
             ..IdentityMeta::default()
         };
-        assert_eq!(voted_ms(&meta, &[laptop, cloud], &laptop), 9);
-        assert_eq!(voted_ms(&meta, &[laptop], &laptop), 7);
+        assert_eq!(voted_ms(&meta, &[laptop, cloud], &laptop).max(), Some(9));
+        assert_eq!(voted_ms(&meta, &[laptop], &laptop).max(), Some(7));
     }
 
     #[test]
@@ -236,5 +242,6 @@ mod tests {
         assert!(!may_vote_again(7, 7 + FULL_MS, true));
         // A clock that was put back tells nothing.
         assert!(!may_vote_again(7, 0, true));
+        assert!(may_vote_again(8 + FULL_MS, 7, true), "it was noted by a clock far ahead");
     }
 }

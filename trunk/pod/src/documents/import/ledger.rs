@@ -2,6 +2,7 @@
 
 use super::{fields_of, fingerprint, importer, is_contested, value};
 use crate::DEFAULT_APP;
+use crate::clock;
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
 use rhizome_api::ApiError;
@@ -281,7 +282,7 @@ impl Ledger {
         let since_ms = match (batch.kind, now.get("modifiedAt")) {
             (ImportKind::Keep, Some(Value::Timestamp(edited))) => Some(edited.micros / 1_000),
             _ if is_here => None,
-            _ => Some(i64::try_from(batch.at_ms).unwrap_or(i64::MAX)),
+            (_, changed) => newest_known(batch.at_ms, changed),
         };
         let attachments = match now.get("attachments") {
             Some(Value::Array(files)) if batch.kind == ImportKind::Keep => files.len() as u64,
@@ -346,5 +347,37 @@ impl Ledger {
         let Some(entry) = of_item.find(|entry| entry.is_in(collection)) else { return Ok(false) };
         let Some(now) = fields_of(identity, &entry.document)? else { return Ok(false) };
         Ok(fingerprint(&now) != entry.fingerprint || is_contested(identity, &entry.document)?)
+    }
+}
+
+/// How new a file is at least that is newer than one which another device imported at `at_ms`, and
+/// which says that it was `changed` then. The clock there may have been behind, or ahead.
+fn newest_known(at_ms: u64, changed: Option<&Value>) -> Option<i64> {
+    let changed_ms = match changed {
+        Some(Value::Timestamp(changed)) => u64::try_from(changed.micros / 1_000).ok(),
+        _ => None,
+    };
+    let latest_ms = clock::now_ms() + CLOCKS_DIFFER_MS;
+    let times = std::iter::once(at_ms).chain(changed_ms).filter(|ms| *ms <= latest_ms);
+    times.max().and_then(|ms| i64::try_from(ms).ok())
+}
+
+/// By so much the clocks of two devices may differ that are both right.
+const CLOCKS_DIFFER_MS: u64 = 10 * 60 * 1_000;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rhizome_schema::Timestamp;
+
+    #[test]
+    fn an_import_by_a_wrong_clock_counts_as_of_when_its_file_was_changed() {
+        let (now_ms, year_ms) = (clock::now_ms(), 365 * 24 * 60 * 60 * 1_000);
+        let changed_ms = i64::try_from(now_ms).unwrap() - 1_000;
+        let changed = Value::Timestamp(Timestamp { micros: changed_ms * 1_000 });
+        assert_eq!(newest_known(now_ms, Some(&changed)), Some(changed_ms + 1_000));
+        for wrong_ms in [now_ms - year_ms, now_ms + year_ms] {
+            assert_eq!(newest_known(wrong_ms, Some(&changed)), Some(changed_ms));
+        }
     }
 }

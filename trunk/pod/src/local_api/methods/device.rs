@@ -84,8 +84,11 @@ pub async fn away(pod: &Pod, request: AwayRequest) -> Result<AwayAnswer, ApiErro
         return Err(ApiError::new(Problem::PRECONDITION, message).hint("rhizome device list"));
     }
     if facts.voters.contains(&id) && !request.back {
-        let message = format!("{name} takes part in ordering; without it nothing is confirmed");
-        let hint = "if it is lost: rhizome cluster reform";
+        let message = format!("{name} takes part in ordering");
+        let hint = match facts.lacks_quorum() {
+            true => "nothing is confirmed without it; if it is lost: rhizome cluster reform",
+            false => "try again once it has been off for a quarter of an hour, and lost its vote",
+        };
         return Err(ApiError::new(Problem::PRECONDITION, message).hint(hint));
     }
     if member.dormant != request.back {
