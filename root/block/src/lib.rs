@@ -15,6 +15,7 @@ mod gather;
 mod link;
 pub mod planted;
 pub mod prolly;
+mod sort;
 pub mod tree;
 
 pub use cbor::{CborError, decode, decode_own, encode};
@@ -22,6 +23,7 @@ pub use cid::{Cid, CidError, Codec};
 pub use gather::Gather;
 pub use kind::{Version, peek_kind, peek_version};
 pub use link::{Link, Open, OpenError, Seal};
+pub use sort::SharedSort;
 
 /// Most bytes of a block we write. IPFS implementations exchange blocks up to 2 MiB; half of that
 /// leaves room for framing (`content.md`, "Block size").

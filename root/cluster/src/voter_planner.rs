@@ -3,6 +3,7 @@
 //! Voters are one, three or five. Steadiness decides; phones and browsers vote only when nothing
 //! steadier exists, because a sleeping voter stops the order (`security.md` 4.4 and 4.5).
 
+use rhizome_block::SharedSort;
 use rhizome_block::planted::{Bug, planted};
 use rhizome_identity::{DeviceId, DeviceKind};
 use std::collections::BTreeSet;
@@ -71,7 +72,7 @@ pub fn plan_voters(
     policy: VoterPolicy,
 ) -> BTreeSet<DeviceId> {
     let mut ranked: Vec<&Candidate> = candidates.iter().collect();
-    ranked.sort_by_key(|candidate| {
+    ranked.shared_sort_by_key(|candidate| {
         let stays = current.contains(&candidate.device);
         let rank = (candidate.is_able(), steadiness(candidate, policy), stays);
         (std::cmp::Reverse(rank), candidate.device)

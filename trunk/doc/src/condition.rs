@@ -2,6 +2,7 @@
 //! of which one range of an index can answer.
 
 use crate::filter::{Filter, Operator, is_null_or_nan};
+use rhizome_block::SharedSort;
 use rhizome_schema::{DocPath, FieldPath, Value};
 use std::rc::Rc;
 
@@ -189,7 +190,7 @@ fn range(filter: &Filter) -> Demand {
 fn between(field: &FieldPath, values: &[Value]) -> Vec<Option<Demand>> {
     let mut edges = vec![Value::Null];
     edges.extend(values.iter().cloned());
-    edges.sort_by(rhizome_schema::compare);
+    edges.shared_sort_by(rhizome_schema::compare);
     edges.dedup_by(|a, b| rhizome_schema::equal(a, b));
     let edge = |value: &Value| Edge { value: value.clone(), inclusive: false };
     let one = |(at, low): (usize, &Value)| {

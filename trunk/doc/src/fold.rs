@@ -29,6 +29,7 @@ use crate::stamp::{Stamp, StampTree, Writer};
 use edits::bytes_of;
 pub(crate) use edits::{LoneEdit, apply_edits, fitting};
 use merged::{Merging, empties, is_adrift};
+use rhizome_block::SharedSort;
 use rhizome_block::planted::{Bug, planted};
 use rhizome_schema::{
     Code, DEPTH_MAX, DOCUMENT_BYTES_MAX, DocPath, FieldPath, Fields, Number, Value, compare,
@@ -215,7 +216,7 @@ fn keep_conflicts(record: &mut Record, lost: Vec<Conflict>) {
             None => record.conflicts.push(conflict),
         }
     }
-    record.conflicts.sort_by(|a, b| (a.stamp, &a.field).cmp(&(b.stamp, &b.field)));
+    record.conflicts.shared_sort_by(|a, b| (a.stamp, &a.field).cmp(&(b.stamp, &b.field)));
     thin_out(&mut record.conflicts);
     let mut room = CONFLICTS_BYTES_MAX;
     let fits = |conflict: &&Conflict| {

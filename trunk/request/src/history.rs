@@ -7,6 +7,7 @@ use rhizome_api::data::{
     CHECKPOINT, HISTORY_DEFAULT, HISTORY_MAX, HistoryEntry as Told, HistoryRequest, RestoreRequest,
 };
 use rhizome_api::{ApiError, Problem, word};
+use rhizome_block::SharedSort;
 use rhizome_doc::{
     Batch, Conflict, Documents, FieldOp, HistoryEntry, LostEdits, Merge, Mutation, Op, Record,
     Stamp, Why, find,
@@ -216,7 +217,7 @@ impl Past {
         let mut was = self.after(&seen)?;
         if lost(last, &was) {
             // They had no place in the order yet, and were shown by their clocks.
-            seen.sort_by_key(Stamp::of);
+            seen.shared_sort_by_key(Stamp::of);
             was = self.after(&seen)?;
         }
         // It lost against something in the checkpoint, which cannot be left out.

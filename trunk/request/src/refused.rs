@@ -10,6 +10,7 @@ use crate::quarantine::is_note;
 use crate::{api_error, assigned};
 use rhizome_api::ApiError;
 use rhizome_api::conflict::Lost;
+use rhizome_block::SharedSort;
 use rhizome_doc::{Batch, Documents, Merge, Mutation, Op, OutcomeKind, Record, Said};
 use rhizome_log::{Index, LogId, Position};
 use rhizome_schema::{DocPath, Fields};
@@ -56,7 +57,7 @@ pub fn refused(index: &dyn Index, app: &str, path: Option<&str>) -> Result<Vec<R
         })
         .filter(|one| !one.is_followed_up(record.as_ref()))
         .collect();
-    refused.sort_unstable_by_key(|one| Reverse((one.at, one.log, one.seq)));
+    refused.shared_sort_by_key(|one| Reverse((one.at, one.log, one.seq)));
     refused.truncate(LOOKED_AT_MAX);
     Ok(refused)
 }

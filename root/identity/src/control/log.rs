@@ -14,7 +14,7 @@ use super::record::{ControlRecord, Draft, RECORD_BYTES_MAX};
 use super::rules;
 use super::state::{ControlState, KIT_WEIGHT};
 use crate::{Author, ChainPosition, Genesis};
-use rhizome_block::{Cid, Codec, Gather};
+use rhizome_block::{Cid, Codec, Gather, SharedSort};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -310,7 +310,7 @@ impl ControlLog {
                 open.push(*child);
             }
         }
-        found.sort_by_key(|record| record.height());
+        found.shared_sort_by_key(|record| record.height());
         found
     }
 
@@ -515,7 +515,7 @@ impl ControlLog {
         let lost: Vec<Cid> = self.states.keys().copied().filter(|cid| !stays(cid)).collect();
         let lost = lost.iter().filter_map(|cid| self.records.remove(cid));
         let mut lost: Vec<ControlRecord> = lost.map(|placed| placed.record).collect();
-        lost.sort_by_key(ControlRecord::height);
+        lost.shared_sort_by_key(ControlRecord::height);
         self.revision += lost.len() as u64;
         self.states.retain(|cid, _| kept.contains(cid));
         self.children.retain(|cid, _| kept.contains(cid));

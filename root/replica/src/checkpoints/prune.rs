@@ -19,7 +19,7 @@ use crate::pins::manifest::{Manifest, PinPurpose};
 use crate::replica::Replica;
 use crate::rows::{self, LogRow, space};
 use rhizome_block::planted::{Bug, planted};
-use rhizome_block::{Block, Cid, Codec, Gather, peek_kind};
+use rhizome_block::{Block, Cid, Codec, Gather, SharedSort, peek_kind};
 use rhizome_cluster::{Certificate, Entry};
 use rhizome_identity::{ControlRecord, DeviceId};
 use rhizome_log::{EventId, Gap, Index, LogId, RunSignature, read_header};
@@ -167,7 +167,7 @@ impl Replica {
         let counts =
             |one: &Manifest| one.purpose == PinPurpose::Snapshot && !self.is_fenced(&one.seen);
         let mut found: Vec<_> = all.filter(|(_, manifest)| counts(manifest)).collect();
-        found.sort_by_key(|(_, manifest)| manifest.seen.i);
+        found.shared_sort_by_key(|(_, manifest)| manifest.seen.i);
         Ok(found)
     }
 

@@ -16,7 +16,7 @@ use crate::control::lost_removal::removed_by;
 use crate::input::{Effect, Tick};
 use crate::replica::Replica;
 use crate::rows::{self, space};
-use rhizome_block::{Cid, Gather};
+use rhizome_block::{Cid, Gather, SharedSort};
 use rhizome_identity::{
     AddDevice, Author, Capability, CertificateBody, ControlBody, ControlRecord, DeviceId, EpochId,
     Removal, RevokeDevice, RevokeReason,
@@ -90,7 +90,7 @@ impl Replica {
     /// Those of which every record before them is here: the others may be on the chain, and wait
     /// for what a disk that went bad has lost.
     fn rooted(&mut self, mut records: Vec<ControlRecord>) -> Vec<ControlRecord> {
-        records.sort_by_key(ControlRecord::height);
+        records.shared_sort_by_key(ControlRecord::height);
         let mut known: BTreeSet<_> = [self.control.genesis().identity_id().0].gather();
         known.extend(self.control.chain_from(1).into_iter().map(ControlRecord::cid));
         let is_rooted =

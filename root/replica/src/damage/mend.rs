@@ -6,7 +6,9 @@
 //! that an index built anew is the one that was there before the damage. Drawn in
 //! `docs/format/mend.md`.
 
-use rhizome_block::{Block, CborError, Cid, Codec, Gather, Version, decode, kind, peek_kind};
+use rhizome_block::{
+    Block, CborError, Cid, Codec, Gather, SharedSort, Version, decode, kind, peek_kind,
+};
 use rhizome_log::{BlockLocation, Gap, Spot};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -137,7 +139,7 @@ impl Mends {
             lie.last().map(|location| (self.belongs[cid], *location, *cid))
         };
         let mut copies: Vec<_> = self.lie.iter().filter_map(last).collect();
-        copies.sort_unstable_by_key(|(order, ..)| *order);
+        copies.shared_sort_by_key(|(order, ..)| *order);
         copies.into_iter().map(|((spot, _), lies, cid)| (spot, lies, cid)).collect()
     }
 
@@ -178,7 +180,7 @@ pub fn arranged(blocks: Vec<Stored>, begin: Spot, known: bool) -> Vec<Stored> {
             arranged.push((order, (kept_location(location, order, &cid, &bytes), cid, bytes)));
         }
     }
-    arranged.sort_by_key(|(order, _)| *order);
+    arranged.shared_sort_by_key(|(order, _)| *order);
     arranged.into_iter().map(|(_, block)| block).collect()
 }
 

@@ -13,7 +13,7 @@ use crate::replica::Replica;
 use crate::rows::{self, EntryRow};
 use crate::stage::Staged;
 use rhizome_block::planted::{Bug, planted};
-use rhizome_block::{Block, Cid};
+use rhizome_block::{Block, Cid, SharedSort};
 use rhizome_cluster::EntryBody;
 use rhizome_identity::{Author, ControlLog, ControlRecord, DeviceId, WAITING_BYTES_MAX};
 use serde_bytes::ByteBuf;
@@ -136,7 +136,7 @@ impl Replica {
         let fresh = self.reforms.losing.values().filter(|one| !one.seen);
         let mut fresh: Vec<ControlRecord> = fresh.map(|one| one.record.clone()).collect();
         // Parents first, which is how a fold meets them: the same reform overrules there as here.
-        fresh.sort_by_key(ControlRecord::height);
+        fresh.shared_sort_by_key(ControlRecord::height);
         for record in fresh {
             if self.reforms.rival.is_some() {
                 return Ok(());
@@ -214,7 +214,7 @@ impl Replica {
         }
         let mut records: Vec<ControlRecord> =
             self.reforms.losing.values().map(|losing| losing.record.clone()).collect();
-        records.sort_by_key(ControlRecord::height);
+        records.shared_sort_by_key(ControlRecord::height);
         let records = records.into_iter().map(|record| ByteBuf::from(record.to_bytes()));
         effects.extend(in_messages(records).map(|message| Effect::Send(device, message)));
     }
