@@ -98,8 +98,8 @@ impl Links {
 }
 
 impl Replica {
-    /// Begins a connection, which the host has just opened, to a device of the identity. Another one
-    /// may answer there, as after a restore: the replica tells whether that belongs.
+    /// Begins a connection, which the host has just opened, to a device of the identity. Another
+    /// one may answer there, as after a restore: the replica tells whether that belongs.
     pub fn dial(&mut self, clock: &mut Clock<'_>, device: DeviceId) -> LinkId {
         let name = server_name(&self.identity());
         let (dialling, call) = Dialling::begin(&name, None, &clock().entropy);

@@ -18,7 +18,11 @@ struct Host {
 
 impl Host {
     fn new() -> Self {
-        let mut ticks = 0;
+        Self::at(0)
+    }
+
+    /// Hosts that begin at other times have other identities.
+    fn at(mut ticks: u64) -> Self {
         let founded = Replica::found(&mut || tick(&mut ticks), "tab", DeviceKind::Browser);
         Self { founded: founded.unwrap(), disk: MemoryDisk::default(), ticks }
     }
@@ -438,13 +442,13 @@ fn a_saved_index_stands_for_the_log_it_was_made_of_and_for_no_other() {
 
 #[test]
 fn what_a_device_held_before_comes_along_and_replaces_nothing() {
-    let (mut earlier, mut host) = (Host::new(), Host::new());
+    let (mut earlier, mut host) = (Host::at(100), Host::new());
     let (mut before, mut replica) = (earlier.open(), host.open());
     for path in ["notes/both", "notes/deleted"] {
         host.set(&mut replica, path, "theirs");
     }
     host.ask(&mut replica, "data.delete", &json!({ "path": "notes/deleted" }));
-    earlier.ticks = host.ticks;
+    earlier.ticks += host.ticks;
     for path in (0..250).map(|n| n.to_string()).chain(["both".into(), "deleted".into()]) {
         earlier.set(&mut before, &format!("notes/{path}"), "mine");
     }

@@ -118,7 +118,7 @@ fn kit_needed(
                 "removing one of three or more devices that administer takes two of them"
             }
             ControlError::Newcomer { .. } => {
-                "this device joined less than a day ago, by its own clock and the one that let it in"
+                "this device joined less than a day ago, by its clock and the one that let it in"
             }
             ControlError::LastAdmin => "no device would be left to administer the identity",
             ControlError::NotAdmin { .. } => no_admin,

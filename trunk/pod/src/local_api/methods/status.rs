@@ -440,7 +440,7 @@ fn state(identity: &Identity, facts: &Facts, answer: &StatusAnswer) -> State {
         let contest = "if a thief did that: rhizome device lost NAME --words-file FILE";
         return attention(OVERRULED.to_owned(), &format!("{CARRY_OVER}; {contest}"));
     }
-    if let Some(back) = belongs_again(facts) {
+    if let Some(back) = belongs_again(facts, answer) {
         return back;
     }
     let trouble = trouble(identity, facts, answer.storage.free_bytes);
@@ -450,7 +450,7 @@ fn state(identity: &Identity, facts: &Facts, answer: &StatusAnswer) -> State {
 }
 
 /// A device was removed, and reads all the same. Who removed it may have been a thief.
-fn belongs_again(facts: &Facts) -> Option<State> {
+fn belongs_again(facts: &Facts, answer: &StatusAnswer) -> Option<State> {
     let remove = |name: &str| format!("rhizome device lost {} --words-file FILE", word(name));
     let is_overruled = |device| facts.removals_overruled.iter().any(|one| one.device == device);
     if let Some(device) = &facts.removal_undone.filter(|device| !is_overruled(*device)) {
@@ -462,6 +462,10 @@ fn belongs_again(facts: &Facts) -> Option<State> {
     let name = facts.name(&one.device);
     let by = one.by.map_or_else(|| "the recovery kit".to_owned(), |by| facts.name(&by));
     let reason = format!("{name} belongs, though {by} had removed it: that did not hold");
+    // With the words, that removes it, too.
+    if let Some(restore) = sealed(facts, answer).and_then(|sealed| sealed.action) {
+        return Some(attention(reason, &restore));
+    }
     let keep = format!("rhizome device keep {}", word(&name));
     Some(attention(reason, &format!("{}; if it is to stay: {keep}", remove(&name))))
 }
