@@ -228,7 +228,8 @@ impl Client {
                 // keeps its lead: those who come one after the other make a majority, too.
                 let is_host = !state.voters.wanted().trusted.contains(&sent.device);
                 let is_outnumbered = is_host && state.elections.is_outnumbered;
-                let makes_way = !state.elections.allowed || is_outnumbered;
+                let is_relieved = !state.elections.allowed && state.is_heir(&sent.device);
+                let makes_way = is_relieved || is_outnumbered;
                 if same_lead && makes_way && matched == state.raft_log.last() {
                     return Ok(self.give_up(&sent.ballot));
                 }

@@ -27,6 +27,8 @@ pub(crate) struct Elections {
     pub(crate) allowed: bool,
     /// Whether it is one of five, and reaches no majority of them.
     pub(crate) is_outnumbered: bool,
+    /// Whether all voters of the group are to leave it: one of them must bring the others in.
+    pub(crate) all_leave: bool,
     /// When it made way for the last time.
     since_ms: Option<u64>,
     /// When it gave up its lead for a voter that had forgotten.
@@ -40,6 +42,7 @@ impl Elections {
         Self {
             allowed: true,
             is_outnumbered: false,
+            all_leave: false,
             since_ms: None,
             gave_up_ms: None,
             refused_ms: None,
@@ -79,7 +82,7 @@ impl Elections {
     pub(crate) fn open(&self, now_ms: u64, long_ms: u64) -> bool {
         let is_needed = self.refused_ms.is_some_and(|at| now_ms < at + NEEDED_TIMES * long_ms);
         let has_its_turn = self.since_ms.is_none_or(|since| now_ms >= since + long_ms);
-        (self.allowed || is_needed) && has_its_turn && !self.is_outnumbered
+        (self.allowed || self.all_leave || is_needed) && has_its_turn && !self.is_outnumbered
     }
 }
 
@@ -105,6 +108,8 @@ mod tests {
         elections.asked(1_000, 10, old, new);
         assert!(elections.open(1_000, 10), "nobody else can win");
         assert!(!elections.open(1_040, 10));
+        elections.all_leave = true;
+        assert!(elections.open(1_040, 10), "nobody else would try");
     }
 
     #[test]

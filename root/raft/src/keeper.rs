@@ -86,7 +86,7 @@ impl Keeper {
     }
 
     /// Notes whether this voter could win. Of three, one that disturbs another makes a majority
-    /// with it.
+    /// with it. And whether it is left to those who leave to try.
     fn count_reached(&self) {
         let server = self.raft.server_metrics().borrow().clone();
         let is_reached = |node: &&NodeId| {
@@ -98,7 +98,10 @@ impl Keeper {
         };
         let configs = server.membership_config.membership().get_joint_config();
         let is_outnumbered = configs.iter().any(outnumber);
-        self.shared.state().elections.is_outnumbered = is_outnumbered;
+        let mut state = self.shared.state();
+        state.elections.is_outnumbered = is_outnumbered;
+        let leave = |voters: &BTreeSet<NodeId>| voters.is_disjoint(&state.voters.wanted().ids);
+        state.elections.all_leave = configs.iter().all(leave);
     }
 
     /// A lead may be lost and won again between two rounds: the term shows that.

@@ -240,6 +240,13 @@ impl State {
         self.signed.get(&seen.i).filter(|ack| ack.seen == *seen).cloned()
     }
 
+    /// Whether a device would call an election if nobody led: it votes already, and is to stay.
+    pub(crate) fn is_heir(&self, device: &DeviceId) -> bool {
+        let (node, members) = (self.voters.wanted().nodes.get(device), self.raft_log.members());
+        let mut configs = members.iter().flat_map(|members| &members.configs);
+        node.is_some_and(|node| configs.any(|voters| voters.contains(node)))
+    }
+
     /// Whether the last position is held but may not be signed.
     pub(crate) fn withholds(&self, at: LogAt) -> bool {
         let held = self.raft_log.get(at.index);

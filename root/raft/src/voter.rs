@@ -259,7 +259,7 @@ impl RaftVoter {
     }
 
     /// Lets this device lead, or keeps it from calling elections. A leader gives its lead up as
-    /// soon as another voter has all of its log, who then can lead.
+    /// soon as another voter that is to stay has all of its log, who then can lead.
     pub fn set_may_lead(&self, may_lead: bool) {
         self.shared.state().elections.allowed = may_lead;
         self.shared.wake.notify_one();

@@ -65,7 +65,8 @@ impl Voter {
         let applied =
             BASE.i + if self.dice.chance(50) { given } else { self.dice.below(given + 1) };
         let founding = sets[0].admitted.contains_key(&self.id);
-        let config = RaftConfig { history: history.to_vec(), founding, applied, ..founder };
+        let (history, may_lead) = (history.to_vec(), self.stays(sets));
+        let config = RaftConfig { history, founding, applied, may_lead, ..founder };
         let line = Arc::new(Line { from: self.id, net: Arc::clone(&self.net) });
         let stock = Arc::new(Stock(Mutex::new(Dice::new(self.dice.roll()))));
         let (disk, keys) = (Arc::new(Handle::new(&self.disk)), Arc::new(self.keys.clone()));
@@ -86,7 +87,13 @@ impl Voter {
     pub fn hear(&self, sets: &[VoterSet]) {
         if let Some(raft) = &self.raft {
             raft.reconcile(sets);
+            raft.set_may_lead(self.stays(sets));
         }
+    }
+
+    /// Whether it is among the newest voters. One that leaves calls no elections, as in a pod.
+    fn stays(&self, sets: &[VoterSet]) -> bool {
+        sets.last().is_some_and(|set| set.admitted.contains_key(&self.id))
     }
 
     pub async fn propose(&self, bodies: Vec<EntryBody>) {
