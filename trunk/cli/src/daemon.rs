@@ -88,7 +88,7 @@ pub(crate) fn launch(dir: &Path, flags: &[String]) -> Result<Start, ApiError> {
     command
         .arg("run")
         .arg("--dir")
-        .arg(platform::real_path(dir).map_err(failed)?)
+        .arg(rhizome_pod::real_folder(dir))
         .args(flags)
         .stdin(Stdio::null())
         .stdout(log.try_clone().map_err(failed)?)

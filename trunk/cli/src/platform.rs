@@ -1,7 +1,7 @@
 //! Everything that differs between systems: owners of files, processes of their own.
 
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 /// Creates a folder and those above it, for its owner alone.
@@ -79,12 +79,6 @@ pub(crate) async fn hand_over(mut command: Command) -> io::Error {
         Ok(Err(error)) => error,
         Err(error) => io::Error::other(error),
     }
-}
-
-/// A path that stays right whichever folder above it is the working one, or is renamed.
-pub(crate) fn real_path(path: &Path) -> io::Result<PathBuf> {
-    // Windows would spell it in a way that people do not know.
-    if cfg!(unix) { path.canonicalize() } else { std::path::absolute(path) }
 }
 
 /// Makes the process a group of its own, so that Ctrl-C for us does not reach it, and hands it none

@@ -75,6 +75,7 @@ pub struct Claim {
 
 /// The one path of a folder, however it is spelt: pods and whoever asks them meet by it. A folder
 /// that is not there yet has the path that it will have.
+#[must_use]
 pub fn real_folder(dir: &Path) -> PathBuf {
     let dir = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
     let real = dir.ancestors().find_map(|above| {
