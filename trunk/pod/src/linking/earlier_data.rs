@@ -291,6 +291,17 @@ pub fn give_back(pod: &Pod, identity: &Identity) -> Result<(), HomeError> {
     Ok(())
 }
 
+/// The identity that a device got back when it was removed from this one, if nothing was written to
+/// it since: it holds nothing that this one lacks, and its apps belong where the documents go on.
+pub async fn given_back(pod: &Pod, identity: &Identity) -> Result<Option<Arc<Identity>>, ApiError> {
+    for earlier in pod.identities().into_iter().filter(|one| !one.hosted) {
+        if earlier.home.meta()?.adopted_by.is_none() && is_adopted(&earlier, identity).await? {
+            return Ok(Some(earlier));
+        }
+    }
+    Ok(None)
+}
+
 /// Whether this device belongs to an identity still. One that is not let in yet is an error: it
 /// will be, or the linking says that it failed.
 async fn belongs(identity: &Identity) -> Result<bool, ApiError> {

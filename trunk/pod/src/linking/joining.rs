@@ -10,7 +10,7 @@ use crate::home::IdentityMeta;
 use crate::identity::Identity;
 use crate::identity::device::describe;
 use crate::identity::facts::Facts;
-use crate::linking::earlier_data::Earlier;
+use crate::linking::earlier_data::{self, Earlier};
 use crate::local_api::methods::quarantine;
 use crate::order::voters::plan_voters;
 use crate::peers::conversation::SavedJoining;
@@ -195,11 +195,11 @@ async fn newcomer(
     // Whoever asked may have gone away.
     let _ = told.send(JoinEvent::Joined { identity: joined.clone() }).await;
     identity.wake.notify_one();
-    if !crate::linking::earlier_data::brings(&identity) {
+    if !earlier_data::brings(&identity) {
         pod.choose(&identity.id())?;
     }
     let began = Instant::now();
-    let earlier = crate::linking::earlier_data::settle_in(pod, &identity, &told).await;
+    let earlier = earlier_data::settle_in(pod, &identity, &told).await;
     // Whatever lacks sooner than that was written a moment ago.
     let incomplete = began.elapsed() >= FIRST_SYNC
         && !identity.handle.look(|replica, _| has_caught_up(replica)).await?;
@@ -427,12 +427,18 @@ impl JoiningTask<'_> {
         let identity = self.pod.open(&home)?;
         take_admission(&identity, &admission).await?;
         // A kill before this has it all done again.
-        let earlier = self.pod.identities().into_iter().find(|one| {
-            one.id() != identity.id() && self.plan.brings == Some(one.id()) && !one.hosted
-        });
+        let earlier = match self.plan.brings {
+            Some(id) if id == identity.id() => {
+                earlier_data::given_back(self.pod, &identity).await?
+            }
+            brings => self
+                .pod
+                .identities()
+                .into_iter()
+                .find(|one| brings == Some(one.id()) && !one.hosted),
+        };
         if let Some(earlier) = earlier {
-            let noted = crate::linking::earlier_data::remember(self.pod, &identity, &earlier);
-            noted?;
+            earlier_data::remember(self.pod, &identity, &earlier)?;
         }
         Ok(identity)
     }

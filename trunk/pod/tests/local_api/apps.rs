@@ -1,7 +1,7 @@
 //! Apps that are let in ask over loopback; pages and programs that are not get nothing.
 
 use crate::client::{LIMIT, TestPod};
-use crate::household::{create, link, until};
+use crate::household::{create, link, status, until};
 use crate::identities::{choose, create_work};
 use crate::ports;
 use futures_util::{SinkExt, StreamExt};
@@ -577,6 +577,38 @@ async fn a_removed_device_takes_back_the_apps_that_it_brought_and_no_others() {
         Some(pod.call::<AppList>(&Empty {}).await.ok()?.apps).filter(|apps| !apps.is_empty())
     });
     assert_eq!(its_own.await, [brought]);
+}
+
+/// A guest with an app, which was removed by an office and has its own identity back.
+async fn a_removed_guest() -> (TestPod, TestPod, GrantAnswer) {
+    let (office, pod) = (TestPod::reachable(false).await, TestPod::new().await);
+    create(&office, "office").await;
+    let app = grant(&pod, None).await;
+    pod.set("notes/diary", json!({})).await;
+    link(&office, &pod, "guest", DeviceKind::Laptop).await;
+    let (device, confirm) = ("guest".to_owned(), Some("guest".to_owned()));
+    office.call::<DeviceLost>(&LostRequest { device, confirm, ..<_>::default() }).await.unwrap();
+    let has_no_apps = || async { pod.call::<AppList>(&Empty {}).await.unwrap().apps.is_empty() };
+    until("the app went back", || async { has_no_apps().await.then_some(()) }).await;
+    (office, pod, app)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_app_that_went_back_comes_along_when_its_device_is_linked_again() {
+    let (office, pod, app) = a_removed_guest().await;
+    assert_eq!(link(&office, &pod, "guest", DeviceKind::Laptop).await.apart, None);
+    assert_eq!(pod.call::<AppList>(&Empty {}).await.unwrap().apps, [app.grant]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_identity_that_was_written_to_since_the_removal_keeps_its_documents_and_apps() {
+    let (office, pod, _) = a_removed_guest().await;
+    let joined = status(&pod).await.identity.unwrap().id;
+    pod.call::<IdentityUse>(&UseRequest { id: "ana".into() }).await.unwrap();
+    pod.set("notes/private", json!({})).await;
+    pod.call::<IdentityUse>(&UseRequest { id: joined }).await.unwrap();
+    assert_eq!(link(&office, &pod, "guest", DeviceKind::Laptop).await.documents, 1);
+    assert_eq!(pod.call::<AppList>(&Empty {}).await.unwrap().apps, []);
 }
 
 #[tokio::test(flavor = "multi_thread")]
