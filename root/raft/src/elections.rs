@@ -9,6 +9,9 @@
 //! And when a leader gives up its lead: openraft never takes back how far a voter followed it.
 //! Where a disk was put back to an older copy, that voter is heard again in the next lead only.
 //!
+//! Voters that are to leave call no elections of their own accord. But those that stay may not know
+//! from their logs that they vote, or with whom: so who hears of no leader for long rouses them.
+//!
 //! Five voters may each reach the cloud peer and no other. Those four neither lead nor try to:
 //! their heartbeats and ever higher terms would keep the one that can win from doing so.
 
@@ -35,6 +38,8 @@ pub(crate) struct Elections {
     gave_up_ms: Option<u64>,
     /// When it refused a vote to somebody with an older log.
     refused_ms: Option<u64>,
+    /// When it last knew that somebody leads, or roused the others.
+    led_ms: u64,
 }
 
 impl Elections {
@@ -46,6 +51,7 @@ impl Elections {
             since_ms: None,
             gave_up_ms: None,
             refused_ms: None,
+            led_ms: 0,
         }
     }
 
@@ -72,6 +78,20 @@ impl Elections {
         let is_due = self.gave_up_ms.is_none_or(|at| now_ms >= at + GIVEN_UP_EVERY * long_ms);
         if is_due {
             self.gave_up_ms = Some(now_ms);
+        }
+        is_due
+    }
+
+    /// Somebody leads.
+    pub(crate) fn led(&mut self, now_ms: u64) {
+        self.led_ms = now_ms;
+    }
+
+    /// Whether it is time to rouse those that leave: once in `long_ms` without a leader.
+    pub(crate) fn rouses(&mut self, now_ms: u64, long_ms: u64) -> bool {
+        let is_due = self.allowed && now_ms >= self.led_ms + long_ms;
+        if is_due {
+            self.led_ms = now_ms;
         }
         is_due
     }
@@ -110,6 +130,16 @@ mod tests {
         assert!(!elections.open(1_040, 10));
         elections.all_leave = true;
         assert!(elections.open(1_040, 10), "nobody else would try");
+    }
+
+    #[test]
+    fn those_that_leave_are_roused_by_one_that_stays_while_nobody_leads() {
+        let mut elections = Elections::new();
+        elections.led(100);
+        assert!(!elections.rouses(109, 10) && elections.rouses(110, 10));
+        assert!(!elections.rouses(119, 10) && elections.rouses(120, 10));
+        elections.allowed = false;
+        assert!(!elections.rouses(1_000, 10), "two that leave would keep each other awake");
     }
 
     #[test]

@@ -1,12 +1,14 @@
 //! The task that looks after what nobody waits for: the pipeline of proposals, membership,
 //! snapshots, and news about the lead.
 
-use crate::bounds::{JOIN_LAG_MAX, SILENT_HEARTBEATS, SNAPSHOT_EVERY};
+use crate::bounds::{ANNOUNCE_PATIENCE, JOIN_LAG_MAX, SILENT_HEARTBEATS, SNAPSHOT_EVERY};
+use crate::client::call;
 use crate::log_storage::{Done, Job};
 use crate::payload::Members;
 use crate::shared::Shared;
 use crate::types::{Raft, Waiting, members};
-use crate::{NodeId, RaftEvent, RaftRecord};
+use crate::wire::{Request, VoteCall};
+use crate::{Ballot, NodeId, RaftEvent, RaftRecord};
 use openraft::{ChangeMembers, EmptyNode, LogIdOptionExt, ServerState};
 use rhizome_identity::DeviceId;
 use std::collections::BTreeSet;
@@ -74,6 +76,7 @@ impl Keeper {
         self.count_reached();
         let may_elect = self.shared.state().elections.open(now_ms, long_ms);
         self.raft.runtime_config().elect(may_elect);
+        self.rouse_leavers(now_ms, long_ms);
         self.report_leader();
         self.shared.progress();
         let nudge = self.shared.state().next_nudge();
@@ -102,6 +105,29 @@ impl Keeper {
         state.elections.is_outnumbered = is_outnumbered;
         let leave = |voters: &BTreeSet<NodeId>| voters.is_disjoint(&state.voters.wanted().ids);
         state.elections.all_leave = configs.iter().all(leave);
+    }
+
+    /// Has those that are to leave call an election, if nobody has led for long. They do when they
+    /// must refuse their vote to an older log, so they are asked for it with an empty one, in a
+    /// term that nobody takes up.
+    fn rouse_leavers(&self, now_ms: u64, long_ms: u64) {
+        let server = self.raft.server_metrics().borrow().clone();
+        let mut state = self.shared.state();
+        if server.state == ServerState::Leader {
+            state.elections.led(now_ms);
+        }
+        if !state.elections.rouses(now_ms, long_ms) {
+            return;
+        }
+        let ballot = Ballot { term: 0, node: server.id, granted: false };
+        for &device in state.voters.peers().difference(&state.voters.wanted().devices) {
+            let shared = Arc::clone(&self.shared);
+            tokio::spawn(async move {
+                let asking = shared.envelope(None, Request::Vote(VoteCall { ballot, last: None }));
+                // The answer is no, if there is any.
+                let _ = call(&shared, device, &asking, ANNOUNCE_PATIENCE).await;
+            });
+        }
     }
 
     /// A lead may be lost and won again between two rounds: the term shows that.

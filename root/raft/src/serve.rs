@@ -114,11 +114,12 @@ impl Shared {
         guard::size(&append.entries)?;
         guard::sequence(&append)?;
         let (known, fresh) = {
-            let state = self.state();
+            let mut state = self.state();
             guard::term(state.ballot.term, append.ballot.term)?;
             if let Some(newer) = outvoted(&state, &append) {
                 return Ok((newer, Vec::new()));
             }
+            state.elections.led(self.now_ms());
             if judge(&state, &append, append.entries.len())? == Fate::Missed {
                 return Ok((Answer::Conflict, Vec::new()));
             }

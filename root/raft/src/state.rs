@@ -438,7 +438,7 @@ impl State {
     /// A repetition of the last bodies, when a voter needs something to sign: what is placed twice
     /// takes effect once.
     pub(crate) fn next_nudge(&mut self) -> Option<Batch> {
-        let wanted = std::mem::take(&mut self.nudge) || self.withholds_own_events();
+        let wanted = std::mem::take(&mut self.nudge) || self.withholds_needed_place();
         let idle = self.in_flight == 0 && self.proposals.is_empty();
         if !wanted || !idle || !self.leads() || self.uncertified() == 0 {
             return None;
@@ -448,12 +448,15 @@ impl State {
         Some(batch)
     }
 
-    /// Whether this voter cannot sign the last place itself; it may be the one that holds keys. A
-    /// control record is not repeated for that: it may end the generation.
-    fn withholds_own_events(&self) -> bool {
+    /// Whether something must follow because this voter cannot sign the last place itself. A
+    /// control record may end the generation, so it is repeated only where waiting cannot help: no
+    /// other voter holds keys, and every certificate takes one that does.
+    fn withholds_needed_place(&self) -> bool {
         let has_no_record = |batch: &Batch| batch.0.iter().all(|body| record_of(body).is_none());
+        let trusted = || &self.voters.certifying(self.raft_log.members()).trusted;
         self.raft_log.last().is_some_and(|at| self.withholds(at))
-            && self.raft_log.last_batch().is_some_and(has_no_record)
+            && (self.raft_log.last_batch().is_some_and(has_no_record)
+                || trusted().iter().eq([&self.keys.device_id()]))
     }
 }
 

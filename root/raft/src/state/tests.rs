@@ -158,16 +158,23 @@ fn a_position_signed_on_a_dead_branch_is_withheld_and_the_leader_repeats_somethi
 }
 
 #[test]
-fn a_leader_that_withholds_a_place_itself_repeats_events_and_no_record() {
+fn a_leader_that_withholds_a_place_itself_repeats_a_record_only_if_no_other_voter_holds_keys() {
     let log = LogId { author: device(1), tag: LogTag([1; 16]), incarnation: 0 };
     let head = Head { seq: 1, id: EventId(record_of(&body(1)).unwrap()) };
     let events = Batch(Arc::new(vec![EntryBody::Range { log, from: 1, head }]));
-    for (last, is_repeated) in [(events, true), (batch(&[9]), false)] {
+    let cases: [(Batch, &[u8], bool); 4] = [
+        (events, &[1, 2], true),
+        (batch(&[9]), &[], false),
+        (batch(&[9]), &[1, 2], false),
+        (batch(&[9]), &[1], true),
+    ];
+    for (last, trusted, is_repeated) in cases {
         let mut state = leader(2);
+        Arc::make_mut(&mut state.voters).want(&voter_set(&[1, 2, 3], trusted));
         state.set_ballot(Ballot { term: 2, node: state.me, granted: true });
         state.truncate(2).unwrap();
         push(&mut state, [entry(2, 2, Payload::Bodies(last.clone()))]);
-        assert_eq!(state.next_nudge(), is_repeated.then_some(last));
+        assert_eq!(state.next_nudge(), is_repeated.then_some(last), "{trusted:?}");
     }
 }
 

@@ -1,6 +1,7 @@
 //! The group changes while it works.
 
 use super::world::{Log, PATIENCE, World, config};
+use crate::RaftConfig;
 use crate::testing::voter_set;
 use rhizome_cluster::VoterSet;
 use std::collections::BTreeSet;
@@ -109,6 +110,29 @@ async fn newcomers_that_never_come_hold_up_no_later_change() {
     }
     world.change_to(&[1, 2, 4], &[]).await;
     world.check_from_first();
+    world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn those_who_leave_elect_a_leader_where_the_one_that_stays_does_not_know_that_it_votes() {
+    let (old, new) = (voter_set(&[1, 2, 3], &[]), voter_set(&[3, 4, 5], &[]));
+    let mut world = World::empty(&old);
+    for n in [1, 2] {
+        world.start(n, config(n, &old), Arc::default(), Arc::default()).await;
+    }
+    world.commit(3).await;
+    let leaving = [world.crash(1).await, world.crash(2).await];
+    let told = |n, may_lead| {
+        let history = vec![old.clone()];
+        RaftConfig { history, may_lead, founding: false, ..config(n, &new) }
+    };
+    for voter in leaving {
+        world.start(voter.number, told(voter.number, false), voter.disk, voter.stock).await;
+    }
+    for n in [3, 4, 5] {
+        world.start(n, told(n, true), Arc::default(), Arc::default()).await;
+    }
+    world.commit_on(3, &[3, 4, 5]).await;
     world.stop().await;
 }
 
