@@ -51,6 +51,17 @@ export class Transaction extends Writes {
     }
   }
 
+  /** @private Whether documents that were read one after the other may never have been so at once. */
+  async _mayBeTorn() {
+    if (this.#reads.size < 2) return false;
+    const hasChanged = async ([path, version]) => {
+      const now = await this.#db.doc(path)._read('committed');
+      return JSON.stringify(now?.version ?? null) !== JSON.stringify(version);
+    };
+    const changed = await Promise.all(Array.from(this.#reads, hasChanged)).catch(() => []);
+    return changed.includes(true);
+  }
+
   /** @private Does the writes, if all that was read is still so. */
   async _commit() {
     if (this.#source !== this.#db._source) throw wentOver();
@@ -72,12 +83,15 @@ export async function transact(db, update, { maxAttempts = ATTEMPTS } = {}) {
   });
   for (let attempt = 1; ; attempt += 1) {
     const [transaction, begun] = [new Transaction(db), performance.now()];
-    const result = await transaction._run(update);
+    let hasRun = false;
     try {
+      const result = await transaction._run(update);
+      hasRun = true;
       await transaction._commit();
       return result;
     } catch (error) {
-      if (error.code !== 'aborted' || attempt >= maxAttempts) throw error;
+      if (attempt >= maxAttempts) throw error;
+      if (hasRun ? error.code !== 'aborted' : !(await transaction._mayBeTorn())) throw error;
     }
     await backoff(attempt, performance.now() - begun);
   }

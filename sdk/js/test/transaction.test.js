@@ -57,6 +57,29 @@ test('a transaction that fails writes nothing, and says why', async (t) => {
   assert.deepEqual((await one.get()).data, { n: 2 });
 });
 
+test('a transaction begins again if what it is to update went meanwhile', async (t) => {
+  const { a } = await cluster(t);
+  const job = a.doc('jobs/one');
+  await job.set({ done: false });
+  const taken = await a.transaction(async (transaction) => {
+    if (!(await transaction.get(job))) return false;
+    await a.transaction((other) => other.delete(job));
+    transaction.update(job, { done: true });
+    return true;
+  });
+  assert.equal(taken, false);
+});
+
+test('a function that throws over two documents which never were so at once is called again', async (t) => {
+  const { a } = await cluster(t);
+  const [one, two] = [a.doc('pairs/one'), a.doc('pairs/two')];
+  await a.transaction(async (transaction) => {
+    const hasOne = Boolean(await transaction.get(one));
+    if (!hasOne) await a.transaction((other) => other.set(one, {}).set(two, {}));
+    assert.equal(Boolean(await transaction.get(two)), hasOne);
+  });
+});
+
 test('a write that comes after the end of its transaction is refused', async (t) => {
   const { a } = await cluster(t);
   const ended = await a.transaction((transaction) => transaction);

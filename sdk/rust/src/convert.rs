@@ -55,8 +55,8 @@ pub(crate) fn value_of<T: Serialize + ?Sized>(value: &T) -> Result<Value, Error>
 }
 
 fn write<T: Serialize + ?Sized>(value: &T, writer: Writer) -> Result<Value, Error> {
-    let unfit = |source| {
-        Error::caused(Code::InvalidArgument, "value has no form that can be stored", source)
+    let unfit = |why: Unfit| {
+        Error::new(Code::InvalidArgument, format!("value has no form that can be stored: {why}"))
     };
     let value = value.serialize(writer).map_err(unfit)?;
     // The rule of documents is stricter. This one keeps what only compares within reach of JSON.

@@ -13,7 +13,9 @@ use crate::source::Reads;
 use crate::written::Written;
 use rhizome_api::data::Explain;
 use rhizome_api::{ApiError, Durability, Problem, ReadLevel};
-use rhizome_doc::{Aggregate, AnswerError, Batch, Doc, Documents, Mutation, Query, Terms};
+use rhizome_doc::{
+    Aggregate, AnswerError, Batch, Doc, Documents, Mutation, Query, Terms, WriteError,
+};
 use rhizome_log::{Index, Overlay};
 use rhizome_pod::{AskError, Handle, Identity, WriteDone, block_in_place};
 use rhizome_replica::Replica;
@@ -110,8 +112,10 @@ impl Embedded {
         if asks_only && decides_alone {
             return Ok(true);
         }
-        let done = self.put(&Batch::transaction(Terms::new(reads, now.into()), ops)).await?;
-        let done = done.ok_or(AskError::Moved)?;
+        let done = match self.put(&Batch::transaction(Terms::new(reads, now.into()), ops)).await {
+            Err(error) if error.code() == Code::Aborted => return Ok(false),
+            done => done?.ok_or(AskError::Moved)?,
+        };
         self.placed(&done, PATIENCE).await.map_err(|error| match error.code() {
             Code::DeadlineExceeded => error,
             _ => Error::undecided(),
@@ -128,7 +132,15 @@ impl Embedded {
     async fn put(&self, batch: &Batch) -> Result<Option<WriteDone>, Error> {
         self.handle.admit(&self.documents, batch)?;
         // A look at a few rows, mostly in memory: handing it to another thread would cost more.
-        let body = self.documents.check(&Overlay::new(self.handle.index()), batch)?;
+        let check = || self.documents.check(&Overlay::new(self.handle.index()), batch);
+        let body = match check() {
+            Err(WriteError::Refused(_)) => {
+                // The index does not show a write yet that was given up a moment ago.
+                self.handle.look(|_, _| ()).await?;
+                check()?
+            }
+            checked => checked?,
+        };
         let echo = self.handle.echo(&self.documents, batch);
         match self.handle.write_echoed(self.documents.app(), None, body, echo).await {
             Err(AskError::Moved) => Ok(None),

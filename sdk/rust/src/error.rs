@@ -81,7 +81,11 @@ impl Error {
 }
 
 impl From<ApiError> for Error {
-    fn from(error: ApiError) -> Self {
+    fn from(mut error: ApiError) -> Self {
+        // Most programs show the text alone, and the rule that was broken is what helps.
+        if error.code == Code::InvalidArgument {
+            error.causes.drain(..).for_each(|cause| error.message += &format!(": {cause}"));
+        }
         let below = |source, message| Some(Box::new(Cause { message, source }));
         let cause: Option<Box<Cause>> = error.causes.into_iter().rev().fold(None, below);
         let source = cause.map(|cause| cause as Box<dyn StdError + Send + Sync>);

@@ -50,7 +50,9 @@ impl Remote {
     /// Them where they are now, for what must not begin in one identity and end in another.
     pub(crate) async fn staying(&self) -> Result<Self, Error> {
         self.successor.check()?;
-        Ok(Self::new(self.client.staying().await?, Arc::clone(&self.successor), &self.app))
+        let client = self.client.clone();
+        let staying = self.successor.calls.make(async move { client.staying().await }).await?;
+        Ok(Self::new(staying, Arc::clone(&self.successor), &self.app))
     }
 
     fn app(&self) -> Option<String> {
@@ -147,7 +149,7 @@ impl Remote {
             Ok(_) => Ok(true),
             Err(error) if error.id == Problem::ABORTED.id => {
                 // Others were faster, unless its identity was left: then this is refused, too.
-                self.ask::<PodPing>(&Empty {}).await?;
+                self.look::<PodPing>(Empty {}).await?;
                 Ok(false)
             }
             Err(error) if error.id == Problem::NOT_CONFIRMED.id => Err(error.into()),
@@ -170,13 +172,14 @@ impl Remote {
             reads: Some(reads.into_iter().map(read).collect()),
             ..BatchRequest::default()
         };
-        self.successor.calls.behind_abandoned().await;
-        self.ask::<DataBatch>(&request).await
+        self.successor.calls.place(self.call::<DataBatch>(request)?).await
     }
 
     /// What has its place has it behind everything that this device wrote before.
     pub(crate) async fn prepare(&self) -> Result<(), Error> {
-        match self.settle(Duration::from_millis(1)).await {
+        let remote = Self::new(self.client.clone(), Arc::clone(&self.successor), &self.app);
+        let glance = async move { remote.settle(Duration::from_millis(1)).await };
+        match self.successor.calls.make(glance).await {
             Ok(settled) if !settled.is_cut_off => return Ok(()),
             Err(error) if error.id != Problem::NOT_CONFIRMED.id => return Err(error.into()),
             _ => {}

@@ -13,7 +13,7 @@ use rhizome_api::device::DeviceKind as ApiKind;
 use rhizome_api::identity::CreateRequest;
 use rhizome_api::{Empty, IdentityCreate, IdentityList, Problem};
 use rhizome_identity::DeviceKind;
-use rhizome_pod::{Client, Pod, PodError, usual_folder};
+use rhizome_pod::{Client, Pod, PodError, PodOptions, usual_folder};
 use rhizome_schema::Code;
 use std::path::Path;
 use std::sync::Arc;
@@ -99,7 +99,9 @@ impl Rhizome {
         let dir = std::path::absolute(dir)
             .map_err(|error| Error::caused(Code::Unavailable, "folder cannot be used", error))?;
         let options = options.of_pod(&dir);
-        let Found::Embedded(server) = find(&options).await? else {
+        // One that a successor opens may be stopped: it is opened again when it is needed.
+        let own = PodOptions { embedded: true, ..options.clone() };
+        let Found::Embedded(server) = find(&own).await? else {
             let (client, successor) = Successor::client(options);
             identify(&client).await?;
             return Ok(Self { root: Root::Remote(client, successor), turns: Arc::default() });
@@ -162,12 +164,15 @@ impl Rhizome {
             Root::Remote(_, successor) => return successor.close().await,
         };
         opened.pod.ask_to_stop();
-        match opened.serving.lock().await.take() {
-            Some(serving) => {
-                // What it says of its socket does not matter any more.
-                let _ = serving.await;
-            }
-            None => opened.pod.stop().await,
+        let mut serving = opened.serving.lock().await;
+        // What it says of its socket does not matter any more.
+        let has_ended = match serving.take() {
+            Some(serving) => serving.await.is_ok(),
+            None => false,
+        };
+        // Nobody serves it, or the runtime that did is gone.
+        if !has_ended {
+            opened.pod.stop().await;
         }
     }
 }

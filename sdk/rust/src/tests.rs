@@ -251,6 +251,7 @@ async fn an_error_says_what_is_wrong_in_the_same_words_here_and_there() {
             nobody.history(5).await.err(),
             near.await.err(),
             accounts.doc("a/b").err(),
+            there.update(Update::new().set("pairs", [(1, 2)])).await.err(),
         ];
         let text = |error: Option<Error>| match error {
             Some(error) => format!("{:?}: {error}", error.code()),
@@ -262,6 +263,7 @@ async fn an_error_says_what_is_wrong_in_the_same_words_here_and_there() {
     let told = told.into_inner().unwrap();
     assert_eq!(told[0], told[1]);
     assert_eq!(told[0][0], "NotFound: no document todos/nobody to update; create it with set");
+    assert!(told[0][11].contains("array"), "{}", told[0][11]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -64,8 +64,9 @@ impl From<Failure> for Error {
 
 impl Database {
     /// Runs `body` until what it read was still so when its writes took effect, ten times at most,
-    /// then `aborted`. An error of `body` ends it and changes nothing. It is `aborted`, too, if
-    /// the person goes over to another identity meanwhile.
+    /// then `aborted`. An error of `body` ends it and changes nothing, unless `body` read several
+    /// documents and one has changed since: they may not have fitted together, so it runs again. It
+    /// is `aborted`, too, if the person goes over to another identity meanwhile.
     ///
     /// It needs the other devices that decide: without them it fails at once with `unavailable`.
     /// After `deadline-exceeded` it may still take effect, or not.
@@ -117,13 +118,28 @@ impl Database {
             let result = body(transaction.clone()).await;
             // Whoever kept it, and writes later, is told.
             let Steps { reads, ops } = transaction.lock().take().unwrap_or_default();
-            let result = result.map_err(Failure::Body)?;
+            let result = match result {
+                Ok(result) => result,
+                Err(_) if lost + 1 < ATTEMPTS && db.may_be_torn(&reads).await => continue,
+                Err(error) => return Err(Failure::Body(error)),
+            };
             if db.source().place(reads.into_iter().collect(), ops).await? {
                 return Ok(result);
             }
         }
         let message = format!("others changed the same documents {ATTEMPTS} times meanwhile");
         Err(Error::new(Code::Aborted, message).into())
+    }
+
+    /// Whether documents that were read one after the other may never have been so at once.
+    async fn may_be_torn(&self, reads: &BTreeMap<DocPath, Option<Position>>) -> bool {
+        for (path, read) in reads.iter().filter(|_| reads.len() > 1) {
+            let now = self.source().read(path, ReadLevel::Committed).await;
+            if now.is_ok_and(|now| now.and_then(|doc| doc.at) != *read) {
+                return true;
+            }
+        }
+        false
     }
 
     /// Like [`Database::transaction`], but waits for the other devices first, for as long as it

@@ -169,6 +169,15 @@ impl Documents {
     /// here allow it. Returns the body of its event; nothing changes.
     pub fn check(&self, overlay: &Overlay<'_>, batch: &Batch) -> Result<Vec<u8>, WriteError> {
         let body = batch.to_body()?;
+        let allowed = self.allow(overlay, batch);
+        if let (Err(WriteError::Refused(_)), Some(terms)) = (&allowed, &batch.terms) {
+            // What a transaction read may have allowed it: then it is to run again, not to fail.
+            self.unchanged(overlay, &terms.reads)??;
+        }
+        allowed.map(|()| body)
+    }
+
+    fn allow(&self, overlay: &Overlay<'_>, batch: &Batch) -> Result<(), WriteError> {
         let mut records = Records::new();
         for (path, _) in touched(batch) {
             let mut record = load(overlay, &self.keys.view(&path))?;
@@ -182,8 +191,7 @@ impl Documents {
         records.iter().try_for_each(|(path, record)| {
             let before = || load(overlay, &self.keys.view(path));
             limits::check(path, record, before)
-        })?;
-        Ok(body)
+        })
     }
 
     /// Makes `records`, which must hold every document that a batch names, what they would be if it

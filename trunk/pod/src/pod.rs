@@ -80,6 +80,8 @@ pub struct PodOptions {
     /// Whether it keeps history below a checkpoint that a cloud peer keeps, too; disk space comes
     /// back by itself otherwise.
     pub keep_history: bool,
+    /// Whether it is part of a program that cannot go on without it: then nobody else stops it.
+    pub embedded: bool,
 }
 
 /// A running pod. Cloning shares it.

@@ -49,6 +49,7 @@ pub fn write(error: &WriteError) -> ApiError {
     let problem = match error.code() {
         ErrorCode::NotFound => Problem::NOT_FOUND,
         ErrorCode::AlreadyExists => Problem::EXISTS,
+        ErrorCode::Aborted => Problem::ABORTED,
         ErrorCode::ResourceExhausted => Problem::TOO_LARGE,
         ErrorCode::InvalidArgument => Problem::INVALID,
         ErrorCode::DataLoss => Problem::DAMAGED,

@@ -11,7 +11,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::{Semaphore, watch};
 
-/// Most reads and writes under way: each takes a descriptor here and one in the pod.
+/// Most reads and writes under way, and most transactions: each takes a descriptor here and one in
+/// the pod.
 const AT_ONCE_MAX: usize = 128;
 
 /// How much longer than it was asked to wait a pod may take to say that it did.
@@ -20,29 +21,35 @@ const GRACE: Duration = Duration::from_secs(1);
 /// What is under way.
 pub(crate) struct Calls {
     room: Arc<Semaphore>,
+    /// The same for transactions, which wait for other devices and must not keep reads waiting.
+    room_to_place: Arc<Semaphore>,
     /// Writes that nobody waits for; each ends with its sender.
     abandoned: Mutex<Vec<watch::Receiver<()>>>,
 }
 
 impl Default for Calls {
     fn default() -> Self {
-        Self { room: Arc::new(Semaphore::new(AT_ONCE_MAX)), abandoned: Mutex::default() }
+        let room = || Arc::new(Semaphore::new(AT_ONCE_MAX));
+        Self { room: room(), room_to_place: room(), abandoned: Mutex::default() }
     }
 }
 
 impl Calls {
-    /// Makes a call that waits for nobody else, once there is room for it. It is a task of its own:
-    /// one that its caller does not poll for a while would keep that room from others.
+    /// Makes a call that waits for nobody else, once there is room for it.
     pub(super) async fn make<T: Send + 'static>(
         &self,
         call: impl Future<Output = Result<T, ApiError>> + Send + 'static,
     ) -> Result<T, ApiError> {
-        let room = Arc::clone(&self.room);
-        let answer = tokio::spawn(async move {
-            let _room = room.acquire().await;
-            call.await
-        });
-        answer.await.map_err(|error| ApiError::from_error(Problem::POD_UNREACHABLE, &error))?
+        in_turn(Arc::clone(&self.room), call).await
+    }
+
+    /// Makes a call that waits for its place in the order, behind all writes that were given up.
+    pub(super) async fn place<T: Send + 'static>(
+        &self,
+        call: impl Future<Output = Result<T, ApiError>> + Send + 'static,
+    ) -> Result<T, ApiError> {
+        self.behind_abandoned().await;
+        in_turn(Arc::clone(&self.room_to_place), call).await
     }
 
     /// Makes a call that writes, behind all that were given up.
@@ -72,6 +79,19 @@ impl Calls {
     fn abandoned(&self) -> MutexGuard<'_, Vec<watch::Receiver<()>>> {
         self.abandoned.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Makes a call once there is room for it. It is a task of its own: one that its caller does not
+/// poll for a while would keep that room from others.
+async fn in_turn<T: Send + 'static>(
+    room: Arc<Semaphore>,
+    call: impl Future<Output = Result<T, ApiError>> + Send + 'static,
+) -> Result<T, ApiError> {
+    let answer = tokio::spawn(async move {
+        let _room = room.acquire().await;
+        call.await
+    });
+    answer.await.map_err(|error| ApiError::from_error(Problem::POD_UNREACHABLE, &error))?
 }
 
 /// Notes a write that has not ended when its caller goes.

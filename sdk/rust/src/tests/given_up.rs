@@ -70,3 +70,17 @@ async fn thousands_of_writes_at_once_are_all_done() {
     })
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_write_is_not_refused_for_what_one_that_was_given_up_is_about_to_change() {
+    here_and_there(async |rhizome| {
+        let note = note(&rhizome);
+        for _ in 0..10 {
+            note.set(&json!({})).await.unwrap();
+            give_up(note.delete(), 1).await;
+            let created = note.create(&json!({})).await;
+            note.get_confirmed().await.unwrap().unwrap_or_else(|| panic!("{:?}", created.err()));
+        }
+    })
+    .await;
+}

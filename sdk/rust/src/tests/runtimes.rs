@@ -83,3 +83,13 @@ async fn a_pod_that_never_answers_is_not_waited_for_long() {
     let opened = tokio::time::timeout(TIMEOUT, Rhizome::open(dir.path())).await;
     assert_eq!(opened.expect("it gives up").err().unwrap().code(), Code::Unavailable);
 }
+
+#[test]
+fn a_folder_is_closed_though_the_runtime_that_opened_it_is_gone() {
+    let (dir, first, rhizome) = opened();
+    drop(first);
+    Runtime::new().unwrap().block_on(async {
+        rhizome.close().await;
+        Rhizome::open(dir.path()).await.unwrap().close().await;
+    });
+}

@@ -76,6 +76,7 @@ pub(super) async fn perform(args: RunArgs, context: &Context) -> Result<Exit, Ap
         lan: config.lan.unwrap_or(true),
         metrics: config.metrics,
         keep_history: config.keep_history.unwrap_or(false),
+        embedded: false,
     };
     let is_host = options.host;
     if !is_host && rhizome_pod::is_host(&context.dir) {

@@ -2,7 +2,7 @@
 
 use crate::pod::Pod;
 use rhizome_api::pod::PingAnswer;
-use rhizome_api::{ApiError, Empty};
+use rhizome_api::{ApiError, Empty, Problem};
 
 /// The version of the pod.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -20,6 +20,10 @@ pub async fn ping(pod: &Pod) -> Result<PingAnswer, ApiError> {
 
 /// Asks the pod to end; it does once this is answered.
 pub async fn stop(pod: &Pod) -> Result<Empty, ApiError> {
+    if pod.inner.options.embedded {
+        let message = format!("this pod is part of a program, process {}", std::process::id());
+        return Err(ApiError::new(Problem::PRECONDITION, message).hint("end that program"));
+    }
     pod.ask_to_stop();
     Ok(Empty {})
 }
