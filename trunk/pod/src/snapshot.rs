@@ -76,6 +76,7 @@ pub async fn cut(identity: &Identity) -> Result<CreateAnswer, ApiError> {
         return Err(ApiError::new(Problem::INTERNAL, "a checkpoint was not kept"));
     };
     tracing::info!(%manifest, documents = checkpoint.documents, "checkpoint");
+    retention::count_from_here(identity);
     let unsealed_by = seal_now(identity, checkpoint.base.seen).await?;
     let snapshot = find(identity, Some(manifest.to_string())).await?.0;
     let waiting_for =

@@ -91,6 +91,18 @@ async fn a_full_disk_stops_writes_and_nothing_else() {
             }
         }
         assert_eq!(refused, 20, "the disk is not full");
+        let refused = async {
+            for n in 0..20 {
+                write(&laptop, round * 10_000 + 1_000 + n, 200_000).await.unwrap_err();
+            }
+        };
+        let asked = async {
+            loop {
+                laptop.status().await;
+            }
+        };
+        // Whoever only asks is answered, also in one batch with a write that is refused.
+        tokio::select! { () = refused => {}, () = asked => {} }
         all_there(&laptop, &written).await;
         assert!(laptop.hash().await.unwrap().indexes_ok);
         laptop.status().await;

@@ -4,11 +4,13 @@ use crate::support::{
     Node, PATIENCE, World, add_peer, agree, household, random, three_that_order, until,
 };
 use rhizome_api::admin::{InviteRequest, QuotaRequest};
+use rhizome_api::device::LostRequest;
 use rhizome_api::import::ApplyRequest;
 use rhizome_api::recovery::{RestoreRequest, TestRequest};
+use rhizome_api::status::StatusAnswer;
 use rhizome_api::{
-    AlarmList, Durability, Empty, ImportApply, InviteCreate, RecoveryKit, RecoveryRestore,
-    RecoveryTest, SnapshotCreate, TenantList, TenantQuota,
+    AlarmList, DeviceLost, Durability, Empty, ImportApply, InviteCreate, RecoveryKit,
+    RecoveryRestore, RecoveryTest, SnapshotCreate, TenantList, TenantQuota,
 };
 use serde_json::json;
 
@@ -195,11 +197,10 @@ async fn a_host_that_is_needed_hands_its_vote_over_however_much_waits_for_it() {
     laptop.ordered_by(&["laptop"]).await;
 }
 
-/// The host has no room for what was confirmed without it, and so cannot vote on what follows.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn where_a_full_host_cannot_hand_its_vote_over_the_status_says_whom_to_bring() {
-    let world = World::new();
-    let (laptop, mut desk, mut cloud) = three_that_order(&world).await;
+/// The host has no room for what was confirmed without it, and so cannot vote on what follows. Returns
+/// the laptop, the desk that is off, the host, and the status of the laptop once it says so.
+async fn a_full_host_that_is_needed(world: &World) -> (Node, Node, Node, StatusAnswer) {
+    let (laptop, mut desk, mut cloud) = three_that_order(world).await;
     limit(&cloud, 1 << 20).await;
     cloud.stop().await;
     write_much(&laptop).await;
@@ -213,6 +214,23 @@ async fn where_a_full_host_cannot_hand_its_vote_over_the_status_says_whom_to_bri
         if is_told { Ok(status) } else { Err(format!("{:?}", status.state)) }
     };
     let status = until("the laptop hears that the host is full", PATIENCE, look).await;
+    (laptop, desk, cloud, status)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nobody_is_told_to_bring_a_lost_device_online_in_the_place_of_a_full_host() {
+    let world = World::new();
+    let (laptop, _desk, _cloud, _) = a_full_host_that_is_needed(&world).await;
+    let (device, confirm) = ("desk".to_owned(), Some("desk".to_owned()));
+    laptop.ask::<DeviceLost>(&LostRequest { device, confirm, ..LostRequest::default() }).await;
+    let state = laptop.status().await.state;
+    assert!(!state.action.as_ref().unwrap().contains("desk"), "{state:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn where_a_full_host_cannot_hand_its_vote_over_the_status_says_whom_to_bring() {
+    let world = World::new();
+    let (laptop, mut desk, _cloud, status) = a_full_host_that_is_needed(&world).await;
     let action = status.state.action.unwrap();
     assert!(action.starts_with("bring \"desk\" online, or ask"), "{action}");
     let mut of_host = status.order.waiting.iter().filter(|one| one.for_whom == "cloud");

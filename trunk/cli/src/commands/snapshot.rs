@@ -126,7 +126,8 @@ pub(super) async fn perform(command: SnapshotCommand, context: &Context) -> Resu
                 context.answer::<SnapshotPrune>(&request, render::snapshot::pruned).await?;
             if !answer.waiting_for.is_empty() {
                 let when = "again, while they are connected and nothing is being written";
-                context.next_steps(&[("rhizome snapshot create", when)]);
+                let away = ("rhizome device away NAME", "first, for one that will not be for long");
+                context.next_steps(&[("rhizome snapshot create", when), away]);
             }
             if answer.needed.is_some() {
                 return Ok(Exit::Conflict);

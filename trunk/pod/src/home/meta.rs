@@ -63,6 +63,9 @@ pub struct IdentityMeta {
     /// Removals that did not hold and are not wanted, each as its record, `/`, and the device.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub kept: BTreeSet<String>,
+    /// How large its segments were when this device last cut a checkpoint, or dropped history.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cut_bytes: Option<u64>,
     /// What it is as a tenant of this pod.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tenancy: Option<Tenancy>,

@@ -274,14 +274,31 @@ impl Actor {
         actor.pulse.send_modify(|pulse| pulse.ended = Some(why));
     }
 
-    /// Does one batch, after whatever must be mended first.
-    fn turn(&mut self, asks: Vec<Ask>) -> Result<(), EngineError> {
+    /// Does one batch, after whatever must be mended first. Whoever only looks is answered though
+    /// the disk refuses what came with it.
+    fn turn(&mut self, mut asks: Vec<Ask>) -> Result<(), EngineError> {
         let opened = self.mend_index()?.then_some(Input::Opened);
+        let looks: Vec<Ask> = asks.extract_if(.., |ask| matches!(ask, Ask::Look(_))).collect();
         self.batch(asks, opened).or_else(|error| {
             self.recover(error)?;
             // What it has to say itself waits, too, while its disk takes nothing.
             self.batch(Vec::new(), Some(Input::Opened)).or_else(|error| self.recover(error))
-        })
+        })?;
+        self.look(looks);
+        Ok(())
+    }
+
+    fn look(&mut self, looks: Vec<Ask>) {
+        let mut overlay = Overlay::new(&*self.index);
+        let access = Access { index: &mut overlay, blocks: &self.journal };
+        for ask in looks {
+            if let Ask::Look(look) = ask {
+                look(self.engine.replica(), &access);
+            }
+        }
+        if self.journal.was_damaged() {
+            self.notify(Notice::Damaged);
+        }
     }
 
     /// Answers everybody who waits.
@@ -298,7 +315,7 @@ impl Actor {
 
     fn batch(&mut self, asks: Vec<Ask>, first: Option<Input>) -> Result<(), EngineError> {
         let mut work: Vec<Work> = first.into_iter().map(Work::Input).collect();
-        let (mut looks, mut prunes) = (Vec::new(), Vec::new());
+        let mut prunes = Vec::new();
         let failed = self.journal.store().failed();
         for ask in asks {
             match ask {
@@ -308,7 +325,6 @@ impl Actor {
                 Ask::Command(_, reply) | Ask::Pin(_, reply) if failed.is_some() => {
                     refuse(reply, failed.as_ref());
                 }
-                Ask::Look(look) => looks.push(look),
                 Ask::Until(waiter) => self.waiters.add(waiter),
                 Ask::Prune(forget, reply) => prunes.push((forget, reply)),
                 Ask::Edit(edit) => work.push(Work::Edit(edit)),
@@ -334,12 +350,6 @@ impl Actor {
         for (forget, reply) in prunes {
             let outcome = self.prune(forget)?;
             let _ = reply.send(Ok(outcome));
-        }
-        let mut overlay = Overlay::new(&*self.index);
-        let access = Access { index: &mut overlay, blocks: &self.journal };
-        looks.into_iter().for_each(|look| look(self.engine.replica(), &access));
-        if self.journal.was_damaged() {
-            self.notify(Notice::Damaged);
         }
         Ok(())
     }

@@ -392,7 +392,11 @@ impl Handle {
         self.ask.send(ask).await.map_err(|_| self.closed())
     }
 
+    /// Why an answer did not come.
     fn closed(&self) -> AskError {
+        if !self.ask.is_closed() && self.store.is_full() {
+            return AskError::Disk { what: "it has no room".into() };
+        }
         let why = self.pulse.borrow().ended.clone();
         AskError::Closed { why: why.unwrap_or_else(|| super::actor::CLOSING.into()) }
     }

@@ -287,7 +287,10 @@ pub async fn take(identity: &Identity, records: &[ByteBuf]) -> Result<(), ApiErr
         let record = ControlRecord::from_bytes(bytes)
             .map_err(|error| api_error::record(&error, Problem::DAMAGED))?;
         let taken = identity.handle.command(Command::Take(Box::new(record))).await;
-        or_aside(taken).map_err(|error| ApiError::from_error(Problem::DAMAGED, &error))?;
+        or_aside(taken).map_err(|error| match error {
+            AskError::Refused(_) => ApiError::from_error(Problem::DAMAGED, &error),
+            error => error.into(),
+        })?;
     }
     Ok(())
 }

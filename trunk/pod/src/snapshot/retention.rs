@@ -13,7 +13,7 @@ use crate::pod::Pod;
 use crate::snapshot;
 use rhizome_api::snapshot::{PruneAnswer, PruneRequest};
 use rhizome_api::{ApiError, Problem};
-use rhizome_cluster::HistoryPolicy;
+use rhizome_cluster::{History, HistoryPolicy};
 use rhizome_identity::DeviceId;
 use rhizome_replica::PruneObstacle;
 use std::collections::BTreeSet;
@@ -27,7 +27,7 @@ const LOOK_EVERY: Duration = Duration::from_secs(10 * 60);
 /// Drops the history below a checkpoint here, or says who still needs it.
 pub async fn prune(pod: &Pod, request: PruneRequest) -> Result<PruneAnswer, ApiError> {
     let identity = pod.current()?;
-    match identity.handle.prune(request.forget).await? {
+    match drop_history(&identity, request.forget).await? {
         PruneOutcome::Pruned(compacted) => Ok(PruneAnswer {
             freed_bytes: compacted.bytes_before.saturating_sub(compacted.bytes_after),
             bytes: segment_bytes(&identity),
@@ -60,6 +60,24 @@ pub async fn prune(pod: &Pod, request: PruneRequest) -> Result<PruneAnswer, ApiE
     }
 }
 
+async fn drop_history(identity: &Identity, forget: bool) -> Result<PruneOutcome, ApiError> {
+    let outcome = identity.handle.prune(forget).await?;
+    if matches!(outcome, PruneOutcome::Pruned(_)) {
+        count_from_here(identity);
+    }
+    Ok(outcome)
+}
+
+/// Notes the size from which growth makes the next checkpoint due. It outlasts the process: a
+/// laptop may never write enough between two starts.
+pub(super) fn count_from_here(identity: &Identity) {
+    let bytes = Some(segment_bytes(identity));
+    if let Err(error) = block_in_place(|| identity.home.change_meta(|meta| meta.cut_bytes = bytes))
+    {
+        tracing::warn!(%error, "the next checkpoint may come early or late");
+    }
+}
+
 fn awaited(obstacle: &PruneObstacle) -> BTreeSet<DeviceId> {
     match obstacle {
         PruneObstacle::Unsealed { missing } => missing.clone(),
@@ -75,25 +93,20 @@ fn segment_bytes(identity: &Identity) -> u64 {
 /// Looks after the history of an identity for as long as it is open.
 pub async fn keep(identity: Weak<Identity>) {
     let policy = HistoryPolicy::default();
-    let mut bytes_then = None;
     loop {
         tokio::time::sleep(LOOK_EVERY).await;
         let Some(identity) = identity.upgrade() else { return };
         if identity.handle.ask.is_closed() {
             return;
         }
-        if let Err(error) = look_after(&identity, &policy, &mut bytes_then).await {
+        if let Err(error) = look_after(&identity, &policy).await {
             tracing::info!(%error, "no checkpoint now");
         }
     }
 }
 
-/// Cuts a checkpoint and drops history, where that pays.
-async fn look_after(
-    identity: &Arc<Identity>,
-    policy: &HistoryPolicy,
-    bytes_then: &mut Option<u64>,
-) -> Result<(), ApiError> {
+/// Tidies an identity whose history somebody else keeps.
+async fn look_after(identity: &Arc<Identity>, policy: &HistoryPolicy) -> Result<(), ApiError> {
     // One whose documents go over to another identity may still be read from its beginning.
     if identity.home.meta().is_ok_and(|meta| meta.adopted_by.is_some()) {
         return Ok(());
@@ -103,22 +116,73 @@ async fn look_after(
         devices.any(|(_, one)| one.is_live() && !one.holds_keys())
     });
     // Without a cloud peer nobody keeps a checkpoint, nor what lies below it.
-    if !keeper.await? {
-        return Ok(());
-    }
-    let mut history = snapshot::history(identity).await?;
-    history.bytes = segment_bytes(identity);
-    history.bytes_then = *bytes_then.get_or_insert(history.bytes);
+    if keeper.await? { tidy(identity, policy).await } else { Ok(()) }
+}
+
+/// Cuts a checkpoint and drops history, where that pays.
+async fn tidy(identity: &Arc<Identity>, policy: &HistoryPolicy) -> Result<(), ApiError> {
+    let mut history = measure(identity).await?;
     if policy.wants_checkpoint(&history) {
-        let cut = snapshot::cut(identity).await?.snapshot;
-        history.bytes = segment_bytes(identity);
-        (history.bytes_then, history.checkpoint_bytes) = (history.bytes, cut.bytes);
-        *bytes_then = Some(history.bytes);
+        snapshot::cut(identity).await?;
+        history = measure(identity).await?;
     }
     if policy.wants_pruning(&history) {
-        let outcome = identity.handle.prune(false).await?;
+        let outcome = drop_history(identity, false).await?;
         tracing::info!(?outcome, "history below a checkpoint");
-        *bytes_then = Some(segment_bytes(identity));
     }
     Ok(())
+}
+
+async fn measure(identity: &Identity) -> Result<History, ApiError> {
+    let bytes = segment_bytes(identity);
+    // They shrink, too, where a device that was away for long begins at another one's checkpoint.
+    if identity.home.meta()?.cut_bytes > Some(bytes) {
+        count_from_here(identity);
+    }
+    let bytes_then = identity.home.meta()?.cut_bytes.unwrap_or(0);
+    Ok(History { bytes, bytes_then, ..snapshot::history(identity).await? })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{DEFAULT_APP, PodOptions};
+    use rhizome_doc::{Batch, Mutation};
+    use rhizome_identity::DeviceKind;
+    use rhizome_schema::{Fields, Value};
+
+    /// Due after every third of the writes below, and eager to drop history.
+    const POLICY: HistoryPolicy = HistoryPolicy {
+        events_max: u64::MAX,
+        bytes_min: 250_000,
+        share_percent_max: 0,
+        freed_bytes_min: 0,
+    };
+
+    /// Starts the pod, writes 100 kB over one document, tidies, and counts its checkpoints.
+    async fn a_day(dir: &std::path::Path) -> usize {
+        let options = PodOptions { dir: dir.to_owned(), ..PodOptions::default() };
+        let pod = Pod::start(options).await.unwrap();
+        let create = |_| pod.create_identity("ana", "laptop", DeviceKind::Laptop);
+        let identity = pod.current().or_else(create).unwrap();
+        let noise = (0..3_125).flat_map(|_| crate::clock::random::<32>()).collect::<Vec<_>>();
+        let fields = Fields::from_iter([("noise".to_owned(), Value::Bytes(noise.into()))]);
+        let batch = Batch::new(vec![Mutation::set("notes/1".parse().unwrap(), fields)]);
+        identity.handle.write(DEFAULT_APP, None, batch.to_body().unwrap()).await.unwrap();
+        tidy(&identity, &POLICY).await.unwrap();
+        let checkpoints = snapshot::list(&pod).await.unwrap().snapshots.len();
+        drop(identity);
+        pod.stop().await;
+        checkpoints
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn little_by_little_makes_a_checkpoint_due_across_restarts_while_history_must_stay() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut checkpoints = Vec::new();
+        for _ in 0..6 {
+            checkpoints.push(a_day(dir.path()).await);
+        }
+        assert!(matches!(checkpoints[..], [0, .., 2]), "{checkpoints:?}");
+    }
 }

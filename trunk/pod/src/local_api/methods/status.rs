@@ -547,7 +547,9 @@ fn away_in_its_place(facts: &Facts, full: &Member) -> Option<String> {
     let away: Vec<_> = facts.voters_away().filter(|voter| **voter != full.id).collect();
     let able = facts.deciding.len().saturating_sub(away.len() + 1);
     let is_needed = facts.deciding.contains(&full.id) && able == facts.deciding.len() / 2;
-    away.first().filter(|_| is_needed && facts.unplaced() > 0).map(|voter| facts.name(voter))
+    // One that was removed votes until that is confirmed, and is not to be brought online.
+    let welcome = facts.others().find(|one| away.contains(&&one.id));
+    welcome.filter(|_| is_needed && facts.unplaced() > 0).map(|voter| voter.name.clone())
 }
 
 /// A host keeps nothing for this identity any more.
