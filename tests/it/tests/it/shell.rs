@@ -2,6 +2,7 @@
 //! is replaced beneath its pod.
 
 use crate::support::{PATIENCE, World, binary, until};
+use std::io::Write;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
@@ -49,8 +50,9 @@ fn a_pod_does_not_answer_for_a_copy_that_has_taken_the_place_of_its_folder() {
     shell.says(r#"r stop; cp -a "$POD" copy; r data set notes/1 n=1"#);
     shell.says(r#"mv "$POD" old; cp -a copy "$POD""#);
     assert_eq!(shell.says("r data set notes/2 n=2 >/dev/null; echo $?"), "6");
-    shell.says("r stop");
-    assert_eq!(shell.says(r#"sleep 1; diff -r -x run copy "$POD""#), "");
+    // The second one waits until the pod has let go of the folder that it really has.
+    shell.says("r stop; POD=old r stop");
+    assert_eq!(shell.says(r#"diff -r -x run copy "$POD""#), "");
     assert_eq!(shell.says("POD=old r data get notes/1 >/dev/null; echo $?"), "0");
 }
 
@@ -81,7 +83,8 @@ fn what_was_typed_into_an_editor_that_failed_is_kept() {
 #[test]
 fn a_failure_is_one_though_nobody_reads_of_it() {
     let shell = Shell::new("pod");
-    let import = r#"(sleep 1; echo '{"path":"odd","fields":{}}') | r data import - | true"#;
+    let odd = r#"(read <closed; echo '{"path":"odd","fields":{}}')"#;
+    let import = format!("mkfifo closed; {odd} | r data import - | (exec <&-; echo >closed)");
     assert_eq!(shell.says(&format!("{import}; echo ${{PIPESTATUS[1]}}")), "9");
 }
 
@@ -92,7 +95,8 @@ async fn ctrl_c_ends_a_command_that_waits_for_its_input() {
         let script = format!(r#"exec "$RHIZOME" --dir "$POD" {command}"#);
         let mut child =
             shell.command(&script).stdin(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
-        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+        // More than a pipe holds: once that is written, the command reads.
+        child.stdin.as_mut().unwrap().write_all(&vec![b' '; 256 << 10]).unwrap();
         shell.says(&format!("kill -INT {}", child.id()));
         let has_ended = || std::future::ready(child.try_wait().unwrap().ok_or(command.to_owned()));
         assert!(!until("it has ended", PATIENCE, has_ended).await.success());
