@@ -249,6 +249,7 @@ mod tests {
         let over = InviteRequest { days: Some(0), ..Default::default() };
         let over = invitations.create(over).unwrap();
         assert!(!invitations.lets_in(&over.code));
+        assert_eq!(invitations.revoke(&over.id).unwrap().id, over.id, "the clock may be ahead");
         let request = InviteRequest { label: Some(" Ana ".to_owned()), ..Default::default() };
         let made = invitations.create(request).unwrap();
         assert_eq!(invitations.revoke("Ana").unwrap().id, made.id);
