@@ -4,6 +4,7 @@
 import { Connection } from './connection.js';
 import { Database } from './database.js';
 import { RhizomeError } from './error.js';
+import { isolated } from './isolated.js';
 import { devServer } from './neighbours.js';
 import { opaque } from './opaque.js';
 import { Questions } from './questions.js';
@@ -91,7 +92,7 @@ export class Access {
     const tell = () => devServer()?.granted(app, questions.granted);
     questions.changed = () => {
       tell();
-      this.#listeners.forEach((listener) => listener());
+      this.#listeners.forEach(isolated);
     };
     tell();
   }

@@ -1,14 +1,11 @@
 // Documents that belong together, and which of them an app wants.
 
+import { automaticId } from './automatic-id.js';
 import { Document, DocumentRef } from './document.js';
 import { RhizomeError } from './error.js';
 import { opaque } from './opaque.js';
 import { NAME, namesIn, valueIn, wholeOrder } from './order.js';
 import { TAGS, decode, encode } from './values.js';
-
-/** Letters of automatic ids: 20 of 62 never meet. */
-const LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
-const ID_LETTERS = 20;
 
 /** Some documents of a collection, in some order. */
 export class Query {
@@ -201,16 +198,4 @@ export class Collection extends Query {
     await ref.set(fields);
     return ref;
   }
-}
-
-/** A new id. */
-export function automaticId() {
-  let id = '';
-  while (id.length < ID_LETTERS) {
-    for (const byte of crypto.getRandomValues(new Uint8Array(ID_LETTERS * 2))) {
-      // Bytes beyond a multiple of 62 would make some letters more frequent.
-      if (byte < LETTERS.length * 4 && id.length < ID_LETTERS) id += LETTERS[byte % LETTERS.length];
-    }
-  }
-  return id;
 }

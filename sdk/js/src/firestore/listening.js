@@ -1,5 +1,6 @@
 // Listeners: the result at once, and after each change of it.
 
+import { isolated } from '../isolated.js';
 import { step } from '../results.js';
 import { reworded } from './error.js';
 import { selection } from './query.js';
@@ -165,7 +166,7 @@ function inSync(db) {
   db._isTelling = true;
   queueMicrotask(() => {
     db._isTelling = false;
-    for (const hear of db._inSync) hear();
+    db._inSync.forEach(isolated);
   });
 }
 

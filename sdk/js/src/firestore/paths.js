@@ -1,6 +1,6 @@
 // Names of fields, and ids.
 
-import { automaticId } from '../collection.js';
+import { automaticId } from '../automatic-id.js';
 import { NAME, namesIn, valueIn } from '../order.js';
 import { shared } from './copies.js';
 import { invalid } from './error.js';

@@ -1,7 +1,8 @@
 // The pods behind the instances of this program: instances of one storage share one, also those of
 // another copy of this module, as servers and test runners evaluate modules anew.
 
-import { Rhizome } from '../rhizome.js';
+import { OpenPod } from '../open-pod.js';
+import { platform } from '../platform.js';
 
 const open = (globalThis[Symbol.for('@rhizome/sdk/firestore pods')] ??= new Map());
 
@@ -20,7 +21,8 @@ export function share(name, instance) {
 
 async function opened(name) {
   if (closing.has(name)) await closing.get(name);
-  return Rhizome.open(name);
+  const { openSeat } = await platform();
+  return new OpenPod(await openSeat(name));
 }
 
 /** Whether the pod has connections, now that an instance wants them, or does not any more. */

@@ -4,6 +4,7 @@
 // fields they are, and what they held before, is kept here: their documents are read just before
 // and just after the write.
 
+import { isolated } from '../isolated.js';
 import { namesIn, valueIn } from '../order.js';
 import { TAGS, decodeFields, parse } from '../values.js';
 
@@ -90,17 +91,6 @@ export class ServerTimestamps {
       const next = this.#queue.shift();
       if (!(next instanceof Gate)) isolated(next);
     }
-  }
-}
-
-/** A listener that fails keeps no other from hearing. */
-function isolated(action) {
-  try {
-    action();
-  } catch (error) {
-    queueMicrotask(() => {
-      throw error;
-    });
   }
 }
 

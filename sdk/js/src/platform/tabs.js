@@ -181,8 +181,11 @@ export class Tabs {
     return `${this.#name}/${tab}`;
   }
 
-  /** Resolves once this tab has a lock and did `first`, with what lets go of it. Closing does. */
-  #hold(lock, first = () => {}) {
+  /**
+   * Resolves once this tab has a lock and did `first`, with what lets go of it. Closing does. It rejects if one of
+   * `others` is aborted while it waits.
+   */
+  #hold(lock, first = () => {}, ...others) {
     const { signal } = this.#closed;
     return new Promise((resolve, reject) => {
       const keep = async () => {
@@ -192,7 +195,7 @@ export class Tabs {
           resolve(end);
         });
       };
-      navigator.locks.request(lock, { signal }, keep).catch(reject);
+      navigator.locks.request(lock, { signal: AbortSignal.any([signal, ...others]) }, keep).catch(reject);
     });
   }
 
@@ -200,14 +203,21 @@ export class Tabs {
   async #standBy() {
     const { signal } = this.#closed;
     while (!signal.aborted) {
+      // A frozen page would be given the lead all the same, and all would wait for it. The pause ends once it wakes.
+      const frozen = new AbortController();
+      globalThis.document?.addEventListener('freeze', () => frozen.abort(), { signal: frozen.signal });
       try {
-        this.#giveWay = await this.#hold(this.#name, () => this.#lead());
+        this.#giveWay = await this.#hold(this.#name, () => this.#lead(), frozen.signal);
         return;
       } catch (error) {
         if (signal.aborted) return;
-        this.#leader = undefined;
-        if (error?.code === 'data-loss') return this.#lose(error);
-        this.#fail(told(error));
+        if (error !== frozen.signal.reason) {
+          this.#leader = undefined;
+          if (error?.code === 'data-loss') return this.#lose(error);
+          this.#fail(told(error));
+        }
+      } finally {
+        frozen.abort();
       }
       await pause(TRY_AGAIN_MS);
     }

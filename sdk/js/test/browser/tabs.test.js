@@ -276,3 +276,34 @@ test('tabs whose data the browser deletes', { skip }, async (t) => {
     assert.match(told, /may be kept/);
   });
 });
+
+test('a tab that freezes is not given the lead, and stands by again once it wakes', { skip }, async (t) => {
+  const browser = await Browser.start(t);
+  const tabs = [];
+  for (let n = 0; n < 3; n += 1) {
+    tabs.push(await browser.tab());
+    await tabs[n].evaluate(() => open());
+  }
+  const [first, sleeper, awake] = tabs;
+  // Pages that are driven do not freeze: this one is told so, and its timers wait.
+  await sleeper.evaluate(() => {
+    const [running, waiting] = [setTimeout, []];
+    globalThis.setTimeout = (...timer) => waiting.push(timer);
+    globalThis.wake = () => {
+      globalThis.setTimeout = running;
+      waiting.forEach((timer) => setTimeout(...timer));
+    };
+    document.dispatchEvent(new Event('freeze'));
+  });
+  const waiting = () => awake.evaluate(async () => {
+    const { held, pending } = await navigator.locks.query();
+    const isLead = ({ name }) => name.split('/').length === 2 && held.some((lock) => lock.name === name);
+    return pending.filter(isLead).length;
+  });
+  await until('only the one that is awake waits', async () => (await waiting()) === 1);
+  await first.close();
+  await awake.evaluate(() => db.doc('notes/1').set({ n: 1 }));
+  await sleeper.evaluate(() => wake());
+  await awake.close();
+  assert.equal(await sleeper.evaluate(async () => (await db.doc('notes/1').get()).data.n), 1);
+});
