@@ -90,6 +90,8 @@ pub struct Pod {
     pub(crate) inner: Arc<Inner>,
     /// Whom this clone speaks about, whichever the person chooses meanwhile.
     subject: Option<Arc<Identity>>,
+    /// Whether this clone answers an app that may write nothing.
+    pub(crate) for_reader: bool,
 }
 
 pub(crate) struct Inner {
@@ -202,7 +204,7 @@ impl Pod {
             stop,
             browsers: OnceLock::new(),
         };
-        let pod = Self { inner: Arc::new(inner), subject: None };
+        let pod = Self { inner: Arc::new(inner), subject: None, for_reader: false };
         if pod.inner.options.host {
             pod.inner.home.mark_as_host()?;
             tokio::spawn(tenants::keep(pod.clone()));

@@ -355,7 +355,9 @@ fn pod_of(pod: &Pod, app: &Admitted) -> Result<Pod, ApiError> {
     }
     let identity = pod.current()?;
     if identity.id().to_string() == app.identity {
-        return Ok(pod.speaking_of(identity));
+        let (mut pod, access) = (pod.speaking_of(identity), &app.grant.access);
+        pod.for_reader = access.write.is_empty() && !access.is_all();
+        return Ok(pod);
     }
     let message = "another identity let this app in";
     Err(ApiError::new(Problem::PRECONDITION, message).hint("rhizome identity use NAME"))

@@ -8,6 +8,7 @@
 use crate::documents::writes::{self, Wait};
 use crate::identity::Identity;
 use crate::local_api::pipelining;
+use crate::pod::Pod;
 use rhizome_api::{ApiError, Durability, Problem};
 use rhizome_replica::{Access, Replica};
 use std::collections::BTreeMap;
@@ -32,16 +33,20 @@ pub struct Latest {
 }
 
 impl Latest {
-    /// Resolves once `confirm` was done from its beginning to its end since this was called.
+    /// Resolves once `confirm` was done from its beginning to its end since this was called. If
+    /// that takes doing it, it counts for the app that is `rationed`.
     async fn passed(
         &self,
-        app: &str,
+        rationed: Option<&str>,
         confirm: impl Future<Output = Result<(), ApiError>>,
     ) -> Result<(), ApiError> {
         let before = self.begun.load(Ordering::SeqCst);
         let mut last = self.last.lock().await;
         if last.0 <= before {
-            self.counted.lock().unwrap_or_else(PoisonError::into_inner).add(app, Instant::now())?;
+            if let Some(app) = rationed {
+                let mut counted = self.counted.lock().unwrap_or_else(PoisonError::into_inner);
+                counted.add(app, Instant::now())?;
+            }
             let number = self.begun.fetch_add(1, Ordering::SeqCst) + 1;
             *last = (number, confirm.await.err());
         }
@@ -75,7 +80,12 @@ impl Counted {
 }
 
 /// Waits until all that any device had confirmed before took effect here.
-pub async fn meet(identity: &Identity, app: &str, limit: Duration) -> Result<(), ApiError> {
+pub async fn meet(
+    pod: &Pod,
+    identity: &Identity,
+    app: &str,
+    limit: Duration,
+) -> Result<(), ApiError> {
     let look =
         |replica: &Replica, _: &Access<'_, '_>| (replica.decides_alone(), replica.may_order());
     let (alone, may_order) = identity.handle.look(look).await?;
@@ -90,7 +100,7 @@ pub async fn meet(identity: &Identity, app: &str, limit: Duration) -> Result<(),
     pipelining::pass();
     let wait = Wait::of(Some(Durability::Committed), None);
     let confirm = async { writes::place(identity, app, &[], Vec::new(), wait).await.map(drop) };
-    let passed = identity.latest.passed(app, confirm);
+    let passed = identity.latest.passed(pod.for_reader.then_some(app), confirm);
     tokio::time::timeout(limit, passed).await.unwrap_or_else(|_| {
         let message = format!("not confirmed within {} ms", limit.as_millis());
         Err(ApiError::new(Problem::NOT_CONFIRMED, message).hint("rhizome status"))
@@ -107,7 +117,7 @@ mod tests {
     async fn who_waits_at_the_same_time_shares_the_next_one() {
         let (latest, done) = (Latest::default(), Cell::new(0));
         let ask = || {
-            latest.passed("a", async {
+            latest.passed(Some("a"), async {
                 yield_now().await;
                 done.set(done.get() + 1);
                 Ok(())

@@ -10,6 +10,7 @@ use crate::identity::facts::Facts;
 use crate::identity::handle::{Handle, WriteDone};
 use crate::identity::pins;
 use crate::local_api::pipelining;
+use crate::pod::Pod;
 use futures_util::FutureExt;
 use rhizome_api::data::{Read, WriteAnswer};
 use rhizome_api::{ApiError, Durability, Problem};
@@ -90,12 +91,13 @@ fn not_here(blob: &BlobRef) -> ApiError {
 /// Writes a transaction and waits for its verdict. One that writes nothing takes no event of its
 /// own: once all that was confirmed is here, it shows whether what was read is still so.
 pub async fn transaction(
-    identity: &Identity,
+    pod: &Pod,
     app: &str,
     reads: &[Read],
     ops: Vec<Mutation>,
     wait: Wait,
 ) -> Result<WriteAnswer, ApiError> {
+    let identity = &*pod.current()?;
     let read = |read: &Read| {
         let at = read.version.map(|at| rhizome_log::Position { g: at.g, i: at.i });
         Ok((rhizome_request::document(&read.path)?, at))
@@ -108,7 +110,7 @@ pub async fn transaction(
         let error = BatchError::Reads { reads: reads.len() };
         return Err(api_error::write(&error.into()));
     }
-    linearizable_read::meet(identity, app, wait.limit).await?;
+    linearizable_read::meet(pod, identity, app, wait.limit).await?;
     let documents = identity.handle.documents(app);
     let look =
         move |_: &Replica, access: &Access<'_, '_>| documents.unchanged(access.index, &reads);

@@ -149,8 +149,9 @@ async fn talk(pod: Pod, mut socket: WebSocket, origin: Option<HeaderValue>) {
 /// Answers until somebody goes. Returns why the app has to, if it has.
 async fn converse(pod: &Pod, socket: &mut WebSocket, app: &Arc<Admitted>) -> Option<Why> {
     let (tell, mut told) = mpsc::channel(ANSWERS_MAX);
-    let (work, under_way) = (JoinSet::new(), HashMap::new());
-    let mut desk = Desk { pod, app, tell, work, under_way, sequence: Sequence::new(WAITING_MAX) };
+    let (work, following, under_way) = (JoinSet::new(), JoinSet::new(), HashMap::new());
+    let sequence = Sequence::new(WAITING_MAX);
+    let mut desk = Desk { pod, app, tell, work, following, under_way, sequence };
     let mut room = None;
     let (mut say, mut heard) = socket.split();
     let mut ended = std::pin::pin!(async {
@@ -189,6 +190,8 @@ struct Desk<'a> {
     app: &'a Arc<Admitted>,
     tell: mpsc::Sender<axum::extract::ws::Utf8Bytes>,
     work: JoinSet<()>,
+    /// What goes on until it is cancelled; it takes a moment to end then.
+    following: JoinSet<()>,
     /// By id, and whether it goes on until it is cancelled.
     under_way: HashMap<u64, (AbortHandle, bool)>,
     sequence: Sequence,
@@ -197,7 +200,7 @@ struct Desk<'a> {
 impl Desk<'_> {
     /// Takes a question, with room in the sequence.
     fn take(&mut self, text: &[u8], room: &mut Option<OwnedSemaphorePermit>) {
-        while self.work.try_join_next().is_some() {}
+        while self.work.try_join_next().or_else(|| self.following.try_join_next()).is_some() {}
         self.under_way.retain(|_, (work, _)| !work.is_finished());
         let (id, question) = match serde_json::from_slice::<Question>(text) {
             Ok(question) => (Some(question.id), Ok(question)),
@@ -229,7 +232,8 @@ impl Desk<'_> {
         let (pod, app, tell) = (self.pod.clone(), Arc::clone(self.app), self.tell.clone());
         let follows = question.as_ref().is_ok_and(|asked| asked.method == DataWatch::NAME);
         let text = text.to_vec();
-        let work = self.work.spawn(async move {
+        let tasks = if follows { &mut self.following } else { &mut self.work };
+        let work = tasks.spawn(async move {
             let answered = turn.take(async {
                 let method = match question {
                     Ok(question) => question.method,
@@ -254,7 +258,7 @@ impl Desk<'_> {
         let followed = self.under_way.values().filter(|(_, follows)| *follows).count();
         let (under_way, most, what) = match question.method == DataWatch::NAME {
             true => (followed, FOLLOWED_MAX, "things are followed"),
-            false => (self.work.len() - followed, QUESTIONS_MAX, "questions are under way"),
+            false => (self.work.len(), QUESTIONS_MAX, "questions are under way"),
         };
         if under_way < most {
             return Ok(());

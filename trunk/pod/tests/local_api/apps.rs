@@ -1,7 +1,7 @@
 //! Apps that are let in ask over loopback; pages and programs that are not get nothing.
 
 use crate::client::{LIMIT, TestPod};
-use crate::household::{create, link, status, until};
+use crate::household::{ana, create, link, status, until};
 use crate::identities::{choose, create_work};
 use crate::ports;
 use futures_util::{SinkExt, StreamExt};
@@ -280,6 +280,50 @@ async fn many_questions_share_one_websocket() {
         while !matches!(socket.next().await, None | Some(Err(_) | Ok(Message::Close(_)))) {}
     };
     tokio::time::timeout(LIMIT, closed).await.expect("whoever is sent away hears so");
+}
+
+/// With one thread, what is cancelled has no time to end before the next question is read.
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn what_is_followed_no_more_takes_no_room_from_questions() {
+    let pod = TestPod::new().await;
+    let page = grant(&pod, Some(PAGE)).await;
+    let (mut say, mut heard) = socket_of(&page, page.token.expose()).await.split();
+    let text = |said: Json| Message::text(said.to_string());
+    let watch = |id| json!({ "id": id, "method": "data.watch", "request": { "path": "todos" } });
+    let set =
+        json!({ "id": 0, "method": "data.set", "request": { "path": "todos/1", "fields": {} } });
+    for id in 1..=600 {
+        say.send(text(watch(id))).await.unwrap();
+        heard.next().await.unwrap().unwrap();
+    }
+    for id in 1..=600 {
+        say.feed(text(json!({ "id": id, "cancel": true }))).await.unwrap();
+    }
+    say.send(text(set)).await.unwrap();
+    let answer = loop {
+        let next = heard.next().await.unwrap().unwrap();
+        let message: Json = serde_json::from_str(next.to_text().unwrap()).unwrap();
+        if message["id"] == 0 {
+            break message;
+        }
+    };
+    assert_eq!(answer["answer"]["ok"], true, "{answer}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_an_app_that_may_not_write_is_rationed_what_is_confirmed_everywhere() {
+    let (laptop, _phone, _cloud, _) = ana().await;
+    let writer = grant(&laptop, None).await;
+    let access = Access { read: vec!["todos".into()], write: Vec::new() };
+    let request = GrantRequest { app: writer.grant.app.clone(), access, ..<_>::default() };
+    let reader = laptop.call::<AppGrant>(&request).await.unwrap();
+    let barrier = json!({ "ops": [], "reads": [] });
+    let ask = async |app| json_of(send(app, question(app, "data.batch"), &barrier).await).await;
+    for _ in 0..1_000 {
+        assert_eq!(ask(&reader).await["ok"], true);
+    }
+    assert_eq!(ask(&reader).await["error"]["id"], "RZ-0112");
+    assert_eq!(ask(&writer).await["ok"], true);
 }
 
 /// Any page may call as a newcomer does. It must not know the pod again by the key that answers.

@@ -44,7 +44,7 @@ pub async fn get(pod: &Pod, request: GetRequest) -> Result<GetAnswer, ApiError> 
     let app = rhizome_request::app(request.app)?;
     let path = rhizome_request::document(&request.path)?;
     if request.level == ReadLevel::Latest {
-        linearizable_read::meet(&identity, &app, WAIT_DEFAULT).await?;
+        linearizable_read::meet(pod, &identity, &app, WAIT_DEFAULT).await?;
     }
     let facts = Facts::of(&identity).await?;
     let index = identity.handle.index();
@@ -110,7 +110,7 @@ pub async fn batch(pod: &Pod, request: BatchRequest) -> Result<WriteAnswer, ApiE
     let wait = Wait::of(request.wait, request.timeout_ms);
     let app = rhizome_request::app(request.app)?;
     match request.reads {
-        Some(reads) => writes::transaction(&*pod.current()?, &app, &reads, ops, wait).await,
+        Some(reads) => writes::transaction(pod, &app, &reads, ops, wait).await,
         None => write(pod, &app, &Batch::new(ops), wait).await,
     }
 }
