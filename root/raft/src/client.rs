@@ -231,6 +231,7 @@ impl Client {
                 let is_relieved = !state.elections.allowed && state.is_heir(&sent.device);
                 let makes_way = is_relieved || is_outnumbered;
                 if same_lead && makes_way && matched == state.raft_log.last() {
+                    state.elections.hands_over(now_ms);
                     return Ok(self.give_up(&sent.ballot));
                 }
                 Ok(if matched == last {

@@ -82,6 +82,12 @@ impl Elections {
         is_due
     }
 
+    /// It gives its lead up for another voter, and makes way: that one waits for a lease to end
+    /// before it tries, and would come too late each time.
+    pub(crate) fn hands_over(&mut self, now_ms: u64) {
+        self.since_ms = Some(now_ms);
+    }
+
     /// Somebody leads.
     pub(crate) fn led(&mut self, now_ms: u64) {
         self.led_ms = now_ms;
@@ -140,6 +146,14 @@ mod tests {
         assert!(!elections.rouses(119, 10) && elections.rouses(120, 10));
         elections.allowed = false;
         assert!(!elections.rouses(1_000, 10), "two that leave would keep each other awake");
+    }
+
+    #[test]
+    fn whoever_hands_its_lead_over_does_not_take_it_back_at_once_though_it_is_roused() {
+        let mut elections = Elections { allowed: false, ..Elections::new() };
+        elections.hands_over(100);
+        elections.asked(101, 10, None, Some(at(3, 7)));
+        assert!(!elections.open(109, 10) && elections.open(110, 10));
     }
 
     #[test]
