@@ -5,7 +5,7 @@
 //! identity decided after the backup. What was written then is under keys that were wrapped for
 //! devices that are lost, and for the kit. With the words these keys go along with the next epoch.
 
-use crate::control::command::CommandError;
+use crate::control::command::{CommandError, capabilities};
 use crate::control::lost_removal::removed_by;
 use crate::control::reissue::lost_epoch;
 use crate::input::Tick;
@@ -93,6 +93,37 @@ impl Replica {
         let state = self.control.state();
         let admitted = state.device(device).map(|one| &one.admitted);
         admitted.is_some_and(|one| one.by_kit && one.record != state.identity().0)
+    }
+
+    /// Whether no device would administer the identity without these.
+    #[must_use]
+    pub fn are_last_admins(&self, leaving: &BTreeSet<DeviceId>) -> bool {
+        self.control.state().admins().all(|admin| leaving.contains(&admin))
+    }
+
+    /// The record by which the kit lets this device administer: its next certificate.
+    pub fn promotion_by_kit(
+        &self,
+        tick: Tick,
+        kit: &RecoveryKit,
+    ) -> Result<ControlRecord, CommandError> {
+        let state = self.control.state();
+        if kit.root().public() != state.root() {
+            return Err(CommandError::OtherKit);
+        }
+        let known = state.device(&self.device()).filter(|one| one.is_live());
+        let before = &known.ok_or(CommandError::Removed)?.certificate;
+        let body = CertificateBody {
+            capabilities: capabilities(before.body().kind, true),
+            serial: before.body().serial.saturating_add(1),
+            made_ms: tick.now_ms,
+            ..before.body().clone()
+        };
+        let certificate =
+            DeviceCertificate::issue(body, before.acceptance(), Author::Recovery, &kit.recovery())
+                .map_err(|error| CommandError::Certificate { what: error.to_string() })?;
+        let next = AddDevice { certificate, wraps: Vec::new() };
+        Ok(self.signed_by_kit(tick, ControlBody::AddDevice(next), kit))
     }
 
     /// Whether the secret of an epoch that lost is not known here, nor found by who belongs.

@@ -9,7 +9,10 @@ pub(crate) fn reform(answer: &ReformAnswer, look: &Look) -> String {
     let name = clean_line(&answer.voter.name);
     let mut out = String::new();
     if !answer.done {
-        let mut gone = answer.voters_before.clone();
+        // Where all can be reached, none of them confirms anything.
+        let all_are_there = answer.unreachable.is_empty();
+        let mut gone =
+            if all_are_there { &answer.voters_before } else { &answer.unreachable }.clone();
         if gone.len() > 1 {
             gone.retain(|voter| *voter != answer.voter.name);
         }

@@ -8,6 +8,7 @@ use crate::identity::handle::AskError;
 use rhizome_api::{ApiError, Problem};
 use rhizome_identity::{Capability, ControlError, DeviceId, RecoveryKit};
 use rhizome_replica::{Command, CommandError, ReformPlan, RevokeReason};
+use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
 /// A device that others counted as away says that it is back.
@@ -51,7 +52,12 @@ pub async fn only_others_may(identity: &Identity, facts: &Facts) -> Result<ApiEr
     let names: Vec<String> = admins.iter().map(|id| facts.name(id)).collect();
     let error =
         ApiError::new(Problem::NOT_PERMITTED, "this device does not administer the identity");
-    Ok(error.hint(format!("do it on {}", names.join(" or "))))
+    Ok(error.hint(match names.is_empty() {
+        true => {
+            "none does; one that the words restore will: rhizome --dir NEW recovery restore".into()
+        }
+        false => format!("do it on {}", names.join(" or ")),
+    }))
 }
 
 /// Whether this device may remove another by its own signature; if not, why it takes the kit.
@@ -69,6 +75,7 @@ pub async fn remove_by_kit(
     device: DeviceId,
     kit: &RecoveryKit,
 ) -> Result<(), ApiError> {
+    succeed_last_admins(identity, [device].into(), kit).await?;
     let kit = kit.clone();
     let signed = identity.handle.look(move |replica, _| {
         replica.removal_by_kit(clock::tick(), device, RevokeReason::Lost, &kit)
@@ -84,11 +91,29 @@ pub async fn reform_by_kit(
     plan: ReformPlan,
     kit: RecoveryKit,
 ) -> Result<(), ApiError> {
+    succeed_last_admins(identity, plan.revoked.clone(), &kit).await?;
     let signed = identity
         .handle
         .look(move |replica, access| replica.reform_by_kit(clock::tick(), access, &plan, &kit));
     let record = signed.await?.map_err(AskError::Refused)?;
     identity.handle.command(Command::Take(Box::new(record))).await?;
+    Ok(())
+}
+
+/// Has the kit let this device administer, if no other one will once these have left: nobody could
+/// link a device or plan voters any more.
+async fn succeed_last_admins(
+    identity: &Identity,
+    leaving: BTreeSet<DeviceId>,
+    kit: &RecoveryKit,
+) -> Result<(), ApiError> {
+    let kit = kit.clone();
+    let signed = identity.handle.look(move |replica, _| {
+        replica.are_last_admins(&leaving).then(|| replica.promotion_by_kit(clock::tick(), &kit))
+    });
+    if let Some(record) = signed.await?.transpose().map_err(AskError::Refused)? {
+        identity.handle.command(Command::Take(Box::new(record))).await?;
+    }
     Ok(())
 }
 
@@ -115,7 +140,7 @@ fn kit_needed(
         CommandError::NoAdmin => no_admin,
         CommandError::Control { source } => match &**source {
             ControlError::SignaturesNeeded { .. } => {
-                "removing one of three or more devices that administer takes two of them"
+                "of three or more devices that administer, none may remove another by itself"
             }
             ControlError::Newcomer { .. } => {
                 "this device joined less than a day ago, by its clock and the one that let it in"

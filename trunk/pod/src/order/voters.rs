@@ -113,15 +113,27 @@ pub async fn relieve(identity: &Arc<Identity>) {
 }
 
 /// Plans anew where a host was full: it may have had room for a day by now, or hold everything, and
-/// nobody says so. Likewise where a voter was removed by a device that may not plan.
+/// nobody says so. Likewise where a voter was removed by a device that may not plan, or has been off
+/// for long: the next one that goes might be one too many.
 pub async fn look_again(identity: &Arc<Identity>) {
     let is_one_removed = identity.handle.look(|replica, _| {
         let state = replica.control().state();
         state.voters().iter().any(|voter| !state.is_live(voter))
     });
-    if is_one_removed.await.unwrap_or(false) || was_any_full(identity) {
+    if is_one_removed.await.unwrap_or(false) || was_any_full(identity) || is_one_off(identity).await
+    {
         plan_voters(identity).await;
     }
+}
+
+async fn is_one_off(identity: &Identity) -> bool {
+    let (mut missed, connected) = (voters(identity).await, connected(identity));
+    missed.retain(|voter| *voter != identity.handle.device && !connected.contains(voter));
+    if missed.is_empty() {
+        return false;
+    }
+    let present = present(identity).await;
+    missed.iter().any(|voter| !present.contains(voter))
 }
 
 /// Whether most voters are connected. A change that is written otherwise takes effect when they are

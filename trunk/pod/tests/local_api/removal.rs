@@ -108,7 +108,7 @@ async fn losing_an_admin_device_asks_for_the_words_when_one_signature_is_too_few
 
     let planned = lose(&other, "laptop", None, true).await.unwrap();
     let why = planned.needs_kit.unwrap();
-    assert!(why.contains("takes two of them") && why.contains("recovery kit"), "{why}");
+    assert!(why.contains("three or more") && why.contains("recovery kit"), "{why}");
     let refused = lose(&other, "laptop", None, false).await.unwrap_err();
     assert_eq!((refused.id.as_str(), refused.exit), ("RZ-0211", 4), "{refused:?}");
     assert!(refused.hint.unwrap().contains("--words-file"));
@@ -132,6 +132,21 @@ async fn losing_an_admin_device_asks_for_the_words_when_one_signature_is_too_few
 }
 
 /// What its history says was assigned at each change of a document, newest first.
+#[tokio::test(flavor = "multi_thread")]
+async fn the_device_on_which_the_words_remove_the_last_admin_administers_from_then_on() {
+    let (mut laptop, mut phone, _cloud, words) = ana().await;
+    let (tablet, new) = (TestPod::reachable(false).await, TestPod::reachable(false).await);
+    link(&laptop, &tablet, "tablet", DeviceKind::Phone).await;
+    confirmed(&tablet).await;
+    laptop.stop().await;
+    phone.stop().await;
+    let takes_over = |answer: LostAnswer| answer.steps.iter().any(|it| it.contains("administers"));
+    assert!(!takes_over(lose(&tablet, "phone", Some(&words), false).await.unwrap()));
+    assert!(takes_over(lose(&tablet, "laptop", Some(&words), false).await.unwrap()));
+    link(&tablet, &new, "new", DeviceKind::Phone).await;
+    has(&new, "notes/one").await;
+}
+
 async fn history(pod: &TestPod, path: &str) -> Vec<serde_json::Value> {
     let request = HistoryRequest { path: path.to_owned(), ..HistoryRequest::default() };
     let entries = pod.call::<DataHistory>(&request).await.unwrap().entries;

@@ -130,6 +130,10 @@ pub async fn lost(pod: &Pod, request: LostRequest) -> Result<LostAnswer, ApiErro
     };
     let mut steps = steps(&device, &facts);
     steps.extend(reform.is_some().then(|| "this device orders from now on".to_owned()));
+    let leaving = [member.id].into();
+    if identity.handle.look(move |replica, _| replica.are_last_admins(&leaving)).await? {
+        steps.push("this device administers from now on, for no other one would".to_owned());
+    }
     if takes_history_along(&identity, member.id).await? {
         steps.push("earlier versions that this device has dropped may be there alone".to_owned());
     }

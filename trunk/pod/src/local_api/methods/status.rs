@@ -188,9 +188,19 @@ fn away_ms(facts: &Facts, device: &DeviceId, started_ms: u64, now_ms: u64) -> u6
 /// The other voters. One that was removed is named only if no other one is missed in its place.
 fn awaited_voters(facts: &Facts) -> Vec<DeviceId> {
     let belongs = |voter: &DeviceId| facts.others().any(|one| one.id == *voter);
-    let is_missed = facts.voters.iter().any(|voter| belongs(voter) && !facts.reaches_voter(voter));
-    let others = facts.voters.iter().filter(|voter| **voter != facts.me);
-    others.filter(|voter| belongs(voter) || !is_missed).copied().collect()
+    let voters = other_voters(facts);
+    let is_missed = voters.iter().any(|voter| belongs(voter) && !facts.reaches_voter(voter));
+    voters.into_iter().filter(|voter| belongs(voter) || !is_missed).collect()
+}
+
+/// Those that are to vote, and before them those that are missed to confirm that they do not any
+/// more.
+fn other_voters(facts: &Facts) -> Vec<DeviceId> {
+    let has_left = |voter: &&DeviceId| {
+        !facts.voters.contains(voter) && facts.others().any(|one| one.id == **voter)
+    };
+    let needed = facts.voters_away().filter(has_left).filter(|_| facts.lacks_quorum());
+    needed.chain(&facts.voters).filter(|voter| **voter != facts.me).copied().collect()
 }
 
 fn waiting(facts: &Facts, started_ms: u64, now_ms: u64) -> Vec<Waiting> {
@@ -467,7 +477,12 @@ fn belongs_again(facts: &Facts, answer: &StatusAnswer) -> Option<State> {
         return Some(attention(reason, &restore));
     }
     let keep = format!("rhizome device keep {}", word(&name));
-    Some(attention(reason, &format!("{}; if it is to stay: {keep}", remove(&name))))
+    let is_out = |by: DeviceId| facts.members.get(&by).is_some_and(|one| !one.live);
+    let (reason, then) = match one.by.is_some_and(is_out) {
+        true => (format!("{reason}, and {by} is out"), format!(", then link {by} again")),
+        false => (reason, String::new()),
+    };
+    Some(attention(reason, &format!("{}{then}; if {name} is to stay: {keep}", remove(&name))))
 }
 
 /// A device answers, and what it was said to hold is of no use.
@@ -664,7 +679,7 @@ fn sealed(facts: &Facts, answer: &StatusAnswer) -> Option<State> {
     let is_behind = facts.status.applied != facts.status.end;
     let waits = is_behind || answer.order.waiting.is_empty() && !answer.order.committed_all;
     let address = facts.host_address().filter(|_| facts.waits_for_words && waits)?;
-    let reason = "some changes are under keys that an absent device has, or the words open";
+    let reason = "some changes are under keys that are not here, and that the words open";
     Some(attention(reason.to_owned(), &format!("rhizome recovery restore --peer {address}")))
 }
 
@@ -691,9 +706,9 @@ fn travelling(facts: &Facts, answer: &StatusAnswer) -> State {
         action: Some(one.action.clone()),
     };
     let unplaced = facts.unplaced();
-    let missing = facts.voters.iter().find(|id| **id != facts.me && !facts.reaches_voter(id));
+    let missing = other_voters(facts).into_iter().find(|id| !facts.reaches_voter(id));
     if let (Some(missing), true) = (missing, unplaced > 0) {
-        let name = facts.name(missing);
+        let name = facts.name(&missing);
         let one = answer.order.waiting.iter().find(|one| one.for_whom == name).unwrap_or(first);
         let lost = facts.lacks_quorum().then(|| format!("without {name} nothing can be confirmed"));
         return State { reason: lost, ..of(StateWord::OrderPending, one, Some(unplaced)) };
