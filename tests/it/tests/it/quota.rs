@@ -197,8 +197,8 @@ async fn a_host_that_is_needed_hands_its_vote_over_however_much_waits_for_it() {
     laptop.ordered_by(&["laptop"]).await;
 }
 
-/// The host has no room for what was confirmed without it, and so cannot vote on what follows. Returns
-/// the laptop, the desk that is off, the host, and the status of the laptop once it says so.
+/// The host has no room for what was confirmed without it, and so cannot vote on what follows.
+/// Returns the laptop, the desk that is off, the host, and the laptop's status once it says so.
 async fn a_full_host_that_is_needed(world: &World) -> (Node, Node, Node, StatusAnswer) {
     let (laptop, mut desk, mut cloud) = three_that_order(world).await;
     limit(&cloud, 1 << 20).await;

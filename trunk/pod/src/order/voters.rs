@@ -113,8 +113,8 @@ pub async fn relieve(identity: &Arc<Identity>) {
 }
 
 /// Plans anew where a host was full: it may have had room for a day by now, or hold everything, and
-/// nobody says so. Likewise where a voter was removed by a device that may not plan, or has been off
-/// for long: the next one that goes might be one too many.
+/// nobody says so. Likewise where a voter was removed by a device that may not plan, or has been
+/// off for long: the next one that goes might be one too many.
 pub async fn look_again(identity: &Arc<Identity>) {
     let is_one_removed = identity.handle.look(|replica, _| {
         let state = replica.control().state();

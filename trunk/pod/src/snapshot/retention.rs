@@ -166,7 +166,7 @@ mod tests {
         let create = |_| pod.create_identity("ana", "laptop", DeviceKind::Laptop);
         let identity = pod.current().or_else(create).unwrap();
         let noise = (0..3_125).flat_map(|_| crate::clock::random::<32>()).collect::<Vec<_>>();
-        let fields = Fields::from_iter([("noise".to_owned(), Value::Bytes(noise.into()))]);
+        let fields = Fields::from_iter([("noise".to_owned(), Value::Bytes(noise))]);
         let batch = Batch::new(vec![Mutation::set("notes/1".parse().unwrap(), fields)]);
         identity.handle.write(DEFAULT_APP, None, batch.to_body().unwrap()).await.unwrap();
         tidy(&identity, &POLICY).await.unwrap();

@@ -129,14 +129,7 @@ pub async fn lost(pod: &Pod, request: LostRequest) -> Result<LostAnswer, ApiErro
         false => 0,
     };
     let mut steps = steps(&device, &facts);
-    steps.extend(reform.is_some().then(|| "this device orders from now on".to_owned()));
-    let leaving = [member.id].into();
-    if identity.handle.look(move |replica, _| replica.are_last_admins(&leaving)).await? {
-        steps.push("this device administers from now on, for no other one would".to_owned());
-    }
-    if takes_history_along(&identity, member.id).await? {
-        steps.push("earlier versions that this device has dropped may be there alone".to_owned());
-    }
+    steps.extend(steps_here(&identity, member.id, reform.is_some()).await?);
     let mut answer = LostAnswer {
         steps,
         cautions: cautions(&identity, &facts, &member).await?,
@@ -318,6 +311,25 @@ fn may_be_cut_off(facts: &Facts, leaving: &Member) -> Option<String> {
     let (names, address) = (unmet.join(", "), facts.address(stays).unwrap_or("ADDRESS"));
     let unknown = format!("{names} may not know where {} is", stays.name);
     (!unmet.is_empty()).then(|| format!("{unknown}; there: rhizome peer add {}", word(address)))
+}
+
+/// What a removal means for this device.
+async fn steps_here(
+    identity: &Identity,
+    leaving: DeviceId,
+    reforms: bool,
+) -> Result<Vec<String>, ApiError> {
+    let is_last =
+        identity.handle.look(move |replica, _| replica.are_last_admins(&[leaving].into()));
+    let steps = [
+        (reforms, "this device orders from now on"),
+        (is_last.await?, "this device administers from now on, for no other one would"),
+        (
+            takes_history_along(identity, leaving).await?,
+            "earlier versions that this device has dropped may be there alone",
+        ),
+    ];
+    Ok(steps.into_iter().filter(|(holds, _)| *holds).map(|(_, step)| step.to_owned()).collect())
 }
 
 fn steps(device: &Device, facts: &Facts) -> Vec<String> {
