@@ -6,15 +6,20 @@ use rhizome_schema::json::check_numbers;
 use rhizome_schema::{FieldPath, Timestamp};
 use serde_json::{Map, Value, json};
 
+/// How short git makes a hash.
+const HASH_LETTERS_MIN: usize = 7;
+
 /// A value: JSON if it is JSON, text otherwise. `"5"` in quotes is text, 5 is a number. So are the
 /// digits of a card: what no number of 64 bits says would come back changed, and is refused within
-/// a list or a map. So is `1234e56`, which is part of a hash more often than a number: that is
-/// written with a point or a sign, `1.0e9` or `1e+9`.
+/// a list or a map. So is `1234e56`, as long as a short hash, and one more often than a number.
 fn value(text: &str) -> Result<Value, String> {
     let unsigned = text.strip_prefix('-').unwrap_or(text);
-    let is_plain = !unsigned.is_empty() && unsigned.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let is_whole = !unsigned.is_empty() && unsigned.bytes().all(|byte| byte.is_ascii_digit());
+    let is_hash = text.len() >= HASH_LETTERS_MIN && text.bytes().all(|it| it.is_ascii_hexdigit());
     match serde_json::from_str(text) {
-        Ok(value) if !is_plain || text.parse::<i64>().is_ok() => exact(text).map(|()| value),
+        Ok(value) if !(is_whole || is_hash) || text.parse::<i64>().is_ok() => {
+            exact(text).map(|()| value)
+        }
         _ => Ok(Value::String(text.to_owned())),
     }
 }
@@ -230,7 +235,7 @@ mod tests {
         assert_eq!(value("-9223372036854775808"), json!(i64::MIN));
         assert_eq!(value("4111111111111111111111"), json!("4111111111111111111111"));
         assert_eq!(value("1234e56"), json!("1234e56"));
-        assert_eq!((value("1e+3"), value("1.0e3")), (json!(1000.0), json!(1000.0)));
+        assert_eq!((value("1e3"), value("1.000e3")), (json!(1000.0), json!(1000.0)));
         assert_eq!(value("true"), json!(true));
         assert_eq!(value("oat milk"), json!("oat milk"));
         assert_eq!(value("[1,"), json!("[1,"));

@@ -182,10 +182,10 @@ export class Tabs {
   }
 
   /**
-   * Resolves once this tab has a lock and did `first`, with what lets go of it. Closing does. It rejects if one of
-   * `others` is aborted while it waits.
+   * Resolves once this tab has a lock and did `first`, with what lets go of it. Closing does. It waits
+   * until `patience` is aborted.
    */
-  #hold(lock, first = () => {}, ...others) {
+  #hold(lock, first = () => {}, patience = this.#closed.signal) {
     const { signal } = this.#closed;
     return new Promise((resolve, reject) => {
       const keep = async () => {
@@ -195,7 +195,7 @@ export class Tabs {
           resolve(end);
         });
       };
-      navigator.locks.request(lock, { signal: AbortSignal.any([signal, ...others]) }, keep).catch(reject);
+      navigator.locks.request(lock, { signal: patience }, keep).catch(reject);
     });
   }
 
@@ -205,7 +205,9 @@ export class Tabs {
     while (!signal.aborted) {
       // A frozen page would be given the lead all the same, and all would wait for it. The pause ends once it wakes.
       const frozen = new AbortController();
-      globalThis.document?.addEventListener('freeze', () => frozen.abort(), { signal: frozen.signal });
+      const giveUp = () => frozen.abort();
+      globalThis.document?.addEventListener('freeze', giveUp, { signal: frozen.signal });
+      signal.addEventListener('abort', giveUp, { signal: frozen.signal });
       try {
         this.#giveWay = await this.#hold(this.#name, () => this.#lead(), frozen.signal);
         return;
@@ -217,7 +219,7 @@ export class Tabs {
           this.#fail(told(error));
         }
       } finally {
-        frozen.abort();
+        giveUp();
       }
       await pause(TRY_AGAIN_MS);
     }

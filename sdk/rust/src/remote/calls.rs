@@ -49,7 +49,14 @@ impl Calls {
         call: impl Future<Output = Result<T, ApiError>> + Send + 'static,
     ) -> Result<T, ApiError> {
         self.behind_abandoned().await;
-        in_turn(Arc::clone(&self.room_to_place), call).await
+        let (_awaited, caller) = watch::channel(());
+        let unless_given_up = async move {
+            match caller.has_changed() {
+                Ok(_) => call.await,
+                Err(_) => Err(ApiError::new(Problem::INTERRUPTED, "given up before its turn")),
+            }
+        };
+        in_turn(Arc::clone(&self.room_to_place), unless_given_up).await
     }
 
     /// Makes a call that writes, behind all that were given up.

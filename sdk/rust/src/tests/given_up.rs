@@ -84,3 +84,19 @@ async fn a_write_is_not_refused_for_what_one_that_was_given_up_is_about_to_chang
     })
     .await;
 }
+
+/// Each with a connection of its own, they would need more descriptors than the usual 1,024.
+#[tokio::test(flavor = "multi_thread")]
+async fn hundreds_of_transactions_at_once_are_all_done() {
+    here_and_there(async |rhizome| {
+        let db = &rhizome.connect(app()).unwrap();
+        let todos = &db.collection::<Value>("todos").unwrap();
+        let add = async |n: u32| {
+            let doc = &todos.doc(&n.to_string())?;
+            db.transaction(|transaction| async move { transaction.set(doc, &json!({})) }).await
+        };
+        join_all((0..800).map(add)).await.into_iter().collect::<Result<(), _>>().unwrap();
+        assert_eq!(todos.get().await.unwrap().len(), 800);
+    })
+    .await;
+}

@@ -11,6 +11,9 @@ use rhizome_replica::{Command, CommandError, ReformPlan, RevokeReason};
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
+/// What people are told where the words remove the last admin.
+pub const SUCCEEDS: &str = "this device administers from now on, for no other one would";
+
 /// A device that others counted as away says that it is back.
 pub async fn come_back(identity: &Identity) {
     if identity.is_replaced.load(Ordering::Relaxed) {
@@ -75,7 +78,9 @@ pub async fn remove_by_kit(
     device: DeviceId,
     kit: &RecoveryKit,
 ) -> Result<(), ApiError> {
-    succeed_last_admins(identity, [device].into(), kit).await?;
+    if succeed_last_admins(identity, [device].into(), kit).await?.is_empty() {
+        return Ok(());
+    }
     let kit = kit.clone();
     let signed = identity.handle.look(move |replica, _| {
         replica.removal_by_kit(clock::tick(), device, RevokeReason::Lost, &kit)
@@ -88,10 +93,10 @@ pub async fn remove_by_kit(
 /// Reforms with the recovery kit, which needs nobody else's signature.
 pub async fn reform_by_kit(
     identity: &Identity,
-    plan: ReformPlan,
+    mut plan: ReformPlan,
     kit: RecoveryKit,
 ) -> Result<(), ApiError> {
-    succeed_last_admins(identity, plan.revoked.clone(), &kit).await?;
+    plan.revoked = succeed_last_admins(identity, plan.revoked, &kit).await?;
     let signed = identity
         .handle
         .look(move |replica, access| replica.reform_by_kit(clock::tick(), access, &plan, &kit));
@@ -101,20 +106,26 @@ pub async fn reform_by_kit(
 }
 
 /// Has the kit let this device administer, if no other one will once these have left: nobody could
-/// link a device or plan voters any more.
+/// link a device or plan voters any more. Returns those that are still to be removed: an admin at
+/// once says a removal again that has lost.
 async fn succeed_last_admins(
     identity: &Identity,
-    leaving: BTreeSet<DeviceId>,
+    mut leaving: BTreeSet<DeviceId>,
     kit: &RecoveryKit,
-) -> Result<(), ApiError> {
-    let kit = kit.clone();
+) -> Result<BTreeSet<DeviceId>, ApiError> {
+    let (kit, admins) = (kit.clone(), leaving.clone());
     let signed = identity.handle.look(move |replica, _| {
-        replica.are_last_admins(&leaving).then(|| replica.promotion_by_kit(clock::tick(), &kit))
+        replica.are_last_admins(&admins).then(|| replica.promotion_by_kit(clock::tick(), &kit))
     });
-    if let Some(record) = signed.await?.transpose().map_err(AskError::Refused)? {
-        identity.handle.command(Command::Take(Box::new(record))).await?;
-    }
-    Ok(())
+    let Some(record) = signed.await?.transpose().map_err(AskError::Refused)? else {
+        return Ok(leaving);
+    };
+    identity.handle.command(Command::Take(Box::new(record))).await?;
+    let left = identity.handle.look(move |replica, _| {
+        leaving.retain(|device| replica.control().state().is_live(device));
+        leaving
+    });
+    Ok(left.await?)
 }
 
 /// Whether this device may reform by its own signature; if not, why it takes the kit.

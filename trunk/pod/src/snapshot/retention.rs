@@ -135,8 +135,13 @@ async fn tidy(identity: &Arc<Identity>, policy: &HistoryPolicy) -> Result<(), Ap
 
 async fn measure(identity: &Identity) -> Result<History, ApiError> {
     let bytes = segment_bytes(identity);
-    // They shrink, too, where a device that was away for long begins at another one's checkpoint.
-    if identity.home.meta()?.cut_bytes > Some(bytes) {
+    let counts_anew = match identity.home.meta()?.cut_bytes {
+        // They shrink, too, where a device that was away for long begins at another's checkpoint.
+        Some(then) => then > bytes,
+        // What a newcomer has fetched is no growth.
+        None => !snapshot::manifests(identity).await?.is_empty(),
+    };
+    if counts_anew {
         count_from_here(identity);
     }
     let bytes_then = identity.home.meta()?.cut_bytes.unwrap_or(0);

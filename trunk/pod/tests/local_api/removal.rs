@@ -2,14 +2,15 @@
 
 use crate::client::TestPod;
 use crate::household::{ana, confirmed, create, has, invite, link, names, status, until};
+use rhizome_api::cluster::ReformRequest;
 use rhizome_api::data::{GetRequest, HistoryRequest, SetRequest};
 use rhizome_api::device::{LostAnswer, LostRequest};
 use rhizome_api::log::{TailEvent, TailRequest};
 use rhizome_api::recovery::{RestoreAnswer, RestoreRequest};
 use rhizome_api::status::StateWord;
 use rhizome_api::{
-    ApiError, DataGet, DataHistory, DataSet, DeviceKind, DeviceLost, Empty, LogTail, RecoveryKit,
-    RecoveryRestore, Secret,
+    ApiError, ClusterReform, DataGet, DataHistory, DataSet, DeviceKind, DeviceLost, Empty, LogTail,
+    RecoveryKit, RecoveryRestore, Secret,
 };
 use serde_json::json;
 
@@ -131,7 +132,6 @@ async fn losing_an_admin_device_asks_for_the_words_when_one_signature_is_too_few
     knows_that_it_is_out(&phone, "new laptop").await;
 }
 
-/// What its history says was assigned at each change of a document, newest first.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_device_on_which_the_words_remove_the_last_admin_administers_from_then_on() {
     let (mut laptop, mut phone, _cloud, words) = ana().await;
@@ -147,6 +147,28 @@ async fn the_device_on_which_the_words_remove_the_last_admin_administers_from_th
     has(&new, "notes/one").await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn so_does_the_one_that_removes_them_all_by_a_reform() {
+    let (mut laptop, mut phone, _cloud, words) = ana().await;
+    let (tablet, new) = (TestPod::reachable(false).await, TestPod::reachable(false).await);
+    link(&laptop, &tablet, "tablet", DeviceKind::Phone).await;
+    confirmed(&tablet).await;
+    laptop.stop().await;
+    phone.stop().await;
+    let request = ReformRequest {
+        revoke: vec!["laptop".to_owned(), "phone".to_owned()],
+        confirm: Some("tablet".to_owned()),
+        words: Some(words),
+        anyway: true,
+        ..ReformRequest::default()
+    };
+    let steps = tablet.call::<ClusterReform>(&request).await.unwrap().steps;
+    assert!(steps.iter().any(|step| step.contains("administers")), "{steps:?}");
+    link(&tablet, &new, "new", DeviceKind::Phone).await;
+    has(&new, "notes/one").await;
+}
+
+/// What its history says was assigned at each change of a document, newest first.
 async fn history(pod: &TestPod, path: &str) -> Vec<serde_json::Value> {
     let request = HistoryRequest { path: path.to_owned(), ..HistoryRequest::default() };
     let entries = pod.call::<DataHistory>(&request).await.unwrap().entries;

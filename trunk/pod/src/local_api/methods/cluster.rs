@@ -2,7 +2,7 @@
 
 use super::status::wants_catching_up;
 use crate::identity::facts::{Facts, Member};
-use crate::identity::membership::{may_reform_alone, reform_by_kit};
+use crate::identity::membership::{SUCCEEDS, may_reform_alone, reform_by_kit};
 use crate::pod::Pod;
 use crate::recovery;
 use rhizome_api::cluster::{ReformAnswer, ReformRequest};
@@ -21,6 +21,10 @@ pub async fn reform(pod: &Pod, request: ReformRequest) -> Result<ReformAnswer, A
     let plan = plan(&facts, &request)?;
     let alone = may_reform_alone(&identity, &plan).await?;
     let mut answer = planned(&facts, &plan);
+    let leaving = plan.revoked.clone();
+    if identity.handle.look(move |replica, _| replica.are_last_admins(&leaving)).await? {
+        answer.steps.push(SUCCEEDS.to_owned());
+    }
     answer.needs_kit = alone.as_ref().err().map(|why| why.message.clone());
     if request.dry_run {
         return Ok(answer);

@@ -5,7 +5,7 @@ use crate::identity::Identity;
 use crate::identity::facts::{Facts, Member};
 use crate::identity::handle::AskError;
 use crate::identity::membership::{
-    may_reform_alone, may_remove_alone, only_others_may, reform_by_kit, remove_by_kit,
+    SUCCEEDS, may_reform_alone, may_remove_alone, only_others_may, reform_by_kit, remove_by_kit,
 };
 use crate::local_api::methods::alarm::confirmed_two_orders;
 use crate::local_api::methods::identity::checked_name;
@@ -323,7 +323,7 @@ async fn steps_here(
         identity.handle.look(move |replica, _| replica.are_last_admins(&[leaving].into()));
     let steps = [
         (reforms, "this device orders from now on"),
-        (is_last.await?, "this device administers from now on, for no other one would"),
+        (is_last.await?, SUCCEEDS),
         (
             takes_history_along(identity, leaving).await?,
             "earlier versions that this device has dropped may be there alone",
