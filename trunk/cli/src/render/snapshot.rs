@@ -43,7 +43,10 @@ pub(crate) fn list(answer: &ListAnswer, look: &Look) -> String {
             holders => holders.join(", "),
         };
         let age = look.when(snapshot.created_ms);
-        let (documents, size) = (look.count(snapshot.documents), bytes(snapshot.bytes));
+        let documents = look.count(snapshot.documents);
+        // Its size is that of its blocks on this disk.
+        let is_elsewhere = snapshot.bytes == 0 && snapshot.documents > 0;
+        let size = if is_elsewhere { "not here".to_owned() } else { bytes(snapshot.bytes) };
         table.row(&[&id, &age, &documents, &size, sealed, &holders]);
     }
     table.text(look)
