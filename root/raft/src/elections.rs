@@ -28,7 +28,7 @@ const NEEDED_TIMES: u64 = 4;
 pub(crate) struct Elections {
     /// Whether this device may lead at all.
     pub(crate) allowed: bool,
-    /// Whether it is one of five, and reaches no majority of them.
+    /// Whether it reaches no majority of the voters.
     pub(crate) is_outnumbered: bool,
     /// Whether all voters of the group are to leave it: one of them must bring the others in.
     pub(crate) all_leave: bool,

@@ -88,8 +88,8 @@ impl Keeper {
         self.change_members();
     }
 
-    /// Notes whether this voter could win. Of three, one that disturbs another makes a majority
-    /// with it. And whether it is left to those who leave to try.
+    /// Notes whether this voter could win: each try in vain would write a vote to its disk. And
+    /// whether it is left to those who leave to try.
     fn count_reached(&self) {
         let server = self.raft.server_metrics().borrow().clone();
         let is_reached = |node: &&NodeId| {
@@ -97,7 +97,7 @@ impl Keeper {
             **node == server.id || device.is_none_or(|it| self.shared.transport.reaches(&it))
         };
         let outnumber = |voters: &BTreeSet<NodeId>| {
-            voters.len() > 3 && voters.iter().filter(is_reached).count() <= voters.len() / 2
+            voters.iter().filter(is_reached).count() <= voters.len() / 2
         };
         let configs = server.membership_config.membership().get_joint_config();
         let is_outnumbered = configs.iter().any(outnumber);

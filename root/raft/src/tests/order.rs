@@ -195,6 +195,21 @@ async fn a_witness_never_leads_and_never_founds() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_voter_that_reaches_nobody_calls_no_elections() {
+    let mut world = World::of(&[1, 2, 3], &[]).await;
+    world.commit(1).await;
+    let alone = world.leader().await % 3 + 1;
+    world.net.cut(alone);
+    let term = world.voter(alone).order.metrics().term;
+    // Several times as long as it waits for a leader. One try may have been under way.
+    tokio::time::sleep(std::time::Duration::from_secs(3)).await;
+    assert!(world.voter(alone).order.metrics().term <= term + 1);
+    world.net.heal();
+    world.commit(1).await;
+    world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn voters_commit_over_lines_that_take_several_heartbeats() {
     let mut world = World::of(&[1, 2, 3], &[1, 2, 3]).await;
     world.commit(1).await;

@@ -553,7 +553,8 @@ impl Facts {
     pub fn leader(&self) -> Option<DeviceId> {
         match self.voters.as_slice() {
             [only] => Some(*only),
-            _ => self.leading,
+            // A voter that is cut off calls no election, and so remembers who led.
+            _ => self.leading.filter(|one| *one == self.me || !self.lacks_quorum()),
         }
     }
 
