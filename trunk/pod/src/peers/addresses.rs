@@ -11,7 +11,8 @@ use rhizome_channel::{ADDRESS_STREAM, Addresses, is_websocket};
 use rhizome_identity::DeviceId;
 use rhizome_net::{FrameReceiver, Link, PeerAddress};
 use rhizome_replica::{Access, Replica};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -115,12 +116,12 @@ async fn leads_there(addresses: &[String], link: &Link) -> bool {
 }
 
 /// What a device says is only ever dialled, and whoever answers there must prove the device's key.
-/// Unless it `is_there`, where it was known to be counts on: it may be wrong about its address.
 fn note_addresses(identity: &Identity, device: DeviceId, told: Addresses, is_there: bool) {
     let usable = |one: &String| one.parse::<PeerAddress>().is_ok() || is_websocket(one);
     let addresses: Vec<String> =
         told.addresses.iter().filter(|one| usable(one)).take(ADDRESSES_MAX).cloned().collect();
-    let me = identity.handle.device.to_string();
+    let me = identity.handle.device;
+    let connected: BTreeSet<DeviceId> = identity.links().keys().copied().collect();
     let noted = identity.home.change_meta(|meta| {
         match told.quota_bytes {
             Some(bytes) => meta.quotas.insert(device.to_string(), Told { bytes, full: told.full }),
@@ -128,24 +129,75 @@ fn note_addresses(identity: &Identity, device: DeviceId, told: Addresses, is_the
         };
         if !addresses.is_empty() {
             let known = meta.addresses.entry(device.to_string()).or_default();
-            let earlier = std::mem::replace(known, addresses);
-            if !is_there {
-                let others = earlier.into_iter().filter(|one| !known.contains(one));
-                let others: Vec<String> = others.take(EARLIER_MAX).collect();
-                known.extend(others);
-            }
+            take_own_word(known, addresses, is_there);
         }
         for (other, addresses) in told.others.into_iter().take(DEVICES_MAX) {
             let fit: Vec<String> =
                 addresses.into_iter().filter(usable).take(ADDRESSES_MAX).collect();
-            // What a device said of itself counts more than what another says of it.
-            if other != me && other.parse::<DeviceId>().is_ok() && !fit.is_empty() {
-                meta.addresses.entry(other).or_insert(fit);
+            if let Some(id) = other.parse().ok().filter(|id| *id != me && !fit.is_empty()) {
+                take_hearsay(
+                    meta.addresses.entry(other).or_default(),
+                    fit,
+                    connected.contains(&id),
+                );
             }
         }
     });
     identity.wake.notify_one();
     if let Err(error) = noted {
         tracing::warn!(%error, "cannot note an address");
+    }
+}
+
+/// Takes what a device says of itself. Unless it `is_there`, where it was known to be counts on: it
+/// may be wrong about its address. Names always do, for they follow it when that changes.
+fn take_own_word(known: &mut Vec<String>, told: Vec<String>, is_there: bool) {
+    let mut earlier = std::mem::replace(known, told);
+    let is_name = |one: &String| !is_websocket(one) && one.parse::<SocketAddr>().is_err();
+    earlier.retain(|one| !known.contains(one) && (!is_there || is_name(one)));
+    earlier.sort_by_key(|one| !is_name(one));
+    known.extend(earlier.into_iter().take(EARLIER_MAX));
+}
+
+/// Takes what one device says of another. That is tried last, and only of one that is missed: it
+/// may have moved.
+fn take_hearsay(known: &mut Vec<String>, mut told: Vec<String>, is_connected: bool) {
+    if known.is_empty() {
+        *known = told;
+    } else if !is_connected {
+        told.retain(|one| !known.contains(one));
+        told.truncate(EARLIER_MAX);
+        known.truncate(ADDRESSES_MAX + EARLIER_MAX - told.len());
+        known.extend(told);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn list(addresses: &[&str]) -> Vec<String> {
+        addresses.iter().map(ToString::to_string).collect()
+    }
+
+    #[test]
+    fn a_name_stays_when_a_device_tells_its_address() {
+        let mut known = list(&["192.0.2.1:7", "home.example:7", "wss://old.example"]);
+        take_own_word(&mut known, list(&["192.0.2.2:7"]), true);
+        assert_eq!(known, ["192.0.2.2:7", "home.example:7"]);
+        take_own_word(&mut known, list(&["192.0.2.3:7"]), false);
+        assert_eq!(known, ["192.0.2.3:7", "home.example:7", "192.0.2.2:7"]);
+    }
+
+    #[test]
+    fn where_others_reach_a_device_that_is_missed_is_tried_too() {
+        let mut known = list(&["192.0.2.1:7"]);
+        take_hearsay(&mut known, list(&["192.0.2.2:7"]), true);
+        assert_eq!(known, ["192.0.2.1:7"]);
+        for port in 1..100 {
+            take_hearsay(&mut known, vec![format!("192.0.2.2:{port}")], false);
+        }
+        assert_eq!(known.len(), ADDRESSES_MAX + EARLIER_MAX);
+        assert_eq!([&known[0], known.last().unwrap()], ["192.0.2.1:7", "192.0.2.2:99"]);
     }
 }

@@ -579,12 +579,13 @@ fn replaced(facts: &Facts) -> Option<State> {
         let reason = format!("{host} was added again, and this device has not heard of that");
         let action = "bring another device online; if one was restored or reformed since, link \
                       this one again: rhizome device link there, rhizome device join here; if \
-                      the host was put back to an earlier copy: rhizome peer add ADDRESS";
+                      the host moved, or was put back to an earlier copy: rhizome peer add ADDRESS";
         return Some(attention(reason, action));
     }
     let action = format!(
-        "ask whoever runs it: they can bring back for two weeks whom they removed; otherwise: \
-         rhizome device lost {}, then rhizome peer add INVITATION of this host or another",
+        "ask whoever runs it: they can bring back for two weeks whom they removed; if it moved: \
+         rhizome peer add ADDRESS; otherwise: rhizome device lost {}, then rhizome peer add \
+         INVITATION of this host or another",
         word(host)
     );
     Some(attention(format!("{host} no longer keeps a copy: {}", missed.why), &action))
