@@ -93,11 +93,11 @@ async fn answer(State(desk): State<Desk>, request: Request) -> Response {
     let path = parts.uri.path();
     let Some(name) = path.strip_prefix(PATH_PREFIX).filter(|_| parts.method == Verb::POST) else {
         let message = format!("no `{} {path}` here; ask with POST {PATH_PREFIX}…", parts.method);
-        read(body, 0).await;
+        discard(body).await;
         return refuse("", &ApiError::new(Problem::POD_NOT_UNDERSTOOD, message));
     };
     if let Err(error) = check(&parts.headers, desk.token.as_deref()) {
-        read(body, 0).await;
+        discard(body).await;
         return refuse(name, &error);
     }
     match read(body, REQUEST_BYTES_MAX).await {
@@ -121,6 +121,12 @@ fn meant(pod: Pod, headers: &HeaderMap) -> Result<Pod, ApiError> {
         return Err(ApiError::new(Problem::ABORTED, "another identity was chosen meanwhile"));
     }
     Ok(pod.speaking_of(identity))
+}
+
+/// Reads the body of a request that is refused: whoever still writes when we close never reads why.
+/// One that takes its time is not waited for, for it may be anybody's.
+pub async fn discard(body: Body) {
+    let _ = tokio::time::timeout(GRACE, read(body, 0)).await;
 }
 
 /// Reads a body to its end and keeps it if it is whole and no longer than `bytes_max`.

@@ -25,6 +25,9 @@ static RECORDER: OnceLock<PrometheusHandle> = OnceLock::new();
 /// The form of Prometheus' text.
 const TEXT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
+/// The figure of how many events each connected device lacks.
+const LAG: &str = "rhizome_replication_lag_entries";
+
 /// From here on, what is counted is kept.
 fn record() -> io::Result<&'static PrometheusHandle> {
     if let Some(handle) = RECORDER.get() {
@@ -51,13 +54,14 @@ pub async fn start(pod: &Pod, address: SocketAddr) -> io::Result<SocketAddr> {
 }
 
 async fn scrape(State((pod, handle)): State<(Pod, &'static PrometheusHandle)>) -> Response {
-    look_up(&pod).await;
+    let lag = look_up(&pod).await;
     handle.run_upkeep();
-    ([(header::CONTENT_TYPE, TEXT_TYPE)], handle.render()).into_response()
+    ([(header::CONTENT_TYPE, TEXT_TYPE)], handle.render() + &lag).into_response()
 }
 
-/// What nobody counts as it happens.
-async fn look_up(pod: &Pod) {
+/// What nobody counts as it happens. Returns the lines about devices that are connected: the
+/// recorder would go on showing those that have left.
+async fn look_up(pod: &Pod) -> String {
     let identities = pod.identities();
     let (hosted, own): (Vec<_>, Vec<_>) = identities.iter().partition(|one| one.hosted);
     gauge!("rhizome_identities_open", "kind" => "own").set(own.len() as f64);
@@ -66,22 +70,22 @@ async fn look_up(pod: &Pod) {
     if let Ok(free) = fs4::available_space(pod.dir()) {
         gauge!("rhizome_disk_free_bytes").set(free as f64);
     }
+    let mut lag = format!("# HELP {LAG} events here that a device lacks\n# TYPE {LAG} gauge\n");
     for identity in own {
         let Ok(facts) = Facts::of(identity).await else { continue };
         for peer in facts.status.peers.iter().filter(|peer| peer.greeted) {
-            let device = peer.device.to_string();
-            gauge!("rhizome_replication_lag_entries", "device" => device).set(peer.lacking as f64);
+            lag += &format!("{LAG}{{device=\"{}\"}} {}\n", peer.device, peer.lacking);
         }
         let waiting = facts.status.control_waiting;
         gauge!("rhizome_control_waiting_records").set(waiting as f64);
     }
+    lag
 }
 
 fn describe() {
     describe_gauge!("rhizome_identities_open", "identities open in this process, by kind");
     describe_gauge!("rhizome_tenants", "identities hosted here, open or not");
     describe_gauge!("rhizome_disk_free_bytes", Unit::Bytes, "free where the pod's folder is");
-    describe_gauge!("rhizome_replication_lag_entries", "events here that a device lacks");
     describe_gauge!("rhizome_control_waiting_records", "control records without a place");
     describe_histogram!("rhizome_write_seconds", Unit::Seconds, "from a write to its fdatasync");
     describe_histogram!("rhizome_store_fsync_seconds", Unit::Seconds, "one fdatasync");

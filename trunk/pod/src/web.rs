@@ -32,7 +32,7 @@ pub use pages::{is_of as is_page_of, url as page_url};
 pub use port::{Door, Held};
 
 use crate::local_api::methods;
-use crate::local_api::{LINES_TYPE, REQUEST_BYTES_MAX, check_kind, read, refuse};
+use crate::local_api::{LINES_TYPE, REQUEST_BYTES_MAX, check_kind, discard, read, refuse};
 use crate::pod::Pod;
 use crate::web::apps::{Admitted, Fate, confine, installed};
 use crate::web::handshakes::Handshakes;
@@ -183,7 +183,7 @@ async fn answer(State(door): State<Desk>, request: Request) -> Response {
         return pages::serve(&door.pod, &name, parts).await;
     }
     if !door.is_named_by(&parts.headers) {
-        read(body, 0).await;
+        discard(body).await;
         return forbidden("requests for another host are not answered here");
     }
     if parts.method == Verb::GET && parts.uri.path() == DEVICE_PATH {
@@ -210,7 +210,7 @@ async fn answer(State(door): State<Desk>, request: Request) -> Response {
         };
     }
     if !is_known {
-        read(body, 0).await;
+        discard(body).await;
         return forbidden("this page was not let in: rhizome app grant --origin …");
     }
     let answer = match (&parts.method, path.strip_prefix(PATH_PREFIX)) {
@@ -255,8 +255,7 @@ impl Desk {
         }) {
             Ok(app) => app,
             Err(error) => {
-                // Whoever still writes when we close never reads why.
-                read(body, 0).await;
+                discard(body).await;
                 return refuse(name, &error);
             }
         };

@@ -145,7 +145,8 @@ pub(super) async fn stop(context: &Context) -> Result<Exit, ApiError> {
 /// Sends what the pod has to say to standard error. `RHIZOME_LOG` wins over `-v`.
 fn log_to_stderr(context: &Context) {
     let usual = match context.verbosity() {
-        0 => "warn",
+        // openraft warns of a voter that is off several times a second; the pod says what matters.
+        0 => "warn,openraft=off",
         1 => "info",
         2 => "debug",
         _ => "trace",

@@ -48,7 +48,7 @@ async fn run<M, W>(
     M::Answer: Send,
     W: Future<Output = Result<M::Answer, ApiError>> + Send,
 {
-    let mut work = pin!(work);
+    let mut work = Box::pin(work);
     let mut stopped = pin!(pod.asked_to_stop());
     let mut next = None;
     // The work goes on while a line waits: it may hold a lock that others need.
@@ -68,6 +68,8 @@ async fn run<M, W>(
             }
         }
     };
+    // What it holds is not to wait for a reader that may never read.
+    drop(work);
     while let Some(event) = next.take().or_else(|| heard.try_recv().ok()) {
         let text = text_of::<M>(&StreamLine::Event(event));
         if !say(&lines, text).await {
