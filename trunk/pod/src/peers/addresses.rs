@@ -1,6 +1,6 @@
 //! Where devices are reached: they tell each other, and each notes what it hears.
 
-use crate::home::Told;
+use crate::home::{IdentityMeta, Told};
 use crate::hosting::quota::Quota;
 use crate::identity::Identity;
 use crate::order::voters;
@@ -24,7 +24,7 @@ pub(super) const DEVICES_MAX: usize = 256;
 const ADDRESSES_BYTES_MAX: usize = 128 << 10;
 
 /// Most addresses of a device that are kept.
-pub(super) const ADDRESSES_MAX: usize = 8;
+const ADDRESSES_MAX: usize = 8;
 
 /// Most addresses that are kept beside those that a device tells.
 const EARLIER_MAX: usize = 4;
@@ -132,14 +132,10 @@ fn note_addresses(identity: &Identity, device: DeviceId, told: Addresses, is_the
             take_own_word(known, addresses, is_there);
         }
         for (other, addresses) in told.others.into_iter().take(DEVICES_MAX) {
-            let fit: Vec<String> =
-                addresses.into_iter().filter(usable).take(ADDRESSES_MAX).collect();
-            if let Some(id) = other.parse().ok().filter(|id| *id != me && !fit.is_empty()) {
-                take_hearsay(
-                    meta.addresses.entry(other).or_default(),
-                    fit,
-                    connected.contains(&id),
-                );
+            let Ok(id) = other.parse::<DeviceId>() else { continue };
+            let is_missed = !connected.contains(&id) || !meta.addresses.contains_key(&other);
+            if id != me && is_missed {
+                take_hearsay(meta, &other, addresses.into_iter().filter(usable));
             }
         }
     });
@@ -159,16 +155,17 @@ fn take_own_word(known: &mut Vec<String>, told: Vec<String>, is_there: bool) {
     known.extend(earlier.into_iter().take(EARLIER_MAX));
 }
 
-/// Takes what one device says of another. That is tried last, and only of one that is missed: it
-/// may have moved.
-fn take_hearsay(known: &mut Vec<String>, mut told: Vec<String>, is_connected: bool) {
-    if known.is_empty() {
-        *known = told;
-    } else if !is_connected {
-        told.retain(|one| !known.contains(one));
-        told.truncate(EARLIER_MAX);
-        known.truncate(ADDRESSES_MAX + EARLIER_MAX - told.len());
-        known.extend(told);
+/// Takes what others say of a device that is missed: it may have moved. That is tried last.
+pub(super) fn take_hearsay(
+    meta: &mut IdentityMeta,
+    device: &str,
+    told: impl Iterator<Item = String>,
+) {
+    for address in told.take(ADDRESSES_MAX) {
+        let known = meta.addresses.entry(device.to_owned()).or_default();
+        if known.len() < ADDRESSES_MAX && !known.contains(&address) {
+            known.push(address);
+        }
     }
 }
 
@@ -191,13 +188,12 @@ mod tests {
 
     #[test]
     fn where_others_reach_a_device_that_is_missed_is_tried_too() {
-        let mut known = list(&["192.0.2.1:7"]);
-        take_hearsay(&mut known, list(&["192.0.2.2:7"]), true);
-        assert_eq!(known, ["192.0.2.1:7"]);
-        for port in 1..100 {
-            take_hearsay(&mut known, vec![format!("192.0.2.2:{port}")], false);
+        let mut meta = IdentityMeta::default();
+        for port in [1, 1].into_iter().chain(2..100) {
+            take_hearsay(&mut meta, "a", [format!("192.0.2.2:{port}")].into_iter());
         }
-        assert_eq!(known.len(), ADDRESSES_MAX + EARLIER_MAX);
-        assert_eq!([&known[0], known.last().unwrap()], ["192.0.2.1:7", "192.0.2.2:99"]);
+        let known = &meta.addresses["a"];
+        assert_eq!(known.len(), ADDRESSES_MAX);
+        assert_eq!(known[..2], ["192.0.2.2:1", "192.0.2.2:2"]);
     }
 }

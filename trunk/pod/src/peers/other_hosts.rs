@@ -5,7 +5,7 @@
 //! others left. Otherwise a second host would be of no use on the day that the first one is gone.
 
 use crate::identity::Identity;
-use crate::peers::addresses::{ADDRESSES_MAX, DEVICES_MAX};
+use crate::peers::addresses::{DEVICES_MAX, take_hearsay};
 use crate::peers::{HOSTS_STREAM, hosts, is_live, is_trusted};
 use rhizome_block::{decode, encode};
 use rhizome_identity::{Device, DeviceId};
@@ -134,12 +134,8 @@ async fn note(identity: &Identity, blocks: Vec<ByteBuf>) {
     told.retain(|(host, _)| identity.link(host).is_none());
     let noted = identity.home.change_meta(|meta| {
         for (host, addresses) in told {
-            for address in addresses.into_iter().filter(|one| one.parse::<PeerAddress>().is_ok()) {
-                let known = meta.addresses.entry(host.to_string()).or_default();
-                if known.len() < ADDRESSES_MAX && !known.contains(&address) {
-                    known.push(address);
-                }
-            }
+            let usable = addresses.into_iter().filter(|one| one.parse::<PeerAddress>().is_ok());
+            take_hearsay(meta, &host.to_string(), usable);
         }
     });
     if let Err(error) = noted {

@@ -181,6 +181,17 @@ async fn a_page_that_is_let_in_uses_its_documents_until_it_is_sent_away() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_body_of_a_stranger_is_not_waited_for_without_end() {
+    let pod = TestPod::new().await;
+    let mut stranger = grant(&pod, None).await;
+    stranger.token = rhizome_api::Secret("rz_app_00".to_owned());
+    let mut stream = begin(&stranger, &json!({ "path": "todos/1" })).await;
+    let mut answer = String::new();
+    tokio::time::timeout(LIMIT, stream.read_to_string(&mut answer)).await.unwrap().unwrap();
+    assert!(answer.starts_with("HTTP/1.1 403"), "{answer}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn whoever_was_not_let_in_is_refused_before_anything_is_read() {
     let pod = TestPod::new().await;
     let (page, program) = (grant(&pod, Some(PAGE)).await, grant(&pod, None).await);

@@ -132,29 +132,35 @@ async fn losing_an_admin_device_asks_for_the_words_when_one_signature_is_too_few
     knows_that_it_is_out(&phone, "new laptop").await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn the_device_on_which_the_words_remove_the_last_admin_administers_from_then_on() {
-    let (mut laptop, mut phone, _cloud, words) = ana().await;
-    let (tablet, new) = (TestPod::reachable(false).await, TestPod::reachable(false).await);
+/// A tablet that does not administer, the cloud peer, and the words.
+async fn both_admins_are_lost() -> (TestPod, TestPod, Secret) {
+    let (mut laptop, mut phone, cloud, words) = ana().await;
+    let tablet = TestPod::reachable(false).await;
     link(&laptop, &tablet, "tablet", DeviceKind::Phone).await;
     confirmed(&tablet).await;
     laptop.stop().await;
     phone.stop().await;
-    let takes_over = |answer: LostAnswer| answer.steps.iter().any(|it| it.contains("administers"));
-    assert!(!takes_over(lose(&tablet, "phone", Some(&words), false).await.unwrap()));
-    assert!(takes_over(lose(&tablet, "laptop", Some(&words), false).await.unwrap()));
-    link(&tablet, &new, "new", DeviceKind::Phone).await;
+    (tablet, cloud, words)
+}
+
+async fn links_another(admin: &TestPod) {
+    let new = TestPod::reachable(false).await;
+    link(admin, &new, "new", DeviceKind::Phone).await;
     has(&new, "notes/one").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_device_on_which_the_words_remove_the_last_admin_administers_from_then_on() {
+    let (tablet, _cloud, words) = both_admins_are_lost().await;
+    let takes_over = |answer: LostAnswer| answer.steps.iter().any(|it| it.contains("administers"));
+    assert!(!takes_over(lose(&tablet, "phone", Some(&words), false).await.unwrap()));
+    assert!(takes_over(lose(&tablet, "laptop", Some(&words), false).await.unwrap()));
+    links_another(&tablet).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn so_does_the_one_that_removes_them_all_by_a_reform() {
-    let (mut laptop, mut phone, _cloud, words) = ana().await;
-    let (tablet, new) = (TestPod::reachable(false).await, TestPod::reachable(false).await);
-    link(&laptop, &tablet, "tablet", DeviceKind::Phone).await;
-    confirmed(&tablet).await;
-    laptop.stop().await;
-    phone.stop().await;
+    let (tablet, _cloud, words) = both_admins_are_lost().await;
     let request = ReformRequest {
         revoke: vec!["laptop".to_owned(), "phone".to_owned()],
         confirm: Some("tablet".to_owned()),
@@ -164,8 +170,7 @@ async fn so_does_the_one_that_removes_them_all_by_a_reform() {
     };
     let steps = tablet.call::<ClusterReform>(&request).await.unwrap().steps;
     assert!(steps.iter().any(|step| step.contains("administers")), "{steps:?}");
-    link(&tablet, &new, "new", DeviceKind::Phone).await;
-    has(&new, "notes/one").await;
+    links_another(&tablet).await;
 }
 
 /// What its history says was assigned at each change of a document, newest first.
