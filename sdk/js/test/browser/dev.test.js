@@ -201,7 +201,8 @@ test('devices that are apart hear each other, and the tools tell who heard what'
   await add(phone, 'tea');
   await tablet.waitForSelector('li:has-text("tea")');
   const tea = tools.locator('#events tr:has-text("tea")');
-  await tea.filter({ hasText: 'not heard yet' }).waitFor();
+  // Each device tells the tools by itself, some time after it shows a change.
+  for (const column of [3, 4]) await tea.locator(`td:nth-child(${column}):text-is("not confirmed")`).waitFor();
   const [, ...stands] = await tea.locator('td').allTextContents();
   assert.deepEqual(stands, ['not heard yet', 'not confirmed', 'not confirmed']);
   assert.deepEqual(await texts(laptop), ['milk']);
