@@ -1,13 +1,11 @@
 //! Finds the pod of a folder, or starts one.
 
 use crate::config::PodConfig;
-use crate::platform;
+use crate::{platform, pod_log};
 use rhizome_api::pod::PingAnswer;
 use rhizome_api::{ApiError, Empty, Exit, PROBLEMS, PodPing, Problem, word};
 use rhizome_pod::Client;
-use std::fs::{File, OpenOptions};
-use std::io::{Read, Seek, SeekFrom};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -20,12 +18,6 @@ const START_POLL: Duration = Duration::from_millis(20);
 
 /// How long to go on after our own child ended: another command may have started one, too.
 const RACE_LIMIT: Duration = Duration::from_secs(1);
-
-/// How large the log of pods started on demand may become before it begins anew.
-const LOG_BYTES_MAX: u64 = 4 << 20;
-
-/// How much of the log's end is searched for the reason of a failed start.
-const LOG_TAIL_BYTES: u64 = 8 << 10;
 
 /// A client of the pod of `dir`, which is started if `start` says so.
 pub(crate) async fn reach(dir: &Path, start: bool) -> Result<(Client, PingAnswer), ApiError> {
@@ -53,11 +45,6 @@ fn host_is_off(dir: &Path) -> ApiError {
     ApiError::new(Problem::POD_UNREACHABLE, message).hint("rhizome run --host --listen ADDRESS")
 }
 
-/// Where a pod that was started on demand writes what it has to say.
-pub(crate) fn log_path(dir: &Path) -> PathBuf {
-    dir.join("run").join("pod.log")
-}
-
 /// A pod that is starting.
 #[derive(Debug)]
 pub(crate) struct Start {
@@ -82,7 +69,7 @@ pub(crate) fn launch(dir: &Path, flags: &[String]) -> Result<Start, ApiError> {
         return Err(ApiError::new(Problem::LOCAL_FILE, message).hint("start it as that user"));
     }
     platform::create_private_dir(&dir.join("run")).map_err(failed)?;
-    let log = open_log(&log_path(dir)).map_err(failed)?;
+    let log = pod_log::open(&pod_log::path(dir)).map_err(failed)?;
     let log_from = log.metadata().map_err(failed)?.len();
     let mut command = Command::new(std::env::current_exe().map_err(failed)?);
     command
@@ -95,14 +82,6 @@ pub(crate) fn launch(dir: &Path, flags: &[String]) -> Result<Start, ApiError> {
         .stderr(log);
     platform::detach(&mut command);
     Ok(Start { child: command.spawn().map_err(failed)?, log_from })
-}
-
-fn open_log(path: &Path) -> std::io::Result<File> {
-    let log = OpenOptions::new().create(true).append(true).open(path)?;
-    if log.metadata()?.len() > LOG_BYTES_MAX {
-        log.set_len(0)?;
-    }
-    Ok(log)
 }
 
 /// Waits until a pod that was started answers, or says why it does not.
@@ -125,7 +104,8 @@ pub(crate) async fn wait_for(
         }
         if Instant::now() >= deadline {
             let code = ended.and_then(|status| status.code());
-            return Err(start_failure(&tail(&log_path(dir), start.log_from), code, &log_path(dir)));
+            let log = pod_log::path(dir);
+            return Err(start_failure(&pod_log::tail(&log, start.log_from), code, &log));
         }
         tokio::time::sleep(START_POLL).await;
     }
@@ -173,19 +153,6 @@ fn own_error(said: &str) -> Option<(Problem, String, Vec<String>)> {
     Some((*problem, message.to_owned(), causes))
 }
 
-/// The end of the log, but nothing before `from`.
-fn tail(path: &Path, from: u64) -> String {
-    let read = || -> std::io::Result<Vec<u8>> {
-        let mut file = File::open(path)?;
-        let from = file.metadata()?.len().saturating_sub(LOG_TAIL_BYTES).max(from);
-        file.seek(SeekFrom::Start(from))?;
-        let mut bytes = Vec::new();
-        file.take(LOG_TAIL_BYTES).read_to_end(&mut bytes)?;
-        Ok(bytes)
-    };
-    read().map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).unwrap_or_default()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -212,16 +179,6 @@ mod tests {
         check(said, Some(1), &expect!["RZ-0003 3 pod cannot be started: cannot listen"]);
         let error = start_failure(said, Some(1), Path::new("log"));
         assert_eq!(error.causes, ["port 7 is taken\n  | by whom"]);
-    }
-
-    #[test]
-    fn what_an_earlier_pod_said_does_not_count() {
-        let dir = tempfile::tempdir().unwrap();
-        let log = dir.path().join("log");
-        std::fs::write(&log, "error[RZ-0304] old\nnew\n").unwrap();
-        assert_eq!(tail(&log, 19), "new\n");
-        assert_eq!(tail(&log, 0).lines().count(), 2);
-        assert_eq!(tail(&dir.path().join("none"), 0), "");
     }
 
     #[test]

@@ -15,6 +15,7 @@ mod format;
 mod look;
 mod parse;
 mod platform;
+mod pod_log;
 mod progress;
 mod prompt;
 mod qr;

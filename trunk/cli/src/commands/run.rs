@@ -4,7 +4,7 @@ use crate::config::PodConfig;
 use crate::context::Context;
 use crate::daemon::is_started_by_hand;
 use crate::format::counted;
-use crate::platform;
+use crate::{platform, pod_log};
 use clap::Args;
 use rhizome_api::{ApiError, Empty, Exit, PodStop, Problem};
 use rhizome_pod::{Pod, PodOptions};
@@ -85,6 +85,7 @@ pub(super) async fn perform(args: RunArgs, context: &Context) -> Result<Exit, Ap
     let started = |pod: &Pod| {
         greet(pod, is_host, context);
         tokio::spawn(end_when_asked(pod.clone()));
+        tokio::spawn(pod_log::keep_short(pod_log::path(pod.dir())));
     };
     rhizome_pod::run(options, started).await?;
     Ok(Exit::Ok)

@@ -1,7 +1,7 @@
 //! One device of the demo: its folder, its process, the cable in front of it.
 
 use super::figures::Wire;
-use crate::daemon;
+use crate::{daemon, pod_log};
 use rhizome_api::data::{HashAnswer, LsAnswer, LsRequest, SettleRequest};
 use rhizome_api::{
     ApiError, DataHash, DataLs, DataSettle, Durability, Empty, Method, PodStop, Problem, word,
@@ -202,7 +202,7 @@ impl Place {
     }
 
     fn log_hint(&self) -> String {
-        format!("cat {}", word(&daemon::log_path(&self.dir).to_string_lossy()))
+        format!("cat {}", word(&pod_log::path(&self.dir).to_string_lossy()))
     }
 
     /// How many documents there are in its collections, by path.
