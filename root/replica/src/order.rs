@@ -26,6 +26,10 @@ use std::collections::{BTreeMap, BTreeSet};
 /// below a frame, and a follower stores in bounded steps.
 pub(crate) const ENTRIES_MAX: usize = 1024;
 
+/// So many bytes may be on their way to a voter for which events are proposed while they travel: a
+/// slow line carries them in two seconds.
+const BACKLOG_BYTES_MAX: usize = 64 << 10;
+
 impl Replica {
     /// Places what is staged or held and not placed yet, if this replica orders.
     pub(crate) fn place_staged(
@@ -39,8 +43,8 @@ impl Replica {
         match self.order.role {
             Role::Sequencer if self.may_place_alone(access)? => self.place_alone(),
             Role::Voter { leading: true } if !self.awaits_inherited() => {
-                let at_hosts = self.held_by_needed_hosts(access)?;
-                let bodies = self.unplaced(at_hosts.as_ref());
+                let held = self.held_by_needed_voters(access)?;
+                let bodies = self.unplaced(held.as_ref());
                 if !bodies.is_empty() {
                     effects.push(Effect::Order(OrderCommand::Propose(bodies)));
                 }
@@ -85,32 +89,38 @@ impl Replica {
         Ok(body.is_none_or(|body| matches!(body, ControlBody::ChangeVoters(_))))
     }
 
-    /// How far the hosts hold each log without which there is no majority now. `None`: there is one
-    /// without them.
+    /// How far each log is held by those voters that may not hold more soon, and without which there
+    /// is no majority now. `None`: there is one without them.
     ///
     /// A voter acknowledges only what it holds, and nothing behind what it lacks. Were more
-    /// proposed than a host has room for, it could not even vote for handing its vote over.
-    fn held_by_needed_hosts(
+    /// proposed than a host has room for, it could not even vote for handing its vote over; and
+    /// behind an import that a slow line carries for minutes nobody's change would be confirmed.
+    fn held_by_needed_voters(
         &self,
         access: &Access<'_, '_>,
     ) -> Result<Option<BTreeMap<LogId, Head>>, ReplicaError> {
         let voters = self.control.committed_state().voters();
         let others = voters.iter().filter(|voter| **voter != self.device());
-        let (hosts, own): (Vec<_>, Vec<_>) = others.partition(|voter| self.is_cloud_peer(voter));
         let here = |voter: &&DeviceId| self.peers.get(*voter).filter(|peer| peer.greeted);
-        let needed = (voters.len() / 2).saturating_sub(own.iter().filter_map(here).count());
-        if hosts.is_empty() || needed == 0 {
+        let staged: usize = self.blocks.iter().map(|block| block.bytes.len()).sum();
+        let is_slow = |voter: &&DeviceId| {
+            let backlog = here(voter).map(|peer| staged + peer.session.bytes_under_way());
+            self.is_cloud_peer(voter) || backlog > Some(BACKLOG_BYTES_MAX)
+        };
+        let (slow, quick): (Vec<_>, Vec<_>) = others.partition(is_slow);
+        let needed = (voters.len() / 2).saturating_sub(quick.iter().filter_map(here).count());
+        if slow.is_empty() || needed == 0 {
             return Ok(None);
         }
         let mut heads = BTreeMap::new();
         for (log, state) in &self.logs {
             let placed = state.row.placed.max(state.proposed);
-            let held = hosts.iter().filter_map(here).map(|peer| peer.session.theirs(log));
+            let held = slow.iter().filter_map(here).map(|peer| peer.session.theirs(log));
             let mut held: Vec<u64> = held.map(|seq| seq.min(state.row.signed)).collect();
             held.retain(|seq| *seq > placed);
             held.sort_unstable();
             let Some(seq) = held.into_iter().nth_back(needed - 1) else { continue };
-            // A stretch ends where its author signed, whatever a host says.
+            // A stretch ends where its author signed, whatever a voter says.
             let signature: Option<RunSignature> =
                 rows::get(access.index, &rows::signature_key(log, seq))?;
             heads.extend(signature.map(|signature| (*log, signature.head)));

@@ -143,7 +143,7 @@ impl Peer {
             offers: Offers::default(),
             shown_losing_records: false,
             shown_base: false,
-            blocks_at_once: crate::pins::BLOCKS_FIRST,
+            blocks_at_once: crate::pins::fetch::BLOCKS_FIRST,
             audited: BTreeSet::new(),
             reaches: BTreeSet::new(),
             reached_order: 0,

@@ -5,10 +5,12 @@
 //!
 //! In this folder:
 //!
+//! - `fetch`: who is asked for which blocks of a set
 //! - `manifest`: the signed list of a set
 //! - `offers`: which sets a peer is offered, and when
 //! - `remote`: sets that cloud peers keep and this device does not
 
+pub(crate) mod fetch;
 pub(crate) mod manifest;
 pub(crate) mod offers;
 pub(crate) mod remote;
@@ -16,12 +18,13 @@ pub(crate) mod remote;
 use crate::access::{Access, ReplicaError};
 use crate::input::{CloseReason, Effect, Ticket};
 use crate::peers::message::Message;
-use crate::peers::transfer::read_or_report;
+use crate::peers::transfer::{BYTES_SHIPPED, read_or_report};
+use crate::pins::fetch::{Fetch, at_once_after};
 use crate::pins::manifest::{Manifest, ManifestError, PIN_BLOCKS_MAX, PinPurpose};
 use crate::replica::Replica;
 use crate::rows::{self, BlockRow, space};
 use crate::stage::Staged;
-use rhizome_block::{BLOCK_BYTES_READ_MAX, Block, Cid, Codec, Gather};
+use rhizome_block::{BLOCK_BYTES_READ_MAX, Block, Cid, Codec};
 use rhizome_identity::{DeviceId, DeviceKind};
 use rhizome_log::ChainPosition;
 use serde_bytes::ByteBuf;
@@ -30,15 +33,6 @@ use std::ops::ControlFlow;
 
 /// Most blocks asked for in one message.
 const WANT_MAX: usize = 256;
-
-/// How many blocks of sets a peer is asked for at first: they may be of a mebibyte each.
-pub(crate) const BLOCKS_FIRST: usize = 8;
-
-/// How many messages with blocks of one set may be under way, each as full as the last one.
-const MESSAGES_UNDER_WAY: usize = 2;
-
-/// Most bytes of blocks in one message; a frame carries 4 MiB.
-pub(crate) const BLOCKS_BYTES_MAX: usize = 2 << 20;
 
 /// Most blocks the layer above may wait for.
 pub(crate) const WANTED_MAX: usize = 65_536;
@@ -66,65 +60,7 @@ impl PinSet {
     }
 }
 
-/// A set on its way here.
-#[derive(Clone, Debug)]
-pub(crate) struct Fetch {
-    bytes: Vec<u8>,
-    /// Blocks that nobody was asked for yet.
-    missing: BTreeSet<Cid>,
-    /// Who has the set, and the blocks that each was asked for and that are not here.
-    asked: BTreeMap<DeviceId, BTreeSet<Cid>>,
-}
-
-impl Fetch {
-    fn is_whole(&self) -> bool {
-        self.missing.is_empty() && self.asked.values().all(BTreeSet::is_empty)
-    }
-
-    /// Takes a block off the lists; says whether it stood there.
-    fn came(&mut self, cid: &Cid) -> bool {
-        let mut was_missing = self.missing.remove(cid);
-        for asked in self.asked.values_mut() {
-            was_missing |= asked.remove(cid);
-        }
-        was_missing
-    }
-
-    /// Its link ended: what it alone was asked for is asked for again.
-    fn lose(&mut self, holder: &DeviceId) {
-        let Some(lost) = self.asked.remove(holder) else { return };
-        let is_asked = |cid: &Cid| self.asked.values().any(|asked| asked.contains(cid));
-        self.missing.extend(lost.into_iter().filter(|cid| !is_asked(cid)));
-    }
-
-    /// What to ask a holder for next, once half of what it was asked for is here. If everything was
-    /// asked for, that is what others still owe: they may not have it after all.
-    fn next(&mut self, holder: &DeviceId, at_once: usize) -> Vec<Cid> {
-        let Some(own) = self.asked.get(holder).filter(|own| own.len() <= at_once / 2) else {
-            return Vec::new();
-        };
-        let room = at_once - own.len();
-        let next: Vec<Cid> = match self.missing.is_empty() {
-            false => (0..room).map_while(|_| self.missing.pop_first()).collect(),
-            true => {
-                let owed: BTreeSet<Cid> = self.asked.values().flatten().copied().gather();
-                owed.difference(own).take(room).copied().collect()
-            }
-        };
-        self.asked.entry(*holder).or_default().extend(&next);
-        next
-    }
-}
-
 impl Replica {
-    /// How many blocks are still to come of the sets that are on their way here. One that several
-    /// peers were asked for counts for each.
-    #[must_use]
-    pub fn blocks_awaited(&self) -> usize {
-        let asked = |fetch: &Fetch| fetch.asked.values().map(BTreeSet::len).sum::<usize>();
-        self.fetching.values().map(|fetch| fetch.missing.len() + asked(fetch)).sum()
-    }
-
     /// Keeps a set made on this device.
     pub(crate) fn pin(
         &mut self,
@@ -273,47 +209,22 @@ impl Replica {
         manifest: &Manifest,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
-        if let Some(fetch) = self.fetching.get_mut(&block.cid) {
-            fetch.asked.entry(device).or_default();
-            self.ask_for_blocks(device, effects);
-            return Ok(());
-        }
-        let mut missing = BTreeSet::new();
-        for cid in &manifest.blocks {
-            if !has_block(access, cid)? {
-                missing.insert(*cid);
+        let set = block.cid;
+        if !self.fetching.contains_key(&set) {
+            let mut missing = BTreeSet::new();
+            for cid in &manifest.blocks {
+                if !has_block(access, cid)? {
+                    missing.insert(*cid);
+                }
             }
+            if missing.is_empty() {
+                self.stage_manifest(block, None);
+                return Ok(());
+            }
+            self.fetching.insert(set, Fetch::new(block.bytes, missing));
         }
-        if missing.is_empty() {
-            self.stage_manifest(block, None);
-            return Ok(());
-        }
-        let asked: BTreeMap<_, _> = [(device, BTreeSet::new())].gather();
-        self.fetching.insert(block.cid, Fetch { bytes: block.bytes, missing, asked });
-        self.ask_for_blocks(device, effects);
+        self.add_holder(&set, device, effects);
         Ok(())
-    }
-
-    /// The link to a peer ended: whoever else has the sets that came over it is asked for the rest.
-    pub(crate) fn fetch_from_others(&mut self, gone: DeviceId, effects: &mut Vec<Effect>) {
-        self.fetching.retain(|_, fetch| {
-            fetch.lose(&gone);
-            !fetch.asked.is_empty()
-        });
-        let holders = self.fetching.values().flat_map(|fetch| fetch.asked.keys().copied());
-        let next: BTreeSet<DeviceId> = holders.gather();
-        next.into_iter().for_each(|device| self.ask_for_blocks(device, effects));
-    }
-
-    /// Asks a peer for more blocks of each set that it has. None is asked for twice over one link:
-    /// the peer reads and keeps in memory what is on its way.
-    fn ask_for_blocks(&mut self, device: DeviceId, effects: &mut Vec<Effect>) {
-        let Some(peer) = self.peers.get(&device) else { return };
-        let next = |fetch: &mut Fetch| fetch.next(&device, peer.blocks_at_once);
-        let cids: Vec<Cid> = self.fetching.values_mut().flat_map(next).collect();
-        for cids in cids.chunks(WANT_MAX) {
-            effects.push(Effect::Send(device, Message::WantBlocks { cids: cids.to_vec() }));
-        }
     }
 
     /// The layer above wants blocks: ask every peer that may have them.
@@ -376,7 +287,7 @@ impl Replica {
             };
             bytes += block.len();
             blocks.push((*cid, ByteBuf::from(block)));
-            if bytes > BLOCKS_BYTES_MAX {
+            if bytes >= BYTES_SHIPPED {
                 let blocks = std::mem::take(&mut blocks);
                 effects.push(Effect::Send(device, Message::Blocks { blocks }));
                 bytes = 0;
@@ -388,6 +299,8 @@ impl Replica {
         if lacking.is_empty() {
             return Ok(());
         }
+        // It is not to wait for those.
+        effects.push(Effect::Send(device, Message::Blocks { blocks: Vec::new() }));
         self.withdraw_offers(access, device, &lacking, effects)
     }
 
@@ -414,8 +327,10 @@ impl Replica {
         blocks: Vec<(Cid, ByteBuf)>,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
-        if let Some(peer) = self.peers.get_mut(&device) {
-            peer.blocks_at_once = (MESSAGES_UNDER_WAY * blocks.len()).clamp(BLOCKS_FIRST, WANT_MAX);
+        if blocks.is_empty() {
+            self.doubt_holder(&device, effects);
+        } else if let Some(peer) = self.peers.get_mut(&device) {
+            peer.blocks_at_once = at_once_after(peer.blocks_at_once, &blocks);
         }
         let mut had = Vec::new();
         for (cid, bytes) in blocks {
@@ -429,7 +344,7 @@ impl Replica {
             }
             let mut expected = self.wanted.contains(&cid);
             for fetch in self.fetching.values_mut() {
-                expected |= fetch.came(&cid);
+                expected |= fetch.came(&cid, device);
             }
             if !expected && self.take_list(access, device, &block)? {
                 continue;
@@ -444,20 +359,6 @@ impl Replica {
         self.finish_fetches();
         self.ask_for_blocks(device, effects);
         Ok(())
-    }
-
-    fn finish_fetches(&mut self) {
-        let whole: Vec<Cid> = self
-            .fetching
-            .iter()
-            .filter(|(_, fetch)| fetch.is_whole())
-            .map(|(cid, _)| *cid)
-            .collect();
-        for cid in whole {
-            if let Some(fetch) = self.fetching.remove(&cid) {
-                self.stage_manifest(Block { cid, bytes: fetch.bytes }, None);
-            }
-        }
     }
 
     /// A peer acknowledges whole sets.

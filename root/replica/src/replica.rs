@@ -130,7 +130,7 @@ pub struct Replica {
     /// Blocks that the layer above waits for.
     pub(crate) wanted: BTreeSet<Cid>,
     /// Sets of blocks being fetched, by manifest.
-    pub(crate) fetching: BTreeMap<Cid, crate::pins::Fetch>,
+    pub(crate) fetching: BTreeMap<Cid, crate::pins::fetch::Fetch>,
     /// Events of the batch under way, which peers are about to be sent: they need not be read back
     /// from the disk. Empty between batches, so that an idle replica keeps none.
     pub(crate) recent: BTreeMap<(LogId, u64), Event>,

@@ -14,7 +14,6 @@ use crate::damage::mend::{Mend, Moved};
 use crate::input::{CloseReason, Effect, Ticket};
 use crate::peers::message::{Message, Part};
 use crate::peers::transfer::read_or_report;
-use crate::pins::BLOCKS_BYTES_MAX;
 use crate::replica::Replica;
 use crate::rows::{self, BlockRow, EntryRow, EventRow};
 use crate::stage::Staged;
@@ -26,6 +25,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Most parts asked for in one message.
 const PARTS_MAX: usize = 256;
+
+/// Most bytes of copies in one answer; a frame carries 4 MiB.
+const BLOCKS_BYTES_MAX: usize = 2 << 20;
 
 /// What is to be repaired.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]

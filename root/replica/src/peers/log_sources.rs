@@ -103,6 +103,7 @@ impl Replica {
         if let Some(peer) = self.peers.get_mut(&device) {
             peer.is_stalled = true;
             self.want_from_others(device, effects);
+            self.doubt_holder(&device, effects);
         }
     }
 

@@ -3,7 +3,7 @@
 use super::world::World;
 use crate::pins::offers::NAMES_MAX;
 use crate::rows::pin_key;
-use crate::{Effect, Manifest, Message, PinPurpose, PinSet};
+use crate::{Effect, Input, Manifest, Message, PinPurpose, PinSet};
 use rhizome_block::Block;
 use rhizome_identity::DeviceKind::{Browser, Desktop, Laptop};
 use rhizome_log::{Index, WriteBatch};
@@ -36,6 +36,75 @@ fn each_of_many_sets_is_offered_once() {
     (12..24).for_each(|n| world.pin(0, picture(n, 1)));
     world.connect(0, other);
     assert_eq!((world.pins(other).len(), offers(&world, 0), offers(&world, other)), (24, 24, 0));
+}
+
+/// How many blocks each message of a node had that had any.
+fn blocks_sent(world: &World, at: usize) -> Vec<usize> {
+    let counts = said(world, at).filter_map(|message| match message {
+        Message::Blocks { blocks } => Some(blocks.len()),
+        _ => None,
+    });
+    counts.filter(|count| *count > 0).collect()
+}
+
+#[test]
+fn blocks_come_in_messages_that_a_slow_line_carries_in_seconds() {
+    let mut world = World::new(Laptop);
+    let other = world.link(0, Desktop);
+    world.connect(0, other);
+    let blocks: Vec<Block> = (0..7).map(|n| Block::raw(vec![n; 50_000])).collect();
+    world.pin(0, PinSet::attachment(blocks.iter().map(|block| block.cid).collect(), blocks));
+    world.settle();
+    assert_eq!(blocks_sent(&world, 0), [3, 3, 1]);
+}
+
+/// A third device has asked the laptop for all of `set`, and then hears that the desktop has the
+/// whole picture. The laptop has not heard the question yet.
+fn asked_of_the_laptop(set: PinSet) -> (World, usize, usize) {
+    let mut world = World::new(Laptop);
+    let (desk, third) = (world.link(0, Desktop), world.link(0, Desktop));
+    world.connect(0, third);
+    world.connect(0, desk);
+    world.stall(third, 0);
+    world.step(desk, Input::Keep(crate::Ticket(0), picture(0, 3).blocks));
+    world.pin(0, set);
+    world.settle();
+    world.connect(desk, third);
+    assert_eq!((world.pins(desk).len(), world.pins(third).len()), (1, 0));
+    (world, desk, third)
+}
+
+#[test]
+fn a_set_that_two_peers_have_is_downloaded_once() {
+    let (mut world, desk, third) = asked_of_the_laptop(picture(0, 3));
+    world.go_on(third, 0);
+    world.settle();
+    assert_eq!((world.pins(third).len(), blocks_sent(&world, desk)), (1, vec![]));
+}
+
+#[test]
+fn what_one_peer_lacks_is_asked_of_another() {
+    let mut lacking = picture(0, 3);
+    lacking.blocks.pop();
+    let (mut world, desk, third) = asked_of_the_laptop(lacking);
+    world.go_on(third, 0);
+    world.settle();
+    assert_eq!((world.pins(third).len(), blocks_sent(&world, desk)), (1, vec![1]));
+}
+
+#[test]
+fn what_a_peer_owes_is_asked_of_another_once_it_has_stalled_or_was_silent_for_long() {
+    for has_stalled in [true, false] {
+        let (mut world, _, third) = asked_of_the_laptop(picture(0, 3));
+        if has_stalled {
+            world.step(third, Input::PeerStalled(world.nodes[0].replica.device()));
+        } else {
+            world.wait_a_day();
+            world.step_all(third, Vec::new());
+        }
+        world.settle();
+        assert_eq!(world.pins(third).len(), 1);
+    }
 }
 
 #[test]

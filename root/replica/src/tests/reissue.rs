@@ -253,6 +253,30 @@ fn voter_is_shown_both_branches(is_connected_before: bool) {
     assert_eq!(heads.map(|head| world.nodes[cloud].replica.knows_record(&head)), [true; 2]);
 }
 
+#[test]
+fn a_leader_proposes_what_travels_unless_that_may_take_long() {
+    let (mut world, desk, cloud) = three_voters();
+    for other in [desk, cloud] {
+        world.connect(LAPTOP, other);
+        world.stall(LAPTOP, other);
+    }
+    world.step(LAPTOP, Input::Order(OrderNews::Leading(true)));
+    let proposals = |world: &mut World| {
+        world.settle();
+        let is_proposal = |effect: &_| matches!(effect, Effect::Order(OrderCommand::Propose(_)));
+        world.nodes[LAPTOP].log.drain(..).filter(is_proposal).count()
+    };
+    world.write(LAPTOP, "notes", b"short");
+    assert_eq!(proposals(&mut world), 1);
+    world.write(LAPTOP, "notes", &vec![7; 100_000]);
+    world.write(LAPTOP, "lists", b"behind it");
+    assert_eq!(proposals(&mut world), 0);
+    world.write(desk, "lists", b"of another voter");
+    assert_eq!(proposals(&mut world), 1);
+    world.go_on(LAPTOP, cloud);
+    assert_ne!(proposals(&mut world), 0);
+}
+
 /// That record may end the generation.
 #[test]
 fn a_leader_places_nothing_behind_an_open_record_of_another_branch() {
