@@ -1,10 +1,13 @@
 //! A line that is long or narrow makes things slow, and nothing else.
 
 use crate::support::{
-    Node, PATIENCE, World, laptop_and_phone, random, rhizome, three_that_order, until,
+    Node, PATIENCE, World, add_peer, is_long, laptop_and_phone, lone_laptop, random, rhizome,
+    three_that_order, until,
 };
-use rhizome_api::ImportApply;
+use data_encoding::BASE64;
 use rhizome_api::import::ApplyRequest;
+use rhizome_api::recovery::TestRequest;
+use rhizome_api::{Durability, Empty, ImportApply, RecoveryKit, RecoveryTest, SnapshotCreate};
 use serde_json::json;
 use std::time::Duration;
 
@@ -58,6 +61,25 @@ async fn an_attachment_is_waited_for_as_long_as_it_arrives() {
     let said = tokio::task::block_in_place(|| files.output().unwrap());
     assert!(said.status.success(), "{said:?}");
     assert!(std::fs::read(to.join("picture.png")).unwrap() == picture);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_checkpoint_is_waited_for_as_long_as_it_arrives() {
+    let world = World::new();
+    let (laptop, mut cloud) = (lone_laptop(&world).await, world.host("cloud").await);
+    cloud.start().await;
+    add_peer(&laptop, &cloud).await;
+    // In the long run one answer takes longer than a host may be silent.
+    for n in 0..if is_long() { 75 } else { 2 } {
+        let text = BASE64.encode(&random::<{ BYTES_PER_SECOND as usize / 2 }>());
+        laptop.commit(&format!("notes/{n}"), json!({ "text": text })).await;
+    }
+    laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    laptop.settle(Durability::Pinned).await;
+    let words = laptop.ask::<RecoveryKit>(&Empty {}).await.words;
+    cloud.cable.rate(BYTES_PER_SECOND / 2);
+    let request = TestRequest { words: Some(words) };
+    laptop.stream::<RecoveryTest>(&request).await.finish(|_| {}).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -4,13 +4,16 @@
 //! them differs. Who says what when is left to `hosting`, `recovery`, `peers` and `linking`.
 //! Drawn in `docs/format/conversations.md`.
 
+use crate::peers::inflow::Inflow;
+use bytes::Bytes;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{CborError, Cid, Version, decode, encode, kind};
 use rhizome_identity::{DeviceId, IdentityId, Signature, SigningPublic};
-use rhizome_net::{FrameReceiver, FrameSender};
+use rhizome_net::{FrameError, FrameReceiver, FrameSender};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
+use std::time::Duration;
 
 /// Version of the formats here.
 const VERSION: u8 = 1;
@@ -187,7 +190,22 @@ pub async fn say<T: Turn>(sender: &mut FrameSender, message: &T) -> Result<(), A
 
 /// Hears what the other side says next.
 pub async fn hear<T: Turn>(receiver: &mut FrameReceiver) -> Result<T, ApiError> {
-    let frame = receiver.receive().await;
+    understood(receiver.receive().await)
+}
+
+/// The same, however long that takes to arrive. `None`: nothing of it came for `silence`.
+pub async fn hear_unless_silent<T: Turn>(
+    receiver: &mut FrameReceiver,
+    silence: Duration,
+) -> Option<Result<T, ApiError>> {
+    let inflow = Inflow::default();
+    tokio::select! {
+        frame = inflow.receive(receiver) => Some(understood(frame)),
+        () = inflow.silent_for(silence) => None,
+    }
+}
+
+fn understood<T: Turn>(frame: Result<Option<Bytes>, FrameError>) -> Result<T, ApiError> {
     let frame = frame.map_err(|error| ApiError::from_error(Problem::PEER_UNREACHABLE, &error))?;
     let ended = || ApiError::new(Problem::PEER_UNREACHABLE, "the host ended the conversation");
     T::from_bytes(&frame.ok_or_else(ended)?).map_err(|error| misunderstood(&error))

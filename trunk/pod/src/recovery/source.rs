@@ -5,7 +5,7 @@ use super::{RECOVER_STREAM, SIGN_DOMAIN, kit_keys, proven};
 use crate::clock;
 use crate::hosting::{Way, parse};
 use crate::identity::Identity;
-use crate::peers::conversation::{RecoverMessage, hear, say};
+use crate::peers::conversation::{RecoverMessage, hear_unless_silent, say};
 use crate::peers::hosts;
 use crate::pod::{Pod, RECOVER_NAME};
 use crate::snapshot::backup::Backup;
@@ -25,8 +25,8 @@ use tokio::sync::mpsc;
 /// How long a host is given to be reached.
 const REACHED_WITHIN: Duration = Duration::from_secs(10);
 
-/// How long it may take for an answer, which may be as long as a frame.
-const ANSWERED_WITHIN: Duration = Duration::from_secs(60);
+/// For how long nothing of an answer may come. All of it may take a slow line minutes.
+const SILENCE_MAX: Duration = Duration::from_secs(60);
 
 /// Where an encrypted copy of an identity is: at a cloud peer, in a file, or a part in either.
 pub(super) struct Source {
@@ -277,12 +277,12 @@ impl Conversation {
     }
 
     async fn hear(&mut self) -> Result<RecoverMessage, ApiError> {
-        let heard = tokio::time::timeout(ANSWERED_WITHIN, hear(&mut self.receiver)).await;
-        let silent = |_| {
+        let heard = hear_unless_silent(&mut self.receiver, SILENCE_MAX).await;
+        let silent = || {
             let message = format!("{} does not answer any more", self.address);
             ApiError::new(Problem::PEER_UNREACHABLE, message)
         };
-        match heard.map_err(silent)?? {
+        match heard.ok_or_else(silent)?? {
             RecoverMessage::Refused { why } => Err(ApiError::new(Problem::KIT_OTHER, why)),
             message => Ok(message),
         }
