@@ -77,6 +77,25 @@ async fn a_phone_on_its_way_asks_the_home_server_through_the_cloud_peer() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_device_that_is_reached_through_the_cloud_peer_is_not_called_behind() {
+    let world = World::new();
+    let (laptop, mut phone, cloud) = household(&world).await;
+    add_peer(&laptop, &cloud).await;
+    link(&laptop, &phone, DeviceKind::Phone).await;
+    phone.meets("cloud").await;
+    laptop.cable.cut();
+    hide(&mut [&mut phone]).await;
+    phone.commit("notes/a", json!({ "n": 1 })).await;
+    laptop.hears("notes/a").await;
+    let is_relayed = || async {
+        let seen = device(&laptop, "phone").await;
+        let is_relayed = seen.heard_of.as_ref().is_some_and(|word| word.connected);
+        if is_relayed { Ok(seen) } else { Err(format!("{seen:?}")) }
+    };
+    assert_eq!(until("the cloud peer names it", PATIENCE, is_relayed).await.behind, None);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_full_host_is_no_way_to_the_home_server() {
     let world = World::new();
     let (home, phone, cloud) = on_the_way(&world).await;

@@ -529,7 +529,9 @@ impl Facts {
         }
         let peer = self.status.peers.iter().find(|peer| peer.device == *device);
         let said = peer.filter(|peer| peer.greeted).map(|peer| peer.lacking);
-        let said = said.or_else(|| self.status.parted.get(device).copied());
+        // One that is reached through a peer has got from there what it lacked when it parted.
+        let is_still_so = |lacking: &u64| *lacking == 0 || self.relay_to(device).is_none();
+        let said = said.or_else(|| self.status.parted.get(device).copied().filter(is_still_so));
         let signed = self.have_signed() && self.voters == [*device];
         said.or_else(|| signed.then(|| self.unplaced()))
     }
