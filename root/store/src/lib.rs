@@ -39,6 +39,6 @@ pub use index::{
     SledConfig, SledIndex, UNDO_BYTES_MAX,
 };
 #[cfg(not(target_family = "wasm"))]
-pub use platform::{LockError, sync_folder};
+pub use platform::{LockError, is_short_of_descriptors, sync_folder};
 #[cfg(not(target_family = "wasm"))]
 pub use private::{create_private_folder, write_private};

@@ -65,6 +65,36 @@ pub(crate) fn total_bytes(folder: &Path) -> io::Result<u64> {
     fs4::total_space(folder)
 }
 
+/// Whether this process may open no more than `spare` further files, as far as the system says.
+#[must_use]
+pub fn is_short_of_descriptors(spare: u64) -> bool {
+    #[cfg(unix)]
+    {
+        use rustix::process::{Resource, getrlimit};
+        use std::os::fd::AsRawFd;
+        // The lowest number that is free is given out, so all below it are in use.
+        match (File::open("/"), getrlimit(Resource::Nofile).current) {
+            (Ok(lowest), Some(limit)) => {
+                u64::from(lowest.as_raw_fd().unsigned_abs()).saturating_add(spare) >= limit
+            }
+            (Ok(_), None) => false,
+            (Err(error), _) => is_out_of_descriptors(&error),
+        }
+    }
+    #[cfg(not(unix))]
+    {
+        let _ = spare;
+        false
+    }
+}
+
+/// Whether something failed because this process, or the system, has too many files open.
+pub(crate) fn is_out_of_descriptors(error: &io::Error) -> bool {
+    /// `ENFILE` and `EMFILE`, the same on every Unix.
+    const NUMBERS: [i32; 2] = [23, 24];
+    cfg!(unix) && error.raw_os_error().is_some_and(|number| NUMBERS.contains(&number))
+}
+
 /// Whether an open file is in some folder, as far as the system says.
 pub(crate) fn has_name(file: &File) -> bool {
     // Whoever is told a file's times has Linux note them at the next write: 60 µs for each sync.

@@ -291,7 +291,9 @@ fn unexpected(host: &PeerAddress, message: &HostMessage) -> ApiError {
 /// What a host says to whom it could not serve.
 pub fn refusal(pod: &Pod, error: &ApiError) -> String {
     let is_full = fs4::available_space(pod.dir()).is_ok_and(|free| free < FREE_BYTES_FULL);
-    if is_full { DISK_FULL.to_owned() } else { error.to_string() }
+    // Where it keeps its files is nobody else's business.
+    let folder = pod.dir().join("").display().to_string();
+    if is_full { DISK_FULL.to_owned() } else { error.to_string().replace(&folder, "") }
 }
 
 /// Answers somebody who wants to be hosted.
@@ -334,6 +336,7 @@ async fn converse(
             return Err(refused(DISK_FULL));
         }
         Err(_) if !is_invited => return Err(refused(NOT_INVITED)),
+        Err(_) if pod.is_crowded() => return Err(PodError::Crowded.into()),
         Err(_) => None,
     };
     let (device, in_use) = match &before {

@@ -66,7 +66,9 @@ async fn look_up(pod: &Pod) -> String {
     let (hosted, own): (Vec<_>, Vec<_>) = identities.iter().partition(|one| one.hosted);
     gauge!("rhizome_identities_open", "kind" => "own").set(own.len() as f64);
     gauge!("rhizome_identities_open", "kind" => "hosted").set(hosted.len() as f64);
-    gauge!("rhizome_tenants").set(pod.tenants() as f64);
+    if let Ok(tenants) = crate::hosting::tenants::hosted(pod) {
+        gauge!("rhizome_tenants").set(tenants.len() as f64);
+    }
     if let Ok(free) = fs4::available_space(pod.dir()) {
         gauge!("rhizome_disk_free_bytes").set(free as f64);
     }

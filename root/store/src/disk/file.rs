@@ -7,7 +7,7 @@ use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// How many files of one folder stay open: enough for the segments a busy pod reads from, far
 /// below the 1,024 files a process may open by default on Linux.
@@ -24,12 +24,21 @@ const RESERVE_PART: u64 = 16;
 /// which would fit behind it to pay for that.
 const FILLED_BYTES_MAX: u64 = 136 << 10;
 
+/// How long the index waits while too many files are open. One that fails is built anew, and a
+/// device that has lost its index confirms nothing until it has heard all others.
+const DESCRIPTOR_WAIT: Duration = Duration::from_mins(2);
+
+/// How often it tries meanwhile.
+const DESCRIPTOR_PAUSE: Duration = Duration::from_millis(50);
+
 /// A [`Disk`] of real files in a real folder. It is full a little before the disk is.
 #[derive(Debug)]
 pub struct FileDisk {
     folder: PathBuf,
     files: Mutex<BTreeMap<String, Opened>>,
     pub(super) reserve_bytes: u64,
+    /// How long it waits while too many files are open.
+    patience: Duration,
 }
 
 /// A file that stays open.
@@ -77,12 +86,27 @@ impl FileDisk {
             platform::create_folder(folder)?;
         }
         let reserve_bytes = reserve_bytes(folder)?;
-        Ok(Self { folder: folder.to_owned(), files: Mutex::default(), reserve_bytes })
+        let (folder, files) = (folder.to_owned(), Mutex::default());
+        Ok(Self { folder, files, reserve_bytes, patience: Duration::ZERO })
     }
 
     /// The same for files of the index, which may use the room that others leave for it.
     pub(crate) fn open_for_index(folder: &Path) -> io::Result<Self> {
-        Ok(Self { reserve_bytes: 0, ..Self::open(folder)? })
+        Ok(Self { reserve_bytes: 0, patience: DESCRIPTOR_WAIT, ..Self::open(folder)? })
+    }
+
+    /// Does something that takes a descriptor.
+    fn opening<T>(&self, open: impl Fn() -> io::Result<T>) -> io::Result<T> {
+        let mut waited = Duration::ZERO;
+        loop {
+            match open() {
+                Err(error) if platform::is_out_of_descriptors(&error) && waited < self.patience => {
+                    std::thread::sleep(DESCRIPTOR_PAUSE);
+                    waited += DESCRIPTOR_PAUSE;
+                }
+                opened => return opened,
+            }
+        }
     }
 
     fn append_leaving(&self, reserve_bytes: u64, name: &str, bytes: &[u8]) -> io::Result<()> {
@@ -126,6 +150,10 @@ impl FileDisk {
     }
 
     fn file(&self, name: &str) -> io::Result<Opened> {
+        self.opening(|| self.file_now(name))
+    }
+
+    fn file_now(&self, name: &str) -> io::Result<Opened> {
         let mut files = self.files();
         if let Some(opened) = files.get(name) {
             return Ok(opened.clone());
@@ -157,7 +185,7 @@ impl FileDisk {
 
 impl Disk for FileDisk {
     fn create(&self, name: &str) -> io::Result<()> {
-        platform::create_file(&self.path(name)).map(drop)
+        self.opening(|| platform::create_file(&self.path(name))).map(drop)
     }
 
     fn append(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
@@ -209,7 +237,7 @@ impl Disk for FileDisk {
 
     fn list(&self) -> io::Result<Vec<String>> {
         let mut names = Vec::new();
-        for entry in std::fs::read_dir(&self.folder)? {
+        for entry in self.opening(|| std::fs::read_dir(&self.folder))? {
             let entry = entry?;
             if entry.file_type()?.is_file() {
                 names.extend(entry.file_name().into_string().ok());
@@ -231,6 +259,6 @@ impl Disk for FileDisk {
     }
 
     fn sync_dir(&self) -> io::Result<()> {
-        platform::sync_folder(&self.folder)
+        self.opening(|| platform::sync_folder(&self.folder))
     }
 }

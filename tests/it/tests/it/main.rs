@@ -15,6 +15,8 @@ mod converge;
 mod counter;
 mod damage;
 mod demo;
+#[cfg(target_os = "linux")]
+mod descriptors;
 mod editing_traces;
 mod export;
 mod full;

@@ -69,6 +69,9 @@ fn way_out(one: &Unserved) -> String {
     if is_own(&one.home) {
         return "it is this pod's own: put back a copy of the file, or write {} into it".to_owned();
     }
+    if let Some(way) = one.way_out.as_ref().filter(|_| one.is_of_pod) {
+        return way.clone();
+    }
     let mend = match one.is_of_file {
         true if one.home.meta().is_err() => {
             "put back a copy of the file, or write {\"hosted\":true} into it"

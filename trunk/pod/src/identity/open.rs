@@ -12,7 +12,7 @@ use crate::identity::facts::FactsCache;
 use crate::identity::journal::{Fence, Segments};
 use crate::identity::notices::NoticeReceiver;
 use crate::identity::repair::NEVER_WHOLE_MS;
-use crate::identity::resilient_index::{Renewal, Shelf};
+use crate::identity::resilient_index::{INDEX_DESCRIPTORS, Renewal, Shelf};
 use crate::identity::shared_index::SharedIndex;
 use crate::peers::inflow::Inflow;
 use rhizome_block::{Cid, Codec, peek_kind};
@@ -106,6 +106,9 @@ pub fn open(
             opened => return opened,
         };
         check_writable(&home.store_dir())?;
+        if rhizome_store::is_short_of_descriptors(INDEX_DESCRIPTORS) {
+            return Err(error);
+        }
         tracing::warn!(error = &error as &dyn std::error::Error, "opening another index");
         failures += 1;
         if let (Some(shared), Some(part)) = (shared, &part) {

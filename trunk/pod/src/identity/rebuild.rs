@@ -3,7 +3,7 @@
 use crate::home::IdentityHome;
 use crate::identity::close::close_and_wait;
 use crate::identity::{Handover, Identity, OpenIdentityError, repair};
-use crate::pod::Pod;
+use crate::pod::{Pod, PodError};
 use rhizome_api::{ApiError, Problem};
 use rhizome_replica::space;
 use rhizome_store::StoreFolder;
@@ -18,6 +18,10 @@ pub async fn rebuild_current(pod: &Pod) -> Result<(), ApiError> {
         Ok(identity) => {
             repair_first(&identity).await?;
             return rebuild_index(pod, identity).map(drop);
+        }
+        Err(PodError::NoIdentity) if pod.inner.options.host => {
+            let message = "a host has no identity of its own, and renews its tenants' index itself";
+            return Err(ApiError::new(Problem::NO_IDENTITY, message).hint("rhizome doctor"));
         }
         Err(error) => error,
     };

@@ -7,7 +7,10 @@
 
 use rhizome_log::{Index, IndexError, MemoryIndex, Visit, WriteBatch};
 use rhizome_replica::{outlasts_rewind, space};
-use rhizome_store::{BufferedIndex, Carry, FlushIndex, SledConfig, SledIndex, is_short_of_room};
+use rhizome_store::{
+    BufferedIndex, Carry, FlushIndex, SledConfig, SledIndex, is_short_of_descriptors,
+    is_short_of_room,
+};
 use std::io;
 use std::ops::{Bound, ControlFlow};
 use std::path::{Path, PathBuf};
@@ -26,6 +29,9 @@ const RENEWALS_MAX: usize = 2;
 /// How long a database is given to close. One whose disk failed may never end: it waits for bytes
 /// that nobody writes any more.
 const CLOSED_WITHIN: Duration = Duration::from_secs(5);
+
+/// How many files an index may need at once while it opens.
+pub const INDEX_DESCRIPTORS: u64 = 8;
 
 /// Bytes of an identity's prefix in an index that many share.
 pub const SHARED_PREFIX_BYTES: usize = 8;
@@ -125,6 +131,10 @@ impl Shelf {
     }
 
     fn wipe(&self) -> Result<(), IndexError> {
+        // Nothing is wrong with an index that fails for that.
+        if is_short_of_descriptors(INDEX_DESCRIPTORS) {
+            return Err(IndexError { what: "too many files are open".to_owned() });
+        }
         match std::fs::remove_dir_all(&self.folder) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
                 Err(IndexError { what: format!("it cannot be removed: {error}") })

@@ -59,6 +59,9 @@ pub enum PodError {
     /// It was asked to end, and opens nothing any more.
     #[error("the pod is closing")]
     Closing,
+    /// It serves as many identities as it may open files for.
+    #[error("the host has too many files open to serve one more")]
+    Crowded,
     /// There is no identity yet.
     #[error("there is no identity here yet")]
     NoIdentity,
@@ -94,7 +97,7 @@ impl PodError {
             Self::Claim(error) if error.kind() == std::io::ErrorKind::AddrInUse => {
                 Problem::DIR_BUSY
             }
-            Self::Claim(_) => Problem::DISK,
+            Self::Claim(_) | Self::Crowded => Problem::DISK,
             Self::NoIdentity => Problem::NO_IDENTITY,
             Self::Advertise { .. } => Problem::INVALID,
             Self::UnknownIdentity { .. } => Problem::UNKNOWN_NAME,
@@ -113,6 +116,7 @@ impl PodError {
             }
             Self::Identity(OpenIdentityError::Gone) => crate::api_error::STORE_GONE,
             Self::Claim(error) if error.kind() == std::io::ErrorKind::AddrInUse => "rhizome stop",
+            Self::Crowded => "let it open more, with LimitNOFILE or ulimit -n, and start it again",
             Self::Bind(BindError::Socket { .. }) => "rhizome run --listen HOST:PORT",
             Self::Metrics { .. } => "rhizome run --metrics HOST:PORT",
             Self::Browsers { .. } => "rhizome run --browsers HOST:PORT",

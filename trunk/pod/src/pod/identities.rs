@@ -22,6 +22,13 @@ use tokio::task::block_in_place;
 /// Holders of a hosted identity that nobody uses: the pod's table, and who hears its notices.
 const IDLE_HOLDERS: usize = 2;
 
+/// So many files that it may open a host keeps from its tenants: for its index, for what those who
+/// are served read and write, and for whoever runs it.
+const DESCRIPTORS_KEPT: u64 = 128;
+
+/// How many an identity keeps open: its lock, and the segment that it appends to.
+const DESCRIPTORS_EACH: u64 = 2;
+
 impl Pod {
     /// Makes an identity of the folder known. One of this device is opened; a hosted one waits
     /// until somebody connects, so that idle tenants cost nothing.
@@ -109,6 +116,9 @@ impl Pod {
         // One that stopped (its disk refused, say) gives its folder free before it opens again.
         self.opened().remove(&id);
         let shared = home.meta()?.hosted.then_some(&self.inner.shared);
+        if shared.is_some() && self.is_crowded() {
+            return Err(PodError::Crowded);
+        }
         let (identity, notices) = block_in_place(|| identity::open(home, shared, handover))?;
         identity.order.may_be_far.store(self.is_reached_from_afar(), Ordering::Relaxed);
         self.opened().insert(id, Arc::clone(&identity));
@@ -116,6 +126,12 @@ impl Pod {
         crate::linking::earlier_data::resume(self, &identity);
         self.inner.identities_moved.notify_one();
         Ok(identity)
+    }
+
+    /// Whether another hosted identity would take files that the pod itself needs.
+    pub(crate) fn is_crowded(&self) -> bool {
+        let opening = self.openings().values().filter(|turn| Arc::strong_count(turn) > 1).count();
+        rhizome_store::is_short_of_descriptors(DESCRIPTORS_KEPT + DESCRIPTORS_EACH * opening as u64)
     }
 
     /// Closes a hosted identity unless somebody holds it.

@@ -21,6 +21,8 @@ pub struct Unserved {
     pub way_out: Option<String>,
     /// Whether one of its small files cannot be read: without it nobody can be served.
     pub is_of_file: bool,
+    /// Whether nothing is wrong with it, and the pod has no room for it.
+    pub is_of_pod: bool,
 }
 
 impl Pod {
@@ -30,7 +32,8 @@ impl Pod {
         let cause = error.source().map_or_else(|| error.to_string(), error_chain);
         let is_of_file =
             matches!(error, PodError::Home(_) | PodError::Identity(OpenIdentityError::Home(_)));
-        let new = Unserved { home: home.clone(), why: cause, way_out: error.way_out(), is_of_file };
+        let (way_out, is_of_pod) = (error.way_out(), matches!(error, PodError::Crowded));
+        let new = Unserved { home: home.clone(), why: cause, way_out, is_of_file, is_of_pod };
         let why = new.why.clone();
         let before = self.unserved_now().insert(home.dir().to_owned(), new);
         if before.is_none_or(|before| before.why != why) {

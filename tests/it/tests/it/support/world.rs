@@ -254,11 +254,15 @@ impl Node {
         }
     }
 
+    /// The number of its process.
+    pub fn pid(&self) -> u32 {
+        let Running::Process(child) = &self.running else { panic!("it is no process") };
+        child.lock().unwrap().id()
+    }
+
     /// Asks the process to end as the system does when it is shut down.
     pub fn terminate(&self) {
-        let Running::Process(child) = &self.running else { panic!("only a process hears signals") };
-        let id = child.lock().unwrap().id().to_string();
-        assert!(Command::new("kill").arg(id).status().unwrap().success());
+        assert!(Command::new("kill").arg(self.pid().to_string()).status().unwrap().success());
     }
 
     /// What ends the process at once, for another thread to choose the moment.

@@ -35,6 +35,7 @@ pub async fn doctor(pod: &Pod, request: DoctorRequest) -> Result<DoctorAnswer, A
         ok("format", format!("folder has format {STORE_VERSION}, which this pod writes")),
         segments(log::verify(pod).await),
     ];
+    findings.extend(unserved(pod));
     if let Some(identity) = &identity {
         let facts = Facts::of(identity).await?;
         findings.push(indexes(identity, &facts)?);
@@ -72,6 +73,14 @@ fn segments(checked: Result<VerifyAnswer, ApiError>) -> Finding {
             }
         },
     }
+}
+
+/// No device brings back what keeps a tenant from being served.
+fn unserved(pod: &Pod) -> Option<Finding> {
+    let count = pod.unserved().len() as u64;
+    let detail = format!("{} cannot be served", counted(count, "tenant"));
+    let finding = || bad(FindingLevel::Problem, "tenants", detail, "rhizome admin tenant list");
+    (count > 0 && pod.inner.options.host).then(finding)
 }
 
 fn indexes(identity: &Identity, facts: &Facts) -> Result<Finding, ApiError> {
