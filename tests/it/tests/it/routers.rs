@@ -83,8 +83,10 @@ async fn a_device_that_is_reached_through_the_cloud_peer_is_not_called_behind() 
     add_peer(&laptop, &cloud).await;
     link(&laptop, &phone, DeviceKind::Phone).await;
     phone.meets("cloud").await;
-    laptop.cable.cut();
-    hide(&mut [&mut phone]).await;
+    // The laptop runs on, and remembers what the phone held.
+    phone.stop().await;
+    [&laptop.cable, &phone.cable].iter().for_each(|cable| cable.cut());
+    phone.start().await;
     phone.commit("notes/a", json!({ "n": 1 })).await;
     laptop.hears("notes/a").await;
     let is_relayed = || async {
