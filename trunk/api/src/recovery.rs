@@ -81,8 +81,8 @@ pub struct TestAnswer {
     pub from: String,
     /// How long it took.
     pub took_ms: u64,
-    /// How many changes took effect here after the checkpoint. A restore gets them from the peer,
-    /// as far as they have reached it.
+    /// How many places of the order came after the checkpoint; one may stand for many changes. A
+    /// restore gets them from the peer, as far as they have reached it.
     #[serde(default)]
     pub newer_here: u64,
     /// The attachments, if there are any.

@@ -57,8 +57,9 @@ pub(crate) async fn secret(
     flag: &str,
 ) -> Result<Secret, ApiError> {
     let text = match file {
-        None => line(context, question, flag).await?,
-        Some(path) => read_text(path).await?,
+        // A person at a terminal ends with Enter, and would wait for what waits for Ctrl-D.
+        Some(path) if path != Path::new("-") || !context.may_ask() => read_text(path).await?,
+        _ => line(context, question, flag).await?,
     };
     Ok(Secret(text.split_whitespace().collect::<Vec<_>>().join(" ")))
 }

@@ -12,7 +12,7 @@ use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use metrics::{Unit, describe_counter, describe_gauge, describe_histogram, gauge};
+use metrics::{Unit, counter, describe_counter, describe_gauge, describe_histogram, gauge};
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use std::io;
 use std::net::SocketAddr;
@@ -28,6 +28,21 @@ const TEXT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 /// The figure of how many events each connected device lacks.
 const LAG: &str = "rhizome_replication_lag_entries";
 
+/// What a healthy pod may never count. It is shown as 0: an alert on an increase misses a series
+/// that begins at 1.
+const RARE: [&str; 10] = [
+    "rhizome_net_frames_too_long_total",
+    "rhizome_raft_leader_changes_total",
+    "rhizome_raft_membership_changes_total",
+    "rhizome_raft_refused_total",
+    "rhizome_store_damaged_reads_total",
+    "rhizome_store_damages_total",
+    "rhizome_store_failures_total",
+    "rhizome_store_repairs_total",
+    "rhizome_store_torn_tails_total",
+    "rhizome_store_write_errors_total",
+];
+
 /// From here on, what is counted is kept.
 fn record() -> io::Result<&'static PrometheusHandle> {
     if let Some(handle) = RECORDER.get() {
@@ -37,6 +52,7 @@ fn record() -> io::Result<&'static PrometheusHandle> {
     let handle = RECORDER.get_or_init(|| recorder.handle());
     metrics::set_global_recorder(recorder).map_err(io::Error::other)?;
     describe();
+    RARE.iter().for_each(|name| counter!(*name).increment(0));
     Ok(handle)
 }
 
@@ -139,6 +155,7 @@ mod tests {
         assert!(value(&text, "rhizome_identities_open{kind=\"own\"}").unwrap() >= 1.0, "{text}");
         assert!(value(&text, "rhizome_write_seconds_count").unwrap() >= 1.0, "{text}");
         assert!(value(&text, "rhizome_disk_free_bytes").unwrap() > 0.0, "{text}");
+        assert!(value(&text, "rhizome_store_torn_tails_total").is_some(), "{text}");
         for word in ["Aurelia", "heron", "org.example.app"] {
             assert!(!text.contains(word), "{word} in {text}");
         }

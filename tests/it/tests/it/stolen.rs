@@ -27,4 +27,11 @@ async fn whom_a_device_let_in_and_who_had_its_name_is_told_before_it_is_removed(
     };
     assert!(cautions("phone").await.starts_with("old was called phone before"));
     assert!(cautions("old").await.starts_with("whom old let in stays: phone."));
+
+    // The name of the first device is in no record, and here it is that of the one who asks.
+    for (device, name) in [("laptop", "former"), ("old", "laptop")] {
+        let request = RenameRequest { device: device.to_owned(), name: name.to_owned() };
+        laptop.ask::<DeviceRename>(&request).await;
+    }
+    assert!(cautions("laptop").await.starts_with("former was called laptop before"));
 }

@@ -20,7 +20,7 @@ const BUILT: &[&str] = &["dist", "build", "out", "public", "web"];
 pub(crate) const EXAMPLES: &str = "Examples:
   rhizome app connect                                               for an app that asks
   rhizome app grant org.example.todo --write todos --origin http://localhost:5173
-  rhizome app grant org.example.backup --read todos --read notes    for a program
+  rhizome app grant org.rhizome.pod --read notes                    for a script, of your notes
   rhizome app revoke org.example.todo
   rhizome app install todo/dist                                     at todo.localhost
 ";

@@ -188,7 +188,7 @@ pub(super) async fn perform(command: DeviceCommand, context: &Context) -> Result
 async fn link_or_answer(args: LinkArgs, context: &Context) -> Result<(), ApiError> {
     if args.cancel {
         context.answer::<DeviceLinkCancel>(&Empty {}, |_, _| String::new()).await?;
-        context.say("The code is burned.");
+        context.say("No code lets a device in any more.");
         return Ok(());
     }
     if let (Some(session), Some(digits)) = (args.session, args.digits) {

@@ -253,9 +253,11 @@ fn tell_what_next(answer: &RestoreAnswer, request: &RestoreRequest, context: &Co
         (None, Some(_)) => vec![("rhizome status", newer.as_str())],
         (None, None) => vec![("rhizome peer add ADDRESS", runs.as_str())],
     };
-    steps.push(match gone.is_empty() {
-        true => ("rhizome device list", "see who is still missing"),
-        false => ("rhizome cluster reform", &reform),
+    let lost = format!("rhizome device lost {}", word(&gone));
+    steps.push(match answer.waiting_for.len() {
+        0 => ("rhizome device list", "see who is still missing"),
+        1 => (&lost, &reform),
+        _ => ("rhizome cluster reform", &reform),
     });
     if answer.identity.name == UNNAMED {
         steps.push(("rhizome identity rename NAME", "nobody here knew what it was called"));

@@ -18,7 +18,7 @@ pub(super) async fn perform(context: &Context) -> Result<Exit, ApiError> {
         context.next_steps(&[
             ("rhizome init", "start new"),
             ("rhizome device join", "link to your other device"),
-            ("rhizome recovery restore", "bring everything back from your recovery kit"),
+            ("rhizome recovery restore --peer HOST:PORT", "come back with your recovery kit"),
         ]);
     }
     Ok(Exit::Ok)

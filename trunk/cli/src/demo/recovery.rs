@@ -56,9 +56,8 @@ async fn checkpoint(stage: &mut Stage<'_>) -> Result<(), ApiError> {
     let since = Instant::now();
     let cut = stage.laptop.call::<SnapshotCreate>(&Empty {}).await?.snapshot;
     let created = since.elapsed();
-    let documents = format::counted(cut.documents, "document", "documents");
     let size = format::bytes(cut.bytes);
-    stage.story.found(&format!("{documents} sealed into a tree of {size}"), created);
+    stage.story.found(&format!("all documents sealed into a tree of {size}"), created);
     while !pinned(&stage.laptop, &cut.id).await? {
         if since.elapsed() > PIN_LIMIT {
             let seconds = PIN_LIMIT.as_secs();

@@ -11,6 +11,7 @@ use rhizome_api::data::{
 };
 use rhizome_api::file::SaveAnswer;
 use rhizome_api::text::EditAnswer;
+use rhizome_pod::DEFAULT_APP;
 use serde_json::Value;
 
 /// The answer to `data ls`.
@@ -92,9 +93,12 @@ pub(crate) fn query(answer: &QueryAnswer, look: &Look) -> String {
 
 /// The answer to `data search`.
 pub(crate) fn found(answer: &SearchAnswer, look: &Look) -> String {
-    let mut table = Table::new(&["path", "title", "text"]);
+    // Other commands find a document of another app only with `--app`.
+    let shown = 3 + usize::from(answer.documents.iter().any(|one| one.app != DEFAULT_APP));
+    let mut table = Table::new(&["path", "title", "text", "app"][..shown]);
     for one in &answer.documents {
-        table.row(&[&one.path, one.title.as_deref().unwrap_or_default(), &one.excerpt]);
+        let title = one.title.as_deref().unwrap_or_default();
+        table.row(&[one.path.as_str(), title, &one.excerpt, &one.app][..shown]);
     }
     table.text(look)
 }

@@ -76,9 +76,7 @@ pub(crate) fn tested(answer: &TestAnswer, look: &Look) -> String {
         }
     }
     if answer.newer_here > 0 {
-        let changes = counted(answer.newer_here, "change", "changes");
-        let rest = "a restore gets those that have reached the peer";
-        out += &format!("  {changes} came after that checkpoint; {rest}.\n");
+        out += "  More came after that checkpoint; a restore gets what has reached the peer.\n";
     }
     out
 }

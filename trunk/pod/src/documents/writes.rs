@@ -335,7 +335,10 @@ fn not_confirmed(facts: &Facts, wait: Wait, waited: Duration) -> ApiError {
         }
         Durability::Pinned => {
             let why = awaited(holders(facts, wait.level), "there is no cloud peer yet");
-            ("in a checkpoint elsewhere", why, "rhizome snapshot create")
+            let has_host = !is_in_vain(facts, wait.level);
+            let hint =
+                if has_host { "rhizome snapshot create" } else { "rhizome peer add ADDRESS" };
+            ("in a checkpoint elsewhere", why, hint)
         }
     };
     let message = match waited.min(wait.limit).as_millis() {

@@ -325,7 +325,7 @@ fn a_rehearsal_says_whether_all_came_back() {
         &render::recovery::tested(&test, &LOOK),
         &expect![[r#"
         ✔ All 1 284 documents came back from cloud in 2.1 s.
-          2 changes came after that checkpoint; a restore gets those that have reached the peer.
+          More came after that checkpoint; a restore gets what has reached the peer.
     "#]],
     );
     test.complete = false;
@@ -337,7 +337,7 @@ fn a_rehearsal_says_whether_all_came_back() {
         ✘ 1 200 of 1 284 documents came back from cloud in 2.1 s.
         ✘ 1 of 11 attachments not whole there.
         ✘ 2 of 11 attachments not there.
-          2 changes came after that checkpoint; a restore gets those that have reached the peer.
+          More came after that checkpoint; a restore gets what has reached the peer.
     "#]],
     );
 }

@@ -278,13 +278,16 @@ async fn cautions(
         let let_in = state.devices().filter(|(other, one)| {
             stays(other) && one.holds_keys() && replica.admitter_of(one) == Some(id)
         });
-        let named = replica.control().chain_from(1).into_iter().filter_map(|record| {
+        let added = replica.control().chain_from(1).into_iter().filter_map(|record| {
             let ControlBody::AddDevice(add) = record.body() else { return None };
-            let called = replica.keys().open_name(&add.certificate.body().name_sealed)?;
-            (called == name).then(|| add.certificate.device())
+            Some(&add.certificate)
+        });
+        let named = added.chain([replica.control().genesis().device()]).filter_map(|certificate| {
+            let called = replica.keys().open_name(&certificate.body().name_sealed)?;
+            (called == name).then(|| certificate.device())
         });
         let let_in: Vec<DeviceId> = let_in.map(|(other, _)| other).collect();
-        (let_in, named.filter(stays).collect::<BTreeSet<_>>())
+        (let_in, named.filter(|other| state.is_live(other)).collect::<BTreeSet<_>>())
     });
     let ((let_in, namesakes), name) = (look.await?, &leaving.name);
     let renamed = namesakes.iter().map(|one| facts.name(one)).filter(|now| now != name);

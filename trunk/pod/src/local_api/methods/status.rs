@@ -610,7 +610,8 @@ fn absent(facts: &Facts, now_ms: u64) -> Option<State> {
 /// This device does not belong any more. What it shows is what it had.
 fn left(facts: &Facts, removed: &Removed) -> State {
     let reason = format!("this device was removed from the identity {}", removed.told(facts));
-    let mut state = attention(reason, "rhizome data export, and link it as a new device");
+    let mut state =
+        attention(reason, "rhizome device link on another device, and rhizome device join here");
     state.since_ms = Some(removed.at_ms);
     state
 }
