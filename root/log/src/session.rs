@@ -21,10 +21,6 @@ pub const EVENTS_UNDER_WAY_MAX: u64 = 4 * crate::RUN_EVENTS_MAX as u64;
 /// So many bytes under way to one peer, and no other run begins.
 pub const BYTES_UNDER_WAY_MAX: usize = 4 * crate::RUN_BYTES_MAX;
 
-/// So many may be at first, and as many more as the peer has acknowledged. It may get the same from
-/// somebody else, and say so only after all that is under way has crossed its line.
-const BYTES_UNDER_WAY_FIRST: usize = 512 << 10;
-
 /// What the outside world tells the session.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum SessionInput {
@@ -77,8 +73,6 @@ pub struct Session {
     shipped: BTreeMap<LogId, u64>,
     /// The runs of it that the peer has not said to hold.
     sent: Vec<Sent>,
-    /// The bytes of those that it has said to hold.
-    acknowledged_bytes: usize,
     /// Logs whose head the peer was not told, neither by an announcement nor by a run.
     untold: BTreeSet<LogId>,
     /// Logs that the peer gets from somebody else.
@@ -135,12 +129,9 @@ impl Session {
             }
         }
         let (theirs, shipped) = (&self.theirs, &self.shipped);
-        self.sent.retain(|Sent { log, to, bytes }| {
-            let is_held = *to <= seq_of(theirs, log);
-            if is_held {
-                self.acknowledged_bytes = self.acknowledged_bytes.saturating_add(*bytes);
-            }
-            !is_held && !self.refused.contains(log) && *to <= seq_of(shipped, log)
+        self.sent.retain(|Sent { log, to, .. }| {
+            !self.refused.contains(log)
+                && (seq_of(theirs, log) + 1..=seq_of(shipped, log)).contains(to)
         });
         self.announcement().into_iter().chain(self.next_run()).collect()
     }
@@ -175,9 +166,7 @@ impl Session {
 
     /// The next run to ship, if the peer lacks one and little enough is under way.
     fn next_run(&self) -> Option<SessionEffect> {
-        let window = BYTES_UNDER_WAY_FIRST.saturating_add(self.acknowledged_bytes);
-        if self.under_way() >= EVENTS_UNDER_WAY_MAX
-            || self.bytes_under_way() >= window.min(BYTES_UNDER_WAY_MAX)
+        if self.under_way() >= EVENTS_UNDER_WAY_MAX || self.bytes_under_way() >= BYTES_UNDER_WAY_MAX
         {
             return None;
         }
@@ -300,23 +289,8 @@ mod tests {
     }
 
     #[test]
-    fn more_is_under_way_the_more_was_acknowledged() {
-        let mut session = Session::default();
-        session.step(SessionInput::OursMoved(vec![(log(1), 1000)]));
-        let mut to = 0;
-        let rounds = [(); 6].map(|()| {
-            let shipped = |to| SessionInput::Shipped { log: log(1), to, bytes: 128 << 10 };
-            to = (to + 1..).find(|to| session.step(shipped(*to)).is_empty()).unwrap();
-            let kib = session.bytes_under_way() >> 10;
-            session.step(SessionInput::TheirsMoved(vec![(log(1), to)]));
-            kib
-        });
-        assert_eq!(rounds, [512, 1024, 2048, 4096, 8192, 8192]);
-    }
-
-    #[test]
     fn large_events_are_bounded_by_their_bytes() {
-        let mut session = Session { acknowledged_bytes: BYTES_UNDER_WAY_MAX, ..Session::default() };
+        let mut session = Session::default();
         session.step(SessionInput::OursMoved(vec![(log(1), 100)]));
         let ship = |session: &mut Session, to| {
             let bytes = BYTES_UNDER_WAY_MAX / 4;

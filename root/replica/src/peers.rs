@@ -21,6 +21,7 @@ use crate::access::{Access, ReplicaError};
 use crate::input::{CloseReason, Effect};
 use crate::order::ENTRIES_MAX;
 use crate::peers::message::{ControlHead, Hello, Message};
+use crate::pins::fetch::Pace;
 use crate::pins::offers::Offers;
 use crate::replica::{Replica, Role};
 use rhizome_block::Cid;
@@ -108,8 +109,8 @@ pub(crate) struct Peer {
     pub shown_losing_records: bool,
     /// It was shown where the journal begins here.
     pub shown_base: bool,
-    /// How many blocks of sets it is asked for at once.
-    pub blocks_at_once: usize,
+    /// How blocks of sets come from it.
+    pub pace: Pace,
     /// Blocks it was asked for, to see whether it has them.
     pub audited: BTreeSet<Cid>,
     /// Whom it said that it reaches.
@@ -143,7 +144,7 @@ impl Peer {
             offers: Offers::default(),
             shown_losing_records: false,
             shown_base: false,
-            blocks_at_once: crate::pins::fetch::BLOCKS_FIRST,
+            pace: Pace::FIRST,
             audited: BTreeSet::new(),
             reaches: BTreeSet::new(),
             reached_order: 0,

@@ -19,7 +19,7 @@ use crate::access::{Access, ReplicaError};
 use crate::input::{CloseReason, Effect, Ticket};
 use crate::peers::message::Message;
 use crate::peers::transfer::{BYTES_SHIPPED, read_or_report};
-use crate::pins::fetch::{Fetch, at_once_after};
+use crate::pins::fetch::Fetch;
 use crate::pins::manifest::{Manifest, ManifestError, PIN_BLOCKS_MAX, PinPurpose};
 use crate::replica::Replica;
 use crate::rows::{self, BlockRow, space};
@@ -329,9 +329,8 @@ impl Replica {
     ) -> Result<(), ReplicaError> {
         if blocks.is_empty() {
             self.doubt_holder(&device, effects);
-        } else if let Some(peer) = self.peers.get_mut(&device) {
-            peer.blocks_at_once = at_once_after(peer.blocks_at_once, &blocks);
         }
+        self.note_pace(&device, &blocks);
         let mut had = Vec::new();
         for (cid, bytes) in blocks {
             let block = Block { cid, bytes: bytes.into_vec() };
@@ -344,7 +343,7 @@ impl Replica {
             }
             let mut expected = self.wanted.contains(&cid);
             for fetch in self.fetching.values_mut() {
-                expected |= fetch.came(&cid, device);
+                expected |= fetch.came(&cid);
             }
             if !expected && self.take_list(access, device, &block)? {
                 continue;

@@ -29,6 +29,10 @@ const PARTS_MAX: usize = 256;
 /// Most bytes of copies in one answer; a frame carries 4 MiB.
 const BLOCKS_BYTES_MAX: usize = 2 << 20;
 
+/// How many bytes are asked for at once. Changes wait behind the answer, and none of it counts until
+/// all has come: a slow line takes a quarter of a minute.
+const BYTES_ASKED: usize = 512 << 10;
+
 /// What is to be repaired.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Repair {
@@ -344,7 +348,7 @@ impl Repairing {
             }
             let locations = locations(access, part)?;
             bytes += locations.iter().map(|location| location.bytes as usize).sum::<usize>();
-            if found.len() == PARTS_MAX || (bytes > BLOCKS_BYTES_MAX && !found.is_empty()) {
+            if found.len() == PARTS_MAX || (bytes > BYTES_ASKED && !found.is_empty()) {
                 return Ok((found, at));
             }
             found.push(at);

@@ -1,7 +1,9 @@
 //! A set on its way here: who is asked for which of its blocks.
 //!
 //! Nothing that was asked for can be called off, so each block is asked of one holder: a phone that
-//! reaches the laptop and the cloud peer would otherwise download every picture twice.
+//! reaches the laptop and the cloud peer would otherwise download every picture twice. But that
+//! one may sit behind a slow line. So a holder that has nothing to do races it for a set, and goes on
+//! with the next for as long as it wins by far. Where our own line is the narrow one it does not.
 
 use crate::input::Effect;
 use crate::peers::message::Message;
@@ -13,10 +15,16 @@ use serde_bytes::ByteBuf;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How many blocks of a set a peer is asked for at first: they may be of a mebibyte each.
-pub(crate) const BLOCKS_FIRST: usize = 8;
+const BLOCKS_FIRST: usize = 8;
 
 /// How many bytes of a set may be under way from one peer, if its blocks are as the last ones.
 const BYTES_UNDER_WAY: usize = 4 << 20;
+
+/// How many times as much as others a peer must send to be worth a second download.
+const QUICKER: i64 = 2;
+
+/// How far it may be ahead of that, or behind: lines change.
+const LEAD_BYTES_MAX: i64 = 4 << 20;
 
 /// For so long no block of a set may come before others are asked for what one holder owes: it may
 /// withhold that. A slow line may be busy with other sets as long.
@@ -30,8 +38,6 @@ pub(crate) struct Fetch {
     missing: BTreeSet<Cid>,
     /// Who has the set, and the blocks that each was asked for and that are not here.
     asked: BTreeMap<DeviceId, BTreeSet<Cid>>,
-    /// Those of them that have sent some of it.
-    senders: Vec<DeviceId>,
     /// When a batch first ended after the last block had come.
     quiet_since_ms: Option<u64>,
     /// Somebody may never send what it owes.
@@ -40,21 +46,17 @@ pub(crate) struct Fetch {
 
 impl Fetch {
     /// Of the `missing` blocks of a manifest, which nobody is known to hold yet.
-    pub(super) fn new(manifest: Vec<u8>, missing: BTreeSet<Cid>) -> Self {
-        let (asked, senders) = (BTreeMap::new(), Vec::new());
-        Self { manifest, missing, asked, senders, quiet_since_ms: None, is_doubtful: false }
+    pub(super) const fn new(manifest: Vec<u8>, missing: BTreeSet<Cid>) -> Self {
+        Self { manifest, missing, asked: BTreeMap::new(), quiet_since_ms: None, is_doubtful: false }
     }
 
     /// Takes a block off the lists; says whether it stood there.
-    pub(super) fn came(&mut self, cid: &Cid, from: DeviceId) -> bool {
+    pub(super) fn came(&mut self, cid: &Cid) -> bool {
         let mut was_missing = self.missing.remove(cid);
         for asked in self.asked.values_mut() {
             was_missing |= asked.remove(cid);
         }
         self.quiet_since_ms.take_if(|_| was_missing);
-        if was_missing && !self.senders.contains(&from) {
-            self.senders.push(from);
-        }
         was_missing
     }
 
@@ -69,20 +71,20 @@ impl Fetch {
         self.missing.extend(lost.into_iter().filter(|cid| !is_asked(cid)));
     }
 
-    /// Whether `holder` is asked for what `other` owes, too.
-    fn stands_in_for(&self, holder: &DeviceId, other: &DeviceId) -> bool {
-        self.is_doubtful || (self.senders.contains(holder) && !self.senders.contains(other))
+    /// Whether blocks are expected of a holder.
+    fn awaits(&self, holder: &DeviceId) -> bool {
+        !self.is_doubtful && self.asked.get(holder).is_some_and(|own| !own.is_empty())
     }
 
-    /// What to ask a holder for next, once half of what it was asked for is here.
-    fn next(&mut self, holder: &DeviceId, at_once: usize) -> Vec<Cid> {
+    /// What to ask a holder for next, once half of what it was asked for is here. If everything was
+    /// asked for, that is what others owe, where it `races` them or they are doubted.
+    fn next(&mut self, holder: &DeviceId, at_once: usize, races: bool) -> Vec<Cid> {
         let Some(own) = self.asked.get(holder).filter(|own| own.len() <= at_once / 2) else {
             return Vec::new();
         };
         let room = at_once - own.len();
-        let next: Vec<Cid> = if self.missing.is_empty() {
-            let others = self.asked.iter().filter(|(other, _)| self.stands_in_for(holder, other));
-            let owed: BTreeSet<Cid> = others.flat_map(|(_, owed)| owed).copied().gather();
+        let next: Vec<Cid> = if self.missing.is_empty() && (races || self.is_doubtful) {
+            let owed: BTreeSet<Cid> = self.asked.values().flatten().copied().gather();
             owed.difference(own).take(room).copied().collect()
         } else {
             (0..room).map_while(|_| self.missing.pop_first()).collect()
@@ -92,11 +94,28 @@ impl Fetch {
     }
 }
 
-/// How many blocks to ask a peer for at once after it sent `these`: more than `before`, as long as
-/// they are small.
-pub(super) fn at_once_after(before: usize, these: &[(Cid, ByteBuf)]) -> usize {
-    let largest = these.iter().map(|(_, bytes)| bytes.len()).fold(1, usize::max);
-    (before + these.len()).min(BYTES_UNDER_WAY / largest).clamp(BLOCKS_FIRST, WANT_MAX)
+/// How blocks come from one peer.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Pace {
+    /// How many of a set it is asked for at once.
+    at_once: usize,
+    /// Bytes that it sent, less [`QUICKER`] times those that others sent while it owed some.
+    lead_bytes: i64,
+}
+
+impl Pace {
+    pub(crate) const FIRST: Self = Self { at_once: BLOCKS_FIRST, lead_bytes: 0 };
+
+    fn gain(&mut self, bytes: i64) {
+        self.lead_bytes = (self.lead_bytes + bytes).clamp(-LEAD_BYTES_MAX, LEAD_BYTES_MAX);
+    }
+
+    /// It is asked for more at once than before, as long as its blocks are small.
+    fn widen(&mut self, came: &[(Cid, ByteBuf)]) {
+        let largest = came.iter().map(|(_, bytes)| bytes.len()).fold(1, usize::max);
+        let wider = (self.at_once + came.len()).min(BYTES_UNDER_WAY / largest);
+        self.at_once = wider.clamp(BLOCKS_FIRST, WANT_MAX);
+    }
 }
 
 impl Replica {
@@ -115,6 +134,19 @@ impl Replica {
         self.ask_for_blocks(holder, effects);
     }
 
+    /// Blocks have come from a peer, and are not taken off the lists yet.
+    pub(super) fn note_pace(&mut self, from: &DeviceId, came: &[(Cid, ByteBuf)]) {
+        let bytes: i64 = came.iter().map(|(_, bytes)| bytes.len().cast_signed() as i64).sum();
+        for (device, peer) in &mut self.peers {
+            if device == from {
+                peer.pace.widen(came);
+                peer.pace.gain(bytes);
+            } else if self.fetching.values().any(|fetch| fetch.awaits(device)) {
+                peer.pace.gain(-QUICKER * bytes);
+            }
+        }
+    }
+
     /// The link to a peer ended: whoever else has the sets that came over it is asked for the rest.
     pub(crate) fn fetch_from_others(&mut self, gone: DeviceId, effects: &mut Vec<Effect>) {
         self.fetching.retain(|_, fetch| {
@@ -126,8 +158,7 @@ impl Replica {
 
     /// A peer lacks some of what it was asked for, or its link has stalled.
     pub(crate) fn doubt_holder(&mut self, holder: &DeviceId, effects: &mut Vec<Effect>) {
-        let owes = |fetch: &mut Fetch| fetch.asked.get(holder).is_some_and(|own| !own.is_empty());
-        self.doubt_fetches(&owes, effects);
+        self.doubt_fetches(&|fetch| fetch.awaits(holder), effects);
     }
 
     /// Looks for sets of which nothing has come for long.
@@ -158,9 +189,14 @@ impl Replica {
     /// Asks a peer for more blocks of each set that it has. None is asked for twice over one link:
     /// the peer reads and keeps in memory what is on its way.
     pub(super) fn ask_for_blocks(&mut self, device: DeviceId, effects: &mut Vec<Effect>) {
-        let Some(peer) = self.peers.get(&device) else { return };
-        let next = |fetch: &mut Fetch| fetch.next(&device, peer.blocks_at_once);
-        let cids: Vec<Cid> = self.fetching.values_mut().flat_map(next).collect();
+        let Some(pace) = self.peers.get(&device).map(|peer| peer.pace) else { return };
+        let next = |fetch: &mut Fetch| fetch.next(&device, pace.at_once, false);
+        let mut cids: Vec<Cid> = self.fetching.values_mut().flat_map(next).collect();
+        if pace.lead_bytes >= 0 && !self.fetching.values().any(|fetch| fetch.awaits(&device)) {
+            let race = |fetch: &mut Fetch| fetch.next(&device, pace.at_once, true);
+            let raced = self.fetching.values_mut().map(race).find(|cids| !cids.is_empty());
+            cids.extend(raced.unwrap_or_default());
+        }
         for cids in cids.chunks(WANT_MAX) {
             effects.push(Effect::Send(device, Message::WantBlocks { cids: cids.to_vec() }));
         }

@@ -58,28 +58,52 @@ fn blocks_come_in_messages_that_a_slow_line_carries_in_seconds() {
     assert_eq!(blocks_sent(&world, 0), [3, 3, 1]);
 }
 
-/// A third device has asked the laptop for all of `set`, and then hears that the desktop has the
-/// whole picture. The laptop has not heard the question yet.
-fn asked_of_the_laptop(set: PinSet) -> (World, usize, usize) {
+/// A laptop, a desktop and a third device, all connected; only the desktop is heard by the laptop.
+fn triangle() -> (World, usize, usize) {
     let mut world = World::new(Laptop);
     let (desk, third) = (world.link(0, Desktop), world.link(0, Desktop));
-    world.connect(0, third);
-    world.connect(0, desk);
+    for (a, b) in [(0, third), (0, desk), (desk, third)] {
+        world.connect(a, b);
+    }
     world.stall(third, 0);
-    world.step(desk, Input::Keep(crate::Ticket(0), picture(0, 3).blocks));
-    world.pin(0, set);
-    world.settle();
-    world.connect(desk, third);
-    assert_eq!((world.pins(desk).len(), world.pins(third).len()), (1, 0));
     (world, desk, third)
 }
 
 #[test]
-fn a_set_that_two_peers_have_is_downloaded_once() {
+fn a_quick_holder_brings_what_a_slow_one_was_asked_for() {
+    let (mut world, _, third) = triangle();
+    (0..4).for_each(|n| world.pin(0, picture(n, 3)));
+    world.settle();
+    assert_eq!(world.pins(third).len(), 4);
+}
+
+/// The desktop has lost a race for one picture. Now the third device has asked the laptop for all
+/// of `set`, of which the desktop has every block; the laptop has not heard the question yet.
+fn asked_of_the_laptop(set: PinSet) -> (World, usize, usize) {
+    let (mut world, desk, third) = triangle();
+    world.stall(third, desk);
+    world.pin(0, picture(1, 3));
+    for holder in [0, desk] {
+        world.settle();
+        world.go_on(third, holder);
+    }
+    world.settle();
+    world.nodes[desk].log.clear();
+
+    world.stall(third, 0);
+    world.step(desk, Input::Keep(crate::Ticket(0), picture(0, 3).blocks));
+    world.pin(0, set);
+    world.settle();
+    assert_eq!((world.pins(desk).len(), world.pins(third).len()), (2, 1));
+    (world, desk, third)
+}
+
+#[test]
+fn a_set_that_two_equally_quick_peers_have_is_downloaded_once() {
     let (mut world, desk, third) = asked_of_the_laptop(picture(0, 3));
     world.go_on(third, 0);
     world.settle();
-    assert_eq!((world.pins(third).len(), blocks_sent(&world, desk)), (1, vec![]));
+    assert_eq!((world.pins(third).len(), blocks_sent(&world, desk)), (2, vec![]));
 }
 
 #[test]
@@ -89,7 +113,7 @@ fn what_one_peer_lacks_is_asked_of_another() {
     let (mut world, desk, third) = asked_of_the_laptop(lacking);
     world.go_on(third, 0);
     world.settle();
-    assert_eq!((world.pins(third).len(), blocks_sent(&world, desk)), (1, vec![1]));
+    assert_eq!((world.pins(third).len(), blocks_sent(&world, desk)), (2, vec![1]));
 }
 
 #[test]
@@ -103,7 +127,7 @@ fn what_a_peer_owes_is_asked_of_another_once_it_has_stalled_or_was_silent_for_lo
             world.step_all(third, Vec::new());
         }
         world.settle();
-        assert_eq!(world.pins(third).len(), 1);
+        assert_eq!(world.pins(third).len(), 2);
     }
 }
 
