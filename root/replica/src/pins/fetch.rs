@@ -21,7 +21,7 @@ const BLOCKS_FIRST: usize = 8;
 const BYTES_UNDER_WAY: usize = 4 << 20;
 
 /// How many times as much as others a peer must send to be worth a second download.
-const QUICKER: i64 = 2;
+const QUICKER: i64 = 8;
 
 /// How far it may be ahead of that, or behind: lines change.
 const LEAD_BYTES_MAX: i64 = 4 << 20;
