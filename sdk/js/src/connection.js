@@ -145,10 +145,8 @@ export class Connection {
         this.#told.closed(socket, code);
         if (this.#socket !== socket) return;
         if (wasGood) this.#pause = PAUSE_MIN_MS;
-        else if (!(openedMs && this.#wasGood)) this.#miss();
+        else if (!(openedMs && this.#wasGood)) this.#miss(address);
         this.#wasGood = wasGood;
-        // Where nobody answered the next one is tried, in turn.
-        if (!openedMs && this.#addresses[0] === address) this.#addresses.push(this.#addresses.shift());
         this.#again();
       };
       socket = openSocket(address, ended, this.#path);
@@ -182,7 +180,9 @@ export class Connection {
     this.#silence.unref?.();
   }
 
-  #miss() {
+  /** Nobody answered there, or somebody else did and hung up: the next address is tried, in turn. */
+  #miss(address) {
+    if (this.#addresses[0] === address) this.#addresses.push(this.#addresses.shift());
     this.#misses += 1;
     if (this.#misses >= this.#addresses.length) this.#despair();
   }

@@ -10,11 +10,11 @@ import { Pod } from './pod.js';
 import { loadReplica } from './wasm.js';
 
 /**
- * How long, in milliseconds, a device may be out of touch with those that decide, and how long it may take to
- * catch up with them, before the pod stays what it was for now.
+ * How long, in milliseconds, a device waits to catch up with those that decide, before the pod stays what it was for now:
+ * out of touch with them (`awayMs`), out of touch after it has met them (`cutMs`), without a download (`quietMs`), and in all.
  */
-const JOINING = { awayMs: 8_000, mostMs: 300_000 };
-const OPENING = { awayMs: 3_000, mostMs: 30_000 };
+const JOINING = { awayMs: 8_000, cutMs: 60_000, quietMs: 300_000, mostMs: 3_600_000 };
+const OPENING = { awayMs: 3_000, cutMs: 3_000, quietMs: 30_000, mostMs: 30_000 };
 
 /** So often the disk may refuse what the others send: a browser may make room after the first. */
 const REFUSALS_MAX = 2;
@@ -81,7 +81,7 @@ async function joinHere(disk, invitation) {
   await become(disk, invitation);
   const pod = await Pod.open(disk);
   // An app that finds no documents may write the first ones over those of others.
-  await untilCurrent(pod, JOINING);
+  await untilCurrent(pod);
   return pod;
 }
 
@@ -172,13 +172,12 @@ async function bringAlong(disk, pod) {
  * Waits until a device has all that the others confirmed; `false`: not in time. Where its disk does
  * not keep that, the pod is closed and this fails.
  */
-function untilCurrent(pod, { awayMs, mostMs }) {
+export function untilCurrent(pod, { awayMs, cutMs, quietMs, mostMs } = JOINING) {
   return new Promise((resolve) => {
     const end = (outcome) => {
       stop();
-      clearTimeout(away);
-      clearTimeout(late);
-      pod.refused = () => {};
+      [away, quiet, late].forEach(clearTimeout);
+      pod.refused = pod.downloaded = () => {};
       resolve(outcome);
     };
     let refusals = 0;
@@ -187,12 +186,18 @@ function untilCurrent(pod, { awayMs, mostMs }) {
       if (refusals > REFUSALS_MAX) end(pod.close().then(() => Promise.reject(error)));
     };
     const late = setTimeout(end, mostMs, false);
-    let away = setTimeout(end, awayMs, false);
+    let quiet = setTimeout(end, quietMs, false);
+    pod.downloaded = () => {
+      clearTimeout(quiet);
+      quiet = setTimeout(end, quietMs, false);
+    };
+    let [away, hasMet] = [setTimeout(end, awayMs, false), false];
     const stop = pod.watchStanding(async ({ connected, connecting, current, removed }) => {
       clearTimeout(away);
+      hasMet ||= connected;
       if (removed) end(false);
       // A far device takes seconds to answer. Whether one still may is known within ten.
-      else if (!connected) away = connecting ? undefined : setTimeout(end, awayMs, false);
+      else if (!connected) away = connecting ? undefined : setTimeout(end, hasMet ? cutMs : awayMs, false);
       // What the disk does not keep is taken back, and the others send it again.
       else if (current && (await pod.disk.settled())) end(true);
     });

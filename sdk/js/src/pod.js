@@ -19,6 +19,9 @@ const REST_MS = 5_000;
 /** How long a transaction waits for the devices that decide. */
 const AWAIT_MS = 30_000;
 
+/** A message is long beyond this. Shorter ones come all the time, and say nothing of a download. */
+const LONG_BYTES = 16 << 10;
+
 /** So many addresses of one device are kept, the newest. */
 const ADDRESSES_MAX = 8;
 
@@ -67,6 +70,9 @@ export class Pod {
 
   /** Hears why the disk did not keep something, also what other devices sent. */
   refused = () => {};
+
+  /** Hears that another part of something long has come from another device. */
+  downloaded = () => {};
 
   /** Opens what a disk holds; an empty one gets a new identity. Closes the disk if that fails. */
   static async open(disk) {
@@ -286,7 +292,10 @@ export class Pod {
   line(begin) {
     return {
       opened: (socket) => this.#take((replica) => this.#links.set(begin(replica), socket)),
-      heard: (socket, bytes) => this.#take((replica) => replica.hear(this.#linkOf(socket), bytes)),
+      heard: (socket, bytes) => {
+        this.#take((replica) => replica.hear(this.#linkOf(socket), bytes));
+        if (bytes.length > LONG_BYTES) this.downloaded();
+      },
       closed: (socket) => this.#hangUp(this.#linkOf(socket)),
     };
   }

@@ -10,6 +10,9 @@ function stalled(t, options) {
   globalThis.WebSocket = class {
     number = sockets.push(this);
     readyState = OPEN;
+    constructor(url) {
+      this.port = url.port;
+    }
     close = t.mock.fn();
     send = t.mock.fn();
   };
@@ -56,6 +59,14 @@ test('one short connection after a good one leaves hope, and a second does not',
     return isHopeful;
   });
   assert.deepEqual(hopes, [true, true, false]);
+});
+
+test('an address at which somebody else answers and hangs up keeps no other from being tried', (t) => {
+  const { connection, sockets, wait } = stalled(t);
+  connection.add('ws://127.0.0.1:2');
+  sockets[0].onclose({ code: 1000 });
+  wait(1);
+  assert.deepEqual(sockets.map(({ port }) => port), ['1', '2']);
 });
 
 test('a connection on which nothing comes for a minute is given up, and sooner one that never opens', (t) => {
