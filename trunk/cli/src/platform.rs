@@ -21,8 +21,7 @@ pub(crate) fn is_others(folder: &Path) -> io::Result<bool> {
     #[cfg(unix)]
     {
         use std::os::unix::fs::MetadataExt;
-        let ours = tempfile::tempfile()?.metadata()?.uid();
-        Ok(std::fs::metadata(folder)?.uid() != ours)
+        Ok(std::fs::metadata(folder)?.uid() != rustix::process::geteuid().as_raw())
     }
     #[cfg(not(unix))]
     {

@@ -119,6 +119,7 @@ pub fn attend(pod: Pod, identity: Arc<Identity>, mut notices: NoticeReceiver) {
                 }
             }
         }
+        crate::identity::close::release(&hearing).await;
     });
     if !identity.hosted {
         if identity.is_damaged() {

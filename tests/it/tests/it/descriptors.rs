@@ -3,7 +3,7 @@
 use crate::support::{Node, PATIENCE, World, add_peer, lone_laptop, until};
 use rhizome_api::admin::InviteRequest;
 use rhizome_api::peer::AddRequest;
-use rhizome_api::{Empty, InviteCreate, PeerAdd, TenantList};
+use rhizome_api::{Empty, InviteCreate, LogVerify, PeerAdd, TenantList};
 use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
 use serde_json::json;
 
@@ -38,6 +38,8 @@ async fn a_host_keeps_files_for_whoever_runs_it() {
         tenant.action.clone().ok_or_else(|| format!("{tenant:?}"))
     };
     assert!(until("it is turned away", PATIENCE, advice).await.contains("LimitNOFILE"));
+    let unchecked = cloud.client.ask::<LogVerify>(&Empty {}).await.unwrap_err();
+    assert!(unchecked.message.contains("too many files"), "it is not called damaged");
     allow(&cloud, None);
     laptop.commit("notes/a", json!({ "n": 1 })).await;
 }

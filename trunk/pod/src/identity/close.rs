@@ -22,10 +22,7 @@ pub async fn close_and_wait(pod: &Pod, identity: &Arc<Identity>) -> Result<(), A
     // Somebody who dials in finds it closed and takes it out of the table; then one holder more
     // would look like the table.
     pod.forget(&identity.id());
-    let links: Vec<_> = std::mem::take(&mut *identity.links()).into_values().collect();
-    for (_, link) in links {
-        link.close(0, "identity is opened anew");
-    }
+    release(identity).await;
     let since = Instant::now();
     while Arc::strong_count(identity) > HOLDERS || Arc::strong_count(&identity.handle.index) > 1 {
         if since.elapsed() > CLOSE_WAIT {
@@ -34,10 +31,53 @@ pub async fn close_and_wait(pod: &Pod, identity: &Arc<Identity>) -> Result<(), A
                 ApiError::new(Problem::PRECONDITION, message).hint("rhizome stop, then try again")
             );
         }
-        identity.wake.notify_one();
         // The last change of who belongs may have begun a group of voters after that.
-        identity.order.stop().await;
+        release(identity).await;
         tokio::time::sleep(CLOSE_PAUSE).await;
     }
     Ok(())
+}
+
+/// Has everything end that holds an identity whose actor has ended, also by a failure: until then
+/// its folder is locked, and nobody can open it again.
+pub async fn release(identity: &Identity) {
+    let links: Vec<_> = std::mem::take(&mut *identity.links()).into_values().collect();
+    for (_, link) in links {
+        link.close(0, "identity is opened anew");
+    }
+    identity.wake.notify_one();
+    identity.order.stop().await;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::pod::PodOptions;
+    use rhizome_identity::DeviceKind;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn an_identity_whose_actor_panicked_is_opened_again() {
+        let dir = tempfile::tempdir().unwrap();
+        let options = PodOptions { dir: dir.path().to_owned(), ..Default::default() };
+        let pod = Pod::start(options).await.unwrap();
+        let handle =
+            pod.create_identity("Ana", "laptop", DeviceKind::Laptop).unwrap().handle.clone();
+        handle.write("org.example.app", None, vec![0xa0]).await.unwrap();
+        // Whoever dials for it has gone to sleep by now, for twice as long as is waited below.
+        tokio::time::sleep(10 * CLOSE_PAUSE).await;
+        assert!(handle.look::<()>(|_, _| panic!("a bug")).await.is_err());
+        drop(handle);
+        let since = Instant::now();
+        let again = loop {
+            match pod.current() {
+                Ok(again) => break again,
+                Err(error) => assert!(since.elapsed() < Duration::from_secs(10), "{error:?}"),
+            }
+            tokio::time::sleep(CLOSE_PAUSE).await;
+        };
+        let written = again.handle.write("org.example.app", None, vec![0xa0]).await;
+        assert_eq!(written.unwrap().seq, 2);
+        drop(again);
+        pod.stop().await;
+    }
 }

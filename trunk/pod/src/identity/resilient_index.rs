@@ -11,6 +11,7 @@ use rhizome_store::{
     BufferedIndex, Carry, FlushIndex, SledConfig, SledIndex, is_short_of_descriptors,
     is_short_of_room,
 };
+use std::fmt::Display;
 use std::io;
 use std::ops::{Bound, ControlFlow};
 use std::path::{Path, PathBuf};
@@ -131,16 +132,25 @@ impl Shelf {
     }
 
     fn wipe(&self) -> Result<(), IndexError> {
-        // Nothing is wrong with an index that fails for that.
-        if is_short_of_descriptors(INDEX_DESCRIPTORS) {
-            return Err(IndexError { what: "too many files are open".to_owned() });
-        }
+        self.try_another()?;
         match std::fs::remove_dir_all(&self.folder) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
                 Err(IndexError { what: format!("it cannot be removed: {error}") })
             }
             _ => Ok(()),
         }
+    }
+
+    /// Fails if an empty index beside it does not open either, for want of descriptors or threads:
+    /// then nothing may be wrong with this one.
+    fn try_another(&self) -> Result<(), IndexError> {
+        let refused = |why: &dyn Display| IndexError { what: format!("no other one opens: {why}") };
+        if is_short_of_descriptors(INDEX_DESCRIPTORS) {
+            return Err(refused(&"too many files are open"));
+        }
+        let beside = tempfile::tempdir_in(self.folder.parent().unwrap_or(&self.folder));
+        let beside = beside.map_err(|error| refused(&error))?;
+        Self::new(beside.path()).on_disk().map(drop).map_err(|error| refused(&error.what))
     }
 
     /// Whether the disk takes nothing more, as far as it says.

@@ -60,7 +60,7 @@ pub enum PodError {
     #[error("the pod is closing")]
     Closing,
     /// It serves as many identities as it may open files for.
-    #[error("the host has too many files open to serve one more")]
+    #[error("too many files are open to serve another identity")]
     Crowded,
     /// There is no identity yet.
     #[error("there is no identity here yet")]
@@ -125,7 +125,7 @@ impl PodError {
         Some(way.to_owned())
     }
 
-    pub(super) fn told(&self) -> ApiError {
+    pub(crate) fn told(&self) -> ApiError {
         let error = ApiError::from_error(self.problem(), self);
         match self.way_out() {
             Some(hint) => error.hint(hint),

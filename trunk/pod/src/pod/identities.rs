@@ -26,6 +26,9 @@ const IDLE_HOLDERS: usize = 2;
 /// are served read and write, and for whoever runs it.
 const DESCRIPTORS_KEPT: u64 = 128;
 
+/// So many a pod keeps from its own identities: without any it would answer nobody.
+const DESCRIPTORS_LEAST: u64 = 32;
+
 /// How many an identity keeps open: its lock, and the segment that it appends to.
 const DESCRIPTORS_EACH: u64 = 2;
 
@@ -116,7 +119,11 @@ impl Pod {
         // One that stopped (its disk refused, say) gives its folder free before it opens again.
         self.opened().remove(&id);
         let shared = home.meta()?.hosted.then_some(&self.inner.shared);
-        if shared.is_some() && self.is_crowded() {
+        if self.has_no_more_than(if shared.is_some() {
+            DESCRIPTORS_KEPT
+        } else {
+            DESCRIPTORS_LEAST
+        }) {
             return Err(PodError::Crowded);
         }
         let (identity, notices) = block_in_place(|| identity::open(home, shared, handover))?;
@@ -130,8 +137,13 @@ impl Pod {
 
     /// Whether another hosted identity would take files that the pod itself needs.
     pub(crate) fn is_crowded(&self) -> bool {
+        self.has_no_more_than(DESCRIPTORS_KEPT)
+    }
+
+    /// Whether no more descriptors are left once those identities are open that are being opened.
+    fn has_no_more_than(&self, descriptors: u64) -> bool {
         let opening = self.openings().values().filter(|turn| Arc::strong_count(turn) > 1).count();
-        rhizome_store::is_short_of_descriptors(DESCRIPTORS_KEPT + DESCRIPTORS_EACH * opening as u64)
+        rhizome_store::is_short_of_descriptors(descriptors + DESCRIPTORS_EACH * opening as u64)
     }
 
     /// Closes a hosted identity unless somebody holds it.

@@ -48,6 +48,10 @@ impl Pod {
 
     /// Who is not served, and why. A file that was put back since counts from now on.
     pub(crate) fn unserved(&self) -> Vec<Unserved> {
+        if self.inner.options.host && !self.is_crowded() {
+            // Tenants who were turned away are served when they come again.
+            self.unserved_now().retain(|_, one| !one.is_of_pod);
+        }
         let all: Vec<Unserved> = self.unserved_now().values().cloned().collect();
         for one in all.iter().filter(|one| one.is_of_file) {
             match self.admit(&one.home) {

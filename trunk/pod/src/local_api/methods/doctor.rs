@@ -62,7 +62,9 @@ fn segments(checked: Result<VerifyAnswer, ApiError>) -> Finding {
     const WHAT: &str = "segments";
     const ACTION: &str = "rhizome log verify, which asks your other devices for good copies";
     match checked {
-        Err(error) => bad(FindingLevel::Problem, WHAT, error.message, "check the disk"),
+        Err(ApiError { message, hint, .. }) => {
+            bad(FindingLevel::Problem, WHAT, message, hint.as_deref().unwrap_or("check the disk"))
+        }
         Ok(answer) => match answer.damage.iter().filter(|one| !one.repaired).count() {
             0 => {
                 let (blocks, files) = (answer.blocks, counted(answer.segments, "file"));

@@ -4,7 +4,7 @@ use crate::home::IdentityHome;
 use crate::hosting::tenants::hosted;
 use crate::identity::Identity;
 use crate::identity::close::close_and_wait;
-use crate::pod::Pod;
+use crate::pod::{Pod, PodError};
 use rhizome_api::log::{Damage, VerifyAnswer};
 use rhizome_api::{ApiError, Problem};
 use std::sync::Arc;
@@ -30,6 +30,8 @@ where
         let whose = home.folder_name();
         match look_at(pod, &home, &mut look).await {
             Ok(found) => add(&mut all, found, &whose),
+            // That says nothing of its segments.
+            Err(_) if pod.is_crowded() => return Err(PodError::Crowded.into()),
             // The others are looked at all the same.
             Err(error) => {
                 let damage = Damage { segment: whose, what: error.message, ..Damage::default() };
@@ -48,7 +50,7 @@ async fn look_at<F>(
 where
     F: Future<Output = Result<VerifyAnswer, ApiError>>,
 {
-    let id = home.genesis().map_err(crate::pod::PodError::from)?.identity_id();
+    let id = home.genesis().map_err(PodError::from)?.identity_id();
     let was_open = pod.identities().iter().any(|open| open.id() == id);
     let identity = pod.open(home)?;
     let found = look(Arc::clone(&identity)).await;
