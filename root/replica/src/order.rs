@@ -27,8 +27,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) const ENTRIES_MAX: usize = 1024;
 
 /// So many bytes may be on their way to a voter for which events are proposed while they travel: a
-/// slow line carries them in two seconds.
-const BACKLOG_BYTES_MAX: usize = 64 << 10;
+/// slow line carries them in seconds, and hundreds of writers on a quick one stay below.
+const BACKLOG_BYTES_MAX: usize = 256 << 10;
 
 impl Replica {
     /// Places what is staged or held and not placed yet, if this replica orders.

@@ -299,8 +299,6 @@ impl Replica {
         if lacking.is_empty() {
             return Ok(());
         }
-        // It is not to wait for those.
-        effects.push(Effect::Send(device, Message::Blocks { blocks: Vec::new() }));
         self.withdraw_offers(access, device, &lacking, effects)
     }
 

@@ -243,7 +243,7 @@ impl Replica {
         let unsigned: Vec<LogId> = self.unsigned.keys().copied().collect();
         unsigned.into_iter().for_each(|log| self.sign(log));
         self.place_staged(access, effects)?;
-        self.doubt_quiet_holders(tick.now_ms, effects);
+        self.review_holders(tick.now_ms, effects);
         if !self.blocks.is_empty() {
             self.appending = true;
             effects.push(Effect::Append(std::mem::take(&mut self.blocks)));

@@ -17,6 +17,9 @@ const PAUSE_MAX_MS = 20_000;
 /** A connection that lasted this long was a good one, and is tried again soon. */
 const LASTED_MS = 5_000;
 
+/** So many short ones in a row may be of the right device: either side may begin anew. */
+const SHORT_ONES_MAX = 3;
+
 /** So long nobody may answer before nobody is expected to: Firestore's client waits as long. */
 const SILENCE_MS = 10_000;
 
@@ -91,6 +94,8 @@ export class Connection {
   #misses = 0;
   /** The last connection was a good one. Both sides may begin anew after each other, as when history is dropped. */
   #wasGood = false;
+  /** How many in a row were none at this address. */
+  #shortOnes = 0;
   #silence;
 
   /**
@@ -145,8 +150,10 @@ export class Connection {
         this.#told.closed(socket, code);
         if (this.#socket !== socket) return;
         if (wasGood) this.#pause = PAUSE_MIN_MS;
-        else if (!(openedMs && this.#wasGood)) this.#miss(address);
+        else if (!(openedMs && this.#wasGood)) this.#miss();
         this.#wasGood = wasGood;
+        this.#shortOnes = wasGood ? 0 : this.#shortOnes + 1;
+        if (!openedMs || this.#shortOnes > SHORT_ONES_MAX) this.#passOver(address);
         this.#again();
       };
       socket = openSocket(address, ended, this.#path);
@@ -180,9 +187,13 @@ export class Connection {
     this.#silence.unref?.();
   }
 
-  /** Nobody answered there, or somebody else did and hung up: the next address is tried, in turn. */
-  #miss(address) {
+  /** Nobody answers there, or somebody else does and hangs up: the next address is tried, in turn. */
+  #passOver(address) {
+    this.#shortOnes = 0;
     if (this.#addresses[0] === address) this.#addresses.push(this.#addresses.shift());
+  }
+
+  #miss() {
     this.#misses += 1;
     if (this.#misses >= this.#addresses.length) this.#despair();
   }

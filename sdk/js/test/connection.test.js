@@ -64,9 +64,12 @@ test('one short connection after a good one leaves hope, and a second does not',
 test('an address at which somebody else answers and hangs up keeps no other from being tried', (t) => {
   const { connection, sockets, wait } = stalled(t);
   connection.add('ws://127.0.0.1:2');
-  sockets[0].onclose({ code: 1000 });
-  wait(1);
-  assert.deepEqual(sockets.map(({ port }) => port), ['1', '2']);
+  for (let n = 0; n < 4; n += 1) {
+    sockets.at(-1).onclose({ code: 1000 });
+    wait(1);
+    sockets.at(-1).onopen();
+  }
+  assert.deepEqual(sockets.map(({ port }) => port), ['1', '1', '1', '1', '2']);
 });
 
 test('a connection on which nothing comes for a minute is given up, and sooner one that never opens', (t) => {

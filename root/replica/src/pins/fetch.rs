@@ -23,8 +23,11 @@ const BYTES_UNDER_WAY: usize = 4 << 20;
 /// How many times as much as others a peer must send to be worth a second download.
 const QUICKER: i64 = 8;
 
-/// How far it may be ahead of that, or behind: lines change.
+/// How far it may be ahead of that, or behind.
 const LEAD_BYTES_MAX: i64 = 4 << 20;
+
+/// For so long one that is behind does not race: lines change.
+const BEHIND_MS_MAX: u64 = 10 * 60 * 1000;
 
 /// For so long no block of a set may come before others are asked for what one holder owes: it may
 /// withhold that. A slow line may be busy with other sets as long.
@@ -101,13 +104,24 @@ pub(crate) struct Pace {
     at_once: usize,
     /// Bytes that it sent, less [`QUICKER`] times those that others sent while it owed some.
     lead_bytes: i64,
+    /// When a batch first ended with that below zero.
+    behind_since_ms: Option<u64>,
 }
 
 impl Pace {
-    pub(crate) const FIRST: Self = Self { at_once: BLOCKS_FIRST, lead_bytes: 0 };
+    pub(crate) const FIRST: Self =
+        Self { at_once: BLOCKS_FIRST, lead_bytes: 0, behind_since_ms: None };
 
     fn gain(&mut self, bytes: i64) {
         self.lead_bytes = (self.lead_bytes + bytes).clamp(-LEAD_BYTES_MAX, LEAD_BYTES_MAX);
+    }
+
+    fn forgive(&mut self, now_ms: u64) {
+        if self.lead_bytes >= 0 {
+            self.behind_since_ms = None;
+        } else if now_ms.abs_diff(*self.behind_since_ms.get_or_insert(now_ms)) > BEHIND_MS_MAX {
+            self.lead_bytes = 0;
+        }
     }
 
     /// It is asked for more at once than before, as long as its blocks are small.
@@ -161,8 +175,9 @@ impl Replica {
         self.doubt_fetches(&|fetch| fetch.awaits(holder), effects);
     }
 
-    /// Looks for sets of which nothing has come for long.
-    pub(crate) fn doubt_quiet_holders(&mut self, now_ms: u64, effects: &mut Vec<Effect>) {
+    /// Looks for races that were lost long ago, and for sets of which nothing has come for long.
+    pub(crate) fn review_holders(&mut self, now_ms: u64, effects: &mut Vec<Effect>) {
+        self.peers.values_mut().for_each(|peer| peer.pace.forgive(now_ms));
         let is_quiet = |fetch: &mut Fetch| {
             now_ms.abs_diff(*fetch.quiet_since_ms.get_or_insert(now_ms)) > QUIET_MS_MAX
         };

@@ -92,7 +92,7 @@ impl Replica {
     }
 
     /// A peer asked for blocks that are not whole here. It will not acknowledge the sets that have
-    /// them, and others need not wait for that.
+    /// them, and others need not wait for that; nor is it to wait for those blocks.
     pub(crate) fn withdraw_offers(
         &mut self,
         access: &Access<'_, '_>,
@@ -101,12 +101,16 @@ impl Replica {
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
         let Some(peer) = self.peers.get_mut(&device) else { return Ok(()) };
+        let before = peer.offers.open.len();
         for (cid, blocks) in std::mem::take(&mut peer.offers.open) {
             let row = access.index.get(&rows::pin_key(&cid))?;
             let list = row.and_then(|bytes| Manifest::of_row(&bytes));
             if list.is_some_and(|list| !list.blocks.iter().any(|block| lacking.contains(block))) {
                 peer.offers.open.push((cid, blocks));
             }
+        }
+        if peer.offers.open.len() < before {
+            effects.push(Effect::Send(device, Message::Blocks { blocks: Vec::new() }));
         }
         self.offer(access, device, &[], effects)
     }

@@ -107,6 +107,15 @@ fn a_set_that_two_equally_quick_peers_have_is_downloaded_once() {
 }
 
 #[test]
+fn who_lost_a_race_long_ago_races_again() {
+    let (mut world, _, third) = asked_of_the_laptop(picture(0, 3));
+    world.wait_a_day();
+    world.pin(0, picture(2, 3));
+    world.settle();
+    assert_eq!(world.pins(third).len(), 3);
+}
+
+#[test]
 fn what_one_peer_lacks_is_asked_of_another() {
     let mut lacking = picture(0, 3);
     lacking.blocks.pop();

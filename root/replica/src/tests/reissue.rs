@@ -268,7 +268,7 @@ fn a_leader_proposes_what_travels_unless_that_may_take_long() {
     };
     world.write(LAPTOP, "notes", b"short");
     assert_eq!(proposals(&mut world), 1);
-    world.write(LAPTOP, "notes", &vec![7; 100_000]);
+    world.write(LAPTOP, "notes", &vec![7; 300_000]);
     world.write(LAPTOP, "lists", b"behind it");
     assert_eq!(proposals(&mut world), 0);
     world.write(desk, "lists", b"of another voter");

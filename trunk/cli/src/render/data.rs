@@ -94,7 +94,8 @@ pub(crate) fn query(answer: &QueryAnswer, look: &Look) -> String {
 /// The answer to `data search`.
 pub(crate) fn found(answer: &SearchAnswer, look: &Look) -> String {
     // Other commands find a document of another app only with `--app`.
-    let shown = 3 + usize::from(answer.documents.iter().any(|one| one.app != DEFAULT_APP));
+    let has_others = answer.documents.iter().any(|one| one.app != DEFAULT_APP);
+    let shown = if has_others || look.plain { 4 } else { 3 };
     let mut table = Table::new(&["path", "title", "text", "app"][..shown]);
     for one in &answer.documents {
         let title = one.title.as_deref().unwrap_or_default();

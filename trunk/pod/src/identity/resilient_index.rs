@@ -144,7 +144,8 @@ impl Shelf {
     /// Fails if an empty index beside it does not open either, for want of descriptors or threads:
     /// then nothing may be wrong with this one.
     fn try_another(&self) -> Result<(), IndexError> {
-        let refused = |why: &dyn Display| IndexError { what: format!("no other one opens: {why}") };
+        let what = "a new one would not open either: see to the limits of files and threads";
+        let refused = |why: &dyn Display| IndexError { what: format!("{what}: {why}") };
         if is_short_of_descriptors(INDEX_DESCRIPTORS) {
             return Err(refused(&"too many files are open"));
         }
