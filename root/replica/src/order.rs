@@ -89,8 +89,8 @@ impl Replica {
         Ok(body.is_none_or(|body| matches!(body, ControlBody::ChangeVoters(_))))
     }
 
-    /// How far each log is held by those voters that may not hold more soon, and without which there
-    /// is no majority now. `None`: there is one without them.
+    /// How far each log is held by those voters that may not hold more soon, and without which
+    /// there is no majority now. `None`: there is one without them.
     ///
     /// A voter acknowledges only what it holds, and nothing behind what it lacks. Were more
     /// proposed than a host has room for, it could not even vote for handing its vote over; and

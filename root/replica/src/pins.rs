@@ -200,7 +200,7 @@ impl Replica {
         self.fetch_set(access, device, block, &manifest, effects)
     }
 
-    /// Fetches what is missing of a set from a peer that has it, and from others that have it, too.
+    /// Fetches what is missing of a set from a peer that has it; others that have it may help.
     pub(crate) fn fetch_set(
         &mut self,
         access: &mut Access<'_, '_>,

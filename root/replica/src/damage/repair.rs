@@ -29,8 +29,8 @@ const PARTS_MAX: usize = 256;
 /// Most bytes of copies in one answer; a frame carries 4 MiB.
 const BLOCKS_BYTES_MAX: usize = 2 << 20;
 
-/// How many bytes are asked for at once. Changes wait behind the answer, and none of it counts until
-/// all has come: a slow line takes a quarter of a minute.
+/// How many bytes are asked for at once. Changes wait behind the answer, and none of it counts
+/// until all has come: a slow line takes a quarter of a minute.
 const BYTES_ASKED: usize = 512 << 10;
 
 /// What is to be repaired.

@@ -22,9 +22,9 @@ use std::ops::ControlFlow;
 /// the next is read.
 const EVENTS_PACKED: u64 = 1024;
 
-/// A run of a session ends at the first signature behind so many bytes, too, and a message of blocks
-/// at the first block. None of it counts until all of it has come, and a line that breaks every half
-/// minute is to get on.
+/// A run of a session ends at the first signature behind so many bytes, too, and a message of
+/// blocks at the first block. None of it counts until all of it has come, and a line that breaks
+/// every half minute is to get on.
 pub(crate) const BYTES_SHIPPED: usize = 128 << 10;
 
 /// What the disk has of an event.
