@@ -3,7 +3,8 @@
 //! Nothing that was asked for can be called off, so each block is asked of one holder: a phone that
 //! reaches the laptop and the cloud peer would otherwise download every picture twice. But that
 //! one may sit behind a slow line. So a holder that has nothing to do races it for a set, and goes
-//! on with the next for as long as it wins by far. Where our own line is the narrow one it does not.
+//! on with the next for as long as it wins by far. Where our own line is the narrow one it
+//! does not.
 
 use crate::input::Effect;
 use crate::peers::message::Message;
