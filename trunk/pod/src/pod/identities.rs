@@ -119,11 +119,8 @@ impl Pod {
         // One that stopped (its disk refused, say) gives its folder free before it opens again.
         self.opened().remove(&id);
         let shared = home.meta()?.hosted.then_some(&self.inner.shared);
-        if self.has_no_more_than(if shared.is_some() {
-            DESCRIPTORS_KEPT
-        } else {
-            DESCRIPTORS_LEAST
-        }) {
+        let kept = if shared.is_some() { DESCRIPTORS_KEPT } else { DESCRIPTORS_LEAST };
+        if self.has_no_more_than(kept) {
             return Err(PodError::Crowded);
         }
         let (identity, notices) = block_in_place(|| identity::open(home, shared, handover))?;
