@@ -66,6 +66,8 @@ mod tests {
         // Whoever dials for it has gone to sleep by now, for twice as long as is waited below.
         tokio::time::sleep(10 * CLOSE_PAUSE).await;
         assert!(handle.look::<()>(|_, _| panic!("a bug")).await.is_err());
+        // The answer is dropped before the queue is; until then the identity counts as open.
+        handle.ask.closed().await;
         drop(handle);
         let since = Instant::now();
         let again = loop {
