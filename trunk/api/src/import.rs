@@ -99,7 +99,7 @@ pub struct SampleDocument {
     pub path: String,
     /// Where it comes from.
     pub source: String,
-    /// Its fields, shortened.
+    /// Its fields, shortened; words stand in for attachments.
     pub fields: Value,
 }
 

@@ -27,9 +27,10 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_doc::{Batch, Mutation};
 use rhizome_identity::DeviceId;
 use rhizome_import::{
-    Action, Import, Importer, OpenError, Options, Plan, PlanError, PlannedItem, Progress, Source,
-    Survey, Totals, ZipOpenError, ZipSource,
+    Action, Field, Import, Importer, OpenError, Options, Plan, PlanError, PlannedItem, Progress,
+    Source, Survey, Totals, ZipOpenError, ZipSource,
 };
+use rhizome_schema::json;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Read};
@@ -220,8 +221,8 @@ impl Job {
     fn sample(&self, import: &mut Import<'_>, plan: &Plan) -> Vec<SampleDocument> {
         let shown = |item: &PlannedItem| {
             let read = import.read_item(item).ok()?;
-            let fields = read.fields.iter().map(|(name, field)| (name.clone(), field.to_json()));
-            let mut fields: serde_json::Value = fields.collect::<serde_json::Map<_, _>>().into();
+            let fields = json::to_json(&value::preview(&Field::Map(read.fields)));
+            let mut fields = serde_json::from_str(&fields).ok()?;
             shorten(&mut fields);
             let path = format!("{}/{}", self.collection_of(&read.collection), read.id);
             Some(SampleDocument { path, source: item.path.clone(), fields })

@@ -3,6 +3,7 @@
 use rhizome_import::{AttachmentId, Field};
 use rhizome_schema::{BlobRef, Timestamp, Value};
 use std::collections::BTreeMap;
+use std::convert::Infallible;
 
 /// Why a field has no value.
 #[derive(Debug, thiserror::Error)]
@@ -17,6 +18,20 @@ pub fn value(
     field: &Field,
     blobs: &BTreeMap<AttachmentId, BlobRef>,
 ) -> Result<Value, MissingAttachment> {
+    let missing = |id: &AttachmentId| MissingAttachment { id: id.clone() };
+    convert(field, &|id| blobs.get(id).map(BlobRef::to_value).ok_or_else(|| missing(id)))
+}
+
+/// The same before anything is stored: words stand in for each attachment.
+pub fn preview(field: &Field) -> Value {
+    let Ok(value) = convert::<Infallible>(field, &|_| Ok(Value::Text("(the file)".to_owned())));
+    value
+}
+
+fn convert<E>(
+    field: &Field,
+    attachment: &dyn Fn(&AttachmentId) -> Result<Value, E>,
+) -> Result<Value, E> {
     Ok(match field {
         Field::Null => Value::Null,
         Field::Bool(bool) => Value::Bool(*bool),
@@ -26,7 +41,7 @@ pub fn value(
         Field::Text(text) => Value::Text(text.clone()),
         Field::List(items) => {
             let item = |item: &Field| {
-                let inner = value(item, blobs)?;
+                let inner = convert(item, attachment)?;
                 Ok(match inner {
                     Value::Array(_) => Value::Map([("items".to_owned(), inner)].into()),
                     inner => inner,
@@ -37,13 +52,10 @@ pub fn value(
         Field::Map(fields) => Value::Map(
             fields
                 .iter()
-                .map(|(name, field)| Ok((name.clone(), value(field, blobs)?)))
+                .map(|(name, field)| Ok((name.clone(), convert(field, attachment)?)))
                 .collect::<Result<_, _>>()?,
         ),
-        Field::Attachment(id) => match blobs.get(id) {
-            Some(blob) => blob.to_value(),
-            None => return Err(MissingAttachment { id: id.clone() }),
-        },
+        Field::Attachment(id) => attachment(id)?,
     })
 }
 
@@ -57,5 +69,13 @@ mod tests {
         let list = Field::List(vec![inner, Field::text("a")]);
         let json = rhizome_schema::json::to_json(&value(&list, &BTreeMap::new()).unwrap());
         assert_eq!(json, r#"[{"items":[1]},"a"]"#);
+    }
+
+    #[test]
+    fn a_preview_has_times_as_the_document_will() {
+        let file = Field::Attachment(AttachmentId::of(&[0; 32]));
+        let shown = preview(&Field::List(vec![Field::TimestampMicros(0), file]));
+        let json = rhizome_schema::json::to_json(&shown);
+        assert_eq!(json, r#"[{"$timestamp":"1970-01-01T00:00:00Z"},"(the file)"]"#);
     }
 }
