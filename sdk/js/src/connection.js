@@ -3,7 +3,8 @@
 import { RhizomeError } from './error.js';
 import { devServer } from './neighbours.js';
 
-/** `WebSocket.OPEN` and `WebSocket.CLOSED`, which Node 20 does not name. */
+/** States of a `WebSocket`, which Node 20 does not name. */
+const CONNECTING = 0;
 export const OPEN = 1;
 export const CLOSED = 3;
 
@@ -35,6 +36,9 @@ const SILENT_LOOKS_MAX = 12;
 
 /** So many looks a socket may take to open: a network that comes back answers no call that it swallowed. */
 const DIALLED_LOOKS_MAX = 3;
+
+/** At its first try, one of several addresses has less time: that of a pod at home is silent anywhere else. */
+const FIRST_TRY_MS = 3_000;
 
 /** Whoever hears something says so this often. The pod's own question may wait minutes behind what it sends. */
 const ANSWER_MS = 10_000;
@@ -97,6 +101,9 @@ export class Connection {
   /** How many in a row were none at this address. */
   #shortOnes = 0;
   #silence;
+  /** Addresses that were tried since hope began. */
+  #tried = new Set();
+  #hurry;
 
   /**
    * `told` hears `opened(socket)`, `heard(socket, bytes)`, with a text where one came,
@@ -142,7 +149,7 @@ export class Connection {
       this.#despair();
       return;
     }
-    let [socket, openedMs, answeredMs] = [undefined, 0, Date.now()];
+    let [socket, openedMs, answeredMs, wasHurried] = [undefined, 0, Date.now(), false];
     try {
       const ended = (_, code) => {
         const wasGood = openedMs && Date.now() - openedMs > LASTED_MS;
@@ -150,7 +157,7 @@ export class Connection {
         this.#told.closed(socket, code);
         if (this.#socket !== socket) return;
         if (wasGood) this.#pause = PAUSE_MIN_MS;
-        else if (!(openedMs && this.#wasGood)) this.#miss();
+        else if (!wasHurried && !(openedMs && this.#wasGood)) this.#miss();
         this.#wasGood = wasGood;
         this.#shortOnes = wasGood ? 0 : this.#shortOnes + 1;
         if (!openedMs || this.#shortOnes > SHORT_ONES_MAX) this.#passOver(address);
@@ -165,6 +172,10 @@ export class Connection {
       return;
     }
     [this.#socket, this.#silentLooks] = [socket, 0];
+    this.#hurryFirstTry(address, () => {
+      wasHurried = socket.readyState === CONNECTING;
+      if (wasHurried) drop(socket);
+    });
     socket.onopen = () => {
       openedMs = Date.now();
       this.#told.opened(socket);
@@ -179,8 +190,17 @@ export class Connection {
     };
   }
 
+  #hurryFirstTry(address, hurry) {
+    clearTimeout(this.#hurry);
+    if (this.#tried.has(address)) return;
+    this.#tried.add(address);
+    this.#hurry = setTimeout(() => this.#addresses.length > 1 && hurry(), FIRST_TRY_MS);
+    this.#hurry.unref?.();
+  }
+
   #hope() {
     if (this.#isClosed) return;
+    this.#tried.clear();
     [this.#isHopeful, this.#misses] = [true, 0];
     clearTimeout(this.#silence);
     this.#silence = setTimeout(() => this.#despair(), SILENCE_MS);
@@ -242,6 +262,7 @@ export class Connection {
     this.#isClosed = true;
     clearTimeout(this.#timer);
     clearTimeout(this.#silence);
+    clearTimeout(this.#hurry);
     clearInterval(this.#looking);
     globalThis.removeEventListener?.('online', this.#wake);
     this.#socket?.close();

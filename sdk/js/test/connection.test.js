@@ -6,10 +6,17 @@ import { Connection, OPEN } from '../src/connection.js';
 
 /** An open connection whose sockets never end by themselves, nor answer when they are closed. */
 function stalled(t, options) {
+  const line = dialling(t, options, OPEN);
+  line.sockets[0].onopen();
+  return line;
+}
+
+/** A connection whose sockets begin in this state, and do nothing by themselves. */
+function dialling(t, options, readyState = 0) {
   const [sockets, heard, real] = [[], [], globalThis.WebSocket];
   globalThis.WebSocket = class {
     number = sockets.push(this);
-    readyState = OPEN;
+    readyState = readyState;
     constructor(url) {
       this.port = url.port;
     }
@@ -25,7 +32,6 @@ function stalled(t, options) {
     connection.close();
     globalThis.WebSocket = real;
   });
-  sockets[0].onopen();
   const wait = (seconds) => {
     for (let second = 0; second < seconds; second += 1) {
       now += 1000;
@@ -79,6 +85,32 @@ test('a connection on which nothing comes for a minute is given up, and sooner o
   sockets[1].readyState = 0;
   wait(20);
   assert.deepEqual([sockets.length, heard], [3, ['opened 1', 'closed 1', 'closed 2']]);
+});
+
+test('a silent address keeps the next one waiting for moments, and a slow one has time at its second try', (t) => {
+  const { connection, sockets, wait } = dialling(t);
+  const ports = () => sockets.map(({ port }) => port).join();
+  connection.add('ws://127.0.0.1:2');
+  wait(4);
+  assert.equal(ports(), '1,2');
+  sockets[1].onclose({ code: 1006 });
+  wait(5);
+  assert.deepEqual([ports(), connection.isHopeful], ['1,2,1', true]);
+  wait(10);
+  assert.equal(ports(), '1,2,1');
+});
+
+test('neither the only address is hurried nor one that has answered', (t) => {
+  const { connection, sockets, wait } = dialling(t);
+  wait(10);
+  assert.equal(sockets.length, 1);
+  connection.add('ws://127.0.0.1:2');
+  sockets[0].onclose({ code: 1006 });
+  wait(1);
+  sockets[1].readyState = OPEN;
+  sockets[1].onopen();
+  wait(10);
+  assert.equal(sockets.length, 2);
 });
 
 test('who only listens says now and then that it does', (t) => {
