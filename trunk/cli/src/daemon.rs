@@ -115,11 +115,11 @@ pub(crate) async fn wait_for(
 /// exit of its own keeps it; any other means that the pod is not reachable.
 fn start_failure(said: &str, code: Option<i32>, log: &Path) -> ApiError {
     let error = match (own_error(said), code) {
-        (Some((problem, message, causes)), Some(_)) => {
+        (Some(OwnError { problem, message, causes, hint }), Some(_)) => {
             let precise = !matches!(problem.exit, Exit::Ok | Exit::Error);
             let problem = if precise { problem } else { Problem::POD_UNREACHABLE };
             let error = ApiError::new(problem, format!("pod cannot be started: {message}"));
-            ApiError { causes, ..error }
+            ApiError { causes, hint, ..error }
         }
         (None, Some(code)) => {
             let message = format!("pod ended with {code} while starting");
@@ -130,17 +130,29 @@ fn start_failure(said: &str, code: Option<i32>, log: &Path) -> ApiError {
             ApiError::new(Problem::POD_UNREACHABLE, message)
         }
     };
-    error.hint(format!("cat {}", word(&log.to_string_lossy())))
+    let look = || format!("cat {}", word(&log.to_string_lossy()));
+    ApiError { hint: error.hint.clone().or_else(|| Some(look())), ..error }
 }
 
-/// Reads back the last error that this binary printed, with its causes.
-fn own_error(said: &str) -> Option<(Problem, String, Vec<String>)> {
+/// An error as this binary printed it.
+struct OwnError {
+    problem: Problem,
+    message: String,
+    causes: Vec<String>,
+    hint: Option<String>,
+}
+
+/// Reads back the last one.
+fn own_error(said: &str) -> Option<OwnError> {
     let begins = |(at, _): &(usize, &str)| *at == 0 || said[..*at].ends_with('\n');
     let (begin, start) = said.rmatch_indices("error[").find(begins)?;
     let mut lines = said[begin + start.len()..].lines();
     let (id, message) = lines.next()?.split_once("] ")?;
     let problem = PROBLEMS.iter().find(|problem| problem.id == id)?;
     let goes_on = |line: &&str| !line.starts_with("try: ") && !line.starts_with("help: ");
+    let hint =
+        lines.clone().find(|line| !goes_on(line)).and_then(|line| line.strip_prefix("try: "));
+    let hint = hint.and_then(|line| line.split(" · help: ").next()).map(str::to_owned);
     let mut causes: Vec<String> = Vec::new();
     for line in lines.take_while(goes_on) {
         match (line.strip_prefix("  because: "), causes.last_mut()) {
@@ -150,7 +162,7 @@ fn own_error(said: &str) -> Option<(Problem, String, Vec<String>)> {
             (None, None) => {}
         }
     }
-    Some((*problem, message.to_owned(), causes))
+    Some(OwnError { problem: *problem, message: message.to_owned(), causes, hint })
 }
 
 #[cfg(test)]
@@ -161,6 +173,13 @@ mod tests {
     fn check(said: &str, code: Option<i32>, expected: &expect_test::Expect) {
         let error = start_failure(said, code, Path::new("/pod/run/pod.log"));
         expected.assert_eq(&format!("{} {} {}", error.id, error.exit, error.message));
+    }
+
+    #[test]
+    fn what_the_pod_says_helps_is_passed_on_and_else_its_log_is_named() {
+        let hint = |said| start_failure(said, Some(1), Path::new("pod.log")).hint.unwrap();
+        assert_eq!(hint("error[RZ-0301] no\n  because: so\ntry: this · help: there\n"), "this");
+        assert_eq!(hint("try: earlier\nerror[RZ-0301] no\nhelp: there\n"), "cat pod.log");
     }
 
     #[test]

@@ -37,6 +37,7 @@ impl From<HomeError> for ApiError {
     fn from(error: HomeError) -> Self {
         let problem = match error {
             HomeError::File { .. } => Problem::DISK,
+            HomeError::OfAnApp { .. } => Problem::PRECONDITION,
             HomeError::Version { .. } => Problem::FORMAT,
             _ => Problem::DAMAGED,
         };

@@ -27,6 +27,12 @@ pub enum HomeError {
         /// Its folder.
         path: PathBuf,
     },
+    /// A replica of the JavaScript package lies there; a pod beside it would share nothing with it.
+    #[error("{path} holds the replica of a JavaScript app, or a single identity, and no pod")]
+    OfAnApp {
+        /// The folder.
+        path: PathBuf,
+    },
     /// A file is not in its format.
     #[error("{path} is damaged")]
     Format {
@@ -80,10 +86,13 @@ pub enum HomeError {
 }
 
 impl HomeError {
-    /// What helps, where the file itself is damaged or gone.
+    /// What helps, where the file itself is damaged or gone, or the folder is another.
     #[must_use]
     pub fn way_out(&self) -> Option<String> {
         let path = match self {
+            Self::OfAnApp { .. } => {
+                return Some("take another --dir; an app joins it with Rhizome.join()".to_owned());
+            }
             Self::File { path, source } if source.kind() == io::ErrorKind::NotFound => path,
             Self::Sum { path }
             | Self::Length { path }
