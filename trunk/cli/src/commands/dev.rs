@@ -19,6 +19,9 @@ pub(crate) const NAME: &str = "dev";
 const SDK: &str = "@rhizome/sdk";
 const START: &str = "src/dev/start.js";
 
+/// The name under which an app that was written for Firestore may have it.
+const FIREBASE: &str = "firebase";
+
 /// Flags of `dev`.
 #[derive(Args, Debug)]
 #[command(before_help = "Examples:\n  rhizome dev\n  rhizome dev --devices 3\n")]
@@ -52,7 +55,10 @@ fn command(here: &Path, devices: Option<u8>) -> Result<Command, ApiError> {
         let message = format!("no package.json in {} or above it", here.display());
         ApiError::new(Problem::INVALID, message).hint("npm create @rhizome@latest NAME")
     })?;
-    let start = package(project, SDK, "npm install @rhizome/sdk")?.join(START);
+    let start = |name| Ok(package(project, name, "npm install @rhizome/sdk")?.join(START));
+    let start = start(SDK).or_else(|missing: ApiError| {
+        start(FIREBASE).ok().filter(|start| start.is_file()).ok_or(missing)
+    })?;
     package(project, "vite", "npm install --save-dev vite")?;
     if !start.is_file() {
         let message = format!("{SDK} in {} is older than this command", project.display());
@@ -105,6 +111,19 @@ mod tests {
         assert_eq!(told(&here), ("npm install".into(), 6));
         fs::create_dir_all(project.join("node_modules/vite")).unwrap();
         assert_eq!(told(&here), ("npm install @rhizome/sdk@latest".into(), 11));
+    }
+
+    #[test]
+    fn the_package_is_found_under_the_name_of_firebase_and_firebase_is_not_taken_for_it() {
+        let dir = tempfile::tempdir().unwrap();
+        let (project, sdk) = (dir.path(), dir.path().join("node_modules/firebase"));
+        for folder in [sdk.join("src/dev"), project.join("node_modules/vite")] {
+            fs::create_dir_all(folder).unwrap();
+        }
+        fs::write(project.join("package.json"), "{}").unwrap();
+        assert_eq!(told(project).0, "npm install @rhizome/sdk");
+        fs::write(sdk.join(START), "").unwrap();
+        assert_eq!(command(project, None).unwrap().get_args().next().unwrap(), sdk.join(START));
     }
 
     #[test]
