@@ -16,6 +16,9 @@ Makes the folder NAME with an app that runs as it is.`;
 /** Installed and built files, and what an app wrote. */
 const NOT_COPIED = ['node_modules', 'dist', 'data', 'package-lock.json'];
 
+/** What git is to leave out. A template cannot bring the file: npm packs none of that name. */
+const IGNORED = 'node_modules/\ndist/\n';
+
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 
 /** Where a template lies: in the package, or in the repository. */
@@ -68,6 +71,7 @@ if (values.help) {
 } else {
   copy(values.template, folder);
   rename(folder);
+  writeFileSync(join(folder, '.gitignore'), IGNORED);
   const run = values.template === 'node' ? 'npm start' : 'npm run dev';
   const typed = /\s/.test(folder) ? `"${folder}"` : folder;
   console.log(`${folder} is ready. Next:\n\n  cd ${typed}\n  npm install\n  ${run}`);

@@ -1,5 +1,6 @@
 // Several writes that happen together or not at all.
 
+import { described, merges } from './arguments.js';
 import { RhizomeError } from './error.js';
 import { opaque } from './opaque.js';
 import { encodeFields, encodeSet } from './values.js';
@@ -20,6 +21,7 @@ export class Writes {
 
   /** @private */
   _checkOwn(ref) {
+    if (!ref?._isOf) throw RhizomeError.invalid(`a reference is needed, as \`db.doc(path)\` gives it, not ${described(ref)}`);
     if (!ref._isOf(this.#db)) throw RhizomeError.invalid(`\`${ref.path}\` is a document of another app`);
   }
 
@@ -30,8 +32,8 @@ export class Writes {
   }
 
   /** Writes a document whole; with `merge`, only the fields that are given. */
-  set(ref, fields, { merge = false } = {}) {
-    return this.#add('set', ref, `,${encodeSet(fields, merge)}`);
+  set(ref, fields, options) {
+    return this.#add('set', ref, `,${encodeSet(fields, merges(options))}`);
   }
 
   /** Changes fields of a document that must exist. */
@@ -52,14 +54,33 @@ export class Batch extends Writes {
   }
 
   #db;
+  #isCommitted = false;
 
   constructor(db) {
     super(db);
     this.#db = db;
   }
 
-  /** Does them all. Durable here when it resolves. */
+  /** @private */
+  _checkOwn(ref) {
+    this.#checkOpen();
+    super._checkOwn(ref);
+  }
+
+  /** All its writes would be done again, and an increment count twice. */
+  #checkOpen() {
+    if (this.#isCommitted) throw RhizomeError.precondition('the batch was committed', 'begin another one: db.batch()');
+  }
+
+  /** Does them all, once. Durable here when it resolves. */
   async commit() {
-    if (this._ops.length > 0) await this.#db.ask('data.batch', `"ops":[${this._ops.join()}]`);
+    this.#checkOpen();
+    this.#isCommitted = true;
+    try {
+      if (this._ops.length > 0) await this.#db.ask('data.batch', `"ops":[${this._ops.join()}]`);
+    } catch (error) {
+      this.#isCommitted = false;
+      throw error;
+    }
   }
 }

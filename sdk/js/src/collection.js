@@ -1,5 +1,6 @@
 // Documents that belong together, and which of them an app wants.
 
+import { described, nameOf } from './arguments.js';
 import { automaticId } from './automatic-id.js';
 import { Document, DocumentRef } from './document.js';
 import { RhizomeError } from './error.js';
@@ -51,7 +52,8 @@ export class Query {
 
   /** At most so many. */
   limit(count) {
-    if (!Number.isSafeInteger(count) || count < 1) throw RhizomeError.invalid(`a limit is 1 or more, not ${count}`);
+    const isCount = Number.isSafeInteger(count) && count >= 1;
+    if (!isCount) throw RhizomeError.invalid(`a limit is 1 or more, not ${described(count)}`);
     return this.#with({ limit: count, last: false });
   }
 
@@ -185,11 +187,13 @@ export class Collection extends Query {
     this.#db = db;
   }
 
-  /** One of them, there or not; a new one without an id. */
-  doc(id = automaticId()) {
+  /** One of them, there or not; a new one without an id. An id that is `undefined` is a mistake. */
+  doc(...given) {
+    const [id, more] = given.length > 0 ? given : [automaticId()];
+    const name = nameOf('an id', Number.isSafeInteger(id) || typeof id === 'bigint' ? String(id) : id, more);
     const isDocument = this.path.split('/').length % 2 === 0;
     if (isDocument) throw RhizomeError.invalid(`\`${this.path}\` names a document, not a collection`);
-    return new DocumentRef(this.#db, `${this.path}/${id}`);
+    return new DocumentRef(this.#db, `${this.path}/${name}`);
   }
 
   /** Writes a new document. */

@@ -1,5 +1,6 @@
 // The documents of one app.
 
+import { nameOf } from './arguments.js';
 import { Batch } from './batch.js';
 import { Collection } from './collection.js';
 import { Document, DocumentRef } from './document.js';
@@ -22,13 +23,13 @@ export class Database {
   }
 
   /** A collection, there or not. */
-  collection(path) {
-    return new Collection(this, path);
+  collection(path, more) {
+    return new Collection(this, nameOf('a path', path, more));
   }
 
   /** A document, there or not. */
-  doc(path) {
-    return new DocumentRef(this, path);
+  doc(path, more) {
+    return new DocumentRef(this, nameOf('a path', path, more));
   }
 
   /** Whether another one is of the same app, and of the same pod. */

@@ -1,5 +1,6 @@
 // One document: where it is, and what it holds.
 
+import { described, merges, nameOf } from './arguments.js';
 import { RhizomeError } from './error.js';
 import { changeOf, lostOf } from './history.js';
 import { List } from './list.js';
@@ -80,8 +81,8 @@ export class DocumentRef {
   }
 
   /** Writes it whole; with `merge`, only the fields that are given. Durable here when it resolves. */
-  async set(fields, { merge = false } = {}) {
-    await this.#db.ask('data.set', `"path":${JSON.stringify(this.path)},${encodeSet(fields, merge)}`);
+  async set(fields, options) {
+    await this.#db.ask('data.set', `"path":${JSON.stringify(this.path)},${encodeSet(fields, merges(options))}`);
   }
 
   /** Changes fields, which are named with dots where they lie deeper. It must exist. */
@@ -92,14 +93,14 @@ export class DocumentRef {
 
   /** Opens a field as a text that several people write at once. The document must exist. */
   async text(field) {
-    const text = new Text(this.#db, this.path, field);
+    const text = new Text(this.#db, this.path, nameOf('a field', field));
     await text.refresh();
     return text;
   }
 
   /** Opens a field as a list that several people change at once. The document must exist. */
   async list(field) {
-    const list = new List(this.#db, this.path, field, tagsOf(this.#db));
+    const list = new List(this.#db, this.path, nameOf('a field', field), tagsOf(this.#db));
     await list.refresh();
     return list;
   }
@@ -158,5 +159,5 @@ export class DocumentRef {
 function countOf(limit) {
   if (limit === Infinity) return Number.MAX_SAFE_INTEGER;
   if (Number.isSafeInteger(limit) && limit >= 1) return limit;
-  throw RhizomeError.invalid(`a limit is 1 or more, not ${limit}`);
+  throw RhizomeError.invalid(`a limit is 1 or more, not ${described(limit)}`);
 }

@@ -33,7 +33,7 @@ export type Written<T> = { [K in keyof T]: WrittenField<T[K], 'all'> };
 export type Merged<T> = { [K in keyof T]?: WrittenField<T[K], 'some'> };
 
 /** Some fields as they are changed, and others by names with dots. */
-export type Changed<T> = Partial<Written<T>> & { [path: string]: any };
+export type Changed<T> = Partial<Written<T>> & { [path: `${string}.${string}` | `\`${string}`]: any };
 
 /** How far a change has travelled. */
 export type Durability = 'local' | 'copied' | 'committed' | 'pinned';
@@ -133,7 +133,10 @@ export class Access {
 }
 
 /** Loads the replica before it is needed, or from somewhere else. Only esbuild needs this. */
-export function init(source?: string | URL | Response | BufferSource | WebAssembly.Module): Promise<void>;
+export function init(source?: string | URL | Response | ArrayBuffer | ArrayBufferView | WasmModule): Promise<void>;
+
+/** A `WebAssembly.Module`, which the types of Node do not name. */
+interface WasmModule {}
 
 export class Database {
   readonly app: string;
@@ -185,8 +188,10 @@ export interface Explanation {
 }
 
 export class Collection<T = Record<string, any>> extends Query<T> {
-  /** One of its documents; a new one without an id. */
-  doc(id?: string): DocumentRef<T>;
+  /** A new document, which is not written yet. */
+  doc(): DocumentRef<T>;
+  /** One of its documents. */
+  doc(id: string): DocumentRef<T>;
   add(fields: Written<T>): Promise<DocumentRef<T>>;
 }
 
@@ -318,6 +323,7 @@ declare class Writes {
 }
 
 export class Batch extends Writes {
+  /** Does the writes, once; one that failed may be tried again. */
   commit(): Promise<void>;
 }
 

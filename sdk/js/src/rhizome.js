@@ -1,5 +1,6 @@
 // An open pod, as apps hold it: the way to their documents.
 
+import { nameOf } from './arguments.js';
 import { Database } from './database.js';
 import { RhizomeError } from './error.js';
 import { OpenPod } from './open-pod.js';
@@ -30,7 +31,7 @@ export class Rhizome extends OpenPod {
 
   /** The documents of an app, named like a domain: `org.example.todo`. */
   connect(app) {
-    return new Database(this, app);
+    return new Database(this, nameOf('the name of an app', app));
   }
 
   /**

@@ -80,7 +80,6 @@ export function encodeFields(fields) {
 
 /** The members of a request that writes a document whole, or merges fields into it. */
 export function encodeSet(fields, merge) {
-  if (typeof merge !== 'boolean') throw RhizomeError.invalid(`\`merge\` is true or false, not ${merge}`);
   return `"fields":${encodeFields(fields)},"merge":${merge}`;
 }
 

@@ -29,6 +29,7 @@ test('a program for the terminal runs as it is made', (t) => {
   const folder = join(cwd, 'My list');
   const { name, dependencies } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
   assert.equal(name, 'my-list');
+  assert.match(readFileSync(join(folder, '.gitignore'), 'utf8'), /^node_modules/);
   assert.match(dependencies['@rhizome/sdk'], /^\^\d/);
   mkdirSync(join(folder, 'node_modules/@rhizome'), { recursive: true });
   symlinkSync(PACKAGE, join(folder, 'node_modules/@rhizome/sdk'), 'dir');

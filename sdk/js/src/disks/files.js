@@ -5,13 +5,14 @@
 //   FOLDER/index            what the segments come to, sealed; can be built again from them
 //   FOLDER/store/           segments (docs/format/segment.md)
 //   FOLDER/lock-N           which program has it open; FOLDER/holder-… answers while that lives
-//   FOLDER/.gitignore       all of it
+//   FOLDER/.gitignore       all of it, if the folder was new or empty
 //   FOLDER/next/            the same of the identity that this one joined; FOLDER/joins says so, and
 //                           FOLDER/joined that the pod went over to it, with its documents
 
 import {
   closeSync,
   constants,
+  existsSync,
   fdatasyncSync,
   fstatSync,
   fsyncSync,
@@ -22,6 +23,7 @@ import {
   readdirSync,
   readFileSync,
   renameSync,
+  statSync,
   unlinkSync,
   writeFileSync,
   writeSync,
@@ -39,6 +41,9 @@ const FOLDER_MODE = 0o700;
 
 /** What the genesis is called until the keys are there. */
 const UNFINISHED = 'genesis.unfinished';
+
+/** What keeps an empty folder in git. */
+const PLACEHOLDERS = ['.gitkeep', '.keep'];
 
 /** A folder, or memory if none is named. */
 export async function openDisk(folder) {
@@ -70,13 +75,10 @@ class FileDisk extends Host {
     // The program may go to another folder.
     const folder = resolve(name);
     const disk = new FileDisk(folder);
-    const made = mkdirSync(disk.#store, { recursive: true, mode: FOLDER_MODE });
-    // A folder of our own may lie within a project, and it has secrets.
-    const ignore = join(folder, '.gitignore');
-    // A full disk leaves the file empty, and no keys.
-    const wasCutShort = () => readIfThere(ignore)?.length === 0 && !readIfThere(join(folder, 'keys'));
-    const isOurs = made ? resolve(made) !== resolve(disk.#store) : wasCutShort();
-    if (isOurs) writeFileSync(ignore, '*\n');
+    checkNotOthers(folder);
+    mkdirSync(folder, { recursive: true, mode: FOLDER_MODE });
+    keepOutOfGit(folder);
+    mkdirSync(disk.#store, { recursive: true, mode: FOLDER_MODE });
     try {
       disk.#unlock = await lock(folder);
     } catch (error) {
@@ -282,6 +284,25 @@ function syncFolder(path) {
 
 function writtenByAnother(folder) {
   return new Error(`another program wrote into ${folder} while this one had it open; close that, and open it again`);
+}
+
+/** A second pod beside that of the command would share nothing with it. */
+function checkNotOthers(folder) {
+  const has = (name) => existsSync(join(folder, name));
+  if (has('') && !statSync(folder).isDirectory()) throw RhizomeError.invalid(`${folder} is a file, and no folder`);
+  if (has('identities') && has('transport.key') && !has('genesis')) {
+    const hint = 'ask that pod with requestAccess(), or open another folder with Rhizome.join()';
+    throw RhizomeError.precondition(`${folder} is a folder of the command \`rhizome\``, hint);
+  }
+}
+
+/** A folder that is all ours may lie within a project, and it has secrets. */
+function keepOutOfGit(folder) {
+  const ignore = join(folder, '.gitignore');
+  const isEmpty = readdirSync(folder).every((name) => PLACEHOLDERS.includes(name));
+  // A full disk leaves the file empty, and no keys.
+  const wasCutShort = () => readIfThere(ignore)?.length === 0 && !readIfThere(join(folder, 'keys'));
+  if (isEmpty || wasCutShort()) writeFileSync(ignore, '*\n');
 }
 
 function withoutGenesis(folder) {

@@ -162,7 +162,7 @@ function hasEnded(pid) {
 function inUse(file, holder) {
   if (isThisProcess(holder)) {
     const message = 'this program has the folder open already; close it there first';
-    const hint = 'a second copy of the package does not know what the first one opened';
+    const hint = 'open it once; where a server loads modules again, keep the promise on globalThis';
     return new RhizomeError({ code: 'failed-precondition', id: 'RZ-0305', message, hint });
   }
   const message = `the folder is open in process ${holder.pid}; close it there first`;

@@ -1,10 +1,12 @@
 // An app that has the package under its own name, and leads Firestore's there.
 
-import { Rhizome, type Mark } from '@rhizome/sdk';
+import { Rhizome, increment, init, type Mark } from '@rhizome/sdk';
+import replica from '@rhizome/sdk/replica.wasm';
 import type { FirestoreSettings } from 'firebase/firestore';
 
 export const settings: FirestoreSettings = { writeAck: 'local' };
 
+await init(replica);
 const db = (await Rhizome.open()).connect('org.example.test');
 const account = db.doc<{ euros: number }>('accounts/ana');
 
@@ -14,6 +16,11 @@ export const euros: number | undefined = await db.transaction(async (transaction
   transaction.set(account, { euros: 'ten' });
   return found?.data.euros;
 });
+await account.update({ euros: increment(1), 'limits.day': 5 });
+// @ts-expect-error: there is no such field
+await account.update({ eruos: 1 });
+// @ts-expect-error: an id that may be missing would name a new document
+db.collection('accounts').doc(euros?.toString());
 await db.batch().delete(account).commit();
 
 const list = await account.list<string>('items');

@@ -1,0 +1,90 @@
+// What a program without types does by mistake is refused, and changes nothing.
+
+import assert from 'node:assert/strict';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { Rhizome, increment } from '../src/index.js';
+
+async function opened(t) {
+  const rhizome = await Rhizome.open();
+  t.after(() => rhizome.close());
+  const db = rhizome.connect('org.example.test');
+  const ref = db.doc('todos/milk');
+  await ref.set({ a: 1, b: 2 });
+  return { rhizome, db, ref, todos: db.collection('todos') };
+}
+
+function emptyFolder(t) {
+  const folder = mkdtempSync(join(tmpdir(), 'rhizome-'));
+  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  return folder;
+}
+
+const refused = (act, message) => assert.rejects(async () => act(), { code: 'invalid-argument', message });
+
+test('an option that is not known erases no fields', async (t) => {
+  const { db, ref } = await opened(t);
+  for (const options of [{ mergeFields: ['a'] }, { marge: true }, true, null]) {
+    await refused(() => ref.set({ a: 3 }, options), /\{ merge: true \}/);
+    await refused(() => db.batch().set(ref, { a: 3 }, options).commit(), /\{ merge: true \}/);
+  }
+  assert.deepEqual((await ref.get()).data, { a: 1, b: 2 });
+});
+
+test('what is no id names no document', async (t) => {
+  const { ref, todos } = await opened(t);
+  const wrong = [[ref, /reference/], [ref.get(), /await/], [await ref.get(), /read/], [null, /null/], [undefined, /undefined/], [NaN, /NaN/]];
+  for (const [id, why] of wrong) await refused(() => todos.doc(id).set({}), why);
+  assert.deepEqual([await todos.count(), todos.doc(7).id, todos.doc().id.length], [1, '7', 20]);
+});
+
+test('a path is one text, and so are the names of apps and fields', async (t) => {
+  const { rhizome, db, ref, todos } = await opened(t);
+  await refused(() => db.collection('todos', 'milk', 'notes').add({}), /one text/);
+  await refused(() => db.doc('todos/milk', 'notes/1').set({}), /one text/);
+  await refused(() => todos.doc('milk', 'notes/1').set({}), /one text/);
+  for (const act of [() => rhizome.connect(), () => db.doc(), () => db.collection(), () => ref.text(), () => ref.list()]) {
+    await refused(act, /is a text, not undefined/);
+  }
+  await refused(() => todos.limit('5'), /not the text "5"/);
+});
+
+test('batches and transactions take references', async (t) => {
+  const { db, ref, todos } = await opened(t);
+  await refused(async () => db.batch().delete(await ref.get()), /`ref`/);
+  await refused(() => db.batch().set('todos/milk', {}), /db\.doc/);
+  await refused(() => db.transaction((transaction) => transaction.get(todos)), /db\.doc/);
+});
+
+test('a batch is done once, and may be tried again after it failed', async (t) => {
+  const { db } = await opened(t);
+  const ref = db.doc('counts/one');
+  const batch = db.batch().update(ref, { n: increment(1) });
+  await assert.rejects(batch.commit(), { code: 'not-found' });
+  await ref.set({ n: 0 });
+  const [first, second] = await Promise.allSettled([batch.commit(), batch.commit()]);
+  assert.deepEqual([first.status, second.reason?.code], ['fulfilled', 'failed-precondition']);
+  assert.throws(() => batch.update(ref, { m: 1 }), { code: 'failed-precondition' });
+  assert.deepEqual((await ref.get()).data, { n: 1 });
+});
+
+test('git leaves out a folder that was empty, and nothing of a project', async (t) => {
+  const ignored = async (file) => {
+    const folder = emptyFolder(t);
+    writeFileSync(join(folder, file), 'mine');
+    await (await Rhizome.open(folder)).close();
+    return existsSync(join(folder, '.gitignore')) && readFileSync(join(folder, '.gitignore'), 'utf8');
+  };
+  assert.deepEqual([await ignored('.gitkeep'), await ignored('main.js'), await ignored('.gitignore')], ['*\n', false, 'mine']);
+});
+
+test('no second pod is begun in the folder of the command, and none in a file', async (t) => {
+  const folder = emptyFolder(t);
+  mkdirSync(join(folder, 'identities'));
+  writeFileSync(join(folder, 'transport.key'), '');
+  await assert.rejects(Rhizome.open(folder), { code: 'failed-precondition', hint: /requestAccess/ });
+  assert.ok(!existsSync(join(folder, 'store')));
+  await refused(() => Rhizome.open(join(folder, 'transport.key')), /no folder/);
+});
