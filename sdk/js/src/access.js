@@ -4,7 +4,7 @@
 import { Connection } from './connection.js';
 import { Database } from './database.js';
 import { RhizomeError } from './error.js';
-import { isolated } from './isolated.js';
+import { isolated, soon } from './isolated.js';
 import { devServer } from './neighbours.js';
 import { opaque } from './opaque.js';
 import { Questions } from './questions.js';
@@ -116,7 +116,7 @@ export class Access {
   /** Calls `listener` now and when the person sends the app away; returns what ends that. */
   watch(listener) {
     this.#listeners.add(listener);
-    queueMicrotask(() => this.#listeners.has(listener) && listener());
+    soon(() => this.#listeners.has(listener) && listener());
     return () => this.#listeners.delete(listener);
   }
 

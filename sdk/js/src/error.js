@@ -1,7 +1,13 @@
 // What goes wrong, with the sixteen codes of Firestore and what helps.
 
+import { shared } from './copies.js';
+
 /** An error of the pod: `code` is one of Firestore's sixteen, `id` the pod's own (`RZ-0104`). */
 export class RhizomeError extends Error {
+  static {
+    shared(this, 'RhizomeError');
+  }
+
   /** @param {{ code: string, id: string, message: string, causes?: string[], hint?: string, try?: string }} told */
   constructor(told) {
     super([told.message, ...(told.causes ?? [])].join(': '));

@@ -10,3 +10,8 @@ export function isolated(action) {
     });
   }
 }
+
+/** Does that once the code that runs has ended. Test runners that fake timers hold `queueMicrotask` up, and no promise. */
+export function soon(action) {
+  Promise.resolve().then(() => isolated(action));
+}

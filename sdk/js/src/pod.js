@@ -3,6 +3,7 @@
 import { Connection, OPEN } from './connection.js';
 import { RhizomeError, told } from './error.js';
 import { GroupCommit } from './group-commit.js';
+import { soon } from './isolated.js';
 import { parse } from './values.js';
 import { loadReplica } from './wasm.js';
 
@@ -135,7 +136,7 @@ export class Pod {
     try {
       id = this.#measured((replica) => replica.watch(request));
     } catch (error) {
-      queueMicrotask(() => fail(told(error)));
+      soon(() => fail(told(error)));
       return () => {};
     }
     this.#listeners.set(id, hear);
@@ -236,7 +237,7 @@ export class Pod {
     for (const one of this.#standings) {
       if (one.last === standing) continue;
       one.last = standing;
-      queueMicrotask(() => this.#standings.has(one) && one.hear(JSON.parse(standing)));
+      soon(() => this.#standings.has(one) && one.hear(JSON.parse(standing)));
     }
   }
 
@@ -394,7 +395,7 @@ export class Pod {
     await this.#disk.settled();
     for (const [id, event] of parse(news)) {
       // A listener that fails keeps no other from hearing.
-      queueMicrotask(() => this.#listeners.get(id)?.(event));
+      soon(() => this.#listeners.get(id)?.(event));
     }
   }
 

@@ -3,6 +3,7 @@
 
 import { Connection } from './connection.js';
 import { RhizomeError } from './error.js';
+import { soon } from './isolated.js';
 import { parse } from './values.js';
 
 const PATH = '/v1/socket';
@@ -96,7 +97,7 @@ export class Questions {
     this.#watched.set(id, { request, hear, fail, again: false });
     const refusal = this.#refusal() ?? faultOf(request);
     const say = () => this.#watched.has(id) && this.#say(id, 'data.watch', request);
-    if (refusal) queueMicrotask(() => this.#endWatch(id, refusal));
+    if (refusal) soon(() => this.#endWatch(id, refusal));
     // Its first result has what was written before.
     else if (this.#waiting.length > 0) this.#waiting.at(-1).push(say);
     else if (this.#socket) say();
@@ -171,7 +172,7 @@ export class Questions {
     this.granted = undefined;
     this.#fail(notAdmitted(' any more; what was under way may have been done'));
     // Each by itself: one that has nobody to tell throws.
-    for (const id of this.#watched.keys()) queueMicrotask(() => this.#endWatch(id, notAdmitted()));
+    for (const id of this.#watched.keys()) soon(() => this.#endWatch(id, notAdmitted()));
     this.changed();
   }
 }

@@ -19,9 +19,15 @@ export function loadReplica(source) {
     loading = undefined;
     if (error instanceof RhizomeError) throw error;
     const message = `the replica cannot be loaded: ${error?.message ?? error}`;
-    throw new RhizomeError({ code: 'unavailable', id: 'RZ-0003', message });
+    throw new RhizomeError({ code: 'unavailable', id: 'RZ-0003', message, hint: wayOut(message) });
   });
   return loading;
+}
+
+function wayOut(message) {
+  if (/Text(En|De)coder/.test(message)) return "Jest's jsdom lacks it: put both of node:util on globalThis in setupFiles";
+  if (/unsafe-eval|CSP|Content.Security/i.test(message)) return "let the page run it: script-src 'self' 'wasm-unsafe-eval'";
+  return 'the page must be able to fetch rhizome_wasm_bg.wasm, or be told by init() where that is';
 }
 
 async function load(source) {

@@ -179,3 +179,14 @@ test('a partition of what is no device is refused', async (t) => {
   t.after(close);
   assert.throws(() => net.partition([pods[0]], [pods[1]]), /lists of the devices/);
 });
+
+test('devices and listeners go on while a test runner holds all timers', async (t) => {
+  for (const timer of ['queueMicrotask', 'setImmediate', 'setTimeout']) t.mock.method(globalThis, timer, () => ({}));
+  const { a, b, net, close } = await testCluster({ seed: 1 });
+  const heard = [];
+  b.doc('todos/1').watch((todo) => heard.push(todo?.data.text));
+  await a.doc('todos/1').set({ text: 'milk' });
+  await net.settle();
+  assert.equal(heard.at(-1), 'milk');
+  await close();
+});

@@ -1,7 +1,7 @@
 // What a program without types does by mistake is refused, and changes nothing.
 
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -87,4 +87,20 @@ test('no second pod is begun in the folder of the command, and none in a file', 
   await assert.rejects(Rhizome.open(folder), { code: 'failed-precondition', hint: /requestAccess/ });
   assert.ok(!existsSync(join(folder, 'store')));
   await refused(() => Rhizome.open(join(folder, 'transport.key')), /no folder/);
+});
+
+test('no pod is begun where the next build would delete it, and one that is there opens', async (t) => {
+  const project = emptyFolder(t);
+  const folder = join(project, '.next/standalone/data');
+  await assert.rejects(Rhizome.open(folder), { code: 'failed-precondition', hint: /absolute/ });
+  await (await Rhizome.open(join(project, 'out/standalone/data'))).close();
+  renameSync(join(project, 'out'), join(project, '.next'));
+  await (await Rhizome.open(folder)).close();
+});
+
+test('a second copy of the package knows the errors of the first', async (t) => {
+  const { db } = await opened(t);
+  const { RhizomeError } = await import('../src/error.js?second');
+  await assert.rejects(db.doc('todos/none').update({ a: 1 }), RhizomeError);
+  assert.ok(!(new Error('another') instanceof RhizomeError));
 });

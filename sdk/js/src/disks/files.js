@@ -28,7 +28,7 @@ import {
   writeFileSync,
   writeSync,
 } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join, resolve, sep } from 'node:path';
 import { RhizomeError, isWriteProtected, told } from '../error.js';
 import { Host } from './host.js';
 import { lock } from './lock.js';
@@ -76,6 +76,7 @@ class FileDisk extends Host {
     const folder = resolve(name);
     const disk = new FileDisk(folder);
     checkNotOthers(folder);
+    checkLasting(folder);
     mkdirSync(folder, { recursive: true, mode: FOLDER_MODE });
     keepOutOfGit(folder);
     mkdirSync(disk.#store, { recursive: true, mode: FOLDER_MODE });
@@ -294,6 +295,13 @@ function checkNotOthers(folder) {
     const hint = 'ask that pod with requestAccess(), or open another folder with Rhizome.join()';
     throw RhizomeError.precondition(`${folder} is a folder of the command \`rhizome\``, hint);
   }
+}
+
+/** The standalone server of Next.js runs within what was built, so a relative name leads there. */
+function checkLasting(folder) {
+  if (!folder.split(sep).includes('.next') || existsSync(join(folder, 'genesis'))) return;
+  const hint = "name an absolute folder elsewhere; for Firestore: persistentLocalCache({ folder: '/…' })";
+  throw RhizomeError.precondition(`the next build would delete ${folder}`, hint);
 }
 
 /** A folder that is all ours may lie within a project, and it has secrets. */

@@ -1,6 +1,6 @@
 // Errors as Firestore's client throws them.
 
-import { shared } from './copies.js';
+import { shared } from '../copies.js';
 
 /** What apps ask with `instanceof` and by `name`. */
 export class FirebaseError extends Error {

@@ -1,10 +1,10 @@
 // An instance: one app's documents, with the life that Firestore's client gives them.
 
+import { shared } from '../copies.js';
 import { opaque } from '../opaque.js';
 import { isNode } from '../platform.js';
 import { getApps } from './app.js';
 import { Commits } from './commits.js';
-import { shared } from './copies.js';
 import { endWithApp } from './deletion.js';
 import { FirestoreError, invalid, reworded } from './error.js';
 import { leave, reconsider, share } from './pods.js';

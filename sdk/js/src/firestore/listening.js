@@ -1,6 +1,6 @@
 // Listeners: the result at once, and after each change of it.
 
-import { isolated } from '../isolated.js';
+import { isolated, soon } from '../isolated.js';
 import { step } from '../results.js';
 import { reworded } from './error.js';
 import { selection } from './query.js';
@@ -90,7 +90,7 @@ class Listener {
   metadataChanged() {
     if (this.#willReview || !this.#docs || !(this.#all || this.#hasStamps)) return;
     this.#willReview = true;
-    queueMicrotask(() => this.#review());
+    soon(() => this.#review());
   }
 
   /** Everybody hears of server timestamps that got their value; of metadata, only those who asked. */
@@ -164,7 +164,7 @@ export function onSnapshot(target, ...given) {
 function inSync(db) {
   if (db._isTelling) return;
   db._isTelling = true;
-  queueMicrotask(() => {
+  soon(() => {
     db._isTelling = false;
     db._inSync.forEach(isolated);
   });

@@ -1,8 +1,8 @@
 // What stands where a value would, and changes the one that is there.
 
+import { shared } from '../copies.js';
 import { Operation } from '../operations.js';
 import { encode } from '../values.js';
-import { shared } from './copies.js';
 
 /** Apps ask for it with `instanceof`. */
 export class FieldValue extends Operation {

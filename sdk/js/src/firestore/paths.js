@@ -1,8 +1,8 @@
 // Names of fields, and ids.
 
 import { automaticId } from '../automatic-id.js';
+import { shared } from '../copies.js';
 import { NAME, namesIn, valueIn } from '../order.js';
-import { shared } from './copies.js';
 import { invalid } from './error.js';
 
 const PLAIN_NAME = /^[\p{L}_][\p{L}\p{N}_]*$/u;

@@ -1,7 +1,7 @@
 // Putting queries together. What they mean is the pod's business (`docs/guide/query.md`).
 
+import { shared } from '../copies.js';
 import { INEQUALITIES, wholeOrder } from '../order.js';
-import { shared } from './copies.js';
 import { written } from './data.js';
 import { invalid } from './error.js';
 import { fieldText, isDocumentId, readFieldText, valueAt } from './paths.js';

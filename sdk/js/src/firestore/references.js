@@ -1,7 +1,7 @@
 // Where documents and collections are.
 
+import { shared } from '../copies.js';
 import { TO_TEXT, tagged } from '../values.js';
-import { shared } from './copies.js';
 import { invalid } from './error.js';
 import { Firestore } from './instance.js';
 import { _AutoId, joined } from './paths.js';

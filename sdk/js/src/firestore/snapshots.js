@@ -1,11 +1,11 @@
 // Documents and results as they were at one instant. They have no private fields, so that whatever compares two
 // of them sees all that they hold.
 
+import { shared } from '../copies.js';
 import { opaque } from '../opaque.js';
 import { valueIn } from '../order.js';
 import { isMerelyKnown } from '../results.js';
 import { writeBundle } from './bundle.js';
-import { shared } from './copies.js';
 import { read, reader } from './data.js';
 import { _AutoId, valueAt } from './paths.js';
 import { fieldsToProto, nameOf, queryToProto, timeToProto } from './proto.js';

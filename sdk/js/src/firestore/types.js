@@ -1,9 +1,9 @@
 // Values that JavaScript has no type for. They have no private fields, which whatever compares or copies
 // objects of any class would miss.
 
+import { shared } from '../copies.js';
 import { opaque } from '../opaque.js';
 import { TO_TEXT, base64, doubles, tagged } from '../values.js';
-import { shared } from './copies.js';
 import { FirestoreError, invalid } from './error.js';
 
 const SECONDS_MIN = -62_135_596_800; // The year 1.

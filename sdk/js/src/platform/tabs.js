@@ -7,6 +7,7 @@
 import { BrowserDisk, cleared } from '../disks/indexeddb.js';
 import { joinPod, latest, openPod, outOfReach, prepare } from '../earlier-data.js';
 import { RhizomeError, told, wentOver } from '../error.js';
+import { soon } from '../isolated.js';
 import { joinDevServer } from '../linking.js';
 import { devServer } from '../neighbours.js';
 import { loadReplica } from '../wasm.js';
@@ -63,7 +64,10 @@ export class Tabs {
     const found = new Promise((resolve, reject) => (tabs.#found = { resolve, reject }));
     tabs.#channel = new BroadcastChannel(tabs.#name);
     tabs.#channel.onmessage = ({ data }) => tabs.#hear(data);
-    await tabs.#hold(tabs.#life(tabs.#me));
+    await tabs.#hold(tabs.#life(tabs.#me)).catch((error) => {
+      tabs.#channel.close();
+      throw error.name === 'SecurityError' ? forbidden() : told(error);
+    });
     tabs.#linking = linking;
     tabs.#standBy();
     tabs.#leaveWithPage();
@@ -115,7 +119,7 @@ export class Tabs {
   /** As [`Pod.watch`]. */
   watch(request, hear, fail) {
     if (this.#isClosed) {
-      queueMicrotask(() => fail(this.#lost ?? closed()));
+      soon(() => fail(this.#lost ?? closed()));
       return () => {};
     }
     const n = (this.#last += 1);
@@ -159,7 +163,7 @@ export class Tabs {
     this.#fail(error);
     for (const n of this.#watched.keys()) {
       // A listener that throws keeps no other from hearing.
-      queueMicrotask(() => this.#take({ kind: 'failure', n, error }));
+      soon(() => this.#take({ kind: 'failure', n, error }));
     }
     this.close().catch(() => {});
   }
@@ -482,3 +486,9 @@ export class Tabs {
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 const closed = (message = 'the pod was closed') => RhizomeError.precondition(message);
+
+/** Browsers let no page keep anything whose cookies they block, as in a frame of another site. */
+function forbidden() {
+  const hint = 'allow its cookies, open it outside of a frame, or use a pod in memory';
+  return RhizomeError.precondition('the browser lets this page keep nothing', hint);
+}

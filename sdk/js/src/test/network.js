@@ -104,7 +104,10 @@ export class Network {
   }
 }
 
+/** Taken at once: a test may fake timers later. */
+const afterAllElse = globalThis.setImmediate ?? setTimeout;
+
 /** Lets everything happen that only waits for its turn. */
 function turn() {
-  return new Promise((resolve) => (globalThis.setImmediate ?? setTimeout)(resolve));
+  return new Promise((resolve) => afterAllElse(resolve));
 }

@@ -34,14 +34,17 @@ export const program = (process.env.PATH ?? '')
   .flatMap((folder) => ['chromium', 'chromium-browser', 'google-chrome'].map((name) => join(folder, name)))
   .find((path) => existsSync(path));
 
-/** Serves a folder; `close` ends it. */
+/** Serves a folder, under the content security `policy` that an address names; `close` ends it. */
 export async function site(folder = PACKAGE) {
   const server = createServer(async (request, response) => {
-    const { pathname } = new URL(request.url, 'http://localhost');
+    const { pathname, searchParams } = new URL(request.url, 'http://localhost');
     const path = normalize(pathname === '/' ? '/index.html' : pathname);
     const found = await readFile(join(folder, path)).catch(() => undefined);
     const bytes = found ?? (pathname === '/' ? BLANK : undefined);
     const type = TYPES[extname(path)] ?? TYPES['.html'];
+    if (searchParams.has('policy')) response.setHeader('content-security-policy', searchParams.get('policy'));
+    // A sandbox has an origin of its own.
+    response.setHeader('access-control-allow-origin', '*');
     response.writeHead(bytes === undefined ? 404 : 200, { 'content-type': type }).end(bytes);
   });
   await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));

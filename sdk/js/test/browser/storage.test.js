@@ -395,6 +395,18 @@ test('a storage that fails, or is damaged', { skip }, async (t) => {
     assert.deepEqual(told, Array(2).fill('failed-precondition RZ-0108'));
   });
 
+  await t.test('a page that may keep nothing, or run no WebAssembly, is told what helps', async () => {
+    const hintUnder = async (policy) => {
+      await page.goto(`${browser.site.origin}/?${new URLSearchParams({ policy })}`);
+      return page.evaluate(async () => {
+        const { Rhizome } = await import('/src/index.js');
+        return Rhizome.open('strict').catch(({ hint }) => hint);
+      });
+    };
+    assert.match(await hintUnder('sandbox allow-scripts'), /cookies/);
+    assert.match(await hintUnder("default-src 'self'"), /wasm-unsafe-eval/);
+  });
+
   await t.test('a page that is not secure loads the package, and is told why not', async () => {
     await page.goto(browser.site.origin.replace('localhost', FOREIGN_NAME));
     const told = await page.evaluate(async () => {
