@@ -9,7 +9,12 @@ form.onsubmit = async (event) => {
   event.preventDefault();
   const todo = { text: form.text.value, done: false, at: new Date() };
   form.reset();
-  await (await opened).add(todo);
+  try {
+    await (await opened).add(todo);
+  } catch ({ message }) {
+    form.text.value ||= todo.text;
+    alert(`Not saved: ${message}`);
+  }
 };
 
 const todos = await opened;

@@ -182,6 +182,8 @@ export class Connection {
     };
     socket.onmessage = ({ data }) => {
       if (this.#socket === socket) this.#silentLooks = 0;
+      // Timers of a hidden page come once a minute; what it hears in between shows that it was awake.
+      if (!this.#slept) this.#looked = Date.now();
       if (this.#isFar && Date.now() - answeredMs > ANSWER_MS) {
         answeredMs = Date.now();
         socket.send('');
@@ -250,8 +252,12 @@ export class Connection {
     this.#open();
   };
 
+  get #slept() {
+    return Date.now() - this.#looked > SLEPT_MS;
+  }
+
   #look() {
-    const slept = Date.now() - this.#looked > SLEPT_MS;
+    const slept = this.#slept;
     this.#looked = Date.now();
     const most = this.#socket?.readyState === OPEN ? SILENT_LOOKS_MAX : DIALLED_LOOKS_MAX;
     if (slept) this.#wake();

@@ -134,6 +134,23 @@ test('after a sleep the old socket counts as closed at once, and one new one is 
   assert.deepEqual([sockets.length, heard], [2, ['opened 1', 'closed 1', 'opened 2']]);
 });
 
+test('a hidden page whose timers come once a minute keeps its connection, until it has slept', (t) => {
+  const { sleep, sockets, wait } = stalled(t);
+  const hearAfter = (seconds) => {
+    sleep(seconds);
+    sockets[0].onmessage({ data: new ArrayBuffer(18) });
+  };
+  for (let minute = 0; minute < 3; minute += 1) {
+    [25, 25].forEach(hearAfter);
+    wait(5);
+  }
+  assert.equal(sockets.length, 1);
+  // What came before the sleep may be read after it.
+  hearAfter(600);
+  wait(5);
+  assert.equal(sockets.length, 2);
+});
+
 test('a connection to the own computer outlasts a sleep, and what is under way with it', (t) => {
   const { heard, sleep, wait } = stalled(t, { path: '/v1/socket' });
   sleep(60);

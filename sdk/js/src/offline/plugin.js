@@ -17,7 +17,8 @@ const FOR_HOSTS = /(^|\/)(\..*|_headers|_redirects|_routes\.json|CNAME|[^/]*\.ma
  * was loaded, and not at all if it was left before. Without a network there is none.
  */
 const REGISTER = `navigator.serviceWorker?.register(__WORKER__)
-  .then((app) => app.active && app.update().catch(() => {}));`;
+  .then((app) => app.active && app.update().catch(() => {}))
+  .catch((error) => console.warn('This app is not kept for offline use yet:', error.message));`;
 
 const file = (name) => readFileSync(new URL(name, import.meta.url), 'utf8');
 

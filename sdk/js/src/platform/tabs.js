@@ -19,6 +19,10 @@ const BEHIND = 'behind';
 /** How long a tab that could not take over waits before it tries again, in milliseconds. */
 const TRY_AGAIN_MS = 1_000;
 
+/** How long others wait for a tab that is to take over, and still loads the program. */
+const LOADED_MS = 3_000;
+const STILL_LOADING = Symbol('still loading');
+
 /** How long closing waits for answers, once somebody has the pod. What is asked of other devices may take longer. */
 const ANSWERED_MS = 2_000;
 
@@ -217,7 +221,7 @@ export class Tabs {
         return;
       } catch (error) {
         if (signal.aborted) return;
-        if (error !== frozen.signal.reason) {
+        if (error !== frozen.signal.reason && error !== STILL_LOADING) {
           this.#leader = undefined;
           if (error?.code === 'data-loss') return this.#lose(error);
           this.#fail(told(error));
@@ -247,6 +251,17 @@ export class Tabs {
     this.#post({ kind: 'yield' });
     this.#yield();
     if ((await this.#behind()) === before) throw outOfReach();
+  }
+
+  /** The tab that joins may be closed before it has all go over. Then the one that leads sees to it. */
+  async #outlastJoiner() {
+    try {
+      await navigator.locks.request(this.#joining, { signal: this.#closed.signal }, () => {});
+      await pause(TRY_AGAIN_MS);
+      if (this.#pod && (await this.#disk.note('joins'))) await this.#yield();
+    } catch {
+      // This tab has closed, or its storage fails: whoever opens the pod next goes over.
+    }
   }
 
   /** The lock of the tab that has the disks behind the one that is served. */
@@ -282,7 +297,11 @@ export class Tabs {
   /** Takes over, unless this tab has closed by then. */
   async #lead() {
     // The program comes while the files are read. If it does not, whoever needs it is told.
-    loadReplica().catch(() => {});
+    const loaded = loadReplica().catch(() => {});
+    // Another tab may have it.
+    if (this.source && (await Promise.race([loaded, pause(LOADED_MS).then(() => STILL_LOADING)])) === STILL_LOADING) {
+      throw STILL_LOADING;
+    }
     const first = await BrowserDisk.open(this.#name.slice('rhizome/'.length), this.#mark);
     const pod = await this.#openOn(await latest(first));
     if (this.#closed.signal.aborted) {
@@ -318,7 +337,9 @@ export class Tabs {
     await joinDevServer(disk);
     return openPod(disk, async () => {
       const { held } = await navigator.locks.query();
-      return held.some(({ name }) => name === this.#joining);
+      const isJoining = held.some(({ name }) => name === this.#joining);
+      if (isJoining) this.#outlastJoiner();
+      return isJoining;
     });
   }
 
@@ -457,7 +478,10 @@ export class Tabs {
 
   async #tellBehind(joins) {
     const disk = this.#disk;
-    if (joins) await disk.keepNote('joins', joins);
+    if (joins) {
+      await disk.keepNote('joins', joins);
+      this.#outlastJoiner();
+    }
     return JSON.stringify({ ok: true, data: disk.behind });
   }
 

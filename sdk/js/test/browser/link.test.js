@@ -185,6 +185,27 @@ test('an app becomes a device while two tabs have it open, and both go on', { sk
   for (const page of tabs) await hears(page, '1 before,2 of tab 0,2 of tab 1,3 of the pod,4 after');
 });
 
+test('the tab that leads goes over when the one that joined is gone before it said so', { skip }, async (t) => {
+  const pod = await NativePod.start(t);
+  const browser = await Browser.start(t);
+  const [leading, joining] = [await app(browser), await browser.tab()];
+  await leading.evaluate(() => write('1 before'));
+  await pod.ask('data.set', { app: 'firestore/default/(default)', path: 'notes/2 of the pod', fields: {} });
+  await joining.evaluate(() => {
+    const post = BroadcastChannel.prototype.postMessage;
+    BroadcastChannel.prototype.postMessage = function lossy(message) {
+      if (message.kind !== 'yield') post.call(this, message);
+    };
+  });
+  await pod.link(async ({ showDigits, ...options }) => {
+    await joining.exposeFunction('showDigits', showDigits);
+    // It fails, unless the other tab has been quicker.
+    await join(joining, options).catch(() => {});
+  });
+  await joining.close();
+  await hears(leading, '1 before,2 of the pod');
+});
+
 test('what is written while the person types the digits is kept, whoever is closed', { skip }, async (t) => {
   const pod = await NativePod.start(t);
   const browser = await Browser.start(t);

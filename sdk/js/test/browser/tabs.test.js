@@ -112,6 +112,16 @@ test('a tab takes over without a network, and does what it was asked', { skip },
   assert.equal(await second.evaluate(() => db.collection('notes').count()), 1);
 });
 
+test('a tab whose program does not come lets the next one take over', { skip }, async (t) => {
+  const browser = await Browser.start(t);
+  const [first, stalled, third] = [await browser.tab(), await browser.tab(), await browser.tab()];
+  await stalled.route('**/*.wasm', () => {});
+  for (const tab of [first, stalled, third]) await tab.evaluate(() => open());
+  await first.close();
+  await stalled.evaluate(() => db.doc('notes/1').set({ n: 1 }));
+  assert.equal(await third.evaluate(() => db.collection('notes').count()), 1);
+});
+
 test('a page that the browser keeps leaves the lead, and begins anew when it is shown', { skip }, async (t) => {
   const browser = await Browser.start(t);
   const [first, second] = [await browser.tab(), await browser.tab()];
