@@ -152,9 +152,9 @@ Fields and events are added without a new version; readers skip what they do not
 marked with `?` may be left out or null. Times end in `_ms` and count from 1970, unless they are
 durations. A change that is not an addition gets a new number in the path and in `schema`.
 
-A request with a field that its method does not know is refused (`RZ-0002`): a mistyped `where`
-would find everything. A request has 8 MiB at most, a document 1 MiB and 20 levels, a name 1,500
-bytes.
+A request with a field that its method does not know, or with a query in its address, is refused
+(`RZ-0002`): a mistyped `where` would find everything. A request has 8 MiB at most, a document 1 MiB
+and 20 levels, a name 1,500 bytes.
 
 A person may choose another identity between two requests. Those that belong together, as the reads
 and the batch of a transaction do, carry the header `rhizome-identity` with the id that

@@ -33,6 +33,9 @@ fn exact(json: &str) -> Result<(), String> {
 fn assignment(text: &str) -> Result<(String, Value), String> {
     let end = field_end(text, |character| character == '=').or_else(|| text.find('='));
     match end.filter(|end| *end > 0 && !is_object(text)) {
+        Some(end) if text[..end].ends_with(['+', '-']) => {
+            Err(format!("`{text}` adds nothing: --increment does; such a name goes in backticks"))
+        }
         Some(end) => Ok((text[..end].to_owned(), value(&text[end + 1..])?)),
         None => Err(format!("`{text}` is not FIELD=VALUE")),
     }
@@ -170,6 +173,10 @@ fn filter(text: &str) -> Result<Filter, String> {
         (sign || after.starts_with(char::is_whitespace)).then_some((*op, after.trim()))
     });
     match found {
+        Some((_, typed)) if is_of_another_language(typed) => Err(format!(
+            "`{typed}` would be taken for a text; write \"a text\", true, false or null, and \
+             give each condition by itself"
+        )),
         Some((op, typed)) if !field.is_empty() && !typed.is_empty() && !is_slip(typed) => {
             Ok(Filter { field: field.to_owned(), op, value: value(typed)? })
         }
@@ -183,6 +190,19 @@ fn is_slip(typed: &str) -> bool {
     let is_json = serde_json::from_str::<Value>(typed).is_ok();
     !is_json
         && (typed.starts_with(['=', '<', '>']) || typed.contains(" && ") || typed.contains(" || "))
+}
+
+/// Whether it is a value, or several conditions, as SQL or Python have them. With `!=`, such a text
+/// would find everything.
+fn is_of_another_language(typed: &str) -> bool {
+    let is_quoted = typed.len() > 1 && typed.starts_with('\'') && typed.ends_with('\'');
+    let goes_on = |word: &&str| {
+        typed.split_once(word).is_some_and(|(_, rest)| rest.contains(['=', '<', '>']))
+    };
+    let is_json = serde_json::from_str::<Value>(typed).is_ok();
+    is_quoted
+        || ["True", "False", "None", "TRUE", "FALSE", "NULL"].contains(&typed)
+        || (!is_json && [" and ", " or ", " AND ", " OR "].iter().any(goes_on))
 }
 
 /// `FIELD`, `FIELD:asc` or `FIELD:desc`.
@@ -253,6 +273,8 @@ mod tests {
         assert_eq!(words(&[]).unwrap(), json!({}));
         assert!(words(&["title"]).is_err());
         assert!(words(&["=x"]).is_err());
+        assert!(words(&["n+=1"]).unwrap_err().contains("--increment"));
+        assert_eq!(words(&["`c++`=1"]).unwrap(), json!({ "c++": 1 }));
         assert!(words(&["a=1", "a=2"]).unwrap_err().contains("twice"));
         assert!(words(&["{broken"]).is_err());
         assert!(words(&[r#"{"url":"/?q=1"}"#, "b=1"]).is_err());
@@ -283,6 +305,10 @@ mod tests {
         for slip in ["n <> 1", "n >> 1", "n != 3 && n != 4"] {
             assert!(filter(slip).is_err(), "{slip}");
         }
+        for habit in ["t != 'Bob'", "done != True", "a != 1 AND b == 2", "a == 1 or b < 2"] {
+            assert!(filter(habit).unwrap_err().contains("taken for a text"), "{habit}");
+        }
+        assert_eq!(read("t == salt and pepper"), "t Equal \"salt and pepper\"");
         assert_eq!(read("t == \"a && b\""), "t Equal \"a && b\"");
         assert!(order("due desc").unwrap_err().ends_with("due:desc"));
     }

@@ -37,7 +37,7 @@ impl From<HomeError> for ApiError {
     fn from(error: HomeError) -> Self {
         let problem = match error {
             HomeError::File { .. } => Problem::DISK,
-            HomeError::OfAnApp { .. } => Problem::PRECONDITION,
+            HomeError::OfAnApp { .. } | HomeError::Occupied { .. } => Problem::PRECONDITION,
             HomeError::Version { .. } => Problem::FORMAT,
             _ => Problem::DAMAGED,
         };

@@ -23,6 +23,7 @@
 //! - `meta`: what people call an identity, and how its devices are reached
 //! - `evidence`: what proves that its devices lied
 //! - `json_file`: a small file that a person may read, such as `apps.json`
+//! - `settle`: making a folder that of a pod, whatever it holds
 //! - `error`: why the folder could not be used
 
 mod error;
@@ -30,6 +31,7 @@ mod evidence;
 mod identity_home;
 pub mod json_file;
 mod meta;
+mod settle;
 
 pub use error::HomeError;
 pub use identity_home::{IdentityHome, addresses_of};
@@ -76,33 +78,17 @@ pub fn is_host(dir: &Path) -> bool {
     dir.join(HOSTING_INDEX).is_dir()
 }
 
-/// Whether a folder is missing or empty, but for the log of whoever starts the pod, and what keeps
-/// an empty one in git.
-fn is_unused(dir: &Path) -> bool {
-    let is_nothing =
-        |name: &std::ffi::OsStr| ["run", ".gitkeep", ".keep"].iter().any(|one| name == *one);
-    match fs::read_dir(dir) {
-        Ok(mut entries) => entries.all(|entry| entry.is_ok_and(|one| is_nothing(&one.file_name()))),
-        Err(_) => !dir.exists(),
-    }
-}
-
 impl Home {
     /// Uses `dir`, which is made if it is missing.
     pub fn open(dir: &Path) -> Result<Self, HomeError> {
         let home = Self { dir: dir.to_owned() };
-        if dir.join("genesis").is_file() && !dir.join(IDENTITIES).exists() {
-            return Err(HomeError::OfAnApp { path: home.dir });
-        }
-        let is_new = is_unused(dir);
-        for folder in [home.dir.clone(), home.dir.join(IDENTITIES), home.run_dir()] {
-            create_private_folder(&folder)
-                .map_err(|source| HomeError::File { path: folder, source })?;
-        }
-        if is_new {
-            let path = dir.join(".gitignore");
-            fs::write(&path, "*\n").map_err(|source| HomeError::File { path, source })?;
-        }
+        let make = |path: PathBuf| {
+            create_private_folder(&path).map_err(|source| HomeError::File { path, source })
+        };
+        make(dir.to_owned())?;
+        settle::settle(dir)?;
+        make(dir.join(IDENTITIES))?;
+        make(home.run_dir())?;
         Ok(home)
     }
 
@@ -256,29 +242,4 @@ impl Home {
 
 fn write(path: &Path, bytes: &[u8]) -> Result<(), HomeError> {
     write_private(path, bytes).map_err(|source| HomeError::File { path: path.to_owned(), source })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn git_leaves_out_a_folder_with_only_the_log_of_the_start_and_nothing_of_a_project() {
-        let is_ignored = |there: &str| {
-            let dir = tempfile::tempdir().unwrap();
-            fs::create_dir(dir.path().join(there)).unwrap();
-            Home::open(dir.path()).unwrap();
-            dir.path().join(".gitignore").exists()
-        };
-        assert_eq!((is_ignored("run"), is_ignored("src")), (true, false));
-    }
-
-    #[test]
-    fn no_pod_is_begun_beside_the_replica_of_an_app() {
-        let dir = tempfile::tempdir().unwrap();
-        fs::write(dir.path().join("genesis"), "").unwrap();
-        assert!(matches!(Home::open(dir.path()), Err(HomeError::OfAnApp { .. })));
-        fs::create_dir(dir.path().join(IDENTITIES)).unwrap();
-        assert!(Home::open(dir.path()).is_ok(), "one that is there goes on");
-    }
 }

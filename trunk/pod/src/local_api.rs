@@ -19,7 +19,7 @@ use crate::pod::Pod;
 use axum::Router;
 use axum::body::{Body, Bytes};
 use axum::extract::{Request, State};
-use axum::http::{HeaderMap, HeaderValue, Method as Verb, StatusCode, header};
+use axum::http::{HeaderMap, HeaderValue, Method as Verb, StatusCode, Uri, header};
 use axum::response::Response;
 use futures_util::StreamExt;
 use rhizome_api::{
@@ -96,7 +96,8 @@ async fn answer(State(desk): State<Desk>, request: Request) -> Response {
         discard(body).await;
         return refuse("", &ApiError::new(Problem::POD_NOT_UNDERSTOOD, message));
     };
-    if let Err(error) = check(&parts.headers, desk.token.as_deref()) {
+    if let Err(error) = check(&parts.headers, desk.token.as_deref()).and(check_no_query(&parts.uri))
+    {
         discard(body).await;
         return refuse(name, &error);
     }
@@ -153,6 +154,13 @@ pub fn check_kind(headers: &HeaderMap) -> Result<(), ApiError> {
         return Ok(());
     }
     let message = format!("request is of type `{kind}`, not application/json");
+    Err(ApiError::new(Problem::USAGE, message))
+}
+
+/// Nobody would read `?dry_run=true`, and it would be done.
+pub fn check_no_query(uri: &Uri) -> Result<(), ApiError> {
+    let Some(query) = uri.query().filter(|query| !query.is_empty()) else { return Ok(()) };
+    let message = format!("`?{query}` is not read; a request is all in its body");
     Err(ApiError::new(Problem::USAGE, message))
 }
 

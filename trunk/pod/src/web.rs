@@ -32,7 +32,9 @@ pub use pages::{is_of as is_page_of, url as page_url};
 pub use port::{Door, Held};
 
 use crate::local_api::methods;
-use crate::local_api::{LINES_TYPE, REQUEST_BYTES_MAX, check_kind, discard, read, refuse};
+use crate::local_api::{
+    LINES_TYPE, REQUEST_BYTES_MAX, check_kind, check_no_query, discard, read, refuse,
+};
 use crate::pod::Pod;
 use crate::web::apps::{Admitted, Fate, confine, installed};
 use crate::web::handshakes::Handshakes;
@@ -215,7 +217,7 @@ async fn answer(State(door): State<Desk>, request: Request) -> Response {
     }
     let answer = match (&parts.method, path.strip_prefix(PATH_PREFIX)) {
         (&Verb::OPTIONS, _) => allowed(),
-        (&Verb::POST, Some(name)) => door.ask(name, &parts.headers, origin.as_ref(), body).await,
+        (&Verb::POST, Some(name)) => door.ask(name, &parts, origin.as_ref(), body).await,
         _ => {
             let message =
                 format!("no `{} {path}` here; ask with POST {PATH_PREFIX}…", parts.method);
@@ -243,7 +245,7 @@ impl Desk {
     async fn ask(
         &self,
         name: &str,
-        headers: &HeaderMap,
+        Parts { headers, uri, .. }: &Parts,
         origin: Option<&HeaderValue>,
         body: Body,
     ) -> Response {
@@ -251,6 +253,7 @@ impl Desk {
         let token = shown.and_then(bearer).unwrap_or_default();
         let app = match admitted(&self.pod, token, origin).and_then(|app| {
             check_kind(headers)?;
+            check_no_query(uri)?;
             Ok(app)
         }) {
             Ok(app) => app,

@@ -29,9 +29,20 @@ pub fn set(path: &str, fields: &Json, merge: &Asked) -> Result<Mutation, ApiErro
 /// Changes fields of a document.
 pub fn update(path: &str, fields: &BTreeMap<String, Json>) -> Result<Mutation, ApiError> {
     let path = document(path)?;
+    if let Some((name, _)) = fields.iter().find(|(_, json)| is_several_operations(json)) {
+        let message =
+            format!("field `{name}` takes one operation; a batch may have several updates");
+        return Err(ApiError::new(Problem::INVALID, message));
+    }
     let fields = fields.iter().map(|(name, json)| Ok((field(name)?, data(name, json)?)));
     let update = Mutation::update_data(path, fields.collect::<Result<_, ApiError>>()?);
     update.map_err(|error| api_error::invalid(&error))
+}
+
+/// They would be taken for a map, and that put in the place of what they were to change.
+fn is_several_operations(json: &Json) -> bool {
+    let is_one = |(tag, operand): (&String, _)| matches!(operation("", tag, operand), Ok(Some(_)));
+    json.as_object().is_some_and(|object| object.len() > 1 && object.iter().all(is_one))
 }
 
 /// Removes a document.

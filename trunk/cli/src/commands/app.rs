@@ -73,10 +73,10 @@ pub(crate) struct GrantArgs {
     /// Its name, such as org.example.todo. It sees documents of this app only.
     name: String,
     /// A collection that it may read; may be given again. Without any: all of its documents.
-    #[arg(long, value_name = "COLLECTION")]
+    #[arg(long, value_name = "COLLECTION", value_delimiter = ',')]
     read: Vec<String>,
     /// A collection that it may read and write; may be given again.
-    #[arg(long, value_name = "COLLECTION")]
+    #[arg(long, value_name = "COLLECTION", value_delimiter = ',')]
     write: Vec<String>,
     /// The web page that may ask. Without it the app is a program on this computer.
     #[arg(long, value_name = "URL")]

@@ -33,6 +33,14 @@ pub enum HomeError {
         /// The folder.
         path: PathBuf,
     },
+    /// The folder has had no pod, and holds something that one would take for its own, or git.
+    #[error("{path} is no folder of a pod, and holds `{name}`")]
+    Occupied {
+        /// The folder.
+        path: PathBuf,
+        /// What is in the way.
+        name: &'static str,
+    },
     /// A file is not in its format.
     #[error("{path} is damaged")]
     Format {
@@ -90,6 +98,7 @@ impl HomeError {
     #[must_use]
     pub fn way_out(&self) -> Option<String> {
         let path = match self {
+            Self::Occupied { .. } => return Some("name a new folder for the pod".to_owned()),
             Self::OfAnApp { .. } => {
                 return Some("take another --dir; an app joins it with Rhizome.join()".to_owned());
             }

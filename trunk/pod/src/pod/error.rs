@@ -93,7 +93,9 @@ impl PodError {
                 _ => Problem::DISK,
             },
             Self::Identity(OpenIdentityError::Disk(_)) => Problem::DISK,
-            Self::Home(HomeError::OfAnApp { .. }) => Problem::PRECONDITION,
+            Self::Home(HomeError::OfAnApp { .. } | HomeError::Occupied { .. }) => {
+                Problem::PRECONDITION
+            }
             Self::Home(_) | Self::Identity(_) => Problem::DAMAGED,
             Self::Claim(error) if error.kind() == std::io::ErrorKind::AddrInUse => {
                 Problem::DIR_BUSY

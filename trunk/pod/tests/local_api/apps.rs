@@ -226,7 +226,9 @@ async fn whoever_was_not_let_in_is_refused_before_anything_is_read() {
         assert!(json_of(answer).await["error"]["id"] == "RZ-0102", "{what}");
     }
     let form = with(&page, "content-type", "text/plain");
-    assert_eq!(send(&page, form, &get).await.status(), StatusCode::BAD_REQUEST);
+    for unread in [form, question(&page, "data.get?level=committed")] {
+        assert_eq!(send(&page, unread, &get).await.status(), StatusCode::BAD_REQUEST);
+    }
 
     let preflight = |origin: &str| {
         let request = Request::builder().method(Verb::OPTIONS).uri("/v1/data.get");

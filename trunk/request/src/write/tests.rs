@@ -61,6 +61,14 @@ fn what_is_no_operation_says_what_it_needs() {
 }
 
 #[test]
+fn several_operations_are_no_map() {
+    check(
+        json!({"t": {"$arrayUnion": ["a"], "$arrayRemove": ["b"]}}),
+        "RZ-0104 field `t` takes one operation; a batch may have several updates",
+    );
+}
+
+#[test]
 fn an_operation_is_shown_as_it_was_written() {
     for json in [
         json!({"$increment": 2}),

@@ -1,0 +1,76 @@
+//! Making a folder that of a pod. Somebody may name one that holds other things: those are neither
+//! served nor deleted, and no key gets into git.
+
+use super::error::{HomeError, TRANSPORT_KEY};
+use super::{HOSTING_INDEX, IDENTITIES, PORT, REMOVED, write};
+use std::fs;
+use std::path::Path;
+
+const IGNORE: &str = ".gitignore";
+
+/// What a pod would take for its own, and write over, serve or delete.
+const TAKEN: [&str; 7] =
+    ["apps", "apps.json", "current", "invitations.json", HOSTING_INDEX, PORT, REMOVED];
+
+/// What a folder may hold and still be empty: the log of whoever starts the pod, and what keeps it
+/// in git.
+const NOTHING: [&str; 3] = ["run", ".gitkeep", ".keep"];
+
+/// Readies a folder for its first pod, or refuses it. One that has had a pod stays as it is.
+pub(super) fn settle(dir: &Path) -> Result<(), HomeError> {
+    let has = |name: &str| dir.join(name).exists();
+    if has(IDENTITIES) || has(TRANSPORT_KEY) {
+        return Ok(());
+    }
+    if has("genesis") {
+        return Err(HomeError::OfAnApp { path: dir.to_owned() });
+    }
+    if let Some(name) = TAKEN.into_iter().chain([".git"]).find(|name| has(name)) {
+        return Err(HomeError::Occupied { path: dir.to_owned(), name });
+    }
+    if has(IGNORE) {
+        return Ok(());
+    }
+    write(&dir.join(IGNORE), ignored(dir).as_bytes())
+}
+
+/// What git is to leave out: all of a folder that is the pod's alone.
+fn ignored(dir: &Path) -> String {
+    let is_nothing = |entry: fs::DirEntry| NOTHING.iter().any(|name| entry.file_name() == *name);
+    if fs::read_dir(dir).is_ok_and(|entries| entries.flatten().all(is_nothing)) {
+        return "*\n".to_owned();
+    }
+    let own = TAKEN.into_iter().chain([IDENTITIES, "run"]).map(|name| format!("/{name}\n"));
+    own.chain([format!("/{TRANSPORT_KEY}*\n")]).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::home::Home;
+
+    /// What git is told in a folder that held something.
+    fn beside(there: &[&str]) -> Result<String, HomeError> {
+        let dir = tempfile::tempdir().unwrap();
+        there.iter().for_each(|name| fs::create_dir(dir.path().join(name)).unwrap());
+        Home::open(dir.path())?;
+        Ok(fs::read_to_string(dir.path().join(IGNORE)).unwrap_or_default())
+    }
+
+    #[test]
+    fn git_leaves_out_what_is_the_pod_s_and_nothing_else() {
+        assert_eq!(beside(&["run"]).unwrap(), "*\n");
+        let some = beside(&["src"]).unwrap();
+        let lines: Vec<_> = some.lines().collect();
+        assert!(lines.contains(&"/identities") && !lines.contains(&"*"), "{some}");
+    }
+
+    #[test]
+    fn no_pod_is_begun_in_a_project_or_beside_the_replica_of_an_app() {
+        assert!(matches!(beside(&["genesis"]), Err(HomeError::OfAnApp { .. })));
+        for there in ["apps", ".git"] {
+            assert!(matches!(beside(&[there]), Err(HomeError::Occupied { .. })), "{there}");
+        }
+        assert!(beside(&[IDENTITIES, "genesis", "apps"]).is_ok(), "one that is there goes on");
+    }
+}
