@@ -19,6 +19,7 @@ mod field;
 #[cfg(test)]
 mod fold;
 mod google_keep;
+mod hidden;
 mod import;
 mod item;
 mod library;
@@ -39,6 +40,7 @@ pub use csv_table::{CELL_BYTES_MAX, COLUMNS_MAX, CSV_BYTES_MAX, TableWriter};
 pub use earlier::{Columns, Earlier, Place};
 pub use field::{AttachmentId, ContentHash, FIELD_DEPTH_MAX, Field, Fields, content_hash};
 pub use google_keep::KEEP_BYTES_MAX;
+pub use hidden::unhidden;
 pub use import::{ATTACHMENT_BYTES_MAX, Import, OpenError, Options};
 pub use item::{
     Action, Attachment, DocumentId, ImportedItem, Importer, ItemError, ItemFailure, ItemKey, Known,

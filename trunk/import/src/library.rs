@@ -6,6 +6,7 @@ use sha2::{Digest, Sha256};
 use unicode_normalization::UnicodeNormalization;
 
 use crate::field::{AttachmentId, Field, Fields};
+use crate::hidden::is_delicate;
 use crate::import::Options;
 use crate::item::{Attachment, ItemError, LossKind};
 use crate::media::media_type;
@@ -129,6 +130,10 @@ impl Library {
         self.referenced.insert(path.clone());
         if !options.attachments {
             return Ok(None);
+        }
+        if is_delicate(&path) {
+            let reason = "it is hidden".to_owned();
+            return Err(LossKind::AttachmentLeftOut { target: target(), reason });
         }
         let hashed = self
             .hash(source, &path, options.attachment_bytes_max)

@@ -168,8 +168,12 @@ async fn write(
 }
 
 /// Makes the folders that a document names for a file, and returns them. None where a file is in
-/// their way: that must keep no other from being written.
+/// their way, which must keep no other from being written, or a link, which leads elsewhere.
 fn make_folders<'a>(folder: &Path, inside: &'a str) -> io::Result<&'a str> {
+    let mut above = Path::new(inside).ancestors().filter(|part| !part.as_os_str().is_empty());
+    if above.any(|part| folder.join(part).is_symlink()) {
+        return Ok("");
+    }
     let is_in_the_way = |kind| [ErrorKind::AlreadyExists, ErrorKind::NotADirectory].contains(&kind);
     match std::fs::create_dir_all(folder.join(inside)) {
         Err(error) if is_in_the_way(error.kind()) => Ok(""),
@@ -219,4 +223,17 @@ async fn fill(identity: &Identity, file: &mut Draft, blob: &BlobRef) -> Result<S
 fn unwritten(path: &Path, error: &io::Error) -> ApiError {
     let message = format!("{} cannot be written", path.display());
     ApiError::new(Problem::of_unwritten(error), message).caused_by(error)
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_file_follows_a_link_out_of_the_folder() {
+        let (folder, outside) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        std::os::unix::fs::symlink(outside.path(), folder.path().join("out")).unwrap();
+        let made = ["out/a", "in/a"].map(|inside| make_folders(folder.path(), inside).unwrap());
+        assert_eq!((made, outside.path().join("a").exists()), (["", "in/a"], false));
+    }
 }

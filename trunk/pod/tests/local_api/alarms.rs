@@ -21,6 +21,8 @@ async fn what_proves_a_lie_is_listed_and_can_be_checked_by_strangers() {
     let request = ExportRequest { id: alarms[0].id[..6].to_owned(), to: file.clone() };
     pod.call::<AlarmExport>(&request).await.unwrap();
     assert_eq!(std::fs::read(&file).unwrap(), EVIDENCE);
+    let again = pod.call::<AlarmExport>(&request).await.unwrap_err();
+    assert!(again.message.contains("already"), "{again:?}");
     let request = ExportRequest { id: "nosuch".into(), to: file.clone() };
     assert!(pod.call::<AlarmExport>(&request).await.is_err());
 

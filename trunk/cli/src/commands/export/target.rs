@@ -84,7 +84,8 @@ impl Target {
 
     /// Makes a file, under another name if there is one of that name. Returns what it is called.
     pub(super) fn create(&mut self, path: &str) -> Result<(File, String), ApiError> {
-        let wanted = if self.any_name { path.to_owned() } else { disk_path(path) };
+        let shown = rhizome_import::unhidden(path);
+        let wanted = if self.any_name { shown } else { disk_path(&shown) };
         let made = self.try_create(&wanted).or_else(|error| {
             // Some disks take shorter names, or fewer letters.
             let plain = disk_path(&wanted);
@@ -274,6 +275,13 @@ mod tests {
         let deep = format!("notes/vault/{}/a.md", vec!["d".repeat(200); 21].join("/"));
         assert_eq!(target.create(&deep).unwrap().1, "notes/vault/a.md");
         target.finish().await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn no_document_makes_what_git_would_run() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut target = Target::begin(&dir.path().join("out")).unwrap();
+        assert_eq!(target.create("notes/.git/config").unwrap().1, "notes/_git/config");
     }
 
     #[test]

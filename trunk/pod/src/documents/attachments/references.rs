@@ -1,6 +1,6 @@
 //! Which files a document refers to, and what each was called where it came from.
 
-use rhizome_import::safe_path;
+use rhizome_import::{safe_path, unhidden};
 use rhizome_schema::{BlobRef, DocPath, Fields, Value};
 use std::path::Path;
 
@@ -90,7 +90,7 @@ fn refer(
         Some(path) => path.split('/').map(fitting).collect::<Vec<_>>().join("/"),
         None => fitting(&name_of(document, &field, &blob, around)),
     };
-    Reference { field, blob, path: told, file, front: String::new() }
+    Reference { field, blob, path: told, file: unhidden(&file), front: String::new() }
 }
 
 /// What a file without a path is called: as where it came from, or like its document.
@@ -183,6 +183,13 @@ mod tests {
             r#"body 2023/diary.md "---\na: 1\n---\n""#,
         ];
         assert_eq!(names(&note), expected);
+    }
+
+    #[test]
+    fn no_document_makes_a_hidden_file() {
+        let body = ("body", blob("text/plain", None));
+        assert_eq!(names(&[body, ("path", text(".ssh/config"))]), [r#"body _ssh/config """#]);
+        assert_eq!(names(&[("a", blob("text/plain", Some(".bashrc")))]), [r#"a _bashrc """#]);
     }
 
     #[test]

@@ -58,6 +58,10 @@ impl FolderSource {
         visit: &mut dyn FnMut(Listed),
     ) -> io::Result<()> {
         let data = fs::symlink_metadata(path)?;
+        // A note could name them, and they would go wherever its attachments go.
+        if data.is_dir() && holds_keys(path) {
+            return Err(io::Error::other("it holds the keys of a pod"));
+        }
         if data.is_dir() && depth < DEPTH_MAX {
             return self.list(path, depth + 1, visit);
         }
@@ -99,6 +103,12 @@ impl FolderSource {
         }
         File::open(at)
     }
+}
+
+/// Whether it is the folder of a pod, or of a replica of the JavaScript package.
+fn holds_keys(folder: &Path) -> bool {
+    let has = |name| folder.join(name).is_file();
+    has("transport.key") || (has("keys") && has("genesis"))
 }
 
 fn source_error(source: io::Error) -> SourceError {
@@ -175,6 +185,15 @@ mod tests {
         for outside in ["link.md", "up/secret", "../secret", "b", "/etc/hosts"] {
             assert!(matches!(source.read(outside, 9), Err(SourceError::NotFound)), "{outside}");
         }
+    }
+
+    #[test]
+    fn the_folder_of_a_pod_is_not_looked_into() {
+        let dir = tempfile::tempdir().unwrap();
+        fs::create_dir(dir.path().join("pod")).unwrap();
+        fs::write(dir.path().join("pod/transport.key"), "secret").unwrap();
+        let [refused] = &paths(&FolderSource::new(dir.path()))[..] else { panic!("one entry") };
+        assert!(refused.starts_with("pod: ") && refused.contains("keys of a pod"), "{refused}");
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! Devices that lied: what proves it, for the person and for whoever is shown it.
 
+use crate::atomic_file::Draft;
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
 use crate::pod::Pod;
@@ -11,7 +12,8 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_identity::DeviceId;
 use rhizome_replica::{Evidence, Lie, MESSAGE_BYTES_MAX};
 use std::fs;
-use std::io::Read;
+use std::io::{ErrorKind, Read, Write};
+use std::path::Path;
 use std::time::UNIX_EPOCH;
 
 /// Characters of an id.
@@ -65,15 +67,30 @@ pub async fn export(pod: &Pod, request: ExportRequest) -> Result<ExportAnswer, A
     let message = match found.len() {
         1 => {
             let bytes = found.remove(0).block().bytes;
-            let message = format!("file {} cannot be written", request.to);
-            fs::write(&request.to, &bytes)
-                .map_err(|error| ApiError::new(Problem::LOCAL_FILE, message).caused_by(&error))?;
+            write_new(Path::new(&request.to), &bytes)?;
             return Ok(ExportAnswer { path: request.to, bytes: bytes.len() as u64 });
         }
         0 => format!("no alarm is called `{wanted}`"),
         several => format!("{several} alarms are meant by `{wanted}`; give more of the id"),
     };
     Err(ApiError::new(Problem::UNKNOWN_NAME, message).hint("rhizome alarm list"))
+}
+
+fn write_new(to: &Path, bytes: &[u8]) -> Result<(), ApiError> {
+    let written = Draft::begin(to.parent().unwrap_or(to)).and_then(|mut draft| {
+        draft.write_all(bytes)?;
+        draft.keep([to.to_owned()])
+    });
+    written.map(drop).map_err(|error| match error.kind() {
+        ErrorKind::AlreadyExists => {
+            let message = format!("there is a file {} already", to.display());
+            ApiError::new(Problem::EXISTS, message).hint("name another one")
+        }
+        _ => {
+            let message = format!("file {} cannot be written", to.display());
+            ApiError::new(Problem::LOCAL_FILE, message).caused_by(&error)
+        }
+    })
 }
 
 /// Says what the evidence in a file proves, whoever it is about.
