@@ -19,6 +19,9 @@ const START_POLL: Duration = Duration::from_millis(20);
 /// How long to go on after our own child ended: another command may have started one, too.
 const RACE_LIMIT: Duration = Duration::from_secs(1);
 
+/// What has a host run.
+pub(crate) const START_HOST: &str = "rhizome run --host --listen ADDRESS, or start its service";
+
 /// A client of the pod of `dir`, which is started if `start` says so.
 pub(crate) async fn reach(dir: &Path, start: bool) -> Result<(Client, PingAnswer), ApiError> {
     let client = Client::new(dir);
@@ -42,7 +45,7 @@ pub(crate) fn is_started_by_hand(dir: &Path) -> Result<bool, ApiError> {
 /// A pod without the flags of a host would answer here, and serve nobody: none is started.
 fn host_is_off(dir: &Path) -> ApiError {
     let message = format!("{} hosts encrypted copies, and its pod is not running", dir.display());
-    ApiError::new(Problem::POD_UNREACHABLE, message).hint("rhizome run --host --listen ADDRESS")
+    ApiError::new(Problem::POD_UNREACHABLE, message).hint(START_HOST)
 }
 
 /// A pod that is starting.
@@ -77,6 +80,8 @@ pub(crate) fn launch(dir: &Path, flags: &[String]) -> Result<Start, ApiError> {
         .arg("--dir")
         .arg(rhizome_pod::real_folder(dir))
         .args(flags)
+        // The folder that somebody stands in may be on a stick, which could not be taken out.
+        .current_dir(std::path::MAIN_SEPARATOR_STR)
         .stdin(Stdio::null())
         .stdout(log.try_clone().map_err(failed)?)
         .stderr(log);
@@ -221,7 +226,7 @@ mod tests {
         let error = reach(dir.path(), true).await.unwrap_err();
         assert_eq!((error.exit, error.id.as_str()), (3, "RZ-0003"));
         assert!(error.message.contains("hosts encrypted copies"), "{}", error.message);
-        assert_eq!(error.hint.as_deref(), Some("rhizome run --host --listen ADDRESS"));
+        assert_eq!(error.hint.as_deref(), Some(START_HOST));
         assert!(!dir.path().join("run").exists(), "nothing was created");
         std::fs::write(dir.path().join("config.toml"), "[pod]\nhost = true\n").unwrap();
         assert!(!is_started_by_hand(dir.path()).unwrap());

@@ -3,7 +3,7 @@
 //! Each is a process of this very binary with a folder of its own. They talk over loopback through
 //! cables that this process holds, cuts below QUIC, and counts the bytes of. Everything shown is
 //! asked over their local API, as any other command would ask it; nothing is decided here. When
-//! this process ends, whatever the reason, the three end with it.
+//! this process ends or is asked to, the three end with it.
 
 mod figures;
 mod floor;
@@ -65,6 +65,15 @@ struct Stage<'a> {
 
 /// Shows it all, prints what was measured, and leaves three stopped pods.
 pub(crate) async fn perform(args: DemoArgs, context: &Context) -> Result<Exit, ApiError> {
+    tokio::select! {
+        shown = Box::pin(show(args, context)) => shown,
+        Ok(()) = platform::asked_to_end() => {
+            Err(ApiError::new(Problem::INTERRUPTED, "interrupted"))
+        }
+    }
+}
+
+async fn show(args: DemoArgs, context: &Context) -> Result<Exit, ApiError> {
     let since = Instant::now();
     let chosen = source::choose(args.path.as_deref())?;
     let root = folder(context)?;
@@ -158,7 +167,9 @@ fn tell(figures: &Figures, context: &Context) {
 fn leave(args: &DemoArgs, root: &Path, context: &Context) -> Result<(), ApiError> {
     context.say("");
     if args.remove && !args.keep {
-        std::fs::remove_dir_all(root).map_err(|error| unusable(root, &error))?;
+        // Of a link, only that would go.
+        let removed = root.canonicalize().and_then(std::fs::remove_dir_all);
+        removed.map_err(|error| unusable(root, &error))?;
         context.say("All three pods have stopped and are removed.");
         return Ok(());
     }

@@ -29,6 +29,16 @@ pub(crate) fn is_others(folder: &Path) -> io::Result<bool> {
     }
 }
 
+/// Whether this process may write everywhere, and a folder is that of another user: what it wrote
+/// there would be out of that one's reach.
+pub(crate) fn would_take_over(folder: &Path) -> bool {
+    #[cfg(unix)]
+    let is_root = rustix::process::geteuid().is_root();
+    #[cfg(not(unix))]
+    let is_root = false;
+    is_root && is_others(folder).unwrap_or(false)
+}
+
 /// Lets this process open as many files as the system allows it: each identity that is hosted takes
 /// two while its devices are connected, and a process begins with room for a few hundred.
 pub(crate) fn open_many_files() {

@@ -25,6 +25,8 @@ mod index_lost;
 mod keys;
 mod kill9;
 mod lan;
+#[cfg(target_os = "linux")]
+mod left_behind;
 mod link_kill;
 mod long_control;
 mod meanwhile;

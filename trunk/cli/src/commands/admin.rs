@@ -1,6 +1,8 @@
 //! `rhizome admin`: running a host for others.
 
+use crate::config::PodConfig;
 use crate::context::Context;
+use crate::daemon;
 use crate::format::{read_bytes, span};
 use crate::{prompt, render};
 use clap::{Args, Subcommand};
@@ -9,8 +11,8 @@ use rhizome_api::admin::{
     TenantRequest, UninviteRequest,
 };
 use rhizome_api::{
-    ApiError, Empty, Exit, InviteCreate, InviteList, InviteRevoke, Method, TenantList, TenantQuota,
-    TenantRemove, TenantRename, TenantRestore, word,
+    ApiError, Empty, Exit, InviteCreate, InviteList, InviteRevoke, Method, Problem, TenantList,
+    TenantQuota, TenantRemove, TenantRename, TenantRestore, word,
 };
 
 /// Shown before the verbs.
@@ -144,11 +146,22 @@ impl AdminCommand {
 
 /// Does what was asked for.
 pub(super) async fn perform(command: AdminCommand, context: &Context) -> Result<Exit, ApiError> {
+    check_host_may_answer(context).await?;
     match command {
         AdminCommand::Invite(command) => invite(command, context).await?,
         AdminCommand::Tenant(command) => tenant(command, context).await?,
     }
     Ok(Exit::Ok)
+}
+
+/// A pod that is started here would be no host, and in the way of one.
+async fn check_host_may_answer(context: &Context) -> Result<(), ApiError> {
+    let starts_as_host = PodConfig::of_surroundings(&context.dir)?.host == Some(true);
+    if starts_as_host || context.running_client().await?.is_some() {
+        return Ok(());
+    }
+    let message = format!("no host runs in {}", context.dir.display());
+    Err(ApiError::new(Problem::POD_UNREACHABLE, message).hint(daemon::START_HOST))
 }
 
 async fn invite(command: InviteCommand, context: &Context) -> Result<(), ApiError> {

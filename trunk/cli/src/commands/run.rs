@@ -65,6 +65,12 @@ impl RunArgs {
 /// Runs the pod until it is asked to stop.
 pub(super) async fn perform(args: RunArgs, context: &Context) -> Result<Exit, ApiError> {
     log_to_stderr(context);
+    // Not the folder itself: one that is given to a container may be anybody's.
+    if platform::would_take_over(&context.dir.join("identities")) {
+        let message = format!("the pod in {} is that of another user", context.dir.display());
+        let hint = "start it as that user, or by its service";
+        return Err(ApiError::new(Problem::LOCAL_FILE, message).hint(hint));
+    }
     platform::open_many_files();
     let config = args.config().or(PodConfig::of_surroundings(&context.dir)?);
     let options = PodOptions {

@@ -12,7 +12,6 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::path::{Path, PathBuf};
-use std::process::Child;
 use std::time::{Duration, Instant};
 
 /// How long any answer may take. Everything here takes seconds; a demo that hangs shows nothing.
@@ -39,7 +38,7 @@ pub(super) struct Place {
     listen: SocketAddr,
     cable: Cable,
     client: Client,
-    child: Option<Child>,
+    process: Option<daemon::Start>,
 }
 
 impl Place {
@@ -62,7 +61,7 @@ impl Place {
             let cable = cable.map_err(|error| ApiError::from_error(Problem::INTERNAL, &error))?;
             let dir = root.join(name);
             let client = Client::new(&dir);
-            places.push(Self { name, dir, listen, cable, client, child: None });
+            places.push(Self { name, dir, listen, cable, client, process: None });
             drop(socket);
         }
         Ok(<[Self; 3]>::try_from(places).unwrap_or_else(|_| unreachable!("three were laid")))
@@ -79,17 +78,18 @@ impl Place {
             flags.push("--host".to_owned());
         }
         let what = format!("the process of the {} cannot be started", self.name);
-        let mut start =
+        let start =
             daemon::launch(&self.dir, &flags).map_err(|error| because(what.clone(), error))?;
-        let up = daemon::wait_for(&self.client, &mut start, &self.dir).await;
-        self.child = Some(start.child);
+        // At once: the demo may be ended while this waits.
+        let start = self.process.insert(start);
+        let up = daemon::wait_for(&self.client, start, &self.dir).await;
         up.map_err(|error| because(what, error))?;
         Ok(())
     }
 
     /// Kills the process as `kill -9` would.
     pub(super) fn kill(&mut self) {
-        if let Some(mut child) = self.child.take() {
+        if let Some(daemon::Start { mut child, .. }) = self.process.take() {
             // It may have ended by itself; then there is nothing to kill.
             drop(child.kill());
             drop(child.wait());
@@ -100,9 +100,9 @@ impl Place {
     pub(super) async fn stop(&mut self) -> Result<(), ApiError> {
         self.call::<PodStop>(&Empty {}).await?;
         let deadline = Instant::now() + STOP_LIMIT;
-        while let Some(child) = &mut self.child {
+        while let Some(daemon::Start { child, .. }) = &mut self.process {
             if matches!(child.try_wait(), Ok(Some(_))) {
-                self.child = None;
+                self.process = None;
             } else if Instant::now() > deadline {
                 let seconds = STOP_LIMIT.as_secs();
                 let message = format!("the {} did not end within {seconds} s", self.name);
@@ -116,7 +116,7 @@ impl Place {
 
     /// Removes everything it has on disk. Its process must be gone.
     pub(super) fn wipe(&self) -> Result<(), ApiError> {
-        assert!(self.child.is_none(), "a folder is wiped after its process ended");
+        assert!(self.process.is_none(), "a folder is wiped after its process ended");
         std::fs::remove_dir_all(&self.dir).map_err(|source| {
             let message = format!("folder {} cannot be removed", self.dir.display());
             ApiError::new(Problem::LOCAL_FILE, message).caused_by(&source)
