@@ -53,4 +53,4 @@ pub use rhizome_schema::Code as ErrorCode;
 pub use secret::Secret;
 pub use socket::{SOCKET_PATH_BYTES_MAX, socket_path};
 pub use stream::{StreamLine, StreamLineError};
-pub use word::word;
+pub use word::{is_unseen, word};

@@ -7,7 +7,27 @@ use std::borrow::Cow;
 #[must_use]
 pub fn word(name: &str) -> Cow<'_, str> {
     // Nobody can type a zero byte.
+    if name.contains(is_unseen) && !name.contains('\0') {
+        return Cow::Owned(escaped(name));
+    }
     shlex::try_quote(name).unwrap_or(Cow::Borrowed("…"))
+}
+
+/// Whether a terminal would move its cursor at a character, or turn the direction of writing.
+#[must_use]
+pub fn is_unseen(character: char) -> bool {
+    character.is_control()
+        || matches!(character, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}')
+        || matches!(character, '\u{2066}'..='\u{2069}')
+}
+
+/// In dollar and single quotes (POSIX.1-2024, 2.2.4), where bytes can be given by number.
+fn escaped(name: &str) -> String {
+    let byte = |byte: u8| match byte.is_ascii_alphanumeric() || b"/.-_".contains(&byte) {
+        true => char::from(byte).to_string(),
+        false => format!("\\{byte:03o}"),
+    };
+    format!("$'{}'", name.bytes().map(byte).collect::<String>())
 }
 
 #[cfg(test)]
@@ -23,5 +43,10 @@ mod tests {
         }
         assert_eq!(word("notes/1"), "notes/1", "most are as they are");
         assert_eq!(word("a\0b"), "…");
+    }
+
+    #[test]
+    fn no_name_writes_over_the_command_that_it_stands_in() {
+        assert_eq!(word("a/\rrm '\u{202e}"), r"$'a/\015rm\040\047\342\200\256'");
     }
 }

@@ -118,9 +118,7 @@ pub(crate) fn clean(text: &str) -> String {
 
 /// Whether a character would move the cursor or turn the direction of writing.
 fn hostile(character: char) -> bool {
-    (character.is_control() && character != '\n' && character != '\t')
-        || matches!(character, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}')
-        || matches!(character, '\u{2066}'..='\u{2069}')
+    rhizome_api::is_unseen(character) && !['\n', '\t'].contains(&character)
 }
 
 /// JSON text, safe for a terminal and still the same JSON: such characters stand in strings alone.

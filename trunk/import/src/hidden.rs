@@ -1,26 +1,36 @@
 //! Hidden files, which hold secrets and tell programs what to run: `.env`, `.ssh`, `.git`. A note
-//! brings none along, and no document makes one. Pictures and the like are neither, and some note
-//! takers keep them in a hidden folder.
+//! brings none along, and no document makes one. Folders in which note takers keep attachments do
+//! not count.
 
 use crate::media::media_type;
 
-/// Whether a file is hidden, or lies in a folder that is, and is no picture, sound, film or PDF.
-pub(crate) fn is_delicate(path: &str) -> bool {
-    let kinds = ["image/", "audio/", "video/", "application/pdf"];
-    path.split('/').any(|part| part.starts_with('.'))
-        && !kinds.iter().any(|kind| media_type(path).starts_with(kind))
+/// Of Azure's wikis and of GitBook, and what people call theirs.
+const OF_ATTACHMENTS: [&str; 7] =
+    [".attachments", ".assets", ".gitbook", ".resource", ".resources", ".images", ".media"];
+
+/// Beside `objects` and `refs`, it has git take any folder for a repository, and obey its `config`.
+const GIT_HEAD: &str = "HEAD";
+
+fn hides(part: &str) -> bool {
+    part.starts_with('.') && !OF_ATTACHMENTS.contains(&part)
 }
 
-/// The path at which a file may be written that a document names. Unless it is a picture, sound,
-/// film or PDF, each dot that hides a part of the path becomes `_`.
+/// Whether a file is hidden, or lies in a folder that is, and is no picture, sound, film or PDF.
+pub(crate) fn may_be_secret(path: &str) -> bool {
+    let kinds = ["image/", "audio/", "video/", "application/pdf"];
+    path.split('/').any(hides) && !kinds.iter().any(|kind| media_type(path).starts_with(kind))
+}
+
+/// The path at which a file may be written that a document names: `_` takes the place of each dot
+/// that hides a part of it, and goes before the name `HEAD`.
 #[must_use]
 pub fn unhidden(path: &str) -> String {
-    if !is_delicate(path) {
-        return path.to_owned();
+    let shown = |part: &str| if hides(part) { part.replacen('.', "_", 1) } else { part.to_owned() };
+    let mut parts: Vec<String> = path.split('/').map(shown).collect();
+    if let Some(name) = parts.last_mut().filter(|name| name.eq_ignore_ascii_case(GIT_HEAD)) {
+        name.insert(0, '_');
     }
-    let shown =
-        |part: &str| part.strip_prefix('.').map_or(part.to_owned(), |rest| format!("_{rest}"));
-    path.split('/').map(shown).collect::<Vec<_>>().join("/")
+    parts.join("/")
 }
 
 #[cfg(test)]
@@ -28,9 +38,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_is_looked_at_or_listened_to_stays_hidden() {
-        let paths = [".bashrc", "a/.git/config", ".png", ".gitbook/assets/a.png", "a.b/c.txt"];
-        let expected = ["_bashrc", "a/_git/config", "_png", ".gitbook/assets/a.png", "a.b/c.txt"];
+    fn only_folders_of_attachments_stay_hidden() {
+        let paths = [".bashrc", "a/.git/config", ".bashrc.d/a.png", "a/HEAD", ".assets/.env"];
+        let expected = ["_bashrc", "a/_git/config", "_bashrc.d/a.png", "a/_HEAD", ".assets/_env"];
         assert_eq!(paths.map(unhidden), expected);
+        for harmless in [".gitbook/assets/a.png", ".attachments/a.docx", "a.b/head.md"] {
+            assert_eq!(unhidden(harmless), harmless);
+            assert!(!may_be_secret(harmless));
+        }
     }
 }

@@ -6,7 +6,7 @@ use sha2::{Digest, Sha256};
 use unicode_normalization::UnicodeNormalization;
 
 use crate::field::{AttachmentId, Field, Fields};
-use crate::hidden::is_delicate;
+use crate::hidden::may_be_secret;
 use crate::import::Options;
 use crate::item::{Attachment, ItemError, LossKind};
 use crate::media::media_type;
@@ -131,7 +131,7 @@ impl Library {
         if !options.attachments {
             return Ok(None);
         }
-        if is_delicate(&path) {
+        if may_be_secret(&path) {
             let reason = "it is hidden".to_owned();
             return Err(LossKind::AttachmentLeftOut { target: target(), reason });
         }

@@ -1,6 +1,7 @@
 //! `rhizome conflict`: values that lost against others, and settling it.
 
 use crate::context::Context;
+use crate::look::clean_line;
 use crate::render;
 use clap::{Args, Subcommand};
 use rhizome_api::conflict::{ListRequest, ResolveRequest};
@@ -75,7 +76,8 @@ async fn tell_of_other_apps(asked: &ListRequest, context: &Context) -> Result<()
     match others.first() {
         None => context.say("Nothing lost against anything."),
         Some(first) => {
-            context.say(&format!("Values lost in documents of apps: {}", others.join(", ")));
+            let apps = clean_line(&others.join(", "));
+            context.say(&format!("Values lost in documents of apps: {apps}"));
             let list = format!("rhizome conflict list --app {}", word(first));
             context.next_steps(&[(&list, "see them")]);
         }

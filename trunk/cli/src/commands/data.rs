@@ -9,6 +9,7 @@ pub(crate) use arguments::{DataCommand, EXAMPLES};
 
 use crate::commands::snapshot::absolute;
 use crate::context::Context;
+use crate::look::clean_line;
 use crate::progress::Progress;
 use crate::{parse, prompt, render};
 use arguments::{
@@ -113,7 +114,7 @@ async fn ls(args: LsArgs, context: &Context) -> Result<(), ApiError> {
         context.say(&format!("There is more: --after {}", word(&next)));
     }
     if let Some(one) = answer.apps.first() {
-        let apps = answer.apps.join(", ");
+        let apps = clean_line(&answer.apps.join(", "));
         context.say(&format!("Other apps have documents, too: {apps}"));
         let command = format!("rhizome data ls --app {}", word(one));
         context.next_steps(&[(&command, "see what they hold")]);

@@ -1,6 +1,7 @@
 //! `rhizome identity`: several identities on one computer, which share nothing.
 
 use crate::context::Context;
+use crate::look::clean_line;
 use crate::render;
 use clap::{Args, Subcommand, ValueEnum};
 use rhizome_api::identity::{CreateRequest, RenameRequest, UseRequest};
@@ -105,7 +106,8 @@ pub(super) async fn perform(command: IdentityCommand, context: &Context) -> Resu
             let dir = context.dir.display().to_string();
             let render = |answer: &_, look: &_| render::identity::created(answer, &dir, look);
             let answer = context.answer::<IdentityCreate>(&request, render).await?;
-            context.say(&format!("Commands speak about {} now.", answer.identity.name));
+            context
+                .say(&format!("Commands speak about {} now.", clean_line(&answer.identity.name)));
             context.next_steps(&[("rhizome identity use NAME", "speak about another one again")]);
         }
         IdentityCommand::List => {

@@ -1,7 +1,7 @@
 //! Apps that are let in.
 
 use crate::format::{bytes, counted, moment};
-use crate::look::{Look, clean};
+use crate::look::{Look, clean, clean_line};
 use crate::table::Table;
 use rhizome_api::app::{
     Access, ConnectAnswer, Grant, GrantAnswer, Installed, ListAnswer, RevokeAnswer,
@@ -31,7 +31,7 @@ pub(crate) fn asking(answer: &ConnectAnswer, _look: &Look) -> String {
             || "a program on this computer".to_owned(),
             |origin| format!("at {origin}"),
         );
-        let (app, may, from) = (clean(&one.app), clean(&may(&one.access)), clean(&from));
+        let [app, may, from] = [&one.app, &may(&one.access), &from].map(|it| clean_line(it));
         let page = one.page.expose();
         text += &format!("{app}, {from}, asks to {may}.\nDecide at  {page}\n");
     }

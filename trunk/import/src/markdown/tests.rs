@@ -164,11 +164,11 @@ proptest! {
 #[test]
 fn a_note_brings_no_hidden_file_along_but_a_picture() {
     let source = MemorySource::new()
-        .with("a.md", "![](.git/config) ![[id_ed25519]] ![](.assets/b.png)")
+        .with("a.md", "![](.git/config) ![[id_ed25519]] ![](.pics/b.png)")
         .with(".git/config", &b"1"[..])
         .with(".ssh/id_ed25519", &b"2"[..])
-        .with(".assets/b.png", &b"3"[..]);
+        .with(".pics/b.png", &b"3"[..]);
     let item = import(&source);
     let brought: Vec<_> = item.attachments.iter().map(|one| one.path.as_str()).collect();
-    assert_eq!((brought, item.losses.len()), (vec![".assets/b.png"], 2));
+    assert_eq!((brought, item.losses.len()), (vec![".pics/b.png"], 2));
 }

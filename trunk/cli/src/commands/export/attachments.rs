@@ -75,7 +75,7 @@ impl Attachments {
         }
         for line in BufReader::new(File::open(&path).map_err(unread)?).split(b'\n') {
             let Ok(line) = serde_json::from_slice::<Line>(&line.map_err(unread)?) else { continue };
-            if Path::new(&line.file).components().all(|part| matches!(part, Component::Normal(_))) {
+            if is_within(&list.folder, Path::new(&line.file)) {
                 list.add(&line.file, Some(&line.contents));
             }
         }
@@ -125,6 +125,13 @@ impl Attachments {
     }
 }
 
+/// Whether a path stays in a folder: the list may be a stranger's.
+fn is_within(folder: &Path, file: &Path) -> bool {
+    let mut parts = file.ancestors().filter(|part| !part.as_os_str().is_empty());
+    file.components().all(|part| matches!(part, Component::Normal(_)))
+        && !parts.any(|part| folder.join(part).is_symlink())
+}
+
 /// Whether fields are equal but for the links and keys of their attachments.
 fn look_alike(one: &Value, other: &Value) -> bool {
     let unsealed = |mut fields: Value| {
@@ -144,5 +151,18 @@ fn references(value: &mut Value) -> Vec<(BlobRef, &mut Value)> {
         (None, Value::Array(items)) => items.iter_mut().flat_map(references).collect(),
         (None, Value::Object(fields)) => fields.values_mut().flat_map(references).collect(),
         (None, _) => Vec::new(),
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_list_leads_to_no_file_outside_of_its_folder() {
+        let dir = tempfile::tempdir().unwrap();
+        std::os::unix::fs::symlink("..", dir.path().join("up")).unwrap();
+        let within = ["a/b", "../b", "/b", "up/b"].map(|file| is_within(dir.path(), file.as_ref()));
+        assert_eq!(within, [true, false, false, false]);
     }
 }
