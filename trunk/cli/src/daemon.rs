@@ -71,6 +71,7 @@ pub(crate) fn launch(dir: &Path, flags: &[String]) -> Result<Start, ApiError> {
             format!("{} belongs to another user, and its pod does not run", dir.display());
         return Err(ApiError::new(Problem::LOCAL_FILE, message).hint("start it as that user"));
     }
+    rhizome_pod::check_folder(dir)?;
     platform::create_private_dir(&dir.join("run")).map_err(failed)?;
     let log = pod_log::open(&pod_log::path(dir)).map_err(failed)?;
     let log_from = log.metadata().map_err(failed)?.len();

@@ -29,14 +29,18 @@ pub(crate) fn is_others(folder: &Path) -> io::Result<bool> {
     }
 }
 
-/// Whether this process may write everywhere, and a folder is that of another user: what it wrote
-/// there would be out of that one's reach.
+/// Whether this process may write in a folder, and what it makes there is not of the folder's
+/// owner, who could not use it. Some disks give all files one owner, whoever writes.
 pub(crate) fn would_take_over(folder: &Path) -> bool {
     #[cfg(unix)]
-    let is_root = rustix::process::geteuid().is_root();
+    if is_others(folder).unwrap_or(false) {
+        use std::os::unix::fs::MetadataExt;
+        let made = tempfile::tempfile_in(folder).and_then(|file| file.metadata());
+        return made.is_ok_and(|made| folder.metadata().is_ok_and(|it| it.uid() != made.uid()));
+    }
     #[cfg(not(unix))]
-    let is_root = false;
-    is_root && is_others(folder).unwrap_or(false)
+    let _ = folder;
+    false
 }
 
 /// Lets this process open as many files as the system allows it: each identity that is hosted takes

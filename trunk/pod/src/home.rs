@@ -36,6 +36,7 @@ mod settle;
 pub use error::HomeError;
 pub use identity_home::{IdentityHome, addresses_of};
 pub use meta::{Hearsay, IdentityMeta, Tenancy, Told};
+pub use settle::check_folder;
 
 use error::{TRANSPORT_KEY, Unread};
 use rhizome_identity::{Genesis, IdentityId, KeyFile, SigningKeys};

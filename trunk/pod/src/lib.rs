@@ -54,7 +54,7 @@ mod web;
 
 pub use blocking::block_in_place;
 pub use clock::now_ms;
-pub use home::{Home, HomeError, IdentityHome, IdentityMeta, is_host};
+pub use home::{Home, HomeError, IdentityHome, IdentityMeta, check_folder, is_host};
 pub use identity::Identity;
 pub use identity::handle::{AskError, EditError, Handle, WriteDone};
 pub use listeners::echo::Echo;

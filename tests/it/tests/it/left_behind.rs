@@ -32,6 +32,16 @@ fn who_administers_a_host_that_never_ran_starts_no_pod_in_its_place() {
 }
 
 #[test]
+fn a_project_that_is_refused_as_the_folder_of_a_pod_stays_as_it_is() {
+    let world = World::new();
+    std::fs::create_dir(world.dir().join(".git")).unwrap();
+    let (code, said) = run(world.dir(), &["init", "--name", "Ana"]);
+    let entries = std::fs::read_dir(world.dir()).unwrap().count();
+    run(world.dir(), &["stop"]);
+    assert_eq!((code, entries), (Some(6), 1), "{said}");
+}
+
+#[test]
 fn a_pod_that_a_command_started_is_kept_out_of_git_and_from_root() {
     let world = World::new();
     let dir = world.dir().join("pod");

@@ -68,7 +68,7 @@ pub(super) async fn perform(args: RunArgs, context: &Context) -> Result<Exit, Ap
     // Not the folder itself: one that is given to a container may be anybody's.
     if platform::would_take_over(&context.dir.join("identities")) {
         let message = format!("the pod in {} is that of another user", context.dir.display());
-        let hint = "start it as that user, or by its service";
+        let hint = "start it as that user or by its service; if it is to be yours: chown -R";
         return Err(ApiError::new(Problem::LOCAL_FILE, message).hint(hint));
     }
     platform::open_many_files();

@@ -2,36 +2,55 @@
 //! served nor deleted, and no key gets into git.
 
 use super::error::{HomeError, TRANSPORT_KEY};
-use super::{HOSTING_INDEX, IDENTITIES, PORT, REMOVED, write};
-use std::fs;
+use super::{HOSTING_INDEX, IDENTITIES, PORT, REMOVED};
+use std::fs::{self, File};
+use std::io::Write;
 use std::path::Path;
 
 const IGNORE: &str = ".gitignore";
 
 /// What a pod would take for its own, and write over, serve or delete.
-const TAKEN: [&str; 7] =
-    ["apps", "apps.json", "current", "invitations.json", HOSTING_INDEX, PORT, REMOVED];
+const TAKEN: [&str; 4] = ["apps", "current", PORT, REMOVED];
+
+/// What else it makes.
+const OWN: [&str; 6] =
+    ["apps.json", "invitations.json", "joining*", "run", HOSTING_INDEX, IDENTITIES];
 
 /// What a folder may hold and still be empty: the log of whoever starts the pod, and what keeps it
 /// in git.
 const NOTHING: [&str; 3] = ["run", ".gitkeep", ".keep"];
 
-/// Readies a folder for its first pod, or refuses it. One that has had a pod stays as it is.
-pub(super) fn settle(dir: &Path) -> Result<(), HomeError> {
+fn has_had_pod(dir: &Path) -> bool {
+    [IDENTITIES, TRANSPORT_KEY].iter().any(|name| dir.join(name).exists())
+}
+
+/// Whether a pod may be started in a folder. Nothing is written.
+///
+/// # Errors
+///
+/// When it has had none, and holds git, the replica of an app, or names that a pod uses.
+pub fn check_folder(dir: &Path) -> Result<(), HomeError> {
     let has = |name: &str| dir.join(name).exists();
-    if has(IDENTITIES) || has(TRANSPORT_KEY) {
+    if has_had_pod(dir) {
         return Ok(());
     }
     if has("genesis") {
         return Err(HomeError::OfAnApp { path: dir.to_owned() });
     }
-    if let Some(name) = TAKEN.into_iter().chain([".git"]).find(|name| has(name)) {
-        return Err(HomeError::Occupied { path: dir.to_owned(), name });
-    }
-    if has(IGNORE) {
+    let in_the_way = TAKEN.into_iter().chain([".git"]).find(|name| has(name));
+    in_the_way.map_or(Ok(()), |name| Err(HomeError::Occupied { path: dir.to_owned(), name }))
+}
+
+/// Readies a folder for its first pod, or refuses it. One that has had a pod stays as it is.
+pub(super) fn settle(dir: &Path) -> Result<(), HomeError> {
+    check_folder(dir)?;
+    if has_had_pod(dir) {
         return Ok(());
     }
-    write(&dir.join(IGNORE), ignored(dir).as_bytes())
+    let (path, lines) = (dir.join(IGNORE), ignored(dir));
+    let file = File::options().create(true).append(true).open(&path);
+    let added = file.and_then(|mut file| file.write_all(lines.as_bytes()));
+    added.map_err(|source| HomeError::File { path, source })
 }
 
 /// What git is to leave out: all of a folder that is the pod's alone.
@@ -40,8 +59,8 @@ fn ignored(dir: &Path) -> String {
     if fs::read_dir(dir).is_ok_and(|entries| entries.flatten().all(is_nothing)) {
         return "*\n".to_owned();
     }
-    let own = TAKEN.into_iter().chain([IDENTITIES, "run"]).map(|name| format!("/{name}\n"));
-    own.chain([format!("/{TRANSPORT_KEY}*\n")]).collect()
+    let own = [&TAKEN[..], &OWN].concat().join("\n/");
+    format!("\n# A Rhizome pod, with its keys\n/{own}\n/{TRANSPORT_KEY}*\n")
 }
 
 #[cfg(test)]
@@ -63,6 +82,15 @@ mod tests {
         let some = beside(&["src"]).unwrap();
         let lines: Vec<_> = some.lines().collect();
         assert!(lines.contains(&"/identities") && !lines.contains(&"*"), "{some}");
+    }
+
+    #[test]
+    fn what_git_was_told_before_stays() {
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join(IGNORE), "dist").unwrap();
+        Home::open(dir.path()).unwrap();
+        let told = fs::read_to_string(dir.path().join(IGNORE)).unwrap();
+        assert!(told.starts_with("dist\n") && told.contains("\n/identities\n"), "{told}");
     }
 
     #[test]

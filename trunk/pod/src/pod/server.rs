@@ -32,6 +32,7 @@ impl PodServer {
     /// Starts the pod. [`PodError::Claim`] of the kind [`std::io::ErrorKind::AddrInUse`] says that
     /// another process serves the folder: a [`crate::Client`] asks that one.
     pub async fn start(options: PodOptions) -> Result<Self, PodError> {
+        crate::check_folder(&options.dir)?;
         let claim = platform::claim(&options.dir).await.map_err(PodError::Claim)?;
         Ok(Self { pod: Pod::start(options).await?, claim })
     }
