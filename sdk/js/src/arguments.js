@@ -4,14 +4,17 @@
 import { RhizomeError } from './error.js';
 
 /** A name or a path, which is a text. `more` is what was given behind it, as to the functions of Firestore. */
-export function nameOf(what, name, more) {
+export function nameOf(what, name, more = []) {
   if (typeof name !== 'string') throw RhizomeError.invalid(`${what} is a text, not ${described(name)}`);
-  if (typeof more === 'string') throw RhizomeError.invalid(`${what} is one text: \`${name}/${more}\``);
+  const goesOn = more.some((part) => typeof part === 'string');
+  if (goesOn) throw RhizomeError.invalid(`${what} is one text: \`${[name, ...more].join('/')}\``);
   return name;
 }
 
 /** Whether the options of a `set` ask for a merge. */
 export function merges(options = {}) {
+  // As in `isKnown && { merge: true }`.
+  if (options === false) return false;
   if (typeof options !== 'object' || options === null) {
     throw RhizomeError.invalid(`the options of \`set\` are { merge: true }, not ${described(options)}`);
   }

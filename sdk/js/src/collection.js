@@ -189,7 +189,7 @@ export class Collection extends Query {
 
   /** One of them, there or not; a new one without an id. An id that is `undefined` is a mistake. */
   doc(...given) {
-    const [id, more] = given.length > 0 ? given : [automaticId()];
+    const [id, ...more] = given.length > 0 ? given : [automaticId()];
     const name = nameOf('an id', Number.isSafeInteger(id) || typeof id === 'bigint' ? String(id) : id, more);
     const isDocument = this.path.split('/').length % 2 === 0;
     if (isDocument) throw RhizomeError.invalid(`\`${this.path}\` names a document, not a collection`);

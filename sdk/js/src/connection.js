@@ -104,6 +104,8 @@ export class Connection {
   /** Addresses that were tried since hope began. */
   #tried = new Set();
   #hurry;
+  /** How long each took to open the last time, in milliseconds. */
+  #tookMs = new Map();
 
   /**
    * `told` hears `opened(socket)`, `heard(socket, bytes)`, with a text where one came,
@@ -149,7 +151,8 @@ export class Connection {
       this.#despair();
       return;
     }
-    let [socket, openedMs, answeredMs, wasHurried] = [undefined, 0, Date.now(), false];
+    const dialledMs = Date.now();
+    let [socket, openedMs, answeredMs, wasHurried] = [undefined, 0, dialledMs, false];
     try {
       const ended = (_, code) => {
         const wasGood = openedMs && Date.now() - openedMs > LASTED_MS;
@@ -174,10 +177,13 @@ export class Connection {
     [this.#socket, this.#silentLooks] = [socket, 0];
     this.#hurryFirstTry(address, () => {
       wasHurried = socket.readyState === CONNECTING;
-      if (wasHurried) drop(socket);
+      if (!wasHurried) return;
+      if (this.#isHopeful) this.#awaitAnswer();
+      drop(socket);
     });
     socket.onopen = () => {
       openedMs = Date.now();
+      this.#tookMs.set(address, openedMs - dialledMs);
       this.#told.opened(socket);
     };
     socket.onmessage = ({ data }) => {
@@ -196,7 +202,8 @@ export class Connection {
     clearTimeout(this.#hurry);
     if (this.#tried.has(address)) return;
     this.#tried.add(address);
-    this.#hurry = setTimeout(() => this.#addresses.length > 1 && hurry(), FIRST_TRY_MS);
+    const patienceMs = FIRST_TRY_MS + 2 * (this.#tookMs.get(address) ?? 0);
+    this.#hurry = setTimeout(() => this.#addresses.length > 1 && hurry(), patienceMs);
     this.#hurry.unref?.();
   }
 
@@ -204,6 +211,10 @@ export class Connection {
     if (this.#isClosed) return;
     this.#tried.clear();
     [this.#isHopeful, this.#misses] = [true, 0];
+    this.#awaitAnswer();
+  }
+
+  #awaitAnswer() {
     clearTimeout(this.#silence);
     this.#silence = setTimeout(() => this.#despair(), SILENCE_MS);
     this.#silence.unref?.();

@@ -23,12 +23,12 @@ export class Database {
   }
 
   /** A collection, there or not. */
-  collection(path, more) {
+  collection(path, ...more) {
     return new Collection(this, nameOf('a path', path, more));
   }
 
   /** A document, there or not. */
-  doc(path, more) {
+  doc(path, ...more) {
     return new DocumentRef(this, nameOf('a path', path, more));
   }
 

@@ -33,7 +33,7 @@ export type Written<T> = { [K in keyof T]: WrittenField<T[K], 'all'> };
 export type Merged<T> = { [K in keyof T]?: WrittenField<T[K], 'some'> };
 
 /** Some fields as they are changed, and others by names with dots. */
-export type Changed<T> = Partial<Written<T>> & { [path: `${string}.${string}` | `\`${string}`]: any };
+export type Changed<T> = Partial<Written<T>> | (Partial<Written<T>> & { [path: `${string}.${string}` | `\`${string}`]: any });
 
 /** How far a change has travelled. */
 export type Durability = 'local' | 'copied' | 'committed' | 'pinned';

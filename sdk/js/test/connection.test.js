@@ -100,6 +100,19 @@ test('a silent address keeps the next one waiting for moments, and a slow one ha
   assert.equal(ports(), '1,2,1');
 });
 
+test('an address that is slow costs no hope, and is not hurried once that is known', (t) => {
+  const { connection, sockets, talk, wait } = dialling(t);
+  connection.add('ws://127.0.0.1:2');
+  wait(12);
+  assert.deepEqual([sockets.length, connection.isHopeful], [3, true]);
+  sockets[2].readyState = OPEN;
+  sockets[2].onopen();
+  talk(25);
+  sockets[2].onclose({ code: 1006 });
+  wait(6);
+  assert.deepEqual(sockets.map(({ port }) => port), ['1', '2', '1', '1']);
+});
+
 test('neither the only address is hurried nor one that has answered', (t) => {
   const { connection, sockets, wait } = dialling(t);
   wait(10);

@@ -31,6 +31,7 @@ test('an option that is not known erases no fields', async (t) => {
     await refused(() => db.batch().set(ref, { a: 3 }, options).commit(), /\{ merge: true \}/);
   }
   assert.deepEqual((await ref.get()).data, { a: 1, b: 2 });
+  await ref.set({ a: 3 }, false);
 });
 
 test('what is no id names no document', async (t) => {
@@ -42,7 +43,7 @@ test('what is no id names no document', async (t) => {
 
 test('a path is one text, and so are the names of apps and fields', async (t) => {
   const { rhizome, db, ref, todos } = await opened(t);
-  await refused(() => db.collection('todos', 'milk', 'notes').add({}), /one text/);
+  await refused(() => db.collection('todos', 7, 'notes').add({}), /one text/);
   await refused(() => db.doc('todos/milk', 'notes/1').set({}), /one text/);
   await refused(() => todos.doc('milk', 'notes/1').set({}), /one text/);
   for (const act of [() => rhizome.connect(), () => db.doc(), () => db.collection(), () => ref.text(), () => ref.list()]) {

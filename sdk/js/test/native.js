@@ -62,7 +62,10 @@ export class NativePod {
   async run() {
     const options = ['run', '--no-lan', '--dir', this.folder, ...this.options];
     this.process = ending(spawn(program, options, { stdio: ['ignore', 'ignore', 'inherit'] }));
-    while (!(await this.ask('pod.ping', {}).catch(() => false))) await pause(20);
+    while (!(await this.ask('pod.ping', {}).catch(() => false))) {
+      if (this.process.exitCode !== null) throw new Error(`the pod ended with ${this.process.exitCode}`);
+      await pause(20);
+    }
   }
 
   async stop() {

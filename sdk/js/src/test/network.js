@@ -104,10 +104,10 @@ export class Network {
   }
 }
 
-/** Taken at once: a test may fake timers later. */
-const afterAllElse = globalThis.setImmediate ?? setTimeout;
+const timer = () => globalThis.setImmediate ?? setTimeout;
+const timerAtFirst = timer();
 
-/** Lets everything happen that only waits for its turn. */
+/** Lets everything happen that only waits for its turn. A test may fake timers now, or have when this was loaded. */
 function turn() {
-  return new Promise((resolve) => afterAllElse(resolve));
+  return new Promise((resolve) => new Set([timerAtFirst, timer()]).forEach((later) => later(resolve)));
 }

@@ -17,6 +17,11 @@ export const euros: number | undefined = await db.transaction(async (transaction
   return found?.data.euros;
 });
 await account.update({ euros: increment(1), 'limits.day': 5 });
+interface Account {
+  euros: number;
+}
+const whole: Account = { euros: 1 };
+await Promise.all([account.update(whole), db.doc('accounts/ben').update(whole)]);
 // @ts-expect-error: there is no such field
 await account.update({ eruos: 1 });
 // @ts-expect-error: an id that may be missing would name a new document
