@@ -12,7 +12,7 @@ use rhizome_api::device::LostRequest;
 use rhizome_api::{DeviceKind, DeviceLost, Durability, Empty, SnapshotCreate};
 use rhizome_block::{encode, kind};
 use rhizome_identity::{ControlBody, ControlRecord, DeviceId, IdentityId};
-use rhizome_net::{ConnectError, FrameSender, Link, LinkError};
+use rhizome_net::{ConnectError, FrameError, FrameSender, Link, LinkError};
 use rhizome_pod::Home;
 use rhizome_replica::{ControlHead, Hello, Message};
 use serde::Serialize;
@@ -178,8 +178,15 @@ async fn tells_addresses(stranger: &Attacker, node: &Node, name: &str) {
     let others = [(other, addresses.clone())].into();
     let told = encode(&Addresses { k: AddressesKind, v: 1, addresses, others }).unwrap();
     let (mut sender, mut receiver) = link.open(ADDRESSES).await.unwrap();
-    sender.send(&told).await.unwrap();
-    sender.finish().await.unwrap();
+    let sent = async {
+        sender.send(&told).await?;
+        sender.finish().await
+    };
+    match sent.await {
+        // A host reads no addresses, and may have said so already.
+        Err(FrameError::GivenUp { .. }) if node.name == "cloud" => {}
+        sent => sent.unwrap(),
+    }
     // Whatever the pod makes of it, it is done with the stream.
     if let Ok(Some(frame)) = receiver.receive().await {
         panic!("a stranger is told {frame:?}");
