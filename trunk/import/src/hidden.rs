@@ -12,7 +12,7 @@ const OF_ATTACHMENTS: [&str; 7] =
 const GIT_HEAD: &str = "HEAD";
 
 fn hides(part: &str) -> bool {
-    part.starts_with('.') && !OF_ATTACHMENTS.contains(&part)
+    part.starts_with('.') && !OF_ATTACHMENTS.iter().any(|one| one.eq_ignore_ascii_case(part))
 }
 
 /// Whether a file is hidden, or lies in a folder that is, and is no picture, sound, film or PDF.
@@ -27,7 +27,9 @@ pub(crate) fn may_be_secret(path: &str) -> bool {
 pub fn unhidden(path: &str) -> String {
     let shown = |part: &str| if hides(part) { part.replacen('.', "_", 1) } else { part.to_owned() };
     let mut parts: Vec<String> = path.split('/').map(shown).collect();
-    if let Some(name) = parts.last_mut().filter(|name| name.eq_ignore_ascii_case(GIT_HEAD)) {
+    // Windows drops dots and spaces at the end of a name.
+    let is_head = |name: &str| name.trim_end_matches(['.', ' ']).eq_ignore_ascii_case(GIT_HEAD);
+    if let Some(name) = parts.last_mut().filter(|name| is_head(name)) {
         name.insert(0, '_');
     }
     parts.join("/")
@@ -39,10 +41,10 @@ mod tests {
 
     #[test]
     fn only_folders_of_attachments_stay_hidden() {
-        let paths = [".bashrc", "a/.git/config", ".bashrc.d/a.png", "a/HEAD", ".assets/.env"];
-        let expected = ["_bashrc", "a/_git/config", "_bashrc.d/a.png", "a/_HEAD", ".assets/_env"];
+        let paths = [".bashrc", "a/.git/config", ".bashrc.d/a.png", "a/HEAD.", ".assets/.env"];
+        let expected = ["_bashrc", "a/_git/config", "_bashrc.d/a.png", "a/_HEAD.", ".assets/_env"];
         assert_eq!(paths.map(unhidden), expected);
-        for harmless in [".gitbook/assets/a.png", ".attachments/a.docx", "a.b/head.md"] {
+        for harmless in [".gitbook/assets/a.png", ".Attachments/a.docx", "a.b/head.md"] {
             assert_eq!(unhidden(harmless), harmless);
             assert!(!may_be_secret(harmless));
         }

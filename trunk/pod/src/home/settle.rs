@@ -20,8 +20,13 @@ const OWN: [&str; 6] =
 /// in git.
 const NOTHING: [&str; 3] = ["run", ".gitkeep", ".keep"];
 
+/// A project may have a folder of identities, too; that of a pod is empty, or has a genesis.
 fn has_had_pod(dir: &Path) -> bool {
-    [IDENTITIES, TRANSPORT_KEY].iter().any(|name| dir.join(name).exists())
+    let is_ours = |entries: fs::ReadDir| {
+        let homes: Vec<_> = entries.flatten().map(|entry| entry.path()).collect();
+        homes.is_empty() || homes.iter().any(|home| home.join("genesis").exists())
+    };
+    dir.join(TRANSPORT_KEY).exists() || fs::read_dir(dir.join(IDENTITIES)).is_ok_and(is_ours)
 }
 
 /// Whether a pod may be started in a folder. Nothing is written.
@@ -38,16 +43,20 @@ pub fn check_folder(dir: &Path) -> Result<(), HomeError> {
         return Err(HomeError::OfAnApp { path: dir.to_owned() });
     }
     let in_the_way = TAKEN.into_iter().chain([".git"]).find(|name| has(name));
+    // Git reads none through a link.
+    let in_the_way = in_the_way.or(dir.join(IGNORE).is_symlink().then_some(IGNORE));
     in_the_way.map_or(Ok(()), |name| Err(HomeError::Occupied { path: dir.to_owned(), name }))
 }
 
 /// Readies a folder for its first pod, or refuses it. One that has had a pod stays as it is.
 pub(super) fn settle(dir: &Path) -> Result<(), HomeError> {
     check_folder(dir)?;
-    if has_had_pod(dir) {
+    let path = dir.join(IGNORE);
+    let is_told = |told: String| told.lines().any(|line| ["*", "/identities"].contains(&line));
+    if has_had_pod(dir) || fs::read_to_string(&path).is_ok_and(is_told) {
         return Ok(());
     }
-    let (path, lines) = (dir.join(IGNORE), ignored(dir));
+    let lines = ignored(dir);
     let file = File::options().create(true).append(true).open(&path);
     let added = file.and_then(|mut file| file.write_all(lines.as_bytes()));
     added.map_err(|source| HomeError::File { path, source })
@@ -71,7 +80,7 @@ mod tests {
     /// What git is told in a folder that held something.
     fn beside(there: &[&str]) -> Result<String, HomeError> {
         let dir = tempfile::tempdir().unwrap();
-        there.iter().for_each(|name| fs::create_dir(dir.path().join(name)).unwrap());
+        there.iter().for_each(|name| fs::create_dir_all(dir.path().join(name)).unwrap());
         Home::open(dir.path())?;
         Ok(fs::read_to_string(dir.path().join(IGNORE)).unwrap_or_default())
     }
@@ -99,6 +108,9 @@ mod tests {
         for there in ["apps", ".git"] {
             assert!(matches!(beside(&[there]), Err(HomeError::Occupied { .. })), "{there}");
         }
-        assert!(beside(&[IDENTITIES, "genesis", "apps"]).is_ok(), "one that is there goes on");
+        assert!(beside(&["identities/fixtures", ".git"]).is_err());
+        for ours in [IDENTITIES, "identities/one/genesis"] {
+            assert!(beside(&[ours, "genesis", "apps"]).is_ok(), "one that is there goes on");
+        }
     }
 }

@@ -84,8 +84,7 @@ impl Target {
 
     /// Makes a file, under another name if there is one of that name. Returns what it is called.
     pub(super) fn create(&mut self, path: &str) -> Result<(File, String), ApiError> {
-        let shown = rhizome_import::unhidden(path);
-        let wanted = if self.any_name { shown } else { disk_path(&shown) };
+        let wanted = if self.any_name { path.to_owned() } else { disk_path(path) };
         let made = self.try_create(&wanted).or_else(|error| {
             // Some disks take shorter names, or fewer letters.
             let plain = disk_path(&wanted);
@@ -110,6 +109,8 @@ impl Target {
     }
 
     fn try_create(&mut self, wanted: &str) -> io::Result<(File, String)> {
+        // Last of all: a name that was shortened may have become such a one.
+        let wanted = &rhizome_import::unhidden(wanted);
         let (folder, name) = wanted.rsplit_once('/').unwrap_or(("", wanted));
         let within = self.make_folder(folder)?;
         let dot = name.rfind('.').filter(|dot| *dot > 0).unwrap_or(name.len());
@@ -282,6 +283,11 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let mut target = Target::begin(&dir.path().join("out")).unwrap();
         assert_eq!(target.create("notes/.git/config").unwrap().1, "notes/_git/config");
+        let padded = format!("notes/{}.git/config", " ".repeat(300));
+        let (_, name) = target.create(&padded).unwrap();
+        assert!(!name.contains("/.git/"), "{name}");
+        let (_, name) = target.create(&format!("notes/HEAD{}", " ".repeat(300))).unwrap();
+        assert_eq!(name, "notes/_HEAD");
     }
 
     #[test]
