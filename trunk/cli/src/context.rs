@@ -2,7 +2,7 @@
 
 use crate::arguments::Global;
 use crate::daemon;
-use crate::look::{ColorFacts, Look, Tone, clean_json};
+use crate::look::{ColorFacts, Look, Tone, clean_json, clean_line};
 use anstream::{AutoStream, ColorChoice};
 use rhizome_api::{ApiError, Envelope, Method, Problem, StreamLine};
 use rhizome_pod::{Client, Events, Next, usual_folder};
@@ -312,6 +312,7 @@ impl Context {
         let width = steps.iter().map(|(command, _)| command.chars().count()).max().unwrap_or(0);
         for (at, (command, why)) in steps.iter().enumerate() {
             let lead = if at == 0 { "Next:" } else { "     " };
+            let (command, why) = (clean_line(command), clean_line(why));
             let command = self.errors.paint(Tone::Strong, format!("{command:<width$}"));
             self.say(&format!("{lead} {command}  {why}"));
         }

@@ -1,7 +1,7 @@
 //! Whether the data is safe, from acknowledgements alone.
 
 use crate::format;
-use crate::look::{Look, Tone};
+use crate::look::{Look, Tone, clean_line};
 use rhizome_api::status::{State, StateWord, StatusAnswer};
 
 /// A copy that was heard of within this time needs no word about it.
@@ -158,7 +158,11 @@ fn since_now(state: &State, now_ms: u64) -> bool {
 /// The verdict with its sign.
 pub(crate) fn line(verdict: &Verdict, look: &Look) -> String {
     let (sign, tone) = verdict.level.mark();
-    format!("{} {}", look.paint(tone, sign), look.paint(Tone::Strong, &verdict.sentence))
+    format!(
+        "{} {}",
+        look.paint(tone, sign),
+        look.paint(Tone::Strong, clean_line(&verdict.sentence))
+    )
 }
 
 #[cfg(test)]

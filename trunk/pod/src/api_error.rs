@@ -49,6 +49,14 @@ impl From<HomeError> for ApiError {
     }
 }
 
+/// Most characters of what a host says that are passed on.
+const QUOTED_MAX: usize = 400;
+
+/// What a host says, short and on one line: a line of its own could look like our advice.
+pub fn quoted(said: &str) -> String {
+    said.chars().take(QUOTED_MAX).map(|one| if one.is_control() { ' ' } else { one }).collect()
+}
+
 /// What helps where the store of a lone device is gone.
 pub const STORE_GONE: &str = "put `store` back, or rhizome recovery restore with another --dir";
 

@@ -282,7 +282,7 @@ async fn records(identity: &Identity) -> Result<(ByteBuf, Vec<ByteBuf>), ApiErro
 
 fn unexpected(host: &PeerAddress, message: &HostMessage) -> ApiError {
     let why = match message {
-        HostMessage::Refused { why } => why.clone(),
+        HostMessage::Refused { why } => api_error::quoted(why),
         _ => "it answered something else".to_owned(),
     };
     ApiError::new(Problem::PEER_REFUSED, format!("the host at {host} refused: {why}"))

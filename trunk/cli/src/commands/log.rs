@@ -2,6 +2,7 @@
 
 use super::data::closed;
 use crate::context::Context;
+use crate::look::clean_line;
 use crate::progress::Progress;
 use crate::render;
 use clap::{Args, Subcommand};
@@ -120,7 +121,7 @@ async fn repair(context: &Context) -> Result<VerifyAnswer, ApiError> {
             Next::Done(answer) => return Ok(answer),
         };
         if said != told {
-            progress.aside(|| context.say(&said));
+            progress.aside(|| context.say(&clean_line(&said)));
             told = said;
         }
     }

@@ -159,3 +159,10 @@ fn a_host_says_when_its_disk_is_full() {
     };
     check(full, Level::Alarm, "Low disk: writing stops or has stopped; reading goes on.");
 }
+
+#[test]
+fn the_name_of_a_device_moves_no_cursor() {
+    let verdict = Verdict { level: Level::Waiting, sentence: "a\u{1b}[2K\nb is away".to_owned() };
+    let shown = line(&verdict, &Look::bare());
+    assert!(!shown.contains(char::is_control), "{shown:?}");
+}

@@ -1,10 +1,24 @@
-//! One device of an identity, as the local API shows it.
+//! One device of an identity, as the local API shows it, and what it may be called.
 
 use crate::clock;
 use crate::device_kind;
 use crate::identity::Identity;
 use rhizome_api::device::{Device, Role};
+use rhizome_api::{ApiError, Problem};
 use rhizome_identity::DeviceId;
+
+/// Longest name of an identity or a device: what fits a line, and a sealed name.
+const NAME_BYTES_MAX: usize = 128;
+
+/// A name as people may give it.
+pub fn checked_name(name: &str) -> Result<String, ApiError> {
+    let name = name.trim();
+    if name.is_empty() || name.len() > NAME_BYTES_MAX || name.chars().any(char::is_control) {
+        let message = format!("a name has 1 to {NAME_BYTES_MAX} bytes on one line");
+        return Err(ApiError::new(Problem::INVALID, message));
+    }
+    Ok(name.to_owned())
+}
 
 /// What is known of a device without asking anybody.
 pub async fn describe(identity: &Identity, device: DeviceId) -> Device {

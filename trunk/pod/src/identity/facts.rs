@@ -16,6 +16,7 @@ use rhizome_doc::Record;
 use rhizome_engine::{device_name, short_device_name};
 use rhizome_identity::{Author, ControlLog, DeviceId, EpochId};
 use rhizome_log::{ChainPosition, Index, LogId, Position};
+use rhizome_net::PeerAddress;
 use rhizome_replica::{
     Access, Fences, LogStatus, OverruledRemoval, PeerStatus, Replica, RevokeReason, Status,
 };
@@ -362,10 +363,10 @@ impl Facts {
         Some((host, self.address(host)?))
     }
 
-    /// Where a device was last.
+    /// Where a device was last, for a command that a person is told to type.
     #[must_use]
     pub fn address(&self, member: &Member) -> Option<&str> {
-        Some(self.meta.addresses.get(&member.id.to_string())?.first()?)
+        first_of_a_pod(self.meta.addresses.get(&member.id.to_string())?)
     }
 
     /// Where a host is, if any.
@@ -612,4 +613,20 @@ pub fn removed(control: &ControlLog, device: &DeviceId) -> Option<Removed> {
         Author::Recovery | Author::Root => None,
     };
     Some(Removed { by, at_ms: record.clock() >> 16, reason: revoked.reason })
+}
+
+/// No pod dials a WebSocket, and such an address may hold whatever a shell would run.
+fn first_of_a_pod(addresses: &[String]) -> Option<&str> {
+    addresses.iter().map(String::as_str).find(|address| address.parse::<PeerAddress>().is_ok())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_host_puts_a_command_into_a_hint() {
+        let told = ["ws://x;reboot;:1", "pods.example.org:7733"].map(str::to_owned);
+        assert_eq!(first_of_a_pod(&told), Some("pods.example.org:7733"));
+    }
 }

@@ -16,6 +16,7 @@ use crate::clock;
 use crate::device_kind;
 use crate::documents::totals::Totals;
 use crate::identity::Identity;
+use crate::identity::device::checked_name;
 use crate::identity::device::describe;
 use crate::identity::facts::Facts;
 use crate::identity::handle::AskError;
@@ -47,6 +48,7 @@ pub async fn restore(
     request: RestoreRequest,
     events: mpsc::Sender<RestoreEvent>,
 ) -> Result<RestoreAnswer, ApiError> {
+    request.name.as_deref().map(checked_name).transpose()?;
     let may_go_without = request.file.is_some() && !request.offline;
     let of_host = [Problem::PEER_UNREACHABLE, Problem::PEER_REFUSED, Problem::NOT_CONFIRMED];
     let in_use = pod.find_chosen().ok().and_then(|home| home.genesis().ok());

@@ -283,7 +283,9 @@ impl Conversation {
             ApiError::new(Problem::PEER_UNREACHABLE, message)
         };
         match heard.ok_or_else(silent)?? {
-            RecoverMessage::Refused { why } => Err(ApiError::new(Problem::KIT_OTHER, why)),
+            RecoverMessage::Refused { why } => {
+                Err(ApiError::new(Problem::KIT_OTHER, crate::api_error::quoted(&why)))
+            }
             message => Ok(message),
         }
     }

@@ -2,13 +2,13 @@
 
 use crate::documents::totals::Totals;
 use crate::identity::Identity;
+use crate::identity::device::checked_name;
 use crate::identity::facts::{Facts, Member};
 use crate::identity::handle::AskError;
 use crate::identity::membership::{
     SUCCEEDS, may_reform_alone, may_remove_alone, only_others_may, reform_by_kit, remove_by_kit,
 };
 use crate::local_api::methods::alarm::confirmed_two_orders;
-use crate::local_api::methods::identity::checked_name;
 use crate::order::voters::{plan_own_voters, plan_voters};
 use crate::pod::Pod;
 use crate::recovery;

@@ -2,6 +2,7 @@
 
 use crate::home::IdentityHome;
 use crate::identity::Identity;
+use crate::identity::device::checked_name;
 use crate::identity::facts::Facts;
 use crate::pod::Pod;
 use crate::{device_kind, platform};
@@ -12,9 +13,6 @@ use rhizome_api::identity::{
 use rhizome_api::{ApiError, Problem};
 use tokio::sync::Mutex;
 use tokio::task::block_in_place;
-
-/// Longest name of an identity or a device: what fits a line, and a sealed name.
-const NAME_BYTES_MAX: usize = 128;
 
 /// Held from when a name is found free until it is taken: two programs may open a new folder at
 /// once, and mean one identity.
@@ -31,16 +29,6 @@ pub async fn create(pod: &Pod, request: CreateRequest) -> Result<CreateAnswer, A
     let facts = Facts::of(&identity).await?;
     let device = facts.devices().into_iter().next().unwrap_or_default();
     Ok(CreateAnswer { identity: describe(pod, &identity.home).await?, device })
-}
-
-/// A name as people may give it.
-pub fn checked_name(name: &str) -> Result<String, ApiError> {
-    let name = name.trim();
-    if name.is_empty() || name.len() > NAME_BYTES_MAX || name.chars().any(char::is_control) {
-        let message = format!("a name has 1 to {NAME_BYTES_MAX} bytes on one line");
-        return Err(ApiError::new(Problem::INVALID, message));
-    }
-    Ok(name.to_owned())
 }
 
 /// Lists the identities of this installation.
