@@ -1,9 +1,10 @@
 // What a program without types does by mistake is refused, and changes nothing.
 
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { Rhizome, increment } from '../src/index.js';
 
@@ -71,14 +72,31 @@ test('a batch is done once, and may be tried again after it failed', async (t) =
   assert.deepEqual((await ref.get()).data, { n: 1 });
 });
 
-test('git leaves out a folder that was empty, and nothing of a project', async (t) => {
-  const ignored = async (file) => {
-    const folder = emptyFolder(t);
-    writeFileSync(join(folder, file), 'mine');
-    await (await Rhizome.open(folder)).close();
-    return existsSync(join(folder, '.gitignore')) && readFileSync(join(folder, '.gitignore'), 'utf8');
+test('git leaves out what is the pod\'s, and nothing of a project', async (t) => {
+  const seenBeside = async (file) => {
+    const cwd = emptyFolder(t);
+    writeFileSync(join(cwd, file), 'mine');
+    const rhizome = await Rhizome.open(cwd);
+    await rhizome.connect('org.example.test').doc('todos/1').set({ a: 1 });
+    execFileSync('git', ['init', '--quiet'], { cwd });
+    const seen = execFileSync('git', ['ls-files', '--others', '--exclude-standard'], { cwd, encoding: 'utf8' });
+    await rhizome.close();
+    assert.match(readFileSync(join(cwd, file), 'utf8'), /^mine$/m);
+    return seen.split('\n').filter(Boolean);
   };
-  assert.deepEqual([await ignored('.gitkeep'), await ignored('main.js'), await ignored('.gitignore')], ['*\n', false, 'mine']);
+  assert.deepEqual(await seenBeside('.gitkeep'), []);
+  assert.deepEqual(await seenBeside('main.js'), ['.gitignore', 'main.js']);
+  assert.deepEqual(await seenBeside('.gitignore'), ['.gitignore']);
+});
+
+test('no pod is begun where it would take what is there for its own', async (t) => {
+  for (const file of ['keys', 'index', 'store/cart.js', 'next/page.js']) {
+    const folder = emptyFolder(t);
+    mkdirSync(dirname(join(folder, file)), { recursive: true });
+    writeFileSync(join(folder, file), 'mine');
+    await assert.rejects(Rhizome.open(folder), { code: 'failed-precondition', hint: /new folder/ }, file);
+    assert.deepEqual([readdirSync(folder).length, readFileSync(join(folder, file), 'utf8')], [1, 'mine']);
+  }
 });
 
 test('no second pod is begun in the folder of the command, and none in a file', async (t) => {

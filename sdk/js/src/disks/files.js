@@ -5,14 +5,13 @@
 //   FOLDER/index            what the segments come to, sealed; can be built again from them
 //   FOLDER/store/           segments (docs/format/segment.md)
 //   FOLDER/lock-N           which program has it open; FOLDER/holder-… answers while that lives
-//   FOLDER/.gitignore       all of it, if the folder was new or empty
+//   FOLDER/.gitignore       keeps all this out of git
 //   FOLDER/next/            the same of the identity that this one joined; FOLDER/joins says so, and
 //                           FOLDER/joined that the pod went over to it, with its documents
 
 import {
   closeSync,
   constants,
-  existsSync,
   fdatasyncSync,
   fstatSync,
   fsyncSync,
@@ -23,27 +22,22 @@ import {
   readdirSync,
   readFileSync,
   renameSync,
-  statSync,
   unlinkSync,
-  writeFileSync,
   writeSync,
 } from 'node:fs';
-import { join, resolve, sep } from 'node:path';
+import { join, resolve } from 'node:path';
 import { RhizomeError, isWriteProtected, told } from '../error.js';
 import { Host } from './host.js';
 import { lock } from './lock.js';
 import { MemoryDisk } from './memory.js';
 import { seal, unseal } from './sealed.js';
+import { FOLDER_MODE, settle } from './settle.js';
 
 /** Owner only. */
 const FILE_MODE = 0o600;
-const FOLDER_MODE = 0o700;
 
 /** What the genesis is called until the keys are there. */
 const UNFINISHED = 'genesis.unfinished';
-
-/** What keeps an empty folder in git. */
-const PLACEHOLDERS = ['.gitkeep', '.keep'];
 
 /** A folder, or memory if none is named. */
 export async function openDisk(folder) {
@@ -75,10 +69,7 @@ class FileDisk extends Host {
     // The program may go to another folder.
     const folder = resolve(name);
     const disk = new FileDisk(folder);
-    checkNotOthers(folder);
-    checkLasting(folder);
-    mkdirSync(folder, { recursive: true, mode: FOLDER_MODE });
-    keepOutOfGit(folder);
+    settle(folder);
     mkdirSync(disk.#store, { recursive: true, mode: FOLDER_MODE });
     try {
       disk.#unlock = await lock(folder);
@@ -285,32 +276,6 @@ function syncFolder(path) {
 
 function writtenByAnother(folder) {
   return new Error(`another program wrote into ${folder} while this one had it open; close that, and open it again`);
-}
-
-/** A second pod beside that of the command would share nothing with it. */
-function checkNotOthers(folder) {
-  const has = (name) => existsSync(join(folder, name));
-  if (has('') && !statSync(folder).isDirectory()) throw RhizomeError.invalid(`${folder} is a file, and no folder`);
-  if (has('identities') && has('transport.key') && !has('genesis')) {
-    const hint = 'ask that pod with requestAccess(), or open another folder with Rhizome.join()';
-    throw RhizomeError.precondition(`${folder} is a folder of the command \`rhizome\``, hint);
-  }
-}
-
-/** The standalone server of Next.js runs within what was built, so a relative name leads there. */
-function checkLasting(folder) {
-  if (!folder.split(sep).includes('.next') || existsSync(join(folder, 'genesis'))) return;
-  const hint = "name an absolute folder elsewhere; for Firestore: persistentLocalCache({ folder: '/…' })";
-  throw RhizomeError.precondition(`the next build would delete ${folder}`, hint);
-}
-
-/** A folder that is all ours may lie within a project, and it has secrets. */
-function keepOutOfGit(folder) {
-  const ignore = join(folder, '.gitignore');
-  const isEmpty = readdirSync(folder).every((name) => PLACEHOLDERS.includes(name));
-  // A full disk leaves the file empty, and no keys.
-  const wasCutShort = () => readIfThere(ignore)?.length === 0 && !readIfThere(join(folder, 'keys'));
-  if (isEmpty || wasCutShort()) writeFileSync(ignore, '*\n');
 }
 
 function withoutGenesis(folder) {
