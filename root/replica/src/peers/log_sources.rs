@@ -44,8 +44,8 @@ impl Replica {
         self.peers.get(&log.author).is_some_and(|peer| peer.greeted && !peer.is_stalled)
     }
 
-    /// Whether a run that ends at `head` brings nothing. Whoever sent it is told, unless it is the
-    /// one that brings this log.
+    /// Whether a run that ends at `head` brings nothing. Then one of the two that sent it is told,
+    /// if the other one brings this log.
     pub(crate) fn has_already(
         &mut self,
         access: &Access<'_, '_>,
@@ -62,11 +62,15 @@ impl Replica {
             return Ok(false);
         }
         let signed = self.logs.get(&log).map_or(0, |state| state.row.signed);
-        let brought = self.is_brought(&log, &from);
-        if let Some(peer) = self.peers.get_mut(&from) {
-            if brought && peer.enough.insert(log) {
-                effects.push(Effect::Send(from, Message::Enough { log }));
-            }
+        // An author goes on whatever happens. Where it keeps up, whoever was just ahead may stop.
+        let keeps_up = from == log.author && head.seq == self.held(&log);
+        let spare = self.log_sources.get(&log).copied().filter(|_| keeps_up).unwrap_or(from);
+        if self.is_brought(&log, &spare)
+            && self.peers.get_mut(&spare).is_some_and(|peer| peer.enough.insert(log))
+        {
+            effects.push(Effect::Send(spare, Message::Enough { log }));
+        }
+        if self.peers.contains_key(&from) {
             // Nothing is sent before what is staged is durable.
             let heads = vec![(log, signed)];
             effects.push(Effect::Send(from, Message::Heads { heads }));

@@ -55,6 +55,40 @@ fn a_backlog_comes_in_runs_that_a_slow_line_carries_in_seconds() {
     assert_eq!((runs(&world, 0, phone), world.effective(phone).len()), (10, 30));
 }
 
+/// How many runs come for a backlog of forty over two equal lines, of which one is just ahead.
+fn runs_of_a_backlog(is_author_ahead: bool) -> usize {
+    let (mut world, one, two) = triangle();
+    let holders = if is_author_ahead { [0, one] } else { [one, 0] };
+    holders.iter().for_each(|holder| world.disconnect(*holder, two));
+    for _ in 0..40 {
+        world.write(0, "notes", &vec![7; 150_000]);
+        world.settle();
+    }
+    for holder in holders {
+        world.stall(holder, two);
+        world.connect(holder, two);
+    }
+    while world.stalled.values().any(|line| !line.is_empty()) {
+        for holder in holders {
+            let line = world.stalled.get_mut(&(holder, two)).unwrap();
+            let is_run = |said: &Option<Message>| matches!(said, Some(Message::Run { .. }));
+            let one_run = line.iter().position(is_run).map_or(line.len(), |at| at + 1);
+            let said: Vec<Message> = line.drain(..one_run).flatten().collect();
+            let from = world.nodes[holder].replica.device();
+            said.into_iter().for_each(|message| world.step(two, Input::PeerSaid(from, message)));
+            world.settle();
+        }
+    }
+    assert_eq!(world.effective(two).len(), 40);
+    runs(&world, 0, two) + runs(&world, one, two)
+}
+
+#[test]
+fn little_of_a_backlog_that_two_hold_comes_twice() {
+    let came = [true, false].map(runs_of_a_backlog);
+    assert!(came.iter().all(|runs| *runs <= 45), "{came:?}");
+}
+
 #[test]
 fn a_log_is_wanted_from_another_peer_once_who_brought_it_is_gone() {
     let (mut world, one, two) = triangle();
