@@ -153,12 +153,6 @@ impl FrameSender {
         Ok(())
     }
 
-    /// How much this stream matters beside the others of its link: higher goes first, 0 is usual.
-    pub fn set_priority(&self, priority: i32) {
-        // The only failure is a stream that has ended, for which nothing is left to order.
-        self.stream.set_priority(priority).ok();
-    }
-
     /// Sends what is left and tells the peer that no more frames follow. Data under way is still
     /// delivered while the link lives.
     pub async fn finish(mut self) -> Result<(), FrameError> {
@@ -210,7 +204,12 @@ impl FrameReceiver {
     ) -> Result<Option<Bytes>, FrameError> {
         loop {
             match self.cutter.next() {
-                Ok(Some(frame)) => return Ok(Some(frame)),
+                Ok(Some(frame)) => {
+                    // The canary test searches what a host hears behind TLS. No release logs it.
+                    #[cfg(debug_assertions)]
+                    tracing::trace!("frame {frame:x}");
+                    return Ok(Some(frame));
+                }
                 Ok(None) => {}
                 Err(error) => {
                     metrics::counter!("rhizome_net_frames_too_long_total").increment(1);

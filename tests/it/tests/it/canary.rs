@@ -1,12 +1,12 @@
-//! A thousand words nobody else uses are written on the laptop; the host's disk, its log and the
-//! wire carry none of them.
+//! A thousand words nobody else uses are written on the laptop; the host's disk, its log, the
+//! frames that it hears and the wire carry none of them.
 
 #[cfg(feature = "unsealed")]
 mod control;
 mod scan;
 
 use crate::support::{Node, World, add_peer, export, random};
-use data_encoding::BASE32_NOPAD;
+use data_encoding::{BASE32_NOPAD, HEXLOWER};
 use rhizome_api::data::{BatchRequest, ExportDocument, Merge, Write};
 use rhizome_api::device::RenameRequest;
 use rhizome_api::import::{ApplyRequest, ImportKind};
@@ -102,6 +102,14 @@ async fn plain(laptop: &Node, notes: &Path) -> Vec<u8> {
     plain
 }
 
+/// The frames that a log at the level `trace` tells of, as they came out of TLS.
+fn frames_in(log: &[u8]) -> Vec<u8> {
+    let log = String::from_utf8_lossy(log);
+    let frames = log.lines().filter_map(|line| line.split_once("rhizome_net::frame: frame "));
+    // The last line of a log that is being written may be half of one.
+    frames.filter_map(|(_, hex)| HEXLOWER.decode(hex.as_bytes()).ok()).flatten().collect()
+}
+
 fn tokens_of(hits: &BTreeSet<Hit>) -> BTreeSet<usize> {
     hits.iter().map(|hit| hit.token).collect()
 }
@@ -153,6 +161,10 @@ async fn a_thousand_canaries_leave_no_trace_on_disk_log_and_wire_of_the_host() {
     assert!(log.len() > 10_000, "the host logged only {} bytes", log.len());
     let told = scanner.scan(&log);
     assert!(told.is_empty(), "the host's log tells {told:?}");
+    let frames = frames_in(&log);
+    assert!(frames.len() > 24 * CANARIES, "the host heard only {} bytes", frames.len());
+    let told = scanner.scan(&frames);
+    assert!(told.is_empty(), "the frames tell {told:?}");
     for path in [up, down] {
         let capture = std::fs::read(path).unwrap();
         for (_, datagram) in capture_datagrams(&capture) {
@@ -161,5 +173,6 @@ async fn a_thousand_canaries_leave_no_trace_on_disk_log_and_wire_of_the_host() {
         }
     }
     let bytes: usize = crate::support::folder::files(&cloud.dir).values().map(Vec::len).sum();
-    println!("{CANARIES} canaries, {bytes} bytes of the host's disk, {} of its log", log.len());
+    let (log, frames) = (log.len(), frames.len());
+    println!("{CANARIES} canaries; bytes of the host: disk {bytes}, log {log}, frames {frames}");
 }

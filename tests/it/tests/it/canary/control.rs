@@ -1,11 +1,11 @@
 //! The control of the canary test, in a build whose sealing is off: the same search must hit on the
-//! host's disk. `cargo test -p rhizome-it --features unsealed canary_control`
+//! host's disk and in its frames. `cargo test -p rhizome-it --features unsealed canary_control`
 //!
 //! Such a build serves nobody, so two pods run in here and one asks the other to be its host, in
 //! the words of `docs/format/conversations.md`.
 
 use super::scan::Scanner;
-use super::{token, tokens_of};
+use super::{frames_in, token, tokens_of};
 use crate::support::{PATIENCE, World, random, until};
 use rhizome_block::{decode, encode, kind};
 use rhizome_identity::{Acceptance, DeviceId, DeviceKind, Signature};
@@ -16,6 +16,7 @@ use rhizome_schema::{DocPath, Fields, Value};
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use std::collections::BTreeSet;
+use std::fs::File;
 use std::sync::Arc;
 
 const TOKENS: usize = 200;
@@ -106,6 +107,9 @@ async fn canary_control_a_program_without_sealing_serves_nobody() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn canary_control_without_sealing_the_same_search_hits_on_the_host() {
     let world = World::new();
+    let log = world.dir().join("log");
+    let lines = tracing_subscriber::fmt().with_env_filter("rhizome_net::frame=trace");
+    lines.with_ansi(false).with_writer(Arc::new(File::create(&log).unwrap())).init();
     let options = |name: &str, host| PodOptions {
         dir: world.dir().join(name),
         host,
@@ -132,7 +136,9 @@ async fn canary_control_without_sealing_the_same_search_hits_on_the_host() {
         if found.len() == TOKENS { Ok(hits.len()) } else { Err(format!("{} hits", found.len())) }
     };
     let places = until("the host's disk tells everything", PATIENCE, look).await;
-    println!("{TOKENS} canaries found in {places} files of the host");
+    let heard = tokens_of(&scanner.scan(&frames_in(&std::fs::read(log).unwrap())));
+    assert_eq!(heard.len(), TOKENS, "the search overlooks frames");
+    println!("{TOKENS} canaries found in {places} files of the host, and in its frames");
     drop(identity);
     laptop.stop().await;
     cloud.stop().await;
