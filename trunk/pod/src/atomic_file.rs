@@ -20,15 +20,10 @@ pub struct Draft {
 impl Draft {
     /// Begins one in the folder where it is to be.
     pub fn begin(folder: &Path) -> io::Result<Self> {
-        let mut builder = tempfile::Builder::new();
-        builder.prefix(PREFIX);
-        #[cfg(unix)]
-        {
-            // As any file that is written for a person: the system takes off what it always does.
-            use std::os::unix::fs::PermissionsExt;
-            builder.permissions(std::fs::Permissions::from_mode(0o666));
-        }
-        let (file, path) = builder.tempfile_in(folder).map(NamedTempFile::into_parts)?;
+        // As any file that is written for a person; a temporary one would be its owner's alone.
+        let made =
+            tempfile::Builder::new().prefix(PREFIX).make_in(folder, |at| File::create_new(at));
+        let (file, path) = made.map(NamedTempFile::into_parts)?;
         Ok(Self { file, path })
     }
 

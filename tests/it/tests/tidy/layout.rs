@@ -1,5 +1,6 @@
 //! What lies where, and what each file and crate must have.
 
+use crate::lexer::shipped;
 use crate::none;
 use crate::tree::{Crate, Source, crates, names, rust, top};
 
@@ -55,6 +56,23 @@ fn lacking(one: &Crate, sources: &[&Source]) -> Vec<String> {
         said.push(format!("{folder} has no test"));
     }
     said
+}
+
+/// What only some systems have belongs into the `platform.rs` of its crate.
+fn unportable(source: &Source) -> Option<String> {
+    let is_exempt = source.is_test() || source.path.ends_with("/platform.rs");
+    let code = shipped(&source.text);
+    let found =
+        ["os::unix", "os::windows", "UnixStream", "UnixListener", "signal::unix", "rustix::"];
+    let found = found.into_iter().find(|name| !is_exempt && code.contains(name))?;
+    Some(format!("{} names {found}", source.path))
+}
+
+#[test]
+fn what_differs_between_systems_lies_in_one_file_of_a_crate() {
+    none(rust().iter().filter_map(unportable).collect());
+    let sample = |path| unportable(&Source::sample(path, "use std::os::unix::fs::symlink;"));
+    assert!(sample("root/a/src/lib.rs").is_some() && sample("root/a/src/platform.rs").is_none());
 }
 
 #[test]

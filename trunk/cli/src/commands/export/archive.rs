@@ -8,14 +8,8 @@ use zip::write::{SimpleFileOptions, ZipWriter};
 /// Packs everything in `folder` into the new file `to`. Until that is whole it lies in `folder`,
 /// and goes with it.
 pub(super) fn pack(folder: &Path, to: &Path) -> io::Result<()> {
-    let mut builder = tempfile::Builder::new();
-    #[cfg(unix)]
-    {
-        use std::os::unix::fs::PermissionsExt;
-        // As other new files: the system takes away what this person's files do not allow.
-        builder.permissions(fs::Permissions::from_mode(0o666));
-    }
-    let mut draft = builder.tempfile_in(folder)?;
+    // As other new files; a temporary one would be its owner's alone.
+    let mut draft = tempfile::Builder::new().make_in(folder, |at| File::create_new(at))?;
     let unfinished = draft.path().to_owned();
     let mut zip = ZipWriter::new(BufWriter::new(draft.as_file_mut()));
     let mut open = vec![(folder.to_owned(), String::new())];
