@@ -12,6 +12,7 @@ use rhizome_engine::{BLOCKS_AT_ONCE, Checkpoint, DOCUMENTS_MAX, supply};
 use rhizome_log::Overlay;
 use rhizome_request::is_note;
 use rhizome_schema::DocPath;
+use std::cmp::Reverse;
 
 /// What came of a checkpoint.
 #[derive(Default)]
@@ -23,7 +24,7 @@ pub(super) struct Came {
     pub(super) bytes: u64,
 }
 
-/// Reads a checkpoint from the host, newest documents first.
+/// Reads a checkpoint from the host: the app first that wrote last, and its newest documents first.
 pub(super) async fn read_checkpoint(
     source: &mut Source,
     checkpoint: &Checkpoint,
@@ -31,7 +32,9 @@ pub(super) async fn read_checkpoint(
     progress: &mut (dyn FnMut(RestoreProgress) + Send),
 ) -> Result<Came, ApiError> {
     let mut came = Came::default();
-    for (app, root) in &checkpoint.apps {
+    let mut apps: Vec<_> = checkpoint.apps.iter().collect();
+    apps.sort_by_key(|(_, root)| Reverse(root.newest));
+    for (app, root) in apps {
         let newest_ms = Some(root.newest);
         let mut reader =
             Reader::new(*root, DOCUMENTS_MAX).map_err(|error| api_error::internal(&error))?;
