@@ -234,6 +234,11 @@ fn status_of(error: &ApiError) -> StatusCode {
     }
 }
 
+/// Says in the log which call a line is about.
+fn span<M: Method>() -> tracing::Span {
+    tracing::error_span!("call", method = M::NAME)
+}
+
 /// Reads a request of a method; nothing at all counts as `{}`.
 pub fn request_of<M: Method>(body: &Bytes) -> Result<M::Request, ApiError> {
     let request: Value = if body.is_empty() { json!({}) } else { read_json(body)? };

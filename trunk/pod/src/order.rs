@@ -32,6 +32,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, PoisonError, Weak};
 use std::time::{Duration, Instant};
 use tokio::sync::{Mutex, mpsc};
+use tracing::Instrument;
 
 /// How long a leader that is too busy waits before it proposes again.
 const BUSY_PAUSE: Duration = Duration::from_millis(5);
@@ -155,7 +156,7 @@ pub async fn command(identity: &Arc<Identity>, command: OrderCommand) {
         }
         command @ OrderCommand::Run { .. } => {
             if !run(identity, command, Part::Votes).await {
-                tokio::spawn(run_again(Arc::downgrade(identity), Duration::ZERO));
+                tokio::spawn(run_again(Arc::downgrade(identity), Duration::ZERO).in_current_span());
             }
         }
     }
@@ -170,7 +171,7 @@ async fn part(identity: &Arc<Identity>) -> bool {
     let was_parting = identity.order.is_parting().await;
     let takes_part = run(identity, group, Part::Leaves).await;
     if takes_part && !was_parting {
-        tokio::spawn(leave(Arc::downgrade(identity)));
+        tokio::spawn(leave(Arc::downgrade(identity)).in_current_span());
     }
     takes_part
 }
@@ -267,7 +268,7 @@ async fn start(
     let (order, events) =
         RaftVoter::start(config, keys, Arc::new(disk), Arc::new(transport), Arc::new(holdings))
             .await?;
-    tokio::spawn(hear(Arc::downgrade(identity), events));
+    tokio::spawn(hear(Arc::downgrade(identity), events).in_current_span());
     Ok(order)
 }
 
@@ -297,7 +298,8 @@ async fn hear(identity: Weak<Identity>, mut events: mpsc::Receiver<RaftEvent>) {
                 // Whoever still has something to say must not wait for us while we wait for it.
                 drop(events);
                 identity.order.stop().await;
-                tokio::spawn(run_again(Arc::downgrade(&identity), since.elapsed()));
+                let again = run_again(Arc::downgrade(&identity), since.elapsed());
+                tokio::spawn(again.in_current_span());
                 return;
             }
             _ => continue,

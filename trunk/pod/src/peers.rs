@@ -40,6 +40,7 @@ use rhizome_identity::{DeviceId, DeviceKind};
 use rhizome_net::Incoming;
 use session::{NOT_OPENED, close, serve};
 use std::sync::Arc;
+use tracing::Instrument;
 
 /// Kind of a stream that carries one call between voters.
 pub const ORDER_STREAM: u8 = 2;
@@ -88,49 +89,51 @@ async fn look_after_earlier(pod: &Pod, identity: &Arc<Identity>) {
 }
 
 /// Looks after an open identity: hears its notices and keeps its links up.
-pub fn attend(pod: Pod, identity: Arc<Identity>, mut notices: NoticeReceiver) {
-    let (hearing_pod, hearing) = (pod.clone(), Arc::clone(&identity));
-    tokio::spawn(async move {
-        expect_browsers(&hearing_pod, &hearing).await;
-        look_after_earlier(&hearing_pod, &hearing).await;
-        while let Some(notice) = notices.recv().await {
-            match notice {
-                Notice::ControlChanged => {
-                    hearing.wake.notify_one();
-                    crate::order::reconsider(&hearing).await;
-                    membership::come_back(&hearing).await;
-                    look_after_earlier(&hearing_pod, &hearing).await;
-                    hearing_pod.inner.identities_moved.notify_one();
-                    expect_browsers(&hearing_pod, &hearing).await;
-                    voters::relieve(&hearing).await;
-                    tell_all(&hearing_pod, &hearing);
-                }
-                Notice::Order(command) => {
-                    crate::order::command(&hearing, command).await;
-                }
-                Notice::Repeat => crate::order::repeat(&hearing).await,
-                Notice::Alarm(alarm) => hearing.raise(alarm),
-                Notice::Damaged => repair::heal(&hearing, repair::READ_PAUSE),
-                Notice::Close(device, connection, reason, sender) => {
-                    // Its stream ends once the link is known to be closed for this reason, or the
-                    // other side would end it for none.
-                    close(&hearing, &device, connection, reason);
-                    drop(sender);
-                }
-            }
-        }
-        crate::identity::close::release(&hearing).await;
-    });
+pub fn attend(pod: Pod, identity: Arc<Identity>, notices: NoticeReceiver) {
+    let _within = identity.handle.span.clone().entered();
+    tokio::spawn(hear(pod.clone(), Arc::clone(&identity), notices).in_current_span());
     if !identity.hosted {
         if identity.is_damaged() {
             // A power cut may leave half a write that nobody waits for. No person need hear of it.
             repair::heal(&identity, repair::LINK_PAUSE);
         }
         if !pod.inner.options.keep_history {
-            tokio::spawn(crate::snapshot::retention::keep(Arc::downgrade(&identity)));
+            let retention = crate::snapshot::retention::keep(Arc::downgrade(&identity));
+            tokio::spawn(retention.in_current_span());
         }
-        tokio::spawn(crate::peers::dial::keep_connected(pod, identity));
+        tokio::spawn(dial::keep_connected(pod, identity).in_current_span());
     }
+}
+
+/// Does what the actor of an identity gives notice of, until it ends.
+async fn hear(pod: Pod, identity: Arc<Identity>, mut notices: NoticeReceiver) {
+    expect_browsers(&pod, &identity).await;
+    look_after_earlier(&pod, &identity).await;
+    while let Some(notice) = notices.recv().await {
+        match notice {
+            Notice::ControlChanged => {
+                identity.wake.notify_one();
+                crate::order::reconsider(&identity).await;
+                membership::come_back(&identity).await;
+                look_after_earlier(&pod, &identity).await;
+                pod.inner.identities_moved.notify_one();
+                expect_browsers(&pod, &identity).await;
+                voters::relieve(&identity).await;
+                tell_all(&pod, &identity);
+            }
+            Notice::Order(command) => crate::order::command(&identity, command).await,
+            Notice::Repeat => crate::order::repeat(&identity).await,
+            Notice::Alarm(alarm) => identity.raise(alarm),
+            Notice::Damaged => repair::heal(&identity, repair::READ_PAUSE),
+            Notice::Close(device, connection, reason, sender) => {
+                // Its stream ends once the link is known to be closed for this reason, or the
+                // other side would end it for none.
+                close(&identity, &device, connection, reason);
+                drop(sender);
+            }
+        }
+    }
+    crate::identity::close::release(&identity).await;
 }
 
 /// Opens the door for browsers once one is a device of this identity.

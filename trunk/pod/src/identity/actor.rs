@@ -45,6 +45,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
+use tracing::{Instrument, Span};
 use waiters::Waiters;
 
 /// Most asks that wait for the actor: beyond, callers wait, so a flood costs them and not memory.
@@ -181,7 +182,8 @@ fn at_once(asks: &[Ask]) -> usize {
 
 /// Runs `work` on a thread that may block; nothing comes of it if that panicked.
 async fn on_thread<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
-    let worked = tokio::task::spawn_blocking(work).await;
+    let span = Span::current();
+    let worked = tokio::task::spawn_blocking(move || span.in_scope(work)).await;
     worked.inspect_err(|error| tracing::error!(%error, "identity stops")).ok()
 }
 
@@ -205,6 +207,8 @@ pub fn start(parts: Parts) -> (Handle, NoticeReceiver) {
         edit_lock: Arc::default(),
         room: Arc::new(Semaphore::new(WRITING_KIB_MAX as usize)),
         moved: Arc::default(),
+        // At the level of errors, or a usual log would have those without it.
+        span: tracing::error_span!(parent: None, "identity", id = %parts.identity),
     };
     let actor = Actor {
         engine: parts.engine,
@@ -226,7 +230,7 @@ pub fn start(parts: Parts) -> (Handle, NoticeReceiver) {
         pulse,
         notices,
     };
-    tokio::spawn(actor.run(asks));
+    tokio::spawn(actor.run(asks).instrument(handle.span.clone()));
     (handle, heard)
 }
 

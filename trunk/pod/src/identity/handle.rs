@@ -98,6 +98,8 @@ pub struct Handle {
     pub(crate) room: Arc<Semaphore>,
     /// The documents live on in another identity.
     pub(crate) moved: Arc<AtomicBool>,
+    /// Says in the log whom a line is about: a host has thousands.
+    pub(crate) span: tracing::Span,
 }
 
 impl Handle {

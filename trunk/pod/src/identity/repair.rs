@@ -178,6 +178,7 @@ pub fn heal_on_link(identity: &Arc<Identity>) {
     });
 }
 
+#[tracing::instrument(level = "error", name = "repair", parent = &identity.handle.span, skip_all)]
 async fn heal_now(identity: &Identity, pause: Duration) {
     let Ok(mut checked) = identity.checked.try_lock() else { return };
     let pause = if identity.is_damaged() { pause } else { WHOLE_PAUSE };

@@ -27,7 +27,7 @@ mod text_or_list;
 mod watch;
 
 use crate::local_api::streams;
-use crate::local_api::{envelope, refuse, request_of};
+use crate::local_api::{envelope, refuse, request_of, span};
 use crate::pod::Pod;
 use axum::body::Bytes;
 use axum::response::Response;
@@ -36,6 +36,7 @@ use rhizome_api as api;
 use rhizome_api::{ApiError, Envelope, METHOD_NAMES, Method, Problem};
 use std::future::Future;
 use std::panic::AssertUnwindSafe;
+use tracing::Instrument;
 
 /// Binds names to functions. `plain` takes pod and request, `bare` the pod alone, `stream` also the
 /// sender of events, `events` the pod and the sender.
@@ -194,7 +195,7 @@ where
         Err(error) => return refuse(M::NAME, &error),
     };
     drop(body);
-    match ask(pod, request).await {
+    match ask(pod, request).instrument(span::<M>()).await {
         Ok(answer) => envelope(&Envelope::answer::<M>(answer, Vec::new())),
         Err(error) => refuse(M::NAME, &error),
     }

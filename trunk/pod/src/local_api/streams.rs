@@ -11,6 +11,7 @@ use std::convert::Infallible;
 use std::future::Future;
 use std::pin::pin;
 use tokio::sync::mpsc;
+use tracing::Instrument;
 
 /// Most lines, and most events before them, that wait for a slow reader.
 const LINES_MAX: usize = 64;
@@ -29,7 +30,7 @@ where
 {
     let most = if M::NAME == DataWatch::NAME { SNAPSHOTS_MAX } else { LINES_MAX };
     let ((lines, read), (events, heard)) = (mpsc::channel(most), mpsc::channel(most));
-    tokio::spawn(run::<M, W>(pod, work(events), heard, lines));
+    tokio::spawn(run::<M, W>(pod, work(events), heard, lines).instrument(super::span::<M>()));
     let read = futures_util::stream::unfold(read, |mut read| async {
         let line: Bytes = read.recv().await?;
         Some((Ok::<_, Infallible>(line), read))

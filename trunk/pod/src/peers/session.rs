@@ -22,6 +22,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
+use tracing::{Instrument, instrument};
 
 /// Most messages that wait for a slow connection before it is closed.
 pub const OUTBOX_MAX: usize = 8192;
@@ -118,6 +119,8 @@ pub fn register(identity: &Identity, device: DeviceId, line: Connection) -> u64 
 }
 
 /// Carries the session over a link until it ends.
+#[instrument(level = "error", name = "session", parent = &identity.handle.span, skip_all,
+    fields(peer = %link.peer().short()))]
 pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool) {
     let device = link.peer();
     let connection = register(&identity, device, Connection::Link(link.clone()));
@@ -155,14 +158,14 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
                     let (pod, identity) = (pod.clone(), Arc::clone(&identity));
                     let read = side_streams::read(pod, identity, (device, connection), receiver);
                     let reading = if kind == BLOCKS_STREAM { &mut blocks } else { &mut reach };
-                    std::mem::replace(reading, tokio::spawn(read)).abort();
+                    std::mem::replace(reading, tokio::spawn(read.in_current_span())).abort();
                 }
             }
             Ok((ADDRESS_STREAM, _, receiver)) if !identity.hosted => {
                 // What was told before counts no more; one at a time bounds what a stranger costs.
                 hearing.abort();
                 let heard = hear_addresses(Arc::clone(&identity), link.clone(), receiver);
-                hearing = tokio::spawn(heard);
+                hearing = tokio::spawn(heard.in_current_span());
             }
             Ok((ADDRESS_STREAM, ..)) => {}
             Ok((HOSTS_STREAM, sender, receiver)) => {
@@ -174,7 +177,7 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
             // A device with a later version may try streams that are not known here.
             Ok(_) => session = standing.holds(&identity, device).await,
             Err(error) => {
-                tracing::debug!(peer = %device.short(), %error, "link ended");
+                tracing::debug!(%error, "link ended");
                 why = Some(error);
                 session = false;
             }
@@ -237,10 +240,10 @@ async fn begin(
     (sender, receiver): (FrameSender, FrameReceiver),
 ) {
     let (device, (outbox, queue)) = (link.peer(), mpsc::channel(OUTBOX_MAX));
-    tokio::spawn(write_frames(sender, SideStreams::over(link.clone()), queue));
+    tokio::spawn(write_frames(sender, SideStreams::over(link.clone()), queue).in_current_span());
     if identity.handle.peer_up(device, connection, outbox).await.is_ok() {
         let reading = read_frames(pod.clone(), Arc::clone(identity), device, connection, receiver);
-        tokio::spawn(reading);
+        tokio::spawn(reading.in_current_span());
         tokio::spawn(last_seen::note_come(Arc::clone(identity), device));
         if identity.is_damaged() {
             repair::heal_on_link(identity);

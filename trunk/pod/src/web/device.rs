@@ -30,6 +30,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, MissedTickBehavior, interval, interval_at, timeout};
+use tracing::instrument;
 use wire::{News, SILENT_MAX, Wire};
 
 /// How long the handshake may take.
@@ -132,6 +133,8 @@ async fn packet(socket: &mut WebSocket) -> Option<Bytes> {
 }
 
 /// Carries the session of a device until it ends.
+#[instrument(level = "error", name = "session", parent = &identity.handle.span, skip_all,
+    fields(peer = %device.short()))]
 async fn serve(
     pod: &Pod,
     identity: &Arc<Identity>,
