@@ -14,8 +14,8 @@
 //!   `rewrite`, `compact`
 //! - Queries: `query` and its `condition`, `filter` and `scope`; `plan` and `run_query` answer it,
 //!   `aggregate` counts; `field_index`, its `index_maintenance` and `index_damage`; `listen`
-//! - What lies in the index: `keys`, `record` (a document), `event_rows`; `state` and `export` are
-//!   the whole of it, `change` is what readers see
+//! - What lies in the index: `keys`, `record` (a document), `event_rows`; `state` is the whole of
+//!   it, `change` is what readers see
 
 mod aggregate;
 mod attached;
@@ -26,7 +26,6 @@ mod data;
 mod documents;
 mod earlier;
 mod event_rows;
-mod export;
 mod field_index;
 mod filter;
 #[cfg(test)]

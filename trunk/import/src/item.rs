@@ -39,12 +39,6 @@ impl Importer {
             Importer::Csv => "csv",
         }
     }
-
-    /// The importer with this name.
-    #[must_use]
-    pub fn from_name(name: &str) -> Option<Importer> {
-        Importer::ALL.into_iter().find(|importer| importer.name() == name)
-    }
 }
 
 impl fmt::Display for Importer {
