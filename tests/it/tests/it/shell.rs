@@ -102,3 +102,41 @@ async fn ctrl_c_ends_a_command_that_waits_for_its_input() {
         assert!(!until("it has ended", PATIENCE, has_ended).await.success());
     }
 }
+
+#[test]
+fn the_words_of_the_kit_go_from_the_device_once_they_were_typed_back_and_not_before() {
+    let shell = Shell::new("pod");
+    let kit: serde_json::Value =
+        serde_json::from_str(&shell.says("r recovery kit --json")).unwrap();
+    let words: Vec<&str> = kit["data"]["words"].as_str().unwrap().split(' ').collect();
+    let is_shown = || shell.says("r recovery kit").contains(words[23]);
+    let confirms = |typed: &[(usize, &str)]| {
+        let lines: String = typed.iter().map(|(at, word)| format!("{at} {word}\n")).collect();
+        let confirm = "r recovery kit --answers-file - >/dev/null && echo yes";
+        shell.says(&format!("printf '{lines}' | {confirm}")) == "yes"
+    };
+    let [first, second, last] = [1, 2, 24].map(|at| (at, words[at - 1]));
+    let other = if last.1 == "zoo" { "abandon" } else { "zoo" };
+    for wrong in [&[first, second, (24, other)][..], &[first, second], &[first, first, first]] {
+        assert!(!confirms(wrong) && is_shown(), "{wrong:?}");
+    }
+    assert!(confirms(&[first, second, last]));
+    assert_eq!(shell.says("r stop; r recovery kit >/dev/null || echo gone"), "gone");
+
+    shell.says("r data set notes/1 title=kept; r snapshot export backup.car");
+    let restore = "r recovery restore --file backup.car --words-file - >/dev/null";
+    let script = format!("POD=old; echo {} | {restore}; r data get notes/1", words.join(" "));
+    assert!(shell.says(&script).contains("kept"), "what was written down still opens everything");
+}
+
+#[test]
+fn the_shell_completes_commands_and_each_has_a_page() {
+    let shell = Shell::new("pod");
+    let complete = "COMP_WORDS=(rhizome rec); COMP_CWORD=1; _rhizome rhizome rec rhizome";
+    let script = format!("source <(r completions bash); {complete}; echo ${{COMPREPLY[@]}}");
+    assert_eq!(shell.says(&script), "recovery");
+    assert_eq!(
+        shell.says("r man --to man; grep -lF 'words\\-file' man/*recovery-test.1 | wc -l"),
+        "1"
+    );
+}

@@ -13,11 +13,9 @@ pub(crate) fn reform(answer: &ReformAnswer, look: &Look) -> String {
         let all_are_there = answer.unreachable.is_empty();
         let mut gone =
             if all_are_there { &answer.voters_before } else { &answer.unreachable }.clone();
-        if gone.len() > 1 {
-            gone.retain(|voter| *voter != answer.voter.name);
-        }
-        let before = names(&gone);
-        out += &format!("{} without {before}:\n", look.paint(Tone::Attention, "Going on"));
+        gone.retain(|voter| *voter != answer.voter.name);
+        let how = if gone.is_empty() { "with a new order".to_owned() } else { without(&gone) };
+        out += &format!("{} {how}:\n", look.paint(Tone::Attention, "Going on"));
     }
     for step in &answer.steps {
         let sign = if answer.done { look.paint(Tone::Good, "✔") } else { "•".to_owned() };
@@ -40,7 +38,7 @@ pub(crate) fn reform(answer: &ReformAnswer, look: &Look) -> String {
     out
 }
 
-fn names(all: &[String]) -> String {
+fn without(all: &[String]) -> String {
     let all: Vec<String> = all.iter().map(|name| clean_line(name)).collect();
-    all.join(", ")
+    format!("without {}", all.join(", "))
 }
