@@ -7,6 +7,7 @@ import { closeSync, fdatasyncSync, mkdtempSync, openSync, rmSync, writeSync } fr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import * as firestore from '../../sdk/js/src/firestore/index.js';
 import { Rhizome } from '../../sdk/js/src/index.js';
 
 const DOCUMENTS = Number(process.argv[2] ?? 10_000);
@@ -73,4 +74,21 @@ await measure(`a letter typed among ${LETTERS.toLocaleString('en')}`, KEYS, asyn
   await text.refresh();
 });
 await rhizome.close();
+
+const instance = () => firestore.initializeFirestore({ options: {} }, { localCache: firestore.memoryLocalCache() });
+const shared = (db) => firestore.doc(db, 'notes/shared');
+const comeAndGo = async () => {
+  const db = instance();
+  await firestore.getDoc(shared(db));
+  await firestore.terminate(db);
+};
+await measure('Firestore: a lone instance opens, reads, ends', KEYS, comeAndGo);
+const [writer, listener] = [instance(), instance()];
+let heard;
+await new Promise((first) => firestore.onSnapshot(shared(listener), () => (heard ?? first)()));
+await measure('Firestore: a further one', KEYS, comeAndGo);
+await measure('Firestore: another instance hears a write', KEYS, (n) => {
+  return Promise.all([new Promise((hear) => (heard = hear)), firestore.setDoc(shared(writer), { n })]);
+});
+await Promise.all([writer, listener].map(firestore.terminate));
 rmSync(folder, { recursive: true });

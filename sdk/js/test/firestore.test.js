@@ -86,6 +86,55 @@ test('every name is there', () => {
   assert.deepEqual(missing, []);
 });
 
+test('what is given out is of the class that apps ask for', async (t) => {
+  const db = instance(t);
+  const one = doc(db, 'notes/one');
+  await setDoc(one, {});
+  const [found, missing] = [await getDocs(one.parent), await getDoc(doc(db, 'notes/none'))];
+  const given = {
+    Firestore: db,
+    DocumentReference: one,
+    CollectionReference: one.parent,
+    Query: one.parent,
+    QuerySnapshot: found,
+    QueryDocumentSnapshot: found.docs[0],
+    DocumentSnapshot: missing,
+    SnapshotMetadata: found.metadata,
+    WriteBatch: writeBatch(db),
+    Transaction: await runTransaction(db, async (transaction) => transaction),
+    FieldValue: increment(1),
+    FirestoreError: await updateDoc(missing.ref, { a: 1 }).catch((error) => error),
+  };
+  assert.deepEqual(Object.keys(given).filter((name) => !(given[name] instanceof firestore[name])), []);
+  assert.ok(found.docs[0] instanceof firestore.DocumentSnapshot && !(missing instanceof firestore.QueryDocumentSnapshot));
+});
+
+test('what is meant for caches and emulators changes nothing, and tools find what they look for', async (t) => {
+  const db = instance(t);
+  firestore.connectFirestoreEmulator(db, 'nowhere.invalid', 8080);
+  const one = doc(db, 'notes', firestore._AutoId.newId());
+  await setDoc(one, { 'a.b': 2 });
+  await firestore.setIndexConfiguration(db, { indexes: [] });
+  await firestore.enableIndexedDbPersistence(db);
+  await firestore.clearIndexedDbPersistence(db);
+  firestore.deleteAllPersistentCacheIndexes(firestore.getPersistentCacheIndexManager(db));
+  assert.match(one.id, /^[A-Za-z0-9]{20}$/);
+  assert.equal((await getDocFromServer(one)).get(new firestore._FieldPath('a.b')), 2);
+  assert.equal(firestore.ensureFirestoreConfigured(db), db);
+  assert.deepEqual(db._databaseId, { projectId: db.app.options.projectId, database: '(default)' });
+});
+
+test('what is here is counted without a network', async (t) => {
+  const db = instance(t);
+  const notes = collection(db, 'notes');
+  await addDoc(notes, { n: 2 });
+  await disableNetwork(db);
+  addDoc(notes, { n: 3 });
+  assert.deepEqual((await firestore.getCountFromCache(notes)).data(), { count: 2 });
+  assert.deepEqual((await firestore.getAggregateFromCache(notes, { all: firestore.sum('n') })).data(), { all: 5 });
+  await assert.rejects(firestore.getCountFromServer(notes), refused('unavailable'));
+});
+
 test('references know where they are', (t) => {
   const db = instance(t);
   const notes = collection(db, 'notes');

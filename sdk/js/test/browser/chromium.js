@@ -105,6 +105,12 @@ export class Browser {
     await this.connection?.close();
   }
 
+  /** Holds all of its processes while something is done, as a closed lid does. */
+  async asleep(meanwhile) {
+    process.kill(-this.process.pid, 'SIGSTOP');
+    await meanwhile().finally(() => process.kill(-this.process.pid, 'SIGCONT'));
+  }
+
   /** A tab with the package loaded as `sdk`. */
   async tab() {
     const page = await this.context.newPage();

@@ -7,7 +7,7 @@ import { appendFileSync, readFileSync, rmSync, symlinkSync, writeFileSync } from
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { emptyFolder, install } from './build.js';
+import { emptyFolder, install, project } from './build.js';
 import { Browser, program } from './chromium.js';
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
@@ -145,6 +145,47 @@ test('from an empty folder to two devices, which merge after a cut', { skip }, a
   await phone.waitForSelector('li', { state: 'detached' });
   await add(phone, 'new');
   await laptop.waitForSelector('li:has-text("new")');
+});
+
+test('two people on two devices type in one text, also over a late line and without one', { skip }, async (t) => {
+  const folder = project(t, 'notes');
+  symlinkSync(here('../../node_modules/vite'), join(folder, 'node_modules/vite'), 'dir');
+  const at = await serve(t, folder, []);
+  const { context } = await Browser.start(t, folder);
+  context.setDefaultTimeout(20_000);
+  const [ana, ben, tools] = [await context.newPage(), await context.newPage(), await context.newPage()];
+  for (const [page, url, name] of [[ana, at.laptop, 'Ana'], [ben, at.phone, 'Ben']]) {
+    await page.goto(url);
+    await page.waitForSelector('body:not([inert])');
+    await page.fill('#name', name);
+  }
+  await tools.goto(at.devices);
+  const shows = (page, text) => page.waitForFunction((all) => document.querySelector('textarea').value === all, text);
+  const types = async (page, place, text) => {
+    await page.focus('textarea:enabled');
+    await page.locator('textarea').evaluate((field, to) => field.setSelectionRange(to, to), place);
+    await page.keyboard.type(text);
+  };
+  const switched = (what, act) => Promise.all([tools.waitForResponse((answer) => answer.request().postData()?.includes(what)), act()]);
+  await ana.click('#new');
+  await types(ana, 0, 'milk');
+  await shows(ben, 'milk');
+
+  await switched('isOpen', () => tools.uncheck('[aria-label="phone online"]'));
+  await types(ana, 4, ' and bread');
+  await types(ben, 0, 'oat ');
+  await shows(ben, 'oat milk');
+  await tools.check('[aria-label="phone online"]');
+  for (const [page, other] of [[ana, 'Ben'], [ben, 'Ana']]) {
+    await shows(page, 'oat milk and bread');
+    await page.waitForSelector(`#carets span[data-name=${other}]`);
+  }
+
+  await switched('latency', () => tools.selectOption('[aria-label="phone latency"]', '1000'));
+  const begunMs = performance.now();
+  await types(ana, 0, '!');
+  await shows(ben, '!oat milk and bread');
+  assert.ok(performance.now() - begunMs > 900, 'it came earlier than the line allows');
 });
 
 /** A switch stays as it was put, though an answer from before comes later. */

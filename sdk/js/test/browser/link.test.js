@@ -49,6 +49,28 @@ test('two browsers and a pod hold the same, also after one was killed', { skip }
   assert.deepEqual(names, ['four', 'one', 'three', 'two']);
 });
 
+test('a browser that slept hears what it missed, and is heard again', { skip }, async (t) => {
+  const pod = await NativePod.start(t);
+  const app = 'org.example.test';
+  const { browser, page } = await device(t, pod, 'Chrome');
+  await page.evaluate(() => void db.collection('notes').watch(({ docs }) => (globalThis.heard = docs.map(({ id }) => id).join())));
+  const hears = (ids) => until(`it hears ${ids}`, () => page.evaluate((all) => globalThis.heard === all, ids));
+  await pod.ask('data.set', { app, path: 'notes/a', fields: {} });
+  await hears('a');
+  await browser.asleep(async () => {
+    // Its connection does not last that long.
+    await pod.stop();
+    await pod.run();
+    await pod.ask('data.set', { app, path: 'notes/b', fields: {} });
+  });
+  await page.evaluate(() => db.doc('notes/c').set({}));
+  await hears('a,b,c');
+  await until('both hold the same', async () => {
+    const [here, there] = [await page.evaluate(() => rhizome.ask('data.hash', '{}')), await pod.ask('data.hash', {})];
+    return here.state_hash === there.state_hash;
+  });
+});
+
 test('a page brings along what was written before it was linked', { skip }, async (t) => {
   const pod = await NativePod.start(t);
   const browser = await Browser.start(t);

@@ -25,9 +25,9 @@ test('what is written without a network is there later', { skip }, async (t) => 
 
 test('of what it acknowledged a killed browser loses nothing', { skip }, async (t) => {
   const browser = await Browser.start(t);
-  const writes = process.env.RHIZOME_LONG ? 1000 : 200;
+  const writes = 1000;
   let acknowledged = -1;
-  while (acknowledged < writes) {
+  for (;;) {
     const page = await browser.tab();
     const found = await page.evaluate(async () => {
       await open();
@@ -35,6 +35,7 @@ test('of what it acknowledged a killed browser loses nothing', { skip }, async (
     });
     const missing = Array.from({ length: acknowledged + 1 }, (_, n) => n).filter((n) => !found.includes(n));
     assert.deepEqual(missing, []);
+    if (acknowledged >= writes) return;
     const from = Math.max(acknowledged, ...found) + 1;
     await page.exposeFunction('acknowledge', (n) => (acknowledged = Math.max(acknowledged, n)));
     const enough = acknowledged + writes / 3;

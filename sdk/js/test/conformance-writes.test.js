@@ -2,33 +2,17 @@
 // each is refused, or leads to the document that the service makes of the case's request.
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import * as firestore from '../src/firestore/index.js';
 import { fieldsFromProto, fromProto } from '../src/firestore/proto.js';
 import { namesIn, valueIn } from '../src/order.js';
-
-const CASES = JSON.parse(readFileSync(new URL('../../../tests/spec/firestore-v1.json', import.meta.url)));
+import { CASES, data, db, fieldPath } from './conformance.js';
 
 /** Documents that are there before the write. */
 const BEFORE = [
   { a: { b: { c: 7, d: 8 }, e: 9 }, b: [1, 'x', 3], c: { d: 1 }, x: 'stays' },
   { a: [1, 2, 2, 9], b: 5, h: { f: 1, g: 2 }, x: 'stays' },
 ];
-
-const db = firestore.initializeFirestore({ options: {} }, { localCache: firestore.memoryLocalCache() });
-after(() => firestore.terminate(db));
-
-/** The data of a case, in which some words stand for operations. */
-const data = (text) =>
-  JSON.parse(text, (_, value) => {
-    if (value === 'Delete') return firestore.deleteField();
-    if (value === 'ServerTimestamp') return firestore.serverTimestamp();
-    if (value?.[0] === 'ArrayUnion') return firestore.arrayUnion(...value.slice(1));
-    return value?.[0] === 'ArrayRemove' ? firestore.arrayRemove(...value.slice(1)) : value;
-  });
-
-const fieldPath = ({ field = [] }) => new firestore.FieldPath(...field);
 
 const WRITES = {
   set: (ref, { jsonData, option }) =>

@@ -1,0 +1,25 @@
+// Firestore's conformance cases (`tests/spec`), which the Rust crates run, too.
+
+import { readFileSync } from 'node:fs';
+import { after } from 'node:test';
+import * as firestore from '../src/firestore/index.js';
+
+export const CASES = JSON.parse(readFileSync(new URL('../../../tests/spec/firestore-v1.json', import.meta.url)));
+
+export const db = firestore.initializeFirestore({ options: { projectId: 'projectID' } }, { localCache: firestore.memoryLocalCache() });
+after(() => firestore.terminate(db));
+
+/** The data of a case, in which some words stand for operations. */
+export const data = (text) =>
+  JSON.parse(text, (_, value) => {
+    if (value === 'NaN') return NaN;
+    if (value === 'Delete') return firestore.deleteField();
+    if (value === 'ServerTimestamp') return firestore.serverTimestamp();
+    if (value?.[0] === 'ArrayUnion') return firestore.arrayUnion(...value.slice(1));
+    return value?.[0] === 'ArrayRemove' ? firestore.arrayRemove(...value.slice(1)) : value;
+  });
+
+export const fieldPath = ({ field = [] }) => new firestore.FieldPath(...field);
+
+/** A path, out of a name that the service has for it. */
+export const pathOf = (name) => name.split('/documents/')[1];
