@@ -6,7 +6,7 @@
 //              they had bytes
 //   names      number of each file, by name
 //   parts      bytes of the files, by number and offset
-//   answers    answers to other tabs that may not have arrived, by what was asked
+//   answers    answers to other tabs that may not have arrived, by what was asked; sealed as the keys are
 
 import { RhizomeError } from '../error.js';
 import { Host } from './host.js';
@@ -45,7 +45,7 @@ export class BrowserDisk extends Host {
   #numbers = new Map();
   #lastNumber = 0;
   #answers = new Map();
-  /** Changes that no transaction took yet: how they are written, and how they are undone. */
+  /** Changes that no transaction took yet: how they are written, how they are undone, and what some must prepare. */
   #changes = [];
   /** Whether something was written since somebody waited for it. */
   #isNew = false;
@@ -126,7 +126,8 @@ export class BrowserDisk extends Host {
     };
     const [names, parts, answers] = await Promise.all([all('names'), all('parts'), all('answers')]);
     if (this.#isBegun && parts[0].length === 0) console.error(FILELESS);
-    each(answers, (key, answer) => this.#answers.set(key, answer));
+    const opened = await Promise.all(answers[1].map((sealed) => this.#openAnswer(sealed)));
+    each([answers[0], opened], (key, answer) => this.#answers.set(key, answer));
     const byNumber = new Map();
     each(names, (name, number) => {
       this.#numbers.set(name, number);
@@ -156,6 +157,13 @@ export class BrowserDisk extends Host {
   async #openIndex() {
     const sealed = await this.note('index');
     return sealed && this.#identity && unseal(this.#identity.key, sealed);
+  }
+
+  /** Earlier versions did not seal them. */
+  async #openAnswer(sealed) {
+    if (typeof sealed === 'string') return sealed;
+    const bytes = this.#identity && (await unseal(this.#identity.key, sealed));
+    return bytes && new TextDecoder().decode(bytes);
   }
 
   async identity() {
@@ -212,18 +220,20 @@ export class BrowserDisk extends Host {
 
   /** Keeps an answer together with what was just written for it; nothing was: asking again does no harm. */
   keepAnswer(key, answer) {
-    if (!this.#isNew) return;
-    this.#answers.set(key, answer);
-    this.#note((stores) => stores.answers.put(answer, key), () => this.#answers.delete(key));
+    if (this.#isNew) this.#noteAnswer(key, answer);
   }
 
   /** Whoever asks again must not have it done twice, also where the pod goes over to another disk. */
   takeAnswers(disk) {
-    for (const key of disk.answered()) {
-      const answer = disk.answer(key);
-      this.#answers.set(key, answer);
-      this.#note((stores) => stores.answers.put(answer, key), () => this.#answers.delete(key));
-    }
+    for (const key of disk.answered()) this.#noteAnswer(key, disk.answer(key));
+  }
+
+  /** It names documents, or shows them. */
+  #noteAnswer(key, answer) {
+    let sealed;
+    const prepare = async () => (sealed = await seal(this.#identity.key, new TextEncoder().encode(answer)));
+    this.#answers.set(key, answer);
+    this.#note((stores) => stores.answers.put(sealed, key), () => this.#answers.delete(key), prepare);
   }
 
   /** Forgets answers that arrived, or that nobody waits for. It is written with whatever comes next. */
@@ -244,8 +254,8 @@ export class BrowserDisk extends Host {
     return [...this.#answers.keys()];
   }
 
-  #note(write, undo) {
-    this.#changes.push({ write, undo });
+  #note(write, undo, prepare) {
+    this.#changes.push({ write, undo, prepare });
     this.#isNew = true;
   }
 
@@ -387,6 +397,9 @@ export class BrowserDisk extends Host {
   }
 
   async #commit(changes) {
+    // A transaction would end while it waited for that.
+    const preparing = changes.flatMap(({ prepare }) => prepare?.() ?? []);
+    if (preparing.length > 0) await Promise.all(preparing);
     const write = (stores) => changes.forEach((change) => change.write(stores));
     try {
       await this.#change(STORES, 'strict', write);

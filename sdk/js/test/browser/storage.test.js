@@ -51,6 +51,38 @@ test('of what it acknowledged a killed browser loses nothing', { skip }, async (
   }
 });
 
+test("the site's database shows nothing that any tab wrote, and each write waits for the disk", { skip }, async (t) => {
+  const browser = await Browser.start(t);
+  const [leader, follower] = [await browser.tab(), await browser.tab()];
+  await leader.evaluate(async () => {
+    await open();
+    const { transaction: begin } = IDBDatabase.prototype;
+    globalThis.durabilities = new Set();
+    IDBDatabase.prototype.transaction = function (stores, mode, ...rest) {
+      const transaction = begin.call(this, stores, mode, ...rest);
+      if (mode === 'readwrite' && stores.includes('parts')) durabilities.add(transaction.durability);
+      return transaction;
+    };
+    await db.doc('notes/canary-1').set({ 'canary-2': 'canary-3' });
+  });
+  const stores = await follower.evaluate(async () => {
+    await open();
+    await Promise.all([db.doc('notes/canary-4').set({ text: 'canary-5' }), db.doc('notes/canary-1').get()]);
+    const done = (request) => new Promise((resolve) => (request.onsuccess = () => resolve(request.result)));
+    const database = await done(indexedDB.open('rhizome/test'));
+    await done(database.transaction('identity', 'readwrite').objectStore('identity').put(new TextEncoder().encode('canary-0'), 'control'));
+    const readable = (_, value) => (value instanceof ArrayBuffer || ArrayBuffer.isView(value) ? new TextDecoder('latin1').decode(value) : value);
+    const all = async (name) => {
+      const store = database.transaction(name).objectStore(name);
+      const [keys, values] = await Promise.all([done(store.getAllKeys()), done(store.getAll())]);
+      return [name, keys.length > 0 && (JSON.stringify([keys, values], readable).match(/canary-\d/g) ?? [])];
+    };
+    return Object.fromEntries(await Promise.all(Array.from(database.objectStoreNames, all)));
+  });
+  assert.deepEqual(stores, { answers: [], identity: ['canary-0'], names: [], parts: [] });
+  assert.deepEqual(await leader.evaluate(() => [...durabilities]), ['strict']);
+});
+
 test('reading writes nothing, also after a write', { skip }, async (t) => {
   const browser = await Browser.start(t);
   const page = await browser.tab();
