@@ -25,6 +25,18 @@ export function merges(options = {}) {
   return merge;
 }
 
+/** A function that is called later, when nobody could be told that it is none. */
+export function functionOf(what, given) {
+  if (typeof given !== 'function') throw RhizomeError.invalid(`${what} is a function, not ${described(given)}`);
+  return given;
+}
+
+/** Whoever names a field to `delete` does not mean the whole document. */
+export function checkNoField(field) {
+  if (typeof field !== 'string' && !Array.isArray(field)) return;
+  throw RhizomeError.invalid('`delete` removes the whole document; a field goes by update({ name: deleteField() })');
+}
+
 /** What something is, and what was likely meant. */
 export function described(value) {
   if (typeof value === 'string') return `the text ${JSON.stringify(value)}`;

@@ -1,6 +1,6 @@
 // Several writes that happen together or not at all.
 
-import { described, merges } from './arguments.js';
+import { checkNoField, described, merges } from './arguments.js';
 import { RhizomeError } from './error.js';
 import { opaque } from './opaque.js';
 import { encodeFields, encodeSet } from './values.js';
@@ -42,7 +42,8 @@ export class Writes {
   }
 
   /** Removes a document. */
-  delete(ref) {
+  delete(ref, field) {
+    checkNoField(field);
     return this.#add('delete', ref);
   }
 }

@@ -1,6 +1,6 @@
 // One document: where it is, and what it holds.
 
-import { described, merges, nameOf } from './arguments.js';
+import { checkNoField, described, functionOf, merges, nameOf } from './arguments.js';
 import { RhizomeError } from './error.js';
 import { changeOf, lostOf } from './history.js';
 import { List } from './list.js';
@@ -106,7 +106,8 @@ export class DocumentRef {
   }
 
   /** Removes it. */
-  async delete() {
+  async delete(field) {
+    checkNoField(field);
     await this.#db.ask('data.delete', `"path":${JSON.stringify(this.path)}`);
   }
 
@@ -139,7 +140,12 @@ export class DocumentRef {
   }
 
   /** Settles them: `lost` comes back, or without it all stays as it is. */
-  async resolve(lost) {
+  async resolve(...given) {
+    const [lost] = given;
+    // What was to be chosen and is missing would dismiss them all.
+    if (given.length > 0 && typeof lost?.id !== 'string') {
+      throw RhizomeError.invalid(`what comes back is one of \`await ref.conflicts()\`, not ${described(lost)}`);
+    }
     const take = lost ? `,"take":${JSON.stringify(lost.id)}` : '';
     await this.#db.ask('conflict.resolve', `"path":${JSON.stringify(this.path)}${take}`);
   }
@@ -149,6 +155,7 @@ export class DocumentRef {
    * or `fail` with an error; returns what ends that.
    */
   watch(listener, fail) {
+    functionOf('a listener', listener);
     // The pod would follow the collection of that name.
     if (this.path.split('/').length % 2 === 1) throw RhizomeError.invalid(`\`${this.path}\` names no document`);
     return this.#db.watch({ path: this.path }, ({ docs }) => listener(docs[0]), fail);

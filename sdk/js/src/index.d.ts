@@ -224,7 +224,7 @@ export class DocumentRef<T = Record<string, any>> {
   /** Values that lost against others whose writers did not know them, oldest first. */
   conflicts(): Promise<Lost[]>;
   /** Settles them: one comes back, or without it all stays as it is. */
-  resolve(lost?: Pick<Lost, 'id'>): Promise<void>;
+  resolve(...lost: [] | [Pick<Lost, 'id'>]): Promise<void>;
   /** Opens a field as a text that several people write at once. The document must exist. */
   text(field: string): Promise<Text>;
   /** Opens a field as a list that several people change at once. The document must exist. */

@@ -3,6 +3,7 @@
 // The pod counts Unicode code points, JavaScript counts UTF-16 units: positions here are the latter,
 // as in `selectionStart`.
 
+import { nameOf } from './arguments.js';
 import { RhizomeError } from './error.js';
 import { opaque } from './opaque.js';
 import { Shared } from './shared.js';
@@ -57,7 +58,7 @@ export class Text {
   /** Marks `length` units. The mark `grows` when somebody types at its end, as bold should and a link should not. */
   async mark(at, length, name, value = true, { grows = true } = {}) {
     const [from, count] = inPoints(this.value, at, length);
-    const mark = `{"at":${from},"length":${count},"name":${JSON.stringify(name)},"value":${encode(value, name)}}`;
+    const mark = `{"at":${from},"length":${count},"name":${encode(nameOf('the name of a mark', name))},"value":${encode(value, name)}}`;
     await this.#shared.edit(this.value, `"marks":[${mark}],"marks_stay":${!grows}`);
   }
 
@@ -74,7 +75,7 @@ function checkString(text) {
 
 /** Where a range begins and how long it is, in code points. */
 function inPoints(text, at, length) {
-  if (!isPlace(text, at) || !isPlace(text, at + length) || length < 0) {
+  if (!isPlace(text, at) || !Number.isInteger(length) || length < 0 || !isPlace(text, at + length)) {
     const message = `the text has no ${length} units from ${at} on, or they begin or end within a character`;
     throw RhizomeError.invalid(message);
   }

@@ -1,5 +1,6 @@
 // Transactions: what was read must still be so when the writes take effect.
 
+import { functionOf } from './arguments.js';
 import { backoff } from './backoff.js';
 import { Writes } from './batch.js';
 import { Document } from './document.js';
@@ -18,6 +19,8 @@ export class Transaction extends Writes {
   #source;
   /** The version that was read first, by path; `null` if there was no such document. */
   #reads = new Map();
+  /** How many reads are under way. */
+  #reading = 0;
   #isOver = false;
 
   /** @private [`Database.transaction`] makes one. */
@@ -37,7 +40,8 @@ export class Transaction extends Writes {
   async get(ref) {
     this._checkOwn(ref);
     if (this._ops.length > 0) throw RhizomeError.invalid('a transaction reads before it writes');
-    const told = await ref._read('committed');
+    this.#reading += 1;
+    const told = await ref._read('committed').finally(() => (this.#reading -= 1));
     if (!this.#reads.has(ref.path)) this.#reads.set(ref.path, told?.version ?? null);
     return told && new Document(this.#db, told);
   }
@@ -45,7 +49,10 @@ export class Transaction extends Writes {
   /** @private Calls `update` with it; whatever is written after that has ended is refused. */
   async _run(update) {
     try {
-      return await update(this);
+      const result = await update(this);
+      // It would succeed without what is written once that has come.
+      if (this.#reading > 0) throw RhizomeError.invalid('the transaction ended while it was reading: await its `get`');
+      return result;
     } finally {
       this.#isOver = true;
     }
@@ -76,6 +83,7 @@ const notBegun = () =>
 
 /** Calls `update` with a transaction until nobody was in between. */
 export async function transact(db, update, { maxAttempts = ATTEMPTS } = {}) {
+  functionOf('a transaction', update);
   if (!(maxAttempts >= 1)) throw RhizomeError.invalid(`maxAttempts is 1 or more, not ${maxAttempts}`);
   // An empty one is a barrier: behind it, what was written here before can be read.
   await new Transaction(db)._commit().catch((error) => {

@@ -45,6 +45,7 @@ export class GeoPoint {
 /** Numbers that belong together, ordered by how many they are before what they are. */
 export class Vector {
   constructor(values) {
+    if (typeof values !== 'object') throw RhizomeError.invalid('a vector is made of one list: new Vector([1, 2, 3])');
     this.values = Array.from(values);
   }
 

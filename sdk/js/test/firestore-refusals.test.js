@@ -91,6 +91,35 @@ for (const [whose, module] of [['the module', own], ["Firestore's client", real]
   });
 }
 
+/** Calls with one thing in the place of another: made of a module and a document. */
+const MIXED_UP = {
+  'a document to add to': ({ addDoc }, ref) => addDoc(ref, { b: 1 }),
+  'a new document of a document': ({ doc, setDoc }, ref) => setDoc(doc(ref), { b: 1 }),
+  'data before its place': ({ setDoc }, ref) => setDoc({ b: 1 }, ref),
+  'no changes': ({ updateDoc }, ref) => updateDoc(ref),
+  'a collection to get': ({ getDoc }, ref) => getDoc(ref.parent),
+  'a document as a query': ({ getDocs }, ref) => getDocs(ref),
+  'a listener before its document': ({ onSnapshot }, ref) => onSnapshot(() => {}, ref),
+};
+
+for (const [whose, module] of [['the module', own], ["Firestore's client", real]]) {
+  test(`${whose} takes nothing in the place of something else`, { skip: !module && 'it is not installed' }, async (t) => {
+    const { db, other } = await databases(t, module);
+    const ref = module.doc(db, 'a/1');
+    for (const [what, call] of Object.entries(MIXED_UP)) {
+      await assert.rejects(async () => call(module, ref), { code: 'invalid-argument' }, what);
+    }
+    module.setDoc(ref, { a: 1, b: 2 }, { merge: true, mergeFields: ['a'] });
+    assert.deepEqual((await module.getDocFromCache(ref)).data(), { a: 1, b: 2 });
+    // The client fails inside at the first, and would need a server for the others.
+    if (module === real) return;
+    assert.throws(() => module.deleteDoc(ref.parent), { code: 'invalid-argument' });
+    const unawaited = (transaction) => void transaction.get(ref);
+    await assert.rejects(module.runTransaction(db, unawaited), /must return a Promise/);
+    await assert.rejects(module.runTransaction(db, (transaction) => transaction.get(module.doc(other, 'a/1'))), /different Firestore/);
+  });
+}
+
 /** What no query asks, and what some do that looks alike: made of a module, a collection and a group of them. */
 const UNASKED = {
   'no id': ({ documentId, query, where }, notes) => query(notes, where(documentId(), '==', '')),

@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, renameSy
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { Rhizome, increment } from '../src/index.js';
+import { Rhizome, Vector, increment } from '../src/index.js';
 
 async function opened(t) {
   const rhizome = await Rhizome.open();
@@ -58,6 +58,26 @@ test('batches and transactions take references', async (t) => {
   await refused(async () => db.batch().delete(await ref.get()), /`ref`/);
   await refused(() => db.batch().set('todos/milk', {}), /db\.doc/);
   await refused(() => db.transaction((transaction) => transaction.get(todos)), /db\.doc/);
+});
+
+test('what was meant for a part is not done to the whole', async (t) => {
+  const { db, ref } = await opened(t);
+  await refused(() => ref.delete('a'), /deleteField/);
+  await refused(() => db.batch().delete(ref, 'a').commit(), /deleteField/);
+  for (const none of [undefined, ref.conflicts(), [], { id: null }]) await refused(() => ref.resolve(none), /one of/);
+  await refused(() => ref.set({ a: new Vector(1, 2, 3) }), /one list/);
+  assert.deepEqual((await ref.get()).data, { a: 1, b: 2 });
+});
+
+test('what would fail later, where nobody hears of it, is refused at once', async (t) => {
+  const { db, ref, todos } = await opened(t);
+  for (const act of [() => ref.watch(), () => todos.watch({ next() {} }), () => db.transaction()]) await refused(act, /is a function/);
+  await refused(() => db.transaction((transaction) => void transaction.get(ref)), /await its `get`/);
+  const text = await ref.text('body');
+  await text.splice(0, 0, 'milk');
+  await refused(() => text.splice(0, true, 'M'), /no true units/);
+  await refused(() => text.mark(0, 1), /name of a mark/);
+  assert.equal(text.value, 'milk');
 });
 
 test('a batch is done once, and may be tried again after it failed', async (t) => {

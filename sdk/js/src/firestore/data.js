@@ -51,6 +51,7 @@ export function writtenChanges(db, given, { by, path }) {
   const isObject = typeof first === 'object' && first !== null && !(first instanceof FieldPath);
   if (isObject && !isMap(first)) throw noObject(by);
   if (isObject && rest.length > 0) throw invalid(`Function ${by}() takes one object.`);
+  if (given.length === 0) throw noObject(by);
   if (!isObject && given.length % 2 === 1) throw invalid(`Function ${by}() lacks a value.`);
   const pairs = isObject ? Object.entries(first) : [];
   for (let n = 0; !isObject && n < given.length; n += 2) pairs.push([given[n], given[n + 1]]);

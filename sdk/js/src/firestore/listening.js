@@ -4,7 +4,7 @@ import { isolated, soon } from '../isolated.js';
 import { step } from '../results.js';
 import { reworded } from './error.js';
 import { selection } from './query.js';
-import { DocumentReference } from './references.js';
+import { DocumentReference, asQuery } from './references.js';
 import { DocumentSnapshot, QuerySnapshot, documentOf, isMetadata, isPending, withStamps } from './snapshots.js';
 
 const hasStamps = ({ stamps }) => stamps?.length > 0;
@@ -150,6 +150,7 @@ class Listener {
 
 /** `next` or an observer, with options before it or not; returns what ends it. */
 export function onSnapshot(target, ...given) {
+  if (!(target instanceof DocumentReference)) asQuery(target);
   const isObserver = (one) => ['next', 'error', 'complete'].some((name) => typeof one?.[name] === 'function');
   const hasOptions = typeof given[0] === 'object' && !isObserver(given[0]);
   const options = hasOptions ? given.shift() : {};

@@ -4,6 +4,7 @@ import { read } from './data.js';
 import { FirestoreError, invalid } from './error.js';
 import { fieldText } from './paths.js';
 import { selection } from './query.js';
+import { asDocument, asQuery } from './references.js';
 import { DocumentSnapshot, QuerySnapshot, documentOf, withStamps } from './snapshots.js';
 
 /** Reads a document that is confirmed. */
@@ -26,7 +27,7 @@ async function lookWhenCurrent(db, read) {
 }
 
 export async function getDoc(ref) {
-  const { found, fromCache } = await lookWhenCurrent(ref.firestore, () => ref.firestore._get(ref.path));
+  const { found, fromCache } = await lookWhenCurrent(asDocument(ref).firestore, () => ref.firestore._get(ref.path));
   const snapshot = new DocumentSnapshot(ref, withStamps(ref.firestore, found), fromCache);
   if (found || !snapshot.metadata.fromCache) return snapshot;
   // Whoever took it for missing would write the first one, over that of another device.
@@ -38,7 +39,7 @@ const hasHistory = ({ firestore, path }) =>
   firestore._ask('data.history', `"path":${JSON.stringify(path)},"limit":1`).catch(() => false);
 
 export async function getDocFromCache(ref) {
-  const { found, fromCache } = await look(ref.firestore, () => ref.firestore._get(ref.path));
+  const { found, fromCache } = await look(asDocument(ref).firestore, () => ref.firestore._get(ref.path));
   const isKnown = found || !fromCache || (await hasHistory(ref));
   if (isKnown) return new DocumentSnapshot(ref, withStamps(ref.firestore, found), fromCache);
   const message = 'Failed to get document from cache. (However, this document may exist on the server. Run again ' +
@@ -66,7 +67,7 @@ export async function catchUp(db, what) {
 }
 
 export async function getDocFromServer(ref) {
-  await catchUp(ref.firestore, 'get document');
+  await catchUp(asDocument(ref).firestore, 'get document');
   return readConfirmed(ref);
 }
 
@@ -85,15 +86,15 @@ function resultOf(query, { found, fromCache }) {
 }
 
 export async function getDocs(query) {
-  return resultOf(query, await lookWhenCurrent(query.firestore, () => find(query)));
+  return resultOf(query, await lookWhenCurrent(asQuery(query).firestore, () => find(query)));
 }
 
 export async function getDocsFromCache(query) {
-  return resultOf(query, await look(query.firestore, () => find(query)));
+  return resultOf(query, await look(asQuery(query).firestore, () => find(query)));
 }
 
 export async function getDocsFromServer(query) {
-  await catchUp(query.firestore, 'get documents');
+  await catchUp(asQuery(query).firestore, 'get documents');
   return resultOf(query, { found: await find(query), fromCache: false });
 }
 

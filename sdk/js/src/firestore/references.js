@@ -101,6 +101,16 @@ export class CollectionReference extends Query {
   }
 }
 
+/** What was given, if it is of a class. A document where its collection is meant would be written over. */
+function cast(given, Class, name) {
+  if (given instanceof Class) return given;
+  throw invalid(`Expected type '${name}', but it was: ${given?.constructor?.name ?? given}.`);
+}
+
+export const asDocument = (given) => cast(given, DocumentReference, 'DocumentReference');
+export const asCollection = (given) => cast(given, CollectionReference, 'CollectionReference');
+export const asQuery = (given) => cast(given, Query, 'Query');
+
 /** The instance a parent belongs to, and its path. */
 function base(parent) {
   if (parent instanceof Firestore) return [parent, ''];
@@ -121,8 +131,7 @@ export function collection(parent, ...parts) {
 /** A document of an instance or a collection; a new one of a collection without an id. */
 export function doc(parent, ...parts) {
   const [db, path] = base(parent);
-  const isNew = parent instanceof CollectionReference && parts.length === 0;
-  const names = joined(path, isNew ? [_AutoId.newId()] : parts);
+  const names = joined(path, parts.length === 0 ? [_AutoId.newId()] : parts);
   if (names.length === 0 || names.length % 2 === 1) {
     throw invalid(`Invalid document reference. "${names.join('/')}" has ${names.length} segments.`);
   }

@@ -28,6 +28,7 @@ export class Transaction extends Writes {
   }
 
   async get(ref) {
+    this._checkOwn(ref);
     if (this._ops.length > 0) {
       throw invalid('Firestore transactions require all reads to be executed before all writes.');
     }
@@ -60,6 +61,7 @@ export class Transaction extends Writes {
 
 /** Calls `update` with a transaction until nobody was in between. */
 export function runTransaction(db, update, { maxAttempts = ATTEMPTS } = {}) {
+  if (typeof update !== 'function') throw invalid('Function runTransaction() takes a Firestore and a function.');
   if (!(maxAttempts >= 1)) throw invalid('Max attempts must be at least 1');
   return run(db._living, update, maxAttempts);
 }
@@ -72,7 +74,10 @@ async function run(db, update, maxAttempts) {
     const [transaction, { source }] = [new Transaction(db), await db._open()];
     const begun = performance.now();
     try {
-      const result = await update(transaction);
+      const updating = update(transaction);
+      // What it writes once it has read would come too late.
+      if (typeof updating?.then !== 'function') throw invalid('Transaction callback must return a Promise');
+      const result = await updating;
       await transaction._commit(source);
       return result;
     } catch (error) {

@@ -4,12 +4,12 @@ import { opaque } from '../opaque.js';
 import { writtenChanges, writtenFields } from './data.js';
 import { FirestoreError, invalid } from './error.js';
 import { fieldText } from './paths.js';
-import { doc } from './references.js';
+import { asCollection, asDocument, doc } from './references.js';
 
 /** The members of a write that puts fields into a document. */
 export function setting(ref, data, options = {}, by = 'setDoc') {
-  const { converter, firestore, path } = ref;
-  const { mergeFields: named } = options;
+  const { converter, firestore, path } = asDocument(ref);
+  const named = options.merge ? undefined : options.mergeFields;
   const merge = named ? [...new Set(named.map(fieldText))] : Boolean(options.merge);
   // A converter may tell a merge by how many arguments there are.
   const fields = converter ? converter.toFirestore(data, ...(merge ? [options] : [])) : data;
@@ -18,15 +18,16 @@ export function setting(ref, data, options = {}, by = 'setDoc') {
 }
 
 /** The members of a write that changes fields of a document; nothing if there are none to change. */
-export function updating({ firestore, path }, changes, by = 'updateDoc') {
+export function updating(ref, changes, by = 'updateDoc') {
+  const { firestore, path } = asDocument(ref);
   const fields = writtenChanges(firestore, changes, { by, path });
   return fields === '{}' ? undefined : `"path":${JSON.stringify(path)},"fields":${fields}`;
 }
 
-const deleting = ({ path }) => `"path":${JSON.stringify(path)}`;
+const deleting = (ref) => `"path":${JSON.stringify(asDocument(ref).path)}`;
 
 export function setDoc(ref, data, options) {
-  return ref.firestore._write('data.set', setting(ref, data, options), [ref.path]);
+  return asDocument(ref).firestore._write('data.set', setting(ref, data, options), [ref.path]);
 }
 
 export function updateDoc(ref, ...changes) {
@@ -37,11 +38,11 @@ export function updateDoc(ref, ...changes) {
 }
 
 export function deleteDoc(ref) {
-  return ref.firestore._write('data.delete', deleting(ref), [ref.path]);
+  return asDocument(ref).firestore._write('data.delete', deleting(ref), [ref.path]);
 }
 
 export function addDoc(collection, data) {
-  const ref = doc(collection);
+  const ref = doc(asCollection(collection));
   return collection.firestore._write('data.set', setting(ref, data, {}, 'addDoc'), [ref.path]).then(() => ref);
 }
 
@@ -54,10 +55,13 @@ export class Writes {
     this._firestore = firestore;
   }
 
+  _checkOwn(ref) {
+    if (asDocument(ref).firestore === this._firestore) return;
+    throw invalid('Provided document reference is from a different Firestore instance.');
+  }
+
   _add(op, ref, members) {
-    if (ref.firestore !== this._firestore) {
-      throw invalid('Provided document reference is from a different Firestore instance.');
-    }
+    this._checkOwn(ref);
     this._ops.push(`{"op":"${op}",${members}}`);
     this._paths.add(ref.path);
     return this;

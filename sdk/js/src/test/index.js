@@ -19,6 +19,7 @@ class Time {
 
   /** Lets some milliseconds pass. */
   pass(ms) {
+    if (!Number.isFinite(ms)) throw new TypeError('time passes by a number of milliseconds');
     flushAll();
     this.now += ms;
   }

@@ -56,7 +56,7 @@ export class Network {
   /** Cuts every connection between devices of different groups; who is in none is in one with the others. */
   partition(...groups) {
     const isDevice = (one) => this.#pairs.some(({ members }) => members.includes(one));
-    if (this.#pairs.length > 0 && !groups.flat().every(isDevice)) {
+    if (this.#pairs.length > 0 && !groups.every((group) => Array.isArray(group) && group.every(isDevice))) {
       throw new TypeError('groups are lists of the devices a, b and so on of this cluster');
     }
     const groupOf = (device) => groups.findIndex((group) => group.includes(device));
