@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import fs, { mkdtempSync, rmSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -27,6 +28,25 @@ async function killed(folder, from, count) {
   await ended;
   return acknowledged;
 }
+
+// What a killed program wrote the system still has; a power cut leaves only what was synced.
+test('a write is acknowledged behind its fdatasync', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'rhizome-'));
+  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const rhizome = await Rhizome.open(folder);
+  const calls = [];
+  for (const name of ['writeSync', 'fdatasyncSync']) {
+    const real = fs[name];
+    t.mock.method(fs, name, (file, ...rest) => calls.push([name, file]) && real(file, ...rest));
+  }
+  syncBuiltinESMExports();
+  await rhizome.connect('org.example.kill').doc('notes/1').set({ n: 1 });
+  t.mock.restoreAll();
+  syncBuiltinESMExports();
+  await rhizome.close();
+  const [, segment] = calls[0];
+  assert.deepEqual(calls.slice(-2), [['writeSync', segment], ['fdatasyncSync', segment]]);
+});
 
 test('no acknowledged write is lost when the program is killed', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'rhizome-'));

@@ -30,7 +30,8 @@ function compiled(t, paths, { file = 'app.ts', name = 'firebase' } = {}) {
   const how = { module: 'esnext', moduleResolution: 'bundler', target: 'es2022', lib: ['es2022', 'dom'], types: [] };
   const compilerOptions = { ...how, strict: true, noEmit: true, skipLibCheck: Boolean(paths?.['firebase/app']), paths };
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['app.ts'] }));
-  return spawnSync(process.execPath, [COMPILER, '-p', folder], { encoding: 'utf8' }).stdout;
+  const { status, stdout, stderr } = spawnSync(process.execPath, [COMPILER, '-p', folder], { encoding: 'utf8' });
+  return status === 0 ? '' : stdout || `it ended with ${status}: ${stderr}`;
 }
 
 const skip = !existsSync(COMPILER) && 'TypeScript is not installed';

@@ -78,17 +78,16 @@ test('another site gets nothing, even with the token', { skip }, async (t) => {
   t.after(() => other.close());
   const port = new URL(address).port;
   const foreign = `http://${FOREIGN_NAME}`;
-  // A site of its own, and one whose name was made to lead to the pod.
-  const pages = [
-    [other.origin, address],
-    [`${foreign}:${new URL(other.origin).port}`, address],
-    [`${foreign}:${new URL(browser.site.origin).port}`, `${foreign}:${port}`],
-  ];
-  for (const [origin, at] of pages) {
+  for (const origin of [other.origin, `${foreign}:${new URL(other.origin).port}`]) {
     const page = await pageOf(browser, origin);
-    assert.equal((await ask(page, at, token, 'data.set', todo('stolen')))?.ok ?? false, false, origin);
-    assert.deepEqual((await askSocket(page, at, token, todo('stolen'))).heard, [], origin);
+    assert.equal((await ask(page, address, token, 'data.set', todo('stolen')))?.ok ?? false, false, origin);
+    assert.deepEqual(await askSocket(page, address, token, todo('stolen')), { heard: [], code: 4403 }, origin);
   }
+  // One whose name was made to lead to the pod is of its origin, and may read whatever it is answered.
+  const rebound = await pageOf(browser, `${foreign}:${port}`);
+  assert.match(await rebound.innerText('body'), /another host/);
+  assert.match((await ask(rebound, `${foreign}:${port}`, token, 'data.set', todo('stolen'))).error.message, /another host/);
+  assert.deepEqual((await askSocket(rebound, `${foreign}:${port}`, token, todo('stolen'))).heard, []);
   const { documents } = await pod.ask('data.query', { app: APP, collection: 'todos' });
   assert.deepEqual(documents, []);
 });

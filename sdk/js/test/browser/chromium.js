@@ -105,6 +105,16 @@ export class Browser {
     await this.connection?.close();
   }
 
+  /** Ends it as a person does, so that it keeps its service workers, and starts it again. */
+  async restart() {
+    const ended = once(this.process, 'exit');
+    const session = await this.connection.newBrowserCDPSession();
+    session.send('Browser.close').catch(() => {});
+    await ended;
+    await this.connection.close();
+    await this.launch();
+  }
+
   /** Holds all of its processes while something is done, as a closed lid does. */
   async asleep(meanwhile) {
     process.kill(-this.process.pid, 'SIGSTOP');

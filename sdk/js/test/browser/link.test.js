@@ -69,6 +69,10 @@ test('a browser that slept hears what it missed, and is heard again', { skip }, 
     const [here, there] = [await page.evaluate(() => rhizome.ask('data.hash', '{}')), await pod.ask('data.hash', {})];
     return here.state_hash === there.state_hash;
   });
+  // On another network the connection may be dead without knowing.
+  await Promise.all([page.waitForEvent('websocket'), page.evaluate(() => dispatchEvent(new Event('online')))]);
+  await pod.ask('data.set', { app, path: 'notes/d', fields: {} });
+  await hears('a,b,c,d');
 });
 
 test('a page brings along what was written before it was linked', { skip }, async (t) => {

@@ -35,7 +35,7 @@ test('an app that a pod serves opens and works without it, and can be installed'
   const files = { ...Object.fromEntries(odd.map((name) => [name, name])), 'about/index.html': '<h1>About</h1>' };
   const { address } = await pod.ask('app.install', { name: 'todo', folder: await vite(withPublic(t, files)) });
   const browser = await Browser.start(t);
-  const page = await browser.context.newPage();
+  let page = await browser.context.newPage();
   await page.goto(address);
   await page.fill('input[name=text]', 'buy milk');
   await page.press('input[name=text]', 'Enter');
@@ -45,8 +45,15 @@ test('an app that a pod serves opens and works without it, and can be installed'
   assert.deepEqual((await devtools.send('Page.getInstallabilityErrors')).installabilityErrors, []);
 
   await pod.stop();
-  await page.reload();
+  await browser.restart();
+  page = await browser.context.newPage();
+  await page.goto(address);
   await page.waitForSelector('li:has-text("buy milk")');
+  await page.fill('input[name=text]', 'call Ana');
+  await page.press('input[name=text]', 'Enter');
+  await page.waitForSelector('li:has-text("call Ana")');
+  await page.reload();
+  await page.waitForSelector('li:has-text("call Ana")');
   await page.goto(`${address}/lists/today`);
   await page.waitForSelector('h1:has-text("Todo")');
   const fetched = (name) => page.evaluate(async (path) => (await fetch(path)).text(), `/${encodeURIComponent(name)}`);
@@ -74,6 +81,7 @@ test('a file that is not as it was built is not kept', { skip }, async (t) => {
   await page.waitForSelector('h1');
   await until('it was tried', () => page.evaluate(async () => (await caches.keys()).length > 0));
   await until('it was given up', async () => (await worker(page)) === undefined);
+  assert.equal(await page.evaluate(async (path) => Boolean(await caches.match(path, { ignoreVary: true })), `/assets/${script}`), false);
 });
 
 test('a visit of a second is enough for a new version to come', { skip }, async (t) => {

@@ -30,7 +30,15 @@ test('three tabs count together, whichever of them dies', { skip }, async (t) =>
     tabs.push(tab);
   }
   const [first, ...others] = tabs;
-  await first.evaluate(() => count(1));
+  await first.evaluate(async (answered) => {
+    await count(1);
+    // From some count on it does what it is asked, and its answers do not get out.
+    const { postMessage: post } = BroadcastChannel.prototype;
+    let answers = 0;
+    BroadcastChannel.prototype.postMessage = function (message) {
+      if (message.kind !== 'answer' || (answers += 1) <= answered) post.call(this, message);
+    };
+  }, COUNTS / 8);
   const counted = others.map((tab) => tab.evaluate(async (times) => void (await count(times)), COUNTS));
   await others[0].waitForFunction((n) => heard.at(-1)?.n > n, COUNTS / 4);
   // It had the replica, and dies while it answers.
@@ -130,6 +138,7 @@ test('a page that the browser keeps leaves the lead, and begins anew when it is 
     await db.doc('notes/1').set({ n: 1 });
     dispatchEvent(new PageTransitionEvent('pagehide', { persisted: true }));
   });
+  await until('nobody leads', () => second.evaluate(async () => (await navigator.locks.query()).held.length === 0));
   await second.evaluate(async () => {
     await open();
     await db.doc('notes/2').set({ n: 2 });

@@ -12,13 +12,14 @@ const COUNTS = 100;
 
 async function survivesKills(t, browser) {
   let acknowledged = 0;
-  for (let kills = 0; kills < 3; kills += 1) {
+  for (let kills = 0; ; kills += 1) {
     const tab = await browser.tab();
     const found = await tab.evaluate(async (below) => {
       await open();
       return db.collection('notes').where('n', '<', below).count();
     }, acknowledged);
     assert.equal(found, acknowledged);
+    if (kills === 3) return;
     await tab.evaluate((next) => {
       globalThis.done = next;
       (async () => {
