@@ -99,7 +99,7 @@ impl Step {
         self
     }
 
-    /// What it says is shown though it passes. It is the last step of its check.
+    /// What it says is shown though it passes.
     #[must_use]
     pub fn measuring(mut self) -> Self {
         self.says = Says::Figures;
@@ -123,7 +123,7 @@ impl Step {
                 let said = [done.stdout, done.stderr].concat();
                 let said = String::from_utf8_lossy(&said);
                 match (done.status.success(), self.says) {
-                    (true, Says::Anything) => Outcome::Passed,
+                    (true, Says::Anything) => passed(skips(&said)),
                     (true, Says::Nothing) if said.is_empty() => Outcome::Passed,
                     (true, Says::Figures) => Outcome::Measured { figures: said.into_owned() },
                     _ => Outcome::Failed { output: format!("{self}: {}\n{said}", done.status) },
@@ -150,11 +150,28 @@ fn cleared() -> impl Iterator<Item = OsString> {
     CLEARED.iter().map(OsString::from).chain(own)
 }
 
+/// The tests that say they were skipped, as the Test Anything Protocol has them say it.
+fn skips(said: &str) -> String {
+    let lines = said.lines().filter(|line| line.contains(" # SKIP"));
+    lines.map(|line| format!("  {}\n", line.trim())).collect()
+}
+
+fn passed(figures: String) -> Outcome {
+    if figures.is_empty() { Outcome::Passed } else { Outcome::Measured { figures } }
+}
+
 /// Runs `steps` until one does not pass.
 #[must_use]
 pub fn all(steps: &[Step], root: &Path, long: bool) -> Outcome {
-    let outcomes = steps.iter().map(|step| step.run(root, long));
-    outcomes.into_iter().find(|outcome| *outcome != Outcome::Passed).unwrap_or(Outcome::Passed)
+    let mut said = String::new();
+    for step in steps {
+        match step.run(root, long) {
+            Outcome::Passed => {}
+            Outcome::Measured { figures } => said += &figures,
+            other => return other,
+        }
+    }
+    passed(said)
 }
 
 /// The end of an output, beginning with a whole line.
@@ -176,6 +193,16 @@ mod tests {
         assert_eq!(step.run(Path::new("."), false), Outcome::Passed);
         let outcome = step.silent().run(Path::new("."), false);
         assert!(matches!(outcome, Outcome::Failed { output } if output.contains("warning")));
+    }
+
+    #[test]
+    fn a_test_that_was_skipped_is_told_and_later_steps_count() {
+        let step = |line| Step::program("sh").with(&["-c", line]);
+        let skipping = step("echo ok 1 - a; echo 'ok 2 - b # SKIP no disk'");
+        let figures = "  ok 2 - b # SKIP no disk\n".to_owned();
+        let ends = |last| all(&[skipping.clone(), step(last)], Path::new("."), false);
+        assert_eq!(ends("true"), Outcome::Measured { figures });
+        assert!(matches!(ends("false"), Outcome::Failed { .. }));
     }
 
     #[test]

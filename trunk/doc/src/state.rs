@@ -2,7 +2,8 @@
 //!
 //! Two replicas with the same committed prefix and the same pending events have equal hashes. What
 //! a device decides for itself (which indexes it has, how its texts are saved) and what a snapshot
-//! does not carry (history, reasons why events changed nothing) is not hashed.
+//! does not carry (history, reasons why events changed nothing) is not hashed. Nor are batches that
+//! were refused: what of them still counts is only in the journal.
 
 use crate::change::Change;
 use crate::documents::{DocumentError, Documents, Work, damaged};

@@ -392,15 +392,16 @@ async fn a_voter_that_forges_gets_errors_and_changes_nothing() {
 
 /// A device of the identity that breaks the session's protocol is cut off, each time.
 async fn garbage_sessions(attacker: &Attacker, victim: &Node, name: &str) {
-    let forged = forge::certificate_of_one();
-    let order = Message::Order { entries: vec![vec![1, 2, 3].into()], certificate: forged };
+    let order = |entries| Message::Order { entries, certificate: forge::certificate_of_one() };
     let record = Message::Control { records: vec![vec![0xa0; 30].into()] };
     for frame in [
         Vec::new(),
         vec![0xff; 100],
         random::<64>().to_vec(),
         vec![0xa1; (4 << 20) - 1],
-        order.to_bytes().unwrap(),
+        order(vec![vec![1, 2, 3].into()]).to_bytes().unwrap(),
+        // Nothing is wrong with this one but its certificate.
+        order(Vec::new()).to_bytes().unwrap(),
         record.to_bytes().unwrap(),
     ] {
         let link = attacker.dial(victim.listen, name).await.unwrap();

@@ -41,17 +41,25 @@ fn count_panics() {
 
 /// A lone pod that was stopped, as files.
 async fn template(world: &World) -> BTreeMap<PathBuf, Vec<u8>> {
+    template_with_ends(world).await.0
+}
+
+/// The same, and a length of its segment within which each write lies.
+async fn template_with_ends(world: &World) -> (BTreeMap<PathBuf, Vec<u8>>, Vec<usize>) {
     let mut laptop = world.node("laptop").await;
     laptop.start().await;
     laptop.create("Ana", DeviceKind::Laptop).await;
-    for n in 0..DOCUMENTS {
-        laptop.set(&format!("notes/{n}"), json!({ "n": n, "text": "x".repeat(150) })).await;
-    }
-    for n in 0..DOCUMENTS / 2 {
-        laptop.set(&format!("notes/{n}"), json!({ "n": n + 1000 })).await;
+    let first = (0..DOCUMENTS).map(|n| (n, json!({ "n": n, "text": "x".repeat(150) })));
+    let again = (0..DOCUMENTS / 2).map(|n| (n, json!({ "n": n + 1000 })));
+    let mut ends = Vec::new();
+    for (n, fields) in first.chain(again) {
+        laptop.set(&format!("notes/{n}"), fields).await;
+        let bytes = std::fs::read(segment(&laptop)).unwrap();
+        // Zeros are preallocated, but for the few with which a block may end.
+        ends.push(bytes.iter().rposition(|byte| *byte != 0).unwrap() + 16);
     }
     laptop.stop().await;
-    files(&laptop.dir)
+    (files(&laptop.dir), ends)
 }
 
 /// How trials ended.
@@ -61,7 +69,6 @@ struct Tally {
     reported: usize,
     /// Cut exactly between two sections, which nobody can notice.
     between: usize,
-    refused: usize,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -70,8 +77,8 @@ enum Fault {
     Flip,
 }
 
-/// Damages the newest segment. Says whether it ends between two sections now.
-fn damage(files: &mut BTreeMap<PathBuf, Vec<u8>>, fault: Fault, dice: &mut Dice) -> bool {
+/// Damages the newest segment. Says whether it ends between two sections now, and how long it is.
+fn damage(files: &mut BTreeMap<PathBuf, Vec<u8>>, fault: Fault, dice: &mut Dice) -> (bool, usize) {
     let segments =
         files.iter_mut().filter(|(path, _)| path.extension().is_some_and(|x| x == "car"));
     let (_, bytes) = segments.max_by_key(|(path, _)| path.to_path_buf()).unwrap();
@@ -83,31 +90,26 @@ fn damage(files: &mut BTreeMap<PathBuf, Vec<u8>>, fault: Fault, dice: &mut Dice)
         Fault::Cut => bytes.truncate(at),
         Fault::Flip => bytes[at] ^= 1 << dice.below(8),
     }
-    ends.contains(&bytes.len())
+    (ends.contains(&bytes.len()), bytes.len())
 }
 
 fn is_index(path: &Path) -> bool {
     path.components().any(|part| part.as_os_str() == "index")
 }
 
-/// Opens a damaged pod and compares what it shows with what was written.
-async fn trial(dir: &Path, fault: Fault, between: bool, tally: &mut Tally) {
+/// Opens a damaged pod and compares what it shows with what was written. So many writes lie
+/// `before` a cut.
+async fn trial(dir: &Path, fault: Fault, between: bool, before: usize, tally: &mut Tally) {
     let options = || PodOptions { dir: dir.to_owned(), ..PodOptions::default() };
-    let pod = match Pod::start(options()).await {
-        Ok(pod) => pod,
-        Err(error) => {
-            assert!(!error.to_string().is_empty());
-            tally.refused += 1;
-            return;
-        }
-    };
+    let pod = Pod::start(options()).await.expect("a damaged segment keeps no pod shut");
     let identity = pod.current().unwrap();
     let report = identity.report.clone();
     let is_reported = report.torn.is_some() || report.damages_count > 0;
     let seen = ChainPosition::of(&identity.handle);
     assert!(seen.is_honest(), "never written: {seen:?}");
     if fault == Fault::Cut {
-        assert!(seen.at_a_moment().is_some(), "never so at any moment: {seen:?}");
+        let moment = seen.at_a_moment();
+        assert!(moment >= Some(before), "{before} writes lie before the cut: {moment:?}, {seen:?}");
     }
     let whole = seen.at_a_moment() == Some(WRITES);
     assert!(whole || is_reported || between, "{seen:?} and nothing is said: {report:?}");
@@ -180,16 +182,17 @@ async fn trials(fault: Fault, keep_index: bool) {
     count_panics();
     let mut dice = Dice::new("damaged pods");
     let world = World::new();
-    let whole = template(&world).await;
+    let (whole, ends) = template_with_ends(&world).await;
     let mut tally = Tally::default();
     let count = if is_long() { 1000 } else { 100 };
     for n in 0..count {
         let mut files = whole.clone();
         files.retain(|path, _| keep_index || !is_index(path));
-        let between = damage(&mut files, fault, &mut dice) && !keep_index;
+        let (between, length) = damage(&mut files, fault, &mut dice);
+        let before = ends.iter().filter(|end| **end <= length).count();
         let dir = world.dir().join(format!("trial-{n}"));
         lay_out(&dir, &files);
-        trial(&dir, fault, between, &mut tally).await;
+        trial(&dir, fault, between && !keep_index, before, &mut tally).await;
         std::fs::remove_dir_all(dir).unwrap();
     }
     println!("{count} damaged pods: {tally:?}");

@@ -5,12 +5,14 @@
 //! below the pod: `root/store/src/segments/tests/faults.rs`.
 
 use crate::support::{
-    Dice, Node, PATIENCE, SmallDisk, World, add_peer, is_long, link, try_link, until,
+    Dice, Node, PATIENCE, SmallDisk, World, add_peer, is_long, link, skip, try_link, until,
 };
 use crate::voters::votes;
-use rhizome_api::data::SetRequest;
+use rhizome_api::data::{Direction, OrderBy, QueryRequest, SetRequest};
+use rhizome_api::select::Selection;
 use rhizome_api::{
-    ApiError, DataSet, DeviceKind, Durability, Empty, ErrorCode, LogVerify, SnapshotCreate,
+    ApiError, DataQuery, DataSet, DeviceKind, Durability, Empty, ErrorCode, LogVerify,
+    SnapshotCreate,
 };
 use serde_json::json;
 use std::sync::Arc;
@@ -36,7 +38,7 @@ async fn on_small_disk(world: &World, mebibytes: u32) -> Option<(Arc<SmallDisk>,
     let disk = match SmallDisk::new(&place, mebibytes) {
         Ok(disk) => Arc::new(disk),
         Err(why) => {
-            println!("skipped: no disk of our own here: {why}");
+            skip(&format!("no disk of our own here: {why}"));
             return None;
         }
     };
@@ -68,6 +70,11 @@ async fn a_full_disk_stops_writes_and_nothing_else() {
     let world = World::new();
     let Some((disk, mut laptop)) = on_small_disk(&world, DISK_MIB).await else { return };
     let mut dice = Dice::new("a full disk");
+    // From now on it keeps an index, which is compared below.
+    let order = vec![OrderBy { field: "n".to_owned(), dir: Direction::default() }];
+    let selection = Selection { order, ..Selection::default() };
+    let in_order = QueryRequest { collection: "notes".to_owned(), selection, ..Default::default() };
+    laptop.ask::<DataQuery>(&in_order).await;
     let mut written = Vec::new();
     for n in 0..50 {
         write(&laptop, n, 1000).await.unwrap();
@@ -226,7 +233,7 @@ async fn a_host_whose_disk_was_full_serves_again_without_a_restart() {
     std::fs::create_dir(&place).unwrap();
     let disk = match SmallDisk::new(&place, LARGE_DISK_MIB) {
         Ok(disk) => Arc::new(disk),
-        Err(why) => return println!("skipped: no disk of our own here: {why}"),
+        Err(why) => return skip(&format!("no disk of our own here: {why}")),
     };
     let (mut laptop, mut cloud) = (world.node("laptop").await, world.host("cloud").await);
     cloud.inhabit(&disk);
@@ -255,7 +262,7 @@ async fn a_device_without_room_for_the_documents_is_told_when_it_joins() {
     std::fs::create_dir(&place).unwrap();
     let disk = match SmallDisk::new(&place, DISK_MIB) {
         Ok(disk) => Arc::new(disk),
-        Err(why) => return println!("skipped: no disk of our own here: {why}"),
+        Err(why) => return skip(&format!("no disk of our own here: {why}")),
     };
     let (mut laptop, mut phone) = (world.node("laptop").await, world.node("phone").await);
     phone.inhabit(&disk);

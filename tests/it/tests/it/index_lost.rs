@@ -58,8 +58,10 @@ async fn an_index_that_is_lost_is_made_anew_and_nothing_is_missing() {
     laptop.start().await;
     assert_eq!(look(&laptop).await, before, "after the index was removed");
 
+    let planted = store(&laptop.dir).join("index/planted");
+    std::fs::write(&planted, "").unwrap();
     let answer = laptop.ask::<Doctor>(&DoctorRequest { rebuild: true }).await;
-    assert!(answer.rebuilt, "{answer:?}");
+    assert!(answer.rebuilt && !planted.exists(), "{answer:?}");
     assert_eq!(look(&laptop).await, before, "after it was made anew");
 
     // It is a whole replica still: it writes, and the others hear of it.

@@ -101,6 +101,12 @@ async fn no_acknowledged_write_is_lost_however_often_processes_are_killed() {
         written.append(&mut writer.stop().await);
     }
     let [laptop, phone, _] = &nodes;
+    for node in [laptop, phone] {
+        // The writers take any refusal for a death.
+        let path = format!("load/{}-999999", node.name);
+        node.ask::<DataBatch>(&step(&path, &node.name, 999_999)).await;
+        written.insert(path, true);
+    }
     laptop.settle(Durability::Committed).await;
     phone.settle(Durability::Committed).await;
     let agreed = agree(&[laptop, phone]).await;
@@ -167,7 +173,7 @@ async fn is_as_if_rebuilt(node: &Node, agreed: &HashAnswer) {
     let held = node.ask::<Doctor>(&DoctorRequest { rebuild: false }).await;
     let index = held.findings.iter().find(|finding| finding.what == "index").unwrap();
     assert_eq!(index.level, FindingLevel::Ok, "{held:?}");
-    assert!(found > 0 && !index.detail.starts_with("0 "), "{found} found: {index:?}");
+    assert!(index.detail.starts_with(&format!("{found} entries")), "{found} found: {index:?}");
     let rebuilt = node.ask::<Doctor>(&DoctorRequest { rebuild: true }).await;
     let is_wrong = |finding: &&Finding| finding.level == FindingLevel::Problem;
     assert!(!rebuilt.findings.iter().any(|finding| is_wrong(&finding)), "{rebuilt:?}");

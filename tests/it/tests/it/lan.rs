@@ -1,7 +1,7 @@
 //! Two pods in one local network find each other, for linking and afterwards, without anybody
 //! naming an address.
 
-use crate::support::{Node, PATIENCE, World, agree, begin_join, random, show_code};
+use crate::support::{Node, PATIENCE, World, agree, begin_join, random, show_code, skip};
 use rhizome_api::device::{JoinEvent, LinkConfirmRequest, LinkEvent};
 use rhizome_api::{DeviceKind, DeviceLinkConfirm};
 use rhizome_net::Lan;
@@ -35,7 +35,7 @@ async fn carries_multicast() -> bool {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn pods_in_one_network_find_each_other() {
     if !carries_multicast().await {
-        println!("skipped: this machine hears no multicast of its own");
+        skip("this machine hears no multicast of its own");
         return;
     }
     let world = World::new();

@@ -80,20 +80,33 @@ enum Moment {
 /// Looks for steps in the folder of a pod, on a thread of its own.
 struct Steps {
     dir: PathBuf,
-    seen: BTreeMap<PathBuf, (u64, u64)>,
+    /// Identities in which somebody writes all the time: that is no step.
+    busy: Vec<PathBuf>,
+    seen: BTreeMap<PathBuf, (u64, u64, i64)>,
     count: usize,
 }
 
 impl Steps {
     fn of(node: &Node) -> Self {
-        Self { dir: node.dir.clone(), seen: outline(&node.dir), count: 0 }
+        let earlier = std::fs::read_dir(node.dir.join("identities")).into_iter().flatten();
+        let earlier = earlier.map(|home| home.unwrap().path().join("store"));
+        let busy = earlier.filter(|_| node.name != "laptop").collect();
+        let mut steps = Self { dir: node.dir.clone(), busy, seen: BTreeMap::new(), count: 0 };
+        steps.seen = steps.look();
+        steps
+    }
+
+    fn look(&self) -> BTreeMap<PathBuf, (u64, u64, i64)> {
+        let mut seen = outline(&self.dir);
+        seen.retain(|path, _| !self.busy.iter().any(|busy| path.starts_with(busy)));
+        seen
     }
 
     /// Counts until there are `end` of them, or until people are done; says whether there were.
     fn reach(&mut self, end: usize, done: &AtomicBool) -> bool {
         while self.count < end {
             let is_last = done.load(Ordering::SeqCst);
-            let seen = outline(&self.dir);
+            let seen = self.look();
             self.count += usize::from(seen != self.seen);
             self.seen = seen;
             if is_last && self.count < end {
@@ -250,6 +263,40 @@ async fn state(laptop: &Node, phone: &Node, earlier: Option<&str>) -> Result<End
     }
 }
 
+/// The steps of linking a phone that is empty, or has earlier data.
+async fn counted(world: &World, laptop: &Node, has_earlier: bool) -> BTreeMap<Side, usize> {
+    let mut phone = world.node(if has_earlier { "used-phone" } else { "new-phone" }).await;
+    phone.start().await;
+    if has_earlier {
+        phone.create("Earlier", DeviceKind::Phone).await;
+        phone.set("notes/earlier", json!({})).await;
+    }
+    let steps = steps_of(laptop, &phone).await;
+    phone.stop().await;
+    assert!(steps.values().all(|count| *count > 5), "hardly anything is on a disk: {steps:?}");
+    steps
+}
+
+/// Whether the phone has earlier data, who dies, and when. Undisturbed it takes the `whole` time.
+fn moments(steps: &[BTreeMap<Side, usize>; 2], whole: Duration) -> Vec<(bool, Side, Moment)> {
+    let mut moments = Vec::new();
+    for (has_earlier, steps) in [false, true].into_iter().zip(steps) {
+        for (side, count) in steps {
+            // Daily, some of them; with patience, each of them and a few that may come on top.
+            let every = if is_long() { 1 } else { count / 3 };
+            let steps = (1 + usize::from(has_earlier) * (every / 2)..=count + 4).step_by(every);
+            moments.extend(steps.map(|step| (has_earlier, *side, Moment::Step(step))));
+        }
+    }
+    let mut dice = Dice::new("linking");
+    for n in 0..if is_long() { 60 } else { 4 } {
+        let side = if dice.one_in(2) { Side::Laptop } else { Side::Phone };
+        let after = whole.mul_f64(dice.below(1200) as f64 / 1000.0);
+        moments.push((n % 2 == 1, side, Moment::After(after)));
+    }
+    moments
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn linking_that_is_killed_at_any_step_ends_linked_or_clean() {
     let world = World::new();
@@ -257,31 +304,16 @@ async fn linking_that_is_killed_at_any_step_ends_linked_or_clean() {
     laptop.start().await;
     laptop.create("Ana", DeviceKind::Laptop).await;
     laptop.set("notes/one", json!({ "text": "there before" })).await;
-    let mut first = world.node("phone").await;
-    first.start().await;
     let since = Instant::now();
-    let steps = steps_of(&laptop, &first).await;
-    let whole = since.elapsed();
-    first.stop().await;
-    assert!(steps.values().all(|count| *count > 5), "hardly anything is on a disk: {steps:?}");
-
-    let mut moments = Vec::new();
-    for (side, count) in &steps {
-        // Daily, some of them; with patience, each of them and a few that may come on top.
-        let every = if is_long() { 1 } else { count / 6 };
-        moments.extend((1..=count + 4).step_by(every).map(|step| (*side, Moment::Step(step))));
-    }
-    let mut dice = Dice::new("linking");
-    for _ in 0..if is_long() { 60 } else { 4 } {
-        let side = if dice.one_in(2) { Side::Laptop } else { Side::Phone };
-        moments.push((side, Moment::After(whole.mul_f64(dice.below(1200) as f64 / 1000.0))));
-    }
+    let steps = [counted(&world, &laptop, false).await, counted(&world, &laptop, true).await];
+    let whole = since.elapsed() / 2;
+    let moments = moments(&steps, whole);
     let (mut ends, mut kills) = (Vec::new(), 0);
-    for (n, (side, moment)) in moments.iter().enumerate() {
+    for (n, (has_earlier, side, moment)) in moments.iter().enumerate() {
         let mut phone = world.node(&format!("phone-{n}")).await;
         phone.start().await;
         let mut writer = None;
-        if n % 2 == 1 {
+        if *has_earlier {
             phone.create("Earlier", DeviceKind::Phone).await;
             writer = Some(Writer::on(&phone));
         }
@@ -314,7 +346,7 @@ async fn linking_that_is_killed_at_any_step_ends_linked_or_clean() {
     assert!(kills > moments.len() / 2, "hardly any linking was killed: {kills}");
     let known = || async {
         let devices = laptop.devices().await.len();
-        if devices == 2 + linked { Ok(()) } else { Err(format!("{devices} devices")) }
+        if devices == 3 + linked { Ok(()) } else { Err(format!("{devices} devices")) }
     };
     until("the laptop knows those that linked and no other", PATIENCE, known).await;
 }

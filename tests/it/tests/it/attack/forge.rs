@@ -171,7 +171,8 @@ impl Speaker<'_> {
         }
     }
 
-    /// Claims that entries of its own making are committed.
+    /// Claims that entries of its own making are committed, in place of the log and far behind it.
+    /// Those that follow the true log are in `root/raft/src/tests/attack.rs`, which knows its end.
     async fn commits_nothing(&self) {
         let peek = self.peek;
         let record = EntryBody::Control { record: Cid::of(Codec::DagCbor, b"never was") };
@@ -182,7 +183,7 @@ impl Speaker<'_> {
         append.entries = vec![RaftEntry { at, payload }];
         append.commit = Some(LogAt { index: 1 << 50, ..at });
         let forged = peek.envelope(Request::Append(append.clone()));
-        self.is_refused("a commit index out of nowhere", &forged, "certified").await;
+        self.is_refused("an entry in place of a certified one", &forged, "certified").await;
         append.entries.clear();
         append.ballot.term = at.term;
         append.prev = Some(LogAt { index: 1 << 50, ..at });

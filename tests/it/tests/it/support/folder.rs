@@ -27,8 +27,9 @@ pub fn files(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 }
 
 /// What stands below `dir` while its pod runs, without what is read: the number of each file on its
-/// disk, which is another one for one that was replaced, and its length. The index is left out.
-pub fn outline(dir: &Path) -> BTreeMap<PathBuf, (u64, u64)> {
+/// disk, which is another one for one that was replaced, its length, and when it was written: what is
+/// appended among preallocated zeros changes nothing else. The index is left out.
+pub fn outline(dir: &Path) -> BTreeMap<PathBuf, (u64, u64, i64)> {
     let mut found = BTreeMap::new();
     let mut todo = vec![dir.to_owned()];
     while let Some(folder) = todo.pop() {
@@ -42,7 +43,9 @@ pub fn outline(dir: &Path) -> BTreeMap<PathBuf, (u64, u64)> {
             if about.is_dir() {
                 todo.push(entry.path());
             }
-            found.insert(entry.path(), (about.ino(), if about.is_dir() { 0 } else { about.len() }));
+            let (length, written) =
+                if about.is_dir() { (0, 0) } else { (about.len(), about.mtime_nsec()) };
+            found.insert(entry.path(), (about.ino(), length, written));
         }
     }
     found

@@ -21,10 +21,18 @@ pub fn shared(fixture: &str) -> Option<std::path::PathBuf> {
     let top = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap();
     let path = top.join("../shared/fixtures").join(fixture);
     if !path.exists() {
-        println!("skipped: there is no {}", path.display());
+        skip(&format!("there is no {}", path.display()));
         return None;
     }
     Some(path)
+}
+
+/// Says that a test cannot show here what it is for. `cargo verify` repeats it; what `println!`
+/// says of a test that passes would be dropped.
+pub fn skip(why: &str) {
+    let test = std::thread::current().name().unwrap_or_default().to_owned();
+    std::io::Write::write_all(&mut std::io::stderr(), format!("{test} # SKIP {why}\n").as_bytes())
+        .unwrap();
 }
 
 /// Random bytes.

@@ -18,12 +18,13 @@ use rhizome_api::quarantine::{AcceptRequest, ListRequest};
 use rhizome_api::snapshot::PruneRequest;
 use rhizome_api::status::StatusAnswer;
 use rhizome_api::{
-    ApiError, DataExport, DataGet, DataHash, DataSet, DataSettle, DeviceJoin, DeviceKind,
-    DeviceLink, DeviceLinkConfirm, DeviceList, Durability, Empty, IdentityCreate, InviteCreate,
-    LogRepair, PeerAdd, QuarantineAccept, QuarantineList, SnapshotPrune, Status,
+    ApiError, ConflictList, DataExport, DataGet, DataHash, DataSet, DataSettle, DeviceJoin,
+    DeviceKind, DeviceLink, DeviceLinkConfirm, DeviceList, Durability, Empty, IdentityCreate,
+    InviteCreate, LogRepair, PeerAdd, QuarantineAccept, QuarantineList, SnapshotPrune, Status,
+    conflict,
 };
 use serde_json::Value as Json;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 impl Node {
     /// Creates an identity with this device as its first.
@@ -270,6 +271,14 @@ pub fn agree(nodes: &[&Node]) -> impl Future<Output = HashAnswer> {
         };
         let found = until(&format!("{from}: they agree"), PATIENCE, look).await;
         assert!(found.indexes_ok, "{from}: an index differs from a rebuilt one");
+        // No hash covers batches that were refused, which people see among these.
+        let mut lost = Vec::new();
+        for node in nodes {
+            let listed = node.ask::<ConflictList>(&conflict::ListRequest::default()).await;
+            let ids = listed.documents.into_iter().flat_map(|one| one.lost).map(|lost| lost.id);
+            lost.push(ids.collect::<BTreeSet<_>>());
+        }
+        assert!(lost.windows(2).all(|pair| pair[0] == pair[1]), "{from}: what lost: {lost:?}");
         found
     }
 }
