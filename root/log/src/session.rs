@@ -131,8 +131,12 @@ impl Session {
                 self.lazy.remove(&log);
                 self.refused.remove(&log);
                 self.shipped.insert(log, after);
-                // It may have held another branch of a forked log, and want this one.
-                self.theirs.entry(log).and_modify(|held| *held = after.min(*held));
+                // It may have held another branch of a forked log, and want this one. It answers
+                // what both share with its own head, so where they part must be under way by then.
+                if after < seq_of(&self.theirs, &log) {
+                    self.theirs.insert(log, after);
+                    self.acknowledged.insert(log, BYTES_UNDER_WAY_MAX);
+                }
             }
         }
         self.forget_sent();
@@ -348,7 +352,11 @@ mod tests {
         assert_eq!(ship_all(SessionInput::OursMoved(vec![(log(1), 1_000)])), 2);
         assert_eq!(ship_all(SessionInput::OursMoved(vec![(log(2), 1)])), 1);
         let holds = |seq| SessionInput::TheirsMoved(vec![(log(1), seq), (log(2), 1)]);
-        assert_eq!([2, 6, 14, 30, 62, 126].map(holds).map(ship_all), [4, 8, 16, 32, 64, 64]);
+        assert_eq!([2, 6, 14, 30, 62, 126].map(holds).map(&mut ship_all), [4, 8, 16, 32, 64, 64]);
+        ship_all(SessionInput::TheirsMoved(vec![(log(1), 1_000), (log(3), 1_000)]));
+        ship_all(SessionInput::OursMoved(vec![(log(3), 1_000)]));
+        let another_branch = SessionInput::Wanted { log: log(3), after: 0 };
+        assert_eq!(ship_all(another_branch), 64, "who wants what it has gets all that may go");
     }
 
     #[test]

@@ -39,6 +39,13 @@ impl Replica {
         peer.is_some_and(|peer| peer.greeted && !peer.is_stalled && !peer.enough.contains(log))
     }
 
+    /// Whether a peer holds what neither this replica does nor the author, which was put back from
+    /// a backup.
+    fn outruns_author(&self, log: &LogId, device: &DeviceId) -> bool {
+        let theirs = |device| self.peers.get(device).map_or(0, |peer| peer.session.theirs(log));
+        self.brings_its_own(log) && theirs(device) > theirs(&log.author).max(self.held(log))
+    }
+
     /// Whether the author of a log is connected.
     fn brings_its_own(&self, log: &LogId) -> bool {
         self.peers.get(&log.author).is_some_and(|peer| peer.greeted && !peer.is_stalled)
@@ -66,6 +73,7 @@ impl Replica {
         let keeps_up = from == log.author && head.seq == self.held(&log);
         let spare = self.log_sources.get(&log).copied().filter(|_| keeps_up).unwrap_or(from);
         if self.is_brought(&log, &spare)
+            && !self.outruns_author(&log, &spare)
             && self.peers.get_mut(&spare).is_some_and(|peer| peer.enough.insert(log))
         {
             effects.push(Effect::Send(spare, Message::Enough { log }));
