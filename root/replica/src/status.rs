@@ -248,6 +248,16 @@ impl Replica {
         seen.i == 0 || row.is_ok_and(|row| row.is_some_and(|row| row.seen == *seen))
     }
 
+    /// Whether as much of the order took effect here as had at the device that let this one in. That
+    /// device signed it, so no peer makes a newcomer take less for all.
+    #[must_use]
+    pub fn is_as_far_as_its_admission(&self) -> bool {
+        let me = self.control.state().device(&self.device());
+        let seen = me.and_then(|me| self.control.record(&me.admitted.record)?.seen());
+        // A reform may have made that place void.
+        seen.is_none_or(|seen| (seen.g, seen.i) <= (self.order.applied.g, self.order.applied.i))
+    }
+
     /// Whether a log is confirmed up to `seq`.
     #[must_use]
     pub fn is_committed(&self, log: &LogId, seq: u64) -> bool {

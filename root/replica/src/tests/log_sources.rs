@@ -55,38 +55,69 @@ fn a_backlog_comes_in_runs_that_a_slow_line_carries_in_seconds() {
     assert_eq!((runs(&world, 0, phone), world.effective(phone).len()), (10, 30));
 }
 
-/// How many runs come for a backlog of forty over two equal lines, of which one is just ahead.
-fn runs_of_a_backlog(is_author_ahead: bool) -> usize {
-    let (mut world, one, two) = triangle();
-    let holders = if is_author_ahead { [0, one] } else { [one, 0] };
-    holders.iter().for_each(|holder| world.disconnect(*holder, two));
-    for _ in 0..40 {
+/// Writes events of which each is a run by itself.
+fn write_long(world: &mut World, count: usize) {
+    for _ in 0..count {
         world.write(0, "notes", &vec![7; 150_000]);
         world.settle();
     }
+}
+
+/// Connects a node to two others over equal lines, of which the first is just ahead.
+fn catch_up(world: &mut World, node: usize, holders: [usize; 2]) {
     for holder in holders {
-        world.stall(holder, two);
-        world.connect(holder, two);
+        world.stall(holder, node);
+        world.connect(holder, node);
     }
     while world.stalled.values().any(|line| !line.is_empty()) {
         for holder in holders {
-            let line = world.stalled.get_mut(&(holder, two)).unwrap();
+            let line = world.stalled.get_mut(&(holder, node)).unwrap();
             let is_run = |said: &Option<Message>| matches!(said, Some(Message::Run { .. }));
             let one_run = line.iter().position(is_run).map_or(line.len(), |at| at + 1);
             let said: Vec<Message> = line.drain(..one_run).flatten().collect();
             let from = world.nodes[holder].replica.device();
-            said.into_iter().for_each(|message| world.step(two, Input::PeerSaid(from, message)));
+            said.into_iter().for_each(|message| world.step(node, Input::PeerSaid(from, message)));
             world.settle();
         }
     }
-    assert_eq!(world.effective(two).len(), 40);
-    runs(&world, 0, two) + runs(&world, one, two)
 }
 
 #[test]
 fn little_of_a_backlog_that_two_hold_comes_twice() {
-    let came = [true, false].map(runs_of_a_backlog);
-    assert!(came.iter().all(|runs| *runs <= 45), "{came:?}");
+    for is_author_ahead in [true, false] {
+        let (mut world, one, two) = triangle();
+        [0, one].into_iter().for_each(|holder| world.disconnect(holder, two));
+        write_long(&mut world, 40);
+        catch_up(&mut world, two, if is_author_ahead { [0, one] } else { [one, 0] });
+        let came = runs(&world, 0, two) + runs(&world, one, two);
+        assert!(world.effective(two).len() == 40 && came <= 45, "{is_author_ahead}: {came} runs");
+    }
+}
+
+#[test]
+fn what_an_author_that_was_put_back_lacks_of_its_log_comes_from_another() {
+    let (mut world, one, two) = triangle();
+    [0, one].into_iter().for_each(|holder| world.disconnect(holder, two));
+    write_long(&mut world, 4);
+    let backup = world.fork(0);
+    write_long(&mut world, 16);
+    world.disconnect(0, one);
+    world.restore(0, backup);
+    catch_up(&mut world, two, [0, one]);
+    assert_eq!(world.effective(two).len(), 20);
+}
+
+#[test]
+fn a_newcomer_knows_that_a_peer_is_behind_whoever_let_it_in() {
+    let (mut world, one, two) = triangle();
+    [one, two].into_iter().for_each(|phone| world.disconnect(0, phone));
+    write(&mut world, 3);
+    let newcomer = world.link(0, Phone);
+    let has_all = |world: &World| world.nodes[newcomer].replica.is_as_far_as_its_admission();
+    world.connect(one, newcomer);
+    assert!(!has_all(&world));
+    world.connect(0, newcomer);
+    assert!(has_all(&world) && world.nodes[0].replica.is_as_far_as_its_admission());
 }
 
 #[test]

@@ -228,11 +228,13 @@ async fn newcomer(
     })
 }
 
-/// Whether all is here that a connected device said was ordered.
+/// Whether all is here that a connected device said was ordered, and that the one had which let
+/// this one in: a host may lag, or lie.
 fn has_caught_up(replica: &Replica) -> bool {
     let status = replica.status();
     status.peers.iter().any(|peer| peer.greeted && peer.order_at <= status.applied.i)
         && status.applied == status.end
+        && replica.is_as_far_as_its_admission()
 }
 
 /// Waits until everything a connected device offers is here, nothing came for too long, or the disk
