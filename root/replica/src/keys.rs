@@ -14,6 +14,7 @@ use rhizome_seal::{EpochSecret, EventKey, Secret};
 use serde::{Deserialize, Serialize};
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
+use zeroize::Zeroizing;
 
 /// Bytes that are wrapped for a device: the epoch's secret and the identity's fixed secret.
 const WRAPPED_BYTES: usize = 64;
@@ -73,7 +74,8 @@ kind! {
 }
 
 /// The keys of an identity that is adopted, sealed inside the record that adopts it.
-#[derive(Debug, Eq, PartialEq, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
+#[cfg_attr(test, derive(Debug, Eq, PartialEq))]
 pub(crate) struct AdoptedKeys {
     pub(crate) k: AdoptedKeysKind,
     pub(crate) v: Version<1>,
@@ -264,7 +266,7 @@ impl ReplicaKeys {
             .secrets
             .values()
             .find_map(|secret| EventKey::derive(secret, &ADOPTED_TAG).open(&info, sealed).ok());
-        let Some(bytes) = opened else { return };
+        let Some(bytes) = opened.map(Zeroizing::new) else { return };
         let keys = match decode::<AdoptedKeys>(&bytes) {
             Ok(keys) => keys,
             Err(error) => {
@@ -295,7 +297,7 @@ impl ReplicaKeys {
         let bytes = |secret: &EpochSecret| serde_bytes::ByteArray::new(*secret.as_bytes());
         let epochs = self.secrets.iter().map(|(id, secret)| (*id, bytes(secret))).collect();
         let (k, v) = (AdoptedKeysKind, Version);
-        let plain = encode(&AdoptedKeys { k, v, fixed, epochs, tags }).ok()?;
+        let plain = Zeroizing::new(encode(&AdoptedKeys { k, v, fixed, epochs, tags }).ok()?);
         let key = EventKey::derive(target, &ADOPTED_TAG);
         Some(key.seal(&epoch_info(&self.root), nonce, &plain))
     }
@@ -384,7 +386,7 @@ impl ReplicaKeys {
         let secret = EpochSecret::from_bytes(secret);
         let wraps = wrap_all(&self.root, &secret, self.fixed.as_ref()?, recipients, entropy)?;
         let nonce = nonce_of(entropy, "rhizome previous nonce v1");
-        let mut plain = before.as_bytes().to_vec();
+        let mut plain = Zeroizing::new(before.as_bytes().to_vec());
         for (id, secret) in along {
             plain.extend_from_slice(&id.n.to_be_bytes());
             plain.extend_from_slice(&id.record.to_bytes());
@@ -467,20 +469,16 @@ pub(crate) fn wrap_all(
     recipients: impl IntoIterator<Item = SealingPublic>,
     entropy: &[u8; 32],
 ) -> Option<Vec<Wrap>> {
-    let mut plain = zeroed();
+    let mut plain = Zeroizing::new([0; WRAPPED_BYTES]);
     plain[..32].copy_from_slice(secret.as_bytes());
     plain[32..].copy_from_slice(fixed.as_bytes());
     let info = epoch_info(root);
     let wrap = |recipient: SealingPublic| {
         let seed = rhizome_seal::keyed_hash(entropy, "rhizome wrap seed v1", &recipient.0);
-        let bytes = rhizome_seal::wrap(&recipient.0, &info, &plain, &seed).ok()?;
+        let bytes = rhizome_seal::wrap(&recipient.0, &info, &*plain, &seed).ok()?;
         Some(Wrap { recipient, bytes })
     };
     recipients.into_iter().map(wrap).collect()
-}
-
-fn zeroed() -> [u8; WRAPPED_BYTES] {
-    [0; WRAPPED_BYTES]
 }
 
 pub(crate) fn split(bytes: &[u8]) -> Option<(EpochSecret, Secret)> {
