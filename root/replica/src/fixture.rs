@@ -209,6 +209,14 @@ fn base() -> Base {
 }
 
 #[test]
+fn a_host_is_shown_of_a_base_neither_apps_nor_clocks_nor_who_knew_what() {
+    // Each field is named, so that a new one is thought about.
+    let Base { k: _, v: _, seen: _, control: _, generations: _, logs, manifest } = base().blinded();
+    let BaseLog { log: _, head: _, placed: _, allowed: _, clock, knows, app } = &logs[0];
+    assert_eq!((*clock, knows.len(), app, manifest), (Clock::default(), 0, &None, None));
+}
+
+#[test]
 fn a_base_of_version_1_reads_back() {
     let base = base();
     let bytes = stored("base-v1.cbor", &base.block().bytes);

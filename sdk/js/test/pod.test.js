@@ -1,7 +1,7 @@
 // The package as an app uses it: real files, the real replica.
 
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -223,6 +223,7 @@ test('a folder is open once, and holds nothing that can be read', async () => {
   await rhizome.close();
   await assert.rejects(notes.count(), { code: 'failed-precondition' });
   assert.ok(readdirSync(folder).includes('index'));
+  for (const name of ['keys', 'index', 'store']) assert.equal(statSync(join(folder, name)).mode & 0o077, 0, `others may use ${name}`);
   for (const name of readdirSync(folder, { recursive: true, withFileTypes: true })) {
     if (!name.isFile()) continue;
     const bytes = readFileSync(join(name.parentPath ?? name.path, name.name));

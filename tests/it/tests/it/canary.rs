@@ -1,11 +1,11 @@
-//! A thousand words nobody else uses are written on the laptop; the host's disk, its log, the
+//! A thousand words nobody else uses are written on the laptop; the host's disk, memory and log, the
 //! frames that it hears and the wire carry none of them.
 
 #[cfg(feature = "unsealed")]
 mod control;
 mod scan;
 
-use crate::support::{Node, World, add_peer, export, random};
+use crate::support::{Node, World, add_peer, export, random, skip};
 use data_encoding::{BASE32_NOPAD, HEXLOWER};
 use rhizome_api::data::{BatchRequest, ExportDocument, Merge, Write};
 use rhizome_api::device::RenameRequest;
@@ -18,6 +18,8 @@ use rhizome_net::capture_datagrams;
 use scan::{Hit, Scanner};
 use serde_json::{Map, Value as Json, json};
 use std::collections::BTreeSet;
+use std::fs::File;
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 const CANARIES: usize = 1000;
@@ -110,6 +112,34 @@ fn frames_in(log: &[u8]) -> Vec<u8> {
     frames.filter_map(|(_, hex)| HEXLOWER.decode(hex.as_bytes()).ok()).flatten().collect()
 }
 
+/// What a process has in memory that it can write. `None` where the system does not show it.
+fn memory_of(pid: u32) -> Option<Vec<u8>> {
+    let maps = std::fs::read_to_string(format!("/proc/{pid}/maps")).ok()?;
+    let memory = File::open(format!("/proc/{pid}/mem")).ok()?;
+    let (mut found, mut page) = (Vec::new(), [0; 4096]);
+    for line in maps.lines().filter(|line| line.contains(" rw")) {
+        let (from, to) = line.split_once(' ')?.0.split_once('-')?;
+        let [from, to] = [from, to].map(|at| u64::from_str_radix(at, 16).unwrap());
+        for at in (from..to).step_by(page.len()) {
+            // Most of it was never touched, and some is gone by now.
+            if memory.read_exact_at(&mut page, at).is_ok() && page != [0; 4096] {
+                found.extend_from_slice(&page);
+            }
+        }
+    }
+    Some(found)
+}
+
+/// The search hits in the memory of a device, and not in that of its host.
+fn search_memory(scanner: &Scanner, laptop: &Node, cloud: &Node) {
+    let (Some(ours), Some(theirs)) = (memory_of(laptop.pid()), memory_of(cloud.pid())) else {
+        return skip("the memory of processes cannot be read here");
+    };
+    assert!(!scanner.scan(&ours).is_empty(), "the search overlooks memory");
+    let told = scanner.scan(&theirs);
+    assert!(told.is_empty(), "the host's memory tells {told:?}");
+}
+
 fn tokens_of(hits: &BTreeSet<Hit>) -> BTreeSet<usize> {
     hits.iter().map(|hit| hit.token).collect()
 }
@@ -147,6 +177,7 @@ async fn a_thousand_canaries_leave_no_trace_on_disk_log_and_wire_of_the_host() {
     // The same search finds every one of them where they may be.
     let seen = tokens_of(&scanner.scan(&plain(&laptop, &notes).await));
     assert_eq!(seen.len(), CANARIES, "the search overlooks some");
+    search_memory(&scanner, &laptop, &cloud);
     laptop.stop().await;
     cloud.stop().await;
     cloud.cable.end_capture().await.unwrap();

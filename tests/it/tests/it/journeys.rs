@@ -134,10 +134,12 @@ async fn a_host_invites_keeps_a_checkpoint_and_is_done_without() {
     types(&cloud, &[(invite, ""), ("r admin invite list", "Ana")]);
     types(&laptop, &[("r peer add \"$(head -1 invitation)\"", "cloud")]);
     laptop.ordered_by(&["cloud"]).await;
+    types(&laptop, &[("r data set notes/1 n=1 && r snapshot create", "Checkpoint")]);
+    laptop.settle(Durability::Pinned).await;
     types(
         &laptop,
         &[
-            ("r data set notes/1 n=1 && r snapshot create && r snapshot list", "cloud"),
+            ("r snapshot list", "cloud"),
             ("r snapshot verify", "cloud"),
             ("r recovery test", "The one document came back"),
             ("r peer test cloud", "connection"),

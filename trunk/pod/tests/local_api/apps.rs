@@ -209,10 +209,16 @@ async fn whoever_was_not_let_in_is_refused_before_anything_is_read() {
         request
     };
     let token = |granted: &GrantAnswer| format!("Bearer {}", granted.token.expose());
+    let at = |name: &str| host(&page).replace("127.0.0.1", name);
     for (what, request) in [
         ("a name that leads here", with(&page, "host", "evil.example:7717")),
         ("no name", with(&page, "host", "")),
         ("another port", with(&page, "host", "localhost:1")),
+        ("a name with a dot behind it", with(&page, "host", &at("localhost."))),
+        ("a name that begins like ours", with(&page, "host", &at("localhost.evil.example"))),
+        ("every address", with(&page, "host", &at("0.0.0.0"))),
+        ("ours as a number", with(&page, "host", &at("2130706433"))),
+        ("a page that begins like ours", with(&page, "origin", &format!("{PAGE}.evil.example"))),
         ("another page", with(&page, "origin", "http://evil.example")),
         ("a page that hides", with(&page, "origin", "null")),
         ("the token of a page in a program", with(&page, "origin", "")),
