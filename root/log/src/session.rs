@@ -9,8 +9,7 @@
 //! Where several peers hold the same news, each would send it. So a peer that got a run from
 //! somebody else already says that it has enough of that log; from then on it is only told of new
 //! heads, until it wants the log from here again (the eager and lazy links of Plumtree: Leitão,
-//! Pereira, Rodrigues, *Epidemic Broadcast Trees*, 2007). A backlog would be under way before the
-//! peer can say so; therefore each log starts slowly, as TCP does (RFC 5681, section 3.1).
+//! Pereira, Rodrigues, *Epidemic Broadcast Trees*, 2007).
 
 use crate::LogId;
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,10 +20,6 @@ pub const EVENTS_UNDER_WAY_MAX: u64 = 4 * crate::RUN_EVENTS_MAX as u64;
 
 /// So many bytes under way to one peer, and no other run begins.
 pub const BYTES_UNDER_WAY_MAX: usize = 4 * crate::RUN_BYTES_MAX;
-
-/// So many bytes of one log under way, and as many again as the peer has acknowledged of it: then
-/// no other run of it begins. It is about what comes twice where two peers send a backlog.
-pub const INITIAL_WINDOW_BYTES: usize = 256 << 10;
 
 /// What the outside world tells the session.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -78,8 +73,6 @@ pub struct Session {
     shipped: BTreeMap<LogId, u64>,
     /// The runs of it that the peer has not said to hold.
     sent: Vec<Sent>,
-    /// Bytes of the runs that it has said to hold.
-    acknowledged: BTreeMap<LogId, usize>,
     /// Logs whose head the peer was not told, neither by an announcement nor by a run.
     untold: BTreeSet<LogId>,
     /// Logs that the peer gets from somebody else.
@@ -131,15 +124,15 @@ impl Session {
                 self.lazy.remove(&log);
                 self.refused.remove(&log);
                 self.shipped.insert(log, after);
-                // It may have held another branch of a forked log, and want this one. It answers
-                // what both share with its own head, so where they part must be under way by then.
-                if after < seq_of(&self.theirs, &log) {
-                    self.theirs.insert(log, after);
-                    self.acknowledged.insert(log, BYTES_UNDER_WAY_MAX);
-                }
+                // It may have held another branch of a forked log, and want this one.
+                self.theirs.entry(log).and_modify(|held| *held = after.min(*held));
             }
         }
-        self.forget_sent();
+        let (theirs, shipped) = (&self.theirs, &self.shipped);
+        self.sent.retain(|Sent { log, to, .. }| {
+            !self.refused.contains(log)
+                && (seq_of(theirs, log) + 1..=seq_of(shipped, log)).contains(to)
+        });
         self.announcement().into_iter().chain(self.next_run()).collect()
     }
 
@@ -158,18 +151,6 @@ impl Session {
     /// Everything the peer holds, as far as it said.
     pub fn announced(&self) -> impl Iterator<Item = (&LogId, &u64)> {
         self.theirs.iter()
-    }
-
-    /// Forgets the runs that arrived, and those that did not and are to be sent again.
-    fn forget_sent(&mut self) {
-        self.sent.retain(|Sent { log, to, bytes }| {
-            let is_held = *to <= seq_of(&self.theirs, log);
-            if is_held {
-                let acknowledged = self.acknowledged.entry(*log).or_default();
-                *acknowledged = BYTES_UNDER_WAY_MAX.min(*acknowledged + bytes);
-            }
-            !is_held && !self.refused.contains(log) && *to <= seq_of(&self.shipped, log)
-        });
     }
 
     /// The heads that no run will tell the peer of. It must hear them all the same: what it sent us
@@ -192,16 +173,8 @@ impl Session {
         let waits = |log: &LogId| self.lazy.contains(log) || self.refused.contains(log);
         self.ours.iter().filter(|(log, _)| !waits(log)).find_map(|(log, ours)| {
             let after = seq_of(&self.theirs, log).max(seq_of(&self.shipped, log));
-            (after < *ours && self.has_room(log))
-                .then_some(SessionEffect::Ship { log: *log, after })
+            (after < *ours).then_some(SessionEffect::Ship { log: *log, after })
         })
-    }
-
-    /// Whether less of a log is under way than its window.
-    fn has_room(&self, log: &LogId) -> bool {
-        let runs = self.sent.iter().filter(|sent| sent.log == *log);
-        let window = INITIAL_WINDOW_BYTES + self.acknowledged.get(log).copied().unwrap_or(0);
-        runs.map(|sent| sent.bytes).sum::<usize>() < window
     }
 
     /// Bytes of the events that were shipped and that the peer has not said to hold.
@@ -318,7 +291,6 @@ mod tests {
     #[test]
     fn large_events_are_bounded_by_their_bytes() {
         let mut session = Session::default();
-        session.acknowledged.insert(log(1), BYTES_UNDER_WAY_MAX);
         session.step(SessionInput::OursMoved(vec![(log(1), 100)]));
         let ship = |session: &mut Session, to| {
             let bytes = BYTES_UNDER_WAY_MAX / 4;
@@ -335,28 +307,6 @@ mod tests {
         assert_eq!(session.step(SessionInput::Refused(log(1))), others);
         // What has to be sent again is not under way any more.
         assert_eq!(session.step(SessionInput::Wanted { log: log(1), after: 2 }), next(2));
-    }
-
-    #[test]
-    fn a_backlog_starts_slowly_and_holds_up_no_other_log() {
-        let mut session = Session::default();
-        let mut ship_all = |input| {
-            let (mut todo, mut runs) = (session.step(input), 0);
-            while let Some(SessionEffect::Ship { log, after }) = todo.pop() {
-                let bytes = INITIAL_WINDOW_BYTES / 2;
-                todo = session.step(SessionInput::Shipped { log, to: after + 1, bytes });
-                runs += 1;
-            }
-            runs
-        };
-        assert_eq!(ship_all(SessionInput::OursMoved(vec![(log(1), 1_000)])), 2);
-        assert_eq!(ship_all(SessionInput::OursMoved(vec![(log(2), 1)])), 1);
-        let holds = |seq| SessionInput::TheirsMoved(vec![(log(1), seq), (log(2), 1)]);
-        assert_eq!([2, 6, 14, 30, 62, 126].map(holds).map(&mut ship_all), [4, 8, 16, 32, 64, 64]);
-        ship_all(SessionInput::TheirsMoved(vec![(log(1), 1_000), (log(3), 1_000)]));
-        ship_all(SessionInput::OursMoved(vec![(log(3), 1_000)]));
-        let another_branch = SessionInput::Wanted { log: log(3), after: 0 };
-        assert_eq!(ship_all(another_branch), 64, "who wants what it has gets all that may go");
     }
 
     #[test]

@@ -26,10 +26,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// below a frame, and a follower stores in bounded steps.
 pub(crate) const ENTRIES_MAX: usize = 1024;
 
-/// Fewer bytes are on their way to a voter for which events are proposed while they travel: a slow
-/// line carries them in seconds, and hundreds of writers on a quick one stay below. Behind so many,
-/// a session may hold back any number of others.
-const BACKLOG_BYTES_MAX: usize = rhizome_log::INITIAL_WINDOW_BYTES;
+/// So many bytes may be on their way to a voter for which events are proposed while they travel: a
+/// slow line carries them in seconds, and hundreds of writers on a quick one stay below.
+const BACKLOG_BYTES_MAX: usize = 256 << 10;
 
 impl Replica {
     /// Places what is staged or held and not placed yet, if this replica orders.
@@ -106,7 +105,7 @@ impl Replica {
         let staged: usize = self.blocks.iter().map(|block| block.bytes.len()).sum();
         let is_slow = |voter: &&DeviceId| {
             let backlog = here(voter).map(|peer| staged + peer.session.bytes_under_way());
-            self.is_cloud_peer(voter) || backlog >= Some(BACKLOG_BYTES_MAX)
+            self.is_cloud_peer(voter) || backlog > Some(BACKLOG_BYTES_MAX)
         };
         let (slow, quick): (Vec<_>, Vec<_>) = others.partition(is_slow);
         let needed = (voters.len() / 2).saturating_sub(quick.iter().filter_map(here).count());

@@ -39,11 +39,13 @@ impl Replica {
         peer.is_some_and(|peer| peer.greeted && !peer.is_stalled && !peer.enough.contains(log))
     }
 
-    /// Whether a peer holds what neither this replica does nor the author, which was put back from
-    /// a backup.
-    fn outruns_author(&self, log: &LogId, device: &DeviceId) -> bool {
+    /// Whether a peer holds what neither this replica does nor whoever brings the log: one that is
+    /// behind, or an author that was put back. Told to stop, it would never be asked for the rest.
+    fn holds_more_than_bringer(&self, log: &LogId, device: &DeviceId) -> bool {
         let theirs = |device| self.peers.get(device).map_or(0, |peer| peer.session.theirs(log));
-        self.brings_its_own(log) && theirs(device) > theirs(&log.author).max(self.held(log))
+        let author = self.brings_its_own(log).then_some(&log.author);
+        let bringer = author.or(self.log_sources.get(log));
+        theirs(device) > bringer.map_or(0, theirs).max(self.held(log))
     }
 
     /// Whether the author of a log is connected.
@@ -51,8 +53,8 @@ impl Replica {
         self.peers.get(&log.author).is_some_and(|peer| peer.greeted && !peer.is_stalled)
     }
 
-    /// Whether a run that ends at `head` brings nothing. Then one of the two that sent it is told,
-    /// if the other one brings this log.
+    /// Whether a run that ends at `head` brings nothing. Whoever sent it is told, unless it is the
+    /// one that brings this log.
     pub(crate) fn has_already(
         &mut self,
         access: &Access<'_, '_>,
@@ -69,16 +71,11 @@ impl Replica {
             return Ok(false);
         }
         let signed = self.logs.get(&log).map_or(0, |state| state.row.signed);
-        // An author goes on whatever happens. Where it keeps up, whoever was just ahead may stop.
-        let keeps_up = from == log.author && head.seq == self.held(&log);
-        let spare = self.log_sources.get(&log).copied().filter(|_| keeps_up).unwrap_or(from);
-        if self.is_brought(&log, &spare)
-            && !self.outruns_author(&log, &spare)
-            && self.peers.get_mut(&spare).is_some_and(|peer| peer.enough.insert(log))
-        {
-            effects.push(Effect::Send(spare, Message::Enough { log }));
-        }
-        if self.peers.contains_key(&from) {
+        let brought = self.is_brought(&log, &from) && !self.holds_more_than_bringer(&log, &from);
+        if let Some(peer) = self.peers.get_mut(&from) {
+            if brought && peer.enough.insert(log) {
+                effects.push(Effect::Send(from, Message::Enough { log }));
+            }
             // Nothing is sent before what is staged is durable.
             let heads = vec![(log, signed)];
             effects.push(Effect::Send(from, Message::Heads { heads }));

@@ -82,17 +82,8 @@ fn catch_up(world: &mut World, node: usize, holders: [usize; 2]) {
     }
 }
 
-#[test]
-fn little_of_a_backlog_that_two_hold_comes_twice() {
-    for is_author_ahead in [true, false] {
-        let (mut world, one, two) = triangle();
-        [0, one].into_iter().for_each(|holder| world.disconnect(holder, two));
-        write_long(&mut world, 40);
-        catch_up(&mut world, two, if is_author_ahead { [0, one] } else { [one, 0] });
-        let came = runs(&world, 0, two) + runs(&world, one, two);
-        assert!(world.effective(two).len() == 40 && came <= 45, "{is_author_ahead}: {came} runs");
-    }
-}
+/// More runs than may be under way at once.
+const LONG_BACKLOG: usize = 80;
 
 #[test]
 fn what_an_author_that_was_put_back_lacks_of_its_log_comes_from_another() {
@@ -100,11 +91,24 @@ fn what_an_author_that_was_put_back_lacks_of_its_log_comes_from_another() {
     [0, one].into_iter().for_each(|holder| world.disconnect(holder, two));
     write_long(&mut world, 4);
     let backup = world.fork(0);
-    write_long(&mut world, 16);
+    write_long(&mut world, LONG_BACKLOG - 4);
     world.disconnect(0, one);
     world.restore(0, backup);
     catch_up(&mut world, two, [0, one]);
-    assert_eq!(world.effective(two).len(), 20);
+    assert_eq!(world.effective(two).len(), LONG_BACKLOG);
+}
+
+#[test]
+fn a_quick_peer_that_is_behind_keeps_no_other_from_sending_the_rest() {
+    let (mut world, behind, two) = triangle();
+    let ahead = world.link(0, Phone);
+    world.connect(0, ahead);
+    [0, behind].into_iter().for_each(|holder| world.disconnect(holder, two));
+    write_long(&mut world, LONG_BACKLOG);
+    world.disconnect(0, behind);
+    write_long(&mut world, 2 * LONG_BACKLOG);
+    catch_up(&mut world, two, [behind, ahead]);
+    assert_eq!(world.effective(two).len(), 3 * LONG_BACKLOG);
 }
 
 #[test]
