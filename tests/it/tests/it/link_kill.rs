@@ -5,7 +5,9 @@
 //! the process as soon as there were so many.
 
 use crate::support::folder::outline;
-use crate::support::{Dice, Node, PATIENCE, World, agree, begin_join, is_long, show_code, until};
+use crate::support::{
+    Dice, Node, PATIENCE, World, agree, begin_join, is_long, lone_laptop, show_code, until,
+};
 use rhizome_api::data::SetRequest;
 use rhizome_api::device::{JoinEvent, LinkConfirmRequest, LinkEvent};
 use rhizome_api::{DataSet, DeviceKind, DeviceLinkCancel, DeviceLinkConfirm, Empty};
@@ -297,18 +299,39 @@ fn moments(steps: &[BTreeMap<Side, usize>; 2], whole: Duration) -> Vec<(bool, Si
     moments
 }
 
+/// Linkings with one laptop: each makes the next one slower, for the identity grows.
+const LINKINGS_OF_A_LAPTOP: usize = 24;
+
+async fn laptop_with_a_note(world: &World) -> Node {
+    let laptop = lone_laptop(world).await;
+    laptop.set("notes/one", json!({ "text": "there before" })).await;
+    laptop
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn linking_that_is_killed_at_any_step_ends_linked_or_clean() {
     let world = World::new();
-    let mut laptop = world.node("laptop").await;
-    laptop.start().await;
-    laptop.create("Ana", DeviceKind::Laptop).await;
-    laptop.set("notes/one", json!({ "text": "there before" })).await;
+    let mut laptop = laptop_with_a_note(&world).await;
     let since = Instant::now();
     let steps = [counted(&world, &laptop, false).await, counted(&world, &laptop, true).await];
     let whole = since.elapsed() / 2;
+    laptop.stop().await;
     let moments = moments(&steps, whole);
-    let (mut ends, mut kills) = (Vec::new(), 0);
+    let (mut linked, mut kills) = (0, 0);
+    for some in moments.chunks(LINKINGS_OF_A_LAPTOP) {
+        let more = linkings(some).await;
+        (linked, kills) = (linked + more.0, kills + more.1);
+    }
+    let all = moments.len();
+    println!("{all} linkings of {steps:?} steps and {whole:?}, {kills} killed, {linked} linked");
+    assert!(kills > all / 2, "hardly any linking was killed: {kills}");
+}
+
+/// Links a phone for each moment; says how many of them are linked, and how often somebody died.
+async fn linkings(moments: &[(bool, Side, Moment)]) -> (usize, usize) {
+    let world = World::new();
+    let mut laptop = laptop_with_a_note(&world).await;
+    let (mut linked, mut kills) = (0, 0);
     for (n, (has_earlier, side, moment)) in moments.iter().enumerate() {
         let mut phone = world.node(&format!("phone-{n}")).await;
         phone.start().await;
@@ -334,19 +357,13 @@ async fn linking_that_is_killed_at_any_step_ends_linked_or_clean() {
             }
             agree(&[&laptop, &phone]).await;
         }
-        ends.push(end);
+        linked += usize::from(end == End::Linked);
         phone.stop().await;
     }
-    let linked = ends.iter().filter(|end| **end == End::Linked).count();
-    println!(
-        "{} linkings of {steps:?} steps and {whole:?}, {kills} killed: {linked} linked, {} clean",
-        ends.len(),
-        ends.len() - linked
-    );
-    assert!(kills > moments.len() / 2, "hardly any linking was killed: {kills}");
     let known = || async {
         let devices = laptop.devices().await.len();
-        if devices == 3 + linked { Ok(()) } else { Err(format!("{devices} devices")) }
+        if devices == 1 + linked { Ok(()) } else { Err(format!("{devices} devices")) }
     };
     until("the laptop knows those that linked and no other", PATIENCE, known).await;
+    (linked, kills)
 }
