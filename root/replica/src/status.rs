@@ -248,8 +248,8 @@ impl Replica {
         seen.i == 0 || row.is_ok_and(|row| row.is_some_and(|row| row.seen == *seen))
     }
 
-    /// Whether as much of the order took effect here as had at the device that let this one in. That
-    /// device signed it, so no peer makes a newcomer take less for all.
+    /// Whether as much of the order took effect here as had at the device that let this one in.
+    /// That device signed it, so no peer makes a newcomer take less for all.
     #[must_use]
     pub fn is_as_far_as_its_admission(&self) -> bool {
         let me = self.control.state().device(&self.device());

@@ -1,5 +1,5 @@
-//! A thousand words nobody else uses are written on the laptop; the host's disk, memory and log, the
-//! frames that it hears and the wire carry none of them.
+//! A thousand words nobody else uses are written on the laptop; the host's disk, memory and log,
+//! the frames that it hears and the wire carry none of them.
 
 #[cfg(feature = "unsealed")]
 mod control;

@@ -225,7 +225,8 @@ fn unwritten(path: &Path, error: &io::Error) -> ApiError {
     ApiError::new(Problem::of_unwritten(error), message).caused_by(error)
 }
 
-#[cfg(all(test, unix))]
+#[cfg(unix)]
+#[cfg(test)]
 mod tests {
     use super::*;
 

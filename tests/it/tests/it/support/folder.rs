@@ -27,8 +27,8 @@ pub fn files(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 }
 
 /// What stands below `dir` while its pod runs, without what is read: the number of each file on its
-/// disk, which is another one for one that was replaced, its length, and when it was written: what is
-/// appended among preallocated zeros changes nothing else. The index is left out.
+/// disk, which is another one for one that was replaced, its length, and when it was written: what
+/// is appended among preallocated zeros changes nothing else. The index is left out.
 pub fn outline(dir: &Path) -> BTreeMap<PathBuf, (u64, u64, i64)> {
     let mut found = BTreeMap::new();
     let mut todo = vec![dir.to_owned()];

@@ -154,7 +154,8 @@ fn references(value: &mut Value) -> Vec<(BlobRef, &mut Value)> {
     }
 }
 
-#[cfg(all(test, unix))]
+#[cfg(unix)]
+#[cfg(test)]
 mod tests {
     use super::*;
 
