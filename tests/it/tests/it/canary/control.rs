@@ -9,7 +9,7 @@ use super::{frames_in, token, tokens_of};
 use crate::support::{PATIENCE, World, random, until};
 use rhizome_block::{decode, encode, kind};
 use rhizome_identity::{Acceptance, DeviceId, DeviceKind, Signature};
-use rhizome_net::{Endpoint, Expect, KeyRing, NetConfig};
+use rhizome_net::{Endpoint, Expect, KeyRing, NetConfig, PeerInvite};
 use rhizome_pod::{DEFAULT_APP, Pod, PodOptions};
 use rhizome_replica::Command;
 use rhizome_schema::{DocPath, Fields, Value};
@@ -38,7 +38,7 @@ struct Envelope {
 
 #[derive(Serialize, Deserialize)]
 enum HostMessage {
-    Ask { genesis: ByteBuf, records: Vec<ByteBuf> },
+    Ask { genesis: ByteBuf, records: Vec<ByteBuf>, code: Option<String> },
     Accept { device: DeviceId, signature: Signature },
     Admitted { records: Vec<ByteBuf> },
     Hosted,
@@ -69,7 +69,8 @@ async fn become_host(laptop: &Pod, cloud: &Pod) {
     let link = dialled.await.unwrap();
     let (mut sender, mut receiver) = link.open(HOST_STREAM).await.unwrap();
     let (genesis, records, root) = log().await;
-    let ask = Envelope { k: HostKind, v: 1, body: HostMessage::Ask { genesis, records } };
+    let PeerInvite { code, .. } = cloud.first_invitation().unwrap().unwrap().parse().unwrap();
+    let ask = Envelope { k: HostKind, v: 1, body: HostMessage::Ask { genesis, records, code } };
     sender.send(&encode(&ask).unwrap()).await.unwrap();
     sender.flush().await.unwrap();
     let answer: Envelope = decode(&receiver.receive().await.unwrap().unwrap()).unwrap();
