@@ -26,9 +26,8 @@ export function merges(options = {}) {
 }
 
 /** A function that is called later, when nobody could be told that it is none. */
-export function functionOf(what, given) {
+export function checkFunction(what, given) {
   if (typeof given !== 'function') throw RhizomeError.invalid(`${what} is a function, not ${described(given)}`);
-  return given;
 }
 
 /** Whoever names a field to `delete` does not mean the whole document. */

@@ -1,6 +1,6 @@
 // The documents of one app.
 
-import { functionOf, nameOf } from './arguments.js';
+import { checkFunction, nameOf } from './arguments.js';
 import { Batch } from './batch.js';
 import { Collection } from './collection.js';
 import { Document, DocumentRef } from './document.js';
@@ -70,7 +70,7 @@ export class Database {
    * nobody listens, the error is nobody's and ends the program, as any other.
    */
   watch({ path, selection }, listener, fail = unheard) {
-    functionOf('a listener', listener);
+    checkFunction('a listener', listener);
     const rest = selection ? `,${selection}` : '';
     const asked = `{"app":${JSON.stringify(this.app)},"path":${JSON.stringify(path)},"metadata":true${rest}}`;
     let known;

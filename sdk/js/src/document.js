@@ -1,6 +1,6 @@
 // One document: where it is, and what it holds.
 
-import { checkNoField, described, functionOf, merges, nameOf } from './arguments.js';
+import { checkFunction, checkNoField, described, merges, nameOf } from './arguments.js';
 import { RhizomeError } from './error.js';
 import { changeOf, lostOf } from './history.js';
 import { List } from './list.js';
@@ -155,7 +155,7 @@ export class DocumentRef {
    * or `fail` with an error; returns what ends that.
    */
   watch(listener, fail) {
-    functionOf('a listener', listener);
+    checkFunction('a listener', listener);
     // The pod would follow the collection of that name.
     if (this.path.split('/').length % 2 === 1) throw RhizomeError.invalid(`\`${this.path}\` names no document`);
     return this.#db.watch({ path: this.path }, ({ docs }) => listener(docs[0]), fail);

@@ -1,6 +1,6 @@
 // Transactions: what was read must still be so when the writes take effect.
 
-import { functionOf } from './arguments.js';
+import { checkFunction } from './arguments.js';
 import { backoff } from './backoff.js';
 import { Writes } from './batch.js';
 import { Document } from './document.js';
@@ -83,7 +83,7 @@ const notBegun = () =>
 
 /** Calls `update` with a transaction until nobody was in between. */
 export async function transact(db, update, { maxAttempts = ATTEMPTS } = {}) {
-  functionOf('a transaction', update);
+  checkFunction('a transaction', update);
   if (!(maxAttempts >= 1)) throw RhizomeError.invalid(`maxAttempts is 1 or more, not ${maxAttempts}`);
   // An empty one is a barrier: behind it, what was written here before can be read.
   await new Transaction(db)._commit().catch((error) => {
