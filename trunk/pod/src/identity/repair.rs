@@ -24,6 +24,9 @@ use tokio::task::block_in_place;
 /// How long devices that may have good copies are given to connect.
 const LINK_WAIT: Duration = Duration::from_secs(5);
 
+/// The same for those that count as away for long.
+const DORMANT_WAIT: Duration = Duration::from_secs(1);
+
 /// How long a peer that is asked may say nothing before the next one is.
 const SILENCE_MAX: Duration = Duration::from_secs(30);
 
@@ -212,11 +215,12 @@ pub async fn mend(
             reading.answer.damage = reading.wrong;
             break reading.answer;
         }
-        let away = match reading.needs_others() {
+        let Others { away, is_anybody_here } = match reading.needs_others() {
             true => wait_for_others(identity, events).await?,
-            false => Vec::new(),
+            false => Others::default(),
         };
-        if !reading.missing.is_empty() && wait_for_arrivals(identity).await? {
+        if !reading.missing.is_empty() && is_anybody_here {
+            wait_for_arrivals(identity).await?;
             reading = read(identity, events).await?;
         }
         let wanted = Repair { lost: reading.lost.clone(), gaps: reading.gaps_to_fill() };
@@ -243,43 +247,60 @@ pub async fn mend(
     Ok(answer)
 }
 
-/// Gives the other devices a moment to be there. Returns the names of those that are not.
-async fn wait_for_others(
-    identity: &Identity,
-    events: Option<&Events>,
-) -> Result<Vec<String>, ApiError> {
+/// The devices that may have good copies.
+#[derive(Default)]
+struct Others {
+    /// The names of those that were waited for in vain.
+    away: Vec<String>,
+    is_anybody_here: bool,
+}
+
+/// Gives the other devices a moment to be there.
+async fn wait_for_others(identity: &Identity, events: Option<&Events>) -> Result<Others, ApiError> {
     let since = Instant::now();
     identity.wake.notify_one();
     loop {
         let facts = Facts::of(identity).await?;
         let peers = facts.status.peers.iter().filter(|peer| peer.greeted);
         let here: BTreeSet<DeviceId> = peers.map(|peer| peer.device).collect();
-        // One that counts as away may just have come back, and be about to say hello.
-        let others = facts.others().filter(|one| !one.dormant || facts.is_connected(&one.id));
-        let others = others.filter(|one| !here.contains(&one.id));
-        let mut away: Vec<String> = others.map(|one| one.name.clone()).collect();
+        let absent = || facts.others().filter(|one| !here.contains(&one.id));
+        // One that counts as away may just have come back. It is about to say hello, or to dial
+        // again: two that dial at once close each other's link.
+        let was_just_heard = |device| {
+            let ago = facts.heard_ms(device).map(|then| clock::now_ms().abs_diff(then));
+            ago.is_some_and(|ago| Duration::from_millis(ago) < LINK_WAIT)
+        };
+        let awaited = absent().filter(|one| !one.dormant || was_just_heard(&one.id));
+        let mut away: Vec<String> = awaited.map(|one| one.name.clone()).collect();
         away.sort();
-        if away.is_empty() || since.elapsed() > LINK_WAIT {
-            return Ok(away);
+        let patience = if away.is_empty() { DORMANT_WAIT } else { LINK_WAIT };
+        if absent().next().is_none() || since.elapsed() > patience {
+            return Ok(Others { away, is_anybody_here: !here.is_empty() });
         }
-        tell(events, RepairEvent::Waiting { devices: away });
+        if !away.is_empty() {
+            tell(events, RepairEvent::Waiting { devices: away });
+        }
         tokio::time::sleep(LOOK_PAUSE).await;
     }
 }
 
-/// Lets those who are there send what this device lacks. `false`: nobody is there.
-async fn wait_for_arrivals(identity: &Identity) -> Result<bool, ApiError> {
+/// Lets those who are there send what this device lacks, also if a link is made anew meanwhile.
+async fn wait_for_arrivals(identity: &Identity) -> Result<(), ApiError> {
     let mut last = (0, Instant::now());
     loop {
         let status = identity.handle.look(|replica, _| replica.status()).await?;
-        if !status.peers.iter().any(|peer| peer.greeted) {
-            return Ok(false);
-        }
-        let ahead: u64 = status.peers.iter().map(|peer| peer.ahead).sum();
-        if ahead != last.0 {
+        let here = status.peers.iter().filter(|peer| peer.greeted);
+        let ahead = here.map(|peer| peer.ahead).reduce(u64::saturating_add);
+        if let Some(ahead) = ahead.filter(|ahead| *ahead != last.0) {
             last = (ahead, Instant::now());
-        } else if last.1.elapsed() > if ahead == 0 { ARRIVAL_WAIT } else { SILENCE_MAX } {
-            return Ok(true);
+        }
+        let patience = match ahead {
+            None => LINK_WAIT,
+            Some(0) => ARRIVAL_WAIT,
+            Some(_) => SILENCE_MAX,
+        };
+        if last.1.elapsed() > patience {
+            return Ok(());
         }
         tokio::time::sleep(LOOK_PAUSE).await;
     }
