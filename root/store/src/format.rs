@@ -106,7 +106,13 @@ pub struct Arrival {
 #[derive(Debug)]
 pub struct StoreFolder {
     folder: PathBuf,
-    _lock: File,
+    lock: File,
+}
+
+impl Drop for StoreFolder {
+    fn drop(&mut self) {
+        platform::unlock_file(&self.lock);
+    }
 }
 
 impl StoreFolder {
@@ -132,7 +138,7 @@ impl StoreFolder {
         platform::create_folder(&folder.join(SEGMENTS)).map_err(disk)?;
         platform::create_folder(&folder.join(INDEX_FOLDER)).map_err(disk)?;
         platform::sync_folder(folder).map_err(disk)?;
-        Ok(Self { folder: folder.to_owned(), _lock: lock })
+        Ok(Self { folder: folder.to_owned(), lock })
     }
 
     /// Where it is.

@@ -168,6 +168,13 @@ pub(crate) fn lock_file(path: &Path) -> Result<File, LockError> {
     Ok(file)
 }
 
+/// Gives a lock back. Closing the file is not enough while another thread starts a process: that
+/// has a copy of every descriptor for a moment, and with it the lock.
+pub(crate) fn unlock_file(file: &File) {
+    // If it fails, closing does it a little later.
+    let _ = fs4::FileExt::unlock(file);
+}
+
 fn try_lock(file: &File) -> Result<(), LockError> {
     match fs4::FileExt::try_lock(file) {
         Ok(()) => Ok(()),

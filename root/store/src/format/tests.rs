@@ -53,6 +53,7 @@ fn a_second_opener_is_told_that_the_folder_is_in_use() {
     let first = StoreFolder::open(folder.path()).unwrap();
     let error = StoreFolder::open(folder.path()).unwrap_err();
     assert!(matches!(error, FolderError::Locked { source: LockError::Held, .. }), "{error:?}");
+    let _of_a_process_that_starts = first.lock.try_clone().unwrap();
     drop(first);
     StoreFolder::open(folder.path()).unwrap();
 }
