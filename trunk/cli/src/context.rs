@@ -12,8 +12,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::time::timeout;
 
-/// How long a pod may be silent before people are told, which is longer than it may take to start,
-/// and how much longer it is waited for.
+/// How long a pod may be silent before people are told, and how much longer it is waited for,
+/// which is longer than it may take to start.
 const SILENT_UNTIL_TOLD: Duration = Duration::from_secs(7);
 const SILENT_MAX: Duration = Duration::from_secs(60);
 

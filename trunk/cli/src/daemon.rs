@@ -10,8 +10,9 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long a pod may take to answer after it was started. Opening is quick whatever it holds.
-const START_LIMIT: Duration = Duration::from_secs(5);
+/// How long a pod may take to answer after it was started. Opening is quick, but the disk may be
+/// slow, and the pod before it is given some seconds to close.
+const START_LIMIT: Duration = Duration::from_secs(30);
 
 /// How often a pod that is starting is asked.
 const START_POLL: Duration = Duration::from_millis(20);
@@ -216,7 +217,7 @@ mod tests {
         check(
             "error[RZ-0304] store is of version 9\n",
             None,
-            &expect!["RZ-0003 3 pod did not answer within 5 s"],
+            &expect!["RZ-0003 3 pod did not answer within 30 s"],
         );
     }
 
