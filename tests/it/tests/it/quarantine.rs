@@ -193,6 +193,7 @@ async fn accept(laptop: &Node, phone: &Node, notes: &Entry) {
     let list = laptop.get("notes/list").await.unwrap();
     assert_eq!(list, json!({ "title": "Nothing", "count": 2 }));
     phone.hears("notes/trip").await;
+    phone.settle(Durability::Committed).await;
     let history = HistoryRequest { path: "notes/trip".into(), ..HistoryRequest::default() };
     let entry = phone.ask::<DataHistory>(&history).await.entries.swap_remove(0);
     let who = (entry.device.as_str(), entry.first_by.as_deref(), entry.durability);

@@ -1,15 +1,16 @@
 //! A host without room for more leaves the order to devices that hold what is to be ordered.
 
+use crate::recover::has_heard;
 use crate::support::{
     Node, PATIENCE, World, add_peer, agree, household, random, three_that_order, until,
 };
 use rhizome_api::admin::{InviteRequest, QuotaRequest};
-use rhizome_api::device::LostRequest;
+use rhizome_api::device::{LostRequest, RenameRequest};
 use rhizome_api::import::ApplyRequest;
 use rhizome_api::recovery::{RestoreRequest, TestRequest};
 use rhizome_api::status::StatusAnswer;
 use rhizome_api::{
-    AlarmList, DeviceLost, Durability, Empty, ImportApply, InviteCreate, RecoveryKit,
+    AlarmList, DeviceLost, DeviceRename, Durability, Empty, ImportApply, InviteCreate, RecoveryKit,
     RecoveryRestore, RecoveryTest, SnapshotCreate, TenantList, TenantQuota,
 };
 use serde_json::json;
@@ -23,14 +24,14 @@ pub async fn limit(host: &Node, bytes: u64) {
     host.ask::<TenantQuota>(&QuotaRequest { tenant, quota_bytes: Some(bytes) }).await;
 }
 
-/// Waits until a host holds everything that a device does.
-async fn is_whole(node: &Node, host: &str) {
+/// Waits until a host holds every change that a device does, if not every attachment.
+async fn has_all_changes(node: &Node, host: &str) {
     let look = || async {
         let devices = node.devices().await;
         let whole = devices.iter().any(|one| one.name == host && one.behind == Some(0));
         if whole { Ok(()) } else { Err(format!("{devices:?}")) }
     };
-    until("the host holds everything", PATIENCE, look).await;
+    until("the host holds every change", PATIENCE, look).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -49,7 +50,7 @@ async fn what_a_full_host_does_not_take_is_confirmed_without_it() {
     // With room again it fetches what it missed, and gets no vote before it had room for a day:
     // whoever lacks an event holds up all that comes after it.
     limit(&cloud, 1 << 30).await;
-    is_whole(&laptop, "cloud").await;
+    has_all_changes(&laptop, "cloud").await;
     laptop.commit("notes/room", json!({ "n": 2 })).await;
     laptop.ordered_by(&["laptop"]).await;
 
@@ -81,8 +82,10 @@ async fn a_restore_from_a_full_host_says_what_it_lacks_and_can_go_on_without() {
         laptop.set(&format!("notes/{n}"), json!({ "text": "x".repeat(NOTE_BYTES) })).await;
     }
     laptop.commit("notes/after", json!({ "n": 1 })).await;
-    // The order travels to the host behind the confirmation.
-    tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+    // The order travels to the host behind the confirmation, and a new name behind that.
+    let rename = RenameRequest { device: "cloud".into(), name: "renamed".into() };
+    laptop.ask::<DeviceRename>(&rename).await;
+    has_heard(&cloud, &fresh, &words).await;
     laptop.kill();
 
     let mut request = RestoreRequest {
@@ -121,7 +124,10 @@ async fn a_restore_waits_for_attachments_and_counts_those_that_the_host_had_no_r
         let request = ApplyRequest { path: notes.display().to_string(), ..ApplyRequest::default() };
         laptop.stream::<ImportApply>(&request).await.finish(|_| {}).await.unwrap();
         laptop.settle(Durability::Committed).await;
-        is_whole(&laptop, "cloud").await;
+        match name {
+            "small" => laptop.is_copied_to("cloud").await,
+            _ => has_all_changes(&laptop, "cloud").await,
+        }
     }
     let rehearsed = async || {
         let rehearsal = laptop.stream::<RecoveryTest>(&TestRequest::default()).await;

@@ -81,9 +81,9 @@ async fn try_restore(
     onto.stream::<RecoveryRestore>(&request).await.finish(|_| {}).await
 }
 
-/// Waits until a host knows that it was removed: one that does not takes a restored device in, and
-/// goes on ordering with it.
-async fn has_heard(host: &Node, other: &Node, words: &Secret) {
+/// Waits until a host knows that it was removed or renamed: one that does not know of its removal
+/// takes a restored device in, and goes on ordering with it.
+pub async fn has_heard(host: &Node, other: &Node, words: &Secret) {
     let peer = Some(host.ask::<InviteCreate>(&InviteRequest::default()).await.url);
     let words = words.clone();
     let request = RestoreRequest { words, peer, dry_run: true, ..RestoreRequest::default() };
@@ -97,7 +97,7 @@ async fn has_heard(host: &Node, other: &Node, words: &Secret) {
         found.await.map_err(|error| error.message)?;
         if names.contains(&host.name) { Err(format!("{names:?}")) } else { Ok(()) }
     };
-    until("the host hears that it was removed", PATIENCE, look).await;
+    until("the host knows no device by its name", PATIENCE, look).await;
 }
 
 /// Flips a bit in the longest sealed block behind the first so many bytes of each segment of a
@@ -496,7 +496,7 @@ async fn a_host_that_was_handed_nothing_takes_nothing_from_a_backup() {
     let (mut laptop, _, cloud) = household(&world).await;
     laptop.commit("notes/one", json!({ "n": 1 })).await;
     // Being hosted takes one link; the next one, which would carry everything, is too slow.
-    cloud.cable.delay(Duration::from_millis(300));
+    cloud.cable.delay(Duration::from_millis(600));
     add_peer(&laptop, &cloud).await;
     cloud.cable.cut();
     let (words, file) = back_up(&world, &laptop).await;
@@ -658,7 +658,7 @@ async fn a_host_that_was_handed_nothing_is_not_waited_for() {
     laptop.commit("notes/lost", json!({ "n": 1 })).await;
     let kit = laptop.ask::<RecoveryKit>(&Empty {}).await;
     // Being hosted takes one link; the next one, which would carry everything, is too slow.
-    cloud.cable.delay(Duration::from_millis(300));
+    cloud.cable.delay(Duration::from_millis(600));
     add_peer(&laptop, &cloud).await;
     cloud.cable.cut();
     laptop.kill();

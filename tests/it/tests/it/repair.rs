@@ -161,6 +161,7 @@ async fn without_anybody_who_has_it_a_check_says_whom_to_bring() {
     cloud.stop().await;
     laptop.stop().await;
     wipe_middle(&laptop);
+    let unnoticed = files(&laptop.dir);
     laptop.start().await;
     let said = tokio::task::block_in_place(|| verify(&laptop));
     let text = String::from_utf8_lossy(&said.stdout) + String::from_utf8_lossy(&said.stderr);
@@ -168,7 +169,11 @@ async fn without_anybody_who_has_it_a_check_says_whom_to_bring() {
     assert!(text.contains("nobody who can be reached has it"), "{text}");
     assert!(text.contains("bring cloud, phone online"), "{text}");
 
+    // A pod that knows of damage repairs it by itself, at times before the command does.
+    laptop.stop().await;
+    put_back(&laptop, &unnoticed);
     cloud.start().await;
+    laptop.start().await;
     laptop.meets("cloud").await;
     let said = tokio::task::block_in_place(|| verify(&laptop));
     let text = String::from_utf8_lossy(&said.stdout) + String::from_utf8_lossy(&said.stderr);

@@ -103,7 +103,10 @@ fn damage_largest(node: &Node) {
 }
 
 async fn is_told_damaged(node: &Node) -> bool {
-    let is_damaged = node.repair().await.damage.iter().any(|one| !one.repaired);
+    let answer = node.repair().await;
+    // Shown if the test fails.
+    eprintln!("{} after a repair: {answer:?}", node.name);
+    let is_damaged = answer.damage.iter().any(|one| !one.repaired);
     assert_eq!(node.status().await.state.is == StateWord::NeedsAttention, is_damaged);
     is_damaged
 }
@@ -256,7 +259,7 @@ async fn a_block_of_an_attachment_is_missed_and_comes_back() {
     let world = World::new();
     let (mut laptop, mut phone) = laptop_and_phone(&world).await;
     import_picture(&world, &laptop).await;
-    laptop.settle(Durability::Copied).await;
+    laptop.is_copied_to("phone").await;
     laptop.stop().await;
     phone.stop().await;
     damage_largest(&laptop);
@@ -277,6 +280,7 @@ async fn a_rehearsal_finds_an_attachment_that_is_damaged_at_the_host() {
     add_peer(&laptop, &cloud).await;
     import_picture(&world, &laptop).await;
     laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    laptop.is_copied_to("cloud").await;
     let rehearsed = async |laptop: &Node| {
         let rehearsal = laptop.stream::<RecoveryTest>(&TestRequest::default()).await;
         let answer = rehearsal.finish(|_| {}).await.map_err(|error| error.message)?;

@@ -23,6 +23,13 @@ async fn a_checkpoint_is_sealed_by_those_who_are_there_and_not_away_for_long() {
     laptop.commit("notes/one", json!({ "n": 1 })).await;
     phone.hears("notes/one").await;
     phone.settle(rhizome_api::Durability::Committed).await;
+    // The command waits only a moment for seals, and names who is late.
+    laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    let is_sealed = async || {
+        let snapshots = laptop.ask::<SnapshotList>(&Empty {}).await.snapshots;
+        snapshots.last().filter(|one| one.sealed).map(drop).ok_or(format!("{snapshots:?}"))
+    };
+    until("both have sealed it", PATIENCE, is_sealed).await;
     let both = laptop.ask::<SnapshotCreate>(&Empty {}).await;
     assert_eq!((both.snapshot.sealed, both.unsealed_by), (true, vec![]));
 

@@ -17,7 +17,7 @@ impl Shell {
     fn new(folder: &str) -> Self {
         let world = World::new();
         let shell = Self { pod: world.dir().join(folder), world };
-        shell.says("r init --name Ana >/dev/null");
+        assert_eq!(shell.says("r init --name Ana >/dev/null; echo $?"), "0");
         shell
     }
 

@@ -3,8 +3,8 @@
 use crate::support::{
     Node, PATIENCE, World, add_peer, agree, household, laptop_and_phone, link, until,
 };
-use rhizome_api::data::{BatchRequest, GetRequest, Merge, Read, WaitRequest, Write};
-use rhizome_api::{DataBatch, DataGet, DataWait, DeviceKind, Durability, ReadLevel};
+use rhizome_api::data::{BatchRequest, GetRequest, Merge, Read, SettleRequest, WaitRequest, Write};
+use rhizome_api::{DataBatch, DataGet, DataSettle, DataWait, DeviceKind, Durability, ReadLevel};
 use rhizome_pod::{DEFAULT_APP, Pod};
 use rhizome_sdk::{App, Code, Collection, Database, Error, Rhizome, Transaction};
 use serde_json::{Value as Json, json};
@@ -91,13 +91,13 @@ async fn no_addition_of_two_devices_is_lost_and_alone_there_is_none() {
 
     phone.stop().await;
     cloud.stop().await;
-    let refused = || async {
-        match add_one(&laptop).await {
-            Err(id) if id == "RZ-0113" => Ok(()),
-            other => Err(format!("{other:?}")),
-        }
+    let is_cut_off = async || {
+        let request = SettleRequest { level: Durability::Local, ..SettleRequest::default() };
+        let answer = laptop.ask::<DataSettle>(&request).await;
+        if answer.is_cut_off { Ok(()) } else { Err(format!("{answer:?}")) }
     };
-    until("the laptop knows that it is alone", PATIENCE, refused).await;
+    until("the laptop knows that it is alone", PATIENCE, is_cut_off).await;
+    assert_eq!(add_one(&laptop).await.unwrap_err(), "RZ-0113");
     assert_eq!(latest(&laptop).await.unwrap_err(), "RZ-0113");
     laptop.set("notes/alone", json!({ "n": 1 })).await;
 

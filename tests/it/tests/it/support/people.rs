@@ -130,6 +130,17 @@ impl Node {
         devices
     }
 
+    /// Waits until a device of that name has acknowledged everything, attachments included.
+    pub async fn is_copied_to(&self, name: &str) {
+        let what = format!("{name} holds all that {} does", self.name);
+        let look = || async {
+            let devices = self.devices().await;
+            let holds_all = devices.iter().any(|device| device.name == name && device.holds_all);
+            if holds_all { Ok(()) } else { Err(format!("{devices:?}")) }
+        };
+        until(&what, PATIENCE, look).await;
+    }
+
     /// Waits until it is connected to a device of that name.
     pub async fn meets(&self, name: &str) {
         let what = format!("{} is connected to {name}", self.name);
