@@ -1,9 +1,9 @@
 //! What a replica can say of itself: where data is, and who waits for whom.
 
-use crate::access::Access;
+use crate::access::{Access, ReplicaError};
 use crate::control::belongs;
 use crate::replica::{Replica, Role};
-use crate::rows::{self, EntryRow};
+use crate::rows::{self, EntryRow, EventRow};
 use rhizome_block::Gather;
 use rhizome_cluster::EntryBody;
 use rhizome_identity::DeviceId;
@@ -176,13 +176,28 @@ impl Replica {
         placed && self.order.applied == self.order.end
     }
 
-    /// Whether what is written now can get its place soon, as far as this device can tell: enough
-    /// voters are within reach, or one at least where it has no vote itself.
+    /// When the oldest change here was made that has no place in the order, in milliseconds since
+    /// 1970 by the clock of its device. Events that cannot be opened here say no time.
+    pub fn unplaced_since_ms(&self, access: &Access<'_, '_>) -> Result<Option<u64>, ReplicaError> {
+        let records = self.control.tentative().into_iter();
+        let mut oldest = records.map(|record| record.clock() >> 16).min();
+        for (log, one) in self.logs.iter().filter(|(log, one)| one.row.placed < self.counting(log))
+        {
+            let key = rows::event_key(log, one.row.placed + 1);
+            let first: Option<EventRow> = rows::get(access.index, &key)?;
+            let made_ms = first.map(|row| row.clock.ms()).filter(|ms| *ms > 0);
+            oldest = oldest.into_iter().chain(made_ms).min();
+        }
+        Ok(oldest)
+    }
+
+    /// Whether what is written now can get its place soon, as far as this device can tell: most
+    /// voters are within reach. One is enough where it is not known whom that one reaches.
     #[must_use]
     pub fn may_order(&self) -> bool {
         let voters = self.control.committed_state().voters();
         let reached = voters.iter().filter(|voter| self.reaches_voter(voter)).count();
-        if voters.contains(&self.device()) { reached > voters.len() / 2 } else { reached > 0 }
+        if self.hears_whom_voters_reach() { reached > voters.len() / 2 } else { reached > 0 }
     }
 
     /// Whether enough of those that decide are left to confirm anything without these devices, and

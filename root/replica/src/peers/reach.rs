@@ -108,6 +108,12 @@ impl Replica {
         *device == self.device() || self.peers.get(device).is_some_and(|peer| peer.greeted)
     }
 
+    /// Whether this device votes, or is told by a voter itself whom that reaches.
+    pub(crate) fn hears_whom_voters_reach(&self) -> bool {
+        let (me, voters) = (self.device(), self.control.committed_state().voters());
+        voters.contains(&me) || self.is_trusted(&me) && voters.iter().any(|one| self.is_near(one))
+    }
+
     /// Whether a voter is within reach. Nobody passes on what voters say to each other: so one of
     /// them reaches another only through a third, which can lead both.
     #[must_use]

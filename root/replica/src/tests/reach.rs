@@ -118,3 +118,20 @@ fn an_order_that_a_host_made_up_is_not_waited_for_once_it_says_otherwise() {
     assert!(!say(vec![home], u64::MAX));
     assert!(say(vec![home], 0));
 }
+
+#[test]
+fn a_voter_that_is_cut_off_from_the_others_is_not_enough_for_who_meets_only_it() {
+    let mut world = World::new(HomeServer);
+    let [second, third, browser] =
+        [HomeServer, HomeServer, Browser].map(|kind| world.link(0, kind));
+    [second, third, browser].iter().for_each(|other| world.connect(0, *other));
+    world.plan(0);
+    world.settle();
+    assert_eq!(world.nodes[browser].replica.control().committed_state().voters().len(), 3);
+    world.disconnect(0, second);
+    world.settle();
+    assert!(world.nodes[browser].replica.may_order(), "two of three");
+    world.disconnect(0, third);
+    world.settle();
+    assert!(!world.nodes[browser].replica.may_order());
+}
