@@ -106,7 +106,7 @@ export class Query {
 
   /** What the pod is asked. */
   selection() {
-    const { where = [], start, end, limit, last } = this.#parts;
+    const { where = [], start, end, limit, last, group } = this.#parts;
     const order = start?.doc || end?.doc ? wholeOrder(this.#parts) : (this.#parts.order ?? []);
     const place = (side) => (side.doc ? cursor(placeOf(side.doc, order), side.inclusive) : side);
     const parts = [`"where":[${where.join()}]`, `"order":${JSON.stringify(order)}`];
@@ -114,6 +114,7 @@ export class Query {
     if (end) parts.push(`"end":${place(end)}`);
     if (limit !== undefined) parts.push(`"limit":${limit}`);
     if (last) parts.push('"last":true');
+    if (group) parts.push('"group":true');
     return parts.join();
   }
 

@@ -2,7 +2,7 @@
 
 import { checkFunction, nameOf } from './arguments.js';
 import { Batch } from './batch.js';
-import { Collection } from './collection.js';
+import { Collection, Query } from './collection.js';
 import { Document, DocumentRef } from './document.js';
 import { opaque } from './opaque.js';
 import { isMerelyKnown, step } from './results.js';
@@ -25,6 +25,11 @@ export class Database {
   /** A collection, there or not. */
   collection(path, ...more) {
     return new Collection(this, nameOf('a path', path, more));
+  }
+
+  /** The documents of all collections of one name, wherever they lie. */
+  collectionGroup(name) {
+    return new Query(this, nameOf('the name of a collection', name), { group: true });
   }
 
   /** A document, there or not. */

@@ -197,7 +197,7 @@ class BoundField {
     const text = this.#text;
     this.#underWay += 1;
     const editing = text.splice(at, length, insert);
-    const edit = { at, delete: length, insert, value: text.value };
+    const edit = text._lastSplice;
     const failure = editing.then(() => undefined, (error) => ({ ...edit, error }));
     failure.then((failed) => text === this.#text && this.#edited(failed)).catch(this.fail);
   }

@@ -35,7 +35,10 @@ export type Merged<T> = { [K in keyof T]?: WrittenField<T[K], 'some'> };
 /** Some fields as they are changed, and others by names with dots. */
 export type Changed<T> = Partial<Written<T>> | (Partial<Written<T>> & { [path: `${string}.${string}` | `\`${string}`]: any });
 
-/** How far a change has travelled. */
+/**
+ * How far a change has travelled. In a pod in JavaScript a document is `local` while a change of this
+ * device has no place, `copied` while only those of others have none, and never `pinned`.
+ */
 export type Durability = 'local' | 'copied' | 'committed' | 'pinned';
 
 export type Comparison =
@@ -141,6 +144,8 @@ interface WasmModule {}
 export class Database {
   readonly app: string;
   collection<T = Record<string, any>>(path: string): Collection<T>;
+  /** The documents of all collections of one name, wherever they lie. */
+  collectionGroup<T = Record<string, any>>(name: string): Query<T>;
   doc<T = Record<string, any>>(path: string): DocumentRef<T>;
   /** Writes that happen together or not at all. */
   batch(): Batch;

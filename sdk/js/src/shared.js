@@ -11,6 +11,8 @@ export class Shared {
   #kept;
   #last;
   #isBusy = false;
+  /** The last edit, as long as it waits for its turn. */
+  waiting;
   #refreshed = Promise.resolve();
 
   /** `kind` is `text` or `list`; `empty` is shown until it is refreshed. */
@@ -56,15 +58,27 @@ export class Shared {
 
   /** Shows `value` and sends the edit that leads there. Each is an edit of what the one before left. */
   edit(value, members) {
-    this.value = value;
+    return this.queue({ value, members: () => members });
+  }
+
+  /** The edit that is `waiting` was made longer: shows its new value, and ends with it. */
+  amended() {
+    this.value = this.waiting.value;
+    return this.#last;
+  }
+
+  /** Like `edit`, with one whose `value` and `members()` may change until its turn has come. */
+  queue(edit) {
+    [this.value, this.waiting] = [edit.value, edit];
     const send = async () => {
-      const edited = await this.#ask('edit', `"version":${JSON.stringify(this.#version)}`, members);
-      [this.#kept, this.#version] = [value, edited.version];
+      if (this.waiting === edit) this.waiting = undefined;
+      const edited = await this.#ask('edit', `"version":${JSON.stringify(this.#version)}`, edit.members());
+      [this.#kept, this.#version] = [edit.value, edited.version];
     };
     // What was built on one that fails, fails too; then the value is what it was, and can be edited again.
     const mine = this.#isBusy ? this.#last.then(send) : send();
     const ended = () => {
-      if (this.#last === mine) [this.value, this.#isBusy] = [this.#kept, false];
+      if (this.#last === mine) [this.value, this.#isBusy, this.waiting] = [this.#kept, false, undefined];
     };
     [this.#last, this.#isBusy] = [mine, true];
     this.#finish(mine.then(ended, ended));

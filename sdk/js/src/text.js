@@ -9,6 +9,9 @@ import { opaque } from './opaque.js';
 import { Shared } from './shared.js';
 import { TAGS, decode, encode } from './values.js';
 
+/** Most units that are gathered into one edit: minutes of typing, and far below any limit. */
+const GATHERED_MAX = 4096;
+
 /** A text as somebody sees it. What they do to it merges with what others write meanwhile. */
 export class Text {
   static {
@@ -18,6 +21,8 @@ export class Text {
   #shared;
   /** What was marked at the last `refresh`: `{ at, length, name, value }`. */
   marks = [];
+  /** @private The edit that the last `splice` became part of: `{ at, delete, insert, value }`. */
+  _lastSplice;
 
   /** @private [`DocumentRef.text`] opens one. */
   constructor(db, path, field) {
@@ -41,12 +46,19 @@ export class Text {
     });
   }
 
-  /** Replaces `length` units at a position. */
+  /** Replaces `length` units at a position. Letters that are typed on while an edit is saved become one edit. */
   async splice(at, length, insert = '') {
     checkString(insert);
     const [from, count] = inPoints(this.value, at, length);
-    const text = spliced(this.value, { at, delete: length, insert });
-    await this.#shared.edit(text, `"changes":[${JSON.stringify({ at: from, delete: count, insert })}]`);
+    const [last, value] = [this._lastSplice, spliced(this.value, { at, delete: length, insert })];
+    if (last && last === this.#shared.waiting && length === 0 && goesOn(last, at, insert)) {
+      Object.assign(last, { insert: last.insert + insert, value });
+      return this.#shared.amended();
+    }
+    const members = () => `"changes":[${JSON.stringify({ at: from, delete: count, insert: edit.insert })}]`;
+    const edit = { at, delete: length, insert, value, members };
+    this._lastSplice = edit;
+    await this.#shared.queue(edit);
   }
 
   /** Makes the text into another one: where it differs is edited. */
@@ -66,6 +78,12 @@ export class Text {
   unmark(at, length, name) {
     return this.mark(at, length, name, null);
   }
+}
+
+/** Whether letters go on where an edit ends, and the pod would refuse neither for the other's sake. */
+function goesOn(edit, at, insert) {
+  const both = edit.insert + insert;
+  return at === edit.at + edit.insert.length && both.length <= GATHERED_MAX && both.isWellFormed?.();
 }
 
 /** An edit is shown before the pod can refuse it. */

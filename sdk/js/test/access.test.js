@@ -160,6 +160,22 @@ test('what is typed is saved once, though an answer is lost or the pod is away',
   await saved('?pay 100! now?');
 });
 
+test('letters that went as one edit are saved once, though its answer is lost', { skip }, async (t) => {
+  const { type, saved } = await bound(t, (await granted(t)).db.doc('todos/1'));
+  const { send } = WebSocket.prototype;
+  const sending = t.mock.method(WebSocket.prototype, 'send', function loseTheAnswer(text) {
+    send.call(this, text);
+    if (!text.includes('bcd')) return;
+    sending.mock.restore();
+    this.onmessage = () => this.close();
+  });
+  for (const letter of 'abcd') type(letter);
+  await until('they were sent', () => WebSocket.prototype.send === send);
+  await saved('pay abcd');
+  type('!');
+  await saved('pay abcd!');
+});
+
 test('a field whose document was deleted is empty, and the next letter makes it anew', { skip }, async (t) => {
   const ref = (await granted(t)).db.doc('todos/1');
   const { field, type, saved } = await bound(t, ref);

@@ -4,6 +4,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { serverTime } from '../src/index.js';
 import { testCluster } from '../src/test/index.js';
+import { until } from './native.js';
+
+const DAY_MS = 24 * 60 * 60 * 1000;
 
 test('what two devices write while they are apart merges', async () => {
   const { a, b, net, close } = await testCluster({ seed: 42 });
@@ -190,4 +193,35 @@ test('devices and listeners go on while a test runner holds all timers', async (
   await net.settle();
   assert.equal(heard.at(-1), 'milk');
   await close();
+});
+
+test('what another device wrote is copied until it has its place, and only what this one wrote is local', async (t) => {
+  const { a, b, c, net, close } = await testCluster({ devices: 3 });
+  t.after(close);
+  net.partition([a], [b, c]);
+  const heard = [];
+  c.doc('notes/1').watch((doc) => doc && heard.push(doc.durability));
+  await b.doc('notes/1').set({ text: 'from b' });
+  await net.settle();
+  const told = [await b.doc('notes/1').get(), await c.doc('notes/1').get(), ...(await c.collection('notes').get())];
+  assert.deepEqual([...told.map((doc) => doc.durability), ...heard], ['local', 'copied', 'copied', 'copied']);
+  await c.doc('notes/1').update({ seen: true });
+  await net.settle();
+  assert.equal((await b.doc('notes/1').get()).durability, 'local', 'its own change is not the last, and has no place');
+});
+
+test('an index that is read stays, and one that is not goes after a month', async (t) => {
+  const { a, time, close } = await testCluster();
+  t.after(close);
+  const notes = a.collection('notes');
+  await notes.add({ daily: 1, once: 1, late: 1 });
+  const indexOn = async (field) => (await notes.where(field, '==', 1).explain()).index;
+  const build = (field) => until(`the index on ${field} is built`, () => indexOn(field));
+  for (const field of ['daily', 'once']) await build(field);
+  time.pass(20 * DAY_MS);
+  await indexOn('daily');
+  await build('late');
+  time.pass(20 * DAY_MS);
+  await build('later');
+  assert.deepEqual([await indexOn('daily'), await indexOn('once')].map(Boolean), [true, false]);
 });

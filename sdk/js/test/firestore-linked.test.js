@@ -296,6 +296,21 @@ test('a listener without metadata hears of no commit, but knows of it in its nex
   assert.deepEqual(heard, [[], [true], [false, true]]);
 });
 
+test('what another device wrote has no pending writes, though it has no place yet', { skip }, async (t) => {
+  const [{ pod, put, open }, host] = [await behind(t), await NativePod.empty(t, ['--host'])];
+  await pod.ask('peer.add', { address: (await host.ask('admin.invite.create', {})).url });
+  await until('the cloud peer decides', async () => {
+    const { order } = await pod.ask('status', {});
+    return order.committed_all && order.voters.length === 1 && order.voters[0] !== 'laptop';
+  });
+  await host.stop();
+  const heard = new Map();
+  onSnapshot(doc(open(), 'notes/old'), (snapshot) => heard.set(snapshot.get('n'), snapshot.metadata.hasPendingWrites));
+  await put('notes/old', 3);
+  await until('it is heard', () => heard.has(3));
+  assert.equal(heard.get(3), false, 'an app that skips its own echo would never show it');
+});
+
 /** Runs a program on a device's folder; `says` waits for one of its lines. */
 function run(t, folder, ...what) {
   const options = ['--experimental-websocket', ...what];

@@ -412,6 +412,21 @@ test('who types on while the last letter is kept garbles nothing', async (t) => 
   assert.equal(other.value, 'hello, world');
 });
 
+test('a group is all collections of one name', async (t) => {
+  const rhizome = await Rhizome.open();
+  t.after(() => rhizome.close());
+  const db = rhizome.connect('org.example.test');
+  const paths = ['lists/a/items/1', 'items/2', 'lists/b/items/3', 'lists/b/others/4'];
+  for (const [rank, path] of paths.entries()) await db.doc(path).set({ rank });
+  const items = db.collectionGroup('items').orderBy('rank');
+  const pathsOf = (docs) => docs.map((doc) => doc.ref.path);
+  const [first] = await items.limit(1).get();
+  assert.deepEqual(pathsOf(await items.startAfter(first).get()), paths.slice(1, 3));
+  assert.deepEqual(pathsOf(await new Promise((heard, fail) => items.watch(heard, fail))), paths.slice(0, 3));
+  assert.equal(await items.count(), 3);
+  await assert.rejects(db.collectionGroup('lists/a/items').get(), { code: 'invalid-argument' });
+});
+
 test('a query says which index answers it', async (t) => {
   const rhizome = await Rhizome.open();
   t.after(() => rhizome.close());

@@ -104,3 +104,14 @@ test('marks stay with their characters, and grow unless they are told not to', a
   assert.deepEqual(await marked(), [['b', 'link', '/b']]);
   await assert.rejects(theirs.mark(1, 1, 'bold'), { code: 'invalid-argument' });
 });
+
+test('letters that are typed while one is saved become one change', async (t) => {
+  const { here } = await apart(t, { text: '' });
+  const text = await here.text('text');
+  const typed = Array.from('hello', (letter, at) => text.splice(at, 0, letter));
+  const others = [text.mark(0, 5, 'bold'), text.splice(5, 0, '!'), text.splice(0, 1, 'H'), text.splice(1, 0, '\ud83d')];
+  const ended = await Promise.allSettled([...typed, ...others]);
+  assert.deepEqual(ended.map(({ status }) => status === 'rejected').indexOf(true), 8, 'half a letter fails alone');
+  assert.equal((await here.get()).data.text, 'Hello!');
+  assert.ok((await here.history()).length <= 6, 'the document, a letter, the other four, and three edits');
+});

@@ -1,26 +1,22 @@
 //! The methods of the local API that one device can answer alone.
 
+use crate::durability::Here;
 use crate::replica::{Clock, Replica};
 use crate::watches::WatchId;
 use crate::writing::Field;
 use rhizome_api::data::{
-    AggregateAnswer, AggregateRequest, Explain, GetAnswer, GetRequest, HashAnswer, QueryAnswer,
-    QueryRequest, WatchEvent, WatchRequest,
+    AggregateAnswer, AggregateRequest, Document, Explain, GetAnswer, GetRequest, HashAnswer,
+    QueryAnswer, QueryRequest, WatchEvent, WatchRequest,
 };
-use rhizome_api::{self as api, ApiError, Durability, Envelope, Method, Problem, ReadLevel};
+use rhizome_api::{self as api, ApiError, Envelope, Method, Problem, ReadLevel};
 use rhizome_block::Gather;
-use rhizome_doc::{Doc, Documents, Query, Target};
+use rhizome_doc::{Doc, Documents, Target};
 use rhizome_request::hash::Held;
 use rhizome_request::{
-    ListEdit, TextEdit, aggregates_of, api_error, document_json, query_of, read_list, read_text,
-    target_of, value_json,
+    Counted, ListEdit, TextEdit, aggregates_of, api_error, document_json, query_of, read_list,
+    read_text, target_of, value_json,
 };
 use serde_json::Value as Json;
-
-/// How far the newest change of a document has travelled.
-pub fn durability(doc: &Doc) -> Durability {
-    if doc.at.is_some() && !doc.pending { Durability::Committed } else { Durability::Local }
-}
 
 impl Replica {
     /// Answers `method`, whose request is the JSON text `request`, with the text of an envelope:
@@ -39,7 +35,7 @@ impl Replica {
                 tell::<api::DataQuery>(request, |asked| self.query(clock, &asked))
             }
             api::DataAggregate::NAME => {
-                tell::<api::DataAggregate>(request, |asked| self.aggregate(&asked))
+                tell::<api::DataAggregate>(request, |asked| self.aggregate(clock, &asked))
             }
             api::DataLs::NAME => tell::<api::DataLs>(request, |asked| self.ls(asked)),
             api::DataHistory::NAME => {
@@ -113,7 +109,13 @@ impl Replica {
         };
         let found = found.map_err(|error| api_error::documents(&error))?;
         let doc = found.ok_or_else(|| api_error::missing(&app, &path))?;
-        Ok(GetAnswer { document: document_json(&doc, durability(&doc)) })
+        Ok(GetAnswer { document: self.told(&documents, &doc) })
+    }
+
+    /// A document as it is told.
+    pub(crate) fn told(&self, documents: &Documents, doc: &Doc) -> Document {
+        let here = Here { index: &self.index, replica: self.engine.replica() };
+        document_json(doc, here.durability(documents, doc))
     }
 
     fn query(
@@ -121,21 +123,21 @@ impl Replica {
         clock: &mut Clock<'_>,
         asked: &QueryRequest,
     ) -> Result<QueryAnswer, ApiError> {
-        let since_ms = if asked.explain { clock().now_ms } else { 0 };
+        let since_ms = clock().now_ms;
         let documents = self.indexing.documents(&rhizome_request::app(asked.app.clone())?);
         let query = query_of(&asked.collection, &asked.selection)?;
-        let plan = self.plan(&documents, &query).map_err(|error| api_error::query(&error))?;
-        let found =
-            documents.query(&self.index, &query).map_err(|error| api_error::query(&error))?;
-        let explain = asked.explain.then(|| {
-            let took_us = clock().now_ms.saturating_sub(since_ms) * 1000;
-            let matched = found.len() as u64;
-            let index = plan.is_indexed().then(|| plan.explain());
-            let scanned = if index.is_some() { matched } else { self.count(&documents, &query)? };
-            Ok::<_, ApiError>(Explain { index, scanned, matched, took_us })
+        let refused = |error| api_error::query(&error);
+        let plan = self.plan(&documents, &query, since_ms).map_err(refused)?;
+        let counted = Counted::new(&self.index);
+        let found = documents.query(&counted, &query).map_err(refused)?;
+        let explain = asked.explain.then(|| Explain {
+            index: plan.is_indexed().then(|| plan.explain()),
+            scanned: counted.scanned(found.len()),
+            matched: found.len() as u64,
+            took_us: clock().now_ms.saturating_sub(since_ms) * 1000,
         });
-        let found = found.iter().map(|doc| document_json(doc, durability(doc))).collect();
-        Ok(QueryAnswer { documents: found, explain: explain.transpose()? })
+        let documents = found.iter().map(|doc| self.told(&documents, doc)).collect();
+        Ok(QueryAnswer { documents, explain })
     }
 
     fn hash(&self) -> Result<HashAnswer, ApiError> {
@@ -149,17 +151,15 @@ impl Replica {
         rhizome_request::hash::of(&self.index, &held)
     }
 
-    /// How many documents a query looks at that has no index.
-    fn count(&self, documents: &Documents, query: &Query) -> Result<u64, ApiError> {
-        let all = documents.query(&self.index, &Query::of(query.scope.clone()));
-        Ok(all.map_err(|error| api_error::query(&error))?.len() as u64)
-    }
-
-    fn aggregate(&mut self, asked: &AggregateRequest) -> Result<AggregateAnswer, ApiError> {
+    fn aggregate(
+        &mut self,
+        clock: &mut Clock<'_>,
+        asked: &AggregateRequest,
+    ) -> Result<AggregateAnswer, ApiError> {
         let documents = self.indexing.documents(&rhizome_request::app(asked.app.clone())?);
         let query = query_of(&asked.collection, &asked.selection)?;
         let numbers = aggregates_of(&asked.numbers)?;
-        self.plan(&documents, &query).map_err(|error| api_error::query(&error))?;
+        self.plan(&documents, &query, clock().now_ms).map_err(|error| api_error::query(&error))?;
         let values = documents.aggregate(&self.index, &query, &numbers);
         let values = values.map_err(|error| api_error::query(&error))?;
         Ok(AggregateAnswer { values: values.iter().map(value_json).collect() })
@@ -167,15 +167,15 @@ impl Replica {
 
     /// Begins to listen, with the request of `data.watch`; what is heard comes with
     /// [`Replica::news`].
-    pub fn watch(&mut self, request: &str) -> Result<WatchId, ApiError> {
+    pub fn watch(&mut self, clock: &mut Clock<'_>, request: &str) -> Result<WatchId, ApiError> {
         let asked: WatchRequest = parsed(request)?;
         let documents = self.indexing.documents(&rhizome_request::app(asked.app.clone())?);
         if let Target::Query(query) = target_of(&asked.path, &asked.selection)? {
-            let planned = self.plan(&documents, &query);
+            let planned = self.plan(&documents, &query, clock().now_ms);
             planned.map_err(|error| api_error::query(&error))?;
         }
-        let from_cache = !self.engine.replica().is_current();
-        self.watches.begin(&self.index, documents, &asked, from_cache)
+        let here = Here { index: &self.index, replica: self.engine.replica() };
+        self.watches.begin(here, documents, &asked)
     }
 
     /// Ends to listen.

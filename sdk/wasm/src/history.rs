@@ -1,24 +1,23 @@
 //! What there is and what happened: documents page by page, their history, and values that lost.
 
-use crate::answers::durability;
 use crate::replica::{Clock, Replica};
 use rhizome_api::conflict::{self, ResolveRequest};
 use rhizome_api::data::{
     HistoryAnswer, HistoryEntry, HistoryRequest, LsAnswer, LsRequest, RestoreRequest, WriteAnswer,
 };
 use rhizome_api::{ApiError, Durability, Problem};
-use rhizome_doc::{Doc, HistoryEntry as Change, Mutation};
+use rhizome_doc::{Doc, Documents, HistoryEntry as Change, Mutation};
 use rhizome_engine::{Opened, device_name, record_at_start, said, taken_in};
 use rhizome_log::{LogId, OpenEvent};
 use rhizome_replica::Known;
-use rhizome_request::{Left, Past, document_json};
+use rhizome_request::{Left, Past};
 
 impl Replica {
     /// Lists collections, or the documents of one.
     pub(crate) fn ls(&self, asked: LsRequest) -> Result<LsAnswer, ApiError> {
+        let documents = Documents::new(&rhizome_request::app(asked.app.clone())?);
         rhizome_request::ls(&self.index, asked, |path, record| {
-            let doc = Doc::of(path, record)?;
-            Some(document_json(&doc, durability(&doc)))
+            Some(self.told(&documents, &*Doc::of(path, record)?))
         })
     }
 

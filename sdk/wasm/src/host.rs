@@ -234,7 +234,8 @@ impl HostReplica {
 
     /// Begins to listen.
     pub fn watch(&mut self, request: &str) -> std::result::Result<u32, JsValue> {
-        self.replica.watch(request).map_err(|error| told(&error))
+        let Self { host, replica } = self;
+        replica.watch(&mut || tick(host), request).map_err(|error| told(&error))
     }
 
     /// Ends to listen.

@@ -18,6 +18,11 @@ const WAITING_MAX: usize = 8;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
+/// Days since 1970.
+fn day(ms: u64) -> u32 {
+    u32::try_from(ms / DAY_MS).unwrap_or(u32::MAX)
+}
+
 /// Indexes that queries would rather read. Clones share them.
 #[derive(Clone, Default)]
 pub struct Indexing {
@@ -50,15 +55,17 @@ impl Indexing {
 }
 
 impl Replica {
-    /// How a query is answered now; the index it lacks is built from here on.
+    /// How a query is answered now; the index it lacks is built from here on, and those that it
+    /// reads are noted as used today.
     pub(crate) fn plan(
         &mut self,
         documents: &Documents,
         query: &Query,
+        now_ms: u64,
     ) -> Result<Plan, AnswerError> {
         let plan = documents.plan(&self.index, query)?;
-        if let Plan::Scan { wanted } = &plan {
-            self.indexing.note(WantedIndex::new(documents, &query.scope, wanted));
+        for parts in plan.to_keep(day(now_ms)) {
+            self.indexing.note(WantedIndex::new(documents, &query.scope, parts));
         }
         Ok(plan)
     }
@@ -68,7 +75,7 @@ impl Replica {
         let Some(wanted) = self.indexing.waiting().front().cloned() else {
             return Ok(false);
         };
-        let today = u32::try_from(clock().now_ms / DAY_MS).unwrap_or(u32::MAX);
+        let today = day(clock().now_ms);
         let told = Arc::new(OnceLock::new());
         let tell = Arc::clone(&told);
         let stretch = Work::Edit(Box::new(move |overlay: &mut Overlay<'_>| {

@@ -8,6 +8,7 @@
 
 mod answers;
 mod damage;
+mod durability;
 mod earlier_data;
 mod forget;
 mod group_commit;

@@ -1,6 +1,7 @@
 //! Opening the disk once more while listeners stay: after it refused, and where the history that it
 //! holds does not count any more or is left to nobody else.
 
+use crate::durability::Here;
 use crate::journal::{StoreJournal, mended};
 use crate::opening::{self, OpeningError};
 use crate::replica::{Clock, Replica, refused};
@@ -72,7 +73,7 @@ impl Replica {
         }
         self.engine.prune_with_peers(!self.keeps_history);
         self.links.close_all();
-        self.watches.look_again(&self.index, !self.engine.replica().is_current())?;
+        self.watches.look_again(Here { index: &self.index, replica: self.engine.replica() })?;
         let (journal, opened) = (StoreJournal(&self.store), vec![Work::Input(Input::Opened)]);
         let opened = self.engine.batch(clock, &self.index, &journal, opened);
         opened.map(drop).map_err(|error| refused(&error.into()))

@@ -1,6 +1,7 @@
 //! One device: its keys, its log, its documents, and who listens to them.
 
 use crate::damage::Damage;
+use crate::durability::Here;
 use crate::index::SavedIndex;
 use crate::indexing::Indexing;
 use crate::journal::StoreJournal;
@@ -228,8 +229,8 @@ impl Replica {
                 let is_alarm = |effect: &&Effect| matches!(effect, Effect::Alarm(_));
                 self.alarms += done.effects.iter().filter(is_alarm).count() as u64;
                 self.links.perform(&done.effects);
-                let from_cache = !self.engine.replica().is_current();
-                self.watches.tell(&self.index, &done.changes, from_cache)?;
+                let here = Here { index: &self.index, replica: self.engine.replica() };
+                self.watches.tell(here, &done.changes)?;
                 // What was asked for is done; if this fails, the next piece of work tries again.
                 self.is_doubtful = self.settle_history(clock, &done.effects).is_err();
                 Ok(done)

@@ -174,7 +174,7 @@ fn listeners_hear_what_changes_in_their_result_until_they_end() {
     let mut host = Host::new();
     let mut replica = host.open();
     host.set(&mut replica, "notes/1", "one");
-    let watch = replica.watch(r#"{"path":"notes"}"#).unwrap();
+    let watch = replica.watch(&mut || tick(&mut host.ticks), r#"{"path":"notes"}"#).unwrap();
     let kinds = |replica: &mut Replica| {
         let news = serde_json::to_value(replica.news()).unwrap();
         let kind = |event: &Json| event[1]["changes"][0]["kind"].clone();
@@ -241,7 +241,7 @@ fn what_a_disk_gives_back_later_never_happened() {
     host.set(&mut replica, "notes/1", "kept");
     let files: Vec<_> = host.disk.list().unwrap();
     let before: Vec<_> = files.iter().map(|name| host.disk.bytes(name).unwrap()).collect();
-    replica.watch(r#"{"path":"notes"}"#).unwrap();
+    replica.watch(&mut || tick(&mut host.ticks), r#"{"path":"notes"}"#).unwrap();
     host.set(&mut replica, "notes/2", "acknowledged too soon");
     replica.news();
     for (name, bytes) in files.iter().zip(before) {

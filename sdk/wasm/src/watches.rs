@@ -1,7 +1,6 @@
 //! Listeners: each hears what changed in its result, in the order in which it changed.
 
-use crate::answers::durability;
-use crate::index::SavedIndex;
+use crate::durability::Here;
 use rhizome_api::data::{WatchEvent, WatchRequest};
 use rhizome_api::{ApiError, Problem};
 use rhizome_doc::{Change, Documents, Listener, Snapshot, Target};
@@ -26,7 +25,7 @@ impl Watching {
     /// What there is to tell after a batch.
     fn hear(
         &mut self,
-        index: &SavedIndex,
+        here: Here<'_>,
         changes: &[(Arc<str>, Change)],
         from_cache: bool,
     ) -> Result<Option<WatchEvent>, ApiError> {
@@ -36,13 +35,13 @@ impl Watching {
             true => None,
             false => self
                 .listener
-                .update(&self.documents, index, &ours)
+                .update(&self.documents, here.index, &ours)
                 .map_err(|error| api_error::query(&error))?
                 .filter(|one| self.metadata || !one.is_metadata_only()),
         };
         let turned = self.metadata && from_cache != self.from_cache;
         let event = match snapshot {
-            Some(snapshot) => event(&snapshot, from_cache),
+            Some(snapshot) => event(here, &self.documents, &snapshot, from_cache),
             None if turned => {
                 let pending = self.listener.has_pending_writes();
                 WatchEvent::Snapshot { changes: Vec::new(), pending, from_cache }
@@ -63,25 +62,23 @@ pub struct Watches {
 }
 
 impl Watches {
-    /// Begins to listen; the first news has everything as added. `from_cache`: newer documents may
-    /// be confirmed elsewhere.
+    /// Begins to listen; the first news has everything as added.
     pub fn begin(
         &mut self,
-        index: &SavedIndex,
+        here: Here<'_>,
         documents: Documents,
         request: &WatchRequest,
-        from_cache: bool,
     ) -> Result<WatchId, ApiError> {
         let target = target_of(&request.path, &request.selection)?;
-        let opened = Listener::open(&documents, index, target.clone());
+        let opened = Listener::open(&documents, here.index, target.clone());
         let (listener, first) = opened.map_err(|error| api_error::query(&error))?;
         self.last = self.last.checked_add(1).ok_or_else(|| {
             ApiError::new(Problem::INTERNAL, "more listeners than a number can name")
         })?;
-        let metadata = request.metadata;
+        let (metadata, from_cache) = (request.metadata, !here.replica.is_current());
+        self.news.push((self.last, event(here, &documents, &first, from_cache)));
         let watching = Watching { documents, target, listener, metadata, from_cache };
         self.open.insert(self.last, watching);
-        self.news.push((self.last, event(&first, from_cache)));
         Ok(self.last)
     }
 
@@ -91,15 +88,11 @@ impl Watches {
         self.news.retain(|(other, _)| *other != id);
     }
 
-    /// Takes what changed in one batch, and whether newer documents may be confirmed elsewhere.
-    pub fn tell(
-        &mut self,
-        index: &SavedIndex,
-        changes: &[(Arc<str>, Change)],
-        from_cache: bool,
-    ) -> Result<(), ApiError> {
+    /// Takes what changed in one batch.
+    pub fn tell(&mut self, here: Here<'_>, changes: &[(Arc<str>, Change)]) -> Result<(), ApiError> {
+        let from_cache = !here.replica.is_current();
         for (id, watching) in &mut self.open {
-            if let Some(event) = watching.hear(index, changes, from_cache)? {
+            if let Some(event) = watching.hear(here, changes, from_cache)? {
                 self.news.push((*id, event));
             }
         }
@@ -107,22 +100,22 @@ impl Watches {
     }
 
     /// Tells what changed unheard: documents that were folded from the disk.
-    pub fn look_again(&mut self, index: &SavedIndex, from_cache: bool) -> Result<(), ApiError> {
+    pub fn look_again(&mut self, here: Here<'_>) -> Result<(), ApiError> {
         let mut changed = BTreeMap::new();
         for watching in self.open.values() {
             let Watching { documents, target, listener, .. } = watching;
-            let fresh = Listener::open(documents, index, target.clone());
+            let fresh = Listener::open(documents, here.index, target.clone());
             let (fresh, _) = fresh.map_err(|error| api_error::query(&error))?;
             let app: Arc<str> = documents.app().into();
             for doc in listener.docs().iter().chain(fresh.docs()) {
-                let after = documents.get(index, &doc.path);
+                let after = documents.get(here.index, &doc.path);
                 let after = after.map_err(|error| api_error::documents(&error))?;
                 let (path, before) = (doc.path.clone(), None);
                 changed.insert((Arc::clone(&app), path.clone()), Change::new(path, before, after));
             }
         }
         let changed: Vec<_> = changed.into_iter().map(|((app, _), change)| (app, change)).collect();
-        self.tell(index, &changed, from_cache)
+        self.tell(here, &changed)
     }
 
     /// Everything since this was asked last.
@@ -131,8 +124,15 @@ impl Watches {
     }
 }
 
-fn event(snapshot: &Snapshot, from_cache: bool) -> WatchEvent {
+fn event(
+    here: Here<'_>,
+    documents: &Documents,
+    snapshot: &Snapshot,
+    from_cache: bool,
+) -> WatchEvent {
     let changes = snapshot.changes.iter();
-    let changes = changes.map(|change| change_json(change, durability(&change.doc))).collect();
+    let changes = changes
+        .map(|change| change_json(change, here.durability(documents, &change.doc)))
+        .collect();
     WatchEvent::Snapshot { changes, pending: snapshot.has_pending_writes, from_cache }
 }

@@ -253,6 +253,21 @@ impl Documents {
         bytes.map(|bytes| Record::from_bytes(&bytes).map_err(damaged("document"))).transpose()
     }
 
+    /// Whether a change of a document that has no place yet is in one of the logs that are meant.
+    pub fn is_pending_in(
+        &self,
+        index: &dyn Index,
+        path: &DocPath,
+        is_meant: &dyn Fn(&LogId) -> bool,
+    ) -> Result<bool, DocumentError> {
+        let mut is_found = false;
+        scan_prefix(index, &self.keys.doc(keys::PENDING_OF, path), true, &mut |key, _| {
+            is_found = keys::stamp_of(key).is_some_and(|stamp| is_meant(&stamp.log));
+            if is_found { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        })?;
+        Ok(is_found)
+    }
+
     /// What happened to a document, oldest first: committed changes, then pending ones.
     pub fn history(
         &self,

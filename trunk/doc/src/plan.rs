@@ -38,6 +38,21 @@ pub enum Step {
 }
 
 impl Plan {
+    /// The indexes to see to after it: the one that it lacks, or those that it reads and that are
+    /// not noted as used `today`, in days since 1970.
+    #[must_use]
+    pub fn to_keep(&self, today: u32) -> Vec<&[Part]> {
+        let steps = match self {
+            Self::Scan { wanted } => return vec![wanted],
+            Self::Read(steps) => steps.iter(),
+        };
+        let unnoted = steps.filter_map(|step| match step {
+            Step::Range { parts, used_day, .. } if *used_day != today => Some(parts.as_slice()),
+            _ => None,
+        });
+        unnoted.collect()
+    }
+
     /// The plan in a line.
     #[must_use]
     pub fn explain(&self) -> String {

@@ -6,6 +6,7 @@
 
 pub mod api_error;
 mod conflict;
+mod counted;
 pub mod earlier_data;
 pub mod hash;
 mod history;
@@ -25,6 +26,7 @@ pub mod walk;
 mod write;
 
 pub use conflict::{conflicts, reviving, settling};
+pub use counted::Counted;
 pub use history::{Past, assigned};
 pub use list::{ListEdit, list_splice, list_splice_json, read_list};
 pub use ls::ls;

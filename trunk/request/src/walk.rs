@@ -143,17 +143,3 @@ pub fn collections(index: &dyn Index, app: &str) -> Result<BTreeMap<String, u64>
     })?;
     Ok(found)
 }
-
-/// How many documents there are.
-pub fn count(
-    index: &dyn Index,
-    app: &str,
-    collection: Option<&CollectionPath>,
-) -> Result<u64, ApiError> {
-    let mut count = 0;
-    Walk::new(index, app, collection, None).each(|_, _| {
-        count += 1;
-        true
-    })?;
-    Ok(count)
-}

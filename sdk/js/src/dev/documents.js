@@ -110,7 +110,7 @@ function fields(document, documents) {
 
 function notes(document) {
   const said = [];
-  if (document?.durability === 'local') said.push('not confirmed');
+  if (['local', 'copied'].includes(document?.durability)) said.push('not confirmed');
   if (document?.conflicts) said.push(`${document.conflicts} lost`);
   return said.map((text) => element('small', {}, text));
 }

@@ -24,9 +24,9 @@ export class SnapshotMetadata {
   }
 }
 
-/** Whether a write to a document is not confirmed yet. One that does not exist has none. */
+/** Whether a write of this device to a document is not confirmed yet. One that does not exist has none. */
 export function isPending(db, told) {
-  return told !== undefined && (['local', 'copied'].includes(told.durability) || db._isChanging(told.path));
+  return told !== undefined && (told.durability === 'local' || db._isChanging(told.path));
 }
 
 /** A document with the server timestamps that are pending in it now, as `stamps`; itself if it says so already. */

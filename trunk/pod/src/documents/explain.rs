@@ -5,7 +5,7 @@ use crate::identity::handle::Handle;
 use rhizome_api::ApiError;
 use rhizome_api::data::Explain;
 use rhizome_doc::{Doc, Documents, Query};
-use rhizome_request::walk;
+use rhizome_request::Counted;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -21,16 +21,13 @@ impl Handle {
         let (since, refused) = (Instant::now(), |error| api_error::query(&error));
         let plan = self.plan(documents, query).map_err(refused)?;
         let index = &self.for_query(documents, query).map_err(refused)?;
-        let found = documents.query(index, query).map_err(refused)?;
         if !explain {
-            return Ok((found, None));
+            return Ok((documents.query(index, query).map_err(refused)?, None));
         }
+        let counted = Counted::new(index);
+        let found = documents.query(&counted, query).map_err(refused)?;
         let took_us = u64::try_from(since.elapsed().as_micros()).unwrap_or(u64::MAX);
-        let matched = found.len() as u64;
-        let scanned = match plan.is_indexed() {
-            true => matched,
-            false => walk::count(index, documents.app(), query.scope.collection())?,
-        };
+        let (scanned, matched) = (counted.scanned(found.len()), found.len() as u64);
         let index = plan.is_indexed().then(|| plan.explain());
         Ok((found, Some(Explain { index, scanned, matched, took_us })))
     }

@@ -8,7 +8,7 @@
 
 use crate::clock::now_ms;
 use crate::identity::handle::{EditError, Handle};
-use rhizome_doc::{AnswerError, Building, Documents, Plan, Query, Step, WantedIndex};
+use rhizome_doc::{AnswerError, Building, Documents, Plan, Query, WantedIndex};
 use rhizome_log::Overlay;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -28,19 +28,8 @@ impl Handle {
     /// used today. Must be called inside the runtime.
     pub fn plan(&self, documents: &Documents, query: &Query) -> Result<Plan, AnswerError> {
         let plan = documents.plan(self.index(), query)?;
-        let keep = |parts| self.keep_index(WantedIndex::new(documents, &query.scope, parts));
-        match &plan {
-            Plan::Scan { wanted } => keep(wanted),
-            Plan::Read(steps) => {
-                let today = today();
-                for step in steps {
-                    if let Step::Range { parts, used_day, .. } = step
-                        && *used_day != today
-                    {
-                        keep(parts);
-                    }
-                }
-            }
+        for parts in plan.to_keep(today()) {
+            self.keep_index(WantedIndex::new(documents, &query.scope, parts));
         }
         Ok(plan)
     }

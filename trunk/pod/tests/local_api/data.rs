@@ -226,6 +226,16 @@ async fn documents_are_listed_and_found_page_by_page() {
     let explain = by_index.explain.unwrap();
     assert_eq!((explain.scanned, explain.matched), (3, 3));
     assert_eq!(by_index.documents, found.documents);
+    let by_another = query(json!({"collection": "notes", "explain": true,
+        "where": [{"field": "n", "op": ">", "value": 598}], "order": [{"field": "even"}]}));
+    let explain = loop {
+        assert!(since.elapsed().as_secs() < 60, "no second index was built");
+        let explain = pod.call::<DataQuery>(&by_another).await.unwrap().explain.unwrap();
+        if explain.index.is_some() {
+            break explain;
+        }
+    };
+    assert_eq!((explain.scanned, explain.matched), (600, 1), "only the first field narrows");
     let odd = query(json!({"collection": "notes",
         "where": [{"field": "n", "op": "!=", "value": 1},
             {"field": "even", "op": "!=", "value": true}]}));
