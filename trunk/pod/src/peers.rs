@@ -14,12 +14,14 @@
 //! - `side_streams`: those that travel on streams of their own
 //! - `inflow`: whether a long one is arriving
 //! - `conversation`: what pods say beside the session, to host, link and recover
+//! - `handshakes`: how many who have proven nothing are heard at once
 //! - `last_seen`: when devices were last heard, and why one was not reached
 
 pub mod addresses;
 pub mod connection;
 pub mod conversation;
 pub mod dial;
+pub mod handshakes;
 pub mod hosts;
 pub mod inflow;
 pub mod lan;
@@ -35,6 +37,7 @@ use crate::linking::relink;
 use crate::order::voters;
 use crate::pod::{HOST_NAME, Pod, RECOVER_NAME};
 use addresses::tell_all;
+use handshakes::unproven;
 use rhizome_channel::LINK_NAME;
 use rhizome_identity::{DeviceId, DeviceKind};
 use rhizome_net::Incoming;
@@ -56,11 +59,11 @@ pub async fn accept(pod: Pod) {
     while let Some(incoming) = pod.inner.endpoint.accept().await {
         let pod = pod.clone();
         tokio::spawn(async move {
-            let name = incoming.name.clone();
+            let (name, link) = (incoming.name.clone(), incoming.link.clone());
             match name.as_str() {
-                LINK_NAME => crate::linking::answer(pod, incoming).await,
+                LINK_NAME => drop(unproven(&link, crate::linking::answer(pod, incoming)).await),
                 RECOVER_NAME => crate::recovery::answer(pod, incoming).await,
-                HOST_NAME => crate::hosting::answer(pod, incoming).await,
+                HOST_NAME => drop(unproven(&link, crate::hosting::answer(pod, incoming)).await),
                 _ => answer(pod, incoming).await,
             }
         });

@@ -14,14 +14,12 @@
 //! - `socket`: many questions over one WebSocket
 //! - `device`: browsers that are devices need no token: they prove their keys, and may do so at an
 //!   address that other computers reach
-//! - `handshakes`: how many of them prove their keys at once
 //! - `port`: whether it is open
 //! - `server`: connections, of which silent ones are closed
 
 pub mod apps;
 mod consent;
 mod device;
-mod handshakes;
 mod pages;
 mod port;
 pub mod server;
@@ -35,9 +33,9 @@ use crate::local_api::methods;
 use crate::local_api::{
     LINES_TYPE, REQUEST_BYTES_MAX, check_kind, check_no_query, discard, read, refuse,
 };
+use crate::peers::handshakes::Handshakes;
 use crate::pod::Pod;
 use crate::web::apps::{Admitted, Fate, confine, installed};
-use crate::web::handshakes::Handshakes;
 use crate::web::server::Callers;
 use axum::Router;
 use axum::body::{Body, BodyDataStream, Bytes};
@@ -137,7 +135,11 @@ async fn serve(pod: &Pod) -> io::Result<()> {
             tracing::warn!(%address, known, "another program has the port of the apps for now");
         }
         Some(_) => {}
-        None => pod.inner.apps.keep_port(address.port()).map_err(io::Error::other)?,
+        None => {
+            if let Err(error) = pod.inner.apps.keep_port(address.port()) {
+                tracing::warn!(%error, "the port of the apps may be another one after a restart");
+            }
+        }
     }
     pod.inner.web.send_replace(Some(address));
     let desk = Desk { pod: pod.clone(), port: address.port() };

@@ -4,7 +4,9 @@
 mod forge;
 mod wire;
 
-use crate::support::{Node, PATIENCE, World, add_peer, agree, household, link, random, until};
+use crate::support::{
+    Node, PATIENCE, World, add_peer, agree, household, link, lone_laptop, random, until,
+};
 use crate::voters::grow;
 use forge::{Peek, Speaker};
 use rhizome_api::data::HashAnswer;
@@ -407,4 +409,39 @@ async fn garbage_sessions(attacker: &Attacker, victim: &Node, name: &str) {
         let link = attacker.dial(victim.listen, name).await.unwrap();
         is_turned_away(&say(&link, &[frame]).await.0);
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_stranger_stays_neither_by_a_stream_that_nobody_knows_nor_by_a_second_session() {
+    let world = World::new();
+    let laptop = lone_laptop(&world).await;
+    let (attacker, (name, _)) = (Attacker::new(random()), identity_of(&laptop));
+    for kind in [200, SESSION] {
+        let link = attacker.dial(laptop.listen, &name).await.unwrap();
+        let (mut first, mut heard) = link.open(SESSION).await.unwrap();
+        first.flush().await.unwrap();
+        is_introduction(&heard.receive().await.unwrap().unwrap());
+        let (mut second, _unheard) = link.open(kind).await.unwrap();
+        let _ = second.flush().await;
+        // Long before the minute that it has to show who it is.
+        let ended = tokio::time::timeout(Duration::from_secs(30), link.closed()).await;
+        is_turned_away(&ended.expect("the pod hangs up"));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn strangers_who_say_nothing_make_way_for_a_device_that_is_linked() {
+    const HEARD_AT_ONCE: usize = 256;
+    let world = World::new();
+    let (laptop, phone, _cloud) = household(&world).await;
+    let (attacker, mut silent) = (Attacker::new(random()), Vec::new());
+    for _ in 0..HEARD_AT_ONCE + 10 {
+        silent.push(attacker.dial(laptop.listen, "link.rhizome").await.unwrap());
+    }
+    let are_few = async || match silent.iter().filter(|link| link.ended().is_none()).count() {
+        ..=HEARD_AT_ONCE => Ok(()),
+        open => Err(format!("{open} links are open")),
+    };
+    until("the oldest are sent away", Duration::from_secs(30), are_few).await;
+    link(&laptop, &phone, DeviceKind::Phone).await;
 }

@@ -10,10 +10,12 @@ use crate::home::IdentityMeta;
 use crate::identity::Identity;
 use crate::identity::device::describe;
 use crate::identity::facts::Facts;
+use crate::identity::handle::AskError;
 use crate::linking::earlier_data::{self, Earlier};
 use crate::local_api::methods::quarantine;
 use crate::order::voters::plan_voters;
 use crate::peers::conversation::SavedJoining;
+use crate::peers::dial::first_to_answer;
 use crate::platform;
 use crate::pod::Pod;
 use rhizome_api::device::{JoinAnswer, JoinEvent, JoinRequest};
@@ -27,6 +29,7 @@ use rhizome_identity::link::{
 use rhizome_identity::{ControlRecord, DeviceKeys, Genesis, IdentityId, KeyFile};
 use rhizome_net::{Expect, FrameSender, Link, PeerAddress};
 use rhizome_replica::{Command, Replica};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, oneshot};
@@ -75,6 +78,8 @@ pub async fn join(
     let earlier = if request.apart { None } else { pod.current().ok() };
     at.extend(request.at);
     at.extend(crate::peers::lan::linking_addresses(pod, !at.is_empty()).await);
+    let mut known = BTreeSet::new();
+    at.retain(|address| known.insert(address.clone()));
     if at.is_empty() {
         return Err(ApiError::new(
             Problem::PEER_UNREACHABLE,
@@ -176,6 +181,7 @@ async fn newcomer(
         line,
         dialled,
         unreached,
+        strangers: Vec::new(),
         said: Vec::new(),
     };
     joining.run().await?;
@@ -277,6 +283,8 @@ struct JoiningTask<'a> {
     dialled: String,
     /// Why nobody was reached the last time.
     unreached: Vec<String>,
+    /// Who answered, and shows no such code.
+    strangers: Vec<String>,
     /// What was said last.
     said: Vec<u8>,
 }
@@ -362,6 +370,7 @@ impl JoiningTask<'_> {
             said == rhizome_identity::link::refusal(Refusal::NoSuchCode) && self.plan.at.len() > 1;
         if is {
             self.plan.at.retain(|address| *address != self.dialled);
+            self.strangers.push(format!("{} shows no such code", self.dialled));
         }
         is
     }
@@ -458,8 +467,9 @@ impl JoiningTask<'_> {
             NewcomerOutcome::Refused(why) => Err(refused(why)),
             NewcomerOutcome::Silence => {
                 let mut message = "the other device did not answer in time".to_owned();
-                if !self.unreached.is_empty() {
-                    message = format!("{message}: {}", self.unreached.join("; "));
+                let why = [self.strangers.as_slice(), &self.unreached].concat();
+                if !why.is_empty() {
+                    message = format!("{message}: {}", why.join("; "));
                 }
                 Err(ApiError::new(Problem::LINK_EXPIRED, message))
             }
@@ -476,9 +486,13 @@ async fn take_admission(identity: &Arc<Identity>, bytes: &[u8]) -> Result<(), Ap
     for bytes in &admission.records {
         let record = ControlRecord::from_bytes(bytes)
             .map_err(|error| api_error::record(&error, Problem::DAMAGED))?;
-        let taken = identity.handle.command(Command::Take(Box::new(record))).await;
-        if let Err(error) = taken {
-            tracing::debug!(error = &error as &dyn std::error::Error, "a record is not taken");
+        match identity.handle.command(Command::Take(Box::new(record))).await {
+            Ok(_) => {}
+            Err(error @ AskError::Refused(_)) => {
+                tracing::debug!(error = &error as &dyn std::error::Error, "a record is not taken");
+            }
+            // The note stays: without the records this device may know nobody to ask.
+            Err(error) => return Err(error.into()),
         }
     }
     identity.home.remove_note(ADMISSION_NOTE);
@@ -488,33 +502,31 @@ async fn take_admission(identity: &Arc<Identity>, bytes: &[u8]) -> Result<(), Ap
 
 /// Reaches the first address that answers, or says of each why it does not.
 async fn dial(pod: &Pod, at: &[String]) -> Result<(Line, String), Vec<String>> {
-    let mut unreached = Vec::new();
+    let (mut sockets, mut named) = (Vec::new(), BTreeMap::new());
     for address in at {
         let Ok(parsed) = address.parse::<PeerAddress>() else { continue };
         for socket in parsed.resolve().await.unwrap_or_default() {
-            // A key that stays would tell whoever answers that two identities are on one device.
-            let seed: [u8; 32] = clock::random();
-            let dialled = pod.inner.endpoint.connect(socket, LINK_NAME, seed, Expect::Any);
-            let link = match dialled.await {
-                Ok(link) => link,
-                Err(error) => {
-                    unreached.push(format!("{socket}: {error}"));
-                    continue;
-                }
-            };
-            let Ok((sender, mut receiver)) = link.open(LINK_STREAM).await else { continue };
-            let (said, queue) = mpsc::channel(INPUTS_MAX);
-            tokio::spawn(async move {
-                while let Ok(Some(bytes)) = receiver.receive().await {
-                    if said.send(bytes.to_vec()).await.is_err() {
-                        return;
-                    }
-                }
+            named.entry(socket).or_insert_with(|| {
+                sockets.push(socket);
+                address.clone()
             });
-            return Ok(((sender, queue, link), address.clone()));
         }
     }
-    Err(unreached)
+    // A key that stays would tell whoever answers that two identities are on one device.
+    let reached = first_to_answer(pod, &sockets, LINK_NAME, clock::random, Expect::Any).await;
+    let why = |(socket, error)| format!("{socket}: {error}");
+    let (socket, link) = reached.map_err(|all| all.into_iter().map(why).collect::<Vec<_>>())?;
+    let opened = link.open(LINK_STREAM).await;
+    let (sender, mut receiver) = opened.map_err(|error| vec![format!("{socket}: {error}")])?;
+    let (said, queue) = mpsc::channel(INPUTS_MAX);
+    tokio::spawn(async move {
+        while let Ok(Some(bytes)) = receiver.receive().await {
+            if said.send(bytes.to_vec()).await.is_err() {
+                return;
+            }
+        }
+    });
+    Ok(((sender, queue, link), named.remove(&socket).unwrap_or_default()))
 }
 
 async fn hear(line: &mut Option<Line>) -> Option<Vec<u8>> {

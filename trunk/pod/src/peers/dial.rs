@@ -13,7 +13,7 @@ use crate::peers::session;
 use crate::pod::Pod;
 use rhizome_channel::server_name;
 use rhizome_identity::{DeviceId, DeviceKeys, IdentityId};
-use rhizome_net::{Expect, Link, PeerAddress};
+use rhizome_net::{ConnectError, Expect, Link, PeerAddress};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Arc, Weak};
@@ -267,28 +267,45 @@ pub async fn dial_as(
         }
     }
     let name = server_name(identity);
+    let reached = first_to_answer(pod, &sockets, &name, || seed, Expect::Key(device));
+    reached.await.map(|(_, link)| link).map_err(|failures| {
+        for (_, error) in failures {
+            // Somebody else in its place says more than silence elsewhere.
+            if missed.instead == Instead::Silence {
+                missed = Missed::by(&error);
+            }
+            tracing::debug!(peer = %device.short(), %error, "cannot reach a device");
+        }
+        missed
+    })
+}
+
+/// Dials addresses one shortly after the other, so that a silent one keeps nobody waiting. Returns
+/// which of them answered first, or why none did.
+pub async fn first_to_answer(
+    pod: &Pod,
+    sockets: &[SocketAddr],
+    name: &str,
+    seed: impl Fn() -> [u8; 32],
+    expect: Expect,
+) -> Result<(SocketAddr, Link), Vec<(SocketAddr, ConnectError)>> {
     let mut tries = JoinSet::new();
-    for (n, socket) in (0..).zip(sockets) {
-        let (pod, name) = (pod.clone(), name.clone());
+    for (n, socket) in (0..).zip(sockets.iter().copied()) {
+        let (pod, name, seed) = (pod.clone(), name.to_owned(), seed());
         tries.spawn(async move {
             tokio::time::sleep(ADDRESS_STAGGER * n).await;
-            pod.inner.endpoint.connect(socket, &name, seed, Expect::Key(device)).await
+            (socket, pod.inner.endpoint.connect(socket, &name, seed, expect).await)
         });
     }
+    let mut failures = Vec::new();
     while let Some(tried) = tries.join_next().await {
         match tried {
-            Ok(Ok(link)) => return Ok(link),
-            Ok(Err(error)) => {
-                // Somebody else in its place says more than silence elsewhere.
-                if missed.instead == Instead::Silence {
-                    missed = Missed::by(&error);
-                }
-                tracing::debug!(peer = %device.short(), %error, "cannot reach a device");
-            }
+            Ok((socket, Ok(link))) => return Ok((socket, link)),
+            Ok((socket, Err(error))) => failures.push((socket, error)),
             Err(error) => tracing::error!(%error, "a dial did not end as it should"),
         }
     }
-    Err(missed)
+    Err(failures)
 }
 
 #[cfg(test)]

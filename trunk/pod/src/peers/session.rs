@@ -102,6 +102,16 @@ impl Standing {
         }
         self.live
     }
+
+    /// The same; where not, the link is closed. Its reader would keep it, and the identity, for as
+    /// long as a stranger likes.
+    async fn holds_or_parts(&mut self, identity: &Identity, device: DeviceId) -> bool {
+        let holds = self.holds(identity, device).await;
+        if !holds {
+            close(identity, &device, self.connection, CloseReason::NotAdmitted);
+        }
+        holds
+    }
 }
 
 /// Notes the connection of a device, which counts from now on. Returns its number.
@@ -140,10 +150,13 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
     let watch = tokio::spawn(dial::watch(Arc::downgrade(&identity), link.clone()));
     let mut standing = Standing { connection, live: false };
     let [mut hearing, mut blocks, mut reach] = [(); 3].map(|()| tokio::spawn(async {}));
+    let mut has_begun = dialled;
     let mut why = if session { None } else { link.ended() };
     while session {
         match link.accept_stream().await {
-            Ok((SESSION_STREAM, sender, receiver)) if !dialled => {
+            // One only: each may hold an unfinished frame.
+            Ok((SESSION_STREAM, sender, receiver)) if !has_begun => {
+                has_begun = true;
                 begin(&pod, &identity, &link, connection, (sender, receiver)).await;
                 tokio::spawn(voters::plan_in_place_of(Arc::clone(&identity), device));
             }
@@ -175,7 +188,7 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
                 }
             }
             // A device with a later version may try streams that are not known here.
-            Ok(_) => session = standing.holds(&identity, device).await,
+            Ok(_) => session = standing.holds_or_parts(&identity, device).await,
             Err(error) => {
                 tracing::debug!(%error, "link ended");
                 why = Some(error);

@@ -7,6 +7,7 @@ use crate::home::IdentityHome;
 use crate::hosting::tenants;
 use crate::identity::Identity;
 use crate::peers::conversation::{RecoverMessage, hear, say};
+use crate::peers::handshakes::unproven;
 use crate::pod::Pod;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{BLOCK_BYTES_MAX, Cid};
@@ -20,23 +21,39 @@ use std::sync::Arc;
 
 /// Answers somebody who says they hold a kit.
 pub async fn answer(pod: Pod, incoming: Incoming) {
-    let Ok((RECOVER_STREAM, mut sender, mut receiver)) = incoming.link.accept_stream().await else {
+    let link = &incoming.link;
+    let proving = async {
+        let (RECOVER_STREAM, mut sender, mut receiver) = link.accept_stream().await.ok()? else {
+            return None;
+        };
+        let proven = hear_proof(&pod, &mut sender, &mut receiver).await;
+        Some((sender, receiver, proven))
+    };
+    let Some((mut sender, mut receiver, proven)) = unproven(link, proving).await.flatten() else {
         return;
     };
-    if let Err(error) = converse(&pod, &mut sender, &mut receiver).await {
-        tracing::info!(%error, "a recovery ended");
-        let why = crate::hosting::refusal(&pod, &error);
-        let _ = say(&mut sender, &RecoverMessage::Refused { why }).await;
-    }
-    let _ = sender.finish().await;
-    incoming.link.closed().await;
+    let served = match proven {
+        Ok(identity) => serve(&pod, &identity, &mut sender, &mut receiver).await,
+        Err(error) => Err(error),
+    };
+    let goodbye = async {
+        if let Err(error) = served {
+            tracing::info!(%error, "a recovery ended");
+            let why = crate::hosting::refusal(&pod, &error);
+            let _ = say(&mut sender, &RecoverMessage::Refused { why }).await;
+        }
+        let _ = sender.finish().await;
+        link.closed().await
+    };
+    unproven(link, goodbye).await;
 }
 
-async fn converse(
+/// Whose kit they have.
+async fn hear_proof(
     pod: &Pod,
     sender: &mut FrameSender,
     receiver: &mut FrameReceiver,
-) -> Result<(), ApiError> {
+) -> Result<IdentityId, ApiError> {
     let RecoverMessage::Ask { recovery, root } = hear(receiver).await? else {
         return Err(ApiError::new(Problem::PEER_REFUSED, "a recovery begins with a question"));
     };
@@ -49,8 +66,17 @@ async fn converse(
     let host = pod.inner.transport.device_id();
     verify(&recovery.0, SIGN_DOMAIN, &proven(&nonce, &host), &signature)
         .map_err(|error| ApiError::from_error(Problem::PEER_REFUSED, &error))?;
+    hosted_by(pod, &recovery, root)
+}
+
+async fn serve(
+    pod: &Pod,
+    identity: &IdentityId,
+    sender: &mut FrameSender,
+    receiver: &mut FrameReceiver,
+) -> Result<(), ApiError> {
     // It is never held while the other side is waited for: the host may have to close it.
-    let name = server_name(&hosted_by(pod, &recovery, root)?);
+    let name = server_name(identity);
     let first = found(&*open(pod, &name)?).await?;
     say(sender, &first).await?;
     while let Ok(message) = hear(receiver).await {

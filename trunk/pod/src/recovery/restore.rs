@@ -347,7 +347,7 @@ async fn let_in(
         let Some(wanted) = &record else { return Ok(None) };
         tries += 1;
         match source.admit(wanted).await {
-            Err(error) if error.id == Problem::KIT_OTHER.id && tries < ADMISSIONS_MAX => {
+            Err(error) if error.id == Problem::PEER_REFUSED.id && tries < ADMISSIONS_MAX => {
                 tracing::info!(%error, "asking the host once more who belongs");
                 source.look_again(pod, kit, found).await?;
                 take(identity, &found.records).await?;

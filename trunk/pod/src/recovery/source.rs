@@ -211,6 +211,8 @@ pub(super) struct Conversation {
     /// How the person gave its address, or a backup did.
     asked: String,
     address: PeerAddress,
+    /// What it means if the host refuses: until it has found the identity, that it has none.
+    refusal: Problem,
     _link: Link,
 }
 
@@ -248,7 +250,8 @@ impl Conversation {
         let (sender, receiver) =
             opened.map_err(|error| ApiError::from_error(Problem::PEER_UNREACHABLE, &error))?;
         let asked = asked.to_owned();
-        let mut one = Self { sender, receiver, asked, address, _link: link };
+        let mut one =
+            Self { sender, receiver, asked, address, refusal: Problem::KIT_OTHER, _link: link };
         let (recovery, root) = (kit.recovery().public(), Some(kit.root().public()));
         one.say(RecoverMessage::Ask { recovery, root }).await?;
         let RecoverMessage::Challenge { nonce } = one.hear().await? else {
@@ -260,6 +263,7 @@ impl Conversation {
         else {
             return Err(one.odd());
         };
+        one.refusal = Problem::PEER_REFUSED;
         let named = |bytes: ByteBuf| (Cid::of(Codec::DagCbor, &bytes), bytes);
         let proofs = manifests.iter().filter_map(|bytes| Certificate::read(bytes).ok()).collect();
         let manifests = manifests.into_iter().map(named).collect();
@@ -284,7 +288,7 @@ impl Conversation {
         };
         match heard.ok_or_else(silent)?? {
             RecoverMessage::Refused { why } => {
-                Err(ApiError::new(Problem::KIT_OTHER, crate::api_error::quoted(&why)))
+                Err(ApiError::new(self.refusal, crate::api_error::quoted(&why)))
             }
             message => Ok(message),
         }

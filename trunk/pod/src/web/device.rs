@@ -6,12 +6,12 @@
 
 mod wire;
 
-use super::handshakes::Handshakes;
 use super::{forbidden, websocket};
 use crate::clock;
 use crate::identity::Identity;
 use crate::linking::{self, Caller};
 use crate::peers::connection::{Connection, SocketConnection};
+use crate::peers::handshakes::Handshakes;
 use crate::peers::session::{self, FRAMES_AT_ONCE, OUTBOX_MAX};
 use crate::peers::{addresses, last_seen};
 use crate::pod::Pod;

@@ -1,7 +1,7 @@
 //! Connections to the ports that strangers may reach. Whoever opens one and does not ask is sent
 //! away, so that many who keep silent leave room for others.
 
-use super::handshakes::Handshakes;
+use crate::peers::handshakes::Handshakes;
 use axum::extract::ConnectInfo;
 use axum::serve::Listener;
 use axum::{Extension, Router};

@@ -1,15 +1,34 @@
-//! Handshakes of browsers that are under way. When there are too many, the oldest one of the
-//! address that has most is ended: a device is through in a moment, and whoever says nothing, or
-//! begins again and again, must not take its place.
+//! Handshakes under way with whoever has proven nothing yet. When there are too many, the oldest
+//! one of the address that has most is ended: a device is through in a moment, and whoever says
+//! nothing, or begins again and again, must not take its place.
 
-use rhizome_net::subscriber;
+use rhizome_net::{Link, subscriber};
 use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
 use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
 use tokio::sync::oneshot;
 
 /// Most that are under way at once.
 const UNDER_WAY_MAX: usize = 256;
+
+/// How long a stranger is heard over a link: the records of an identity may be megabytes, and the
+/// line slow.
+const UNPROVEN_MAX: Duration = Duration::from_secs(600);
+
+/// Those who want to be linked, hosted or restored.
+static OVER_LINKS: Handshakes = Handshakes::new();
+
+/// Talks to a stranger over a link, unless that takes too long or has to make way. Then the link is
+/// closed.
+pub async fn unproven<T>(link: &Link, talk: impl Future<Output = T>) -> Option<T> {
+    let talk = tokio::time::timeout(UNPROVEN_MAX, talk);
+    let done = OVER_LINKS.run(link.remote_addr().ip(), talk).await.and_then(Result::ok);
+    if done.is_none() {
+        link.close(0, "too many wait, or it took too long");
+    }
+    done
+}
 
 /// Oldest first.
 pub struct Handshakes(Mutex<VecDeque<Handshake>>);
