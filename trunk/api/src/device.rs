@@ -142,7 +142,7 @@ pub struct LinkAnswer {
 /// The digits the person reads on the newcomer.
 #[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
 pub struct LinkConfirmRequest {
-    /// From the event `asking`.
+    /// From the event `asking`; empty for whoever asks now.
     pub session: String,
     /// Six digits; spaces do not count.
     pub digits: String,

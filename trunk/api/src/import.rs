@@ -211,6 +211,9 @@ pub struct ApplyAnswer {
 pub struct UndoRequest {
     /// The name of the batch.
     pub batch: String,
+    /// Whether to say only what would happen.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub dry_run: bool,
 }
 
 /// What was taken back.
@@ -224,6 +227,9 @@ pub struct UndoAnswer {
     pub restored: u64,
     /// What was kept, and why: somebody changed it since.
     pub kept: Vec<Item>,
+    /// How many more were kept than are listed.
+    #[serde(default, skip_serializing_if = "crate::log::is_zero")]
+    pub kept_unlisted: u64,
 }
 
 /// The imports so far.

@@ -28,11 +28,12 @@ pub enum TailEvent {
 pub struct Entry {
     /// Its Cid.
     pub id: String,
-    /// When its author wrote it, by the author's clock, in milliseconds since 1970.
+    /// When its author wrote it, by the author's clock, in milliseconds since 1970; 0 for an event
+    /// that cannot be opened here.
     pub at_ms: u64,
     /// The name of the device that wrote it.
     pub device: String,
-    /// The app it belongs to; nothing for a control record.
+    /// The app it belongs to; nothing for a control record, or where that cannot be read.
     #[serde(default)]
     pub app: Option<String>,
     /// Its place in its author's log.

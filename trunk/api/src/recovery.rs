@@ -85,6 +85,10 @@ pub struct TestAnswer {
     /// restore gets them from the peer, as far as they have reached it.
     #[serde(default)]
     pub newer_here: u64,
+    /// How many changes that are here the peer has not acknowledged: a restore from it would lack
+    /// them.
+    #[serde(default, skip_serializing_if = "crate::log::is_zero")]
+    pub lacking: u64,
     /// The attachments, if there are any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attachments: Option<TestedAttachments>,
@@ -206,7 +210,7 @@ pub struct RestoreAnswer {
     /// Whether the file is cut off or damaged. Its documents are whole: they lie there twice.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub file_damaged: bool,
-    /// How many bytes came.
+    /// How many bytes of a checkpoint came; changes behind it and attachments are not counted.
     pub bytes: u64,
     /// The devices that were removed.
     pub retired: Vec<String>,

@@ -43,7 +43,7 @@ pub struct CreateAnswer {
 /// The checkpoints.
 #[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
 pub struct ListAnswer {
-    /// Newest first.
+    /// Oldest first.
     pub snapshots: Vec<Snapshot>,
 }
 

@@ -23,6 +23,9 @@ pub struct StatusAnswer {
     pub state: State,
     /// The devices, this one first.
     pub devices: Vec<Device>,
+    /// Which of them came lately, the newest last.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub linked: Vec<Linked>,
     /// How the order stands.
     pub order: Order,
     /// What is on this disk.
@@ -47,6 +50,18 @@ pub struct StatusAnswer {
     /// The configuration in force.
     #[serde(default)]
     pub config: Value,
+}
+
+/// A device that was let in after this one. It is told of for a week, from the first time on.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct Linked {
+    /// What it is called.
+    pub name: String,
+    /// The name of the device that let it in; nothing if the recovery kit did.
+    #[serde(default)]
+    pub by: Option<String>,
+    /// When, in milliseconds since 1970 by the clock of who did.
+    pub at_ms: u64,
 }
 
 /// The words for a pod's state. The list is closed.

@@ -283,8 +283,8 @@ impl Context {
 
     /// A message for the person.
     pub(crate) fn say(&self, message: &str) {
-        if !self.quiet && !self.json {
-            self.message(&format!("{message}\n"));
+        if !self.quiet {
+            self.must_say(message);
         }
     }
 
@@ -299,6 +299,21 @@ impl Context {
             Sink::Standard => write_error(&self.errors, text),
             #[cfg(test)]
             Sink::Kept(kept) => kept.lock().unwrap().push_str(&format!("2> {text}")),
+        }
+    }
+
+    /// A message without which the person cannot go on, even one who wants silence.
+    pub(crate) fn must_say(&self, message: &str) {
+        if !self.json {
+            self.message(&format!("{message}\n"));
+        }
+    }
+
+    /// Takes what was printed out of sight, on a terminal that can.
+    pub(crate) fn clear_screen(&self) {
+        if self.animate {
+            // ECMA-48: erase in page, then the cursor to its start.
+            drop(std::io::stderr().write_all(b"\x1b[2J\x1b[H"));
         }
     }
 

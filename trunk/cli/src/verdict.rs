@@ -2,13 +2,16 @@
 
 use crate::format;
 use crate::look::{Look, Tone, clean_line};
-use rhizome_api::status::{State, StateWord, StatusAnswer};
+use rhizome_api::status::{StateWord, StatusAnswer};
 
 /// A copy that was heard of within this time needs no word about it.
 const COPY_FRESH_MS: u64 = 60 * 60 * 1000;
 
 /// A copy that was not heard of for so long may be gone.
 const COPY_OLD_MS: u64 = 7 * 24 * 60 * 60 * 1000;
+
+/// What has not lasted so long is told without its age.
+const A_MOMENT_MS: u64 = 2_000;
 
 /// How safe everything is.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -46,10 +49,10 @@ impl Level {
 pub(crate) fn verdict(status: &StatusAnswer) -> Verdict {
     let say = |level, sentence: String| Verdict { level, sentence };
     match status.state.is {
-        StateWord::LowDisk => say(Level::Alarm, state_sentence(&status.state, status.now_ms)),
+        StateWord::LowDisk => say(Level::Alarm, state_sentence(status)),
         _ if status.identity.is_none() => match &status.hosting {
             Some(_) if status.state.is == StateWord::NeedsAttention => {
-                say(Level::Alarm, state_sentence(&status.state, status.now_ms))
+                say(Level::Alarm, state_sentence(status))
             }
             Some(hosting) => {
                 let identities = format::counted(hosting.identities, "identity", "identities");
@@ -57,14 +60,12 @@ pub(crate) fn verdict(status: &StatusAnswer) -> Verdict {
             }
             None => say(Level::Waiting, "There is no identity here yet.".to_owned()),
         },
-        StateWord::NeedsAttention | StateWord::Locked => {
-            say(Level::Alarm, state_sentence(&status.state, status.now_ms))
-        }
+        StateWord::NeedsAttention | StateWord::Locked => say(Level::Alarm, state_sentence(status)),
         StateWord::UpToDate => match doubt(status) {
             Some(doubt) => say(Level::Waiting, doubt),
             None => say(Level::Safe, safe_sentence(status)),
         },
-        _ => say(Level::Waiting, state_sentence(&status.state, status.now_ms)),
+        _ => say(Level::Waiting, state_sentence(status)),
     }
 }
 
@@ -97,9 +98,19 @@ fn doubt(status: &StatusAnswer) -> Option<String> {
     if status.durability.full_copies == 0 || !others.clone().any(|device| device.holds_all) {
         return Some("Saved here; nobody else acknowledged holding everything.".to_owned());
     }
+    if is_opened_by_kit_alone(status) {
+        let why = "only the recovery kit opens the copy, and it is not written down";
+        return Some(format!("Saved and copied; {why}: rhizome recovery kit"));
+    }
     let seen = copy_seen(status).filter(|seen| seen + COPY_OLD_MS < status.now_ms)?;
     let ago = format::ago(status.now_ms, seen);
     Some(format!("Saved here; whoever else holds everything was last heard {ago}."))
+}
+
+/// Whether all that could open the copies would be lost with this device.
+fn is_opened_by_kit_alone(status: &StatusAnswer) -> bool {
+    let is_unwritten = status.identity.as_ref().is_some_and(|it| it.kit_here && !it.kit_confirmed);
+    is_unwritten && !status.devices.iter().any(|device| device.trusted && !device.this)
 }
 
 /// When the last copy was heard of, unless it is there now.
@@ -120,9 +131,11 @@ fn safe_sentence(status: &StatusAnswer) -> String {
 }
 
 /// The state in a sentence: who, since when, why.
-pub(crate) fn state_sentence(state: &State, now_ms: u64) -> String {
+fn state_sentence(status: &StatusAnswer) -> String {
+    let (state, now_ms) = (&status.state, status.now_ms);
     let who = state.who.as_deref().unwrap_or("another device");
-    let since = state.since_ms.map(|then| format!(", since {}", format::ago(now_ms, then)));
+    let lasts = state.since_ms.filter(|then| then + A_MOMENT_MS <= now_ms);
+    let since = lasts.map(|then| format!(", since {}", format::ago(now_ms, then)));
     let since = since.unwrap_or_default();
     let reason = state.reason.as_deref();
     match state.is {
@@ -133,9 +146,10 @@ pub(crate) fn state_sentence(state: &State, now_ms: u64) -> String {
             None => format!("Copying to {who}{since}."),
         },
         StateWord::WaitingForDevice => format!("Saved here; waiting for {who}{since}."),
-        StateWord::OrderPending if since_now(state, now_ms) => {
-            format!("Saved here; {who} is about to confirm it.")
-        }
+        StateWord::OrderPending if is_there(status, who) => match lasts {
+            None => format!("Saved here; {who} is about to confirm it."),
+            Some(_) => format!("Saved here; waiting for order{since}, though {who} is there."),
+        },
         StateWord::OrderPending => {
             format!("Saved here; waiting for order: {who} is unreachable{since}.")
         }
@@ -150,9 +164,10 @@ pub(crate) fn state_sentence(state: &State, now_ms: u64) -> String {
     }
 }
 
-/// Whether whoever is waited for is there.
-fn since_now(state: &State, now_ms: u64) -> bool {
-    state.since_ms.is_some_and(|then| then + 2_000 > now_ms)
+/// Whether a device is connected, to this one or to a peer.
+fn is_there(status: &StatusAnswer, name: &str) -> bool {
+    let mut named = status.devices.iter().filter(|device| device.name == name);
+    named.any(|one| one.connected || one.heard_of.as_ref().is_some_and(|word| word.connected))
 }
 
 /// The verdict with its sign.

@@ -97,7 +97,7 @@ pub(crate) fn hidden_part(path: &str) -> Option<&str> {
     for segment in path.split('/') {
         end += segment.len();
         let system = matches!(segment, "__MACOSX" | "Thumbs.db" | "desktop.ini");
-        if segment.starts_with('.') || system {
+        if segment.starts_with('.') && segment != "." || system {
             return path.get(..end);
         }
         end += 1;

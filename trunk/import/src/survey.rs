@@ -12,6 +12,7 @@ use crate::item::{Action, Importer, ItemError, Loss, SkipReason};
 use crate::markdown;
 use crate::path::{extension, hidden_part};
 use crate::plan::{ITEMS_MAX, PlanError, Progress};
+use crate::source::Refusal;
 use crate::twins;
 
 /// How many rows pass between two words about progress.
@@ -221,21 +222,26 @@ impl Surveyor<'_> {
 
     fn leftovers(&mut self, import: &Import<'_>, used: &[String]) -> Result<(), PlanError> {
         let used: BTreeSet<&String> = used.iter().collect();
+        // One line for a hidden folder, not one for each of its thousand files.
+        let mut hidden = BTreeSet::new();
         for (path, reason) in &import.library.refused {
-            let action = Action::Fail(ItemError::from(reason.clone()).chain());
-            self.left(path, 0, action)?;
+            // A name with `..` only looks hidden.
+            match hidden_part(path).filter(|_| !matches!(reason, Refusal::Path(_))) {
+                Some(part) if hidden.insert(part) => self.left_hidden(part)?,
+                Some(_) => {}
+                None => {
+                    self.left(path, 0, Action::Fail(ItemError::from(reason.clone()).chain()))?;
+                }
+            }
         }
-        let mut last_hidden = "";
         for (path, entry) in &import.library.entries {
             if used.contains(path) || import.library.is_referenced(path) {
                 continue;
             }
-            if let Some(hidden) = hidden_part(path) {
-                // One line for a hidden folder, not one for each of its thousand files.
-                if hidden != last_hidden {
-                    self.left(hidden, 0, Action::Skip(SkipReason::Hidden))?;
+            if let Some(part) = hidden_part(path) {
+                if hidden.insert(part) {
+                    self.left_hidden(part)?;
                 }
-                last_hidden = hidden;
                 continue;
             }
             if let Some(reason) = leftover_reason(import, path) {
@@ -243,6 +249,10 @@ impl Surveyor<'_> {
             }
         }
         Ok(())
+    }
+
+    fn left_hidden(&mut self, part: &str) -> Result<(), PlanError> {
+        self.left(part, 0, Action::Skip(SkipReason::Hidden))
     }
 
     fn left(&mut self, path: &str, bytes: u64, action: Action) -> Result<(), PlanError> {

@@ -38,6 +38,7 @@ use rhizome_identity::{Acceptance, CHAIN_MAX, DeviceId};
 use rhizome_net::Incoming;
 use rhizome_replica::{Command, Replica};
 use serde_bytes::ByteBuf;
+use std::collections::VecDeque;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -79,7 +80,7 @@ enum DeskInput {
     /// A newcomer said something.
     Said(Vec<u8>, Caller),
     /// The person typed the digits.
-    Typed(String, oneshot::Sender<Result<(), ApiError>>),
+    Typed(LinkConfirmRequest, oneshot::Sender<Result<(), ApiError>>),
     /// The person gave up.
     Cancel,
 }
@@ -177,12 +178,15 @@ async fn has_room_for_newcomer(identity: &Identity) -> Result<(), ApiError> {
 
 /// The person typed the digits that the newcomer shows.
 pub async fn confirm(pod: &Pod, request: LinkConfirmRequest) -> Result<Empty, ApiError> {
-    let none = || ApiError::new(Problem::LINK_EXPIRED, "no device is waiting to be linked");
-    let session = pod.inner.link.current().ok_or_else(none)?;
+    let session = pod.inner.link.current().ok_or_else(nobody_waits)?;
     let (reply, answer) = oneshot::channel();
-    session.send(DeskInput::Typed(request.digits, reply)).await.map_err(|_| none())?;
-    answer.await.map_err(|_| none())??;
+    session.send(DeskInput::Typed(request, reply)).await.map_err(|_| nobody_waits())?;
+    answer.await.map_err(|_| nobody_waits())??;
     Ok(Empty {})
+}
+
+fn nobody_waits() -> ApiError {
+    ApiError::new(Problem::LINK_EXPIRED, "no such device is waiting to be linked")
 }
 
 /// Burns the code that is shown.
@@ -262,40 +266,24 @@ impl Admitting {
     async fn run(mut self, mut inputs: mpsc::Receiver<DeskInput>) -> Option<AdmitterOutcome> {
         // Who spoke last in the exchange that took the code, and whose message is being answered.
         let (mut newcomer, mut speaker): (Option<Caller>, Option<Caller>) = (None, None);
-        let mut input = AdmitterInput::Opened;
+        let mut todo = self.machine.step(clock::now_ms(), AdmitterInput::Opened);
         let mut watched = true;
         let mut typed: Option<oneshot::Sender<Result<(), ApiError>>> = None;
         loop {
-            let mut todo = self.machine.step(clock::now_ms(), input);
-            while !todo.is_empty() {
-                let mut more = Vec::new();
-                for effect in std::mem::take(&mut todo) {
-                    match effect {
-                        AdmitterEffect::Finish(outcome) => {
-                            self.finish(outcome).await;
-                            let right = match outcome {
-                                AdmitterOutcome::Refused(why) => Err(refused(why)),
-                                _ => Ok(()),
-                            };
-                            typed.take().map(|reply| reply.send(right));
-                            return Some(outcome);
-                        }
-                        AdmitterEffect::Admit(introduction) => {
-                            let next = self.admit(&introduction).await;
-                            more.extend(self.machine.step(clock::now_ms(), next));
-                        }
-                        effect => {
-                            self.perform(effect, speaker.as_ref().or(newcomer.as_ref())).await;
-                        }
-                    }
-                }
-                todo = more;
+            let peer = speaker.as_ref().or(newcomer.as_ref());
+            if let Some(outcome) = self.perform_all(std::mem::take(&mut todo), peer).await {
+                let right = match outcome {
+                    AdmitterOutcome::Refused(why) => Err(refused(why)),
+                    _ => Ok(()),
+                };
+                typed.take().map(|reply| reply.send(right));
+                return Some(outcome);
             }
             typed.take().map(|reply| reply.send(Ok(())));
             if speaker.take().is_some() && self.machine.session().is_none() {
                 tokio::time::sleep(MISS_PAUSE).await;
             }
-            input = tokio::select! {
+            let input = tokio::select! {
                 next = inputs.recv() => match next? {
                     DeskInput::Said(bytes, caller) => {
                         if self.is_of_exchange(&bytes) {
@@ -304,9 +292,13 @@ impl Admitting {
                         speaker = Some(caller);
                         AdmitterInput::Received(bytes)
                     }
-                    DeskInput::Typed(digits, reply) => {
+                    DeskInput::Typed(request, reply) if self.is_meant(&request.session) => {
                         typed = Some(reply);
-                        AdmitterInput::Typed(digits)
+                        AdmitterInput::Typed(request.digits)
+                    }
+                    DeskInput::Typed(_, reply) => {
+                        let _ = reply.send(Err(nobody_waits()));
+                        continue;
                     }
                     DeskInput::Cancel => match self.machine.admitted_device() {
                         // It was let in, and may never come for its keys.
@@ -326,7 +318,41 @@ impl Admitting {
                     AdmitterInput::Declined
                 }
             };
+            todo = self.machine.step(clock::now_ms(), input);
         }
+    }
+
+    /// Does what the machine asks for, and what follows from that. Returns the end, if it came.
+    async fn perform_all(
+        &mut self,
+        todo: Vec<AdmitterEffect>,
+        peer: Option<&Caller>,
+    ) -> Option<AdmitterOutcome> {
+        let mut todo = VecDeque::from(todo);
+        while let Some(effect) = todo.pop_front() {
+            match effect {
+                AdmitterEffect::Finish(outcome) => {
+                    self.finish(outcome).await;
+                    return Some(outcome);
+                }
+                AdmitterEffect::Admit(introduction) => {
+                    let next = self.admit(&introduction).await;
+                    todo.extend(self.machine.step(clock::now_ms(), next));
+                }
+                effect => self.perform(effect, peer).await,
+            }
+        }
+        None
+    }
+
+    /// What people call the exchange, once a newcomer has taken the code.
+    fn session_name(&self) -> Option<String> {
+        self.machine.session().map(|session| HEXLOWER.encode(&session[..8]))
+    }
+
+    /// Whether digits are for this exchange: those for an earlier one would burn its code.
+    fn is_meant(&self, session: &str) -> bool {
+        self.session_name().is_some_and(|name| session.is_empty() || session == name)
     }
 
     /// Whether a message takes the code, or names the exchange that did: no stranger can do either.
@@ -353,8 +379,7 @@ impl Admitting {
                 }
             }
             AdmitterEffect::AskPerson { name, kind } => {
-                let session = self.machine.session().unwrap_or_default();
-                let session = HEXLOWER.encode(&session[..8]);
+                let session = self.session_name().unwrap_or_default();
                 let kind = device_kind::to_api(kind);
                 let address = peer.map_or_else(String::new, |peer| peer.address.to_string());
                 let asking = LinkEvent::Asking { session, name, kind, address };

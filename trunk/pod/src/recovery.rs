@@ -54,7 +54,8 @@ pub async fn kit(pod: &Pod) -> Result<KitAnswer, ApiError> {
     let identity = pod.current()?;
     let kit = identity.home.kit()?;
     let wiped = || ApiError::new(Problem::KIT_WIPED, "the kit is no longer on this device");
-    let kit = kit.ok_or_else(wiped)?;
+    let kit =
+        kit.ok_or_else(|| wiped().hint("rhizome recovery test, to try what you wrote down"))?;
     let meta = identity.home.meta()?;
     let positions = RecoveryKit::check_positions(clock::random());
     let mut peers: Vec<String> = hosts::known(&identity).await?.into_values().flatten().collect();

@@ -129,7 +129,7 @@ pub async fn history(identity: &Identity) -> Result<History, ApiError> {
     let mut history = History::default();
     let mut below = BTreeMap::new();
     if let Some((checkpoint, one)) = newest {
-        history.checkpoint_bytes = describe(identity, one).await?.bytes;
+        history.checkpoint_bytes = describe(identity, &one, &[]).await?.bytes;
         let heads = checkpoint.base.logs.into_iter();
         below = heads.filter_map(|log| Some((log.log, log.head?.seq))).collect();
     }
@@ -223,11 +223,17 @@ async fn manifests(identity: &Identity) -> Result<Vec<Kept>, ApiError> {
 
 async fn describe(
     identity: &Identity,
-    (cid, manifest, checkpoint, pinned_by): Kept,
+    (cid, manifest, checkpoint, pinned_by): &Kept,
+    earlier: &[Kept],
 ) -> Result<Snapshot, ApiError> {
-    let blocks = manifest.blocks.iter().copied().collect();
-    let bytes = block_bytes(identity.handle.index(), &blocks)
-        .map_err(|error| api_error::internal(&error))?;
+    let size = |blocks: &BTreeSet<Cid>| {
+        block_bytes(identity.handle.index(), blocks).map_err(|error| api_error::internal(&error))
+    };
+    let mut blocks: BTreeSet<Cid> = manifest.blocks.iter().copied().collect();
+    let bytes = size(&blocks)?;
+    for shared in earlier.last().into_iter().flat_map(|(_, before, ..)| &before.blocks) {
+        blocks.remove(shared);
+    }
     let at = checkpoint.as_ref().map_or(manifest.seen, |checkpoint| checkpoint.base.seen);
     let sealed = identity.handle.look(move |replica, _| replica.sealed_at(&at).is_some()).await;
     Ok(Snapshot {
@@ -237,18 +243,18 @@ async fn describe(
         created_ms: checkpoint.as_ref().map_or(0, |checkpoint| checkpoint.made_ms),
         documents: checkpoint.as_ref().map_or(0, |checkpoint| checkpoint.documents),
         bytes,
-        new_bytes: bytes,
+        new_bytes: size(&blocks)?,
         sealed: sealed?,
-        pinned_by,
+        pinned_by: pinned_by.clone(),
     })
 }
 
 /// The checkpoints that are known.
 pub async fn list(pod: &Pod) -> Result<ListAnswer, ApiError> {
     let identity = pod.current()?;
-    let mut snapshots = Vec::new();
-    for one in manifests(&identity).await? {
-        snapshots.push(describe(&identity, one).await?);
+    let (all, mut snapshots) = (manifests(&identity).await?, Vec::new());
+    for (at, one) in all.iter().enumerate() {
+        snapshots.push(describe(&identity, one, &all[..at]).await?);
     }
     Ok(ListAnswer { snapshots })
 }
@@ -258,17 +264,17 @@ pub async fn find(
     identity: &Identity,
     id: Option<String>,
 ) -> Result<(Snapshot, Manifest, Checkpoint), ApiError> {
-    let all = manifests(identity).await?;
+    let mut all = manifests(identity).await?;
     let wanted =
         |one: &Kept| id.as_ref().is_none_or(|id| one.0.to_string().starts_with(id.as_str()));
-    let found = all.into_iter().rev().find(wanted);
+    all.truncate(all.iter().rposition(wanted).map_or(0, |at| at + 1));
     let none = || {
         ApiError::new(Problem::UNKNOWN_NAME, "no such checkpoint").hint("rhizome snapshot create")
     };
-    let (cid, manifest, checkpoint, holders) = found.ok_or_else(none)?;
+    let (cid, manifest, checkpoint, holders) = all.pop().ok_or_else(none)?;
     let checkpoint = checkpoint.map_err(|error| unreadable(&error))?;
     let one = (cid, manifest.clone(), Ok(checkpoint.clone()), holders);
-    Ok((describe(identity, one).await?, manifest, checkpoint))
+    Ok((describe(identity, &one, &all).await?, manifest, checkpoint))
 }
 
 /// Reads a checkpoint whole from the blocks here and derives its state again.
@@ -365,6 +371,12 @@ pub async fn current(identity: &Identity) -> Result<Option<String>, ApiError> {
         manifest.author == identity.handle.device && checkpoint.as_ref().is_ok_and(holds)
     });
     Ok(known.map(|(cid, ..)| cid.to_string()).last())
+}
+
+/// The newest checkpoint that was cut here. Of those of other devices only the lists are.
+pub async fn newest_own(identity: &Identity) -> Result<Option<Cid>, ApiError> {
+    let is_own = |one: &Kept| one.1.author == identity.handle.device && one.2.is_ok();
+    Ok(manifests(identity).await?.into_iter().rfind(is_own).map(|(cid, ..)| cid))
 }
 
 async fn cloud_peers(identity: &Identity) -> Vec<String> {

@@ -1,8 +1,11 @@
 //! When a device was last heard is true while it is there, and after a crash.
 
-use crate::support::{Node, PATIENCE, World, is_long, laptop_and_phone, until};
+use crate::support::{
+    Node, PATIENCE, World, add_peer, household, is_long, laptop_and_phone, until,
+};
 use rhizome_api::device::Device;
 use rhizome_pod::Home;
+use serde_json::json;
 use std::time::Duration;
 
 /// What a crash may forget.
@@ -12,6 +15,25 @@ async fn phone_of(laptop: &Node) -> (Device, u64) {
     let status = laptop.status().await;
     let phone = status.devices.into_iter().find(|device| device.name == "phone").unwrap();
     (phone, status.now_ms)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_host_that_is_connected_and_confirms_nothing_is_waited_for_since_the_change() {
+    let world = World::new();
+    let (laptop, _phone, cloud) = household(&world).await;
+    add_peer(&laptop, &cloud).await;
+    laptop.ordered_by(&["cloud"]).await;
+    laptop.meets("cloud").await;
+    // The link outlasts that by a minute.
+    cloud.cable.cut();
+    laptop.set("notes/first", json!({})).await;
+    let written_ms = laptop.status().await.now_ms;
+    tokio::time::sleep(Duration::from_millis(50)).await;
+    laptop.set("notes/second", json!({})).await;
+    let status = laptop.status().await;
+    assert!(status.devices.iter().any(|one| one.name == "cloud" && one.connected));
+    let order = status.order.waiting.iter().find(|one| one.what.contains("in the order")).unwrap();
+    assert!((written_ms - 60_000..=written_ms).contains(&order.since_ms), "{status:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

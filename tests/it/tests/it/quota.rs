@@ -40,12 +40,18 @@ async fn what_a_full_host_does_not_take_is_confirmed_without_it() {
     let (laptop, _phone, mut cloud) = household(&world).await;
     add_peer(&laptop, &cloud).await;
     laptop.ordered_by(&["cloud"]).await;
+    laptop.commit("notes/before", json!({ "n": 0 })).await;
+    laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    laptop.settle(Durability::Pinned).await;
     limit(&cloud, 1 << 20).await;
     for n in 0..20 {
         laptop.set(&format!("notes/{n}"), json!({ "text": "x".repeat(NOTE_BYTES) })).await;
     }
     laptop.commit("notes/after", json!({ "n": 1 })).await;
     laptop.ordered_by(&["laptop"]).await;
+    let rehearsal = laptop.stream::<RecoveryTest>(&TestRequest::default()).await;
+    let tested = rehearsal.finish(|_| {}).await.unwrap();
+    assert!(tested.complete && tested.lacking >= 10, "the checkpoint is not all: {tested:?}");
 
     // With room again it fetches what it missed, and gets no vote before it had room for a day:
     // whoever lacks an event holds up all that comes after it.

@@ -90,12 +90,15 @@ async fn import_picture(world: &World, node: &Node) {
     node.stream::<ImportApply>(&request).await.finish(|_| {}).await.unwrap();
 }
 
-/// What a command says beside its answer.
-fn command(node: &Node, words: &[&str]) -> String {
+fn run(node: &Node, words: &[&str]) -> std::process::Output {
     let mut command = std::process::Command::new(binary());
     command.arg("--dir").arg(&node.dir).args(words);
-    let said = tokio::task::block_in_place(|| command.output().unwrap());
-    String::from_utf8_lossy(&said.stderr).into_owned()
+    tokio::task::block_in_place(|| command.output().unwrap())
+}
+
+/// What a command says beside its answer.
+fn command(node: &Node, words: &[&str]) -> String {
+    String::from_utf8_lossy(&run(node, words).stderr).into_owned()
 }
 
 fn damage_largest(node: &Node) {
@@ -148,6 +151,11 @@ async fn zeros_that_later_writes_follow_are_no_power_cut_and_newer_edits_outlast
     laptop.start().await;
     assert!(is_told_damaged(&laptop).await);
     assert_eq!(absent(&laptop).await, [1, 2, 3]);
+    let to = world.dir().join("exported").display().to_string();
+    assert_eq!(
+        [["data", "export"], ["export", &to]].map(|words| run(&laptop, &words).status.code()),
+        [Some(9); 2]
+    );
     laptop.set("notes/3", json!({ "n": "newer" })).await;
 
     let salvaged = laptop.ask::<LogSalvage>(&Empty {}).await;
@@ -247,6 +255,7 @@ async fn nothing_is_given_up_that_a_device_may_have_which_is_away() {
     laptop.start().await;
     let refused = laptop.client.ask::<LogSalvage>(&Empty {}).await.unwrap_err();
     assert_eq!(refused.message, "phone may have what is damaged here");
+    assert_eq!(laptop.repair().await.away, ["phone"]);
 
     phone.start().await;
     laptop.meets("phone").await;

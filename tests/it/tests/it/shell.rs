@@ -140,3 +140,14 @@ fn the_shell_completes_commands_and_each_has_a_page() {
         "1"
     );
 }
+
+#[test]
+fn a_link_in_a_hidden_folder_fails_no_import() {
+    let shell = Shell::new("pod");
+    shell.says("mkdir -p notes/.venv; echo one > notes/a.md; ln -s a.md notes/.venv/python");
+    assert_eq!(shell.says("r import markdown notes >/dev/null; echo $?"), "0");
+    assert_eq!(
+        shell.says("ln -s a.md notes/b.md; r import markdown notes >/dev/null; echo $?"),
+        "9"
+    );
+}

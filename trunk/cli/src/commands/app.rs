@@ -126,7 +126,7 @@ pub(super) async fn perform(command: AppCommand, context: &Context) -> Result<Ex
             let origin = origin.map(|origin| origin.trim_end_matches('/').to_owned());
             let request = GrantRequest { app: name, origin, access, days };
             let answer = context.answer::<AppGrant>(&request, render::app::granted).await?;
-            let revoke = format!("rhizome app revoke {}", word(&answer.grant.app));
+            let revoke = format!("rhizome app revoke {}", word(&answer.grant.id));
             context.say("The token is shown once. Whoever has it may do the same.");
             context.next_steps(&[(&revoke, "send it away")]);
         }

@@ -95,7 +95,7 @@ async fn reform(args: ReformArgs, context: &Context) -> Result<Exit, ApiError> {
     let answer = context.answer::<ClusterReform>(&request, render::cluster::reform).await?;
     context.next_steps(&[
         ("rhizome status", "see who follows already"),
-        ("rhizome peer add", "add a cloud peer in place of a lost one"),
+        ("rhizome peer add ADDRESS", "add a cloud peer in place of a lost one"),
     ]);
     Ok(if answer.committed { Exit::Ok } else { Exit::Unconfirmed })
 }

@@ -78,7 +78,7 @@ pub(super) async fn perform(command: DataCommand, context: &Context) -> Result<E
             let request = RestoreRequest { app, path, event, wait, timeout_ms };
             context.answer::<DataRestore>(&request, render::data::written).await?;
         }
-        DataCommand::Export(args) => export(args, context).await?,
+        DataCommand::Export(args) => return export(args, context).await,
         DataCommand::Import(args) => return import::import(args, context).await,
         DataCommand::Files(args) => return files(args, context).await,
         DataCommand::Settle(args) => {
@@ -305,9 +305,11 @@ pub(super) fn closed(error: ApiError) -> ApiError {
     }
 }
 
-async fn export(args: ExportArgs, context: &Context) -> Result<(), ApiError> {
+async fn export(args: ExportArgs, context: &Context) -> Result<Exit, ApiError> {
     let request = ExportRequest { app: args.app, collection: args.collection };
-    let mut events = context.client().await?.stream::<DataExport>(&request).await?;
+    let client = context.client().await?;
+    let warnings = super::export::warn_if_partial(&client, context).await;
+    let mut events = client.stream::<DataExport>(&request).await?;
     let progress = Progress::new(context, "documents");
     let (mut documents, mut bytes) = (0, 0);
     loop {
@@ -324,7 +326,7 @@ async fn export(args: ExportArgs, context: &Context) -> Result<(), ApiError> {
             Next::Done(answer) => {
                 progress.finish();
                 context.say(&render::data::exported(&answer));
-                return Ok(());
+                return Ok(if warnings.is_empty() { Exit::Ok } else { Exit::Partial });
             }
         }
     }

@@ -1,6 +1,7 @@
 //! `rhizome device`: seeing, linking, naming and losing devices.
 
 use crate::commands::identity::KindArg;
+use crate::commands::recovery::next_steps_and_kit;
 use crate::context::Context;
 use crate::progress::Progress;
 use crate::{prompt, render};
@@ -234,16 +235,16 @@ async fn link(context: &Context) -> Result<(), ApiError> {
         };
         match next {
             Next::Event(event @ LinkEvent::Code { .. }) => {
-                context.say(&render::device::code(&event, &context.errors));
+                context.must_say(&render::device::code(&event, &context.errors));
             }
             Next::Event(LinkEvent::Asking { session, name, kind, address }) => {
                 let asks = render::device::asking(&name, kind, &address, &context.errors);
-                context.say(&asks);
+                context.must_say(&asks);
                 if context.may_ask() {
                     asking = Some(session);
                 } else {
                     let answer = format!("rhizome device link --session {session} --digits DIGITS");
-                    context.next_steps(&[(&answer, "with the digits it shows")]);
+                    context.must_say(&format!("With the digits it shows: {answer}"));
                 }
             }
             Next::Event(LinkEvent::Linked { .. }) => {}
@@ -251,10 +252,8 @@ async fn link(context: &Context) -> Result<(), ApiError> {
                 if !context.json {
                     context.print(&render::device::linked(&answer.device, &context.data));
                 }
-                context.next_steps(&[
-                    ("rhizome device list", "see how far it is"),
-                    ("rhizome recovery kit", "write down your recovery kit"),
-                ]);
+                let list = ("rhizome device list", "see how far it is");
+                next_steps_and_kit(context, list, "write down your recovery kit").await;
                 return Ok(());
             }
         }
@@ -341,7 +340,7 @@ async fn join(args: JoinArgs, context: &Context) -> Result<(), ApiError> {
         match context.next(&mut events).await.inspect_err(|_| unattended.says = None)? {
             Next::Event(JoinEvent::Digits { digits }) => {
                 let shown = render::device::digits(&digits, &context.errors);
-                progress.aside(|| context.say(&shown));
+                progress.aside(|| context.must_say(&shown));
             }
             Next::Event(JoinEvent::Joined { identity }) => {
                 unattended.says = Some("This device is linked; its documents go on arriving.");

@@ -23,7 +23,7 @@ use origins::Origins;
 use rhizome_api::data::{ExportDocument, ExportEvent, ExportRequest};
 use rhizome_api::import::Item;
 use rhizome_api::{ApiError, DataExport, Empty, Envelope, Exit, Problem, Status, schema_name};
-use rhizome_pod::Next;
+use rhizome_pod::{Client, Next};
 use serde::Serialize;
 use std::fs::File;
 use std::io::{BufRead, BufReader, BufWriter, Write};
@@ -88,13 +88,7 @@ async fn export(args: ExportArgs, context: &Context) -> Result<Exit, ApiError> {
     let mut target = Target::begin(&args.to)?;
     let client = context.client().await?.staying().await?;
     let origins = Origins::read(&client).await?;
-    let (status, _) = client.call::<Status>(&Empty {}).await?;
-    if status.storage.damaged {
-        context.warn("this pod is damaged, and documents may be missing: rhizome log verify");
-    }
-    if status.storage.restoring {
-        context.warn("a restore has not ended, and documents may be missing: rhizome status");
-    }
+    let warnings = warn_if_partial(&client, context).await;
     let mut tables = Tables::default();
     let mut done = Exported { to: target.shown(), ..Exported::default() };
     let request = ExportRequest { app: args.app, collection: args.collection };
@@ -140,17 +134,32 @@ async fn export(args: ExportArgs, context: &Context) -> Result<Exit, ApiError> {
     target.finish().await?;
     progress.finish();
     done.renamed = std::mem::take(&mut target.renamed);
-    Ok(tell(&done, context))
+    Ok(tell(&done, warnings, context))
 }
 
-fn tell(done: &Exported, context: &Context) -> Exit {
+/// Says why documents may be missing from what this pod gives out, and returns what it said.
+pub(super) async fn warn_if_partial(client: &Client, context: &Context) -> Vec<String> {
+    // A pod that cannot say how it is may still give out its documents.
+    let Ok((status, _)) = client.call::<Status>(&Empty {}).await else { return Vec::new() };
+    let doubts = [
+        (status.storage.damaged, "this pod is damaged", "rhizome log verify"),
+        (status.storage.restoring, "a restore has not ended", "rhizome status"),
+    ];
+    let said = |(_, why, look)| format!("{why}, and documents may be missing: {look}");
+    let warnings: Vec<String> = doubts.into_iter().filter(|(is, ..)| *is).map(said).collect();
+    warnings.iter().for_each(|warning| context.warn(warning));
+    warnings
+}
+
+fn tell(done: &Exported, warnings: Vec<String>, context: &Context) -> Exit {
+    let is_whole = done.missing.is_empty() && warnings.is_empty();
     if context.json {
         let (schema, data) = (schema_name(NAME), Some(done));
-        context.print_json(&Envelope { schema, ok: true, data, error: None, warnings: Vec::new() });
+        context.print_json(&Envelope { schema, ok: true, data, error: None, warnings });
     } else {
         context.print(&render::export::exported(done, &context.data));
         let why = "a backup: encrypted, with your identity and its devices";
         context.next_steps(&[("rhizome snapshot export backup.car", why)]);
     }
-    if done.missing.is_empty() { Exit::Ok } else { Exit::Partial }
+    if is_whole { Exit::Ok } else { Exit::Partial }
 }

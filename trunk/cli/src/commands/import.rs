@@ -57,6 +57,9 @@ pub(crate) struct SourceArgs {
 pub(crate) struct UndoArgs {
     /// The name of the batch, from its report or from `import list`.
     batch: String,
+    /// Only say what would happen.
+    #[arg(long)]
+    dry_run: bool,
 }
 
 impl ImportCommand {
@@ -125,8 +128,17 @@ async fn bring(kind: ImportKind, args: SourceArgs, context: &Context) -> Result<
 
 async fn undo(args: UndoArgs, context: &Context) -> Result<Exit, ApiError> {
     let context = &context.staying().await?;
-    prompt::confirm(context, &format!("Take back import {}?", args.batch)).await?;
-    let request = UndoRequest { batch: args.batch };
+    let look = UndoRequest { batch: args.batch, dry_run: true };
+    if args.dry_run {
+        context.answer::<ImportUndo>(&look, render::import::to_undo).await?;
+        return Ok(Exit::Ok);
+    }
+    if context.may_ask() && !context.yes {
+        let (answer, _) = context.client().await?.call::<ImportUndo>(&look).await?;
+        context.say(render::import::to_undo(&answer, &context.errors).trim_end());
+    }
+    prompt::confirm(context, &format!("Take back import {}?", look.batch)).await?;
+    let request = UndoRequest { dry_run: false, ..look };
     let answer = context.answer::<ImportUndo>(&request, render::import::undone).await?;
     Ok(if answer.kept.is_empty() { Exit::Ok } else { Exit::Partial })
 }

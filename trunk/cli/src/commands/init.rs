@@ -32,7 +32,9 @@ pub(super) async fn perform(args: InitArgs, context: &Context) -> Result<Exit, A
     if let Some(identity) = status.identity {
         if args.name.as_ref().is_some_and(|name| *name != identity.name) {
             let message = format!("there is an identity here already, called {}", identity.name);
-            return Err(ApiError::new(Problem::EXISTS, message).hint("rhizome identity create"));
+            return Err(
+                ApiError::new(Problem::EXISTS, message).hint("rhizome identity create NAME")
+            );
         }
         let device = status.devices.into_iter().find(|device| device.this).unwrap_or_default();
         let answer = CreateAnswer { identity, device };

@@ -6,7 +6,7 @@ use crate::look::clean_line;
 use crate::progress::Progress;
 use crate::render;
 use clap::{Args, Subcommand};
-use rhizome_api::log::{RepairEvent, TailEvent, TailRequest, VerifyAnswer};
+use rhizome_api::log::{Damage, RepairEvent, TailEvent, TailRequest, VerifyAnswer};
 use rhizome_api::{ApiError, Empty, Exit, LogRepair, LogSalvage, LogTail, Method};
 use rhizome_pod::Next;
 
@@ -73,11 +73,14 @@ pub(super) async fn perform(command: LogCommand, context: &Context) -> Result<Ex
             if answer.damage.iter().all(|damage| damage.repaired) {
                 return Ok(Exit::Ok);
             }
+            // Segments of tenants are named with their folder.
+            let is_own = |one: &Damage| one.segment.ends_with(".car") && !one.segment.contains('/');
             match answer.away.as_slice() {
-                _ if rhizome_pod::is_host(&context.dir) => context.next_steps(&[
-                    ("rhizome admin tenant list", "see whose it is"),
-                    ("rhizome log verify", "again once one of their devices is connected"),
-                ]),
+                _ if !answer.damage.iter().any(|one| !one.repaired && is_own(one)) => context
+                    .next_steps(&[
+                        ("rhizome admin tenant list", "see whose it is"),
+                        ("rhizome log verify", "again once one of their devices is connected"),
+                    ]),
                 [] if answer.damage.iter().any(|damage| damage.hides_changes) => {
                     let why = "give up the changes that are damaged, and get back all later ones";
                     context.next_steps(&[("rhizome log salvage", why)]);
@@ -90,12 +93,19 @@ pub(super) async fn perform(command: LogCommand, context: &Context) -> Result<Ex
                 ]),
                 away => {
                     let bring = format!("bring {} online, and try again", away.join(", "));
-                    context.next_steps(&[("rhizome log verify", &bring)]);
+                    let lost = "first, for one that never comes back";
+                    context.next_steps(&[
+                        ("rhizome log verify", &bring),
+                        ("rhizome device lost NAME", lost),
+                    ]);
                 }
             }
             Ok(Exit::Damaged)
         }
         LogCommand::Salvage => {
+            let context = &context.staying().await?;
+            let question = "Give up for good what `rhizome log verify` cannot repair?";
+            crate::prompt::confirm(context, question).await?;
             let answer = context.answer::<LogSalvage>(&Empty {}, render::log::salvaged).await?;
             Ok(if answer.unnamed == 0 { Exit::Ok } else { Exit::Damaged })
         }

@@ -1,5 +1,6 @@
 //! `rhizome peer`: cloud peers, which hold an encrypted copy.
 
+use crate::commands::recovery::next_steps_and_kit;
 use crate::context::Context;
 use crate::render;
 use clap::{Args, Subcommand};
@@ -55,10 +56,8 @@ pub(super) async fn perform(command: PeerCommand, context: &Context) -> Result<E
         PeerCommand::Add(args) => {
             let request = AddRequest { address: args.address };
             context.answer::<PeerAdd>(&request, render::peer::added).await?;
-            context.next_steps(&[
-                ("rhizome status", "see the encrypted copy grow"),
-                ("rhizome recovery kit", "write down what brings it back"),
-            ]);
+            let status = ("rhizome status", "see the encrypted copy grow");
+            next_steps_and_kit(context, status, "write down what brings it back").await;
         }
         PeerCommand::List => {
             context.answer::<PeerList>(&Empty {}, render::peer::list).await?;

@@ -12,8 +12,8 @@ use rhizome_api::recovery::{
     TestEvent, TestRequest, UNNAMED,
 };
 use rhizome_api::{
-    ApiError, Empty, Exit, Method, Problem, RecoveryConfirm, RecoveryKit, RecoveryRestore,
-    RecoveryTest, Secret, word,
+    ApiError, Empty, Exit, IdentityList, Method, Problem, RecoveryConfirm, RecoveryKit,
+    RecoveryRestore, RecoveryTest, Secret, word,
 };
 use rhizome_pod::{Client, Next};
 use std::path::PathBuf;
@@ -131,11 +131,27 @@ async fn kit(args: KitArgs, context: &Context) -> Result<Exit, ApiError> {
         context.next_steps(&[(confirm, "confirm that it was written down")]);
         return Ok(Exit::Ok);
     }
+    // Words that are copied from the screen prove nothing, and the kit would be gone.
+    context.must_say(
+        "\nOnce you have typed three of these words, the kit is erased from this device.",
+    );
+    prompt::line(context, "Press Enter when all are written down.", "--answers-file FILE").await?;
+    context.clear_screen();
     let request = ConfirmRequest { answers: ask_words(&shown, context).await? };
     let (answer, _) = context.client().await?.call::<RecoveryConfirm>(&request).await?;
     context.say(render::recovery::confirmed(&answer, &context.errors).trim_end());
     context.next_steps(&[("rhizome recovery test", "rehearse a recovery")]);
     Ok(Exit::Ok)
+}
+
+/// Says what to do next, and then to write the kit down, if that is still to do on this device.
+pub(super) async fn next_steps_and_kit(context: &Context, step: (&str, &str), why: &str) {
+    let is_here = async || {
+        let list = context.running_client().await.ok()??.call::<IdentityList>(&Empty {}).await;
+        list.ok()?.0.identities.into_iter().find(|one| one.current && one.kit_here)
+    };
+    let kit = is_here().await.map(|_| ("rhizome recovery kit", why));
+    context.next_steps(&[step].into_iter().chain(kit).collect::<Vec<_>>());
 }
 
 const fn kit_word(position: u64, word: String) -> KitWord {
@@ -179,7 +195,7 @@ async fn rehearse(args: TestArgs, context: &Context) -> Result<Exit, ApiError> {
         context.next_steps(&[("rhizome recovery test", why)]);
         return Ok(Exit::Damaged);
     }
-    if answer.complete && attachments.lacking > 0 {
+    if answer.complete && answer.lacking + attachments.lacking > 0 {
         context.next_steps(&[("rhizome status", "see whether they are on their way")]);
         return Ok(Exit::Partial);
     }

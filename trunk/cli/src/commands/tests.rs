@@ -256,12 +256,21 @@ async fn linking_without_a_terminal_says_how_to_answer_and_goes_on() {
             "\"role\":\"follows\",\"connected\":true,\"holds_all\":false}}}\n",
         ],
     );
+    const WITH_KIT: Served = (
+        "identity.list",
+        JSON,
+        &[
+            "{\"schema\":\"rhizome.identity.list/1\",\"ok\":true,\"data\":{\"identities\":[{",
+            "\"id\":\"a\",\"name\":\"Ana\",\"current\":true,\"kit_key_id\":\"K-7F3A\",",
+            "\"kit_confirmed\":false,\"kit_here\":true,\"locked\":false}]}}",
+        ],
+    );
     check(
-        &[PING, LINK],
+        &[PING, LINK, WITH_KIT],
         &["device", "link"],
         &expect![[r#"
         2> "phone" (phone) wants to join, from 192.0.2.9
-        2> Next: rhizome device link --session s1 --digits DIGITS  with the digits it shows
+        2> With the digits it shows: rhizome device link --session s1 --digits DIGITS
         ✔ Linked: phone (phone).
         2> Next: rhizome device list   see how far it is
         2>       rhizome recovery kit  write down your recovery kit

@@ -170,7 +170,7 @@ pub(crate) fn join_done(answer: &JoinAnswer, look: &Look) -> String {
             &format!("  What was here before does not come along yet, and is tried again: {why}\n");
     }
     for host in answer.left.iter().map(|host| clean_line(host)) {
-        out += &format!("  {host} keeps no copy of this identity: rhizome peer add\n");
+        out += &format!("  {host} keeps no copy of this identity: rhizome peer add ADDRESS\n");
     }
     if let Some(kit) = answer.outdated_kit.as_deref().map(clean_line) {
         out += &format!(
@@ -238,7 +238,7 @@ pub(crate) fn lost(answer: &LostAnswer, look: &Look) -> String {
         out += match answer.device.kind {
             DeviceKind::CloudPeer => {
                 "The words of your recovery kit are still valid. If this address stands on it, \
-                 write down where the copy is now: rhizome recovery kit\n"
+                 write down where the copy is now: rhizome peer list\n"
             }
             _ => "Your recovery kit is still valid; nothing to reprint.\n",
         };

@@ -103,12 +103,26 @@ pub(crate) fn report(answer: &ApplyAnswer, path: &str, look: &Look) -> String {
 
 /// What was taken back.
 pub(crate) fn undone(answer: &UndoAnswer, look: &Look) -> String {
+    let text = format!("Import {} taken back: {}.", answer.batch, undoing(answer));
+    done(&text, look) + &items("kept", &answer.kept, answer.kept_unlisted, look)
+}
+
+/// What would be taken back.
+pub(crate) fn to_undo(answer: &UndoAnswer, look: &Look) -> String {
+    let text = format!(
+        "Taking back import {} would have {}.\n",
+        clean_line(&answer.batch),
+        undoing(answer)
+    );
+    text + &items("kept", &answer.kept, answer.kept_unlisted, look)
+}
+
+fn undoing(answer: &UndoAnswer) -> String {
     let removed = counted(answer.removed, "document", "documents");
-    let mut text = format!("Import {} taken back: {removed} removed", answer.batch);
-    if answer.restored > 0 {
-        text += &format!(", {} as before", count(answer.restored));
+    match answer.restored {
+        0 => format!("{removed} removed"),
+        restored => format!("{removed} removed, {} as before", count(restored)),
     }
-    done(&(text + "."), look) + &items("kept", &answer.kept, 0, look)
 }
 
 /// The answer to `import list`.

@@ -9,9 +9,11 @@ use rhizome_api::log::{Entry, SalvageAnswer, VerifyAnswer};
 pub(crate) fn entry(entry: &Entry, look: &Look) -> String {
     let id = if look.plain { clean_line(&entry.id) } else { short(&entry.id) };
     let place = entry.position.map_or_else(|| "-".to_owned(), |at| format!("{}:{}", at.g, at.i));
-    let app = entry.app.as_deref().unwrap_or("control");
+    // Of an event that is sealed here, neither its time nor always its app is known.
+    let is_sealed = entry.at_ms == 0;
+    let app = entry.app.as_deref().unwrap_or(if is_sealed { "-" } else { "control" });
     let cells = [
-        moment(entry.at_ms),
+        if is_sealed { "-".to_owned() } else { moment(entry.at_ms) },
         clean_line(&entry.device),
         clean_line(app),
         entry.seq.to_string(),
@@ -74,7 +76,8 @@ pub(crate) fn salvaged(answer: &SalvageAnswer, look: &Look) -> String {
     }
     if answer.blocks > 0 {
         let blocks = counted(answer.blocks, "block", "blocks");
-        out += &format!("  Given up: {blocks} of attachments. `rhizome data files` names them.\n");
+        let names = "`rhizome data files --to FOLDER` names them";
+        out += &format!("  Given up: {blocks} of attachments. {names}.\n");
     }
     if answer.unnamed > 0 {
         let waiting = changes(answer.unnamed);

@@ -69,7 +69,7 @@ pub(crate) fn test(answer: &TestAnswer, look: &Look) -> String {
     out += &match (answer.reachable, answer.round_trip_ms) {
         (true, Some(ms)) => format!("{peer} answers within {ms} ms.\n"),
         (true, None) => format!("{peer} answers.\n"),
-        (false, Some(ms)) => format!("{peer} answers within {ms} ms, and is no host.\n"),
+        (false, Some(ms)) => format!("{peer} answers within {ms} ms, and is of no use as it is.\n"),
         (false, None) => format!("{peer} cannot be reached; your changes stay saved here.\n"),
     };
     out

@@ -1,6 +1,6 @@
 //! The recovery kit and what it brings back.
 
-use crate::format::{bytes, count, counted, moment, span};
+use crate::format::{count, counted, moment, span};
 use crate::look::{Look, Tone, clean_line};
 use crate::render::{device, done, short};
 use crate::table::Table;
@@ -75,7 +75,11 @@ pub(crate) fn tested(answer: &TestAnswer, look: &Look) -> String {
             out += &format!("{cross} {} of {of} not there.\n", count(lacking));
         }
     }
-    if answer.newer_here > 0 {
+    if answer.lacking > 0 {
+        let (cross, changes) =
+            (look.paint(Tone::Bad, "✘"), counted(answer.lacking, "later change", "later changes"));
+        out += &format!("{cross} It lacks {changes}, which a restore would not bring back.\n");
+    } else if answer.newer_here > 0 {
         out += "  More came after that checkpoint; a restore gets what has reached the peer.\n";
     }
     out
@@ -88,14 +92,16 @@ pub(crate) fn found(
     last_change_ms: Option<u64>,
     look: &Look,
 ) -> String {
-    let last = last_change_ms.map_or_else(|| "unknown".to_owned(), |then| look.when(then));
+    // What came after the checkpoint says its time only to a device that was let in.
+    let last = last_change_ms.map(|then| format!(", last changed {} or later", look.when(then)));
+    let last = last.unwrap_or_default();
     let name = look.paint(Tone::Strong, clean_line(name));
     let number = counted(devices.len() as u64, "device", "devices");
     let mut table = Table::new(&["name", "what", "id"]);
     for one in devices {
         table.row(&[&one.name, device::sort(one), &short(&one.id)]);
     }
-    format!("Found {name}, last change {last}, {number}\n{}", table.text(look).trim_end())
+    format!("Found {name}{last}, {number}\n{}", table.text(look).trim_end())
 }
 
 /// A host is waited for.
@@ -140,8 +146,7 @@ pub(crate) fn restored(answer: &RestoreAnswer, dry_run: bool, look: &Look) -> St
         out += &damaged(answer, look);
         return out + &missing(answer, "would not come back: missing or damaged in the file", look);
     }
-    let (size, took) = (bytes(answer.bytes), span(answer.took_ms));
-    let mut out = done(&format!("{name} is back: {documents}, {size}, in {took}."), look);
+    let mut out = done(&format!("{name} is back: {documents} in {}.", span(answer.took_ms)), look);
     if answer.documents == 0 {
         out += "  This copy has no documents: the lost device had not handed any over yet.\n";
         out += "  Other devices bring what they have as soon as they are online.\n";

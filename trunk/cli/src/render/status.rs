@@ -5,7 +5,8 @@ use crate::look::{Look, Tone, clean_line};
 use crate::render::device;
 use crate::table::Table;
 use crate::verdict;
-use rhizome_api::status::{DoctorAnswer, FindingLevel, StatusAnswer, Storage, Troubled};
+use rhizome_api::status::{DoctorAnswer, FindingLevel, Linked, StatusAnswer, Storage, Troubled};
+use rhizome_api::word;
 
 /// The answer to `status`.
 pub(crate) fn status(status: &StatusAnswer, look: &Look) -> String {
@@ -110,6 +111,15 @@ fn facts(status: &StatusAnswer, look: &Look) -> String {
         let changes = counted(aside.waiting, "change", "changes");
         let of = aside.devices.join(", ");
         fact("Set aside", &format!("{changes} of {of}, removed before: rhizome quarantine list"));
+    }
+    for Linked { name, by, at_ms } in &status.linked {
+        let (by, when) = (by.as_deref().unwrap_or("the recovery kit"), ago(status.now_ms, *at_ms));
+        fact("New device", &format!("{name}, let in by {by} {when}"));
+    }
+    match status.linked.as_slice() {
+        [] => {}
+        [one] => fact("", &format!("not you? rhizome device lost {}", word(&one.name))),
+        _ => fact("", "not you? rhizome device lost NAME"),
     }
     let stored = &status.storage;
     fact(

@@ -12,8 +12,8 @@ use rhizome_api::identity::{Identity, ListAnswer as Identities};
 use rhizome_api::peer::{AddAnswer, Peer, TestAnswer, TestStep};
 use rhizome_api::snapshot::Snapshot;
 use rhizome_api::status::{
-    DoctorAnswer, DurabilitySummary, Finding, FindingLevel, Order, State, StateWord, StatusAnswer,
-    Storage, Waiting,
+    DoctorAnswer, DurabilitySummary, Finding, FindingLevel, Linked, Order, State, StateWord,
+    StatusAnswer, Storage, Waiting,
 };
 use rhizome_api::{DeviceKind, Secret};
 
@@ -94,7 +94,7 @@ fn pod() -> StatusAnswer {
         version: "0.1.0".into(),
         dir: "/home/ana/.local/share/rhizome".into(),
         now_ms: NOW,
-        identity: Some(ana()),
+        identity: Some(Identity { kit_confirmed: true, kit_here: false, ..ana() }),
         state: State { is: StateWord::UpToDate, ..State::default() },
         devices: vec![laptop(), cloud()],
         order: Order {
@@ -146,7 +146,7 @@ fn status_of_a_pod_that_is_safe() {
         Order         generation 1, index 1 284 · cloud orders · cloud alone votes
         Storage       1 284 documents · 12 attachments · 1.1 MiB and 625 KiB of index
         Checkpoint    1 h ago · kept by cloud
-        Recovery kit  K-7F3A not confirmed yet: rhizome recovery kit
+        Recovery kit  K-7F3A written down
         Listening     127.0.0.1:7733
     "#]],
     );
@@ -156,6 +156,10 @@ fn status_of_a_pod_that_is_safe() {
 fn status_of_a_pod_that_waits_says_for_whom_and_since_when() {
     let mut status = pod();
     status.devices.push(phone());
+    (status.devices[1].connected, status.devices[1].last_heard_ms) = (false, Some(NOW - 7_200_000));
+    status.identity = Some(ana());
+    let (name, by) = ("Ana's phone".into(), Some("laptop".into()));
+    status.linked.push(Linked { name, by, at_ms: NOW - 600_000 });
     status.state = State {
         is: StateWord::OrderPending,
         who: Some("cloud".into()),
@@ -182,13 +186,15 @@ fn status_of_a_pod_that_waits_says_for_whom_and_since_when() {
 
             WHERE   WHAT            HOLDS       ORDER    LAST HEARD
             laptop  this device     everything  orders   now
-            cloud   encrypted copy  everything  votes    now
+            cloud   encrypted copy  everything  votes    2 h ago (2026-03-01T12:02:11Z)
             phone   phone           3 behind    follows  3 min ago (2026-03-01T13:59:11Z)
 
             Waiting  3 changes for cloud, since 2 h ago (2026-03-01T12:02:11Z)
                      rhizome peer test cloud
 
             Order         generation 1, index 1 284 · cloud orders · cloud alone votes
+            New device    Ana's phone, let in by laptop 10 min ago
+                          not you? rhizome device lost "Ana's phone"
             Storage       1 284 documents · 12 attachments · 1.1 MiB and 625 KiB of index
             Checkpoint    none yet
             Recovery kit  K-7F3A not confirmed yet: rhizome recovery kit

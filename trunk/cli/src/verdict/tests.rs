@@ -3,7 +3,7 @@
 use super::*;
 use rhizome_api::device::Device;
 use rhizome_api::identity::Identity;
-use rhizome_api::status::{DurabilitySummary, Order, Waiting};
+use rhizome_api::status::{DurabilitySummary, Order, State, Waiting};
 
 /// A pod of which everything is confirmed and copied.
 fn safe() -> StatusAnswer {
@@ -79,6 +79,38 @@ fn each_missing_acknowledgement_takes_the_green_away() {
         "Saved here; 2 attachments are not on this device.",
     );
     check(|status| status.identity = None, Level::Waiting, "There is no identity here yet.");
+}
+
+#[test]
+fn a_copy_is_not_safe_while_all_that_opens_it_would_be_lost_with_this_device() {
+    let unwritten = |status: &mut StatusAnswer| {
+        status.identity = Some(Identity { kit_here: true, ..Identity::default() });
+    };
+    let why = "only the recovery kit opens the copy, and it is not written down";
+    check(unwritten, Level::Waiting, &format!("Saved and copied; {why}: rhizome recovery kit"));
+    let with_phone = |status: &mut StatusAnswer| {
+        unwritten(status);
+        status.devices[1].trusted = true;
+    };
+    check(
+        with_phone,
+        Level::Safe,
+        "All changes confirmed. Everything is here and in 1 other place.",
+    );
+}
+
+#[test]
+fn who_is_there_is_about_to_confirm_only_for_a_moment() {
+    let pending = |since_ms| {
+        move |status: &mut StatusAnswer| {
+            status.devices[1].connected = true;
+            let (is, who) = (StateWord::OrderPending, Some("cloud".to_owned()));
+            status.state = State { is, who, since_ms: Some(since_ms), ..State::default() };
+        }
+    };
+    check(pending(99_500), Level::Waiting, "Saved here; cloud is about to confirm it.");
+    let stuck = "Saved here; waiting for order, since 1 min ago, though cloud is there.";
+    check(pending(40_000), Level::Waiting, stuck);
 }
 
 #[test]

@@ -78,7 +78,7 @@ pub async fn undo(pod: &Pod, request: UndoRequest) -> Result<UndoAnswer, ApiErro
     let identity = pod.current()?;
     // Dropped with this future once nobody waits for the answer any more.
     let (asking, asked) = tokio::sync::oneshot::channel::<()>();
-    let undone = blocking(move || undo::undo(&identity, &request.batch, &asking)).await;
+    let undone = blocking(move || undo::undo(&identity, &request, &asking)).await;
     drop(asked);
     undone
 }
@@ -197,7 +197,10 @@ impl Job {
         let survey = Self::survey(&mut import, &mut |_| ControlFlow::Continue(()))?;
         let (scope, ledger) = scope::find(self, &survey)?;
         let plan = self.decide(survey, &scope, &ledger)?;
-        let own = plan.sample.first().map_or(COLLECTION_DEFAULT, |sample| &sample.collection);
+        // Samples are of what is written, which may be nothing.
+        let there = || Some(import.read_item(plan.items.first()?).ok()?.collection);
+        let own = plan.sample.first().map(|sample| sample.collection.clone()).or_else(there);
+        let own = own.as_deref().unwrap_or(COLLECTION_DEFAULT);
         let totals = plan.totals;
         Ok(PlanAnswer {
             kind: self.kind,

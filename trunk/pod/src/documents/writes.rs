@@ -326,7 +326,8 @@ fn not_confirmed(facts: &Facts, wait: Wait, waited: Duration) -> ApiError {
     let (what, why, hint) = match wait.level {
         Durability::Local | Durability::Copied => {
             let why = awaited(holders(facts, wait.level), "there is no other device yet");
-            ("copied", why, "rhizome device link")
+            let is_alone = is_in_vain(facts, Durability::Copied);
+            ("copied", why, if is_alone { "rhizome device link" } else { "rhizome status" })
         }
         Durability::Committed => {
             let away = facts.voters.iter().filter(|id| **id != facts.me);

@@ -34,6 +34,9 @@ pub struct IdentityMeta {
     /// When a peer said last that it reaches a device, by device id.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub heard_of: BTreeMap<String, Hearsay>,
+    /// When the status first told of a device that was let in, by device id.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub announced_ms: BTreeMap<String, u64>,
     /// A restore that is not finished: the manifest to read from.
     pub restoring: Option<String>,
     /// Its journal was opened here: if that is empty later, it was lost.

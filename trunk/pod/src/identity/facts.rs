@@ -14,7 +14,7 @@ use rhizome_api::{ApiError, Durability, Problem};
 use rhizome_block::Cid;
 use rhizome_doc::Record;
 use rhizome_engine::{device_name, short_device_name};
-use rhizome_identity::{Author, ControlLog, DeviceId, EpochId};
+use rhizome_identity::{Author, ControlLog, ControlRecord, DeviceId, EpochId};
 use rhizome_log::{ChainPosition, Index, LogId, Position};
 use rhizome_net::PeerAddress;
 use rhizome_replica::{
@@ -102,6 +102,8 @@ pub struct Facts {
     pub restored: bool,
     /// Newest control record, and newest one with a place in the order.
     pub control: (Cid, Cid),
+    /// The height of the latter.
+    pub control_committed: u64,
     /// The epoch in use.
     pub epoch: EpochId,
     /// The newest place up to which every event is in a checkpoint that a cloud peer holds.
@@ -114,6 +116,8 @@ pub struct Facts {
     leading: Option<DeviceId>,
     /// A device that is connected and holds another order; looked for on demand.
     pub of_another_order: Option<DeviceId>,
+    /// When the oldest change was made that has no place; looked for on demand.
+    pub unplaced_since_ms: Option<u64>,
     /// How many attachments nobody else acknowledged holding; counted on demand.
     pub attachments_only_here: u64,
     /// How many attachments that are here each other device lacks; counted on demand.
@@ -250,6 +254,7 @@ impl Facts {
             removal_undone: replica.removal_undone(),
             removals_overruled: replica.removals_overruled(),
             control: (control.head(), control.committed_head()),
+            control_committed: control.committed_state().height(),
             epoch: state.epoch().id,
             status,
             pinned: None,
@@ -257,6 +262,7 @@ impl Facts {
             fences: replica.fences(),
             leading: None,
             of_another_order: None,
+            unplaced_since_ms: None,
             attachments_only_here: 0,
             attachments_lacking: BTreeMap::new(),
             connected: BTreeSet::new(),
@@ -608,11 +614,15 @@ pub fn meant<T: Copy>(
 pub fn removed(control: &ControlLog, device: &DeviceId) -> Option<Removed> {
     let revoked = control.state().device(device)?.revoked.clone()?;
     let record = control.record(&revoked.record)?;
-    let by = match record.author() {
+    Some(Removed { by: signer(record), at_ms: record.clock() >> 16, reason: revoked.reason })
+}
+
+/// The device that signed a record; none for the recovery kit.
+pub fn signer(record: &ControlRecord) -> Option<DeviceId> {
+    match record.author() {
         Author::Device(by) => Some(by),
         Author::Recovery | Author::Root => None,
-    };
-    Some(Removed { by, at_ms: record.clock() >> 16, reason: revoked.reason })
+    }
 }
 
 /// No pod dials a WebSocket, and such an address may hold whatever a shell would run.

@@ -7,7 +7,7 @@
 use crate::clock;
 use crate::disk_space::folder_bytes;
 use crate::identity::Identity;
-use crate::identity::facts::Facts;
+use crate::identity::facts::{Facts, Member};
 use rhizome_api::log::{Damage, RepairEvent, VerifyAnswer};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Cid, Codec, peek_kind};
@@ -250,7 +250,7 @@ pub async fn mend(
 /// The devices that may have good copies.
 #[derive(Default)]
 struct Others {
-    /// The names of those that were waited for in vain.
+    /// The names of those that could not be asked.
     away: Vec<String>,
     is_anybody_here: bool,
 }
@@ -270,15 +270,17 @@ async fn wait_for_others(identity: &Identity, events: Option<&Events>) -> Result
             let ago = facts.heard_ms(device).map(|then| clock::now_ms().abs_diff(then));
             ago.is_some_and(|ago| Duration::from_millis(ago) < LINK_WAIT)
         };
-        let awaited = absent().filter(|one| !one.dormant || was_just_heard(&one.id));
-        let mut away: Vec<String> = awaited.map(|one| one.name.clone()).collect();
-        away.sort();
-        let patience = if away.is_empty() { DORMANT_WAIT } else { LINK_WAIT };
-        if absent().next().is_none() || since.elapsed() > patience {
+        let names = |of: &mut dyn Iterator<Item = &Member>| {
+            of.map(|one| one.name.clone()).collect::<BTreeSet<_>>().into_iter().collect::<Vec<_>>()
+        };
+        let away = names(&mut absent());
+        let awaited = names(&mut absent().filter(|one| !one.dormant || was_just_heard(&one.id)));
+        let patience = if awaited.is_empty() { DORMANT_WAIT } else { LINK_WAIT };
+        if away.is_empty() || since.elapsed() > patience {
             return Ok(Others { away, is_anybody_here: !here.is_empty() });
         }
-        if !away.is_empty() {
-            tell(events, RepairEvent::Waiting { devices: away });
+        if !awaited.is_empty() {
+            tell(events, RepairEvent::Waiting { devices: awaited });
         }
         tokio::time::sleep(LOOK_PAUSE).await;
     }
@@ -286,20 +288,21 @@ async fn wait_for_others(identity: &Identity, events: Option<&Events>) -> Result
 
 /// Lets those who are there send what this device lacks, also if a link is made anew meanwhile.
 async fn wait_for_arrivals(identity: &Identity) -> Result<(), ApiError> {
-    let mut last = (0, Instant::now());
+    let (mut last, mut seen) = ((0, Instant::now()), Instant::now());
     loop {
         let status = identity.handle.look(|replica, _| replica.status()).await?;
         let here = status.peers.iter().filter(|peer| peer.greeted);
-        let ahead = here.map(|peer| peer.ahead).reduce(u64::saturating_add);
-        if let Some(ahead) = ahead.filter(|ahead| *ahead != last.0) {
-            last = (ahead, Instant::now());
-        }
-        let patience = match ahead {
-            None => LINK_WAIT,
-            Some(0) => ARRIVAL_WAIT,
-            Some(_) => SILENCE_MAX,
+        let is_over = match here.map(|peer| peer.ahead).reduce(u64::saturating_add) {
+            None => seen.elapsed() > LINK_WAIT,
+            Some(ahead) => {
+                seen = Instant::now();
+                if ahead != last.0 {
+                    last = (ahead, seen);
+                }
+                last.1.elapsed() > if ahead == 0 { ARRIVAL_WAIT } else { SILENCE_MAX }
+            }
         };
-        if last.1.elapsed() > patience {
+        if is_over {
             return Ok(());
         }
         tokio::time::sleep(LOOK_PAUSE).await;

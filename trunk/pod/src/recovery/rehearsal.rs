@@ -6,24 +6,31 @@ use super::source::Source;
 use super::{kit_keys, parse_kit};
 use crate::documents::totals::Totals;
 use crate::identity::Identity;
-use crate::identity::facts::Facts;
+use crate::identity::facts::{Facts, Member};
 use crate::peers::hosts;
 use crate::pod::Pod;
 use crate::{api_error, clock};
 use rhizome_api::recovery::{TestAnswer, TestEvent, TestRequest, TestedAttachments};
 use rhizome_api::{ApiError, Problem};
 use rhizome_engine::BLOCKS_AT_ONCE;
-use rhizome_identity::DeviceId;
+use rhizome_identity::{DeviceId, RecoveryKit};
 use rhizome_replica::{Fences, Manifest, PinPurpose, Replica};
 use std::collections::BTreeSet;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 use tokio::task::block_in_place;
 
 /// No other attachment is read once so many bytes of them were: the line may be slow, or dear.
 const ATTACHMENT_BYTES: usize = 256 << 20;
 
-/// Rehearses a recovery: reads the newest checkpoint, and attachments, with the kit.
+/// How long a host that has just answered is given to say what it holds.
+const HELLO_WAIT: Duration = Duration::from_secs(5);
+
+/// How often it is looked whether it has.
+const LOOK_PAUSE: Duration = Duration::from_millis(100);
+
+/// Rehearses a recovery: reads the newest checkpoint, and attachments, with the kit, from the first
+/// host that has one.
 pub async fn test(
     pod: &Pod,
     request: TestRequest,
@@ -42,39 +49,70 @@ pub async fn test(
         let message = format!("these are not the words of {}", identity.home.meta()?.name);
         return Err(ApiError::new(Problem::KIT_OTHER, message).hint("rhizome identity list"));
     }
-    let mut last = None;
+    let mut failure: Option<ApiError> = None;
     for address in hosts::known(&identity).await?.into_values().flatten() {
-        match Source::at_host(pod, &address, &kit).await {
-            Ok((mut source, found)) => {
-                check_follows(&Facts::of(&identity).await?, &found)?;
-                let keys = kit_keys(&kit, &found.control);
-                let Some((_, checkpoint)) = found.newest(&keys) else {
-                    return Err(no_checkpoint(&Facts::of(&identity).await?, &found));
-                };
-                let mut tell = |progress| {
-                    let _ = events.try_send(TestEvent::Progress(progress));
-                };
-                let read = read_checkpoint(&mut source, &checkpoint, None, &mut tell);
-                let came = read.await?;
-                let facts = Facts::of(&identity).await?;
-                let here = block_in_place(|| Totals::of(&identity, &facts))?;
-                let attachments = read_attachments(&identity, &mut source, &found, &here).await?;
-                return Ok(TestAnswer {
-                    complete: came.records == checkpoint.documents,
-                    documents: came.documents,
-                    documents_here: here.documents,
-                    from: address,
-                    took_ms: u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX),
-                    newer_here: facts.status.applied.i.saturating_sub(checkpoint.base.seen.i),
-                    attachments: Some(attachments)
-                        .filter(|tested| tested.kept + tested.lacking > 0),
-                });
+        match rehearse(pod, &identity, &kit, address, &events).await {
+            Ok(answer) => {
+                let took_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
+                return Ok(TestAnswer { took_ms, ..answer });
             }
-            Err(error) => last = Some(error),
+            // What a host that answers cannot do says more than that another one is away.
+            Err(error) if error.id == Problem::PEER_UNREACHABLE.id && failure.is_some() => {}
+            Err(error) => failure = Some(error),
         }
     }
     let none = || ApiError::new(Problem::PEER_UNREACHABLE, "no cloud peer is known");
-    Err(last.unwrap_or_else(|| none().hint("rhizome peer add ADDRESS")))
+    Err(failure.unwrap_or_else(|| none().hint("rhizome peer add ADDRESS")))
+}
+
+/// Rehearses with the host at one address.
+async fn rehearse(
+    pod: &Pod,
+    identity: &Identity,
+    kit: &RecoveryKit,
+    address: String,
+    events: &mpsc::Sender<TestEvent>,
+) -> Result<TestAnswer, ApiError> {
+    let (mut source, found) = Source::at_host(pod, &address, kit).await?;
+    check_follows(&Facts::of(identity).await?, &found)?;
+    let Some((_, checkpoint)) = found.newest(&kit_keys(kit, &found.control)) else {
+        return Err(no_checkpoint(&Facts::of(identity).await?, &found));
+    };
+    let mut tell = |progress| {
+        let _ = events.try_send(TestEvent::Progress(progress));
+    };
+    let came = read_checkpoint(&mut source, &checkpoint, None, &mut tell).await?;
+    let facts = heard_from_host(identity, &found).await?;
+    let here = block_in_place(|| Totals::of(identity, &facts))?;
+    let attachments = read_attachments(identity, &mut source, &found, &here).await?;
+    Ok(TestAnswer {
+        complete: came.records == checkpoint.documents,
+        documents: came.documents,
+        documents_here: here.documents,
+        from: address,
+        took_ms: 0,
+        newer_here: facts.status.applied.i.saturating_sub(checkpoint.base.seen.i),
+        lacking: behind(&facts, &found).unwrap_or(0),
+        attachments: Some(attachments).filter(|tested| tested.kept + tested.lacking > 0),
+    })
+}
+
+/// What is known once the host has said what it holds: a pod that just started has no link yet.
+async fn heard_from_host(identity: &Identity, found: &Found) -> Result<Facts, ApiError> {
+    let since = Instant::now();
+    identity.wake.notify_one();
+    loop {
+        let facts = Facts::of(identity).await?;
+        if behind(&facts, found).is_some() || since.elapsed() > HELLO_WAIT {
+            return Ok(facts);
+        }
+        tokio::time::sleep(LOOK_PAUSE).await;
+    }
+}
+
+/// How many changes the host lacks, if it said.
+fn behind(facts: &Facts, found: &Found) -> Option<u64> {
+    facts.device(host(facts, found)?).behind
 }
 
 /// A host that has not followed a reform would give back another history than this one.
@@ -122,10 +160,14 @@ async fn read_attachments(
     Ok(tested)
 }
 
+/// The host that was asked.
+fn host<'a>(facts: &'a Facts, found: &Found) -> Option<&'a Member> {
+    facts.members.get(&found.host.as_ref()?.0)
+}
+
 /// Why there is nothing to test with, and what helps.
 fn no_checkpoint(facts: &Facts, found: &Found) -> ApiError {
-    let host = found.host.as_ref().and_then(|(host, _)| facts.members.get(host));
-    let (message, hint) = match host {
+    let (message, hint) = match host(facts, found) {
         Some(host) if facts.is_full(host) => {
             ("the host has no checkpoint to test with, and no room for one", "rhizome status")
         }

@@ -63,11 +63,9 @@ pub async fn export(pod: &Pod, request: ExportRequest) -> Result<ExportAnswer, A
 
 /// Why not all there is can be exported, and how to export what was confirmed before.
 async fn or_the_last(identity: &Identity, error: ApiError, to: &str) -> ApiError {
-    match snapshot::find(identity, None).await {
-        Ok((last, ..)) => {
-            error.hint(format!("rhizome snapshot export {} --id {}", word(to), last.id))
-        }
-        Err(_) => error,
+    match snapshot::newest_own(identity).await {
+        Ok(Some(last)) => error.hint(format!("rhizome snapshot export {} --id {last}", word(to))),
+        _ => error,
     }
 }
 

@@ -10,7 +10,7 @@ use rhizome_api::snapshot::ExportRequest;
 use rhizome_api::status::DoctorRequest;
 use rhizome_api::{
     ApiError, DataLs, DeviceKind, Doctor, Empty, FileSave, RecoveryKit, RecoveryRestore, Secret,
-    SnapshotExport,
+    SnapshotCreate, SnapshotExport,
 };
 use rhizome_block::{Cid, Codec, car};
 use serde_json::{Value, json};
@@ -164,4 +164,15 @@ async fn a_lone_laptop_comes_back_from_a_file_and_the_words() {
     has(&phone, "notes/two").await;
     has(&phone, "notes/one").await;
     assert_eq!(notes(&phone).await.len(), before.len() + 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_checkpoint_says_how_little_of_it_is_new() {
+    let pod = TestPod::new().await;
+    apply(&pod, vault().path()).await;
+    let first = pod.call::<SnapshotCreate>(&Empty {}).await.unwrap().snapshot;
+    assert_eq!(first.new_bytes, first.bytes);
+    pod.set("notes/one more", json!({})).await;
+    let second = pod.call::<SnapshotCreate>(&Empty {}).await.unwrap().snapshot;
+    assert!(0 < second.new_bytes && second.new_bytes < second.bytes / 2, "{second:?}");
 }

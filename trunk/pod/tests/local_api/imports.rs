@@ -41,7 +41,7 @@ async fn event(stream: &mut Lines<ImportApply>) -> ApplyEvent {
 }
 
 async fn undo(pod: &TestPod, batch: &str) -> UndoAnswer {
-    pod.call::<ImportUndo>(&UndoRequest { batch: batch.into() }).await.unwrap()
+    pod.call::<ImportUndo>(&UndoRequest { batch: batch.into(), dry_run: false }).await.unwrap()
 }
 
 /// Notes, one with an attachment of several blocks, one too long for an event.
@@ -205,8 +205,11 @@ async fn an_import_is_undone_except_for_what_somebody_changed() {
     std::fs::write(dir.path().join("c.md"), "# c\n").unwrap();
     let (_, second) = apply(&pod, dir.path()).await;
     assert_eq!((second.imported, second.updated, second.unchanged), (1, 1, 1));
+    let look = UndoRequest { batch: second.batch.clone(), dry_run: true };
+    let foreseen = pod.call::<ImportUndo>(&look).await.unwrap();
     let taken = undo(&pod, &second.batch).await;
     assert_eq!((taken.removed, taken.restored, taken.kept.len()), (1, 1, 0));
+    assert_eq!(foreseen, taken);
     let kept = {
         let request =
             rhizome_api::data::LsRequest { collection: Some("notes".into()), ..Default::default() };
@@ -220,7 +223,7 @@ async fn an_import_is_undone_except_for_what_somebody_changed() {
     assert_eq!(taken.kept[0].path, kept[0].path);
     let mine = GetRequest { path: kept[0].path.clone(), ..GetRequest::default() };
     assert_eq!(pod.call::<DataGet>(&mine).await.unwrap().document.fields, json!({"mine": true}));
-    let again = pod.call::<ImportUndo>(&UndoRequest { batch: "none".into() }).await;
+    let again = pod.call::<ImportUndo>(&UndoRequest { batch: "none".into(), dry_run: true }).await;
     assert_eq!(again.unwrap_err().id, "RZ-0110");
 }
 
@@ -505,4 +508,23 @@ async fn an_import_by_a_clock_that_was_ahead_hides_no_later_one() {
     let fields = [("at".to_owned(), json!({ "$timestamp": "2999-01-01T00:00:00Z" }))].into();
     pod.call::<DataUpdate>(&UpdateRequest { path, fields, ..Default::default() }).await.unwrap();
     assert_eq!((import("two!").await.updated, import("three").await.updated), (1, 1));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_batch_does_not_go_on_behind_a_later_one() {
+    let (pod, dir) = (TestPod::new().await, tempfile::tempdir().unwrap());
+    let import = async |text: &str, batch: Option<&str>| {
+        std::fs::write(dir.path().join("a.md"), text).unwrap();
+        let request = ApplyRequest { batch: batch.map(Into::into), ..request(dir.path()) };
+        let done = pod.stream::<ImportApply>(&request).await.all().await;
+        done.map(|(_, answer)| answer.imported + answer.updated).map_err(|error| error.exit)
+    };
+    assert_eq!(import("one", Some("daily")).await, Ok(1));
+    assert_eq!(import("two", Some("daily")).await, Ok(1));
+    let (batch, collection) = (Some("daily".to_owned()), Some("others".to_owned()));
+    let elsewhere = ApplyRequest { batch, collection, ..request(dir.path()) };
+    assert_eq!(pod.stream::<ImportApply>(&elsewhere).await.all().await.unwrap_err().exit, 6);
+    assert_eq!(import("three", None).await, Ok(1));
+    assert_eq!(import("four", Some("daily")).await, Err(6));
+    assert_eq!(import("five", None).await, Ok(1), "the note does not pass for changed here");
 }

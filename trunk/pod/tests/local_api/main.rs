@@ -15,6 +15,7 @@ mod identities;
 mod imports;
 mod imports_again;
 mod naming;
+mod newcomers;
 mod one_moment;
 mod places;
 mod ports;

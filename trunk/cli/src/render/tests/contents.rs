@@ -216,14 +216,14 @@ fn salvages() {
     check(
         &all.concat(),
         &expect![[r#"
-        ✔ 240 changes brought back.
-          Given up: 1 damaged place, and with that 1 change or more.
-          Given up: 2 blocks of attachments. `rhizome data files` names them.
-        ✔ 0 changes brought back.
-          Still waiting: 3 changes of an app whose name was in the damage.
-          Write something with that app, then run this again.
-        ✔ No change is hidden by damage.
-    "#]],
+            ✔ 240 changes brought back.
+              Given up: 1 damaged place, and with that 1 change or more.
+              Given up: 2 blocks of attachments. `rhizome data files --to FOLDER` names them.
+            ✔ 0 changes brought back.
+              Still waiting: 3 changes of an app whose name was in the damage.
+              Write something with that app, then run this again.
+            ✔ No change is hidden by damage.
+        "#]],
     );
 }
 
@@ -319,6 +319,7 @@ fn a_rehearsal_says_whether_all_came_back() {
         from: "cloud".into(),
         took_ms: 2_140,
         newer_here: 2,
+        lacking: 0,
         attachments: None,
     };
     check(
@@ -348,7 +349,7 @@ fn what_is_found_and_what_is_back_after_a_loss() {
     check(
         &found,
         &expect![[r#"
-            Found Ana, last change 24 h ago (2026-02-28T14:02:11Z), 2 devices
+            Found Ana, last changed 24 h ago (2026-02-28T14:02:11Z) or later, 2 devices
             NAME   WHAT            ID
             phone  phone           bafyreia3jgn
             cloud  encrypted copy  bafyreia4kjm"#]],
@@ -365,10 +366,10 @@ fn what_is_found_and_what_is_back_after_a_loss() {
     check(
         &render::recovery::restored(&restored, false, &LOOK),
         &expect![[r#"
-        ✔ Ana is back: 1 284 documents, 2.2 MiB, in 9.8 s.
-          The newest change is of 2026-02-28T14:02:11Z.
-          Removed: laptop.
-    "#]],
+            ✔ Ana is back: 1 284 documents in 9.8 s.
+              The newest change is of 2026-02-28T14:02:11Z.
+              Removed: laptop.
+        "#]],
     );
     check(
         &render::recovery::restored(&restored, true, &LOOK),
@@ -471,6 +472,7 @@ fn imports_tell_what_they_did_and_what_was_taken_back() {
         removed: 410,
         restored: 1,
         kept: vec![item("notes/x1", "changed on phone since")],
+        kept_unlisted: 0,
     };
     check(
         &render::import::undone(&undone, &LOOK),

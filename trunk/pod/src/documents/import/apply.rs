@@ -10,7 +10,7 @@ use crate::clock;
 use crate::error_chain::error_chain;
 use data_encoding::HEXLOWER;
 use rhizome_api::import::{ApplyAnswer, ApplyEvent, ImportKind, Item};
-use rhizome_api::{ApiError, Problem};
+use rhizome_api::{ApiError, Problem, word};
 use rhizome_doc::{Batch, Mutation};
 use rhizome_import::{
     Action, ImportedItem, PlannedItem, Progress, Report, ReportLine, SkipReason, eta_ms,
@@ -129,12 +129,32 @@ fn begin(job: &Job, scope: &str, name: Option<String>) -> Result<BatchRow, ApiEr
         rank,
         ..BatchRow::default()
     };
+    let is_of_source =
+        |row: &BatchRow| (row.kind, row.scope.as_str(), row.undone) == (job.kind, scope, false);
+    // What a batch wrote after a later one would pass for the older.
+    let later_than = |row: &BatchRow| {
+        let is_later =
+            |other: &&BatchRow| other.rank > row.rank && other.collection == job.collection;
+        earlier.iter().filter(is_later).find(|other| is_of_source(other))
+    };
     if let Some(name) = name {
         ledger::batch_document(&name)?;
         return match ledger::batch(&job.identity, &name)? {
             None => Ok(fresh(name)),
-            Some(row) if (row.kind, row.scope.as_str(), row.undone) == (job.kind, scope, false) => {
-                Ok(BatchRow { finished: false, ..row })
+            Some(row) if is_of_source(&row) && row.collection != job.collection => {
+                let hint = match &row.collection {
+                    Some(collection) => format!("the same with --collection {}", word(collection)),
+                    None => "the same without --collection".to_owned(),
+                };
+                let message = format!("batch `{name}` goes into another collection");
+                Err(ApiError::new(Problem::PRECONDITION, message).hint(hint))
+            }
+            Some(row) if is_of_source(&row) => {
+                let Some(later) = later_than(&row) else {
+                    return Ok(BatchRow { finished: false, ..row });
+                };
+                let message = format!("batch `{name}` cannot go on: `{}` came after it", later.id);
+                Err(ApiError::new(Problem::PRECONDITION, message).hint("the same without --batch"))
             }
             Some(_) => {
                 let message = format!("batch `{name}` is of another source, or was taken back");
@@ -142,15 +162,12 @@ fn begin(job: &Job, scope: &str, name: Option<String>) -> Result<BatchRow, ApiEr
             }
         };
     }
-    let same = |row: &BatchRow| {
-        (row.kind, row.scope.as_str(), &row.path, &row.collection)
-            == (job.kind, scope, &path, &job.collection)
-            && !row.finished
-            && !row.undone
-            && row.is_here(&job.identity)
+    let is_interrupted = |row: &&BatchRow| {
+        let is_same = is_of_source(row) && (&row.path, &row.collection) == (&path, &job.collection);
+        is_same && !row.finished && row.is_here(&job.identity) && later_than(row).is_none()
     };
-    if let Some(row) = earlier.into_iter().find(same) {
-        return Ok(row);
+    if let Some(row) = earlier.iter().find(is_interrupted) {
+        return Ok(row.clone());
     }
     let id = HEXLOWER.encode(&clock::random::<4>());
     Ok(fresh(format!("{}-{id}", importer(job.kind))))

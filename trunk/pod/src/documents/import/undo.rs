@@ -5,7 +5,7 @@ use super::{LISTED_MAX, fields_of, fingerprint, is_contested};
 use crate::DEFAULT_APP;
 use crate::api_error;
 use crate::identity::Identity;
-use rhizome_api::import::{Item, UndoAnswer};
+use rhizome_api::import::{Item, UndoAnswer, UndoRequest};
 use rhizome_api::{ApiError, Problem};
 use rhizome_doc::{Batch, Mutation};
 use rhizome_schema::{DocPath, json};
@@ -22,9 +22,11 @@ const EVENT_BYTES: usize = rhizome_doc::BATCH_BYTES_MAX / 2;
 /// stays.
 pub fn undo(
     identity: &Arc<Identity>,
-    id: &str,
+    request: &UndoRequest,
     asking: &oneshot::Sender<()>,
 ) -> Result<UndoAnswer, ApiError> {
+    let id = request.batch.as_str();
+    let write = |ops| if request.dry_run { Ok(()) } else { write(identity, ops) };
     let Some(row) = ledger::batch(identity, id)? else {
         let message = format!("no import is called `{id}`");
         return Err(ApiError::new(Problem::UNKNOWN_NAME, message).hint("rhizome import list"));
@@ -35,7 +37,7 @@ pub fn undo(
     for (note, item) in ledger::items_of(identity, id)? {
         let before = item.before.as_ref().map_or(0, String::len);
         if ops.len() >= ITEMS_PER_EVENT * 2 || bytes + before > EVENT_BYTES && !ops.is_empty() {
-            write(identity, std::mem::take(&mut ops))?;
+            write(std::mem::take(&mut ops))?;
             bytes = 0;
             if asking.is_closed() {
                 let message = "taking it back was stopped; run it again to go on";
@@ -56,13 +58,13 @@ pub fn undo(
             Step::Keep(reason) if answer.kept.len() < LISTED_MAX => {
                 answer.kept.push(Item { path: item.document.as_str().to_owned(), reason });
             }
-            Step::Keep(_) => {}
+            Step::Keep(_) => answer.kept_unlisted += 1,
         }
     }
     let document: DocPath = row.document()?;
     let done = BatchRow { undone: true, finished: true, ..row };
     ops.push(Mutation::set(document, done.to_fields()));
-    write(identity, ops)?;
+    write(ops)?;
     Ok(answer)
 }
 

@@ -33,7 +33,9 @@ pub async fn list(pod: &Pod) -> Result<ListAnswer, ApiError> {
 pub fn alarms(identity: &Identity, facts: &Facts) -> Vec<Alarm> {
     let is_removed = |id: &DeviceId| facts.members.get(id).is_none_or(|member| !member.live);
     let told = |(kept, evidence): (std::time::SystemTime, Evidence)| {
-        let liars = evidence.liars();
+        let mut liars: Vec<DeviceId> = evidence.liars().into_iter().collect();
+        // The first is the one to remove next.
+        liars.sort_by_key(|id| (is_removed(id), *id == facts.me));
         let at_ms = kept.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
         Alarm {
             id: id(&evidence),

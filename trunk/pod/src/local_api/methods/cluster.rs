@@ -44,7 +44,7 @@ pub async fn reform(pod: &Pod, request: ReformRequest) -> Result<ReformAnswer, A
     let name = facts.name(&plan.voter);
     if request.confirm.as_deref().map(str::trim) != Some(name.as_str()) {
         let message = format!("the name typed is not `{name}`, which orders from now on");
-        let hint = format!("rhizome cluster reform --confirm {}", word(&name));
+        let hint = format!("the same with --confirm {}", word(&name));
         return Err(ApiError::new(Problem::NAME_DIFFERS, message).hint(hint));
     }
     match (&request.words, alone) {
@@ -52,7 +52,7 @@ pub async fn reform(pod: &Pod, request: ReformRequest) -> Result<ReformAnswer, A
             reform_by_kit(&identity, plan, recovery::parse_kit(words)?).await?;
         }
         (None, Ok(())) => drop(identity.handle.command(Command::Reform(plan)).await?),
-        (None, Err(why)) => return Err(why.hint("rhizome cluster reform --words-file FILE")),
+        (None, Err(why)) => return Err(why.hint("the same with --words-file FILE")),
     }
     identity.wake.notify_one();
     let generation = answer.generation;

@@ -140,7 +140,7 @@ fn permissions(pod: &Pod, home: Option<&IdentityHome>) -> Vec<Finding> {
                 FindingLevel::Problem,
                 WHAT,
                 format!("{shown}: {error}"),
-                "rhizome recovery restore",
+                "if it is gone for good: rhizome --dir NEW recovery restore",
             )),
         }
     }

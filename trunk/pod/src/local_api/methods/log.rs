@@ -272,7 +272,7 @@ fn control_entry(facts: &Facts, record: &ControlRecord, bytes: u64) -> Entry {
         Author::Device(device) => facts.name(&device),
         Author::Recovery | Author::Root => "recovery kit".to_owned(),
     };
-    let committed = facts.control.0 == facts.control.1;
+    let committed = record.height() <= facts.control_committed;
     Entry {
         id: record.cid().to_string(),
         at_ms: record.clock() >> 16,

@@ -1,9 +1,14 @@
 //! How everything is: is my data safe, where is it, who is waiting for whom since when.
 //!
 //! Every number is backed by an acknowledgement. Nothing is called confirmed because an error
-//! stayed away. `unused` looks after the identities that are not in use.
+//! stayed away. `waiting` says who waits for whom, `newcomers` who was let in lately, and `unused`
+//! looks after the identities that are not in use.
 
+mod newcomers;
 mod unused;
+mod waiting;
+
+pub(super) use waiting::wants_catching_up;
 
 use crate::clock;
 use crate::disk_space::{FREE_BYTES_LOW, folder_bytes};
@@ -17,7 +22,6 @@ use crate::identity::pins;
 use crate::linking::relink::{CARRY_OVER, OVERRULED};
 use crate::local_api::methods::{alarm, identity, process, quarantine};
 use crate::peers::last_seen::Instead;
-use crate::peers::last_seen::Missed;
 use crate::pod::Pod;
 use rhizome_api::alarm::{Alarm, LieKind};
 use rhizome_api::status::{
@@ -30,6 +34,7 @@ use rhizome_replica::{Alarm as Unproven, Replica};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::task::block_in_place;
+use waiting::{only_here, other_voters, waiting, wants_room};
 
 /// How everything is.
 pub async fn status(pod: &Pod) -> Result<StatusAnswer, ApiError> {
@@ -83,6 +88,9 @@ async fn status_of(
     block_in_place(|| facts.count_attachments(identity.handle.index()))?;
     let another = identity.handle.look(Replica::follows_another_order);
     facts.of_another_order = another.await?.unwrap_or_default();
+    let since = identity.handle.look(Replica::unplaced_since_ms).await?;
+    facts.unplaced_since_ms = since.unwrap_or_default();
+    answer.linked = newcomers::lately(&identity, &facts, answer.now_ms).await?;
     let facts = facts;
     answer.identity = Some(identity::describe(pod, &identity.home).await?);
     answer.devices = facts.devices();
@@ -168,187 +176,8 @@ fn order(facts: &Facts, started_ms: u64, now_ms: u64) -> Order {
     }
 }
 
-fn changes(count: u64) -> String {
-    counted(count, "change")
-}
-
-fn attachments(count: u64) -> String {
-    counted(count, "attachment")
-}
-
 pub(super) fn counted(count: u64, one: &str) -> String {
     format!("{count} {one}{}", if count == 1 { "" } else { "s" })
-}
-
-/// Since when a device cannot be reached; while it can, since now.
-fn away_ms(facts: &Facts, device: &DeviceId, started_ms: u64, now_ms: u64) -> u64 {
-    if facts.is_connected(device) { now_ms } else { facts.there_ms(device).unwrap_or(started_ms) }
-}
-
-/// The other voters. One that was removed is named only if no other one is missed in its place.
-fn awaited_voters(facts: &Facts) -> Vec<DeviceId> {
-    let belongs = |voter: &DeviceId| facts.others().any(|one| one.id == *voter);
-    let voters = other_voters(facts);
-    let is_missed = voters.iter().any(|voter| belongs(voter) && !facts.reaches_voter(voter));
-    voters.into_iter().filter(|voter| belongs(voter) || !is_missed).collect()
-}
-
-/// Those that are to vote, and before them those that are missed to confirm that they do not any
-/// more.
-fn other_voters(facts: &Facts) -> Vec<DeviceId> {
-    let has_left = |voter: &&DeviceId| {
-        !facts.voters.contains(voter) && facts.others().any(|one| one.id == **voter)
-    };
-    let needed = facts.voters_away().filter(has_left).filter(|_| facts.lacks_quorum());
-    needed.chain(&facts.voters).filter(|voter| **voter != facts.me).copied().collect()
-}
-
-fn waiting(facts: &Facts, started_ms: u64, now_ms: u64) -> Vec<Waiting> {
-    let mut waiting = Vec::new();
-    if facts.removed.is_some() {
-        // Nobody does anything for it any more, and it can do nothing about that.
-        return waiting;
-    }
-    let mut add = |what: String, device: &DeviceId, action: String| {
-        let (for_whom, since_ms) = (facts.name(device), away_ms(facts, device, started_ms, now_ms));
-        waiting.push(Waiting { what, for_whom, since_ms, action });
-    };
-    let unplaced = facts.unplaced();
-    if unplaced > 0 {
-        for voter in &awaited_voters(facts) {
-            let action = wants_vote(facts, voter);
-            add(format!("the place of {} in the order", changes(unplaced)), voter, action);
-        }
-    }
-    if facts.status.sequencer {
-        for device in &facts.status.tail_witnesses {
-            let name = facts.name(device);
-            let action =
-                format!("bring {name} online; if it is gone: rhizome device lost {}", word(&name));
-            add("what this disk may have forgotten".to_owned(), device, action);
-        }
-    }
-    for peer in facts.status.peers.iter().filter(|peer| peer.greeted && peer.lacking > 0) {
-        let action = wants_room(facts, &peer.device);
-        let action = action.unwrap_or_else(|| "nothing: they are on their way".to_owned());
-        add(format!("copying {}", changes(peer.lacking)), &peer.device, action);
-    }
-    for member in facts.others().filter(|one| facts.fetches_attachments(one)) {
-        let action = wants_room(facts, &member.id);
-        let action = action.unwrap_or_else(|| "nothing: they are on their way".to_owned());
-        let what = format!("copying {}", attachments(facts.lacks_attachments(&member.id)));
-        add(what, &member.id, action);
-    }
-    if facts.attachments_only_here > 0 {
-        let fetches = |one: &&Member| one.kind != DeviceKind::Browser && is_away(facts, one);
-        for member in facts.others().filter(fetches) {
-            let what = format!("a copy of {}", attachments(facts.attachments_only_here));
-            add(what, &member.id, wants_presence(facts, member));
-        }
-    }
-    let only_here = only_here(facts);
-    if only_here > 0 {
-        for member in facts.others().filter(|one| is_away(facts, one)) {
-            let action = wants_presence(facts, member);
-            add(format!("a copy of {}", changes(only_here)), &member.id, action);
-        }
-    }
-    waiting.sort_by_key(|one| one.since_ms);
-    waiting
-}
-
-/// What helps where a device is not connected.
-fn wants_presence(facts: &Facts, member: &Member) -> String {
-    if is_unlocated_host(facts, &member.id) {
-        return wants_address(&member.name);
-    }
-    wants_room(facts, &member.id).unwrap_or_else(|| format!("bring \"{}\" online", member.name))
-}
-
-fn wants_address(host: &str) -> String {
-    format!("tell where {host} is: rhizome peer add ADDRESS")
-}
-
-/// What helps where a voter is waited for.
-fn wants_vote(facts: &Facts, voter: &DeviceId) -> String {
-    let name = facts.name(voter);
-    let test = format!("rhizome peer test {}", word(&name));
-    let estranged = facts.estranged().filter(|(host, _)| host.id == *voter);
-    let reach = match facts.reaches_voter(voter) {
-        _ if let Some(action) = wants_room(facts, voter) => return action,
-        _ if let Some(ahead) = facts.ahead().filter(|_| facts.lacks_quorum()) => {
-            return wants_catching_up(facts, ahead);
-        }
-        true if facts.lacks_quorum() && !facts.deciding.contains(voter) => {
-            return "who must hand the order over is away; if for good: rhizome cluster reform"
-                .into();
-        }
-        true if let Some(relay) = facts.relay_to(voter) => {
-            let test = format!("rhizome peer test {}", word(&relay));
-            return format!("nothing: it is reached through {relay}. If this lasts: {test}");
-        }
-        true => {
-            return format!(
-                "nothing: it is connected. If this lasts{}",
-                if_stuck(facts, voter, &test)
-            );
-        }
-        false if let Some((_, address)) = estranged => {
-            return format!("rhizome recovery restore --peer {address}");
-        }
-        false if facts.members.get(voter).is_some_and(|one| !one.live) && facts.lacks_quorum() => {
-            return "it was removed, and cannot confirm that: rhizome cluster reform".into();
-        }
-        false if is_unlocated_host(facts, voter) => wants_address(&name),
-        false => test,
-    };
-    match facts.lacks_quorum() {
-        true => format!("{reach}; if it is gone for good: rhizome cluster reform"),
-        false => reach,
-    }
-}
-
-/// What helps where a voter is connected and confirms nothing. One that decides alone and holds
-/// everything may doubt its disk: it first hears every device, and does not say so to others.
-fn if_stuck(facts: &Facts, voter: &DeviceId, test: &str) -> String {
-    let reform = "rhizome cluster reform --anyway";
-    let lacks = facts.status.peers.iter().any(|peer| peer.device == *voter && peer.lacking > 0);
-    // Cloud peers never meet.
-    let may_help = |one: &&Member| is_away(facts, one) && one.kind != DeviceKind::CloudPeer;
-    match facts.others().find(may_help).map(|one| &one.name) {
-        _ if lacks || facts.deciding.len() > 1 => format!(": {test}"),
-        Some(away) => format!(", it may wait for \"{away}\": bring that online, or {reform}"),
-        None => format!(": {test}, then {reform}"),
-    }
-}
-
-/// What helps where a device knows more of the order. A cloud peer that began at a checkpoint
-/// cannot hand that over, and could not follow a reform from here.
-pub(super) fn wants_catching_up(facts: &Facts, ahead: &Member) -> String {
-    let comes = format!("wait: what {} knows should be on its way", ahead.name);
-    match facts.address(ahead).filter(|_| ahead.kind == DeviceKind::CloudPeer) {
-        Some(address) => format!(
-            "{comes}. If this lasts, bring another of your devices online; if none is left: \
-             rhizome --dir NEW recovery restore --peer {address}"
-        ),
-        None => comes,
-    }
-}
-
-/// Whether it is a cloud peer of which no address is known: another one let this device in.
-fn is_unlocated_host(facts: &Facts, device: &DeviceId) -> bool {
-    let is_host = facts.members.get(device).is_some_and(|one| one.kind == DeviceKind::CloudPeer);
-    is_host && facts.missed(device) == Some(&Missed::nowhere())
-}
-
-fn is_away(facts: &Facts, member: &Member) -> bool {
-    !member.dormant && !facts.is_connected(&member.id)
-}
-
-/// How many events nobody else acknowledged, neither by holding nor by placing them.
-fn only_here(facts: &Facts) -> u64 {
-    let placed = |placed: u64| if facts.voted_elsewhere() { placed } else { 0 };
-    facts.status.logs.iter().map(|log| log.held - log.copied.max(placed(log.placed))).sum()
 }
 
 fn storage(
@@ -437,7 +266,7 @@ fn state(identity: &Identity, facts: &Facts, answer: &StatusAnswer) -> State {
     if facts.locked {
         return State {
             is: StateWord::Locked,
-            reason: Some(format!("the kit {} opens it", facts.meta.kit_key_id)),
+            reason: Some(facts.meta.kit_key_id.clone()),
             action: Some("rhizome recovery restore".to_owned()),
             ..State::default()
         };
@@ -545,15 +374,6 @@ fn full(facts: &Facts) -> Option<State> {
         ),
         None if is_host => attention(reason, &format!("{action}, or add another cloud peer")),
         None => attention(reason, &action),
-    })
-}
-
-/// What helps a device that has no room, if it is one.
-fn wants_room(facts: &Facts, device: &DeviceId) -> Option<String> {
-    let member = facts.members.get(device).filter(|one| facts.is_full(one))?;
-    Some(match member.kind {
-        DeviceKind::CloudPeer => format!("ask whoever runs {} for more room", member.name),
-        _ => "make room on its disk".to_owned(),
     })
 }
 
