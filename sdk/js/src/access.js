@@ -31,7 +31,9 @@ const newCode = () => String(crypto.getRandomValues(new Uint32Array(1))[0] % 1_0
  * code that is asked for there.
  */
 export async function requestAccess({ app, read, write, address = ADDRESS, token, renew, showCommand }) {
-  if (!URL.canParse(address)) throw RhizomeError.invalid(`\`${address}\` is no address`);
+  if (!URL.canParse(address) || !/^(http|ws)s?:\/\//i.test(address)) {
+    throw RhizomeError.invalid(`\`${address}\` is no address such as ${ADDRESS}`);
+  }
   const known = token ?? (renew ? undefined : kept(app));
   const code = newCode();
   let isShown = false;

@@ -100,8 +100,17 @@ export class Query {
       other instanceof Query &&
       this.#db.isEqual(other.#db) &&
       this.path === other.path &&
-      this.selection() === other.selection()
+      this.#said() === other.#said()
     );
+  }
+
+  /** What it asks, or why it cannot be asked: to compare must not fail, where a component renders. */
+  #said() {
+    try {
+      return this.selection();
+    } catch (error) {
+      return error.message;
+    }
   }
 
   /** What the pod is asked. */

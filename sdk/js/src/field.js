@@ -7,6 +7,8 @@ import { difference } from './text.js';
 /** How often, in milliseconds, it is asked what became of an edit while the pod does not answer. */
 const ASK_AGAIN_MS = 500;
 
+const pause = () => new Promise((resolve) => setTimeout(resolve, ASK_AGAIN_MS));
+
 /**
  * Shows a text of a document in a `<textarea>` or an `<input>`, and keeps both the same; returns what ends that. The
  * first letter makes the document if it is missing. `fail` hears what is refused, which stays in the field; if nobody
@@ -24,6 +26,8 @@ export function bindText(field, ref, name, fail = unheard) {
 class BoundField {
   #text;
   #opening;
+  /** How often the document was told. */
+  #heard = 0;
   #isMissing = false;
   /** The document holds something else there, so that what is typed has nowhere to go. */
   #isNoText = false;
@@ -49,7 +53,7 @@ class BoundField {
     this.#on('input', () => this.#sync());
     this.#on('compositionstart', () => (this.#isComposing = true));
     this.#on('compositionend', () => this.#endComposing());
-    this.stop = ref.watch((doc) => this.#follow(doc).catch(fail), fail);
+    this.stop = ref.watch((doc) => this.#hear(doc), fail);
   }
 
   #on(event, act) {
@@ -92,6 +96,19 @@ class BoundField {
   #endComposing() {
     this.#isComposing = false;
     this.#sync();
+  }
+
+  /** A pod that was away tells nothing again that it told before, so what came of that is tried again. */
+  async #hear(doc) {
+    const mine = (this.#heard += 1);
+    while (mine === this.#heard) {
+      try {
+        return await this.#follow(doc);
+      } catch (error) {
+        if (error.code !== 'unavailable' || this.#over.signal.aborted) return this.fail(error);
+        await pause();
+      }
+    }
   }
 
   /** The document changed, or there is none. */
@@ -189,6 +206,7 @@ class BoundField {
     this.ref.set({}, { merge: true }).catch((error) => {
       this.#isMissing = true;
       if (this.#over.signal.aborted) this.stop();
+      else if (error.code === 'unavailable') return pause().then(() => this.#sync());
       this.fail(error);
     });
   }
@@ -226,7 +244,7 @@ class BoundField {
         await this.#refresh();
       } catch (error) {
         if (error.code !== 'unavailable') throw error;
-        await new Promise((resolve) => setTimeout(resolve, ASK_AGAIN_MS));
+        await pause();
       }
     }
   }

@@ -146,12 +146,23 @@ export class Questions {
     const listener = this.#watched.get(id);
     // What a later pod says besides is not for us.
     if (!line) return;
-    if (line.event === 'error' && line.error.id !== INTERRUPTED) this.#endWatch(id, new RhizomeError(line.error));
+    if (line.event === 'error' && line.error.code === 'aborted') this.#watchAgain(id);
+    else if (line.event === 'error' && line.error.id !== INTERRUPTED) this.#endWatch(id, new RhizomeError(line.error));
     if (line.event !== 'snapshot' || !listener) return;
     // What was known before the connection ended is compared with what is there now.
     const { again } = listener;
     listener.again = false;
     listener.hear(again ? { ...line, again } : line);
+  }
+
+  /** The pod has opened the identity anew, as to build its index again. */
+  #watchAgain(id) {
+    const [listener, socket] = [this.#watched.get(id), this.#socket];
+    if (!listener || !socket) return;
+    listener.again = true;
+    // Its id is free once it is cancelled.
+    socket.send(JSON.stringify({ id, cancel: true }));
+    this.#say(id, 'data.watch', listener.request);
   }
 
   #endWatch(id, error) {

@@ -176,6 +176,33 @@ test('letters that went as one edit are saved once, though its answer is lost', 
   await saved('pay abcd!');
 });
 
+test('the first letters of a document are saved though the pod was away when they were typed', { skip }, async (t) => {
+  const { pod, db } = await granted(t);
+  const ref = db.doc('todos/1');
+  const { field, type, saved } = await bound(t, ref);
+  await ref.delete();
+  await until('it is empty', () => field.value === '');
+  await pod.stop();
+  type('new');
+  await pod.run();
+  await saved('new');
+});
+
+test('a listener goes on after the index was built anew', { skip }, async (t) => {
+  const { pod, db } = await granted(t);
+  const heard = [];
+  db.doc('todos/1').watch((doc) => heard.push(doc?.data.n), (error) => heard.push(error));
+  await until('it listens', () => heard.length > 0);
+  await pod.ask('doctor', { rebuild: true });
+  await db.doc('todos/1').set({ n: 1 });
+  await until('it hears on', () => heard.length > 1);
+  assert.deepEqual(heard, [undefined, 1]);
+});
+
+test('an address without its scheme is refused, and not waited for', async () => {
+  await assert.rejects(requestAccess({ app: APP, address: 'localhost:7717' }), { code: 'invalid-argument' });
+});
+
 test('a field whose document was deleted is empty, and the next letter makes it anew', { skip }, async (t) => {
   const ref = (await granted(t)).db.doc('todos/1');
   const { field, type, saved } = await bound(t, ref);

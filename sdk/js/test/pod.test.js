@@ -422,7 +422,7 @@ test('a group is all collections of one name', async (t) => {
   const pathsOf = (docs) => docs.map((doc) => doc.ref.path);
   const [first] = await items.limit(1).get();
   assert.deepEqual(pathsOf(await items.startAfter(first).get()), paths.slice(1, 3));
-  assert.deepEqual(pathsOf(await new Promise((heard, fail) => items.watch(heard, fail))), paths.slice(0, 3));
+  assert.deepEqual(pathsOf((await new Promise((heard, fail) => items.watch(heard, fail))).docs), paths.slice(0, 3));
   assert.equal(await items.count(), 3);
   await assert.rejects(db.collectionGroup('lists/a/items').get(), { code: 'invalid-argument' });
 });

@@ -82,6 +82,8 @@ async function kept(path) {
 /** Nobody uses the version before any more. */
 async function forget() {
   const current = await version;
+  // The cache of a later one that is on its way looks like an old one; that one forgets for both.
+  if (registration.installing || registration.waiting) return;
   const old = (await caches.keys()).filter((name) => name.startsWith(PREFIX) && name !== current);
   await Promise.all(old.map((name) => caches.delete(name)));
 }
