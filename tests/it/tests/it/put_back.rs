@@ -28,9 +28,13 @@ fn restore_files(node: &Node, copy: &BTreeMap<PathBuf, Vec<u8>>) {
 
 /// Dates the files of a folder back by decades.
 fn make_old(dir: &Path) {
-    for path in files(dir).keys() {
-        let file = std::fs::File::options().write(true).open(dir.join(path)).unwrap();
-        file.set_modified(UNIX_EPOCH + Duration::from_secs(1 << 30)).unwrap();
+    for path in std::fs::read_dir(dir).unwrap().flatten().map(|entry| entry.path()) {
+        if path.is_dir() {
+            make_old(&path);
+        // A pod that runs may just have renamed one that it was writing.
+        } else if let Ok(file) = std::fs::File::options().write(true).open(path) {
+            file.set_modified(UNIX_EPOCH + Duration::from_secs(1 << 30)).unwrap();
+        }
     }
 }
 
