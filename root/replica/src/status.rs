@@ -236,6 +236,20 @@ impl Replica {
         own.all(|(_, one)| one.row.effective >= one.row.held_seq())
     }
 
+    /// How far this device has written each of its logs.
+    #[must_use]
+    pub fn own_heads(&self) -> Vec<(LogId, u64)> {
+        let own = self.logs.keys().filter(|log| log.author == self.device());
+        own.map(|log| (*log, self.held(log))).collect()
+    }
+
+    /// Whether logs have taken effect up to these heads, as far as they are still held.
+    #[must_use]
+    pub fn has_settled_up_to(&self, heads: &[(LogId, u64)]) -> bool {
+        let left = heads.iter().map(|(log, seq)| (log, self.held(log).min(*seq)));
+        left.filter(|(_, seq)| *seq > 0).all(|(log, seq)| self.is_committed(log, seq))
+    }
+
     /// How many connected devices said that they hold a log up to `seq`.
     #[must_use]
     pub fn copies(&self, log: &LogId, seq: u64) -> usize {

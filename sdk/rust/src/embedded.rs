@@ -166,7 +166,11 @@ impl Embedded {
     }
 
     pub(crate) async fn settled(&self, timeout: Duration) -> Result<(), Error> {
-        let settled = self.handle.until(Replica::has_settled);
+        // Nobody waits for what is written meanwhile: that may never end.
+        let settled = async {
+            let heads = self.handle.look(|replica, _| replica.own_heads()).await?;
+            self.handle.until(move |replica| replica.has_settled_up_to(&heads)).await
+        };
         match tokio::time::timeout(timeout, settled).await {
             Ok(settled) => Ok(settled?),
             Err(_) => {

@@ -26,7 +26,8 @@ pub struct Document<T> {
     pub path: String,
     /// What it holds.
     pub data: T,
-    /// Whether part of it has no place in the order yet (Firestore's `hasPendingWrites`).
+    /// Whether part of it has no place in the order yet, whichever device wrote that. Unlike
+    /// Firestore's `hasPendingWrites` it does not tell an echo: `durability` is `None` for one.
     pub pending: bool,
     /// How far its newest change has travelled at least; `None` for a local echo, which is on no
     /// disk yet. Listeners tell all levels, reads only `Local` and `Committed`.

@@ -30,6 +30,9 @@ use std::time::Duration;
 /// How often it is looked whether the devices that decide can be reached again.
 const MEETING_PAUSE: Duration = Duration::from_millis(300);
 
+/// How long the pod is asked to wait by whoever only looks.
+const GLANCE: Duration = Duration::from_millis(1);
+
 /// A method that another task can ask.
 pub(crate) trait Spawned: Method<Request: Send + Sync, Answer: Send> + 'static {}
 
@@ -178,7 +181,7 @@ impl Remote {
     /// What has its place has it behind everything that this device wrote before.
     pub(crate) async fn prepare(&self) -> Result<(), Error> {
         let remote = Self::new(self.client.clone(), Arc::clone(&self.successor), &self.app);
-        let glance = async move { remote.settle(Duration::from_millis(1)).await };
+        let glance = async move { remote.settle(GLANCE).await };
         match self.successor.calls.make(glance).await {
             Ok(settled) if !settled.is_cut_off => return Ok(()),
             Err(error) if error.id != Problem::NOT_CONFIRMED.id => return Err(error.into()),
@@ -226,13 +229,27 @@ impl Remote {
         level: Durability,
         timeout: Duration,
     ) -> Result<(), Error> {
-        let request = WaitRequest {
-            app: self.app(),
-            receipt: receipt.to_owned(),
-            level,
-            timeout_ms: Some(ms(timeout)),
+        let request = |time| {
+            let (receipt, timeout_ms) = (receipt.to_owned(), Some(ms(time)));
+            WaitRequest { app: self.app(), receipt, level, timeout_ms }
         };
-        within(timeout, self.ask::<DataWait>(&request)).await?;
+        // Each wait takes a descriptor. Whoever finds too many looks now and then instead.
+        let waiting = async {
+            let mut left = timeout;
+            loop {
+                if let Some(_room) = self.successor.calls.room_to_wait() {
+                    return self.ask::<DataWait>(&request(left)).await;
+                }
+                match self.look::<DataWait>(request(GLANCE)).await {
+                    Err(error) if error.id == Problem::NOT_CONFIRMED.id && !left.is_zero() => {
+                        tokio::time::sleep(MEETING_PAUSE.min(left)).await;
+                        left = left.saturating_sub(MEETING_PAUSE);
+                    }
+                    answer => return answer,
+                }
+            }
+        };
+        within(timeout, waiting).await?;
         Ok(())
     }
 }

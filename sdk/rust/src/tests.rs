@@ -13,6 +13,9 @@ mod runtimes;
 use super::*;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
+use rhizome_api::data::WatchRequest;
+use rhizome_api::status::DoctorRequest;
+use rhizome_api::{DataWatch, Doctor};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -554,6 +557,27 @@ async fn whoever_asked_another_program_goes_on_without_it() {
 async fn a_runtime_of_one_thread_is_an_error_and_no_panic() {
     let error = Rhizome::open(folder().path()).await.err().unwrap();
     assert_eq!(error.code(), Code::FailedPrecondition);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_index_is_built_anew_under_an_app_and_under_a_reader_that_does_not_read() {
+    let dir = folder();
+    let (rhizome, db) = open(&dir).await;
+    let todos = db.collection::<Todo>("todos").unwrap();
+    let mut unpolled = todos.query().watch().await.unwrap();
+    let client = rhizome_pod::Client::new(dir.path());
+    let (app, path) = (Some(db.app().to_owned()), "todos".to_owned());
+    let request = WatchRequest { app, path, ..WatchRequest::default() };
+    let _unread = client.stream::<DataWatch>(&request).await.unwrap();
+    for rank in 0..20 {
+        todos.doc("long").unwrap().set(&todo(&"x".repeat(200_000), rank)).await.unwrap();
+    }
+    let (done, _) = client.call::<Doctor>(&DoctorRequest { rebuild: true }).await.unwrap();
+    assert!(done.rebuilt);
+    assert_eq!(todos.doc("long").unwrap().get().await.unwrap().unwrap().data.rank, 19);
+    todos.doc("later").unwrap().set(&todo("milk", 20)).await.unwrap();
+    while unpolled.next().await.unwrap().docs.len() < 2 {}
+    rhizome.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -42,7 +42,7 @@ pub struct Snapshot<T> {
     pub docs: Docs<T>,
     /// The steps from the result before.
     pub changes: Vec<Change<T>>,
-    /// Whether any document is pending.
+    /// Whether any document is pending, by a write of this device or of another one.
     pub has_pending_writes: bool,
     /// Whether newer documents may be confirmed elsewhere: this device has not caught up, or
     /// reaches none of the devices that decide.
@@ -112,7 +112,8 @@ impl<T: DeserializeOwned> Watch<T> {
         Ok(Self { listener: Listener::open(db, target).await?, docs: Docs(Arc::default()) })
     }
 
-    /// Also tells changes of metadata alone: `pending`, `durability` and `from_cache`.
+    /// Also tells changes of metadata alone: `pending`, `durability`, `conflicts` and
+    /// `from_cache`.
     #[must_use]
     pub fn include_metadata_changes(mut self) -> Self {
         self.listener.metadata = true;

@@ -62,6 +62,9 @@ pub struct Linked {
     pub by: Option<String>,
     /// When, in milliseconds since 1970 by the clock of who did.
     pub at_ms: u64,
+    /// Whether it was removed since.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub removed: bool,
 }
 
 /// The words for a pod's state. The list is closed.

@@ -16,7 +16,7 @@ pub struct Doc {
     pub created_ms: u64,
     /// When it last changed (writer's clock, milliseconds).
     pub updated_ms: u64,
-    /// Whether part of it has no place in the order yet (Firestore's `hasPendingWrites`).
+    /// Whether part of it has no place in the order yet, whichever device wrote that.
     pub pending: bool,
     /// Where the last committed change took effect.
     pub at: Option<Position>,

@@ -427,6 +427,7 @@ async fn known_device(
     records: &[ByteBuf],
 ) -> Result<(DeviceKeys, bool), ApiError> {
     let identity = pod.open(home)?;
+    check_room_for_records(&identity)?;
     take(&identity, records).await?;
     let me = identity.handle.device;
     let look = identity.handle.look(move |replica, _| {
@@ -434,6 +435,14 @@ async fn known_device(
     });
     let was_removed = look.await?;
     Ok((home.keys()?.device, was_removed))
+}
+
+/// Refuses where a tenant has used up what control records may take beyond its quota.
+pub fn check_room_for_records(identity: &Identity) -> Result<(), ApiError> {
+    match identity.quota.as_ref().is_none_or(quota::Quota::takes_records) {
+        true => Ok(()),
+        false => Err(refused("this identity has used up its room here")),
+    }
 }
 
 /// Takes control records. One may lose to what this host has, and a later one win over that.

@@ -17,7 +17,9 @@ use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::OnceLock;
+use std::time::Duration;
 use tokio::net::TcpListener;
+use tokio::time::timeout;
 
 /// One per process: several pods in one process (as in tests) share what is counted.
 static RECORDER: OnceLock<PrometheusHandle> = OnceLock::new();
@@ -43,6 +45,9 @@ const RARE: [&str; 10] = [
     "rhizome_store_write_errors_total",
 ];
 
+/// How often samples are summed up.
+const UPKEEP_EVERY: Duration = Duration::from_secs(30);
+
 /// From here on, what is counted is kept.
 fn record() -> io::Result<&'static PrometheusHandle> {
     if let Some(handle) = RECORDER.get() {
@@ -63,7 +68,12 @@ pub async fn start(pod: &Pod, address: SocketAddr) -> io::Result<SocketAddr> {
     let handle = record()?;
     let app = Router::new().route("/metrics", get(scrape)).with_state((pod.clone(), handle));
     let stopping = pod.clone();
-    let stopped = async move { stopping.asked_to_stop().await };
+    let stopped = async move {
+        // Each sample is kept until it is summed up, and nobody may ever ask.
+        while timeout(UPKEEP_EVERY, stopping.asked_to_stop()).await.is_err() {
+            handle.run_upkeep();
+        }
+    };
     tokio::spawn(serve(listener, Callers::Anybody, app, stopped));
     tracing::info!(%listening, "figures are served");
     Ok(listening)

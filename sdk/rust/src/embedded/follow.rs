@@ -34,12 +34,14 @@ impl Following {
     }
 
     pub(crate) async fn changed(&mut self, metadata: bool) -> Result<(), Error> {
+        let closed = || Error::new(Code::Unavailable, "replica is closed");
         tokio::select! {
             biased;
             () = self.chosen.leave(&self.embedded.handle) => self.reopen().await,
             is_open = self.subscription.changed(metadata) => match is_open {
                 true => Ok(()),
-                false => Err(Error::new(Code::Unavailable, "replica is closed")),
+                // The pod may have opened the identity anew, as to build its index again.
+                false => self.reopen().await.map_err(|_| closed()),
             }
         }
     }

@@ -9,7 +9,7 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_schema::Code;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::{Semaphore, SemaphorePermit, watch};
 
 /// Most reads and writes under way, and most transactions: each takes a descriptor here and one in
 /// the pod.
@@ -23,6 +23,8 @@ pub(crate) struct Calls {
     room: Arc<Semaphore>,
     /// The same for transactions, which wait for other devices and must not keep reads waiting.
     room_to_place: Arc<Semaphore>,
+    /// And for those who only wait for them, and must keep nobody else waiting.
+    room_to_wait: Semaphore,
     /// Writes that nobody waits for; each ends with its sender.
     abandoned: Mutex<Vec<watch::Receiver<()>>>,
 }
@@ -30,7 +32,12 @@ pub(crate) struct Calls {
 impl Default for Calls {
     fn default() -> Self {
         let room = || Arc::new(Semaphore::new(AT_ONCE_MAX));
-        Self { room: room(), room_to_place: room(), abandoned: Mutex::default() }
+        Self {
+            room: room(),
+            room_to_place: room(),
+            room_to_wait: Semaphore::new(AT_ONCE_MAX),
+            abandoned: Mutex::default(),
+        }
     }
 }
 
@@ -57,6 +64,11 @@ impl Calls {
             }
         };
         in_turn(Arc::clone(&self.room_to_place), unless_given_up).await
+    }
+
+    /// Room for a call that waits for a write to travel, if there is some.
+    pub(super) fn room_to_wait(&self) -> Option<SemaphorePermit<'_>> {
+        self.room_to_wait.try_acquire().ok()
     }
 
     /// Makes a call that writes, behind all that were given up.

@@ -60,8 +60,10 @@ async fn an_edit_that_was_given_up_takes_nothing_from_the_next() {
 async fn thousands_of_writes_at_once_are_all_done() {
     here_and_there(async |rhizome| {
         let todos = rhizome.connect(app()).unwrap().collection::<Value>("todos").unwrap();
-        let add = async |n| todos.add(&json!({ "n": n })).await.map(drop);
-        join_all((0..2_000).map(add)).await.into_iter().collect::<Result<(), _>>().unwrap();
+        let add = async |n| todos.add(&json!({ "n": n })).await.map(|(_, written)| written);
+        let all = join_all((0..2_000).map(add)).await;
+        let confirmed = all.iter().map(|one| one.as_ref().unwrap().committed(10 * TIMEOUT));
+        join_all(confirmed).await.into_iter().collect::<Result<(), _>>().unwrap();
         assert_eq!(todos.get().await.unwrap().len(), 2_000);
         // Those that are begun and not looked at meanwhile keep nobody else waiting.
         let mut added = futures_util::stream::iter(0..300).map(add).buffered(300);

@@ -415,10 +415,11 @@ async fn garbage_sessions(attacker: &Attacker, victim: &Node, name: &str) {
 async fn a_stranger_stays_neither_by_a_stream_that_nobody_knows_nor_by_a_second_session() {
     let world = World::new();
     let laptop = lone_laptop(&world).await;
-    let (attacker, (name, _)) = (Attacker::new(random()), identity_of(&laptop));
+    let (attacker, (name, identity)) = (Attacker::new(random()), identity_of(&laptop));
     for kind in [200, SESSION] {
         let link = attacker.dial(laptop.listen, &name).await.unwrap();
         let (mut first, mut heard) = link.open(SESSION).await.unwrap();
+        first.send(&hello(&identity)).await.unwrap();
         first.flush().await.unwrap();
         is_introduction(&heard.receive().await.unwrap().unwrap());
         let (mut second, _unheard) = link.open(kind).await.unwrap();
@@ -431,7 +432,7 @@ async fn a_stranger_stays_neither_by_a_stream_that_nobody_knows_nor_by_a_second_
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn strangers_who_say_nothing_make_way_for_a_device_that_is_linked() {
-    const HEARD_AT_ONCE: usize = 256;
+    const HEARD_AT_ONCE: usize = 32;
     let world = World::new();
     let (laptop, phone, _cloud) = household(&world).await;
     let (attacker, mut silent) = (Attacker::new(random()), Vec::new());

@@ -183,3 +183,29 @@ async fn whoever_waits_for_a_batch_hears_that_the_order_refused_it() {
     let verdict = phone.client.ask::<DataWait>(&verdict).await;
     assert_eq!(verdict.unwrap_err().code, Code::FailedPrecondition);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_transaction_is_done_while_its_device_writes_without_a_pause() {
+    let world = World::new();
+    let (mut laptop, _phone, cloud) = household(&world).await;
+    add_peer(&laptop, &cloud).await;
+    laptop.ordered_by(&["cloud"]).await;
+    laptop.commit(COUNTER, json!({ "n": 0 })).await;
+    laptop.stop().await;
+    // Something that was written is always on its way.
+    cloud.cable.delay(Duration::from_millis(100));
+    let rhizome = Rhizome::over(Pod::start(laptop.options()).await.unwrap()).unwrap();
+    let db = rhizome.connect(App::new(DEFAULT_APP)).unwrap();
+    let typing = async {
+        let note = db.collection("notes").unwrap().doc("typed").unwrap();
+        for n in 0_u64.. {
+            note.set(&json!({ "n": n })).await.unwrap();
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    tokio::select! {
+        () = typing => {}
+        sum = db.queued_transaction(|it| add_one_more(&db, it)) => assert_eq!(sum.unwrap(), 1),
+    }
+    rhizome.close().await;
+}

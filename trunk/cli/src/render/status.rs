@@ -112,11 +112,12 @@ fn facts(status: &StatusAnswer, look: &Look) -> String {
         let of = aside.devices.join(", ");
         fact("Set aside", &format!("{changes} of {of}, removed before: rhizome quarantine list"));
     }
-    for Linked { name, by, at_ms } in &status.linked {
+    for Linked { name, by, at_ms, removed } in &status.linked {
         let (by, when) = (by.as_deref().unwrap_or("the recovery kit"), ago(status.now_ms, *at_ms));
-        fact("New device", &format!("{name}, let in by {by} {when}"));
+        let gone = if *removed { ", and removed since" } else { "" };
+        fact("New device", &format!("{name}, let in by {by} {when}{gone}"));
     }
-    match status.linked.as_slice() {
+    match status.linked.iter().filter(|one| !one.removed).collect::<Vec<_>>().as_slice() {
         [] => {}
         [one] => fact("", &format!("not you? rhizome device lost {}", word(&one.name))),
         _ => fact("", "not you? rhizome device lost NAME"),

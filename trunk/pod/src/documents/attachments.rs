@@ -73,7 +73,7 @@ pub async fn save(
                     let Reference { field, path, blob, .. } = reference;
                     let contents = Some(Contents { link: blob.link.to_string(), sha256 });
                     let told = SaveEvent::Saved { document, file, bytes, field, path, contents };
-                    let sent = events.send(told).await;
+                    let sent = identity.handle.while_open(events.send(told)).await?;
                     sent.map_err(|_| ApiError::new(Problem::INTERRUPTED, "saving was stopped"))?;
                 }
                 Err(Unsaved::Disk(error)) => return Err(unwritten(&to, &error)),

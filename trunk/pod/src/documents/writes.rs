@@ -154,11 +154,27 @@ pub async fn write_own(
     batch: &Batch,
     wait: Wait,
 ) -> Result<WriteAnswer, ApiError> {
+    let done = save(identity, app, batch).await?;
+    see_off(identity, app, batch, done, wait).await
+}
+
+/// The first half of that: until the batch is on this disk.
+pub async fn save(identity: &Identity, app: &str, batch: &Batch) -> Result<WriteDone, ApiError> {
     let documents = identity.handle.documents(app);
     let index = identity.handle.index();
     let body =
         documents.check(&Overlay::new(index), batch).map_err(|error| api_error::write(&error))?;
-    let done = identity.handle.write(app, None, body).await?;
+    Ok(identity.handle.write(app, None, body).await?)
+}
+
+/// The second half: until it has travelled far enough, which may take an hour.
+pub async fn see_off(
+    identity: &Identity,
+    app: &str,
+    batch: &Batch,
+    done: WriteDone,
+    wait: Wait,
+) -> Result<WriteAnswer, ApiError> {
     pipelining::pass();
     let place = (done.log, done.seq);
     took_effect(identity, app, place, Problem::ABORTED)?;

@@ -103,6 +103,13 @@ impl Quota {
         self.bytes - SPARE_BYTES_MAX.min(self.bytes / SPARE_SHARE)
     }
 
+    /// Whether control records are taken from somebody who is not known to belong. It changes
+    /// nothing: most of that is not stored.
+    pub fn takes_records(&self) -> bool {
+        let limit = self.bytes.max(self.held).saturating_add(CONTROL_BYTES);
+        block_in_place(|| folder_bytes(&self.store)) <= limit
+    }
+
     /// Whether a message of so many bytes is heard.
     pub fn fit(&self, message: &Message, bytes: usize) -> Fit {
         let load = match message {
@@ -166,7 +173,10 @@ mod tests {
         assert_eq!(quota.take(Load::Events, 50), REFUSED);
         assert_eq!(quota.take(Load::Events, 0), REFUSED);
         assert_eq!(quota.take(Load::Control, 10_000), HEARD);
-        assert!(quota.is_full());
+        assert!(quota.is_full() && quota.takes_records());
+        let segment = std::fs::File::create(dir.path().join("segment")).unwrap();
+        segment.set_len(CONTROL_BYTES + 1_601).unwrap();
+        assert!(!quota.takes_records());
     }
 
     #[tokio::test(flavor = "multi_thread")]

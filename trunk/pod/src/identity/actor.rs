@@ -199,7 +199,7 @@ pub fn start(parts: Parts) -> (Handle, NoticeReceiver) {
         identity: parts.identity,
         device: parts.engine.replica().device(),
         ask,
-        index: Arc::clone(&shown) as Arc<dyn Index>,
+        index: Arc::clone(&shown),
         store: parts.journal.store().clone(),
         listeners: listeners.registry(),
         pulse: pulses,

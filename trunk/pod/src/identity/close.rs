@@ -24,7 +24,10 @@ pub async fn close_and_wait(pod: &Pod, identity: &Arc<Identity>) -> Result<(), A
     pod.forget(&identity.id());
     release(identity).await;
     let since = Instant::now();
-    while Arc::strong_count(identity) > HOLDERS || Arc::strong_count(&identity.handle.index) > 1 {
+    // An app in this process keeps its handle for as long as it likes.
+    let index = &identity.handle.index;
+    let is_read = || Arc::strong_count(index) > 1 && !index.is_let_go();
+    while Arc::strong_count(identity) > HOLDERS || is_read() {
         if since.elapsed() > CLOSE_WAIT {
             let message = "somebody still uses the identity; it stays as it is";
             return Err(

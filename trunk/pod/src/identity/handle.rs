@@ -3,8 +3,10 @@
 use crate::documents::edit_lock::EditLock;
 use crate::documents::field_indexes::UnderWay;
 use crate::identity::actor::{Ask, PruneOutcome, Waiter};
+use crate::identity::resilient_index::ResilientIndex;
 use crate::listeners::echo::Echo;
 use crate::listeners::registry::Registry;
+use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, Cid};
 use rhizome_cluster::Certificate;
 use rhizome_doc::{AnswerError, DocumentError, Documents, Query};
@@ -88,7 +90,7 @@ pub struct Handle {
     pub(crate) identity: IdentityId,
     pub(crate) device: DeviceId,
     pub(crate) ask: mpsc::Sender<Ask>,
-    pub(crate) index: Arc<dyn Index>,
+    pub(crate) index: Arc<ResilientIndex>,
     pub(crate) store: Store,
     pub(crate) listeners: Arc<Registry>,
     pub(crate) pulse: watch::Receiver<Pulse>,
@@ -377,6 +379,18 @@ impl Handle {
             let mut pulse = self.pulse.clone();
             let ended = pulse.wait_for(|pulse| pulse.ended.is_some()).await;
             drop(ended);
+        }
+    }
+
+    /// Waits for somebody else, such as a reader, unless the identity closes meanwhile: whoever
+    /// holds it then keeps its folder locked.
+    pub async fn while_open<T>(&self, wait: impl Future<Output = T>) -> Result<T, ApiError> {
+        tokio::select! {
+            biased;
+            done = wait => Ok(done),
+            () = self.ask.closed() => {
+                Err(ApiError::new(Problem::ABORTED, "the identity was closed; ask again"))
+            }
         }
     }
 

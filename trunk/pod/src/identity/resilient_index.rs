@@ -15,7 +15,7 @@ use std::fmt::Display;
 use std::io;
 use std::ops::{Bound, ControlFlow};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, RwLock, mpsc};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError, RwLock, Weak, mpsc};
 use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::task::block_in_place;
@@ -195,17 +195,26 @@ impl Renewal {
 
 /// What everybody but the actor reads. Clones of the [`Arc`] share it.
 pub struct ResilientIndex {
-    shown: RwLock<Shown>,
+    shown: RwLock<Arc<Shown>>,
     turn: Mutex<Turn>,
     turned: Condvar,
     broken: Notify,
+    /// What outlasts the last one, once that was let go of for good.
+    closed: OnceLock<Weak<()>>,
 }
 
 /// The index that is shown, counted.
-#[derive(Clone)]
 struct Shown {
     number: u64,
     index: Arc<dyn Index>,
+    /// Dropped behind the index, which may take long to close.
+    outlasting: Arc<()>,
+}
+
+impl Shown {
+    fn new(number: u64, index: Arc<dyn Index>) -> Arc<Self> {
+        Arc::new(Self { number, index, outlasting: Arc::new(()) })
+    }
 }
 
 /// What becomes of the index that is shown. Nobody looks here while it answers.
@@ -223,10 +232,11 @@ impl ResilientIndex {
     #[must_use]
     pub fn new(index: Arc<dyn Index>, renewable: bool) -> Self {
         Self {
-            shown: RwLock::new(Shown { number: 0, index }),
+            shown: RwLock::new(Shown::new(0, index)),
             turn: Mutex::new(Turn { number: 0, broken: false, last: !renewable }),
             turned: Condvar::new(),
             broken: Notify::new(),
+            closed: OnceLock::new(),
         }
     }
 
@@ -249,12 +259,20 @@ impl ResilientIndex {
     /// Lets go of the index for good, so that others may open its folder, whoever still holds this.
     pub fn close(&self) {
         self.end();
+        let last = Arc::downgrade(&self.shown().outlasting);
         self.put_nothing(Gone { why: "it is closed" });
+        let _ = self.closed.set(last);
+    }
+
+    /// Whether it is closed, and the last who read it is through.
+    #[must_use]
+    pub fn is_let_go(&self) -> bool {
+        self.closed.get().is_some_and(|last| last.strong_count() == 0)
     }
 
     fn put_nothing(&self, nothing: Gone) {
         let number = self.turn().number;
-        self.put(Shown { number, index: Arc::new(nothing) });
+        self.put(Shown::new(number, Arc::new(nothing)));
     }
 
     /// Shows another one, whole.
@@ -262,7 +280,7 @@ impl ResilientIndex {
         let mut turn = self.turn();
         turn.number += 1;
         turn.broken = false;
-        self.put(Shown { number: turn.number, index });
+        self.put(Shown::new(turn.number, index));
         self.turned.notify_all();
     }
 
@@ -272,7 +290,7 @@ impl ResilientIndex {
         self.turned.notify_all();
     }
 
-    fn put(&self, next: Shown) {
+    fn put(&self, next: Arc<Shown>) {
         let before = {
             let mut shown = self.shown.write().unwrap_or_else(PoisonError::into_inner);
             std::mem::replace(&mut *shown, next)
@@ -281,8 +299,8 @@ impl ResilientIndex {
         drop(before);
     }
 
-    fn shown(&self) -> Shown {
-        self.shown.read().unwrap_or_else(PoisonError::into_inner).clone()
+    fn shown(&self) -> Arc<Shown> {
+        Arc::clone(&self.shown.read().unwrap_or_else(PoisonError::into_inner))
     }
 
     fn turn(&self) -> MutexGuard<'_, Turn> {
@@ -296,10 +314,10 @@ impl ResilientIndex {
     ) -> Result<T, IndexError> {
         let mut renewals = 0..RENEWALS_MAX;
         loop {
-            let Shown { number, index } = self.shown();
-            let answer = ask(&*index);
+            let shown = self.shown();
+            let (number, answer) = (shown.number, ask(&*shown.index));
             // Whoever waits holds on to nothing: the folder must become free.
-            drop(index);
+            drop(shown);
             if answer.is_ok() || renewals.next().is_none() || !self.another(number) {
                 return answer;
             }

@@ -29,10 +29,11 @@ use rhizome_identity::link::{
 use rhizome_identity::{ControlRecord, DeviceKeys, Genesis, IdentityId, KeyFile};
 use rhizome_net::{Expect, FrameSender, Link, PeerAddress};
 use rhizome_replica::{Command, Replica};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, oneshot};
+use tokio::task::JoinSet;
 
 /// File of a newcomer's machine, in the pod's folder.
 const NEWCOMER_FILE: &str = "joining";
@@ -45,6 +46,10 @@ const FIRST_SYNC: Duration = Duration::from_secs(60);
 
 /// How often people are told how much has arrived.
 const PROGRESS: Duration = Duration::from_millis(200);
+
+/// How long an address is tried alone. Those of the code come first, and anybody on the network may
+/// have announced the later ones: so this is a round trip of a slow line, and more.
+const ADDRESS_STAGGER: Duration = Duration::from_millis(500);
 
 /// Goes on with what a kill interrupted.
 pub fn resume(pod: &Pod) {
@@ -502,22 +507,35 @@ async fn take_admission(identity: &Arc<Identity>, bytes: &[u8]) -> Result<(), Ap
 
 /// Reaches the first address that answers, or says of each why it does not.
 async fn dial(pod: &Pod, at: &[String]) -> Result<(Line, String), Vec<String>> {
-    let (mut sockets, mut named) = (Vec::new(), BTreeMap::new());
-    for address in at {
-        let Ok(parsed) = address.parse::<PeerAddress>() else { continue };
-        for socket in parsed.resolve().await.unwrap_or_default() {
-            named.entry(socket).or_insert_with(|| {
-                sockets.push(socket);
-                address.clone()
-            });
+    let mut tries = JoinSet::new();
+    for (n, address) in (0..).zip(at.iter().cloned()) {
+        let pod = pod.clone();
+        tries.spawn(async move {
+            tokio::time::sleep(ADDRESS_STAGGER * n).await;
+            open_line(&pod, &address).await.map(|line| (line, address))
+        });
+    }
+    let mut unreached = Vec::new();
+    while let Some(Ok(tried)) = tries.join_next().await {
+        match tried {
+            Ok(reached) => return Ok(reached),
+            Err(why) => unreached.extend(why),
         }
     }
+    Err(unreached)
+}
+
+async fn open_line(pod: &Pod, address: &str) -> Result<Line, Vec<String>> {
+    let parsed = address.parse::<PeerAddress>().map_err(|_| Vec::new())?;
+    let sockets = parsed.resolve().await.unwrap_or_default();
     // A key that stays would tell whoever answers that two identities are on one device.
     let reached = first_to_answer(pod, &sockets, LINK_NAME, clock::random, Expect::Any).await;
     let why = |(socket, error)| format!("{socket}: {error}");
     let (socket, link) = reached.map_err(|all| all.into_iter().map(why).collect::<Vec<_>>())?;
-    let opened = link.open(LINK_STREAM).await;
-    let (sender, mut receiver) = opened.map_err(|error| vec![format!("{socket}: {error}")])?;
+    let opened = tokio::time::timeout(ADDRESS_STAGGER, link.open(LINK_STREAM)).await;
+    let opened = opened.ok().and_then(Result::ok);
+    let (sender, mut receiver) =
+        opened.ok_or_else(|| vec![format!("{socket}: it does not listen")])?;
     let (said, queue) = mpsc::channel(INPUTS_MAX);
     tokio::spawn(async move {
         while let Ok(Some(bytes)) = receiver.receive().await {
@@ -526,7 +544,7 @@ async fn dial(pod: &Pod, at: &[String]) -> Result<(Line, String), Vec<String>> {
             }
         }
     });
-    Ok(((sender, queue, link), named.remove(&socket).unwrap_or_default()))
+    Ok((sender, queue, link))
 }
 
 async fn hear(line: &mut Option<Line>) -> Option<Vec<u8>> {

@@ -9,6 +9,7 @@ use std::cell::RefCell;
 use std::future::Future;
 use std::sync::Arc;
 use tokio::runtime::Handle;
+use tokio::sync::oneshot::error::TryRecvError;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
 tokio::task_local! {
@@ -20,11 +21,28 @@ tokio::task_local! {
 #[derive(Default)]
 struct Held {
     queued: Option<oneshot::Sender<()>>,
-    _done: Option<(oneshot::Sender<()>, OwnedSemaphorePermit)>,
+    done: Option<(oneshot::Sender<()>, OwnedSemaphorePermit)>,
+    /// The one before, unless it was seen to be done.
+    earlier: Option<oneshot::Receiver<()>>,
 }
 
-/// When the question before is in the queue, and when it is done. Writes are done in the order in
-/// which they were queued, so that the last one stands for all.
+impl Drop for Held {
+    /// A question that was refused at once, or given up, is not done before those in front of it:
+    /// whoever waits for it waits for all.
+    fn drop(&mut self) {
+        let Some(mut earlier) = self.earlier.take() else { return };
+        if let (Err(TryRecvError::Empty), Ok(runtime)) = (earlier.try_recv(), Handle::try_current())
+        {
+            let held = (self.queued.take(), self.done.take());
+            runtime.spawn(async move {
+                let _ = earlier.await;
+                drop(held);
+            });
+        }
+    }
+}
+
+/// When the question before is in the queue, and when it and all before it are done.
 struct Before {
     queued: oneshot::Receiver<()>,
     done: oneshot::Receiver<()>,
@@ -52,46 +70,30 @@ impl Sequence {
     pub fn next(&mut self, room: OwnedSemaphorePermit, depends: bool) -> Turn {
         let ((tell_queued, queued), (tell_done, done)) = (oneshot::channel(), oneshot::channel());
         let before = self.last.replace(Before { queued, done });
-        let held = Held { queued: Some(tell_queued), _done: Some((tell_done, room)) };
-        Turn { before, depends, held: Some(held) }
+        let (queued, earlier) = before.map(|Before { queued, done }| (queued, done)).unzip();
+        let held = Held { queued: Some(tell_queued), done: Some((tell_done, room)), earlier };
+        Turn { queued, depends, held }
     }
 }
 
 /// When one question is answered.
 pub struct Turn {
-    before: Option<Before>,
+    /// When the one before is in the queue.
+    queued: Option<oneshot::Receiver<()>>,
     depends: bool,
-    held: Option<Held>,
+    held: Held,
 }
 
 impl Turn {
     /// Does `work` when it is its turn.
     pub async fn take<T>(mut self, work: impl Future<Output = T>) -> T {
-        self.begins().await;
-        let held = self.held.take().unwrap_or_default();
-        HELD.scope(RefCell::new(held), work).await
-    }
-
-    async fn begins(&mut self) {
-        if let Some(before) = &mut self.before {
+        let awaited = if self.depends { &mut self.held.earlier } else { &mut self.queued };
+        if let Some(before) = awaited {
             // It says nothing, and is dropped.
-            let _ =
-                if self.depends { (&mut before.done).await } else { (&mut before.queued).await };
+            let _ = before.await;
         }
-        self.before = None;
-    }
-}
-
-impl Drop for Turn {
-    /// A question that was given up still waits for its turn: those behind it must not overtake.
-    fn drop(&mut self) {
-        let (before, held) = (self.before.take(), self.held.take());
-        if let (Some(before), Some(held), Ok(runtime)) = (before, held, Handle::try_current()) {
-            runtime.spawn(async move {
-                let _ = before.done.await;
-                drop(held);
-            });
-        }
+        *awaited = None;
+        HELD.scope(RefCell::new(self.held), work).await
     }
 }
 
@@ -147,6 +149,28 @@ mod tests {
         first.await.unwrap();
         assert_eq!(*said.lock().unwrap(), [0, 2, 10]);
         assert_eq!(sequence.room.available_permits(), 3);
+    }
+
+    #[tokio::test]
+    async fn a_write_that_is_refused_at_once_lets_nobody_overtake_the_one_before() {
+        let (mut sequence, said) = (Sequence::new(3), Said::default());
+        let (synced, waits) = oneshot::channel::<()>();
+        let write = tokio::spawn(turn(&mut sequence, false).await.take({
+            let said = Arc::clone(&said);
+            async move {
+                queued();
+                waits.await.unwrap();
+                says(said, 0).await;
+            }
+        }));
+        turn(&mut sequence, false).await.take(async {}).await;
+        let read = tokio::spawn(turn(&mut sequence, true).await.take(says(Arc::clone(&said), 2)));
+        for _ in 0..10 {
+            yield_now().await;
+        }
+        synced.send(()).unwrap();
+        tokio::try_join!(write, read).unwrap();
+        assert_eq!(*said.lock().unwrap(), [0, 2]);
     }
 
     #[tokio::test]

@@ -9,7 +9,6 @@ use axum::response::Response;
 use rhizome_api::{ApiError, DataWatch, Method, Problem, StreamLine};
 use std::convert::Infallible;
 use std::future::Future;
-use std::pin::pin;
 use tokio::sync::mpsc;
 use tracing::Instrument;
 
@@ -50,7 +49,8 @@ async fn run<M, W>(
     W: Future<Output = Result<M::Answer, ApiError>> + Send,
 {
     let mut work = Box::pin(work);
-    let mut stopped = pin!(pod.asked_to_stop());
+    // A pod that speaks of one identity holds that, too.
+    let mut stopped = Box::pin(async move { pod.asked_to_stop().await });
     let mut next = None;
     // The work goes on while a line waits: it may hold a lock that others need.
     let end = loop {
@@ -70,7 +70,7 @@ async fn run<M, W>(
         }
     };
     // What it holds is not to wait for a reader that may never read.
-    drop(work);
+    drop((work, stopped));
     while let Some(event) = next.take().or_else(|| heard.try_recv().ok()) {
         let text = text_of::<M>(&StreamLine::Event(event));
         if !say(&lines, text).await {

@@ -16,8 +16,11 @@ const UNDER_WAY_MAX: usize = 256;
 /// line slow.
 const UNPROVEN_MAX: Duration = Duration::from_secs(600);
 
+/// Most of one address that are heard over links: each may have megabytes wait here.
+const LINKS_OF_ONE_MAX: usize = 32;
+
 /// Those who want to be linked, hosted or restored.
-static OVER_LINKS: Handshakes = Handshakes::new();
+static OVER_LINKS: Handshakes = Handshakes::of_each(LINKS_OF_ONE_MAX);
 
 /// Talks to a stranger over a link, unless that takes too long or has to make way. Then the link is
 /// closed.
@@ -30,8 +33,13 @@ pub async fn unproven<T>(link: &Link, talk: impl Future<Output = T>) -> Option<T
     done
 }
 
-/// Oldest first.
-pub struct Handshakes(Mutex<VecDeque<Handshake>>);
+/// Those under way.
+pub struct Handshakes {
+    /// Oldest first.
+    under_way: Mutex<VecDeque<Handshake>>,
+    /// Most of one address.
+    of_each: usize,
+}
 
 struct Handshake {
     from: IpAddr,
@@ -40,9 +48,13 @@ struct Handshake {
 }
 
 impl Handshakes {
-    /// None yet.
+    /// None yet. All may be of one address, as behind a proxy.
     pub const fn new() -> Self {
-        Self(Mutex::new(VecDeque::new()))
+        Self::of_each(UNDER_WAY_MAX)
+    }
+
+    const fn of_each(of_each: usize) -> Self {
+        Self { under_way: Mutex::new(VecDeque::new()), of_each }
     }
 
     /// Does a handshake with somebody who dials `from` there. `None`: it had to make way.
@@ -55,13 +67,15 @@ impl Handshakes {
     }
 
     fn begin(&self, from: IpAddr) -> oneshot::Receiver<()> {
-        let mut under_way = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut under_way = self.under_way.lock().unwrap_or_else(PoisonError::into_inner);
         under_way.retain(|one| !one.end.is_closed());
-        if under_way.len() >= UNDER_WAY_MAX
-            && let Some(at) = oldest_of_the_busiest(&under_way)
-        {
-            under_way.remove(at);
-        }
+        let own = under_way.iter().filter(|one| one.from == from).count();
+        let makes_way = match own >= self.of_each {
+            true => under_way.iter().position(|one| one.from == from),
+            false if under_way.len() >= UNDER_WAY_MAX => oldest_of_the_busiest(&under_way),
+            false => None,
+        };
+        makes_way.and_then(|at| under_way.remove(at));
         let (end, ended) = oneshot::channel();
         under_way.push_back(Handshake { from, end });
         ended

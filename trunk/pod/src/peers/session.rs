@@ -305,8 +305,8 @@ pub async fn takes(
 ) -> bool {
     let Some(quota) = &identity.quota else { return true };
     if !is_live(identity, device).await {
-        // Nothing of it is stored, so nothing counts.
-        return true;
+        // Nothing of it is stored but records that the identity signed.
+        return !matches!(message, Message::Control { .. }) || quota.takes_records();
     }
     let fit = quota.fit(message, bytes);
     if fit.is_news {

@@ -18,6 +18,11 @@ use rhizome_net::{FRAME_BYTES_MAX, FrameReceiver, FrameSender, Incoming};
 use rhizome_replica::{Command, PinPurpose, Replica};
 use serde_bytes::ByteBuf;
 use std::sync::Arc;
+use tokio::sync::Semaphore;
+use tokio::task::block_in_place;
+
+/// Tenants are searched for one kit at a time.
+static SEARCHES: Semaphore = Semaphore::const_new(1);
 
 /// Answers somebody who says they hold a kit.
 pub async fn answer(pod: Pod, incoming: Incoming) {
@@ -66,7 +71,9 @@ async fn hear_proof(
     let host = pod.inner.transport.device_id();
     verify(&recovery.0, SIGN_DOMAIN, &proven(&nonce, &host), &signature)
         .map_err(|error| ApiError::from_error(Problem::PEER_REFUSED, &error))?;
-    hosted_by(pod, &recovery, root)
+    // Any key proves itself, and it takes a look at every tenant to find that it is nobody's.
+    let _turn = SEARCHES.acquire().await;
+    block_in_place(|| hosted_by(pod, &recovery, root))
 }
 
 async fn serve(
@@ -92,6 +99,7 @@ async fn answer_to(identity: &Identity, asked: RecoverMessage) -> Result<Recover
             Ok(RecoverMessage::Blocks { blocks: some_of(identity, &cids).await? })
         }
         RecoverMessage::Admit { record } => {
+            crate::hosting::check_room_for_records(identity)?;
             let record = ControlRecord::from_bytes(&record)
                 .map_err(|error| api_error::record(&error, Problem::PEER_REFUSED))?;
             let taken = identity.handle.command(Command::Take(Box::new(record))).await;

@@ -51,29 +51,35 @@ pub async fn test(
     }
     let mut failure: Option<ApiError> = None;
     for address in hosts::known(&identity).await?.into_values().flatten() {
-        match rehearse(pod, &identity, &kit, address, &events).await {
+        let reached = match Source::at_host(pod, &address, &kit).await {
+            Ok(reached) => reached,
+            Err(error) => {
+                // What a host answers says more than that another one is away.
+                let was_answered = |one: &ApiError| one.id != Problem::PEER_UNREACHABLE.id;
+                failure = failure.filter(was_answered).or(Some(error));
+                continue;
+            }
+        };
+        match rehearse(&identity, &kit, reached, &events).await {
             Ok(answer) => {
                 let took_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
-                return Ok(TestAnswer { took_ms, ..answer });
+                return Ok(TestAnswer { took_ms, from: address, ..answer });
             }
-            // What a host that answers cannot do says more than that another one is away.
-            Err(error) if error.id == Problem::PEER_UNREACHABLE.id && failure.is_some() => {}
-            Err(error) => failure = Some(error),
+            Err(error) if error.id == Problem::NOT_FOUND.id => failure = Some(error),
+            Err(error) => return Err(error),
         }
     }
     let none = || ApiError::new(Problem::PEER_UNREACHABLE, "no cloud peer is known");
     Err(failure.unwrap_or_else(|| none().hint("rhizome peer add ADDRESS")))
 }
 
-/// Rehearses with the host at one address.
+/// Rehearses with one host.
 async fn rehearse(
-    pod: &Pod,
     identity: &Identity,
     kit: &RecoveryKit,
-    address: String,
+    (mut source, found): (Source, Found),
     events: &mpsc::Sender<TestEvent>,
 ) -> Result<TestAnswer, ApiError> {
-    let (mut source, found) = Source::at_host(pod, &address, kit).await?;
     check_follows(&Facts::of(identity).await?, &found)?;
     let Some((_, checkpoint)) = found.newest(&kit_keys(kit, &found.control)) else {
         return Err(no_checkpoint(&Facts::of(identity).await?, &found));
@@ -89,11 +95,10 @@ async fn rehearse(
         complete: came.records == checkpoint.documents,
         documents: came.documents,
         documents_here: here.documents,
-        from: address,
-        took_ms: 0,
         newer_here: facts.status.applied.i.saturating_sub(checkpoint.base.seen.i),
         lacking: behind(&facts, &found).unwrap_or(0),
         attachments: Some(attachments).filter(|tested| tested.kept + tested.lacking > 0),
+        ..TestAnswer::default()
     })
 }
 

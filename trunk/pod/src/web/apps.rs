@@ -91,6 +91,11 @@ impl Apps {
         Self(JsonFile::open(dir))
     }
 
+    /// Refuses if the file could not be read.
+    pub fn check(&self) -> Result<(), ApiError> {
+        self.0.check()
+    }
+
     /// What is kept now.
     pub fn kept(&self) -> Arc<Kept> {
         self.0.now()

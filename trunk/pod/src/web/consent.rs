@@ -342,7 +342,8 @@ async fn answer(
     body: Body,
 ) -> Result<serde_json::Value, ApiError> {
     check_kind(headers)?;
-    let body = read(body, QUESTION_BYTES_MAX).await.unwrap_or_default();
+    let body = tokio::time::timeout(GREETING, read(body, QUESTION_BYTES_MAX)).await;
+    let body = body.ok().flatten().unwrap_or_default();
     let said: Decision = read_json(&body)?;
     let waiting = pod.inner.consent.find(&said.key)?;
     let identity = pod.current()?;

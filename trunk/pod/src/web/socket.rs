@@ -178,7 +178,12 @@ async fn converse(pod: &Pod, socket: &mut WebSocket, app: &Arc<Admitted>) -> Opt
                 Message::Text(text) => desk.take(text.as_bytes(), &mut room),
                 Message::Binary(bytes) => desk.take(&bytes, &mut room),
                 Message::Close(_) => return None,
-                Message::Ping(_) | Message::Pong(_) => {}
+                // Its answer would pile up with those to all later ones, if nobody reads.
+                Message::Ping(_) => tokio::select! {
+                    reason = &mut ended => return reason,
+                    said = say.flush() => said.ok()?,
+                },
+                Message::Pong(_) => {}
             },
         }
     }

@@ -1,6 +1,7 @@
 //! Documents through the socket.
 
 use crate::client::TestPod;
+use crate::household::{create, link, until};
 use rhizome_api::data::{
     AggregateRequest, BatchRequest, ChangeKind, DeleteRequest, Document, ExportEvent,
     ExportRequest, GetRequest, HistoryRequest, LsRequest, Merge, QueryRequest, Read,
@@ -8,8 +9,8 @@ use rhizome_api::data::{
 };
 use rhizome_api::{
     DataAggregate, DataBatch, DataDelete, DataExport, DataGet, DataHash, DataHistory, DataLs,
-    DataQuery, DataRestore, DataSet, DataSettle, DataUpdate, DataWatch, Durability, Empty,
-    ReadLevel, TextEdit,
+    DataQuery, DataRestore, DataSet, DataSettle, DataUpdate, DataWatch, DeviceKind, Durability,
+    Empty, ReadLevel, TextEdit,
 };
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
@@ -422,4 +423,27 @@ async fn what_would_keep_the_pod_busy_for_minutes_is_refused() {
     let edit = json!({"path": "notes/a", "field": "body", "marks": marks});
     let edit = serde_json::from_value(edit).unwrap();
     assert_eq!(pod.call::<TextEdit>(&edit).await.unwrap_err().id, "RZ-0104");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_edit_that_waits_for_other_devices_keeps_no_other_edit_waiting() {
+    let (laptop, mut phone) = (TestPod::reachable(false).await, TestPod::reachable(false).await);
+    create(&laptop, "laptop").await;
+    link(&laptop, &phone, "phone", DeviceKind::Phone).await;
+    phone.stop().await;
+    laptop.set("notes/a", json!({"body": ""})).await;
+    let edit = async |text: &str, wait: &str| {
+        let edit = json!({"path": "notes/a", "field": "body", "text": text, "wait": wait,
+            "timeout_ms": 3_600_000});
+        laptop.call::<TextEdit>(&serde_json::from_value(edit).unwrap()).await
+    };
+    let next = async {
+        let is_saved = || async { (get(&laptop, "notes/a").await["body"] == "one").then_some(()) };
+        until("the first is saved", is_saved).await;
+        edit("two", "local").await
+    };
+    tokio::select! {
+        first = edit("one", "copied") => panic!("nobody took a copy: {first:?}"),
+        next = next => drop(next.unwrap()),
+    }
 }

@@ -2,8 +2,10 @@
 
 use crate::client::TestPod;
 use crate::household::{ana, create, link, names, status, until};
-use rhizome_api::device::{JoinEvent, JoinRequest, LinkConfirmRequest, LinkEvent, LinkRequest};
-use rhizome_api::{DeviceJoin, DeviceKind, DeviceLink, DeviceLinkConfirm, Problem};
+use rhizome_api::device::{
+    JoinEvent, JoinRequest, LinkConfirmRequest, LinkEvent, LinkRequest, LostRequest,
+};
+use rhizome_api::{DeviceJoin, DeviceKind, DeviceLink, DeviceLinkConfirm, DeviceLost, Problem};
 use std::net::UdpSocket;
 
 /// Who came lately, and through whom.
@@ -22,6 +24,14 @@ async fn every_device_says_who_was_let_in_after_it() {
     assert_eq!(lately(&laptop).await, ["cloud by laptop", "phone by laptop", "tablet by laptop"]);
     assert_eq!(lately(&phone).await, ["tablet by laptop"]);
     assert_eq!(lately(&thief).await, [""; 0]);
+
+    let (device, confirm) = ("tablet".to_owned(), Some("tablet".to_owned()));
+    laptop
+        .call::<DeviceLost>(&LostRequest { device, confirm, ..Default::default() })
+        .await
+        .unwrap();
+    let last = status(&laptop).await.linked.pop().unwrap();
+    assert_eq!((last.name.as_str(), last.removed), ("tablet", true), "to tidy up hides nothing");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -113,6 +113,7 @@ fn grants(pod: &Pod) -> Vec<Grant> {
 
 /// Lists the apps that the identity in use let in.
 pub async fn list(pod: &Pod) -> Result<ListAnswer, ApiError> {
+    pod.inner.apps.check()?;
     let apps = grants(pod);
     let address = pod.inner.web.borrow().map(web::url);
     let installed = block_in_place(|| installed::installed(pod.inner.home.dir()));
@@ -123,6 +124,7 @@ pub async fn list(pod: &Pod) -> Result<ListAnswer, ApiError> {
 
 /// Sends an app away from the identity in use.
 pub async fn revoke(pod: &Pod, request: RevokeRequest) -> Result<RevokeAnswer, ApiError> {
+    pod.inner.apps.check()?;
     let which = request.which;
     let grants = grants(pod);
     let of_app = grants.iter().any(|grant| grant.app == which);

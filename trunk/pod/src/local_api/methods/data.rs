@@ -203,7 +203,8 @@ pub async fn export(
             }
             for (path, record) in page {
                 let Some(document) = hash.add(&app, &path, &record) else { continue };
-                let sent = sender.send(ExportEvent::Document(document)).await;
+                let sent = sender.send(ExportEvent::Document(document));
+                let sent = identity.handle.while_open(sent).await?;
                 sent.map_err(|_| ApiError::new(Problem::INTERRUPTED, "nobody reads any more"))?;
             }
         }

@@ -189,7 +189,7 @@ async fn tell(
             Found::Event(event) => event_entry(identity, &facts, &event, opened.as_ref()),
             Found::Control(record, bytes) => control_entry(&facts, &record, bytes),
         };
-        let sent = sender.send(TailEvent::Entry(entry)).await;
+        let sent = identity.handle.while_open(sender.send(TailEvent::Entry(entry))).await?;
         sent.map_err(|_| ApiError::new(Problem::INTERRUPTED, "nobody reads any more"))?;
     }
     Ok(())

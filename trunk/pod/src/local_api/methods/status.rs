@@ -71,6 +71,7 @@ pub async fn status(pod: &Pod) -> Result<StatusAnswer, ApiError> {
         }
     };
     answer.troubled = unused::troubled(pod, &identity).await;
+    answer.linked = newcomers::lately(&identity, answer.now_ms).await?;
     let mut answer = status_of(pod, identity, answer).await?;
     if answer.state.is == StateWord::UpToDate {
         answer.state = tenants_in_trouble(pod).unwrap_or(answer.state);
@@ -90,7 +91,6 @@ async fn status_of(
     facts.of_another_order = another.await?.unwrap_or_default();
     let since = identity.handle.look(Replica::unplaced_since_ms).await?;
     facts.unplaced_since_ms = since.unwrap_or_default();
-    answer.linked = newcomers::lately(&identity, &facts, answer.now_ms).await?;
     let facts = facts;
     answer.identity = Some(identity::describe(pod, &identity.home).await?);
     answer.devices = facts.devices();

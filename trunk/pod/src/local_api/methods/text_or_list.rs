@@ -56,7 +56,11 @@ impl Place {
         tokio::task::yield_now().await;
         let op = Mutation::update(self.path, vec![(self.field, FieldOp::Edit(edit.change))]);
         let batch = Batch::new(vec![op]);
-        let written = turn.write(writes::write(&self.identity, &self.app, &batch, wait)).await?;
+        let (identity, app) = (&self.identity, &self.app);
+        identity.handle.admit(&identity.handle.documents(app), &batch)?;
+        // Edits of all apps wait for this turn, so it ends before other devices are waited for.
+        let done = turn.write(writes::save(identity, app, &batch)).await?;
+        let written = writes::see_off(identity, app, &batch, done, wait).await?;
         Ok(EditAnswer { version: edit.version.to_string(), written: Some(written) })
     }
 }

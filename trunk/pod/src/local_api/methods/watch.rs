@@ -30,7 +30,7 @@ pub async fn watch(
     let mut is_first = true;
     loop {
         let gone = |_| ApiError::new(Problem::INTERRUPTED, "nobody listens any more");
-        let room = events.reserve().await.map_err(gone)?;
+        let room = identity.handle.while_open(events.reserve()).await?.map_err(gone)?;
         let is_news = result.stage(take(&mut subscription, &identity).await?, request.metadata);
         if std::mem::take(&mut is_first) || is_news {
             room.send(snapshot(&mut result, request.metadata));

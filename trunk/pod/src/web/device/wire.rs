@@ -16,6 +16,9 @@ use tokio::time::{Instant, timeout};
 /// How long the other side may be silent: a laptop that was closed says nothing.
 pub(super) const SILENT_MAX: Duration = Duration::from_secs(60);
 
+/// How long last words may take: whoever closes the identity waits for that, and not for ever.
+const LAST_WORDS: Duration = Duration::from_secs(10);
+
 /// What happens next on a wire.
 pub(super) enum News {
     /// A frame of this stream came.
@@ -71,9 +74,9 @@ impl<'a> Wire<'a> {
         poll_fn(|context| self.poll_next(context)).await
     }
 
-    /// Sends the last words, unless that takes longer than a silence may.
+    /// Sends the last words, unless that takes long.
     pub(super) async fn flush(&mut self) -> Option<()> {
-        timeout(SILENT_MAX, poll_fn(|context| self.poll_send(context))).await.ok()?
+        timeout(LAST_WORDS, poll_fn(|context| self.poll_send(context))).await.ok()?
     }
 
     fn poll_next(&mut self, context: &mut Context<'_>) -> Poll<Option<News>> {

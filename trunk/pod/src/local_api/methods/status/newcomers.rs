@@ -1,10 +1,12 @@
 //! Devices that were let in lately: whoever had one in hand for a minute may have linked their own.
 
 use crate::identity::Identity;
-use crate::identity::facts::{Facts, signer};
+use crate::identity::facts::signer;
 use rhizome_api::ApiError;
 use rhizome_api::status::Linked;
+use rhizome_engine::device_name;
 use rhizome_identity::{ControlRecord, Device, DeviceId};
+use rhizome_replica::Replica;
 use tokio::task::block_in_place;
 
 /// How long a device is told of, from the first time on: a record says whatever time its signer
@@ -12,38 +14,38 @@ use tokio::task::block_in_place;
 const TOLD_MS: u64 = 7 * 24 * 60 * 60 * 1000;
 
 /// Those that came after this device and are still news here, the newest last.
-pub(super) async fn lately(
-    identity: &Identity,
-    facts: &Facts,
-    now_ms: u64,
-) -> Result<Vec<Linked>, ApiError> {
-    let admissions = identity.handle.look(|replica, _| {
-        let control = replica.control();
-        let admission = |one: &Device| control.record(&one.admitted.record);
-        let own = control.state().device(&replica.device()).map(admission)?;
-        let own = own.map_or(0, ControlRecord::height);
-        let live = control.state().devices().filter(|(_, one)| one.is_live());
-        let later = live.filter_map(|(id, one)| {
-            let record = admission(one).filter(|record| record.height() > own)?;
-            Some((record.clock() >> 16, id, signer(record)))
-        });
-        Some(later.collect::<Vec<_>>())
-    });
-    let mut admissions = admissions.await?.unwrap_or_default();
-    let announced_ms = |device: &DeviceId| facts.meta.announced_ms.get(&device.to_string());
-    admissions.retain(|(_, id, _)| announced_ms(id).is_none_or(|then| then + TOLD_MS > now_ms));
-    let fresh = admissions.iter().filter(|(_, id, _)| announced_ms(id).is_none());
-    let fresh: Vec<_> = fresh.map(|(_, id, _)| (id.to_string(), now_ms)).collect();
+pub(super) async fn lately(identity: &Identity, now_ms: u64) -> Result<Vec<Linked>, ApiError> {
+    let mut later = identity.handle.look(|replica, _| later(replica)).await?;
+    let announced_ms = identity.home.meta()?.announced_ms;
+    later.retain(|(id, _)| announced_ms.get(id).is_none_or(|then| then + TOLD_MS > now_ms));
+    let fresh = later.iter().filter(|(id, _)| !announced_ms.contains_key(id));
+    let fresh: Vec<_> = fresh.map(|(id, _)| (id.clone(), now_ms)).collect();
     if !fresh.is_empty() {
         // Where that cannot be noted, they are told of for longer.
         let _ =
             block_in_place(|| identity.home.change_meta(|meta| meta.announced_ms.extend(fresh)));
     }
-    admissions.sort_unstable();
-    let told = admissions.into_iter().map(|(at_ms, device, by)| Linked {
-        name: facts.name(&device),
-        by: by.map(|by| facts.name(&by)),
-        at_ms,
-    });
-    Ok(told.collect())
+    Ok(later.into_iter().map(|(_, told)| told).collect())
+}
+
+/// All that were let in after this device, by id and in that order. Also those that were removed:
+/// a thief has what they came for within a minute.
+fn later(replica: &Replica) -> Vec<(String, Linked)> {
+    let control = replica.control();
+    let admission = |one: &Device| control.record(&one.admitted.record);
+    let Some(own) = control.state().device(&replica.device()) else { return Vec::new() };
+    let own = admission(own).map_or(0, ControlRecord::height);
+    let told = |(id, one): (DeviceId, &Device)| {
+        let record = admission(one).filter(|record| record.height() > own)?;
+        let linked = Linked {
+            name: device_name(replica, &id),
+            by: signer(record).map(|by| device_name(replica, &by)),
+            at_ms: record.clock() >> 16,
+            removed: !one.is_live(),
+        };
+        Some((record.height(), (id.to_string(), linked)))
+    };
+    let mut later: Vec<_> = control.state().devices().filter_map(told).collect();
+    later.sort_by_key(|(height, _)| *height);
+    later.into_iter().map(|(_, told)| told).collect()
 }
