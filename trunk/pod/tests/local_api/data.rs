@@ -1,6 +1,6 @@
 //! Documents through the socket.
 
-use crate::client::TestPod;
+use crate::client::{LIMIT, TestPod};
 use crate::household::{create, link, until};
 use rhizome_api::data::{
     AggregateRequest, BatchRequest, ChangeKind, DeleteRequest, Document, ExportEvent,
@@ -440,7 +440,7 @@ async fn an_edit_that_waits_for_other_devices_keeps_no_other_edit_waiting() {
     let next = async {
         let is_saved = || async { (get(&laptop, "notes/a").await["body"] == "one").then_some(()) };
         until("the first is saved", is_saved).await;
-        edit("two", "local").await
+        tokio::time::timeout(LIMIT, edit("two", "local")).await.expect("it waits for nobody")
     };
     tokio::select! {
         first = edit("one", "copied") => panic!("nobody took a copy: {first:?}"),
