@@ -19,8 +19,9 @@ impl Handle {
         explain: bool,
     ) -> Result<(Vec<Arc<Doc>>, Option<Explain>), ApiError> {
         let (since, refused) = (Instant::now(), |error| api_error::query(&error));
-        let plan = self.plan(documents, query).map_err(refused)?;
         let index = &self.for_query(documents, query).map_err(refused)?;
+        // Of that very moment: an index of fields may be finished in the next.
+        let plan = self.plan_in(index, documents, query).map_err(refused)?;
         if !explain {
             return Ok((documents.query(index, query).map_err(refused)?, None));
         }

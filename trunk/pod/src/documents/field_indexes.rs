@@ -9,6 +9,7 @@
 use crate::clock::now_ms;
 use crate::identity::handle::{EditError, Handle};
 use rhizome_doc::{AnswerError, Building, Documents, Plan, Query, WantedIndex};
+use rhizome_log::Index;
 use rhizome_log::Overlay;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -27,7 +28,17 @@ impl Handle {
     /// read is built from here on, unless somebody builds it already; one that it reads is noted as
     /// used today. Must be called inside the runtime.
     pub fn plan(&self, documents: &Documents, query: &Query) -> Result<Plan, AnswerError> {
-        let plan = documents.plan(self.index(), query)?;
+        self.plan_in(self.index(), documents, query)
+    }
+
+    /// The same for the index as it was at some moment.
+    pub(super) fn plan_in(
+        &self,
+        index: &dyn Index,
+        documents: &Documents,
+        query: &Query,
+    ) -> Result<Plan, AnswerError> {
+        let plan = documents.plan(index, query)?;
         for parts in plan.to_keep(today()) {
             self.keep_index(WantedIndex::new(documents, &query.scope, parts));
         }
