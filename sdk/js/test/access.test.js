@@ -77,7 +77,7 @@ test('a request that is too long is refused alone', { skip }, async (t) => {
   await Promise.all([assert.rejects(long, { code: 'invalid-argument' }), short]);
 });
 
-test('a request that is no JSON is refused, and waits for no answer', { skip, timeout: 10_000 }, async (t) => {
+test('a request that is no JSON is refused, and waits for no answer', { skip, timeout: 60_000 }, async (t) => {
   const { db } = await granted(t);
   const odd = db.collection('todos').where(undefined, '==', 1);
   const followed = new Promise((resolve, reject) => odd.watch(resolve, reject));

@@ -347,6 +347,7 @@ test('a device drops the history that its pod has dropped, and keeps what it wro
     for (let n = round; n < round + 5; n += 1) await note.set({ n });
     await until('all is confirmed', async () => (await rhizome.status()).settled);
     await pod.ask('snapshot.create', {});
+    await until('both have sealed it', async () => (await pod.ask('snapshot.list', {})).snapshots.at(-1).sealed);
     await rhizome._setOnline(false);
     await offline.set({ n: increment(1) }, { merge: true });
     const { needed } = await pod.ask('snapshot.prune', { forget: true });

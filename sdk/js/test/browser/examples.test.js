@@ -35,7 +35,10 @@ async function todo(t, built) {
     await page.press('input[name=text]', 'Enter');
     await page.waitForSelector(`li:has-text("${text}")`);
   }
-  await page.check('li input');
+  const tick = await page.$('li input');
+  await tick.click();
+  // The click ticks it at once; its row is drawn anew when that is saved.
+  await page.waitForFunction((old) => !old.isConnected, tick);
   await page.waitForSelector('li input:checked');
   await page.reload();
   await page.waitForSelector('li input:checked');

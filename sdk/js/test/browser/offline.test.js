@@ -107,6 +107,7 @@ test('a visit of a second is enough for a new version to come', { skip }, async 
   const short = await visit('Todo');
   await pause(1_000);
   await short.close();
-  await pause(1_000);
+  // The worker goes on without a page: it hashes and keeps every file.
+  await pause(3_000);
   await visit('New');
 });

@@ -146,6 +146,8 @@ async fn a_page_that_is_let_in_uses_its_documents_until_it_is_sent_away() {
     pod.stop().await;
     pod.start().await;
 
+    let address = || async { pod.call::<AppList>(&Empty {}).await.unwrap().address };
+    until("the pod opens its door", address).await;
     let listed = pod.call::<AppList>(&Empty {}).await.unwrap();
     assert_eq!(listed.apps, std::slice::from_ref(&page.grant));
     let get = json!({ "path": "todos/1" });
