@@ -16,6 +16,14 @@ pub(crate) fn create_private_dir(path: &Path) -> io::Result<()> {
     builder.create(path)
 }
 
+/// Creates a temporary folder in `place`, for its owner alone.
+pub(crate) fn private_temp_dir(place: &Path, prefix: &str) -> io::Result<tempfile::TempDir> {
+    let mut builder = tempfile::Builder::new();
+    #[cfg(unix)]
+    builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
+    builder.prefix(prefix).tempdir_in(place)
+}
+
 /// Whether a folder belongs to another user than this process runs as.
 pub(crate) fn is_others(folder: &Path) -> io::Result<bool> {
     #[cfg(unix)]

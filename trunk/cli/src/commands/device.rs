@@ -15,7 +15,7 @@ use rhizome_api::identity::Identity;
 use rhizome_api::{
     ApiError, DataLs, DeviceAway, DeviceJoin, DeviceKeep, DeviceLink, DeviceLinkCancel,
     DeviceLinkConfirm, DeviceList, DeviceLost, DeviceRename, Empty, Exit, IdentityList, Method,
-    Problem,
+    Problem, Status,
 };
 use rhizome_pod::{Client, Next};
 use std::path::PathBuf;
@@ -290,6 +290,10 @@ async fn may_bring(client: &Client, name: &str, context: &Context) -> Result<(),
     let documents = here.collections.iter().map(|one| one.documents).sum();
     if documents == 0 && here.apps.is_empty() {
         return Ok(());
+    }
+    let storage = client.call::<Status>(&Empty {}).await.map(|(status, _)| status.storage);
+    if storage.is_ok_and(|it| it.damaged || it.restoring || it.attachments_missing > 0) {
+        context.warn("what is missing or damaged here does not come along: rhizome status");
     }
     let question = render::device::bring(name, documents);
     let hint = match context.may_ask() {

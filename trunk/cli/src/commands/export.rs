@@ -14,6 +14,7 @@ mod tables;
 mod target;
 
 use crate::context::Context;
+use crate::look::clean_line;
 use crate::platform::asked_to_end;
 use crate::progress::Progress;
 use crate::render;
@@ -86,6 +87,10 @@ pub(super) async fn perform(args: ExportArgs, context: &Context) -> Result<Exit,
 
 async fn export(args: ExportArgs, context: &Context) -> Result<Exit, ApiError> {
     let mut target = Target::begin(&args.to)?;
+    if let Some(left) = target.left_beside() {
+        let left = clean_line(&left.to_string_lossy());
+        context.warn(&format!("{left} holds an export that was not finished, or still runs"));
+    }
     let client = context.client().await?.staying().await?;
     let origins = Origins::read(&client).await?;
     let warnings = warn_if_partial(&client, context).await;

@@ -12,7 +12,9 @@ use crate::progress::Progress;
 use crate::render;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use rhizome_api::data::{BatchRequest, GetRequest, Merge, Write};
-use rhizome_api::{ApiError, DataBatch, DataGet, Envelope, ErrorCode, Exit, Problem, schema_name};
+use rhizome_api::{
+    ApiError, DataBatch, DataGet, Empty, Envelope, ErrorCode, Exit, Problem, Status, schema_name,
+};
 use rhizome_pod::Client;
 use rhizome_schema::json::check_numbers;
 use serde::{Deserialize, Serialize};
@@ -88,6 +90,11 @@ pub(super) async fn import(args: ImportArgs, context: &Context) -> Result<Exit, 
             Ok((None, _)) => {}
             Err(error) => {
                 import.write().await?;
+                progress.finish();
+                if !import.done.refused.is_empty() || import.done.left > 0 {
+                    let so_far = render::data::imported(&import.done, &context.errors);
+                    context.must_say(so_far.trim_end());
+                }
                 return Err(error);
             }
         }
@@ -95,10 +102,13 @@ pub(super) async fn import(args: ImportArgs, context: &Context) -> Result<Exit, 
     }
     import.write().await?;
     progress.finish();
+    let warnings = Vec::from_iter(import.still_missing().await?);
+    let is_whole = import.done.refused.is_empty() && warnings.is_empty();
+    warnings.iter().for_each(|warning| context.warn(warning));
     let done = import.done;
     if context.json {
         let (schema, data) = (schema_name(NAME), Some(&done));
-        context.print_json(&Envelope { schema, ok: true, data, error: None, warnings: Vec::new() });
+        context.print_json(&Envelope { schema, ok: true, data, error: None, warnings });
     } else {
         context.print(&render::data::imported(&done, &context.data));
     }
@@ -108,7 +118,7 @@ pub(super) async fn import(args: ImportArgs, context: &Context) -> Result<Exit, 
     if let Some(hint) = &done.hint {
         context.say(&format!("Attachments are not in the file; {hint}"));
     }
-    Ok(if done.refused.is_empty() { Exit::Ok } else { Exit::Partial })
+    Ok(if is_whole { Exit::Ok } else { Exit::Partial })
 }
 
 /// Longest line: a document has a mebibyte, and its JSON up to six.
@@ -194,6 +204,19 @@ impl Import {
         self.bytes += bytes;
         self.batch.push(document);
         if self.batch.len() < DOCUMENTS_AT_ONCE { Ok(()) } else { self.write().await }
+    }
+
+    /// A document that is equal here stays as it is, though its file may be lost. Whoever is told
+    /// that all is here would throw the export away.
+    async fn still_missing(&self) -> Result<Option<String>, ApiError> {
+        if self.attachments.is_empty() || self.done.unchanged == 0 {
+            return Ok(None);
+        }
+        let storage = self.client.call::<Status>(&Empty {}).await?.0.storage;
+        let way = "`rhizome data files --to FOLDER` names their documents: delete those, and \
+                   import this again";
+        Ok((storage.attachments_missing > 0)
+            .then(|| format!("attachments are missing here; {way}")))
     }
 
     async fn fields_here(&self, document: &Document) -> Result<Option<Value>, ApiError> {

@@ -3,6 +3,8 @@
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
+use std::time::{SystemTime, UNIX_EPOCH};
+use zip::DateTime;
 use zip::write::{SimpleFileOptions, ZipWriter};
 
 /// Packs everything in `folder` into the new file `to`. Until that is whole it lies in `folder`,
@@ -26,11 +28,24 @@ pub(super) fn pack(folder: &Path, to: &Path) -> io::Result<()> {
                 continue;
             }
             // A film may be longer than what archives held at first.
-            zip.start_file(name, SimpleFileOptions::default().large_file(true))?;
+            let options = SimpleFileOptions::default().large_file(true);
+            let date = entry.metadata()?.modified().ok().and_then(date).unwrap_or_default();
+            zip.start_file(name, options.last_modified_time(date))?;
             io::copy(&mut File::open(entry.path())?, &mut zip)?;
         }
     }
     zip.finish()?.flush()?;
     draft.as_file().sync_all()?;
     draft.persist_noclobber(to).map(drop).map_err(|refused| refused.error)
+}
+
+/// A time as archives have it: without a zone, so in UTC, and from 1980 to 2107.
+fn date(time: SystemTime) -> Option<DateTime> {
+    let ms = u64::try_from(time.duration_since(UNIX_EPOCH).ok()?.as_millis()).ok()?;
+    let moment = crate::format::moment(ms);
+    let (year, rest) = moment.split_once('-')?;
+    let mut parts = rest.split(['-', 'T', ':', 'Z', '.']);
+    let mut next = || parts.next()?.parse().ok();
+    DateTime::from_date_and_time(year.parse().ok()?, next()?, next()?, next()?, next()?, next()?)
+        .ok()
 }

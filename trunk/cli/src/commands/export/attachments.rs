@@ -82,6 +82,11 @@ impl Attachments {
         Ok(list)
     }
 
+    /// Whether it names no file.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.by_link.is_empty()
+    }
+
     /// Has the pod store the files that fields refer to, and puts its references in place of those.
     /// Returns whether there were any.
     pub(crate) async fn bring(
@@ -111,7 +116,7 @@ impl Attachments {
     }
 
     /// Whether fields would be those that are `here` once their attachments were brought. A pod
-    /// seals equal contents alike, so nothing is stored twice to find that out.
+    /// seals equal contents alike until its keys change, so mostly nothing is stored twice for it.
     pub(crate) async fn make_equal(
         &mut self,
         client: &Client,

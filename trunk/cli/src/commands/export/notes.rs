@@ -12,7 +12,7 @@ use rhizome_api::{ApiError, FileSave, Problem};
 use rhizome_import::{Field, Fields, NOTE_BYTES_MAX, disk_name, note_path, note_text, safe_path};
 use rhizome_pod::{Client, Next};
 use rhizome_schema::{BlobRef, Value, json};
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::fs::{self, File};
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -78,7 +78,7 @@ impl Notes {
         let is_new = blobs.iter().any(|blob| !shown.iter().any(|(_, known)| known == blob))
             || shown.iter().any(|(path, blob)| self.placed.get(path) != Some(blob));
         let mut arrived = match is_new {
-            true => self.fetch(target, document, done).await?,
+            true => self.fetch_all(target, document, &blobs, done).await?,
             false => Vec::new(),
         };
         let body = arrived.iter().position(|one| is_note && one.field == "body");
@@ -100,6 +100,27 @@ impl Notes {
         }
         done.notes += 1;
         clear(target)
+    }
+
+    /// Fetches the files of a document, and names it if one of `blobs` is not among them: the pod
+    /// saves those that it has now.
+    async fn fetch_all(
+        &self,
+        target: &Target,
+        document: &ExportDocument,
+        blobs: &[BlobRef],
+        done: &mut Exported,
+    ) -> Result<Vec<Arrived>, ApiError> {
+        let named = done.missing.len();
+        let arrived = self.fetch(target, document, done).await?;
+        let contents = arrived.iter().filter_map(|one| one.contents.as_ref());
+        let links: BTreeSet<&String> = contents.map(|contents| &contents.link).collect();
+        let is_gone = |blob: &BlobRef| !links.contains(&blob.link.to_string());
+        if done.missing.len() == named && blobs.iter().any(is_gone) {
+            let reason = "it was changed meanwhile, and a file that it had is not saved".to_owned();
+            done.missing.push(Item { path: document.path.clone(), reason });
+        }
+        Ok(arrived)
     }
 
     /// Asks the pod for the files of a document.

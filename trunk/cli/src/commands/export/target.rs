@@ -56,7 +56,7 @@ impl Target {
         }
         let place = if is_archive { to.parent().unwrap_or(&to) } else { &to };
         let begun = fs::create_dir_all(place)
-            .and_then(|()| tempfile::Builder::new().prefix(PREFIX).tempdir_in(place));
+            .and_then(|()| crate::platform::private_temp_dir(place, PREFIX));
         let unfinished = begun.map_err(|error| unwritten(&to, &error))?;
         let odd = unfinished.path().join("a:b?");
         let any_name = !cfg!(windows) && File::create(&odd).is_ok();
@@ -70,6 +70,12 @@ impl Target {
             is_archive,
             any_name,
         })
+    }
+
+    /// What another export to an archive has left beside it, unsealed.
+    pub(super) fn left_beside(&self) -> Option<PathBuf> {
+        let own = self.unfinished.as_ref()?.path();
+        unfinished_in(own.parent()?).find(|other| other != own)
     }
 
     /// Where it goes.
@@ -200,11 +206,16 @@ impl Drop for Target {
 
 /// An export that was killed, or is under way, has documents there that nobody would look for.
 fn left_over(to: &Path) -> Option<ApiError> {
-    let mut entries = fs::read_dir(to).ok()?.flatten();
-    let left = entries.find(|entry| entry.file_name().to_string_lossy().starts_with(PREFIX))?;
+    let left = unfinished_in(to).next()?;
     let message = format!("{} holds an export that was not finished", to.display());
-    let hint = format!("unless that still runs: rm -r {}", word(&left.path().to_string_lossy()));
+    let hint = format!("unless that still runs: rm -r {}", word(&left.to_string_lossy()));
     Some(ApiError::new(Problem::EXISTS, message).hint(hint))
+}
+
+fn unfinished_in(folder: &Path) -> impl Iterator<Item = PathBuf> {
+    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    let is_one = |entry: &fs::DirEntry| entry.file_name().to_string_lossy().starts_with(PREFIX);
+    entries.filter(is_one).map(|entry| entry.path())
 }
 
 fn taken(to: &Path, is_archive: bool) -> ApiError {
@@ -240,6 +251,22 @@ mod tests {
             entries.map(|one| one.file_name().to_string_lossy().into_owned()).collect();
         names.sort();
         names
+    }
+
+    #[tokio::test]
+    async fn an_archive_keeps_the_dates_of_its_files_and_finds_what_a_killed_one_left() {
+        let dir = tempfile::tempdir().unwrap();
+        let to = dir.path().join("all.zip");
+        let killed = Target::begin(&to).unwrap();
+        assert_eq!(killed.left_beside(), None);
+        let mut target = Target::begin(&to).unwrap();
+        assert_eq!(target.left_beside().unwrap(), killed.place(""));
+        let written = std::time::UNIX_EPOCH + std::time::Duration::from_secs(1_772_373_730);
+        target.create("a.md").unwrap().0.set_modified(written).unwrap();
+        target.finish().await.unwrap();
+        let mut zip = zip::ZipArchive::new(File::open(to).unwrap()).unwrap();
+        let date = zip.by_index(0).unwrap().last_modified().unwrap();
+        assert_eq!(date.to_string(), "2026-03-01 14:02:10");
     }
 
     #[tokio::test]
