@@ -26,8 +26,9 @@ export function bindText(field, ref, name, fail = unheard) {
 class BoundField {
   #text;
   #opening;
-  /** How often the document was told. */
+  /** How often the document was told, and the timer of the next try to make it. */
   #heard = 0;
+  #later;
   #isMissing = false;
   /** The document holds something else there, so that what is typed has nowhere to go. */
   #isNoText = false;
@@ -206,9 +207,14 @@ class BoundField {
     this.ref.set({}, { merge: true }).catch((error) => {
       this.#isMissing = true;
       if (this.#over.signal.aborted) this.stop();
-      else if (error.code === 'unavailable') return pause().then(() => this.#sync());
+      else if (error.code === 'unavailable') return this.#syncLater();
       this.fail(error);
     });
+  }
+
+  #syncLater() {
+    clearTimeout(this.#later);
+    this.#later = setTimeout(() => this.#sync(), ASK_AGAIN_MS);
   }
 
   #edit(at, length, insert) {

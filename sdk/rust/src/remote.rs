@@ -233,18 +233,16 @@ impl Remote {
             let (receipt, timeout_ms) = (receipt.to_owned(), Some(ms(time)));
             WaitRequest { app: self.app(), receipt, level, timeout_ms }
         };
-        // Each wait takes a descriptor. Whoever finds too many looks now and then instead.
+        // Each wait takes a descriptor. Whoever finds too many looks instead, ever more seldom.
         let waiting = async {
-            let mut left = timeout;
+            let (mut left, mut pause) = (timeout, MEETING_PAUSE);
             loop {
-                if let Some(_room) = self.successor.calls.room_to_wait() {
+                if let Some(_room) = self.successor.calls.room_to_wait(pause.min(left)).await {
                     return self.ask::<DataWait>(&request(left)).await;
                 }
+                (left, pause) = (left.saturating_sub(pause), pause.saturating_mul(2));
                 match self.look::<DataWait>(request(GLANCE)).await {
-                    Err(error) if error.id == Problem::NOT_CONFIRMED.id && !left.is_zero() => {
-                        tokio::time::sleep(MEETING_PAUSE.min(left)).await;
-                        left = left.saturating_sub(MEETING_PAUSE);
-                    }
+                    Err(error) if error.id == Problem::NOT_CONFIRMED.id && !left.is_zero() => {}
                     answer => return answer,
                 }
             }

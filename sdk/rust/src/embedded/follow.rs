@@ -29,8 +29,15 @@ impl Following {
         self.subscription.include_echo();
     }
 
-    pub(crate) fn take(&mut self) -> Result<Delta, Error> {
-        Ok(self.subscription.take()?)
+    pub(crate) async fn take(&mut self) -> Result<Delta, Error> {
+        let taken = self.subscription.take();
+        // What it would have read may be closed, and open elsewhere.
+        let is_elsewhere = |now| !Arc::ptr_eq(&now, &self.embedded);
+        if taken.is_err() && self.chosen.embedded().is_ok_and(is_elsewhere) {
+            self.reopen().await?;
+            return Ok(self.subscription.take()?);
+        }
+        Ok(taken?)
     }
 
     pub(crate) async fn changed(&mut self, metadata: bool) -> Result<(), Error> {

@@ -66,9 +66,9 @@ impl Calls {
         in_turn(Arc::clone(&self.room_to_place), unless_given_up).await
     }
 
-    /// Room for a call that waits for a write to travel, if there is some.
-    pub(super) fn room_to_wait(&self) -> Option<SemaphorePermit<'_>> {
-        self.room_to_wait.try_acquire().ok()
+    /// Room for a call that waits for a write to travel, if there is some within `patience`.
+    pub(super) async fn room_to_wait(&self, patience: Duration) -> Option<SemaphorePermit<'_>> {
+        tokio::time::timeout(patience, self.room_to_wait.acquire()).await.ok()?.ok()
     }
 
     /// Makes a call that writes, behind all that were given up.

@@ -28,7 +28,7 @@ impl Listener {
         let member = db.sync_barrier().join();
         let mut following = db.source().follow(target.clone()).await?;
         let mut result = ResultSet::new(db.app(), &target)?;
-        result.stage(following.take()?, false);
+        result.stage(following.take().await?, false);
         Ok(Self { following, result, metadata: false, member, is_first: true })
     }
 
@@ -44,7 +44,7 @@ impl Listener {
             if round.is_some() {
                 self.following.catch_up().await?;
             }
-            let is_due = self.result.stage(self.following.take()?, self.metadata);
+            let is_due = self.result.stage(self.following.take().await?, self.metadata);
             self.member.caught_up(round);
             if is_due {
                 return Ok(());
@@ -67,9 +67,9 @@ impl Following {
     }
 
     /// What changed since the last call, which may be nothing.
-    fn take(&mut self) -> Result<Delta, Error> {
+    async fn take(&mut self) -> Result<Delta, Error> {
         match self {
-            Self::Embedded(embedded) => embedded.take(),
+            Self::Embedded(embedded) => embedded.take().await,
             Self::Remote(remote) => Ok(remote.take()),
         }
     }
