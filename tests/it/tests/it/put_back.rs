@@ -31,9 +31,12 @@ fn make_old(dir: &Path) {
     for path in std::fs::read_dir(dir).unwrap().flatten().map(|entry| entry.path()) {
         if path.is_dir() {
             make_old(&path);
-        // A pod that runs may just have renamed one that it was writing.
-        } else if let Ok(file) = std::fs::File::options().write(true).open(path) {
-            file.set_modified(UNIX_EPOCH + Duration::from_secs(1 << 30)).unwrap();
+            continue;
+        }
+        match std::fs::File::options().write(true).open(path) {
+            // A pod that runs may just have renamed one that it was writing.
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
+            file => file.unwrap().set_modified(UNIX_EPOCH + Duration::from_secs(1 << 30)).unwrap(),
         }
     }
 }

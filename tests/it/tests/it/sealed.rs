@@ -4,6 +4,10 @@ use crate::support::{Node, PATIENCE, World, add_peer, household, link, until};
 use rhizome_api::device::AwayRequest;
 use rhizome_api::{DeviceAway, DeviceKind, DeviceList, Empty, SnapshotCreate, SnapshotList};
 use serde_json::json;
+use std::time::{Duration, Instant};
+
+/// How long a checkpoint waits for the seals of devices that are connected.
+const SEAL_WAIT: Duration = Duration::from_secs(2);
 
 async fn is_away(node: &Node, name: &str) -> bool {
     let devices = node.ask::<DeviceList>(&Empty {}).await.devices;
@@ -24,7 +28,9 @@ async fn a_checkpoint_is_sealed_by_those_who_are_there_and_not_away_for_long() {
     phone.hears("notes/one").await;
     phone.settle(rhizome_api::Durability::Committed).await;
     // The command waits only a moment for seals, and names who is late.
-    laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    let asked = Instant::now();
+    let first = laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    assert!(first.snapshot.sealed || asked.elapsed() >= SEAL_WAIT, "it did not wait: {first:?}");
     let is_sealed = async || {
         let snapshots = laptop.ask::<SnapshotList>(&Empty {}).await.snapshots;
         snapshots.last().filter(|one| one.sealed).map(drop).ok_or(format!("{snapshots:?}"))

@@ -151,3 +151,23 @@ fn a_link_in_a_hidden_folder_fails_no_import() {
         "9"
     );
 }
+
+#[test]
+fn an_export_is_not_called_unchanged_where_its_picture_is_lost_here() {
+    let shell = Shell::new("pod");
+    shell.says("mkdir v; echo '![](p.png)' > v/a.md; head -c 300000 /dev/urandom > v/p.png");
+    shell.says("r import markdown v; r export out; r snapshot export b.car");
+    let import = "r data import out/documents.jsonl >/dev/null; echo $?";
+    assert_eq!(shell.says(import), "0");
+    let kit: serde_json::Value =
+        serde_json::from_str(&shell.says("r recovery kit --json")).unwrap();
+    // The picture is nearly all of the backup.
+    let backup = shell.world.dir().join("b.car");
+    let mut bytes = std::fs::read(&backup).unwrap();
+    let middle = bytes.len() / 2;
+    bytes[middle] ^= 1;
+    std::fs::write(backup, bytes).unwrap();
+    let restore = "r recovery restore --file b.car --words-file -";
+    let script = format!("POD=new; echo {} | {restore} >/dev/null", kit["data"]["words"]);
+    assert_eq!(shell.says(&format!("{script}; {import}; r stop")), "9");
+}

@@ -79,6 +79,7 @@ pub(super) async fn import(args: ImportArgs, context: &Context) -> Result<Exit, 
         replace: args.replace,
         batch: Vec::new(),
         bytes: 0,
+        has_left_files: false,
         done: Imported::default(),
     };
     let progress = Progress::new(context, "documents");
@@ -102,7 +103,7 @@ pub(super) async fn import(args: ImportArgs, context: &Context) -> Result<Exit, 
     }
     import.write().await?;
     progress.finish();
-    let warnings = Vec::from_iter(import.still_missing().await?);
+    let warnings = Vec::from_iter(import.still_missing().await);
     let is_whole = import.done.refused.is_empty() && warnings.is_empty();
     warnings.iter().for_each(|warning| context.warn(warning));
     let done = import.done;
@@ -190,6 +191,8 @@ struct Import {
     replace: bool,
     batch: Vec<Document>,
     bytes: usize,
+    /// Whether a document was equal whose files were taken to be here, too.
+    has_left_files: bool,
     done: Imported,
 }
 
@@ -208,15 +211,15 @@ impl Import {
 
     /// A document that is equal here stays as it is, though its file may be lost. Whoever is told
     /// that all is here would throw the export away.
-    async fn still_missing(&self) -> Result<Option<String>, ApiError> {
-        if self.attachments.is_empty() || self.done.unchanged == 0 {
-            return Ok(None);
+    async fn still_missing(&self) -> Option<String> {
+        if !self.has_left_files {
+            return None;
         }
-        let storage = self.client.call::<Status>(&Empty {}).await?.0.storage;
-        let way = "`rhizome data files --to FOLDER` names their documents: delete those, and \
-                   import this again";
-        Ok((storage.attachments_missing > 0)
-            .then(|| format!("attachments are missing here; {way}")))
+        let storage = self.client.call::<Status>(&Empty {}).await.ok()?.0.storage;
+        let warning = "attachments are missing here, maybe of this export: keep it. `rhizome data \
+                       files --to FOLDER` names the documents of an app that lack one; one that is \
+                       in this export comes back whole if it is deleted and imported again";
+        (storage.attachments_missing > 0).then(|| warning.to_owned())
     }
 
     async fn fields_here(&self, document: &Document) -> Result<Option<Value>, ApiError> {
@@ -240,7 +243,10 @@ impl Import {
         for (document, here) in batch.into_iter().zip(here) {
             let (client, fields) = (&self.client, &document.fields);
             match here {
-                Some(here) if here == *fields => self.done.unchanged += 1,
+                Some(mut here) if here == *fields => {
+                    self.done.unchanged += 1;
+                    self.has_left_files |= self.attachments.has_any_of(&mut here);
+                }
                 Some(here) if self.attachments.make_equal(client, fields, &here).await => {
                     self.done.unchanged += 1;
                 }

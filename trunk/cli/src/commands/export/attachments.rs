@@ -82,9 +82,11 @@ impl Attachments {
         Ok(list)
     }
 
-    /// Whether it names no file.
-    pub(crate) fn is_empty(&self) -> bool {
-        self.by_link.is_empty()
+    /// Whether it has a file that these fields refer to.
+    pub(crate) fn has_any_of(&self, fields: &mut Value) -> bool {
+        let is_listed =
+            |(blob, _): &(BlobRef, _)| self.by_link.contains_key(&blob.link.to_string());
+        !self.by_link.is_empty() && references(fields).iter().any(is_listed)
     }
 
     /// Has the pod store the files that fields refer to, and puts its references in place of those.
