@@ -9,6 +9,10 @@ use std::time::{Duration, Instant};
 /// How long whoever still uses an identity is waited for before it stays open.
 const CLOSE_WAIT: Duration = Duration::from_secs(30);
 
+/// How long whoever still has a handle is taken for a task of the pod, which is about to end and
+/// may hold the identity once more before that.
+const TASKS_WAIT: Duration = Duration::from_secs(1);
+
 /// How often it is looked whether everybody let go.
 const CLOSE_PAUSE: Duration = Duration::from_millis(20);
 
@@ -26,7 +30,8 @@ pub async fn close_and_wait(pod: &Pod, identity: &Arc<Identity>) -> Result<(), A
     let since = Instant::now();
     // An app in this process keeps its handle for as long as it likes.
     let index = &identity.handle.index;
-    let is_read = || Arc::strong_count(index) > 1 && !index.is_let_go();
+    let is_kept_by_app = || since.elapsed() > TASKS_WAIT && index.is_let_go();
+    let is_read = || Arc::strong_count(index) > 1 && !is_kept_by_app();
     while Arc::strong_count(identity) > HOLDERS || is_read() {
         if since.elapsed() > CLOSE_WAIT {
             let message = "somebody still uses the identity; it stays as it is";
