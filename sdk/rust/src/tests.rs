@@ -15,7 +15,7 @@ use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use rhizome_api::data::WatchRequest;
 use rhizome_api::status::DoctorRequest;
-use rhizome_api::{DataWatch, Doctor};
+use rhizome_api::{DataWatch, Doctor, Empty, PodPing};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
@@ -566,6 +566,12 @@ async fn the_index_is_built_anew_under_an_app_and_under_a_reader_that_does_not_r
     let todos = db.collection::<Todo>("todos").unwrap();
     let mut unpolled = todos.query().watch().await.unwrap();
     let client = rhizome_pod::Client::new(dir.path());
+    let listens = async {
+        while client.call::<PodPing>(&Empty {}).await.is_err() {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    };
+    tokio::time::timeout(TIMEOUT, listens).await.expect("it listens a moment after it opened");
     let (app, path) = (Some(db.app().to_owned()), "todos".to_owned());
     let request = WatchRequest { app, path, ..WatchRequest::default() };
     let _unread = client.stream::<DataWatch>(&request).await.unwrap();
