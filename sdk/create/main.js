@@ -64,6 +64,9 @@ if (values.help) {
   for (const template of Object.keys(TEMPLATES)) copy(template, join(values.collect, template));
 } else if (!folder) {
   fail('What is the app called?');
+} else if (positionals.length > 1) {
+  // npm keeps `--template` for itself, and passes on what follows it.
+  fail('An app has one name. Options need -- before them.');
 } else if (!Object.hasOwn(TEMPLATES, values.template)) {
   fail(`There is no template ${values.template}.`);
 } else if (existsSync(folder) && (statSync(folder).isFile() || readdirSync(folder).length > 0)) {

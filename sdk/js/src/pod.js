@@ -114,14 +114,12 @@ export class Pod {
   #answer(group) {
     const [methods, requests] = ['method', 'request'].map((part) => group.map((asked) => asked[part]));
     const answers = this.#measured((replica) => replica.ask(methods, requests));
-    const placed = answers.map((answer, at) => {
-      const awaits = /^{"awaits":(\d+)}$/.exec(answer);
-      // Whoever asks again, because this page ended before the answer, must not do it twice.
-      group[at].answered?.(awaits ? NOT_CONFIRMED : answer);
-      return awaits && this.#await(Number(awaits[1]));
-    });
+    const tickets = answers.map((answer) => /^{"awaits":(\d+)}$/.exec(answer)?.[1]);
+    // Whoever asks again, because this page ended before the answer, must not do it twice.
+    group.forEach(({ answered }, at) => answered?.(tickets[at] ? NOT_CONFIRMED : answers[at]));
     // Before listeners wait for the disk: whoever comes second shares the fate of later writes.
     const refused = this.#disk.kept().catch(refusal);
+    const placed = tickets.map((ticket) => ticket && this.#await(Number(ticket), refused));
     this.#changed();
     this.#idle();
     return answers.map((answer, at) => placed[at] ?? refused.then((refusal) => refusal ?? answer));
@@ -360,10 +358,15 @@ export class Pod {
     this.#tellStandings();
   }
 
-  /** Resolves once a transaction has its place in the order, or after a while without one. */
-  #await(ticket) {
+  /** Resolves once a transaction has its place in the order, was `refused` by the disk, or after a while. */
+  #await(ticket, refused) {
     return new Promise((resolve) => {
-      const timer = setTimeout(() => answer(this.#replica?.giveUp(ticket) ?? CLOSED), AWAIT_MS);
+      const giveUp = (why) => {
+        const late = this.#replica?.giveUp(ticket) ?? CLOSED;
+        answer(why ?? late);
+      };
+      const timer = setTimeout(giveUp, AWAIT_MS);
+      refused.then((why) => why && giveUp(why));
       const answer = (text) => {
         clearTimeout(timer);
         this.#awaits.delete(ticket);

@@ -11,6 +11,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { createServer } from 'vite';
 import { rhizome } from '../src/dev/vite.js';
+import { Rhizome } from '../src/index.js';
 import { ending, program, skip } from './native.js';
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
@@ -113,12 +114,14 @@ test('other sites get neither the keys, nor what vite denies, nor the tools in a
   for (const [fs, secret] of [[{}, '.env'], [{ deny: ['own.txt'] }, 'own.txt']]) {
     const root = project(t, '');
     writeFileSync(join(root, secret), 'SECRET=1');
+    await (await Rhizome.open(join(root, 'data'))).close();
     const settings = { root, configFile: false, logLevel: 'silent', server: { port: 0, fs } };
     const server = await createServer({ ...settings, plugins: [rhizome()] });
     try {
       const [address] = (await server.listen()).resolvedUrls.local;
       const pod = 'node_modules/.vite/rhizome';
       const ways = [`${pod}/keys?url&inline`, `${pod}/keys`, `@fs${root}/${pod}/keys?raw`];
+      ways.push('data/keys?url&inline');
       for (const path of [secret, ...ways]) assert.equal((await fetch(address + path)).status, 403, path);
       const { headers } = await fetch(`${address}__rhizome/`);
       assert.equal(headers.get('content-security-policy'), "frame-ancestors 'self'");

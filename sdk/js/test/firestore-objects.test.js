@@ -10,6 +10,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
 import * as firestore from '../src/firestore/index.js';
 import * as lite from '../src/firestore/lite.js';
+import { until } from './native.js';
 
 const { Bytes, FieldPath, collection, doc, getDoc, getDocs, limit, orderBy, query, setDoc, vector, where } =
   firestore;
@@ -194,4 +195,32 @@ test('queries and writes are taken as apps put them together', async (t) => {
   const one = doc(notes, '1');
   await updateDoc(one, { _names: ['x'] });
   assert.deepEqual((await getDoc(one)).data(), { n: 1, _names: ['x'] });
+});
+
+test("what Firestore's client lets pass is taken here too", async (t) => {
+  const { GeoPoint, collectionGroup, documentId, increment, updateDoc } = firestore;
+  const db = instance(t);
+  const one = doc(db, 'notes', '', 'one');
+  await setDoc(one, { n: 1, at: new GeoPoint('37.5', '-122') });
+  await updateDoc(one, { n: increment('5') }, { merge: true });
+  assert.deepEqual((await getDoc(one)).data(), { n: 6, at: new GeoPoint(37.5, -122) });
+  assert.throws(() => new GeoPoint('', 0), /Latitude/);
+  assert.equal((await getDocs(query(collectionGroup(db, 'notes'), where(documentId(), '==', '/notes/one')))).size, 1);
+  const unused = where('tag', 'in', []);
+  assert.throws(() => query(collection(db, 'notes'), unused), /non-empty array/);
+});
+
+test('a listener hears the same changes each time it asks, that a write is saved, and its end', async (t) => {
+  const [notes, heard] = [collection(instance(t), 'notes'), []];
+  let ended;
+  await new Promise((first) => {
+    const hear = (snapshot) => first(heard.push(snapshot));
+    firestore.onSnapshot(notes, { includeMetadataChanges: true }, hear, (error) => (ended = error.code));
+  });
+  await setDoc(doc(notes, 'a'), {});
+  await until('it is saved', () => heard.at(-1).size === 1 && !heard.at(-1).metadata.hasPendingWrites);
+  assert.equal(heard[1].docChanges(), heard[1].docChanges());
+  assert.equal(firestore.snapshotEqual(heard[1], heard.at(-1)), false);
+  await firestore.terminate(notes.firestore);
+  assert.equal(ended, 'aborted');
 });

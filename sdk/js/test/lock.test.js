@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -113,6 +113,21 @@ test('where the lock kept nobody away, whoever comes second writes nothing over 
   const again = await Rhizome.open(folder);
   assert.deepEqual((await notes(again).get()).map(({ id }) => id), ['a', 'b', 'c']);
   await again.close();
+});
+
+test('nothing is acknowledged that went into a file which somebody replaced', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'rhizome-'));
+  t.after(() => rmSync(folder, { recursive: true, force: true }));
+  const rhizome = await Rhizome.open(folder);
+  const notes = rhizome.connect('org.example.synced').collection('notes');
+  await notes.doc('a').set({});
+  // So do tools that keep folders alike.
+  for (const name of readdirSync(join(folder, 'store'))) {
+    copyFileSync(join(folder, 'store', name), join(folder, 'copy'));
+    renameSync(join(folder, 'copy'), join(folder, 'store', name));
+  }
+  await assert.rejects(notes.doc('b').set({}), /another program wrote/);
+  await rhizome.close();
 });
 
 test('a program that ends with a folder open leaves nothing in it that cannot be copied', (t) => {

@@ -23,6 +23,8 @@ const SURE_MS = 5_000;
 /** The error of a folder that another program has open. */
 const IN_USE = 'RZ-0305';
 
+const EXPOSED = '  Everybody on this network can read and change what these devices hold. Link none with your own.';
+
 const file = (name) => readFileSync(new URL(name, import.meta.url), 'utf8');
 
 /** The pod behind a dev server, and how pages and the person reach it. */
@@ -198,13 +200,15 @@ export class DevServer {
 
   #url(device) {
     const { port } = this.#server.httpServer.address();
-    return `http://${device === BARE ? BARE : `${device}.localhost`}:${port}${this.#server.config.base}`;
+    const { base, server } = this.#server.config;
+    return `${server.https ? 'https' : 'http'}://${device === BARE ? BARE : `${device}.localhost`}:${port}${base}`;
   }
 
   #print() {
     const { info } = this.#server.config.logger;
     for (const device of this.devices) info(`  ➜  ${`${device}:`.padEnd(9)}${this.#url(device)}`);
     info(`  ➜  devices: ${new URL(TOOLS, this.#url(this.devices[0]))}`);
+    if (this.#server.resolvedUrls?.network.length > 0) this.#server.config.logger.warn(EXPOSED);
   }
 
   /** The page of tools, and what it and the app's pages ask. */

@@ -1,7 +1,7 @@
 // Vite's plugin. While an app is developed, each page is a device of one person, and the network
 // between them can be cut; nothing of that is part of what is built, which opens `offline`.
 
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { RhizomeError } from '../error.js';
@@ -49,8 +49,16 @@ function asHost(name) {
 function denyPods(config) {
   const { cacheDir, fsDenyGlob: isDenied } = config;
   const folders = [cacheDir, '/.vite'].map((caches) => `${caches}/${POD}/`.toLowerCase());
-  const isOfPod = (path) => folders.some((folder) => posix.normalize(path).toLowerCase().includes(folder));
-  config.fsDenyGlob = (path) => isDenied(path) || isOfPod(path);
+  const isOurs = (path) => folders.some((folder) => path.toLowerCase().includes(folder));
+  const isOfPod = (path) => isOurs(path) || isInPod(path);
+  config.fsDenyGlob = (path) => isDenied(path) || isOfPod(posix.normalize(path));
+}
+
+/** Whether a file lies in a pod, such as one that the project's programs opened in Node. */
+function isInPod(path) {
+  const folder = posix.dirname(path);
+  const isPod = ['genesis', 'keys'].every((name) => existsSync(join(folder, name)));
+  return isPod || (folder !== path && isInPod(folder));
 }
 
 /** What all settings together ask for: names, a number, or nothing. The last one counts. */
@@ -81,6 +89,7 @@ function development(devices) {
     },
     async configureServer(server) {
       if (!server.httpServer || !settings) return;
+      if (!server.environments) throw RhizomeError.precondition('devices need vite 6 or later', 'npm install -D vite@8');
       dev = new DevServer(server, named(settings), join(server.config.cacheDir, POD));
       servers.set(server.environments.client, dev);
       await dev.open();

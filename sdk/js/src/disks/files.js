@@ -55,7 +55,7 @@ class FileDisk extends Host {
   #unlock;
   /** Why nothing is written: the lock could not be, or did not keep another program away. */
   #protection;
-  /** By name, `{ file, size }`: the open file, and how long this left it. */
+  /** By name, `{ file, size, nlink }`: the open file, how long this left it, and how many names it had. */
   #files = new Map();
 
   constructor(folder) {
@@ -156,7 +156,8 @@ class FileDisk extends Host {
   #opened(name, flags = this.#protection ? constants.O_RDONLY : constants.O_RDWR) {
     if (!this.#files.has(name)) {
       const file = openSync(join(this.#store, name), flags, FILE_MODE);
-      this.#files.set(name, { file, size: fstatSync(file).size });
+      const { size, nlink } = fstatSync(file);
+      this.#files.set(name, { file, size, nlink });
     }
     return this.#files.get(name);
   }
@@ -168,7 +169,10 @@ class FileDisk extends Host {
   /** Changes the length of a file that nobody else changed. No lock reaches another computer. */
   #resize(name, change) {
     const opened = this.#opened(name);
-    if (fstatSync(opened.file).size !== opened.size) this.#protection ??= writtenByAnother(this.#folder);
+    const { size, nlink } = fstatSync(opened.file);
+    // What is written to a file that was removed or replaced is gone once that is closed.
+    const isNameless = nlink === 0 && opened.nlink > 0;
+    if (size !== opened.size || isNameless) this.#protection ??= writtenByAnother(this.#folder);
     this.#mayWrite();
     try {
       opened.size = change(opened);

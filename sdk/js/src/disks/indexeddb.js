@@ -143,15 +143,19 @@ export class BrowserDisk extends Host {
     if (many.length > 0) setTimeout(() => this.#join(many), JOINED_AFTER_MS);
   }
 
-  /** Writes each of these files as one part. */
-  #join(files) {
-    if (this.#isClosed) return;
+  /**
+   * Writes each of these files as one part, in a transaction of its own: where there is no room for that
+   * the parts stay as they are, and there may be some for what people write.
+   */
+  async #join(files) {
     for (const [name, number] of files) {
+      // Then memory and database say the same, and later changes come behind this one.
+      while (this.#isBusy) await this.settled();
       // It may have been removed since.
-      if (this.#numbers.get(name) === number) this.truncate(name, this.size(name));
+      if (this.#isClosed || this.#numbers.get(name) !== number) continue;
+      const bytes = this.#memory.bytes(name);
+      await this.#change(['identity', 'parts'], 'default', (stores) => replace(stores, number, bytes)).catch(() => {});
     }
-    // Nobody waits for that, and without room for it the parts stay as they are.
-    this.kept().catch(() => {});
   }
 
   async #openIndex() {
@@ -289,10 +293,7 @@ export class BrowserDisk extends Host {
     this.#memory.truncate(name, size);
     const kept = before.slice(0, size);
     this.#note(
-      (stores) => {
-        stores.parts.delete(partsOf(number));
-        if (size > 0) stores.parts.put(kept, [number, 0]);
-      },
+      (stores) => replace(stores, number, kept),
       () => {
         this.#memory.truncate(name, 0);
         this.#memory.append(name, before);
@@ -363,9 +364,12 @@ export class BrowserDisk extends Host {
     return this.#wait();
   }
 
+  get #isBusy() {
+    return this.#changes.length > 0 || this.#isWriting;
+  }
+
   settled() {
-    const isDone = this.#changes.length === 0 && !this.#isWriting;
-    if (isDone) return Promise.resolve(true);
+    if (!this.#isBusy) return Promise.resolve(true);
     return this.#wait().then(
       () => true,
       () => false,
@@ -480,6 +484,12 @@ function filled(parts) {
 }
 
 const partsOf = (number) => IDBKeyRange.bound([number, 0], [number, Infinity]);
+
+/** Makes `bytes` all of a file. */
+function replace({ parts }, number, bytes) {
+  parts.delete(partsOf(number));
+  if (bytes.length > 0) parts.put(bytes, [number, 0]);
+}
 
 function each([keys, values], visit) {
   keys.forEach((key, at) => visit(key, values[at]));

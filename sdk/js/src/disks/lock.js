@@ -15,7 +15,7 @@ import {
   unlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { RhizomeError, isFull } from '../error.js';
 import { BEACON, answers, openBeacon } from './beacon.js';
 
@@ -101,11 +101,17 @@ function create(file, name) {
     writeFileSync(draftOf(file), name, { mode: 0o600 });
     linkSync(draftOf(file), file);
   } catch (error) {
+    if (error.syscall === 'link' && ['EPERM', 'ENOTSUP'].includes(error.code)) throw withoutLinks(file);
     if (!isFull(error)) throw error;
     symlinkSync(name, file);
   } finally {
     remove(draftOf(file));
   }
+}
+
+function withoutLinks(file) {
+  const message = `${dirname(file)} cannot be locked: its file system has no hard links`;
+  return RhizomeError.precondition(message, 'keep the pod on a disk of this computer that is not FAT or exFAT');
 }
 
 function giveBack(file) {

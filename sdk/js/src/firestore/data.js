@@ -45,12 +45,14 @@ export function writtenFields(db, fields, { by, path, isMerged, named = [] }) {
 
 const noObject = (by) => invalid(`Function ${by}() called with invalid data. Data must be an object.`);
 
-/** Changes of fields: an object with dots in its names, or names and values in turn. */
+/**
+ * Changes of fields: an object with dots in its names, or names and values in turn. What follows an
+ * object does not count: apps add `{ merge: true }`.
+ */
 export function writtenChanges(db, given, { by, path }) {
-  const [first, ...rest] = given;
+  const [first] = given;
   const isObject = typeof first === 'object' && first !== null && !(first instanceof FieldPath);
   if (isObject && !isMap(first)) throw noObject(by);
-  if (isObject && rest.length > 0) throw invalid(`Function ${by}() takes one object.`);
   if (given.length === 0) throw noObject(by);
   if (!isObject && given.length % 2 === 1) throw invalid(`Function ${by}() lacks a value.`);
   const pairs = isObject ? Object.entries(first) : [];

@@ -7,7 +7,8 @@ import { DocumentSnapshot, QuerySnapshot, stampCount } from './snapshots.js';
 export function snapshotEqual(one, other) {
   if (one instanceof QuerySnapshot) {
     const isAlike = other instanceof QuerySnapshot && queryEqual(one.query, other.query) && one.size === other.size;
-    return isAlike && one._docs.every((doc, at) => snapshotEqual(doc, other._docs[at]));
+    const isSame = (doc, at) => snapshotEqual(doc, other._docs[at]);
+    return isAlike && one.metadata.isEqual(other.metadata) && one._docs.every(isSame);
   }
   if (!(one instanceof DocumentSnapshot && other instanceof DocumentSnapshot)) return false;
   const text = ({ _told }) => JSON.stringify([_told?.fields, stampCount(_told)], exactly);

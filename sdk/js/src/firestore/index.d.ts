@@ -223,7 +223,10 @@ export function addDoc<T, D extends DocumentData>(
   collection: CollectionReference<T, D>,
   data: WithFieldValue<T>,
 ): Promise<DocumentReference<T, D>>;
-export function updateDoc<T, D extends DocumentData>(ref: DocumentReference<T, D>, data: UpdateData<D>): Promise<void>;
+export function updateDoc<T, D extends DocumentData>(
+  ref: DocumentReference<T, D>,
+  data: UpdateData<Given<D>>,
+): Promise<void>;
 export function updateDoc<T, D extends DocumentData>(
   ref: DocumentReference<T, D>,
   field: string | FieldPath,
@@ -240,7 +243,7 @@ declare class Writes {
     data: PartialWithFieldValue<Given<T>>,
     options: SetOptions,
   ): this;
-  update<T, D extends DocumentData>(ref: DocumentReference<T, D>, data: UpdateData<D>): this;
+  update<T, D extends DocumentData>(ref: DocumentReference<T, D>, data: UpdateData<Given<D>>): this;
   update<T, D extends DocumentData>(
     ref: DocumentReference<T, D>,
     field: string | FieldPath,

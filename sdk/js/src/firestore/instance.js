@@ -232,7 +232,7 @@ export class Firestore {
     if (this.#ended) return this.#ended;
     const opening = this.#pod;
     this.#ended = (async () => {
-      for (const listener of this._listeners) listener.stop();
+      for (const listener of this._listeners) listener.abort();
       this._inSync.clear();
       this.#standing?.end(new FirestoreError('cancelled', 'The client was terminated.'));
       const { database } = this._databaseId;

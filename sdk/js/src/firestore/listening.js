@@ -2,7 +2,7 @@
 
 import { isolated, soon } from '../isolated.js';
 import { step } from '../results.js';
-import { reworded } from './error.js';
+import { FirestoreError, reworded } from './error.js';
 import { selection } from './query.js';
 import { DocumentReference, asQuery } from './references.js';
 import { DocumentSnapshot, QuerySnapshot, documentOf, isMetadata, isPending, withStamps } from './snapshots.js';
@@ -140,6 +140,12 @@ class Listener {
     if (!this.#target.firestore._listeners.delete(this)) return;
     if (this.#observer.error) this.#observer.error(reworded(error));
     else console.error('Uncaught Error in snapshot listener:', reworded(error));
+  }
+
+  /** The instance ends: whoever waits for more hears that none comes. */
+  abort() {
+    this.stop();
+    soon(() => this.#observer.error?.(new FirestoreError('aborted', 'Firestore shutting down')));
   }
 
   stop() {

@@ -3,6 +3,7 @@
 import { shared } from '../copies.js';
 import { Operation } from '../operations.js';
 import { encode } from '../values.js';
+import { numeric } from './types.js';
 
 /** Apps ask for it with `instanceof`. */
 export class FieldValue extends Operation {
@@ -17,7 +18,7 @@ export class FieldValue extends Operation {
 
 export const deleteField = () => new FieldValue('$delete', true);
 export const serverTimestamp = () => new FieldValue('$serverTime', true);
-export const increment = (by) => new FieldValue('$increment', by);
+export const increment = (by) => new FieldValue('$increment', numeric(by));
 export const minimum = (other) => new FieldValue('$minimum', other);
 export const maximum = (other) => new FieldValue('$maximum', other);
 export const arrayUnion = (...elements) => new FieldValue('$arrayUnion', elements);

@@ -60,7 +60,7 @@ export const valueAt = (fields, path) => valueIn(fields, fieldPath(path)._names)
 /** The segments of a path that was given in parts. */
 export function joined(parent, parts) {
   for (const part of parts) {
-    if (typeof part !== 'string' || part === '') throw invalid('A path must be a non-empty string.');
+    if (typeof part !== 'string' || parts[0] === '') throw invalid('A path must be a non-empty string.');
     if (part.includes('//')) throw invalid(`Invalid segment (${part}). Paths must not contain // in them.`);
   }
   const names = [parent, ...parts].join('/').split('/');

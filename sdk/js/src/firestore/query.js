@@ -79,10 +79,11 @@ const ASKED = { isAsked: true, noOperations: 'can only be used with update() and
 export function where(field, op, value) {
   const name = fieldText(field);
   if (!OPERATORS.includes(op)) throw invalid(`Invalid operator '${op}' in where().`);
-  if (LISTS.includes(op) && !(Array.isArray(value) && value.length > 0)) {
-    throw invalid(`Invalid Query. A non-empty array is required for '${op}' filters.`);
-  }
   const json = (query) => {
+    // Not before: apps make a filter, and leave it out if its list is empty.
+    if (LISTS.includes(op) && !(Array.isArray(value) && value.length > 0)) {
+      throw invalid(`Invalid Query. A non-empty array is required for '${op}' filters.`);
+    }
     const asked = isDocumentId(name) ? idsOf(value, op, query) : value;
     const text = written(query.firestore, asked, { by: 'where', at: name, place: ASKED });
     return `{"field":${JSON.stringify(name)},"op":"${op}","value":${text}}`;
@@ -100,8 +101,9 @@ function idsOf(value, op, query) {
 function idOf(value, { _group }) {
   if (value instanceof DocumentReference) return value.path;
   const names = typeof value === 'string' ? value.split('/') : [''];
-  const isName = _group ? names.length % 2 === 0 : names.length === 1;
-  if (isName && !names.includes('')) return value;
+  const path = names.filter(Boolean);
+  const isName = _group ? path.length % 2 === 0 : names.length === 1;
+  if (isName && path.length > 0) return path.join('/');
   const wanted = _group ? 'the path of a document' : 'an id without slashes';
   throw invalid(`Invalid query. documentId() is compared with ${wanted} or a reference, not with ${String(value)}.`);
 }

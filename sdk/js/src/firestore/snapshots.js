@@ -7,7 +7,7 @@ import { valueIn } from '../order.js';
 import { isMerelyKnown } from '../results.js';
 import { writeBundle } from './bundle.js';
 import { read, reader } from './data.js';
-import { _AutoId, valueAt } from './paths.js';
+import { _AutoId, fieldPath } from './paths.js';
 import { fieldsToProto, nameOf, queryToProto, timeToProto } from './proto.js';
 import { DocumentReference } from './references.js';
 import { Timestamp } from './types.js';
@@ -73,7 +73,13 @@ export class DocumentSnapshot {
   }
 
   get(field, options) {
-    return this._told && valueAt(this._shown(options), field);
+    if (!this._told) return undefined;
+    const { fields, stamps } = this._told;
+    const names = fieldPath(field)._names;
+    if (stamps?.length) return valueIn(this._shown(options), names);
+    // Apps ask for each field in turn, so the others are not read.
+    const [first] = names;
+    return Object.hasOwn(fields, first) ? valueIn(this._values(undefined, { [first]: fields[first] }), names) : undefined;
   }
 
   /** The fields, with pending server timestamps as the options want them. */
@@ -87,14 +93,14 @@ export class DocumentSnapshot {
     return values;
   }
 
-  /** The fields without a converter. */
-  _values(plain) {
+  /** The fields, or some of them, without a converter. */
+  _values(plain, fields = this._told.fields) {
     const { firestore } = this.ref;
     const reference = (path) => new DocumentReference(firestore, path);
-    if (plain) return read(this._told.fields, reference, plain);
+    if (plain) return read(fields, reference, plain);
     // To make it takes longer than to read a document.
     firestore._read ??= reader(reference);
-    return firestore._read(this._told.fields);
+    return firestore._read(fields);
   }
 
   /** As `documentSnapshotFromJSON` reads it, here and in Firestore's client. */
@@ -123,6 +129,9 @@ export class QueryDocumentSnapshot extends DocumentSnapshot {
     shared(this, 'QueryDocumentSnapshot');
   }
 }
+
+/** By snapshot, its changes without and with those of metadata: apps ask at each turn of a loop. */
+const changesMade = new WeakMap();
 
 /** The result of a query. */
 export class QuerySnapshot {
@@ -169,6 +178,12 @@ export class QuerySnapshot {
 
   /** What changed; documents of which only the metadata did, if they are asked for. */
   docChanges({ includeMetadataChanges = false } = {}) {
+    if (!changesMade.has(this)) changesMade.set(this, []);
+    const made = changesMade.get(this);
+    return (made[includeMetadataChanges ? 1 : 0] ??= this._docChanges(includeMetadataChanges));
+  }
+
+  _docChanges(includeMetadataChanges) {
     const changes = this._changes.filter((one) => includeMetadataChanges || !isMetadata(one));
     // As it was with this snapshot: it may be asked when a write is long over.
     const pending = new Set(this._docs.filter((doc) => doc.metadata.hasPendingWrites).map((doc) => doc.ref.path));

@@ -102,13 +102,20 @@ export class Timestamp {
   }
 }
 
+/** Apps pass on a number as a form gave it, as a text. */
+export function numeric(given) {
+  const isNumber = typeof given === 'string' && given.trim() !== '' && Number.isFinite(Number(given));
+  return isNumber ? Number(given) : given;
+}
+
 /** A place on Earth, in degrees. */
 export class GeoPoint {
   static {
     shared(this, 'GeoPoint');
   }
 
-  constructor(latitude, longitude) {
+  constructor(...degrees) {
+    const [latitude, longitude] = degrees.map(numeric);
     const within = (value, limit) => Number.isFinite(value) && Math.abs(value) <= limit;
     if (!within(latitude, 90)) {
       throw invalid(`Latitude must be a number between -90 and 90, but was: ${latitude}`);

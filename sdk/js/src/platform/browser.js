@@ -27,5 +27,18 @@ export async function openSeat(name, linking) {
 
 /** Where the replica lies. Bundlers know this form, and copy the file. */
 export async function replicaSource() {
-  return new URL('../../wasm/rhizome_wasm_bg.wasm', import.meta.url);
+  const beside = new URL('../../wasm/rhizome_wasm_bg.wasm', import.meta.url);
+  return /\/node_modules\/wasm\/[^/]*$/.test(beside) ? inPackage(beside.href) : beside;
+}
+
+/**
+ * Before its version 8 the dev server of vite moves this module to `node_modules/.vite/deps`, and leaves
+ * that address as it is. The package has its own name there, or Firebase's.
+ */
+async function inPackage(missed) {
+  for (const name of ['@rhizome/sdk', 'firebase']) {
+    const found = await fetch(missed.replace(/wasm\/[^/]*$/, `${name}/$&`));
+    if (found.headers.get('content-type') === 'application/wasm') return found;
+  }
+  throw new Error('vite moved the package: name it in `optimizeDeps.exclude`');
 }

@@ -68,6 +68,15 @@ for (const build of [esbuild, webpack, vite]) {
   });
 }
 
+test('the replica is found from where older dev servers of vite move the package', { skip }, async (t) => {
+  const folder = project(t, 'todo');
+  const { build } = await import('esbuild');
+  const how = { bundle: true, format: 'esm', splitting: true, outdir: 'node_modules/.vite/deps', logLevel: 'error' };
+  await build({ absWorkingDir: folder, entryPoints: ['main.js'], ...how });
+  writeFileSync(join(folder, 'main.js'), "import './node_modules/.vite/deps/main.js';");
+  await todo(t, folder);
+});
+
 const names = { 'firebase/app': '@rhizome/sdk/app', 'firebase/firestore': '@rhizome/sdk/firestore' };
 
 /** The guide's table; vite's alias stands in the example's settings. */

@@ -316,6 +316,19 @@ test('transactions that read before the pod went over read again', { skip }, asy
   assert.deepEqual(await page.evaluate(() => reads), [[1, 100], [1, 100]]);
 });
 
+test('a transaction for which there is no room hears that, and waits for nobody', { skip }, async (t) => {
+  const browser = await Browser.start(t);
+  const session = await browser.context.newCDPSession(await browser.tab());
+  await session.send('Storage.overrideQuotaForOrigin', { origin: browser.site.origin, quotaSize: 300_000 });
+  const { page } = await device(t, await NativePod.start(t), 'Firefox', browser);
+  const code = await page.evaluate(() => {
+    // No compression makes this small.
+    const text = Array.from({ length: 20_000 }, () => crypto.randomUUID()).join('');
+    return db.transaction((transaction) => transaction.set(db.doc('notes/long'), { text })).catch(({ code }) => code);
+  });
+  assert.equal(code, 'resource-exhausted');
+});
+
 test('linking waits until the documents of the others are kept', { skip }, async (t) => {
   const pod = await NativePod.start(t);
   await pod.ask('data.set', { app: 'org.example.test', path: 'notes/1', fields: {} });

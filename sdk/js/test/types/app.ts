@@ -125,6 +125,8 @@ export async function patch<T extends DocumentData>(ref: DocumentReference<T, T>
   await Promise.all([updateDoc(ref, data), updateDoc(ref, { n: 1 } as UpdateData<T>), setDoc(ref, whole)]);
 }
 
+export const rename = (ref: DocumentReference, data: UpdateData<{ name: string }>) => updateDoc(ref, data);
+
 export async function read(): Promise<string[]> {
   const found = await getDoc(doc(tasks, '1'));
   if (found.exists()) found.data().title.trim();
