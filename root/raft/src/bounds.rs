@@ -69,12 +69,16 @@ pub const SIGNED_KEPT: usize = 64;
 /// Voter sets one generation may go through. A longer history starts a new generation.
 pub const VOTER_SETS_MAX: usize = 64;
 
-/// How far a term may jump ahead of ours. Elections raise it by one; a device that was cut off for
-/// a month and called an election every second is still within it after a few messages.
+/// How far a term may jump ahead of ours. Elections raise it by one; who is further behind comes
+/// this much nearer with each of its own.
 pub const TERM_JUMP_MAX: u64 = 1 << 16;
 
-/// No term is beyond this: at one jump of [`TERM_JUMP_MAX`] per permitted message it takes a
-/// hostile voter years to get there, and it leaves openraft room to count.
+/// By how many terms a second the requests of a peer may raise ours, beyond one such jump: far
+/// fewer than those who are left behind catch up with.
+pub const TERMS_PER_S: u64 = 1 << 10;
+
+/// No term is beyond this: at one jump of [`TERM_JUMP_MAX`] per election it takes a hostile voter
+/// years to get there, and it leaves openraft room to count.
 pub const TERM_MAX: u64 = 1 << 48;
 
 /// Raft indexes stay below this, so that adding to one never overflows.

@@ -1,9 +1,10 @@
-//! A token bucket: so many per second, and no more than that at once.
+//! A token bucket: so many per second, and no more than that at once unless it is said.
 
 /// Counts what one peer sends. Pure: the time comes in.
 #[derive(Clone, Debug)]
 pub(crate) struct TokenBucket {
     per_s: u64,
+    at_once: u64,
     /// Thousandths of a token, so that short intervals count too.
     left: u64,
     at_ms: u64,
@@ -12,7 +13,12 @@ pub(crate) struct TokenBucket {
 impl TokenBucket {
     /// A full bucket.
     pub(crate) const fn new(per_s: u64, now_ms: u64) -> Self {
-        Self { per_s, left: per_s * 1_000, at_ms: now_ms }
+        Self::holding(per_s, per_s, now_ms)
+    }
+
+    /// A full bucket that holds another number than a second brings.
+    pub(crate) const fn holding(at_once: u64, per_s: u64, now_ms: u64) -> Self {
+        Self { per_s, at_once, left: at_once * 1_000, at_ms: now_ms }
     }
 
     /// Takes `count` tokens if they are there. A clock that goes backwards adds none.
@@ -20,7 +26,7 @@ impl TokenBucket {
         let passed = now_ms.saturating_sub(self.at_ms);
         self.at_ms = self.at_ms.max(now_ms);
         let earned = passed.saturating_mul(self.per_s);
-        self.left = self.left.saturating_add(earned).min(self.per_s * 1_000);
+        self.left = self.left.saturating_add(earned).min(self.at_once * 1_000);
         let Some(left) = self.left.checked_sub(count.saturating_mul(1_000)) else { return false };
         self.left = left;
         true

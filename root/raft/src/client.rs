@@ -251,7 +251,7 @@ impl Client {
                 fits.map(|()| AppendEntriesResponse::Conflict)
             }
             Answer::Outvoted(found) => {
-                let higher = guard::outvoted(&state.voters, &sent.ballot, found)?;
+                let higher = guard::outvoted(&state.voters, (&sent.ballot, self.node), found)?;
                 Ok(AppendEntriesResponse::HigherVote(vote(&higher)))
             }
             _ => Err(GuardError::Answer),
@@ -304,15 +304,13 @@ impl Client {
         } else {
             // A lower ballot says no without outvoting us: a log that is longer, a fresh leader.
             let lower = (voted.ballot.term, voted.ballot.node) < (ours.term, ours.node);
-            if lower { Ok(voted.ballot) } else { guard::outvoted(&voters, &ours, voted.ballot) }
+            let higher = || guard::outvoted(&voters, (&ours, self.node), voted.ballot);
+            if lower { Ok(voted.ballot) } else { higher() }
         };
-        let theirs = theirs.and_then(|theirs| {
-            let last = voted.last.as_ref();
-            last.map_or(Ok(()), |last| guard::term(ours.term, last.term)).map(|()| theirs)
-        });
         let theirs = theirs.map_err(|error| self.refuse(device, error))?;
         let granted = voted.granted && same;
-        Ok(VoteResponse::new(vote(&theirs), voted.last.map(log_id), granted))
+        let last = voted.last.filter(|last| guard::term(ours.term, last.term).is_ok());
+        Ok(VoteResponse::new(vote(&theirs), last.map(log_id), granted))
     }
 
     async fn send_base(
@@ -339,7 +337,7 @@ impl Client {
             }
             Answer::Adopted(theirs) | Answer::Outvoted(theirs) => {
                 let voters = Arc::clone(&self.shared.state().voters);
-                let higher = guard::outvoted(&voters, &ours, theirs);
+                let higher = guard::outvoted(&voters, (&ours, self.node), theirs);
                 let higher = higher.map_err(|error| self.refuse(device, error))?;
                 Ok(SnapshotResponse::new(vote(&higher)))
             }

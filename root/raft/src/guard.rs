@@ -280,9 +280,18 @@ pub(crate) fn extends(raft_log: &RaftLog, append: &Append) -> Result<(), GuardEr
     Ok(())
 }
 
-/// What openraft is told to be committed: no more than what is certified here.
-pub(crate) fn cap_commit(commit: Option<LogAt>, certified: Option<LogAt>) -> Option<LogAt> {
-    commit.min(certified)
+/// What openraft is told to be committed: no more than what is certified here, and where the logs
+/// have `agreed`. Of what a leader says only the index counts: places compare by their terms first.
+pub(crate) fn cap_commit(
+    raft_log: &RaftLog,
+    commit: Option<LogAt>,
+    [certified, agreed]: [Option<LogAt>; 2],
+) -> Option<LogAt> {
+    let most = std::cmp::min_by_key(certified?, agreed?, |at| at.index);
+    match commit?.index {
+        index if index >= most.index => Some(most),
+        index => raft_log.get(index).map(|held| held.entry.at),
+    }
 }
 
 /// How many leading entries carry only memberships that the control log names. The rest waits, like
@@ -318,23 +327,31 @@ pub(crate) fn base(
     Ok(())
 }
 
-/// A ballot that a reply claims to be higher: it names a node we know, in reach, and is stripped of
+/// A ballot that a reply of `from` claims to be higher: it names a node we know, and is stripped of
 /// the grant, because only that leader itself may say that it leads.
+///
+/// A term out of reach is approached, a jump with each reply: somebody may have driven an honest
+/// voter there.
 pub(crate) fn outvoted(
     voters: &Voters,
-    ours: &Ballot,
-    mut found: Ballot,
+    (ours, from): (&Ballot, NodeId),
+    found: Ballot,
 ) -> Result<Ballot, GuardError> {
-    term(ours.term, found.term)?;
+    term(TERM_MAX, found.term)?;
     if voters.device_of(&found.node).is_none() {
         return Err(GuardError::Sender);
     }
-    found.granted = false;
-    if (found.term, found.node) > (ours.term, ours.node) {
-        Ok(found)
-    } else {
-        Err(GuardError::Answer)
+    if (found.term, found.node) <= (ours.term, ours.node) {
+        return Err(GuardError::Answer);
     }
+    // Told of a ballot of its own, openraft neither leads any more nor lets another.
+    let node = if found.node == ours.node { from } else { found.node };
+    Ok(Ballot { term: found.term.min(ours.term + TERM_JUMP_MAX), node, granted: false })
+}
+
+/// Whether this log has all that a base stands for: the answer to it was lost.
+pub(crate) fn has_base(raft_log: &RaftLog, base: &RaftBase) -> bool {
+    raft_log.end_at(Some(base.last)) == Some(base.end)
 }
 
 /// The place a follower says it matches is one we sent.

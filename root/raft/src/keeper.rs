@@ -21,6 +21,7 @@ use tokio::time::MissedTickBehavior;
 /// Hands waiting bodies to openraft as long as the pipeline has room.
 pub(crate) fn flush<'a>(shared: &'a Arc<Shared>, raft: &'a Raft) -> Waiting<'a, Result<(), ()>> {
     Box::pin(async move {
+        let _handing = shared.handing.lock().await;
         loop {
             let batch = shared.state().next_batch();
             let Some(batch) = batch else { return Ok(()) };
@@ -79,10 +80,12 @@ impl Keeper {
         self.rouse_leavers(now_ms, long_ms);
         self.report_leader();
         self.shared.progress();
+        let handing = self.shared.handing.lock().await;
         let nudge = self.shared.state().next_nudge();
         if let Some(batch) = nudge {
             let _ = self.raft.client_write_ff(batch).await;
         }
+        drop(handing);
         let _ = flush(&self.shared, &self.raft).await;
         self.cut_snapshot().await;
         self.change_members();

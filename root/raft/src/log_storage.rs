@@ -140,6 +140,9 @@ pub(crate) fn restore(state: &mut State, records: &[RaftRecord]) -> Result<(), D
         state.raft_log.restore_floor(upto, end);
     }
     for record in records {
+        if let Some(base) = adopted_before(&state.raft_log, record, records) {
+            state.raft_log.restore_floor(base.last, base.end);
+        }
         replay(state, record).map_err(bad)?;
     }
     if let Some(base) = base {
@@ -163,6 +166,21 @@ pub(crate) fn restore(state: &mut State, records: &[RaftRecord]) -> Result<(), D
         state.ballot.granted = false;
     }
     Ok(())
+}
+
+/// The base that an entry follows which lies beyond the log. If the node ended before it had purged
+/// what was before that, its next run has gone on from there without a record of it.
+fn adopted_before<'a>(
+    raft_log: &RaftLog,
+    record: &RaftRecord,
+    records: &'a [RaftRecord],
+) -> Option<&'a crate::RaftBase> {
+    let RaftRecord::Entry(record) = record else { return None };
+    let before = record.entry.at.index.checked_sub(1).filter(|at| *at >= raft_log.next())?;
+    records.iter().find_map(|record| match record {
+        RaftRecord::Base(record) if record.base.last.index == before => Some(&record.base),
+        _ => None,
+    })
 }
 
 fn replay(state: &mut State, record: &RaftRecord) -> Result<(), &'static str> {

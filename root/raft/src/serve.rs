@@ -8,7 +8,7 @@ use crate::types::{ballot, entry, log_at, log_id, meta, vote};
 use crate::wire::{
     Answer, Append, Appended, BaseCall, ReplyEnvelope, Request, RequestEnvelope, VoteCall, Voted,
 };
-use crate::{GuardError, LogAt, NodeId, RaftEntry, RaftRecord, guard};
+use crate::{Ballot, GuardError, LogAt, NodeId, RaftEntry, RaftRecord, guard};
 use openraft::Snapshot;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest};
 use rhizome_cluster::{Ack, Certificate};
@@ -75,9 +75,9 @@ impl Shared {
             // A voter set we have not heard of yet signs certificates we cannot judge; that is no
             // reason to miss a heartbeat.
             (request, Ok(()) | Err(GuardError::Certificate { .. })) => match request {
-                Request::Append(append) => self.append(node, append).await,
+                Request::Append(append) => self.append((from, node), append).await,
                 Request::Vote(call) => self.vote(from, node, call).await,
-                Request::Base(call) => self.adopt(node, call).await,
+                Request::Base(call) => self.adopt((from, node), call).await,
                 Request::Certified => Ok((Answer::Noted, Vec::new())),
             },
             (_, Err(error)) => Err(error),
@@ -106,7 +106,7 @@ impl Shared {
 
     async fn append(
         self: &Arc<Self>,
-        node: NodeId,
+        (from, node): (DeviceId, NodeId),
         append: Append,
     ) -> Result<(Answer, Vec<Ack>), GuardError> {
         guard::claim(node, &append.ballot)?;
@@ -115,8 +115,8 @@ impl Shared {
         guard::sequence(&append)?;
         let (known, fresh) = {
             let mut state = self.state();
-            guard::term(state.ballot.term, append.ballot.term)?;
-            if let Some(newer) = outvoted(&state, &append) {
+            state.may_raise(from, append.ballot.term, self.now_ms())?;
+            if let Some(newer) = outvoted(&state, &append.ballot) {
                 return Ok((newer, Vec::new()));
             }
             state.elections.led(self.now_ms());
@@ -175,7 +175,7 @@ impl Shared {
         let commit = {
             let mut state = self.state();
             // Again: this may have waited for bytes.
-            if let Some(newer) = outvoted(&state, append) {
+            if let Some(newer) = outvoted(&state, &append.ballot) {
                 return Ok((newer, Vec::new()));
             }
             let fate = judge(&state, append, count)?;
@@ -185,7 +185,7 @@ impl Shared {
                 // What lies behind the place up to which the logs agree may be placed again.
                 Fate::Stays => {
                     let agreed = state.raft_log.end_at(append.prev).and(matched);
-                    guard::cap_commit(append.commit, state.certified).min(agreed)
+                    guard::cap_commit(&state.raft_log, append.commit, [state.certified, agreed])
                 }
                 // What is certified is about to be another entry.
                 Fate::PlacedAgain => None,
@@ -242,7 +242,7 @@ impl Shared {
             inbound.vote(now_ms)?;
             guard::claim(node, &call.ballot)?;
             guard::ballot(&call.ballot, false)?;
-            guard::term(state.ballot.term, call.ballot.term)?;
+            state.may_raise(from, call.ballot.term, now_ms)?;
             guard::place(&call.ballot, call.last.as_ref())?;
             let ours = state.raft_log.last();
             state.elections.asked(now_ms, self.make_way_ms(), call.last, ours);
@@ -262,12 +262,22 @@ impl Shared {
     }
 
     /// Adopts a position to start from, once the order up to it is here.
-    async fn adopt(&self, node: NodeId, call: BaseCall) -> Result<(Answer, Vec<Ack>), GuardError> {
+    async fn adopt(
+        &self,
+        (from, node): (DeviceId, NodeId),
+        call: BaseCall,
+    ) -> Result<(Answer, Vec<Ack>), GuardError> {
         guard::claim(node, &call.ballot)?;
         guard::ballot(&call.ballot, true)?;
         {
-            let state = self.state();
-            guard::term(state.ballot.term, call.ballot.term)?;
+            let mut state = self.state();
+            state.may_raise(from, call.ballot.term, self.now_ms())?;
+            if let Some(newer) = outvoted(&state, &call.ballot) {
+                return Ok((newer, Vec::new()));
+            }
+            if guard::has_base(&state.raft_log, &call.base) {
+                return Ok((Answer::Adopted(call.ballot), Vec::new()));
+            }
             guard::base(&state.raft_log, &state.voters, &call.ballot, &call.base)?;
         }
         let Some(raft) = self.raft.get() else { return Ok(starting()) };
@@ -292,9 +302,9 @@ impl Shared {
 
 /// What an earlier leader said may come late, and be about entries that were replaced since: that
 /// breaks no rule, and changes nothing.
-fn outvoted(state: &State, append: &Append) -> Option<Answer> {
+fn outvoted(state: &State, theirs: &Ballot) -> Option<Answer> {
     let ours = state.ballot;
-    let is_earlier = (append.ballot.term, append.ballot.node) < (ours.term, ours.node);
+    let is_earlier = (theirs.term, theirs.node) < (ours.term, ours.node);
     is_earlier.then_some(Answer::Outvoted(ours))
 }
 

@@ -34,6 +34,8 @@ pub(crate) struct Shared {
     pub(crate) raft: OnceLock<Raft>,
     /// Appends enter openraft one by one, so that what the guard saw is what openraft sees.
     pub(crate) gate: tokio::sync::Mutex<()>,
+    /// Held while batches go to openraft, so that they come in the order in which they were cut.
+    pub(crate) handing: tokio::sync::Mutex<()>,
     /// Wakes the keeper.
     pub(crate) wake: Notify,
     /// Whether the keeper owes news of the lead, changed or not.
@@ -69,6 +71,7 @@ impl Shared {
             events: parts.events,
             raft: OnceLock::new(),
             gate: tokio::sync::Mutex::new(()),
+            handing: tokio::sync::Mutex::new(()),
             wake: Notify::new(),
             repeats_leader: AtomicBool::new(false),
             stopped: AtomicBool::new(false),

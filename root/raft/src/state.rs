@@ -5,11 +5,12 @@
 
 use crate::bounds::{
     ACK_GRID, ACK_TAIL, BODIES_PER_ENTRY_MAX, BYTES_PER_S, CERTIFICATES_WAITING_MAX,
-    ENTRIES_PER_EVENT_MAX, PROPOSALS_IN_FLIGHT_MAX, REQUESTS_PER_S, SIGNED_KEPT, VOTES_PER_S,
+    ENTRIES_PER_EVENT_MAX, PROPOSALS_IN_FLIGHT_MAX, REQUESTS_PER_S, SIGNED_KEPT, TERM_JUMP_MAX,
+    TERMS_PER_S, VOTES_PER_S,
 };
 use crate::bucket::TokenBucket;
 use crate::elections::Elections;
-use crate::guard::GuardError;
+use crate::guard::{self, GuardError};
 use crate::raft_log::RaftLog;
 use crate::tally::Tally;
 use crate::voters::Voters;
@@ -40,6 +41,7 @@ pub(crate) struct Inbound {
     requests: TokenBucket,
     bytes: TokenBucket,
     votes: TokenBucket,
+    terms: TokenBucket,
 }
 
 impl Inbound {
@@ -48,6 +50,7 @@ impl Inbound {
             requests: TokenBucket::new(REQUESTS_PER_S, now_ms),
             bytes: TokenBucket::new(BYTES_PER_S, now_ms),
             votes: TokenBucket::new(VOTES_PER_S, now_ms),
+            terms: TokenBucket::holding(TERM_JUMP_MAX, TERMS_PER_S, now_ms),
         }
     }
 
@@ -164,6 +167,20 @@ impl State {
                 peer.matched = None;
             }
         }
+    }
+
+    /// Whether a peer may bring this term: it is in reach, and it has not brought too many.
+    pub(crate) fn may_raise(
+        &mut self,
+        from: DeviceId,
+        found: u64,
+        now_ms: u64,
+    ) -> Result<(), GuardError> {
+        let ours = self.ballot.term;
+        guard::term(ours, found)?;
+        let inbound = self.inbound.entry(from).or_insert_with(|| Inbound::new(now_ms));
+        let fits = inbound.terms.take(found.saturating_sub(ours), now_ms);
+        if fits { Ok(()) } else { Err(GuardError::Term { found, ours }) }
     }
 
     /// Notes that openraft takes the log up to `at` for committed.

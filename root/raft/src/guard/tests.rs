@@ -154,10 +154,13 @@ fn equal_logs_carry_equal_orders() {
 
 #[test]
 fn openraft_commits_no_more_than_is_certified() {
-    assert_eq!(cap_commit(Some(at(1, 9)), Some(at(1, 2))), Some(at(1, 2)));
-    assert_eq!(cap_commit(Some(at(1, 1)), Some(at(1, 2))), Some(at(1, 1)));
-    assert_eq!(cap_commit(Some(at(1, 9)), None), None);
-    assert_eq!(cap_commit(None, Some(at(1, 2))), None);
+    let capped = |commit, certified| cap_commit(&raft_log(), commit, [certified, Some(at(1, 3))]);
+    assert_eq!(capped(Some(at(1, 9)), Some(at(1, 2))), Some(at(1, 2)));
+    assert_eq!(capped(Some(at(1, 1)), Some(at(1, 2))), Some(at(1, 1)));
+    assert_eq!(capped(Some(at(1, 9)), None), None);
+    assert_eq!(capped(None, Some(at(1, 2))), None);
+    assert_eq!(capped(Some(at(0, u64::MAX)), Some(at(1, 2))), Some(at(1, 2)), "of an old term");
+    assert_eq!(capped(Some(at(7, 1)), Some(at(1, 2))), Some(at(1, 1)), "of a term made up");
 }
 
 #[test]
@@ -204,7 +207,7 @@ fn answers_outvote_only_with_a_ballot_in_reach_of_a_known_node() {
     let node = voters.node_of(&device(2)).unwrap();
     let ours = leader(5);
     let found = |term, node, granted| {
-        outvoted(&voters, &ours, Ballot { term, node, granted }).map(|found| found.granted)
+        outvoted(&voters, (&ours, node), Ballot { term, node, granted }).map(|found| found.granted)
     };
     assert!(matches!(found(6, node, true), Ok(false)), "only a leader says that it leads");
     assert!(found(4, node, false).is_err(), "lower");

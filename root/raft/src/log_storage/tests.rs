@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::testing::{at, bodies_entry, device, entry, signing_keys, voters};
-use crate::{Ballot, Members, RaftBase};
+use crate::{Ballot, Members, RaftBase, RaftEntry};
 use rhizome_cluster::{Ack, Certificate};
 use rhizome_log::ChainPosition;
 
@@ -94,6 +94,9 @@ fn purged_entries_may_be_missing_and_an_adopted_base_begins_a_log() {
     let state = restored(&records);
     assert_eq!((state.raft_log.last(), state.raft_log.end()), (Some(far.last), far.end));
     assert_eq!(state.raft_log.members(), Some(&members()));
+    let next = RaftEntry { at: at(1, 91), payload: Payload::Blank };
+    records.push(RaftRecord::entry(2, next, far.end));
+    assert_eq!(restored(&records).raft_log.last(), Some(at(1, 91)), "nor was it purged later");
 }
 
 #[test]

@@ -1,10 +1,11 @@
 //! A voter turns hostile. Whatever it says, the group goes on committing one order.
 
 use super::world::{GENERATION, Log, PATIENCE, World};
-use crate::bounds::{BODIES_PER_ENTRY_MAX, REQUEST_BYTES_MAX, VOTES_PER_S};
+use crate::bounds::{BODIES_PER_ENTRY_MAX, REQUEST_BYTES_MAX, TERM_JUMP_MAX, VOTES_PER_S};
 use crate::testing::{at, batch, bodies_entry, device, identity, signing_keys};
 use crate::wire::{
-    Answer, Append, Appended, ReplyEnvelope, Request, RequestEnvelope, RequestKind, VoteCall,
+    Answer, Append, Appended, BaseCall, ReplyEnvelope, Request, RequestEnvelope, RequestKind,
+    VoteCall,
 };
 use crate::{Ballot, LogAt, Members, NodeId, Payload, RaftEntry};
 use proptest::prelude::*;
@@ -119,6 +120,37 @@ async fn a_term_out_of_reach_changes_nothing() {
         let answer = scene.send(scene.hostile, &envelope(Request::Vote(call))).await;
         Scene::refused(&answer, "too far");
     }
+    scene.goes_on().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_voter_that_was_driven_to_a_far_term_is_followed_there() {
+    let mut scene = Scene::new().await;
+    scene.world.net.cut(scene.hostile);
+    scene.world.net.cut(scene.victim);
+    let jump = |by, jumps| {
+        let term = scene.ballot.term + jumps * TERM_JUMP_MAX - 99;
+        let ballot = Ballot { term, node: node(by), granted: true };
+        envelope(Request::Append(Append { ballot, ..scene.usurp(Vec::new()) }))
+    };
+    scene.send(scene.hostile, &jump(scene.hostile, 1)).await;
+    Scene::refused(&scene.send(scene.hostile, &jump(scene.hostile, 2)).await, "too far");
+    // What would take it a minute.
+    scene.send(scene.leader, &jump(scene.leader, 2)).await;
+    scene.world.net.heal();
+    scene.world.net.cut(scene.hostile);
+    scene.world.commit_on(1, &[scene.leader, scene.victim]).await;
+    scene.world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_base_whose_answer_was_lost_is_confirmed_again() {
+    let scene = Scene::new().await;
+    let base =
+        scene.world.voter(scene.victim).order.shared.state().raft_log.base_at(scene.last.index);
+    let call = BaseCall { ballot: scene.usurp(Vec::new()).ballot, base: base.unwrap() };
+    let answer = scene.send(scene.hostile, &envelope(Request::Base(call))).await;
+    assert!(matches!(answer, Answer::Adopted(_)), "{answer:?}");
     scene.goes_on().await;
 }
 
@@ -327,7 +359,9 @@ async fn lies_in_answers_do_not_stop_a_leader() {
     let far = Ballot { term: u64::MAX, node: node(scene.hostile), granted: true };
     let stranger = Ballot { term: scene.ballot.term + 1, node: NodeId([9; 32]), granted: true };
     let beyond = Appended { matched: Some(at(1, 1 << 40)), withheld: true };
+    let own = Ballot { term: scene.ballot.term + 1, node: node(scene.leader), granted: false };
     let lies = [
+        Answer::Outvoted(own),
         Answer::Outvoted(far),
         Answer::Outvoted(stranger),
         Answer::Outvoted(Ballot::default()),
