@@ -48,6 +48,9 @@ const SNIFF_BYTES: usize = 64 * 1024;
 /// How many rows are looked at to find the delimiter.
 const SNIFF_ROWS: usize = 100;
 
+/// Of a thousand rows, more than so many are equally wide where they are a table.
+const EVEN_ROWS: usize = 900;
+
 /// Texts that any program exports beside tables, by how they begin.
 const OTHERS: [(&str, &str); 2] = [("BEGIN:VCARD", "a vCard"), ("BEGIN:VCALENDAR", "a calendar")];
 
@@ -97,6 +100,7 @@ pub(crate) fn load(origin: &Origin<'_>, path: &str) -> Result<Table, ItemError> 
     }
     let (delimiter, start) = dialect(&text, &extension(path));
     text.drain(..start);
+    losses.extend(has_title_line(&text, delimiter).then_some(LossKind::TitleLine));
     if widest_row(text.as_bytes(), delimiter) > CELLS_READ_MAX {
         return Err(ItemError::TooManyColumns { columns_max: COLUMNS_MAX });
     }
@@ -285,6 +289,14 @@ fn dialect(text: &str, extension: &str) -> (u8, usize) {
         }
     }
     (best.0, 0)
+}
+
+/// Whether the first line is one cell, and several even rows follow that another delimiter parts.
+fn has_title_line(text: &str, delimiter: u8) -> bool {
+    let sample = cut(text, SNIFF_BYTES);
+    let rest = sample.split_once('\n').map_or("", |(_, rest)| rest);
+    let parts = |other: &u8| *other != delimiter && fitness(rest, *other).0 > EVEN_ROWS;
+    fitness(sample, delimiter).1 == 0 && rest.lines().count() > 2 && DELIMITERS.iter().any(parts)
 }
 
 /// How many rows in a thousand are as wide as the first, and how wide that is.

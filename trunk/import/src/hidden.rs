@@ -2,7 +2,7 @@
 //! brings none along, and no document makes one. Folders in which note takers keep attachments do
 //! not count.
 
-use crate::media::media_type;
+use crate::media::is_attachment;
 
 /// Of Azure's wikis and of GitBook, and what people call theirs.
 const OF_ATTACHMENTS: [&str; 7] =
@@ -17,8 +17,7 @@ fn hides(part: &str) -> bool {
 
 /// Whether a file is hidden, or lies in a folder that is, and is no picture, sound, film or PDF.
 pub(crate) fn may_be_secret(path: &str) -> bool {
-    let kinds = ["image/", "audio/", "video/", "application/pdf"];
-    path.split('/').any(hides) && !kinds.iter().any(|kind| media_type(path).starts_with(kind))
+    path.split('/').any(hides) && !is_attachment(path)
 }
 
 /// The path at which a file may be written that a document names: `_` takes the place of each dot

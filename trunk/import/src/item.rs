@@ -348,6 +348,9 @@ pub enum LossKind {
         /// The name in the document.
         to: String,
     },
+    /// A title stands above the table, and is taken for the name of its only column.
+    #[error("the first line names no columns, so each row is one cell: remove that line")]
+    TitleLine,
     /// A row has another number of cells than the header.
     #[error("row on line {line} has {cells} cells instead of {columns}")]
     Ragged {

@@ -10,7 +10,7 @@ use crate::hidden::may_be_secret;
 use crate::import::Options;
 use crate::item::{Attachment, ItemError, LossKind};
 use crate::media::media_type;
-use crate::path::{extension, file_name, folder, join};
+use crate::path::{extension, file_name, folder, hidden_part, join};
 use crate::source::{Entry, Listed, Refusal, Source, SourceError};
 
 /// How many entries a source may list, so that the list itself cannot fill the memory.
@@ -24,11 +24,23 @@ pub(crate) struct Library {
     pub(crate) refused: Vec<(String, Refusal)>,
     /// Whether there were more than [`ENTRIES_MAX`].
     pub(crate) overfull: bool,
-    by_name: BTreeMap<String, Vec<String>>,
+    /// By their names in small letters, those nearest the top first.
+    by_name: BTreeMap<String, Vec<Named>>,
     /// Files whose paths are spelled in another way than notes spell them, by [`composed`].
     by_spelling: BTreeMap<String, String>,
     hashed: BTreeMap<String, Result<Hashed, String>>,
     referenced: BTreeSet<String>,
+}
+
+struct Named {
+    path: String,
+    /// As [`fold`] makes it.
+    folded: String,
+}
+
+/// A path as references are compared with it: [`composed`], in small letters, behind a slash.
+fn fold(path: &str) -> String {
+    format!("/{}", composed(path).to_lowercase())
 }
 
 #[derive(Clone)]
@@ -69,8 +81,9 @@ impl Library {
                 Listed::Refused { path, reason } => library.refused.push((path, reason)),
                 Listed::Entry(entry) => {
                     let path = composed(&entry.path);
-                    let name = file_name(&path).to_lowercase();
-                    library.by_name.entry(name).or_default().push(entry.path.clone());
+                    let folded = fold(&path);
+                    let named = library.by_name.entry(file_name(&folded).to_owned()).or_default();
+                    named.push(Named { path: entry.path.clone(), folded });
                     if path != entry.path {
                         library.by_spelling.insert(path, entry.path.clone());
                     }
@@ -79,24 +92,41 @@ impl Library {
             }
         })?;
         for paths in library.by_name.values_mut() {
-            paths.sort_by_key(|path| (path.matches('/').count(), path.clone()));
+            paths.sort_by_cached_key(|one| (one.path.matches('/').count(), one.path.clone()));
         }
         Ok(library)
     }
 
     /// The file that `target` means in the item at `from`: beside it, from the top, or, as note
-    /// takers do, the file nearest the top whose path ends so, or at least has this name.
+    /// takers do, a file whose path ends so, or at least has this name: one that is not hidden, in
+    /// the item's folder, nearest the top.
     pub(crate) fn find(&self, from: &str, target: &str) -> Option<String> {
-        let beside = join(folder(from), target);
-        let top = join("", target);
-        let found = beside.into_iter().chain(top).find_map(|path| self.spelled(path));
-        found.or_else(|| {
-            let end = format!("/{}", composed(target).to_lowercase());
+        self.find_at(from, target).or_else(|| {
+            let end = fold(target);
             let named = self.by_name.get(file_name(&end))?;
-            let ends_so = |path: &&String| composed(path).to_lowercase().ends_with(&end);
-            let has_folder = target.contains('/');
-            named.iter().take_while(|_| has_folder).find(ends_so).or(named.first()).cloned()
+            let near = fold(folder(from)) + "/";
+            let beside = join(folder(from), target).map(|path| fold(&path));
+            let unlike = |one: &&Named| {
+                let is_beside = beside.as_ref() == Some(&one.folded);
+                let is_near = one.folded.starts_with(&near);
+                let is_shown = hidden_part(&one.path).is_none();
+                [
+                    is_beside,
+                    one.folded.ends_with(&end),
+                    is_shown,
+                    is_near,
+                    one.path.ends_with(target),
+                ]
+                .map(|is| !is)
+            };
+            named.iter().min_by_key(unlike).map(|one| one.path.clone())
         })
+    }
+
+    /// The file that `target` means without guessing: beside the item, or from the top.
+    pub(crate) fn find_at(&self, from: &str, target: &str) -> Option<String> {
+        let mut places = join(folder(from), target).into_iter().chain(join("", target));
+        places.find_map(|path| self.spelled(path))
     }
 
     /// The file of this path, whichever way it is spelled.

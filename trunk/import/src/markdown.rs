@@ -10,7 +10,8 @@ mod write;
 use crate::field::{Field, Fields};
 use crate::import::{Draft, Origin};
 use crate::item::{ItemError, LossKind};
-use crate::library::Reference;
+use crate::library::{Library, Reference};
+use crate::media::is_attachment;
 use crate::path::{extension, percent_decode, stem};
 use crate::plan::NOTES;
 use crate::text::decode;
@@ -85,19 +86,17 @@ fn attach(
     let mut described = Vec::new();
     for embed in embeds {
         let decoded = percent_decode(&embed.target);
-        let exact = origin.library.find(path, &embed.target).is_some();
-        let wanted = if exact { &embed.target } else { &decoded };
-        let found = origin.library.find(path, wanted);
+        let (wanted, found) = resolved(origin.library, path, [&embed.target, &decoded]);
         let ending = extension(found.as_deref().unwrap_or(wanted));
         let note = EXTENSIONS.contains(&ending.as_str());
         let is_named = || origin.library.find(path, &format!("{wanted}.md")).is_some();
         let embedded_note =
             embed.kind == EmbedKind::Wiki && found.is_none() && (ending.is_empty() || is_named());
         if note || embedded_note {
-            links.push(wanted.clone());
+            links.push(wanted.to_owned());
             continue;
         }
-        if found.is_none() && embed.kind == EmbedKind::Link {
+        if found.is_none() && embed.kind == EmbedKind::Link && !is_attachment(wanted) {
             continue;
         }
         let reference = Reference { from: path, target: wanted, with_path: true, media_type: None };
@@ -114,6 +113,20 @@ fn attach(
     }
     if !described.is_empty() {
         draft.fields.insert("attachments".to_owned(), Field::List(described));
+    }
+}
+
+/// Which way of reading a target is meant, and its file. A path that is there as it is written
+/// goes before one with escapes; a guess by the name alone would find another note's picture.
+fn resolved<'t>(
+    library: &Library,
+    from: &str,
+    [written, decoded]: [&'t str; 2],
+) -> (&'t str, Option<String>) {
+    let find = |target: &'t str| Some((target, Some(library.find(from, target)?)));
+    match library.find_at(from, written) {
+        None => find(decoded).or_else(|| find(written)).unwrap_or((decoded, None)),
+        found => (written, found),
     }
 }
 
@@ -154,6 +167,7 @@ fn front_tags(properties: &Fields) -> Vec<String> {
                 tags.extend(text.split(',').map(|tag| tag.trim().to_owned()));
             }
             Some(Field::Text(text)) => tags.extend(text.split_whitespace().map(str::to_owned)),
+            Some(Field::Int(year)) => tags.push(year.to_string()),
             _ => {}
         }
     }

@@ -39,6 +39,12 @@ pub(crate) fn media_type(path: &str) -> &'static str {
     }
 }
 
+/// Whether a file is a picture, a sound, a film or a PDF: what goes with notes.
+pub(crate) fn is_attachment(path: &str) -> bool {
+    let kinds = ["image/", "audio/", "video/", "application/pdf"];
+    kinds.iter().any(|kind| media_type(path).starts_with(kind))
+}
+
 /// Takes a media type that a source states, if it looks like one.
 pub(crate) fn stated_media_type(stated: &str) -> Option<String> {
     let token = |part: &str| {

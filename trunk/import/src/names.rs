@@ -1,5 +1,8 @@
 //! Names that documents can carry: what other platforms call a field or a table may not fit here.
 
+use unicode_normalization::UnicodeNormalization;
+use unicode_normalization::char::is_combining_mark;
+
 /// Longest name of a field or collection, so that paths and index keys stay short.
 const NAME_BYTES_MAX: usize = 255;
 
@@ -14,11 +17,15 @@ pub(crate) fn field_name(raw: &str) -> String {
     if name.is_empty() { "unnamed".to_owned() } else { name }
 }
 
-/// A collection named after a file: letters, digits, `-` and `_` stay, anything else becomes `-`.
+/// A collection named after a file: letters with their marks, digits, `-` and `_` stay, anything
+/// else becomes `-`.
 pub(crate) fn collection_name(stem: &str) -> String {
     let mut name = String::new();
-    for letter in stem.chars() {
-        if letter.is_alphanumeric() || letter == '_' {
+    for letter in stem.nfc() {
+        // What chooses how an emoji looks is a mark, too, and nobody could type it.
+        let is_mark = is_combining_mark(letter) && !('\u{fe00}'..='\u{fe0f}').contains(&letter);
+        let follows_letter = !name.is_empty() && !name.ends_with('-');
+        if letter.is_alphanumeric() || is_mark && follows_letter || letter == '_' {
             name.push(letter);
         } else if !name.ends_with('-') {
             name.push('-');
@@ -87,6 +94,8 @@ mod tests {
         assert_eq!(field_name(&"é".repeat(200)).len(), 254);
         assert_eq!(collection_name("my people (2024)"), "my-people-2024");
         assert_eq!(collection_name("家計簿"), "家計簿");
+        assert_eq!(["Bu\u{308}cher", "ข้าว"].map(collection_name), ["Bücher", "ข้าว"]);
+        assert_eq!(collection_name("❤\u{fe0f} list"), "list");
         assert_eq!(collection_name("//.."), "table");
         assert_eq!(collection_name("imports"), "imports-table");
     }

@@ -10,7 +10,7 @@ use crate::google_keep;
 use crate::import::{Draft, Import};
 use crate::item::{Action, Importer, ItemError, Loss, SkipReason};
 use crate::markdown;
-use crate::path::{extension, hidden_part};
+use crate::path::{extension, file_name, folder, hidden_part};
 use crate::plan::{ITEMS_MAX, PlanError, Progress};
 use crate::source::Refusal;
 use crate::twins;
@@ -140,7 +140,8 @@ impl Import<'_> {
         matches!(google_keep::read(&mut self.origin(), path), Ok(Some(_)))
     }
 
-    /// The files that are items or hold items. A single file counts whatever it is called.
+    /// The files that are items or hold items. A single file counts whatever its ending, unless it
+    /// is an archive or hidden.
     fn candidates(&self, importer: Importer) -> Vec<String> {
         let extensions: &[&str] = match importer {
             Importer::Markdown => &markdown::EXTENSIONS,
@@ -148,9 +149,18 @@ impl Import<'_> {
             Importer::Csv => &csv_table::EXTENSIONS,
         };
         let mut found = self.library.with_extension(extensions);
-        found.retain(|path| hidden_part(path).is_none());
+        // Keep names files after titles, which may begin with a dot; `._` is what macOS adds.
+        let is_titled = |path: &str| {
+            let is_shown =
+                hidden_part(folder(path)).is_none() && !file_name(path).starts_with("._");
+            importer == Importer::Keep && is_shown
+        };
+        found.retain(|path| hidden_part(path).is_none() || is_titled(path));
         if found.is_empty() && importer == self.importer && self.library.entries.len() == 1 {
-            found.extend(self.library.entries.keys().cloned());
+            let is_plain = |path: &&String| {
+                hidden_part(path).is_none() && !ARCHIVES.contains(&extension(path).as_str())
+            };
+            found.extend(self.library.entries.keys().filter(is_plain).cloned());
         }
         found
     }

@@ -232,3 +232,10 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_title_above_the_table_is_told() {
+    let told = |text| outcome(&MemorySource::new().with("a.csv", text), Options::default());
+    assert!(told("Account\nday;sum\n1;-800\n2;2000\n").contains("the first line names no columns"));
+    assert!(!told("words\none; two\nthree\nfour\n").contains('!'));
+}

@@ -40,6 +40,13 @@ fn check(source: &MemorySource, expected: &Expect) {
 }
 
 #[test]
+fn a_title_that_begins_with_a_dot_hides_no_note() {
+    let note = r#"{"title": ".NET", "textContent": "tips", "createdTimestampUsec": 1}"#;
+    let told = outcome(&MemorySource::new().with(".NET.json", note).with("._.NET.json", note));
+    assert_eq!((told.matches("tips").count(), told.matches("skip").count()), (1, 1), "{told}");
+}
+
+#[test]
 fn a_note_with_everything_loses_nothing() {
     let json = r#"{
         "title": "", "listContent": [{"text": "milk", "textHtml": "<p>", "isChecked": true}],

@@ -7,7 +7,9 @@ use std::ops::Range;
 use pulldown_cmark::{Event, HeadingLevel, LinkType, Options, Parser, Tag, TagEnd};
 
 use crate::item::LossKind;
+use crate::media::is_attachment;
 use crate::names::cut;
+use crate::path::extension;
 
 use super::list_cut;
 
@@ -157,6 +159,12 @@ impl Scan {
         // In a table the bar of `[[note|name]]` is written `\|`.
         let target = if wiki { target.trim_end_matches('\\') } else { target };
         let end = target.find(if wiki { &['#'][..] } else { &['#', '?'][..] });
+        // Some exports leave the sign of `C#` in a path as it is.
+        let is_in_name = |end: &usize| {
+            let is_file = is_attachment(target) || extension(target) == "md";
+            !wiki && *end > 0 && is_file && extension(&target[..*end]).is_empty()
+        };
+        let end = end.filter(|end| !is_in_name(end));
         let plain = target.get(..end.unwrap_or(target.len())).unwrap_or(target).trim();
         let mail = matches!(link_type, LinkType::Email | LinkType::Autolink);
         if plain.is_empty() || mail || (!wiki && is_elsewhere(plain)) {

@@ -41,6 +41,40 @@ fn files_are_found_however_a_note_refers_to_them() {
 }
 
 #[test]
+fn of_files_with_one_name_a_note_gets_its_own_and_misses_what_is_gone() {
+    let note = "![](Beta%202/image.png) ![[photo.png]] ![[plan.png]] [it](gone.pdf) [x](page.html)";
+    let ours = ["Beta 2/image.png", "files/photo.png", "files/plan.png"];
+    let others = ["Alpha 1/image.png", "files/Photo.png", ".trash/plan.png"];
+    let source = MemorySource::new().with("a.md", note);
+    let item = import(&ours.iter().chain(&others).fold(source, |all, file| all.with(file, *file)));
+    let taken: Vec<&str> = item.attachments.iter().map(|file| file.path.as_str()).collect();
+    assert_eq!(taken, ours);
+    let lost: Vec<String> = item.losses.iter().map(|loss| loss.what.to_string()).collect();
+    assert_eq!(lost, ["attachment not found: gone.pdf"]);
+}
+
+#[test]
+fn a_note_gets_the_file_in_its_own_folder_however_it_spells_that() {
+    let note = "![](IMG.PNG) ![[q.png]] ![](C#%20notes/r.png)";
+    let ours = ["x/img.png", "x/files/q.png", "x/C# notes/r.png"];
+    let source = MemorySource::new().with("x/a.md", note);
+    let all = ours.iter().chain(&["img.png", "a/files/q.png"]);
+    let item = import(&all.fold(source, |source, file| source.with(file, *file)));
+    assert_eq!(item.attachments.iter().map(|file| &file.path).collect::<Vec<_>>(), ours);
+}
+
+#[test]
+fn an_only_file_is_no_note_if_it_is_hidden_or_an_archive() {
+    for (name, is_note) in [("README", true), (".env", false), ("Part-1.zip", false)] {
+        let source = MemorySource::new().with(name, "words");
+        let mut import = Import::open(&source, Importer::Markdown, Options::default()).unwrap();
+        let survey = import.survey(&mut |_| ControlFlow::Continue(())).unwrap();
+        let plan = survey.plan("", &Earlier::default(), &mut |_| false);
+        assert_eq!(plan.items.iter().any(|item| item.action.writes()), is_note, "{name}");
+    }
+}
+
+#[test]
 fn a_note_becomes_a_document_with_its_text_untouched() {
     let note = "---\ntitle: Tea\ntags: [drinks, '#warm']\ncreated: 2024-02-29T12:30:00Z\n---\n\
                 # Ignored\r\n#warm #green\r\n[[Cups|cup]] ![[leaf.png]]\r\n";
@@ -88,6 +122,7 @@ fn references_are_resolved_or_reported() {
             path: "notes/a.md"
             title: "a"
             ! attachment not found: missing.png
+            ! attachment not found: e.pdf
             ! attachment not found: ../../../x.png
         "#]],
     );

@@ -1,8 +1,8 @@
 //! A source that is imported once more, in another shape or of another time.
 
 use crate::client::TestPod;
-use rhizome_api::ImportApply;
 use rhizome_api::import::{ApplyAnswer, ApplyRequest, ImportKind, Unlisted};
+use rhizome_api::{ImportApply, ImportUndo};
 use serde_json::json;
 use std::path::Path;
 
@@ -65,4 +65,20 @@ async fn what_the_lists_of_a_report_have_no_room_for_is_counted() {
         (done.skipped.len(), done.unlisted),
         (1_000, Some(Unlisted { skipped: 3, failed: 0 }))
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_undoing_left_is_not_taken_for_a_note_of_another_folder_of_that_name() {
+    let (pod, dir) = (TestPod::new().await, tempfile::tempdir().unwrap());
+    let (home, work) = (dir.path().join("home/notes"), dir.path().join("work/notes"));
+    let mut batches = Vec::new();
+    for text in ["at home", "at home, later"] {
+        batches.push(import(&pod, ImportKind::Markdown, &home, &[("todo.md", text)]).await.batch);
+    }
+    for batch in batches {
+        let undo = serde_json::from_value(json!({ "batch": batch })).unwrap();
+        pod.call::<ImportUndo>(&undo).await.unwrap();
+    }
+    let done = import(&pod, ImportKind::Markdown, &work, &[("todo.md", "at work")]).await;
+    assert_eq!((done.imported, done.updated), (1, 0));
 }

@@ -30,7 +30,7 @@ pub(super) struct Notes {
     client: Client,
     origins: Origins,
     /// The files that have their places. Many notes show one picture.
-    placed: HashMap<String, BlobRef>,
+    placed: HashMap<String, Vec<BlobRef>>,
     /// Where each attachment went.
     pub(super) attachments: Attachments,
 }
@@ -76,7 +76,7 @@ impl Notes {
         let folder = format!("{}/{folder}", if is_note { NOTES } else { FILES });
         let shown = shown(document, &folder);
         let is_new = blobs.iter().any(|blob| !shown.iter().any(|(_, known)| known == blob))
-            || shown.iter().any(|(path, blob)| self.placed.get(path) != Some(blob));
+            || shown.iter().any(|(path, blob)| !self.is_placed(path, blob));
         let mut arrived = match is_new {
             true => self.fetch_all(target, document, &blobs, done).await?,
             false => Vec::new(),
@@ -157,6 +157,11 @@ impl Notes {
         }
     }
 
+    /// Whether this file was written for that path, if under another name.
+    fn is_placed(&self, path: &str, blob: &BlobRef) -> bool {
+        self.placed.get(path).is_some_and(|there| there.contains(blob))
+    }
+
     /// Gives a file its place: where its note looks for it. Returns that, seen from the folder,
     /// unless the same file is there already.
     fn place(
@@ -174,13 +179,13 @@ impl Notes {
             None => format!("{folder}/{name}"),
         };
         let blob = shown.iter().find(|(path, _)| *path == wanted).map(|(_, blob)| blob);
-        if blob.is_some() && self.placed.get(&wanted) == blob {
+        if blob.is_some_and(|blob| self.is_placed(&wanted, blob)) {
             return Ok(None);
         }
         let name = target.take(&one.file, &wanted)?;
         self.attachments.add(&name, one.contents.as_ref());
         if let Some(blob) = blob {
-            self.placed.entry(wanted).or_insert_with(|| blob.clone());
+            self.placed.entry(wanted).or_default().push(blob.clone());
         }
         Ok(Some(name.strip_prefix(&format!("{folder}/")).unwrap_or(&name).to_owned()))
     }

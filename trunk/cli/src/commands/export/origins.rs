@@ -24,6 +24,8 @@ pub(super) struct Origins {
     /// The sources by what imports call them.
     sources: BTreeMap<String, usize>,
     taken: BTreeSet<String>,
+    /// By name in small letters, the last number that was put behind it.
+    numbers: HashMap<String, u64>,
     /// The file name of each collection that was a table.
     tables: BTreeMap<String, String>,
 }
@@ -80,7 +82,11 @@ impl Origins {
             return *source;
         }
         let name = disk_name(name);
-        let others = (2_u64..).map(|number| format!("{name} ({number})"));
+        let number = self.numbers.entry(name.to_lowercase()).or_insert(1);
+        let others = std::iter::repeat_with(|| {
+            *number += 1;
+            format!("{name} ({number})")
+        });
         let mut names = std::iter::once(name.clone()).chain(others);
         let free = names.find(|name| self.taken.insert(name.to_lowercase()));
         self.folders.push(free.unwrap_or(name));

@@ -3,7 +3,8 @@
 use super::attachments::Attachments;
 use super::ledger::{self, BatchRow, ItemRow, Ledger};
 use super::{
-    Job, LISTED_MAX, fields_of, fingerprint, importer, losses, other_kind, scope, unlisted, value,
+    Job, LISTED_MAX, fields_of, fingerprint, importer, is_contested, losses, other_kind, scope,
+    unlisted, value,
 };
 use crate::DEFAULT_APP;
 use crate::clock;
@@ -251,6 +252,9 @@ impl Writing<'_> {
         let before = fields_of(&self.job.identity, &path).map_err(|error| error.message)?;
         if *action == Action::New && before.as_deref().is_some_and(|before| *before != fields) {
             return Ok(None);
+        }
+        if before.is_none() && is_contested(&self.job.identity, &path).map_err(|e| e.message)? {
+            return Err("it was deleted and changed at once; see rhizome conflict list".to_owned());
         }
         let note = self.items.doc(item.id.as_str()).map_err(|error| error_chain(&error))?;
         let mut row = ItemRow {

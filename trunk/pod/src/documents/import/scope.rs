@@ -21,15 +21,25 @@ pub fn find(job: &Job, survey: &Survey) -> Result<(String, Ledger), ApiError> {
         return Ok((String::new(), read("")?));
     }
     let mut rows = ledger::batches(&job.identity)?;
-    rows.retain(|row| row.kind == job.kind && !row.undone && !row.scope.is_empty());
-    let taken: BTreeSet<String> = rows.iter().map(|row| row.scope.clone()).collect();
+    rows.retain(|row| row.kind == job.kind && !row.scope.is_empty());
+    let standing = rows.iter().filter(|row| !row.undone).map(|row| row.scope.clone());
+    let standing: BTreeSet<String> = standing.collect();
+    let mut taken = standing.clone();
+    let undone = rows.iter().map(|row| &row.scope).filter(|scope| !standing.contains(*scope));
+    for scope in undone.collect::<BTreeSet<_>>() {
+        // What undoing left is no other source's to take.
+        taken.extend((!read(scope)?.earlier_anywhere().items.is_empty()).then(|| scope.clone()));
+    }
+    rows.retain(|row| taken.contains(&row.scope) && row.undone != standing.contains(&row.scope));
     // Where a device imported a scope from last is where it has the source.
     rows.sort_by_key(|row| Reverse(row.rank));
     let mut seen = BTreeSet::new();
     rows.retain(|row| seen.insert((row.scope.clone(), row.device.clone())));
     let placed = rows.iter().filter_map(|row| Some((place_of(job, row)?, row)));
     let mut placed: Vec<(Place, &BatchRow)> = placed.collect();
-    placed.sort_by_key(|(place, row)| (*place, Reverse(alike(Path::new(&row.path), &job.path))));
+    placed.sort_by_key(|(place, row)| {
+        (row.undone, *place, Reverse(alike(Path::new(&row.path), &job.path)))
+    });
     let mut emptied = None;
     for (place, row) in placed {
         let ledger = read(&row.scope)?;
