@@ -1,9 +1,10 @@
 //! The name of a block: CIDv1 with SHA2-256 and one of two codecs.
 //!
-//! The `cid` crate reads and writes the public form; this type keeps only what varies, so that it
+//! The `cid` crate reads the public form; this type keeps only what varies, so that it
 //! is small, `Copy`, and cannot hold a codec or hash outside the allow-list.
 
 use cid::serde::CID_SERDE_PRIVATE_IDENTIFIER;
+use data_encoding::BASE32_NOPAD;
 use serde::de::Visitor;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use sha2::{Digest, Sha256};
@@ -133,12 +134,6 @@ impl Cid {
             Ok(Ok(_)) | Err(_) => CidError::Form,
         }
     }
-
-    fn public(&self) -> cid::Cid {
-        let hash = cid::multihash::Multihash::wrap(SHA2_256, &self.digest)
-            .expect("32 bytes fit a multihash");
-        cid::Cid::new_v1(self.codec.code(), hash)
-    }
 }
 
 impl TryFrom<cid::Cid> for Cid {
@@ -157,9 +152,10 @@ impl TryFrom<cid::Cid> for Cid {
     }
 }
 
+/// In base 32, as multibase writes it. That crate would bring all its bases into what a page loads.
 impl fmt::Display for Cid {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.public().fmt(f)
+        write!(f, "b{}", BASE32_NOPAD.encode(&self.to_bytes()).to_ascii_lowercase())
     }
 }
 
@@ -236,6 +232,8 @@ mod tests {
             let codec = if raw { Codec::Raw } else { Codec::DagCbor };
             let cid = Cid::from_digest(codec, digest);
             prop_assert_eq!(Cid::from_bytes(&cid.to_bytes()).unwrap(), cid);
+            let public = cid::Cid::try_from(&cid.to_bytes()[..]).unwrap();
+            prop_assert_eq!(cid.to_string(), public.to_string());
             prop_assert_eq!(cid.to_string().parse::<Cid>().unwrap(), cid);
             prop_assert_eq!(crate::decode::<Cid>(&crate::encode(&cid).unwrap()).unwrap(), cid);
         }

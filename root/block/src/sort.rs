@@ -15,11 +15,20 @@ pub trait SharedSort<T> {
     fn shared_sort_by_key<K: Ord>(&mut self, key: impl Fn(&T) -> K) {
         self.shared_sort_by(|one, other| key(one).cmp(&key(other)));
     }
+
+    /// The same by their own order.
+    fn shared_sort(&mut self)
+    where
+        T: Ord,
+    {
+        self.shared_sort_by(T::cmp);
+    }
 }
 
 impl<T> SharedSort<T> for [T] {
     fn shared_sort_by(&mut self, compare: impl Fn(&T, &T) -> Ordering) {
-        if self.len() < 2 {
+        // Most are, and then nothing is allocated.
+        if self.is_sorted_by(|one, other| compare(one, other).is_le()) {
             return;
         }
         for (one, other) in swaps(self.len(), &|one, other| compare(&self[one], &self[other])) {

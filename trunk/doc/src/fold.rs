@@ -32,8 +32,8 @@ use merged::{Merging, empties, is_adrift};
 use rhizome_block::SharedSort;
 use rhizome_block::planted::{Bug, planted};
 use rhizome_schema::{
-    Code, DEPTH_MAX, DOCUMENT_BYTES_MAX, DocPath, FieldPath, Fields, Number, Value, compare,
-    union_key,
+    BLOB_KEY, Code, DEPTH_MAX, DOCUMENT_BYTES_MAX, DocPath, FieldPath, Fields, Number, Value,
+    compare, union_key,
 };
 use std::borrow::Cow;
 use std::cmp::Ordering;
@@ -255,7 +255,7 @@ fn each_leaf<'v>(
     for (name, value) in fields {
         at.push(name);
         match value {
-            Value::Map(below) if !below.is_empty() && !below.contains_key("__blob__") => {
+            Value::Map(below) if !below.is_empty() && has_fields(below) => {
                 each_leaf(below, at, leaves);
             }
             value => leaves.push((at.clone(), value)),
@@ -405,7 +405,7 @@ impl Fold<'_> {
         let covered = node.own.or(cover);
         let below = self.at.len();
         let mut map = match current {
-            Some(Value::Map(map)) => map,
+            Some(Value::Map(map)) if has_fields(&map) => map,
             // The way down is no map: a later one stays, an earlier one gives way to a map, and
             // removing a field below it removes nothing.
             other => {
@@ -501,7 +501,7 @@ impl Fold<'_> {
             self.lose(old.as_ref(), new.as_ref(), stamp, Why::Overwritten, removal);
         }
         match new {
-            Some(Value::Map(mut map)) => {
+            Some(Value::Map(mut map)) if has_fields(&map) => {
                 map.extend(stay);
                 Some(Value::Map(map))
             }
@@ -597,7 +597,7 @@ impl Fold<'_> {
             (None, Some(_)) if explicit => {}
             (None, _) => return,
             (Some(a), Some(b)) if a == b => return,
-            (Some(Value::Map(a)), Some(Value::Map(b))) => {
+            (Some(Value::Map(a)), Some(Value::Map(b))) if has_fields(a) && has_fields(b) => {
                 for (name, value) in a {
                     self.at.push(name.clone());
                     self.lose(Some(value), b.get(name), stamp, why, false);
@@ -609,6 +609,11 @@ impl Fold<'_> {
         }
         self.lost.push(Conflict { field: self.at.clone(), lost: loser.cloned(), stamp, why });
     }
+}
+
+/// Whether a map is one of fields: the reference to an attachment is one value, written as a map.
+pub(crate) fn has_fields(map: &Fields) -> bool {
+    !map.contains_key(BLOB_KEY)
 }
 
 fn take_value(record: &mut Record) -> Option<Value> {
@@ -625,7 +630,7 @@ fn put_value(record: &mut Record, value: Option<Value>) {
 
 fn split(value: Option<Value>) -> (Option<Fields>, Option<Value>) {
     match value {
-        Some(Value::Map(map)) => (Some(map), None),
+        Some(Value::Map(map)) if has_fields(&map) => (Some(map), None),
         other => (None, other),
     }
 }

@@ -10,6 +10,7 @@ use crate::change::{Change, Doc};
 use crate::documents::Documents;
 use crate::query::Query;
 use crate::run_query::AnswerError;
+use rhizome_block::SharedSort;
 use rhizome_log::Index;
 use rhizome_schema::DocPath;
 use rustc_hash::FxHashMap;
@@ -205,7 +206,7 @@ impl Listener {
             (Some(_), Some(now)) => Some((Kind::Modified, now)),
         };
         let mut steps: Vec<(Kind, Arc<Doc>)> = news.into_iter().filter_map(step).collect();
-        steps.sort_by(|(kind, a), (other, b)| {
+        steps.shared_sort_by(|(kind, a), (other, b)| {
             kind.cmp(other).then_with(|| self.target.compare(a, b))
         });
         steps.into_iter().map(|(kind, doc)| self.step(kind, doc)).collect()
@@ -247,8 +248,14 @@ fn read(
     }
 }
 
+/// Most changes that are put into a result with a limit one by one: each looks at all before it.
+const PLACED_MAX: usize = 512;
+
 /// The first documents of a result after changes, as far as they are known.
 fn first(query: &Query, before: &[Arc<Doc>], changes: &[&Change]) -> Option<Vec<Arc<Doc>>> {
+    if changes.len() > PLACED_MAX {
+        return None;
+    }
     let mut docs = before.to_vec();
     let full = query.limit == Some(before.len());
     let mut left = false;

@@ -3,7 +3,7 @@
 //! A batch is checked when it is made and again, just as strictly, when it arrives: bytes of
 //! another device are foreign. What a mutation does to a document is in [`crate::fold`]'s care.
 
-use rhizome_block::{CborError, Version, kind};
+use rhizome_block::{CborError, SharedSort, Version, kind};
 use rhizome_log::{EVENT_BYTES_MAX, Position};
 use rhizome_schema::{
     Code, DocPath, FIELD_DEPTH_MAX, FieldPath, Fields, Number, PathError, Reserved, Value,
@@ -379,7 +379,7 @@ impl Mutation {
         fields: impl Iterator<Item = &'a FieldPath>,
     ) -> Result<(), BatchError> {
         let mut fields: Vec<_> = fields.collect();
-        fields.sort_unstable();
+        fields.shared_sort();
         match fields.windows(2).find(|pair| pair[0].overlaps(pair[1])) {
             Some(pair) => {
                 Err(BatchError::Twice { path: self.path.clone(), field: pair[1].clone() })

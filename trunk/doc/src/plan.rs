@@ -4,6 +4,7 @@ use crate::condition::{Branch, Demand, Edge};
 use crate::field_index::{OVERFLOW, Part, PartKind, push_part};
 use crate::query::{Cursor, Direction, Query};
 use crate::scope::Scope;
+use rhizome_block::SharedSort;
 use rhizome_log::prefix_end;
 use rhizome_schema::{DocPath, Value, equal};
 
@@ -128,7 +129,7 @@ pub(crate) fn index_parts(query: &Query, branch: &Branch) -> Option<Vec<Part>> {
     if let Some((field, _)) = branch.contains() {
         parts.push(Part { field: field.clone(), kind: PartKind::Contains });
     }
-    parts.sort();
+    parts.shared_sort();
     let flipped = query.name_direction() == Direction::Descending;
     for (field, direction) in query.full_order() {
         let descending = (direction == Direction::Descending) != flipped;

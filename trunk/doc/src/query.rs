@@ -9,6 +9,7 @@ use crate::condition::{Branch, Condition, all};
 use crate::field_index::field;
 use crate::filter::{Filter, Operator};
 use crate::scope::Scope;
+use rhizome_block::SharedSort;
 use rhizome_schema::{Code, DocPath, FieldPath, Value, compare};
 use std::borrow::Cow;
 use std::cmp::Ordering;
@@ -361,7 +362,7 @@ impl Query {
     fn ranged(&self) -> Vec<&FieldPath> {
         let filters = self.filters().into_iter().filter(|one| one.operator.is_inequality());
         let mut ranged: Vec<_> = filters.map(|filter| &filter.field).collect();
-        ranged.sort_unstable();
+        ranged.shared_sort();
         ranged.dedup();
         ranged
     }

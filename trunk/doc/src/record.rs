@@ -7,7 +7,7 @@
 use crate::event_rows::Stored;
 use crate::shared::{self, Header};
 use crate::stamp::{Stamp, StampTree};
-use rhizome_block::Gather;
+use rhizome_block::{Gather, SharedSort};
 use rhizome_log::{Clock, LogId, Position};
 use rhizome_schema::binary::{self, BinaryError, Reader};
 use rhizome_schema::{FIELD_DEPTH_MAX, Fields, Value};
@@ -98,7 +98,7 @@ impl Record {
         let stamps = self.all_stamps();
         let mut logs: Vec<LogId> = stamps.iter().map(|stamp| stamp.log).collect();
         logs.extend(self.last.map(|(log, _)| log));
-        logs.sort_unstable();
+        logs.shared_sort();
         logs.dedup();
         let mut out = Vec::with_capacity(128 + self.value.as_deref().map_or(0, Value::fields_size));
         let version = self.version();
@@ -160,7 +160,7 @@ impl Record {
         self.stamps.each(&mut |stamp| stamps.push(stamp));
         stamps.extend(self.conflicts.iter().map(|conflict| conflict.stamp));
         stamps.extend(self.pending_last);
-        stamps.sort_unstable();
+        stamps.shared_sort();
         stamps.dedup();
         stamps
     }

@@ -7,6 +7,7 @@
 use crate::fold::find;
 use crate::mutation::{FieldOp, Merge, Mutation, Op};
 use crate::record::{Conflict, Record};
+use rhizome_block::SharedSort;
 use rhizome_schema::{DocPath, FieldPath, Fields, Value};
 
 impl Record {
@@ -15,7 +16,7 @@ impl Record {
     pub fn kept(&self, path: &DocPath) -> Option<Mutation> {
         let mut fields: Vec<&[String]> =
             self.conflicts.iter().map(|conflict| conflict.field.as_slice()).collect();
-        fields.sort_unstable();
+        fields.shared_sort();
         fields.dedup_by(|inner, outer| inner.starts_with(outer));
         // To write fields of a document that is gone would bring a part of it back.
         let whole = fields.first()?.is_empty() || self.value.is_none();

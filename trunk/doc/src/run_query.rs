@@ -9,6 +9,7 @@ use crate::plan::{Keys, Plan, Step, bounds, index_parts};
 use crate::query::{Direction, Query, QueryError};
 use crate::record::Record;
 use crate::scope::Scope;
+use rhizome_block::SharedSort;
 use rhizome_log::{Index, prefix_end};
 use rhizome_schema::{Code, DocPath};
 use rustc_hash::{FxBuildHasher, FxHashSet};
@@ -201,7 +202,7 @@ fn step(query: &Query, branch: &Branch, known: &[FieldIndex]) -> Result<Step, Ve
 
 /// Sorts documents. One sort for all orders: each of its own would be loaded by every page.
 pub(crate) fn sort(docs: &mut [Arc<Doc>], compare: &dyn Fn(&Doc, &Doc) -> std::cmp::Ordering) {
-    docs.sort_by(|a, b| compare(a, b));
+    docs.shared_sort_by(|a, b| compare(a, b));
 }
 
 /// Documents that were found, each once, as one result.

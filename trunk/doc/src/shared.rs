@@ -421,7 +421,9 @@ impl Record {
                 let (fields, names) = (self.value.as_deref(), field.names());
                 let find = |levels| crate::fold::find(fields?, &names[..levels]);
                 // A map would take the place of whatever else is on the way.
-                if (1..names.len()).filter_map(find).any(|one| !matches!(one, Value::Map(_))) {
+                let is_map =
+                    |one: &Value| matches!(one, Value::Map(map) if crate::fold::has_fields(map));
+                if !(1..names.len()).filter_map(find).all(is_map) {
                     return Err(SharedError::Below);
                 }
                 let plain = find(names.len());

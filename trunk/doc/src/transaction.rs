@@ -69,7 +69,7 @@ pub(crate) fn writer_of<'e>(event: &'e Stored, batch: &Batch, records: &Records)
     }
     let mut clock = writer.stamp.clock;
     for record in records.values() {
-        record.stamps.each(&mut |stamp| clock = clock.max(Clock(stamp.clock.0 + 1)));
+        record.stamps.each(&mut |stamp| clock = clock.max(Clock(stamp.clock.0.saturating_add(1))));
     }
     Writer { stamp: Stamp { clock, ..writer.stamp }, ..writer }
 }

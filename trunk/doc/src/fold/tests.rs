@@ -6,8 +6,9 @@ use crate::{
 };
 use expect_test::{Expect, expect};
 use proptest::prelude::*;
+use rhizome_block::{Cid, Codec};
 use rhizome_log::{Clock, Delivery, OpenEvent, Overlay, Position};
-use rhizome_schema::{Code, Fields, Number, Value};
+use rhizome_schema::{BlobRef, Code, Fields, Number, Value};
 
 /// Author, sequence number, hour, what the author knew, mutation.
 type Edit<'a> = (u8, u64, u64, &'a [(u8, u64)], Mutation);
@@ -49,6 +50,25 @@ fn the_later_edit_wins_and_the_earlier_one_is_kept() {
               [t] 2 by 2 Yielded
         "#]],
     );
+}
+
+#[test]
+fn an_attachment_loses_and_gives_way_as_a_whole() {
+    let photo = |byte: u8| {
+        let (link, key) = (Cid::of(Codec::Raw, &[byte]), [byte; 32]);
+        BlobRef { link, key, bytes: 1, depth: 0, media_type: "image/png".into(), name: None }
+    };
+    let put = |byte| update("n/a", &[("photo", FieldOp::Assign(photo(byte).to_value()))]);
+    let mut replica = Replica::default();
+    replica.commit(&event(1, 1, 10, &[], body(&[set("n/a", "{}")])));
+    for author in [2, 3] {
+        replica.commit(&event(author, 1, 10 * u64::from(author), &[(1, 1)], body(&[put(author)])));
+    }
+    let shown = replica.show("n/a");
+    assert!(shown.lines().count() == 2 && shown.contains("  [photo] "), "{shown}");
+    let caption = assign("n/a", "photo.caption", "1");
+    replica.commit(&event(3, 2, 40, &[(1, 1), (2, 1)], body(&[caption])));
+    assert_eq!(replica.show("n/a").lines().next(), Some(r#"{"photo":{"caption":1}}"#));
 }
 
 #[test]

@@ -47,7 +47,7 @@ fn marks_end(operations: &[Op]) -> bool {
 }
 
 fn decode(edit: &[u8]) -> Option<Change> {
-    let is_plain = edit.get(8) == Some(&PLAIN_CHUNK) && !counters::are_too_large(edit);
+    let is_plain = edit.get(8) == Some(&PLAIN_CHUNK) && counters::fit(edit);
     let change = is_plain.then(|| guarded(|| Change::from_bytes(edit.to_vec()).ok())).flatten();
     change.filter(|change| change.len() <= EDIT_OPS_MAX && has_checksum(edit, change))
 }
