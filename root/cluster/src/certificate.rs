@@ -109,6 +109,9 @@ pub enum CertificateError {
         /// The device.
         device: DeviceId,
     },
+    /// More signed than there can be voters.
+    #[error("certificate has more than {CERTIFICATE_ACKS_MAX} acknowledgements")]
+    TooMany,
     /// Fewer than a majority signed.
     #[error("{have} of {voters} voters acknowledged, {needed} are needed")]
     NoMajority {
@@ -150,8 +153,12 @@ impl Certificate {
         trusted: &BTreeSet<DeviceId>,
         known: &[(DeviceId, Signature)],
     ) -> Result<(), CertificateError> {
+        // It is stored and passed on as it is, so nothing may be padded.
+        if self.acks.len() > CERTIFICATE_ACKS_MAX {
+            return Err(CertificateError::TooMany);
+        }
         let mut signers = BTreeSet::new();
-        for (device, sig) in self.acks.iter().take(CERTIFICATE_ACKS_MAX) {
+        for (device, sig) in &self.acks {
             if !voters.contains(device) {
                 return Err(CertificateError::NoVoter { device: *device });
             }

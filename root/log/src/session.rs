@@ -21,6 +21,9 @@ pub const EVENTS_UNDER_WAY_MAX: u64 = 4 * crate::RUN_EVENTS_MAX as u64;
 /// So many bytes under way to one peer, and no other run begins.
 pub const BYTES_UNDER_WAY_MAX: usize = 4 * crate::RUN_BYTES_MAX;
 
+/// Most logs that a peer is believed to hold beyond as many as are here: it can make up any.
+const LOGS_BEYOND_MAX: usize = 1 << 16;
+
 /// What the outside world tells the session.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum SessionInput {
@@ -104,7 +107,9 @@ impl Session {
             SessionInput::TheirsMoved(heads) => {
                 for (log, seq) in heads {
                     self.refused.remove(&log);
-                    raise(&mut self.theirs, log, seq);
+                    if self.theirs.len() < self.ours.len() + LOGS_BEYOND_MAX || self.knows(&log) {
+                        raise(&mut self.theirs, log, seq);
+                    }
                 }
             }
             SessionInput::Shipped { log, to, bytes } => {
@@ -114,6 +119,10 @@ impl Session {
                 raise(&mut self.shipped, log, to);
                 self.sent.push(Sent { log, to, bytes });
             }
+            SessionInput::Refused(log)
+            | SessionInput::Enough(log)
+            | SessionInput::Wanted { log, .. }
+                if !self.knows(&log) => {}
             SessionInput::Refused(log) => {
                 self.refused.insert(log);
             }
@@ -130,10 +139,13 @@ impl Session {
         }
         let (theirs, shipped) = (&self.theirs, &self.shipped);
         self.sent.retain(|Sent { log, to, .. }| {
-            !self.refused.contains(log)
-                && (seq_of(theirs, log) + 1..=seq_of(shipped, log)).contains(to)
+            !self.refused.contains(log) && seq_of(theirs, log) < *to && *to <= seq_of(shipped, log)
         });
         self.announcement().into_iter().chain(self.next_run()).collect()
+    }
+
+    fn knows(&self, log: &LogId) -> bool {
+        self.ours.contains_key(log) || self.theirs.contains_key(log)
     }
 
     /// Events the peer is known to lack.
@@ -190,7 +202,7 @@ impl Session {
             .iter()
             .filter(|(log, _)| !self.refused.contains(log))
             .map(|(log, shipped)| shipped.saturating_sub(seq_of(&self.theirs, log)))
-            .sum()
+            .fold(0, u64::saturating_add)
     }
 }
 
@@ -211,6 +223,18 @@ mod tests {
 
     fn log(n: u8) -> LogId {
         LogId { author: DeviceId([n; 32]), tag: LogTag([0; 16]), incarnation: 0 }
+    }
+
+    #[test]
+    fn made_up_logs_and_heads_fill_nothing_and_overflow_nothing() {
+        let mut session = Session::default();
+        session.step(SessionInput::OursMoved(vec![(log(1), 5)]));
+        session.step(SessionInput::Shipped { log: log(1), to: 5, bytes: 9 });
+        let made_up = (0..70_000).map(|incarnation| (LogId { incarnation, ..log(2) }, 1));
+        session.step(SessionInput::TheirsMoved(made_up.chain([(log(1), u64::MAX)]).collect()));
+        assert_eq!((session.theirs.len(), session.lacking()), (LOGS_BEYOND_MAX + 2, 0));
+        session.step(SessionInput::Enough(log(3)));
+        assert!(session.lazy.is_empty());
     }
 
     #[test]

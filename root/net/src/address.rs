@@ -137,8 +137,9 @@ impl FromStr for PeerAddress {
             }
             (checked_name(host)?, port)
         };
-        // `u16::from_str` takes "+5" too.
-        let port = Some(port).filter(|port| port.bytes().all(|byte| byte.is_ascii_digit()));
+        // `u16::from_str` takes "+5" too, and any number of zeros in front.
+        let port = Some(port)
+            .filter(|port| port.len() <= 5 && port.bytes().all(|byte| byte.is_ascii_digit()));
         let port: u16 = port.and_then(|port| port.parse().ok()).ok_or(AddressError::BadPort)?;
         if port == 0 { Err(AddressError::BadPort) } else { Ok(Self { host, port }) }
     }
@@ -272,6 +273,7 @@ mod tests {
         check("example.org:0", Err(AddressError::BadPort));
         check("example.org:65536", Err(AddressError::BadPort));
         check("example.org:+5", Err(AddressError::BadPort));
+        check("example.org:000005", Err(AddressError::BadPort));
         check(":4433", Err(AddressError::BadHost));
         check("exa mple:4433", Err(AddressError::BadHost));
         check("a..b:4433", Err(AddressError::BadHost));

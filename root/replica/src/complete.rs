@@ -15,6 +15,15 @@ use rhizome_log::{
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+/// Most bytes of an app's name: those are domain names, and every checkpoint repeats them.
+pub const APP_BYTES_MAX: usize = 255;
+
+/// Whether documents can be kept under a name. What a device says of others counts as nothing.
+#[must_use]
+pub fn is_app_name(app: &str) -> bool {
+    (1..=APP_BYTES_MAX).contains(&app.len()) && !app.contains(char::is_control)
+}
+
 impl Replica {
     pub(crate) fn complete(
         &mut self,
@@ -182,9 +191,12 @@ impl Replica {
         }
         let previous = state.row.clock;
         let opened = |log: &LogId| self.logs.get(log).map_or(0, |state| state.row.opened);
-        let waits = |dep: &Dep| opened(&dep.log) < dep.seq && !self.is_lost_cause(dep);
-        if row.deps.iter().any(waits) {
-            return Ok(false);
+        let waits = |dep: &&Dep| opened(&dep.log) < dep.seq && !self.is_lost_cause(dep);
+        for dep in row.deps.iter().filter(waits) {
+            // Where another event stands, the order may not wait either.
+            if self.event_id(access, &dep.log, dep.seq)?.is_none_or(|there| there == dep.id) {
+                return Ok(false);
+            }
         }
         let said = payload.as_ref().map(|payload| payload.effective_clock(previous));
         let mut clock = said.unwrap_or_else(|| previous.next());
@@ -202,6 +214,7 @@ impl Replica {
         let app = payload
             .as_ref()
             .and_then(|payload| payload.app.as_deref())
+            .filter(|app| is_app_name(app))
             .filter(|app| self.keys.log_tag(app) == log.tag || self.keys.is_adopted(log.tag))
             .map(Arc::<str>::from);
         let clock = row.clock;

@@ -296,9 +296,9 @@ pub(crate) fn brings_secrets(record: &ControlRecord) -> bool {
     body.epoch().is_some() || matches!(body, ControlBody::AddDevice(_) | ControlBody::Adopt(_))
 }
 
-/// Whether a log up to `seq` is of whoever is or was a device, or was adopted.
+/// Whether a log up to `seq` is of whoever is or was a device with keys, or was adopted.
 pub(crate) fn belongs(state: &ControlState, log: &LogId, seq: u64) -> bool {
-    state.device(&log.author).is_some()
+    state.device(&log.author).is_some_and(rhizome_identity::Device::holds_keys)
         || state.adopted().any(|(_, adopted)| within(&adopted.heads, log, seq))
 }
 

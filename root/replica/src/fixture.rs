@@ -202,6 +202,7 @@ fn base() -> Base {
             allowed: Some(Head { seq: 300, id: EventId(cid(b"event")) }),
             clock: Clock::at_ms(1_700_000_000_000),
             knows: vec![(LogId { incarnation: 1, ..log() }, 4)],
+            knows_whole: Vec::new(),
             app: Some("org.rhizome.pod".to_owned()),
         }],
         manifest: Some(cid(b"manifest")),
@@ -212,7 +213,9 @@ fn base() -> Base {
 fn a_host_is_shown_of_a_base_neither_apps_nor_clocks_nor_who_knew_what() {
     // Each field is named, so that a new one is thought about.
     let Base { k: _, v: _, seen: _, control: _, generations: _, logs, manifest } = base().blinded();
-    let BaseLog { log: _, head: _, placed: _, allowed: _, clock, knows, app } = &logs[0];
+    let BaseLog { log: _, head: _, placed: _, allowed: _, clock, knows, knows_whole, app } =
+        &logs[0];
+    assert!(knows_whole.is_empty());
     assert_eq!((*clock, knows.len(), app, manifest), (Clock::default(), 0, &None, None));
 }
 

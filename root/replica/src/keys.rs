@@ -2,17 +2,19 @@
 //!
 //! Secrets of epochs come out of the control log: each is wrapped to every live sealing key, with
 //! the one before it sealed under the new one. A cloud peer has no sealing key and gets none.
+//!
+//! Whoever was an admin once can hand out any bytes as the secret of any epoch. The true one is
+//! known by opening what the epoch's own record has sealed: an envelope commits to its key.
 
 use rhizome_block::planted::{Bug, planted};
 use rhizome_block::{Cid, Version, decode, encode, kind};
 use rhizome_identity::{
-    ControlState, DeviceId, DeviceKeys, EpochId, IdentityId, RecoveryKit, SealingPublic,
+    ControlState, DeviceId, DeviceKeys, Epoch, EpochId, IdentityId, RecoveryKit, SealingPublic,
     SigningKeys, SigningPublic, Wrap,
 };
 use rhizome_log::LogTag;
 use rhizome_seal::{EpochSecret, EventKey, Secret};
 use serde::{Deserialize, Serialize};
-use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use zeroize::Zeroizing;
 
@@ -57,15 +59,19 @@ pub struct ReplicaKeys {
     fixed: Option<Secret>,
     adopted: BTreeMap<IdentityId, Secret>,
     adopted_tags: BTreeSet<LogTag>,
-    /// Epochs whose secrets came with an adopted identity. Its keys say what their author liked, so
-    /// a secret that this identity's own records bring takes the place of one of them.
+    /// Epochs whose secrets came with an adopted identity, and are not of its chain. Its keys say
+    /// what their author liked, so a secret that this identity's own records bring goes before.
     borrowed: BTreeSet<EpochId>,
     event_keys: BTreeMap<(EpochId, LogTag), EventKey>,
-    /// Epochs of branches that lost, by the epoch that took their secrets along.
+    /// By each epoch whose record was opened, the epochs of lost branches that it took along.
     along: BTreeMap<EpochId, Vec<EpochId>>,
-    /// By an epoch whose secret is not known: the one before it, and what it holds of that. The
-    /// secret may come along with a later one, and open this then.
+    /// By each other epoch but the first: the one before it, and what its record holds of that.
+    /// The secret may come along with a later one, and open this then.
     unopened: BTreeMap<EpochId, (EpochId, Vec<u8>)>,
+    /// Epochs of which the last record that speaks of them gives another secret than the true one.
+    belied: BTreeSet<EpochId>,
+    /// Whether the secret of the first epoch was wrapped for this device, and is more than hearsay.
+    was_given_first: bool,
 }
 
 kind! {
@@ -103,6 +109,16 @@ impl ReplicaKeys {
         all
     }
 
+    /// Keys that open what is wrapped to the recovery kit; the signing half is of nobody.
+    #[must_use]
+    pub fn of_kit(kit: &RecoveryKit, state: &ControlState) -> Self {
+        let mut bytes = Zeroizing::new([0; DeviceKeys::BYTES]);
+        bytes[32..].copy_from_slice(&*kit.sealing_secret());
+        let mut keys = Self::trusted(state.root(), DeviceKeys::from_bytes(&bytes));
+        keys.learn(state);
+        keys
+    }
+
     /// The same, and what was sealed for the device that this one was before.
     #[must_use]
     pub fn and_earlier(mut self, keys: Option<DeviceKeys>) -> Self {
@@ -128,6 +144,8 @@ impl ReplicaKeys {
             event_keys: BTreeMap::new(),
             along: BTreeMap::new(),
             unopened: BTreeMap::new(),
+            belied: BTreeSet::new(),
+            was_given_first: false,
         }
     }
 
@@ -163,7 +181,7 @@ impl ReplicaKeys {
     /// Learns the epochs of a control state that counts.
     pub fn learn(&mut self, state: &ControlState) {
         self.hold(state);
-        self.newest = state.epochs().rev().map(|epoch| epoch.id).find(|id| self.has_epoch(id));
+        self.newest = state.epochs().rev().map(|epoch| epoch.id).find(|id| self.is_proven(id));
         if planted(Bug::OldKeysUsed) {
             self.newest = state.epochs().map(|epoch| epoch.id).find(|id| self.has_epoch(id));
         }
@@ -179,28 +197,32 @@ impl ReplicaKeys {
         let own: Vec<DeviceKeys> = self.sealing.iter().chain(&self.earlier).cloned().collect();
         let info = epoch_info(&self.root);
         let epochs: Vec<_> = state.epochs().collect();
-        for epoch in &epochs {
-            if self.secrets.contains_key(&epoch.id) && !self.borrowed.contains(&epoch.id) {
+        for pair in epochs.windows(2) {
+            let (older, newer) = (pair[0].id, pair[1]);
+            if !self.along.contains_key(&newer.id) {
+                self.unopened.entry(newer.id).or_insert_with(|| (older, newer.previous.clone()));
+            }
+        }
+        for (at, epoch) in epochs.iter().enumerate() {
+            // It may have come before its record.
+            if let Some(held) = self.secrets.get(&epoch.id).cloned() {
+                self.prove(epoch.id, held);
+            }
+            if self.is_proven(&epoch.id) {
                 continue;
             }
             let opened = own.iter().find_map(|keys| {
                 let wrapped = epoch.wraps.get(&keys.sealing_public())?;
                 rhizome_seal::unwrap(keys.sealing_secret(), &info, wrapped).ok()
             });
-            if let Some((epoch_secret, fixed)) = opened.as_ref().and_then(|bytes| split(bytes)) {
-                self.take_secret(epoch.id, epoch_secret);
+            if let Some((secret, fixed)) = opened.as_ref().and_then(|bytes| split(bytes)) {
                 self.fixed.get_or_insert(fixed);
+                self.take_wrapped(&epochs[..=at], secret);
             }
         }
-        for pair in epochs.windows(2).rev() {
-            self.learn_previous(pair[0].id, pair[1].id, &pair[1].previous);
-        }
-        while let Some(newer) = self.unopened.keys().copied().find(|id| self.has_epoch(id)) {
-            let (older, sealed) = self.unopened.remove(&newer).expect("it was found");
-            self.learn_previous(older, newer, &sealed);
-        }
         for (identity, adopted) in state.adopted() {
-            self.learn_adopted(identity, adopted.state.root(), &adopted.keys);
+            let epochs: Vec<EpochId> = adopted.state.epochs().map(|epoch| epoch.id).collect();
+            self.learn_adopted(identity, (adopted.state.root(), &epochs), &adopted.keys);
         }
     }
 
@@ -222,33 +244,74 @@ impl ReplicaKeys {
         Some(split(&bytes)?.0)
     }
 
-    /// Takes a secret that a record of this identity brings, unless one did before.
-    fn take_secret(&mut self, epoch: EpochId, secret: EpochSecret) {
-        if self.borrowed.remove(&epoch) {
-            self.secrets.remove(&epoch);
-            self.event_keys.clear();
-        }
-        self.secrets.entry(epoch).or_insert(secret);
+    /// Whether the secret that is held of an epoch is the one of its record. The first epoch has
+    /// none that could tell: its secret comes with the admission, before anybody else is heard.
+    pub(crate) fn is_proven(&self, epoch: &EpochId) -> bool {
+        let is_first = epoch.n == 0 && self.has_epoch(epoch) && !self.borrowed.contains(epoch);
+        is_first || self.along.contains_key(epoch)
     }
 
-    fn learn_previous(&mut self, older: EpochId, newer: EpochId, sealed: &[u8]) {
-        if self.along.contains_key(&newer) {
-            return;
+    /// Takes what was wrapped for the last of these epochs. Where that one's author lied to the
+    /// kit, the kit has admitted this device with the secret of an earlier one.
+    fn take_wrapped(&mut self, epochs: &[&Epoch], secret: EpochSecret) {
+        let is_admission = self.secrets.is_empty();
+        let epochs = if is_admission { epochs } else { &epochs[epochs.len() - 1..] };
+        let is_proven = epochs.iter().rev().any(|epoch| self.prove(epoch.id, secret.clone()));
+        if !is_proven && epochs[0].id.n == 0 {
+            self.was_given_first = true;
+            self.take_secret(epochs[0].id, secret);
         }
-        let Some(secret) = self.secrets.get(&newer) else {
-            self.unopened.entry(newer).or_insert_with(|| (older, sealed.to_vec()));
-            return;
-        };
-        let key = EventKey::derive(secret, &PREVIOUS_TAG);
-        let Ok(bytes) = key.open(&epoch_info(&self.root), sealed) else { return };
-        let Some((secret, rest)) = bytes.split_first_chunk::<32>() else { return };
-        self.take_secret(older, EpochSecret::from_bytes(*secret));
-        let mut along = Vec::new();
-        for (id, secret) in rest.chunks_exact(ALONG_BYTES).filter_map(read_along) {
-            self.take_secret(id, secret);
-            along.push(id);
+    }
+
+    /// Takes a secret that a record of this identity brings, unless one did before.
+    fn take_secret(&mut self, epoch: EpochId, secret: EpochSecret) {
+        if self.borrowed.contains(&epoch) || !self.has_epoch(&epoch) {
+            self.replace_secret(epoch, secret);
+        } else if self.secret_of(&epoch).is_some_and(|held| held.as_bytes() == secret.as_bytes()) {
+            self.belied.remove(&epoch);
+        } else if self.is_proven(&epoch) && (epoch.n > 0 || self.was_given_first) {
+            self.belied.insert(epoch);
         }
-        self.along.insert(newer, along);
+    }
+
+    /// Epochs whose true secrets a newcomer would not find, unless the next one takes them along.
+    pub(crate) fn belied(&self) -> impl Iterator<Item = EpochId> {
+        self.belied.iter().copied()
+    }
+
+    fn replace_secret(&mut self, epoch: EpochId, secret: EpochSecret) {
+        self.borrowed.remove(&epoch);
+        if self.secrets.insert(epoch, secret).is_some() {
+            self.event_keys.clear();
+        }
+    }
+
+    /// Takes a secret in place of any other if it opens the epoch's record, and then all that this
+    /// leads to. Says whether it does.
+    fn prove(&mut self, epoch: EpochId, secret: EpochSecret) -> bool {
+        let Some(mut brought) = self.open_previous(epoch, secret) else { return false };
+        while let Some((epoch, secret)) = brought.pop() {
+            match self.open_previous(epoch, secret.clone()) {
+                Some(more) => brought.extend(more),
+                None => self.take_secret(epoch, secret),
+            }
+        }
+        true
+    }
+
+    /// One step of that: the secrets that the record holds.
+    fn open_previous(&mut self, epoch: EpochId, secret: EpochSecret) -> Option<Vec<Brought>> {
+        let (older, sealed) = self.unopened.get(&epoch)?;
+        let key = EventKey::derive(&secret, &PREVIOUS_TAG);
+        let bytes = Zeroizing::new(key.open(&epoch_info(&self.root), sealed).ok()?);
+        let (before, rest) = bytes.split_first_chunk::<32>()?;
+        let mut brought: Vec<_> = rest.chunks_exact(ALONG_BYTES).filter_map(read_along).collect();
+        self.along.insert(epoch, brought.iter().map(|(id, _)| *id).collect());
+        // Looked at last: what is taken along may correct what older records say.
+        brought.insert(0, (*older, EpochSecret::from_bytes(*before)));
+        self.unopened.remove(&epoch);
+        self.replace_secret(epoch, secret);
+        Some(brought)
     }
 
     /// Whether every device that holds the newest epoch's secret finds this one.
@@ -257,7 +320,12 @@ impl ReplicaKeys {
         state.epochs().any(|one| one.id == *epoch || along(one.id))
     }
 
-    fn learn_adopted(&mut self, identity: IdentityId, root: SigningPublic, sealed: &[u8]) {
+    fn learn_adopted(
+        &mut self,
+        identity: IdentityId,
+        (root, chain): (SigningPublic, &[EpochId]),
+        sealed: &[u8],
+    ) {
         if self.adopted.contains_key(&identity) {
             return;
         }
@@ -275,8 +343,11 @@ impl ReplicaKeys {
             }
         };
         for (epoch, secret) in keys.epochs {
-            if let Entry::Vacant(unknown) = self.secrets.entry(epoch) {
-                unknown.insert(EpochSecret::from_bytes(secret.into_array()));
+            let secret = EpochSecret::from_bytes(secret.into_array());
+            if chain.contains(&epoch) {
+                self.replace_secret(epoch, secret);
+            } else if !self.has_epoch(&epoch) {
+                self.secrets.insert(epoch, secret);
                 self.borrowed.insert(epoch);
             }
         }
@@ -384,7 +455,13 @@ impl ReplicaKeys {
     ) -> Option<(Vec<Wrap>, Vec<u8>)> {
         let secret = rhizome_seal::keyed_hash(entropy, "rhizome new epoch v1", &[]);
         let secret = EpochSecret::from_bytes(secret);
-        let wraps = wrap_all(&self.root, &secret, self.fixed.as_ref()?, recipients, entropy)?;
+        let fixed = self.fixed.as_ref()?;
+        // A thief may have let in a key for which nothing can be sealed, so that nobody is removed.
+        let wraps = recipients.into_iter().flat_map(|recipient| {
+            let empty = || vec![Wrap { recipient, bytes: Vec::new() }];
+            wrap_all(&self.root, &secret, fixed, [recipient], entropy).unwrap_or_else(empty)
+        });
+        let wraps = wraps.collect();
         let nonce = nonce_of(entropy, "rhizome previous nonce v1");
         let mut plain = Zeroizing::new(before.as_bytes().to_vec());
         for (id, secret) in along {
@@ -435,17 +512,22 @@ impl ReplicaKeys {
         Some(seal_name(self.newest_secret()?, name, entropy))
     }
 
-    /// Opens a device's name, under whichever epoch it was sealed.
+    /// Opens a device's name, under whichever epoch it was sealed. One that nobody could type to
+    /// remove the device counts as none.
     #[must_use]
     pub fn open_name(&self, sealed: &[u8]) -> Option<String> {
-        String::from_utf8(self.open_with_any(&NAME_TAG, NAME_INFO, sealed)?).ok()
+        let name = String::from_utf8(self.open_with_any(&NAME_TAG, NAME_INFO, sealed)?).ok()?;
+        (name.trim() == name && !name.contains(char::is_control)).then_some(name)
     }
 }
 
 /// Bytes of an epoch that a later one takes along: number, record, secret.
 const ALONG_BYTES: usize = 4 + 36 + 32;
 
-fn read_along(bytes: &[u8]) -> Option<(EpochId, EpochSecret)> {
+/// What a record says to be the secret of another epoch.
+type Brought = (EpochId, EpochSecret);
+
+fn read_along(bytes: &[u8]) -> Option<Brought> {
     let (n, rest) = bytes.split_first_chunk::<4>()?;
     let (record, secret) = rest.split_first_chunk::<36>()?;
     let id = EpochId { n: u32::from_be_bytes(*n), record: Cid::from_bytes(record).ok()? };
@@ -481,7 +563,7 @@ pub(crate) fn wrap_all(
     recipients.into_iter().map(wrap).collect()
 }
 
-pub(crate) fn split(bytes: &[u8]) -> Option<(EpochSecret, Secret)> {
+fn split(bytes: &[u8]) -> Option<(EpochSecret, Secret)> {
     let bytes: &[u8; WRAPPED_BYTES] = bytes.try_into().ok()?;
     let (secret, fixed) = bytes.split_first_chunk::<32>()?;
     Some((EpochSecret::from_bytes(*secret), Secret::from_bytes(fixed.try_into().ok()?)))
@@ -518,7 +600,7 @@ mod tests {
             &encode(&adopted).unwrap(),
         );
         let identity = IdentityId(Cid::of(rhizome_block::Codec::DagCbor, b"another"));
-        keys.learn_adopted(identity, theirs, &sealed);
+        keys.learn_adopted(identity, (theirs, &[]), &sealed);
         let known = |keys: &ReplicaKeys, n| *keys.secret_of(&epoch(n)).unwrap().as_bytes();
         assert_eq!((known(&keys, 0), known(&keys, 1)), ([3; 32], [5; 32]));
         keys.event_key(&epoch(1), &LogTag([8; 16])).unwrap();

@@ -50,6 +50,7 @@ pub use access::{Access, ReplicaError};
 pub use checkpoints::base::{Base, BaseKind, BaseLog};
 pub use checkpoints::bootstrap::{JournalBase, JournalStart};
 pub use checkpoints::prune::{Keep, PruneObstacle, Pruned, is_pruned, outlasts_prune};
+pub use complete::{APP_BYTES_MAX, is_app_name};
 pub use control::command::{Command, CommandError, Outcome, RevokeReason};
 pub use control::genesis::{FOLD_VERSION, Founding, found};
 pub use control::lost_removal::OverruledRemoval;

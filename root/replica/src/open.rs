@@ -9,9 +9,11 @@ use crate::damage::missing_tail::MissingTail;
 use crate::keys::ReplicaKeys;
 use crate::replica::{LogState, OrderState, Replica, Role};
 use crate::rows::{self, LogRow, OrderRow, space};
-use rhizome_block::Gather;
+use rhizome_block::{Cid, Gather, SharedSort};
 use rhizome_cluster::{Chain, EffectCursors, genesis_chain};
-use rhizome_identity::{ControlLog, ControlRecord, Genesis, TENTATIVE_MAX};
+use rhizome_identity::{
+    CommitError, ControlError, ControlLog, ControlRecord, ControlState, Genesis, TENTATIVE_MAX,
+};
 use rhizome_log::{Clock, IndexError, LogId, LogTag};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -48,7 +50,6 @@ impl Replica {
         let row: Option<OrderRow> = rows::get(access.index, &rows::order_key())?;
         let mut records = Records::default();
         let control = open_control(genesis, access, row.as_ref(), &mut keys, &mut records)?;
-        keys.learn(control.state());
         let row = row.unwrap_or_else(|| OrderRow::at(start, control.committed_head()));
         let next_incarnations = open_next_incarnations(access)?;
         let mut replica = Self {
@@ -147,19 +148,16 @@ fn open_control(
     keys: &mut ReplicaKeys,
     known: &mut Records,
 ) -> Result<ControlLog, ReplicaError> {
-    let mut control = ControlLog::new(genesis);
-    let mut records = Vec::new();
+    let mut stored = Vec::new();
     access.index.scan_prefix(&[space::CONTROL], &mut |_, bytes| {
-        records.push(bytes.to_vec());
+        stored.push(ControlRecord::from_bytes(bytes));
         ControlFlow::Continue(())
     })?;
-    let mut parents = BTreeMap::new();
-    let mut read = Vec::new();
-    for bytes in records {
-        let record = ControlRecord::from_bytes(&bytes).map_err(|error| unfit(&error))?;
-        parents.insert(record.cid(), record.prev());
-        read.push(record);
+    let mut records = Vec::new();
+    for record in stored {
+        records.push(record.map(|record| (record.cid(), record)).map_err(|error| unfit(&error))?);
     }
+    let parents: BTreeMap<_, _> = records.iter().map(|(cid, one)| (*cid, one.prev())).gather();
     known.durable.extend(parents.keys());
     let mut committed = Vec::new();
     let mut at = row.map(|row| row.control);
@@ -167,26 +165,56 @@ fn open_control(
         committed.push(cid);
         at = Some(prev);
     }
-    for record in read {
-        // What is final is so again, but somewhat later: a commit forgets the branches that lost,
-        // and their secrets are wanted, too. Not much later, because few may be tentative at once.
-        if record.height() > committed_height(&control) + OPEN_AT_ONCE
-            && let Some(cid) = committed.pop()
-        {
-            control.commit(cid).map_err(|error| unfit(&error))?;
-        }
-        let (cid, brings) = (record.cid(), brings_secrets(&record));
-        if let Err(error) = control.insert(record) {
-            tracing::warn!(%error, "a stored control record is refused");
-        }
-        if let Some(state) = control.state_after(&cid).filter(|_| brings) {
-            keys.hold(state);
-        }
-    }
+    committed.reverse();
+    let mut control = ControlLog::new(genesis);
+    let others = place_stored(&mut control, records, &committed).map_err(|error| unfit(&error))?;
     if let Some(row) = row {
         control.commit(row.control).map_err(|error| unfit(&error))?;
     }
+    // What counts first: whoever was an admin once can write any branch that lost.
+    keys.learn(control.state());
+    others.iter().for_each(|state| keys.hold(state));
+    keys.learn(control.state());
     Ok(control)
+}
+
+/// Places stored records, and makes `chain` final. Returns the states after the others that bring
+/// secrets.
+fn place_stored(
+    control: &mut ControlLog,
+    mut records: Vec<(Cid, ControlRecord)>,
+    chain: &[Cid],
+) -> Result<Vec<ControlState>, CommitError> {
+    let is_final = |(cid, record): &(Cid, ControlRecord)| {
+        usize::try_from(record.height()).is_ok_and(|at| chain.get(at.wrapping_sub(1)) == Some(cid))
+    };
+    records.shared_sort_by_key(|one| (one.1.height(), !is_final(one)));
+    let (mut others, mut crowded_out) = (Vec::new(), Vec::new());
+    for one @ (cid, record) in &records {
+        // What is final is so again, but somewhat later: a commit forgets the branches that lost,
+        // and their secrets are wanted, too. Not much later, because few may be tentative at once.
+        let done = committed_height(control);
+        if is_final(one) && control.is_full_behind(&record.prev()) {
+            control.commit(record.prev())?;
+        } else if record.height() > done + OPEN_AT_ONCE
+            && let Some(next) = usize::try_from(done).ok().and_then(|at| chain.get(at))
+        {
+            control.commit(*next)?;
+        }
+        match control.insert(record.clone()) {
+            Err(ControlError::Full { .. }) => crowded_out.push(record),
+            Err(error) => tracing::warn!(%error, "a stored control record is refused"),
+            Ok(_) if is_final(one) || !brings_secrets(record) => {}
+            Ok(_) => others.extend(control.state_after(cid).cloned()),
+        }
+    }
+    if let Some(last) = chain.last() {
+        control.commit(*last)?;
+    }
+    for record in crowded_out {
+        let _ = control.insert(record.clone());
+    }
+    Ok(others)
 }
 
 /// Rows that are no control log of this identity are the index's fault: another one may help.

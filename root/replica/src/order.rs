@@ -16,7 +16,10 @@ use crate::input::{Alarm, CloseReason, Effect, OrderCommand, OrderNews};
 use crate::removed::quarantine::{Vouched, ends_forked};
 use crate::replica::{Replica, Role};
 use crate::rows::{self, EntryRow, EventRow};
-use rhizome_block::planted::{Bug, planted};
+use rhizome_block::{
+    SharedSort,
+    planted::{Bug, planted},
+};
 use rhizome_cluster::{Certificate, CertificateError, Chain, Entry, EntryBody, Ready, Sequencer};
 use rhizome_identity::{ControlBody, ControlRecord, DeviceId};
 use rhizome_log::{ChainPosition, Dep, Head, Index, LogId, Position, RunSignature};
@@ -118,7 +121,7 @@ impl Replica {
             let held = slow.iter().filter_map(here).map(|peer| peer.session.theirs(log));
             let mut held: Vec<u64> = held.map(|seq| seq.min(state.row.signed)).collect();
             held.retain(|seq| *seq > placed);
-            held.sort_unstable();
+            held.shared_sort();
             let Some(seq) = held.into_iter().nth_back(needed - 1) else { continue };
             // A stretch ends where its author signed, whatever a voter says.
             let signature: Option<RunSignature> =
@@ -440,17 +443,18 @@ impl Replica {
         if !self.keys.can_read() {
             return Ok(true);
         }
-        let at = Position::from(self.order.applied);
+        let (at, mut void) = (Position::from(self.order.applied), Vec::new());
         loop {
             let state = self.control.committed_state();
             let placed = |log: &LogId| self.logs.get(log).map_or(0, |state| state.row.placed);
             // Nobody waits for the other branch of a log that was forked.
             let comes = |dep: &Dep| dep.seq <= placed(&dep.log) || !ends_forked(state, &dep.log);
+            let comes = |dep: &Dep| comes(dep) && !void.contains(dep);
             let deps = |ready: Ready| {
                 Ok::<_, ReplicaError>(deps_of(access, ready)?.into_iter().filter(comes).collect())
             };
             ready.extend(self.cursors.advance(deps)?.into_iter().map(|ready| (ready, at)));
-            match self.vouch(access)? {
+            match self.vouch(access, &mut void)? {
                 Vouched::Nothing => return Ok(true),
                 Vouched::Some => {}
                 Vouched::Missing => return Ok(false),

@@ -22,7 +22,7 @@ use crate::input::{CloseReason, Effect};
 use crate::order::ENTRIES_MAX;
 use crate::peers::message::{ControlHead, Hello, Message};
 use crate::pins::fetch::Pace;
-use crate::pins::offers::Offers;
+use crate::pins::offers::{NAMES_MAX, Offers};
 use crate::replica::{Replica, Role};
 use rhizome_block::Cid;
 use rhizome_block::planted::{Bug, planted};
@@ -372,7 +372,9 @@ impl Replica {
         while let Some(effect) = todo.pop() {
             match effect {
                 SessionEffect::Announce(heads) => {
-                    effects.push(Effect::Send(device, Message::Heads { heads }));
+                    let parts = heads.chunks(NAMES_MAX).map(<[_]>::to_vec);
+                    effects
+                        .extend(parts.map(|heads| Effect::Send(device, Message::Heads { heads })));
                 }
                 SessionEffect::Ship { log, after } => {
                     let (to, bytes) = match self.pack_shipment(access, &log, after)? {

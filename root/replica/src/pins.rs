@@ -24,7 +24,7 @@ use crate::pins::manifest::{Manifest, ManifestError, PIN_BLOCKS_MAX, PinPurpose}
 use crate::replica::Replica;
 use crate::rows::{self, BlockRow, space};
 use crate::stage::Staged;
-use rhizome_block::{BLOCK_BYTES_READ_MAX, Block, Cid, Codec};
+use rhizome_block::{BLOCK_BYTES_READ_MAX, Block, Cid, Codec, Gather};
 use rhizome_identity::{DeviceId, DeviceKind};
 use rhizome_log::ChainPosition;
 use serde_bytes::ByteBuf;
@@ -69,6 +69,10 @@ impl Replica {
         set: PinSet,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
+        if set.purpose == PinPurpose::Attachment && !is_whole(access, &set)? {
+            effects.push(Effect::Rejected(ticket, crate::CommandError::BlocksDropped));
+            return Ok(());
+        }
         let blocks = set.cids.len();
         let seen = set.cut_at.unwrap_or(self.order.applied);
         let manifest =
@@ -157,6 +161,11 @@ impl Replica {
         device.is_some_and(|one| one.certificate.body().kind == DeviceKind::CloudPeer)
     }
 
+    /// Whether this is or was a device, and holds no keys.
+    pub(crate) fn is_keyless(&self, device: &DeviceId) -> bool {
+        self.control.state().device(device).is_some_and(|one| !one.holds_keys())
+    }
+
     /// A peer has a set.
     pub(crate) fn offered(
         &mut self,
@@ -174,6 +183,8 @@ impl Replica {
             known.is_some_and(rhizome_identity::Device::holds_keys)
         };
         let manifest = match Manifest::read(bytes) {
+            // A cloud peer makes no sets.
+            Ok(manifest) if self.is_keyless(&manifest.author) => return Ok(()),
             Ok(manifest) if state.device(&manifest.author).is_some() => manifest,
             Ok(manifest) if holds_keys(&device) => manifest,
             Ok(_) => {
@@ -259,7 +270,7 @@ impl Replica {
     /// Asks a peer for blocks to see whether it has them; those it lacks are never answered for.
     pub(crate) fn audit(&mut self, device: DeviceId, cids: Vec<Cid>, effects: &mut Vec<Effect>) {
         let Some(peer) = self.peers.get_mut(&device).filter(|peer| peer.greeted) else { return };
-        peer.audited = cids.iter().copied().take(WANT_MAX).collect();
+        peer.audited = cids.iter().copied().take(WANT_MAX).gather();
         effects.push(Effect::Send(device, Message::WantBlocks { cids }));
     }
 
@@ -280,7 +291,8 @@ impl Replica {
     ) -> Result<(), ReplicaError> {
         let (mut blocks, mut lacking) = (Vec::new(), Vec::new());
         let mut bytes = 0;
-        for cid in cids.iter().take(WANT_MAX) {
+        let mut named = BTreeSet::new();
+        for cid in cids.iter().take(WANT_MAX).filter(|cid| named.insert(**cid)) {
             let Some(block) = self.block(access, cid)? else {
                 lacking.push(*cid);
                 continue;
@@ -410,6 +422,17 @@ impl Replica {
 
 fn manifest_cid(bytes: &[u8]) -> Cid {
     Cid::of(rhizome_block::Codec::DagCbor, bytes)
+}
+
+/// Whether the blocks that were kept beforehand are here still: no manifest has protected them.
+fn is_whole(access: &Access<'_, '_>, set: &PinSet) -> Result<bool, ReplicaError> {
+    let brought: BTreeSet<Cid> = set.blocks.iter().map(|block| block.cid).gather();
+    for cid in set.cids.iter().filter(|cid| !brought.contains(cid)) {
+        if !has_block(access, cid)? {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 fn has_block(access: &Access<'_, '_>, cid: &Cid) -> Result<bool, ReplicaError> {

@@ -17,6 +17,7 @@ mod reissue;
 mod removed;
 mod repair;
 mod seal;
+mod thief;
 pub(crate) mod world;
 
 use crate::control::command::{Command, RevokeReason};
@@ -404,6 +405,15 @@ fn large_blocks_are_sent_once_and_a_few_at_a_time() {
         }
     }
     assert_eq!((sent, asked <= 20), (80, true), "{asked} at once");
+}
+
+#[test]
+fn an_attachment_whose_first_blocks_are_gone_is_refused() {
+    let (mut world, mut set) = (World::new(Laptop), attachment(1));
+    set.blocks.remove(0);
+    world.pin(0, set);
+    let is_refusal = |effect: &Effect| matches!(effect, Effect::Rejected(..));
+    assert!(world.pins(0).is_empty() && world.nodes[0].log.iter().any(is_refusal));
 }
 
 /// A set of blocks that nothing else has.

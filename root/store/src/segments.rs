@@ -381,6 +381,11 @@ impl Segments {
             true => Ok(()),
             false => Err(error),
         });
+        if synced.is_err() {
+            // The system takes these bytes for written now, and a next start would read them from
+            // its cache and build on them.
+            let _ = self.disk.truncate(&name, next.offset);
+        }
         let doubt = "what was written last may be there all the same";
         synced.map_err(|error| self.fail(&format!("{name} cannot be synced: {error}; {doubt}")))?;
         self.active = Mark { offset: next.offset + bytes.len() as u64, ..next };

@@ -13,6 +13,7 @@ use crate::{
 };
 use rhizome_block::Cid;
 use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError, RwLock};
 
 /// How many bytes may wait for the write that goes next. Appends wait beyond, so that a disk slower
@@ -40,6 +41,8 @@ struct Shared {
     compacting: Mutex<()>,
     /// Held by whoever visits, so that no file goes while it is read from end to end.
     visiting: RwLock<()>,
+    /// A block was asked for that is damaged.
+    met_damage: AtomicBool,
 }
 
 struct Queue {
@@ -86,6 +89,7 @@ impl Store {
             segment_bytes_max,
             compacting: Mutex::default(),
             visiting: RwLock::default(),
+            met_damage: AtomicBool::default(),
         };
         let store = Self { shared: Arc::new(shared), generation: 0 };
         Ok((store.renewed(), report))
@@ -215,6 +219,12 @@ impl Store {
         Self { shared: Arc::clone(&self.shared), generation }
     }
 
+    /// Whether a replica has asked for a block that is damaged, since this was opened.
+    #[must_use]
+    pub fn met_damage(&self) -> bool {
+        self.shared.met_damage.load(Ordering::Relaxed)
+    }
+
     /// Where the first block lies.
     #[must_use]
     pub fn start(&self) -> Mark {
@@ -290,7 +300,10 @@ impl Store {
 impl rhizome_log::Blocks for Store {
     fn read(&self, location: BlockLocation, cid: &Cid) -> Result<Vec<u8>, rhizome_log::ReadError> {
         self.read(location, Some(cid)).map_err(|error| match error {
-            ReadError::Damaged { .. } => rhizome_log::ReadError::Damaged { cid: *cid },
+            ReadError::Damaged { .. } => {
+                self.shared.met_damage.store(true, Ordering::Relaxed);
+                rhizome_log::ReadError::Damaged { cid: *cid }
+            }
             ReadError::Compacted { .. } => {
                 rhizome_log::ReadError::Disk { cid: *cid, what: error.to_string() }
             }

@@ -19,6 +19,8 @@ const OPENING = { awayMs: 3_000, cutMs: 3_000, quietMs: 30_000, mostMs: 30_000 }
 /** So often the disk may refuse what the others send: a browser may make room after the first. */
 const REFUSALS_MAX = 2;
 
+const DAMAGED = "Rhizome: this pod's storage is damaged, and a change or more of before it was linked does not come along.";
+
 /** What a disk notes under `joins`: the pod joined an identity, and then it writes its documents there. */
 const LINKED = 'linked';
 const MOVING = 'moving';
@@ -156,9 +158,11 @@ async function goOver(disk, next, patience) {
 }
 
 async function bringAlong(disk, pod) {
-  const { EarlierData } = await loadReplica();
+  const { EarlierData, Index } = await loadReplica();
   const { genesis, keys } = await disk.identity();
-  const data = EarlierData.of(disk, genesis, keys);
+  const saved = await disk.savedIndex();
+  const data = EarlierData.of(disk, genesis, keys, saved && Index.open(disk, saved));
+  if (data.isDamaged()) console.error(DAMAGED);
   try {
     // Everybody waits for this. To tell the others of many documents takes as long again, and is for later.
     while (await pod.bringAlong(data)) pod.setOnline(false);

@@ -39,6 +39,13 @@ impl Damage {
         blocks.iter().for_each(|(place, cid, bytes)| damage.traces.found(*place, cid, bytes));
         Ok(damage)
     }
+
+    /// Takes what a later reading found, which may have begun behind what is known.
+    pub(crate) fn note(&mut self, found: Self) {
+        if !found.gaps.is_empty() {
+            *self = found;
+        }
+    }
 }
 
 impl Replica {

@@ -28,6 +28,11 @@ impl EarlierData {
         let rest = every(&earlier.index, true)?;
         Ok(Self { earlier, rest })
     }
+
+    /// Whether changes are missing among them.
+    pub fn is_damaged(&self) -> bool {
+        self.earlier.standing().damaged
+    }
 }
 
 impl Replica {

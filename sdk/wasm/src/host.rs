@@ -363,14 +363,21 @@ pub struct HostEarlierData(EarlierData);
 
 #[wasm_bindgen(js_class = EarlierData)]
 impl HostEarlierData {
-    /// Takes those on the host's disk.
+    /// Takes those on the host's disk. Its index may show what the log has lost.
     pub fn of(
         host: Host,
         genesis: Vec<u8>,
         keys: Vec<u8>,
+        index: Option<HostIndex>,
     ) -> std::result::Result<HostEarlierData, JsValue> {
-        let earlier = HostReplica::open(host, genesis, keys, None)?.replica;
+        let earlier = HostReplica::open(host, genesis, keys, index)?.replica;
         EarlierData::of(earlier).map(Self).map_err(|error| told(&error))
+    }
+
+    /// Whether changes are missing among them.
+    #[wasm_bindgen(js_name = isDamaged)]
+    pub fn is_damaged(&self) -> bool {
+        self.0.is_damaged()
     }
 }
 

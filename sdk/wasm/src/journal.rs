@@ -2,9 +2,9 @@
 
 use rhizome_block::{Block, Cid};
 use rhizome_engine::{Journal, JournalError};
-use rhizome_log::{BlockLocation, Blocks, ReadError};
-use rhizome_replica::Mends;
-use rhizome_store::{Mended, Section, Store};
+use rhizome_log::{BlockLocation, Blocks, Index, ReadError};
+use rhizome_replica::{Inventory, Mends, Repair};
+use rhizome_store::{Damage, Mended, Section, Store};
 use std::io;
 
 /// A store, to which an engine appends.
@@ -27,6 +27,15 @@ impl Journal for StoreJournal<'_> {
     fn mark(&self) -> Vec<u8> {
         self.0.end().to_bytes()
     }
+}
+
+/// What an index vouches for and is not whole here, and where the segments are damaged.
+pub fn damage(store: &Store, index: &dyn Index) -> io::Result<Repair> {
+    let mut inventory = Inventory::of(index).map_err(io::Error::other)?;
+    let (_, report) =
+        store.visit_from(store.start(), &mut |at, cid, _| inventory.found(at, &cid))?;
+    let gaps = report.damages.iter().map(Damage::gap).collect();
+    Ok(Repair { lost: inventory.lost(index).map_err(io::Error::other)?, gaps })
 }
 
 /// What was repaired, by the mends among all blocks.

@@ -2,7 +2,7 @@
 //! holds does not count any more or is left to nobody else.
 
 use crate::durability::Here;
-use crate::journal::{StoreJournal, mended};
+use crate::journal::{StoreJournal, damage, mended};
 use crate::opening::{self, OpeningError};
 use crate::replica::{Clock, Replica, refused};
 use rhizome_api::ApiError;
@@ -52,9 +52,16 @@ impl Replica {
         let mended = if is_mended { mended(&self.store) } else { Ok(Mended::default()) };
         let first: Vec<Section<'_>> =
             first.iter().map(|block| Section { cid: block.cid, bytes: &block.bytes }).collect();
-        let keep = &mut |_, cid: &_, bytes: &[u8]| keep.wants(cid, bytes);
+        let (Ok(mut mended), Ok(damage)) = (mended, damage(&self.store, &self.index)) else {
+            return false;
+        };
+        // Damage is in the way only where something is missing that is needed from then on.
+        let needless = self.engine.needless_gaps(&self.index, &self.journal(), &damage, &keep);
+        mended.gaps.extend(needless.unwrap_or_default());
+        let is_whole = !keep.misses(&damage);
         // A disk without room for both keeps what it has, and is asked again.
-        mended.is_ok_and(|mended| self.store.compact_mended(&first, &mended, keep).is_ok())
+        let wants = &mut |_, cid: &_, bytes: &[u8]| keep.wants(cid, bytes);
+        is_whole && self.store.compact_mended(&first, &mended, wants).is_ok()
     }
 
     /// Drops no history any more that peers have dropped, until the pod is opened again: it would
@@ -80,11 +87,12 @@ impl Replica {
     }
 
     fn read_disk(&mut self) -> Result<(), OpeningError> {
-        let Self { genesis, keys, disk, index, store, engine, .. } = self;
+        let Self { genesis, keys, disk, index, store, engine, damage, .. } = self;
         let index = &*index;
         let mut open = || {
-            let (read, engine, _) = opening::open(genesis, keys, disk, index)?;
+            let (read, engine, found) = opening::open(genesis, keys, disk, index)?;
             *store = read;
+            damage.note(found);
             Ok::<_, OpeningError>(engine)
         };
         if engine.rewinds() {

@@ -181,7 +181,7 @@ impl Replica {
             settled: replica.has_settled(),
             removed: !replica.control().state().is_live(&replica.device()),
             alarms: self.alarms,
-            damaged: self.has_given_up || self.lacks_changes(),
+            damaged: self.has_given_up || self.store.met_damage() || self.lacks_changes(),
             overruled: replica.is_overruled(),
         }
     }

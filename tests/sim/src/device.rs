@@ -214,6 +214,9 @@ impl Device {
         let Some(Pruned { first, keep, is_mended }) = pruned.expect("memory answers") else {
             return false;
         };
+        if keep.misses(&self.damage(&store)) {
+            return false;
+        }
         let mut mended = if is_mended { mended_in(&store) } else { Mended::default() };
         let first: Vec<Section<'_>> =
             first.iter().map(|block| Section { cid: block.cid, bytes: &block.bytes }).collect();

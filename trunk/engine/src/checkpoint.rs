@@ -16,6 +16,7 @@ use rhizome_doc::{DocumentError, Documents, REFUSED_KEY, Record};
 use rhizome_log::{Index, LogId};
 use rhizome_replica::{
     Access, Base, Manifest, PIN_BLOCKS_MAX, PinPurpose, PinSet, Replica, ReplicaError, ReplicaKeys,
+    is_app_name,
 };
 use rhizome_seal::{
     EpochSecret, SealedBlock, boundary_key, keyed_hash, open_block, seal_block,
@@ -130,7 +131,10 @@ pub enum CheckpointError {
 impl Checkpoint {
     /// Opens where a checkpoint starts.
     pub fn open(keys: &ReplicaKeys, manifest: &Manifest) -> Result<Self, CheckpointError> {
-        Self::read(&keys.open_root(&manifest.root).ok_or(CheckpointError::Sealed)?)
+        let read = Self::read(&keys.open_root(&manifest.root).ok_or(CheckpointError::Sealed)?)?;
+        let of_logs = read.base.logs.iter().filter_map(|log| log.app.as_deref());
+        let has_names = of_logs.chain(read.apps.iter().map(|(app, _)| &**app)).all(is_app_name);
+        if has_names { Ok(read) } else { Err(CheckpointError::Sealed) }
     }
 
     fn read(bytes: &[u8]) -> Result<Self, CheckpointError> {

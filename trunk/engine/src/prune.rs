@@ -27,7 +27,10 @@ impl Engine {
         let access = Access { index: &mut overlay, blocks: journal };
         let mut newest = Err(PruneObstacle::Nothing);
         for (manifest, list) in self.replica().checkpoints(&access)?.into_iter().rev() {
-            let Ok(checkpoint) = Checkpoint::open(self.replica().keys(), &list) else { continue };
+            // That of another device may be here because it was offered in place of a history.
+            let is_own = list.author == self.replica().device();
+            let checkpoint = Checkpoint::open(self.replica().keys(), &list).ok();
+            let Some(checkpoint) = checkpoint.filter(|_| is_own) else { continue };
             let base = Base { manifest: Some(manifest), ..checkpoint.base };
             match self.replica().may_prune(&access, &base, forget)? {
                 Err(PruneObstacle::Nothing) => break,

@@ -188,6 +188,7 @@ impl Home {
         let is_new = !home.is_begun();
         create_private_folder(&home.dir)
             .map_err(|source| HomeError::File { path: home.dir.clone(), source })?;
+        home.sync_name();
         let written = home.write_keys(keys).and_then(|()| home.write_meta(meta));
         let written = written.and_then(|()| home.write_twice("genesis", &genesis.to_bytes()));
         if written.is_err() && is_new {

@@ -436,10 +436,13 @@ impl Admitting {
         records.truncate(fitting(&records));
         let me = self.identity.handle.device.to_string();
         let mut addresses = meta.addresses;
+        let live = crate::peers::addresses::live_ids(&self.identity).await?;
+        addresses.retain(|device, _| live.contains(device));
         addresses.insert(me, self.pod.told_addresses());
         let (name, kit_key_id) = (meta.name, meta.kit_key_id);
         let rest = Admission::default();
-        encode(&Admission { genesis, records, name, kit_key_id, addresses, ..rest }).ok()
+        let bytes = encode(&Admission { genesis, records, name, kit_key_id, addresses, ..rest });
+        bytes.ok().filter(|bytes| bytes.len() <= ADMISSION_BYTES_MAX)
     }
 
     async fn finish(&self, outcome: AdmitterOutcome) {

@@ -31,7 +31,7 @@ use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, PoisonError, Weak};
 use std::time::{Duration, Instant};
-use tokio::sync::{Mutex, mpsc};
+use tokio::sync::{Mutex, Semaphore, mpsc};
 use tracing::Instrument;
 
 /// How long a leader that is too busy waits before it proposes again.
@@ -351,14 +351,19 @@ async fn propose(identity: &Arc<Identity>, bodies: Vec<EntryBody>) {
     }
 }
 
-/// Answers one call of another voter.
+/// Answers one call of another voter, once it has its turn at `reading`.
 pub async fn answer(
     identity: Arc<Identity>,
     device: DeviceId,
-    mut sender: FrameSender,
-    mut receiver: FrameReceiver,
+    (mut sender, mut receiver): (FrameSender, FrameReceiver),
+    reading: Arc<Semaphore>,
 ) {
+    let turn = reading.acquire().await;
     let Ok(Some(request)) = receiver.receive().await else { return };
+    drop(turn);
+    if identity.quota.as_ref().is_some_and(|quota| !quota.takes_call(request.len())) {
+        return;
+    }
     let mut order = identity.order.asked().await;
     if order.is_none() && identity.order.has_rested() && part(&identity).await {
         order = identity.order.asked().await;

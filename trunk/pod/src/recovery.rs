@@ -40,7 +40,7 @@ use crate::peers::hosts;
 use crate::pod::Pod;
 use rhizome_api::recovery::{ConfirmAnswer, ConfirmRequest, KitAnswer};
 use rhizome_api::{ApiError, Problem, Secret};
-use rhizome_identity::{ControlLog, DeviceId, DeviceKeys, RecoveryKit};
+use rhizome_identity::{ControlLog, DeviceId, RecoveryKit};
 use rhizome_replica::ReplicaKeys;
 use std::collections::BTreeSet;
 
@@ -109,13 +109,7 @@ pub fn parse_kit(words: &Secret) -> Result<RecoveryKit, ApiError> {
         .map_err(|error| ApiError::from_error(Problem::KIT_WORDS, &error))
 }
 
-/// Keys that open what is wrapped to the kit; the signing half is of nobody.
+/// Keys that open what is wrapped to the kit.
 fn kit_keys(kit: &RecoveryKit, control: &ControlLog) -> ReplicaKeys {
-    let mut bytes = [0; DeviceKeys::BYTES];
-    bytes[..32].copy_from_slice(&clock::random::<32>());
-    bytes[32..].copy_from_slice(&*kit.sealing_secret());
-    let root = control.genesis().root();
-    let mut keys = ReplicaKeys::trusted(root, DeviceKeys::from_bytes(&bytes));
-    keys.learn(control.state());
-    keys
+    ReplicaKeys::of_kit(kit, control.state())
 }

@@ -2,19 +2,17 @@
 
 use crate::api_error;
 use rhizome_api::{ApiError, Problem};
+use rhizome_replica::{APP_BYTES_MAX, is_app_name};
 use rhizome_schema::{CollectionPath, DocPath, FieldPath, Value, json};
 use serde_json::Value as Json;
 
 /// The app that a request means which names none: the command line's own.
 pub const DEFAULT_APP: &str = "org.rhizome.pod";
 
-/// Most bytes of an app's name: the names of apps are domain names.
-const APP_BYTES_MAX: usize = 255;
-
 /// The app a request is about.
 pub fn app(name: Option<String>) -> Result<String, ApiError> {
     let name = name.unwrap_or_else(|| DEFAULT_APP.to_owned());
-    if name.is_empty() || name.len() > APP_BYTES_MAX || name.chars().any(char::is_control) {
+    if !is_app_name(&name) {
         let message = format!("name of an app has 1 to {APP_BYTES_MAX} bytes, no control ones");
         return Err(ApiError::new(Problem::INVALID, message));
     }

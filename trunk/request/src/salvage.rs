@@ -7,6 +7,7 @@ use crate::quarantine::{brought_back, note_of};
 use crate::{DEFAULT_APP, api_error};
 use rhizome_api::log::SalvageAnswer;
 use rhizome_api::{ApiError, Problem};
+use rhizome_block::SharedSort;
 use rhizome_doc::{Batch, Documents};
 use rhizome_log::{Index, LogId, LogTag};
 use rhizome_replica::{Access, BringBack, REWRITE_EVENTS_MAX, Replica, ReplicaError, Ticket};
@@ -47,7 +48,7 @@ impl Salvage {
                 found.push((range.log.tag, payload.hlc, range.log, seq));
             }
         }
-        found.sort_unstable();
+        found.shared_sort();
         for (tag, _, log, seq) in found {
             match salvage.apps.contains_key(&tag) {
                 true => salvage.rest.push_back((log, seq)),

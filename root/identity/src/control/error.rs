@@ -78,8 +78,8 @@ pub enum ControlError {
         /// The limit that was reached.
         limit: &'static str,
     },
-    /// Signatures are missing, too many, repeated, or the author's is not the first.
-    #[error("signatures are not the author's first and each signer's once")]
+    /// Signatures are missing, too many, repeated, beside the kit's, or the author's is not first.
+    #[error("signatures are not the author's first, each signer's once and the kit's alone")]
     SignatureList,
     /// A signature does not verify.
     #[error("control record is not signed by whom it names")]
@@ -122,7 +122,7 @@ pub enum ControlError {
     /// The certificate names another signer than the author of the record.
     #[error("certificate is not issued by the author of the record")]
     Issuer,
-    /// A next certificate does not have a higher serial, or changes the sealing key.
+    /// A next certificate does not have the next serial, or changes the sealing key.
     #[error("certificate does not continue the one before")]
     Serial,
     /// The keys belong to somebody else already.

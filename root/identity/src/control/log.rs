@@ -370,7 +370,9 @@ impl ControlLog {
 
     /// Checks a record whose parent has a state, and takes it in.
     fn place(&mut self, cid: Cid, record: ControlRecord) -> Result<(), ControlError> {
-        if self.is_full_behind(&record.prev()) {
+        // A thief who fills all room must not keep the kit out. Its signature is checked below.
+        let by_kit = !matches!(record.author(), Author::Device(_));
+        if !by_kit && self.is_full_behind(&record.prev()) {
             return Err(ControlError::Full { limit: "limit of tentative records" });
         }
         let parent = &self.states[&record.prev()];
@@ -380,8 +382,9 @@ impl ControlLog {
         Ok(())
     }
 
-    /// Whether no tentative record has room behind this one.
-    fn is_full_behind(&self, prev: &Cid) -> bool {
+    /// Whether no tentative record of a device has room behind this one.
+    #[must_use]
+    pub fn is_full_behind(&self, prev: &Cid) -> bool {
         let counting = self.chain.len() - self.committed;
         if *prev == self.head() {
             return counting >= CHAIN_MAX;

@@ -62,11 +62,14 @@ pub(super) fn check(
 
 fn check_signatures(state: &ControlState, record: &ControlRecord) -> Result<(), ControlError> {
     let signatures = record.signatures();
-    let distinct: BTreeSet<_> = signatures.iter().map(|signed| signed.by).gather();
+    let is_repeated = |at: usize| signatures[..at].iter().any(|one| one.by == signatures[at].by);
     let first_is_author = signatures.first().is_some_and(|first| first.by == record.author());
+    // Anybody can add a signature, and would have a fork of their own with the weight of the kit.
+    let by_kit = signatures.iter().any(|signed| !matches!(signed.by, Author::Device(_)));
     if !first_is_author
+        || by_kit && signatures.len() > 1
         || signatures.len() > RECORD_SIGNATURES_MAX
-        || distinct.len() != signatures.len()
+        || (0..signatures.len()).any(is_repeated)
     {
         return Err(ControlError::SignatureList);
     }
@@ -150,7 +153,8 @@ fn check_add(
         return Err(ControlError::Returned { device: certificate.device() });
     }
     let before = known.certificate.body();
-    if body.serial <= before.serial || body.sealing != before.sealing {
+    // Whoever could skip to the last serial would keep everybody from issuing another.
+    if before.serial.checked_add(1) != Some(body.serial) || body.sealing != before.sealing {
         return Err(ControlError::Serial);
     }
     let was_admin = known.certificate.may(Capability::Admin);

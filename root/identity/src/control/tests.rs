@@ -182,8 +182,9 @@ fn a_secret_is_wrapped_to_exactly_the_living_and_the_kit() {
 #[test]
 fn certificates_continue_the_one_before_and_share_no_keys() {
     let log = family();
-    let stale = renew(1, 3, ADMIN, 1);
-    assert!(matches!(refused(&log, &[1], 1, stale), ControlError::Serial));
+    for serial in [1, u32::MAX] {
+        assert!(matches!(refused(&log, &[1], 1, renew(1, 3, ADMIN, serial)), ControlError::Serial));
+    }
     let issued_by_other = add(2, 6, DeviceKind::Desktop, WRITER);
     assert!(matches!(refused(&log, &[1], 1, issued_by_other), ControlError::Issuer));
     let mut stolen = keys(6).to_bytes().to_vec();

@@ -13,7 +13,7 @@ use crate::replica::{LogState, Replica};
 use crate::rows::{self, FloorRow, LogRow};
 use crate::stage::Staged;
 use crate::{CommandError, Outcome};
-use rhizome_block::{Block, CborError, Cid, Gather, Version, decode, kind};
+use rhizome_block::{Block, CborError, Cid, Gather, SharedSort, Version, decode, kind};
 use rhizome_cluster::{Certificate, Chain};
 use rhizome_identity::DeviceId;
 use rhizome_log::{ChainPosition, Clock, Head, LogId};
@@ -21,6 +21,9 @@ use serde::{Deserialize, Serialize};
 
 /// Version of the format.
 const VERSION: u8 = 1;
+
+/// Most logs that are all named where one knew of them.
+const NAMED_MAX: usize = 16;
 
 kind! {
     /// Kind of a base.
@@ -42,8 +45,41 @@ pub struct BaseLog {
     pub clock: Clock,
     /// What its author knew of other logs at `head`.
     pub knows: Vec<(LogId, u64)>,
+    /// More of that, where it is much: a bit for each log of the base that it knew to its `head`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", with = "serde_bytes")]
+    pub knows_whole: Vec<u8>,
     /// Name of the app.
     pub app: Option<String>,
+}
+
+impl BaseLog {
+    /// How far it goes.
+    fn end(&self) -> (LogId, u64) {
+        (self.log, self.head.map_or(0, |head| head.seq))
+    }
+
+    /// Notes as bits what it knew to the `ends` of the logs, which are sorted. Each new log knows
+    /// all before it, so some hundred of them would fill a checkpoint otherwise.
+    fn fold_knowledge(&mut self, ends: &[(LogId, u64)]) {
+        if self.knows.len() <= NAMED_MAX {
+            return;
+        }
+        self.knows_whole = vec![0; ends.len().div_ceil(8)];
+        self.knows.retain(|known| {
+            let at = ends.binary_search(known);
+            at.inspect(|at| self.knows_whole[at / 8] |= 1 << (at % 8)).is_err()
+        });
+    }
+
+    /// All that it knew, by log.
+    fn knowledge(&self, ends: &[(LogId, u64)]) -> Vec<(LogId, u64)> {
+        let is_set =
+            |at: usize| self.knows_whole.get(at / 8).is_some_and(|it| it >> (at % 8) & 1 == 1);
+        let whole = (0..ends.len()).filter(|at| is_set(*at)).map(|at| ends[at]);
+        let mut all: Vec<_> = self.knows.iter().copied().chain(whole).collect();
+        all.shared_sort();
+        all
+    }
 }
 
 /// Everything a replica needs to go on after a checkpoint.
@@ -83,6 +119,7 @@ impl Base {
         let blind = |one: &BaseLog| BaseLog {
             clock: Clock::default(),
             knows: Vec::new(),
+            knows_whole: Vec::new(),
             app: None,
             ..one.clone()
         };
@@ -137,13 +174,16 @@ impl Replica {
         }
         let logs = self.logs.iter().filter(|(_, state)| state.row.placed > 0);
         let logs = logs.map(|(log, state)| self.base_log(access, *log, &state.row));
+        let mut logs: Vec<BaseLog> = logs.collect::<Result<_, _>>()?;
+        let ends: Vec<_> = logs.iter().map(BaseLog::end).collect();
+        logs.iter_mut().for_each(|one| one.fold_knowledge(&ends));
         Ok(Some(Base {
             k: BaseKind,
             v: Version,
             seen: self.order.applied,
             control: self.control.committed_head(),
             generations: self.order.base_of.iter().map(|(g, seen)| (*g, *seen)).collect(),
-            logs: logs.collect::<Result<_, _>>()?,
+            logs,
             manifest: None,
         }))
     }
@@ -155,15 +195,16 @@ impl Replica {
         row: &LogRow,
     ) -> Result<BaseLog, ReplicaError> {
         let (placed, allowed, app) = (row.placed, row.allowed, row.app.clone());
+        let knows_whole = Vec::new();
         if row.effective == row.opened && row.effective == row.held_seq() {
             let (head, clock, knows) = (row.held, row.clock, row.knows.clone());
-            return Ok(BaseLog { log, head, placed, allowed, clock, knows, app });
+            return Ok(BaseLog { log, head, placed, allowed, clock, knows, knows_whole, app });
         }
         let seq = row.effective;
         let head = self.event_id(access, &log, seq)?.map(|id| Head { seq, id });
         let clock = self.event_clock(access, &log, seq)?.unwrap_or_default();
         let knows = self.knew(access, &log, row.effective)?.into_iter().collect();
-        Ok(BaseLog { log, head, placed, allowed, clock, knows, app })
+        Ok(BaseLog { log, head, placed, allowed, clock, knows, knows_whole, app })
     }
 
     /// Begins at a base. Only a replica without any order or log of its own can.
@@ -232,9 +273,10 @@ impl Replica {
         self.order.chain = Chain::from(base.seen);
         (self.order.end, self.order.applied) = (base.seen, base.seen);
         self.order.base_of = base.generations.gather();
+        let ends: Vec<_> = base.logs.iter().map(BaseLog::end).collect();
         for one in base.logs {
-            let seq = one.head.map_or(0, |head| head.seq);
-            let floor = FloorRow { head: one.head, clock: one.clock, knows: one.knows.clone() };
+            let ((_, seq), knows) = (one.end(), one.knowledge(&ends));
+            let floor = FloorRow { head: one.head, clock: one.clock, knows: knows.clone() };
             rows::put(access, rows::floor_key(&one.log), &floor);
             let row = LogRow {
                 held: one.head,
@@ -243,7 +285,7 @@ impl Replica {
                 placed: one.placed,
                 effective: seq,
                 clock: one.clock,
-                knows: one.knows,
+                knows,
                 app: one.app.clone(),
                 floor: seq,
                 allowed: one.allowed,

@@ -88,8 +88,20 @@ pub struct Keep {
 }
 
 impl Keep {
-    /// Whether a part that is damaged is needed above the checkpoint.
-    fn needs(&self, part: &Part) -> bool {
+    /// Whether something that is needed above the checkpoint is known to the index alone. Segments
+    /// that were cut between two sections look whole.
+    #[must_use]
+    pub fn misses(&self, damage: &Repair) -> bool {
+        // Where so much is lost there may be more.
+        damage.lost.len() >= LOST_MAX || damage.lost.iter().any(|lost| self.needs(lost))
+    }
+
+    /// Whether something that is damaged is needed above the checkpoint.
+    fn needs(&self, lost: &Lost) -> bool {
+        let part = match lost {
+            Lost::Part { part, .. } => part,
+            Lost::Known { block, .. } => return self.clone().wants(&block.cid, &block.bytes),
+        };
         match part {
             Part::Event { log, seq } => self.is_above(log, *seq),
             Part::Entry { i } => self.is_placed(*i),
@@ -272,24 +284,24 @@ impl Replica {
         damage: &Repair,
         keep: &Keep,
     ) -> Result<BTreeSet<Gap>, ReplicaError> {
-        let mut needed = BTreeMap::new();
+        let (mut known, mut needed) = (BTreeSet::new(), BTreeSet::new());
         if damage.lost.len() >= LOST_MAX {
             // There may be more.
             return Ok(BTreeSet::new());
         }
         for lost in &damage.lost {
-            let (spots, is_needed) = match lost {
-                Lost::Part { part, .. } => (spots(access, part)?, keep.needs(part)),
-                // A repair writes it again.
-                Lost::Known { spot, .. } => (spot.iter().copied().collect(), true),
+            let spots = match lost {
+                Lost::Part { part, .. } => spots(access, part)?,
+                Lost::Known { spot, .. } => spot.iter().copied().collect(),
             };
             for gap in &damage.gaps {
                 if spots.iter().any(|spot| gap.held(*spot)) {
-                    *needed.entry(*gap).or_insert(false) |= is_needed;
+                    known.insert(*gap);
+                    needed.extend(keep.needs(lost).then_some(*gap));
                 }
             }
         }
-        Ok(needed.into_iter().filter_map(|(gap, is_needed)| (!is_needed).then_some(gap)).collect())
+        Ok(known.into_iter().filter(|gap| !needed.contains(gap)).gather())
     }
 
     /// All control records, those that lead to `head` first: few others have room beside them.
@@ -298,6 +310,8 @@ impl Replica {
     fn records(&self, access: &Access<'_, '_>, head: &Cid) -> Result<Vec<Block>, ReplicaError> {
         let before = |record: &&ControlRecord| self.control.record(&record.prev());
         let chain = std::iter::successors(self.control.record(head), before);
+        // And what counts behind it: keys are first taken from what is read first.
+        let chain = chain.chain(self.control.chain_from(1));
         let chain: BTreeSet<Cid> = chain.map(ControlRecord::cid).gather();
         let mut records = Vec::new();
         access.index.scan_prefix(&[space::CONTROL], &mut |_, bytes| {

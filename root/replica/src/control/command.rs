@@ -1,9 +1,10 @@
 //! Changes of the identity that a person or the pod asks for.
 
 use crate::access::{Access, ReplicaError};
-use crate::control::recovery::newest_secret;
+use crate::control::reissue::EPOCHS_ALONG_MAX;
 use crate::damage::repair::Source;
 use crate::input::{Effect, Tick, Ticket};
+use crate::keys::ReplicaKeys;
 use crate::order::reform::ReformPlan;
 use crate::replica::Replica;
 use crate::stage::Staged;
@@ -169,6 +170,9 @@ pub enum CommandError {
     /// This replica holds something already.
     #[error("a replica that holds data cannot begin at a checkpoint")]
     NotEmpty,
+    /// The first blocks of an attachment went with the history, before its last ones came.
+    #[error("history was dropped while this file was being stored; store it again")]
+    BlocksDropped,
     /// More blocks than a manifest may list.
     #[error("{blocks} blocks, or the names of their apps, are more than one manifest lists")]
     TooManyBlocks {
@@ -401,7 +405,7 @@ impl Replica {
         tick: Tick,
         without: &[DeviceId],
     ) -> Result<EpochChange, CommandError> {
-        let lost = self.lost_epochs().into_iter();
+        let lost = self.lost_epochs().into_iter().chain(self.keys.belied()).take(EPOCHS_ALONG_MAX);
         let along = lost.filter_map(|id| Some((id, self.keys.secret_of(&id)?.clone())));
         self.epoch_change_with(kit, tick, without, &along.collect::<Vec<_>>())
     }
@@ -412,8 +416,11 @@ impl Replica {
         if !self.keys.can_read() {
             return Err(CommandError::NoKeys);
         }
-        let known = self.keys.secret_of(&self.control.state().epoch().id).cloned();
-        let opened = || Some(newest_secret(&self.control, kit?)?.0);
+        let state = self.control.state();
+        let epoch = &state.epoch().id;
+        let of =
+            |keys: &ReplicaKeys| keys.secret_of(epoch).filter(|_| keys.is_proven(epoch)).cloned();
+        let (known, opened) = (of(&self.keys), || of(&ReplicaKeys::of_kit(kit?, state)));
         known.or_else(opened).ok_or(CommandError::NewerKeys)
     }
 

@@ -5,7 +5,7 @@
 
 use crate::input::{Effect, Tick};
 use crate::replica::Replica;
-use rhizome_block::Cid;
+use rhizome_block::{Cid, Gather};
 use rhizome_identity::{Author, ControlBody, ControlRecord, Device, DeviceId, RevokeDevice};
 
 /// A removal that a reform went back on.
@@ -56,7 +56,7 @@ impl Replica {
         let by = |id: &DeviceId| self.admitter_of(state.device(id)?).filter(|_| !is_known(id));
         let follows = |id: &DeviceId| std::iter::successors(by(id), by).any(|by| by == named);
         let readers = state.devices().filter(|(_, one)| one.is_live() && one.holds_keys());
-        readers.map(|(id, _)| id).filter(|id| *id != named && follows(id)).collect()
+        readers.map(|(id, _)| id).filter(|id| *id != named && follows(id)).gather()
     }
 
     /// Whether the kit may have signed a record right after it let a device in. A backup knows
@@ -110,7 +110,7 @@ impl Replica {
 pub(super) fn removed_by(record: &ControlRecord) -> Vec<DeviceId> {
     match record.body() {
         ControlBody::RevokeDevice(revoke) => vec![revoke.device],
-        ControlBody::Reform(reform) => reform.revoked.iter().map(|one| one.device).collect(),
+        ControlBody::Reform(reform) => reform.revoked.iter().map(|one| one.device).gather(),
         _ => Vec::new(),
     }
 }

@@ -9,7 +9,7 @@ use crate::control::command::{CommandError, capabilities};
 use crate::control::lost_removal::removed_by;
 use crate::control::reissue::lost_epoch;
 use crate::input::Tick;
-use crate::keys::{epoch_info, seal_name, wrap_all};
+use crate::keys::{ReplicaKeys, seal_name};
 use crate::replica::Replica;
 use rhizome_block::Gather;
 use rhizome_identity::{
@@ -17,7 +17,6 @@ use rhizome_identity::{
     ControlRecord, DeviceCertificate, DeviceId, DeviceKeys, DeviceKind, EpochId, RecoveryKit,
 };
 use rhizome_log::ChainPosition;
-use rhizome_seal::{EpochSecret, Secret};
 use std::collections::BTreeSet;
 
 /// Why the kit could not let a device in.
@@ -46,14 +45,16 @@ pub fn recovery_record(
 ) -> Result<ControlRecord, RecoveryError> {
     let state = control.state();
     let root = state.root();
-    let (secret, fixed) = newest_secret(control, kit).ok_or(RecoveryError::WrongKit)?;
+    // Of the newest epoch that opens: a thief may have begun one that does not.
+    let keys = ReplicaKeys::of_kit(kit, state);
+    let secret = keys.newest_secret().ok_or(RecoveryError::WrongKit)?;
     let acceptance = Acceptance::of(device, root, kind);
     let accepted = acceptance.sign(&device.signing);
     let body = CertificateBody {
         root,
         signing: acceptance.signing,
         sealing: acceptance.sealing,
-        name_sealed: seal_name(&secret, name, &entropy),
+        name_sealed: seal_name(secret, name, &entropy),
         kind,
         capabilities: [
             Capability::Admin,
@@ -68,22 +69,9 @@ pub fn recovery_record(
     let signing = kit.recovery();
     let certificate = DeviceCertificate::issue(body, accepted, Author::Recovery, &signing)
         .map_err(|error| RecoveryError::Certificate { what: error.to_string() })?;
-    let wraps = wrap_all(&root, &secret, &fixed, acceptance.sealing, &entropy)
-        .ok_or(RecoveryError::WrongKit)?;
+    let wraps = keys.wrap(secret, acceptance.sealing, &entropy).ok_or(RecoveryError::WrongKit)?;
     let body = ControlBody::AddDevice(AddDevice { certificate, wraps });
     Ok(control.draft(Author::Recovery, now_ms << 16, seen, body).sign(&signing))
-}
-
-/// The newest epoch's secret and the fixed secret, opened with the kit.
-pub(crate) fn newest_secret(
-    control: &ControlLog,
-    kit: &RecoveryKit,
-) -> Option<(EpochSecret, Secret)> {
-    let state = control.state();
-    let wrapped = state.epoch().wraps.get(&kit.sealing_public())?;
-    let info = epoch_info(&state.root());
-    let bytes = rhizome_seal::unwrap(&kit.sealing_secret(), &info, wrapped).ok()?;
-    crate::keys::split(&bytes)
 }
 
 impl Replica {
@@ -198,6 +186,6 @@ impl Replica {
             Author::Recovery | Author::Root => true,
         };
         let removed = self.reissues.records().filter(counts).flat_map(removed_by);
-        removed.filter(|device| state.is_live(device) && *device != self.device()).collect()
+        removed.filter(|device| state.is_live(device) && *device != self.device()).gather()
     }
 }

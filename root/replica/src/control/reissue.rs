@@ -29,7 +29,7 @@ pub(crate) const REISSUES_MAX: usize = 256;
 
 /// Most secrets of lost epochs that one new epoch takes along: what `previous` has room for. The
 /// rest goes with the next one.
-const EPOCHS_ALONG_MAX: usize = 1;
+pub(crate) const EPOCHS_ALONG_MAX: usize = 1;
 
 /// Records of this device that do not count, and may have to be said again.
 #[derive(Clone, Debug, Default)]

@@ -75,8 +75,9 @@ impl Replica {
     /// were built on what is not held. They can be brought back as if they were set aside.
     pub fn stranded(&self, access: &Access<'_, '_>) -> Result<Vec<QuarantinedRange>, ReplicaError> {
         let (mut found, placed) = (Vec::new(), self.placed_in_vain(access)?);
-        for log in self.behind_gap.logs.iter().chain(self.logs.keys()).gather::<BTreeSet<&LogId>>()
-        {
+        let logs: BTreeSet<LogId> =
+            self.behind_gap.logs.iter().chain(self.logs.keys()).copied().gather();
+        for log in &logs {
             let (after, mut to) = (self.opened_to(log), self.held(log));
             let [from, end] = [to + 1, u64::MAX].map(|seq| rows::event_behind_gap_key(log, seq));
             access.index.scan(&from, Some(&end), &mut |key, _| {

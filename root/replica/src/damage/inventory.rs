@@ -11,7 +11,7 @@ use crate::damage::mend::Mend;
 use crate::peers::message::Part;
 use crate::pins::manifest::Manifest;
 use crate::rows::{self, BlockRow, EntryRow, EventRow, RowError, space};
-use rhizome_block::{Block, Cid, Codec};
+use rhizome_block::{Block, Cid, Codec, SharedSort};
 use rhizome_cluster::Certificate;
 use rhizome_identity::ControlRecord;
 use rhizome_log::{BlockLocation, Gap, Index, LogId, RunSignature, Spot, scan_prefix};
@@ -132,11 +132,11 @@ impl Inventory {
             ControlFlow::Continue(())
         })?;
         inventory.placed.extend(listed(index, bodies)?);
-        inventory.placed.sort_unstable();
+        inventory.placed.shared_sort();
         let spots = Spots { inventory: &inventory, index, moved: moved(index)? };
         let from = |(name, stood)| Ok((name, spots.of_proof(&stood)?.unwrap_or_default()));
         let mut named = named.into_iter().map(from).collect::<Result<Vec<_>, ReplicaError>>()?;
-        named.sort_unstable();
+        named.shared_sort();
         (inventory.named, inventory.named_from) = named.into_iter().unzip();
         inventory.placed_found = vec![false; inventory.placed.len()];
         inventory.named_found = vec![None; inventory.named.len()];

@@ -71,6 +71,12 @@ impl Replica {
         self.missing_tail = Some(MissingTail { row, ..MissingTail::default() });
     }
 
+    /// The row that says what is doubted, for an index that takes the place of one that failed.
+    #[must_use]
+    pub fn missing_tail_row(&self) -> Option<Vec<u8>> {
+        rhizome_block::encode(&self.missing_tail.as_ref()?.row).ok()
+    }
+
     /// Notes whom the doubt waits for, once the control log is whole enough to say who is away.
     pub(crate) fn note_awaited(&mut self, access: &mut Access<'_, '_>) {
         let state = self.control.state();
@@ -120,7 +126,7 @@ impl Replica {
         let (me, unauthorized_newcomers) = (self.device(), self.unauthorized_newcomers());
         let heard = |id: &DeviceId| tail.heard.contains(id) || unauthorized_newcomers.contains(id);
         let mut witnesses: BTreeSet<DeviceId> =
-            others.filter(|id| *id != me && counts(id) && !heard(id)).collect();
+            others.filter(|id| *id != me && counts(id) && !heard(id)).gather();
         let is_host = |id: &DeviceId| state.device(id).is_some_and(|one| !one.holds_keys());
         let is_asked = |id: &DeviceId| tail.heard.contains(id) || witnesses.contains(id);
         if is_host(&me) && self.carriers().all(|id| is_asked(&id)) {

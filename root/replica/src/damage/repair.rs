@@ -18,7 +18,7 @@ use crate::replica::Replica;
 use crate::rows::{self, BlockRow, EntryRow, EventRow};
 use crate::stage::Staged;
 use rhizome_block::{BLOCK_BYTES_READ_MAX, Block, Cid, Codec, Gather};
-use rhizome_identity::DeviceId;
+use rhizome_identity::{Device, DeviceId};
 use rhizome_log::{BlockLocation, Gap, LogId, Overlay, ReadError, SessionInput, Spot, read_header};
 use serde_bytes::ByteBuf;
 use std::collections::{BTreeMap, BTreeSet};
@@ -175,12 +175,15 @@ impl Replica {
         access: &Access<'_, '_>,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
+        let state = self.control.state();
+        let greeted = self.peers.iter().filter(|(_, peer)| peer.greeted).map(|(device, _)| *device);
+        // Hosts last: one that says nothing would keep all others from being asked.
+        let holds_keys = |device: &DeviceId| state.device(device).is_some_and(Device::holds_keys);
+        let (devices, hosts): (Vec<DeviceId>, Vec<DeviceId>) = greeted.partition(holds_keys);
         while let Some(one) = &mut self.repairing {
-            let fresh = |(device, peer): (&DeviceId, &crate::peers::Peer)| {
-                (peer.greeted && !one.asked.contains(device)).then_some((*device, 0))
-            };
+            let fresh = devices.iter().chain(&hosts).find(|device| !one.asked.contains(device));
             let is_done = one.from.iter().all(Option::is_some);
-            let next = one.turn.or_else(|| self.peers.iter().find_map(fresh));
+            let next = one.turn.or(fresh.map(|device| (*device, 0)));
             let Some((device, from)) = next.filter(|_| !is_done) else {
                 return self.end_repair(access, effects);
             };

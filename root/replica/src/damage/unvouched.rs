@@ -116,7 +116,7 @@ impl Replica {
         gaps: &[Gap],
         holes: &[Gap],
     ) -> Result<Missing, ReplicaError> {
-        let mut shows_at = self.awaited_record(access)?;
+        let mut shows_at = self.awaited_entry(access)?;
         for (log, trace) in &traces.logs {
             let held = self.held(log);
             let (seq, spot) = trace.newest(log.author == self.device(), gaps);
@@ -138,12 +138,16 @@ impl Replica {
         Ok(Missing { gaps, blocks })
     }
 
-    /// Where the entry lies at which the order stands still, if that names an unknown record.
-    fn awaited_record(&self, access: &Access<'_, '_>) -> Result<Option<Spot>, ReplicaError> {
+    /// Where the entry lies at which the order stands still, if that names an unknown record, or
+    /// events of this device: all that it writes later waits behind those, in whichever log.
+    fn awaited_entry(&self, access: &Access<'_, '_>) -> Result<Option<Spot>, ReplicaError> {
         let next = rows::entry_key(self.order.applied.i + 1);
         let next: Option<EntryRow> = rows::get(access.index, &next)?;
-        let is_unknown = |row: &EntryRow| {
-            matches!(row.body, EntryBody::Control { .. }) && !self.has_named(&row.body)
+        let is_unknown = |row: &EntryRow| match &row.body {
+            EntryBody::Control { .. } => !self.has_named(&row.body),
+            EntryBody::Range { log, head, .. } => {
+                log.author == self.device() && self.held(log) < head.seq
+            }
         };
         Ok(next.filter(is_unknown).map(|row| row.location.into()))
     }

@@ -6,7 +6,7 @@
 use crate::equivocation::forked_log::Fork;
 use crate::equivocation::forked_order::Proof;
 use crate::input::Alarm;
-use rhizome_block::{Block, CborError, Version, decode, kind};
+use rhizome_block::{Block, CborError, Gather, Version, decode, kind};
 use rhizome_identity::DeviceId;
 use rhizome_log::LogId;
 use serde::{Deserialize, Serialize};
@@ -85,7 +85,7 @@ impl Evidence {
     pub fn liars(&self) -> BTreeSet<DeviceId> {
         match &self.lie {
             Lie::Order(proof) => proof.liars(),
-            Lie::Log(fork) => fork.at().map(|_| fork.ours.log.author).into_iter().collect(),
+            Lie::Log(fork) => fork.at().map(|_| fork.ours.log.author).into_iter().gather(),
         }
     }
 }

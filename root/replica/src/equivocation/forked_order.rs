@@ -62,7 +62,7 @@ impl Story {
             let ack = Ack { k, v, device: *device, seen, sig: *sig };
             ack.verify().is_ok().then_some(*device)
         };
-        self.certificate.acks.iter().filter_map(signed).collect()
+        self.certificate.acks.iter().filter_map(signed).gather()
     }
 }
 
@@ -81,7 +81,7 @@ impl Proof {
         if self.differ_at().is_none() {
             return BTreeSet::new();
         }
-        self.ours.signers().intersection(&self.theirs.signers()).copied().collect()
+        self.ours.signers().intersection(&self.theirs.signers()).copied().gather()
     }
 }
 

@@ -13,7 +13,7 @@ use crate::peers::message::Message;
 use crate::replica::Replica;
 use crate::rows::{self, space};
 use crate::stage::Staged;
-use rhizome_block::{Block, CborError, decode, encode, kind, peek_version};
+use rhizome_block::{Block, CborError, Gather, decode, encode, kind, peek_version};
 use rhizome_identity::{Device, DeviceId, Signature, SigningKeys, verify};
 use rhizome_log::ChainPosition;
 use serde::{Deserialize, Serialize};
@@ -335,7 +335,7 @@ impl Replica {
     #[must_use]
     pub fn silent_at(&self, seen: &ChainPosition) -> BTreeSet<DeviceId> {
         let said = |voice: &DeviceId| self.word(voice, seen.i).map(|seal| seal.seen);
-        self.voices().into_iter().filter(|voice| said(voice) != Some(*seen)).collect()
+        self.voices().into_iter().filter(|voice| said(voice) != Some(*seen)).gather()
     }
 
     /// Whose word counts and who did not seal `seen` or a later place of the order that is held
@@ -363,7 +363,7 @@ impl Replica {
     /// Whose word counts.
     fn voices(&self) -> BTreeSet<DeviceId> {
         let devices = self.control.committed_state().devices();
-        devices.filter(|(_, one)| counts(one)).map(|(id, _)| id).collect()
+        devices.filter(|(_, one)| counts(one)).map(|(id, _)| id).gather()
     }
 
     /// What most of those who count said of a place.

@@ -24,7 +24,7 @@ impl Replica {
                 ControlBody::Reform(reform) => (reform.generation, &reform.voters),
                 _ => continue,
             };
-            history.entry(generation).or_default().push(voters.iter().copied().collect());
+            history.entry(generation).or_default().push(voters.iter().copied().gather());
         }
         history
     }
@@ -70,11 +70,11 @@ impl Replica {
     /// The generation in force, its voters, and the base of a reform that has no place yet.
     fn in_force(&self) -> (u64, BTreeSet<DeviceId>, Option<ChainPosition>) {
         if let Some(reform) = self.governing() {
-            let voters = reform.voters.iter().copied().collect();
+            let voters = reform.voters.iter().copied().gather();
             return (reform.generation, voters, Some(reform.base));
         }
         let state = self.control.committed_state();
-        (state.generation(), state.voters().iter().copied().collect(), None)
+        (state.generation(), state.voters().iter().copied().gather(), None)
     }
 
     /// What starts the group of voters that this device is part of, if there is one.
@@ -139,7 +139,7 @@ impl Replica {
     pub(crate) fn trusted_of(&self, voters: &BTreeSet<DeviceId>) -> BTreeSet<DeviceId> {
         let state = self.control.state();
         let trusted = |device: &&DeviceId| state.device(device).is_some_and(Device::holds_keys);
-        voters.iter().filter(trusted).copied().collect()
+        voters.iter().filter(trusted).copied().gather()
     }
 
     /// The change to better voters than the present ones, if there are any
@@ -185,7 +185,7 @@ impl Replica {
     /// with an older memory.
     fn goes_on(&self, current: &BTreeSet<DeviceId>, voters: &BTreeSet<DeviceId>) -> bool {
         let sets = self.order.voters.get(&self.control.state().generation());
-        let were: BTreeSet<&DeviceId> = sets.into_iter().flatten().flatten().gather();
+        let were: BTreeSet<DeviceId> = sets.into_iter().flatten().flatten().copied().gather();
         let stay = voters.intersection(current).count();
         let returns = voters.difference(current).any(|device| were.contains(device));
         current.len() > 1 && voters.len() > 1 && stay > voters.len() / 2 && !returns

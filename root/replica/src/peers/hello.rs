@@ -89,7 +89,8 @@ impl Replica {
         let hello = Hello {
             control: self.control_head(),
             order: self.order.end,
-            heads: self.signed_heads(),
+            // The others follow once it is greeted.
+            heads: self.signed_heads().into_iter().take(NAMES_MAX).collect(),
             pins: self.pins_held(access)?.into_iter().take(NAMES_MAX).collect(),
         };
         effects.push(Effect::Send(device, Message::Hello(hello)));

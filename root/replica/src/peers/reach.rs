@@ -12,6 +12,7 @@ use crate::input::Effect;
 use crate::peers::Peer;
 use crate::peers::message::Message;
 use crate::replica::Replica;
+use rhizome_block::Gather;
 use rhizome_identity::{Device, DeviceId};
 use rhizome_log::ChainPosition;
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,7 +30,7 @@ impl Replica {
         effects: &mut Vec<Effect>,
     ) {
         if let Some(peer) = self.peers.get_mut(&device) {
-            peer.reaches = reached.into_iter().take(REACHED_MAX).collect();
+            peer.reaches = reached.into_iter().take(REACHED_MAX).gather();
             peer.reached_order = order;
             self.tell_reach(effects);
         }
@@ -100,7 +101,7 @@ impl Replica {
             let relays = self.relays_to(device);
             Some((device, *relays.min_by_key(|relay| !state.voters().contains(relay))?))
         };
-        state.devices().filter(is_far).filter_map(relay).collect()
+        state.devices().filter(is_far).filter_map(relay).gather()
     }
 
     /// Whether it is this device, or one that said hello here.

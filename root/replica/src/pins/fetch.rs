@@ -89,9 +89,9 @@ impl Fetch {
         let room = at_once - own.len();
         let next: Vec<Cid> = if self.missing.is_empty() && (races || self.is_doubtful) {
             let owed: BTreeSet<Cid> = self.asked.values().flatten().copied().gather();
-            owed.difference(own).take(room).copied().collect()
+            owed.difference(own).take(room).copied().gather()
         } else {
-            (0..room).map_while(|_| self.missing.pop_first()).collect()
+            (0..room).map_while(|_| self.missing.pop_first()).gather()
         };
         self.asked.entry(*holder).or_default().extend(&next);
         next

@@ -98,7 +98,7 @@ impl Manifest {
             source => ManifestError::Malformed { source },
         })?;
         let manifest = signed.manifest;
-        if manifest.blocks.len() > PIN_BLOCKS_MAX {
+        if manifest.blocks.len() > PIN_BLOCKS_MAX || bytes.len() > BLOCK_BYTES_READ_MAX {
             return Err(ManifestError::TooMany { blocks: manifest.blocks.len() });
         }
         if let Some(cid) = manifest.blocks.iter().find(|cid| cid.codec() != Codec::Raw) {
@@ -134,8 +134,8 @@ pub enum ManifestError {
         /// Its version.
         version: u64,
     },
-    /// Beyond [`PIN_BLOCKS_MAX`].
-    #[error("manifest lists {blocks} blocks, more than {PIN_BLOCKS_MAX}")]
+    /// Beyond [`PIN_BLOCKS_MAX`], or longer than a block.
+    #[error("manifest of {blocks} blocks is too long")]
     TooMany {
         /// How many it lists.
         blocks: usize,

@@ -19,7 +19,8 @@ const SETS_AT_ONCE: usize = 4;
 /// memory while it is on its way.
 const BLOCKS_AT_ONCE: usize = 64;
 
-/// Most sets that one message names: a frame carries 4 MiB, and each takes some 41 bytes.
+/// Most sets, and most logs, that one message names: a frame carries 4 MiB, a set takes some 41
+/// bytes and a log 70.
 pub(crate) const NAMES_MAX: usize = 32_768;
 
 /// What one peer is offered.

@@ -138,7 +138,7 @@ impl Replica {
             true => newcomer(state, record),
             false => let_in(state, record),
         });
-        let_in.map(|add| add.certificate.device()).collect()
+        let_in.map(|add| add.certificate.device()).gather()
     }
 
     /// Whether one of these records let somebody in who is unknown now: its author says it again,

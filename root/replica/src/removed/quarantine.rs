@@ -25,7 +25,7 @@ use std::sync::Arc;
 pub(crate) enum Vouched {
     /// They are of live devices, or have no place yet.
     Nothing,
-    /// Some that were set aside count now.
+    /// Some that were set aside count now, or are not waited for.
     Some,
     /// Some that would count are not here yet: nothing may go on before they are.
     Missing,
@@ -144,15 +144,21 @@ impl Replica {
         self.allowed(log).map_or(placed, |allowed| placed.min(allowed))
     }
 
-    /// Lets count what the events that wait depend on, as far as the order placed it.
-    pub(crate) fn vouch(&mut self, access: &mut Access<'_, '_>) -> Result<Vouched, ReplicaError> {
+    /// Lets count what the events that wait depend on, as far as the order placed it. Where another
+    /// event stands there, the dependency is `void`: a thief may name a place beforehand, and fill
+    /// it after its removal.
+    pub(crate) fn vouch(
+        &mut self,
+        access: &mut Access<'_, '_>,
+        void: &mut Vec<Dep>,
+    ) -> Result<Vouched, ReplicaError> {
         self.unauthorized_newcomers.awaited.clear();
         if !self.removed_any() {
             return Ok(Vouched::Nothing);
         }
         let mut vouched = Vouched::Nothing;
         for Ready { log, seq } in self.cursors.stuck() {
-            for Dep { log, seq, id } in self.deps(access, &log, seq)? {
+            for dep @ Dep { log, seq, id } in self.deps(access, &log, seq)? {
                 if !belongs(self.control.committed_state(), &log, seq) {
                     self.unauthorized_newcomers.awaited.insert(log.author);
                 }
@@ -164,6 +170,13 @@ impl Replica {
                 }
                 if self.held(&log) < seq {
                     return Ok(Vouched::Missing);
+                }
+                if self.event_id(access, &log, seq)?.is_some_and(|there| there != id) {
+                    if !void.contains(&dep) {
+                        void.push(dep);
+                        vouched = Vouched::Some;
+                    }
+                    continue;
                 }
                 tracing::info!(?log, allowed, seq, "what a removed device wrote counts");
                 self.log_mut(log).row.allowed = Some(Head { seq, id });
@@ -192,12 +205,14 @@ impl Replica {
         seq: u64,
         deps: &[Dep],
     ) -> Result<(), ReplicaError> {
-        if deps.is_empty() || self.vouched_at.is_none() {
+        if self.vouched_at.is_none() {
             return Ok(());
         }
         if self.visible(log).is_none_or(|visible| seq <= visible) {
-            self.vouch_known(access, deps.to_vec())?;
+            return self.vouch_known(access, deps.to_vec());
         }
+        // It may be the very one that an event names which waits: that is looked at anew.
+        self.vouched_at = None;
         Ok(())
     }
 
@@ -207,10 +222,13 @@ impl Replica {
         access: &Access<'_, '_>,
         mut todo: Vec<Dep>,
     ) -> Result<(), ReplicaError> {
-        while let Some(Dep { log, seq, .. }) = todo.pop() {
+        while let Some(Dep { log, seq, id }) = todo.pop() {
             let Some(visible) = self.visible(&log).filter(|visible| seq > *visible) else {
                 continue;
             };
+            if self.event_id(access, &log, seq)? != Some(id) {
+                continue;
+            }
             self.vouched.insert(log, seq);
             for at in visible + 1..=seq {
                 todo.extend(self.deps(access, &log, at)?);

@@ -77,6 +77,14 @@ fn a_quick_holder_brings_what_a_slow_one_was_asked_for() {
     assert_eq!(world.pins(third).len(), 4);
 }
 
+/// The laptop keeps a set, though blocks of it may be missing, as after a restore or damage.
+fn pin_as_it_is(world: &mut World, PinSet { purpose, cids, mut blocks, .. }: PinSet) {
+    let laptop = &world.nodes[0];
+    let manifest = crate::Manifest::new(purpose, laptop.replica.applied(), cids, Vec::new());
+    blocks.push(manifest.sign(&laptop.keys.signing));
+    world.step(0, Input::Keep(crate::Ticket(0), blocks));
+}
+
 /// The desktop has lost a race for one picture. Now the third device has asked the laptop for all
 /// of `set`, of which the desktop has every block; the laptop has not heard the question yet.
 fn asked_of_the_laptop(set: PinSet) -> (World, usize, usize) {
@@ -92,7 +100,7 @@ fn asked_of_the_laptop(set: PinSet) -> (World, usize, usize) {
 
     world.stall(third, 0);
     world.step(desk, Input::Keep(crate::Ticket(0), picture(0, 3).blocks));
-    world.pin(0, set);
+    pin_as_it_is(&mut world, set);
     world.settle();
     assert_eq!((world.pins(desk).len(), world.pins(third).len()), (2, 1));
     (world, desk, third)
@@ -172,7 +180,7 @@ fn sets_that_are_not_whole_here_keep_no_others_waiting() {
     for n in 0..5 {
         let mut lacking = picture(n, 40);
         lacking.blocks.pop();
-        world.pin(0, lacking);
+        pin_as_it_is(&mut world, lacking);
     }
     world.pin(0, picture(5, 40));
     world.settle();

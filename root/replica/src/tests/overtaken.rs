@@ -68,3 +68,23 @@ fn what_was_built_on_a_branch_that_falls_to_a_checkpoint_takes_effect() {
     effective.sort_unstable();
     assert_eq!(effective, ["", "later", "one", "six", "ten"]);
 }
+
+#[test]
+fn a_base_of_many_logs_that_know_each_other_is_small_and_says_all_of_that() {
+    const LOGS: usize = 80;
+    let mut world = World::new(Laptop);
+    for _ in 0..LOGS {
+        world.nodes[0].replica.start_new_incarnations();
+        world.write(0, "notes", b"again");
+    }
+    let other = world.link(0, Laptop);
+    let base = world.base(0);
+    assert_eq!(base.logs.len(), LOGS);
+    assert!(base.block().bytes.len() < LOGS * 700, "{}", base.block().bytes.len());
+    world.begin(other, base);
+    let known = |at: usize| -> Vec<_> {
+        world.nodes[at].replica.logs.values().map(|log| log.row.knows.clone()).collect()
+    };
+    assert_eq!(known(other), known(0));
+    assert_eq!(known(0).last().unwrap().len(), LOGS - 1);
+}

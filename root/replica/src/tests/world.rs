@@ -95,7 +95,7 @@ pub struct Node {
     pub delivered: Vec<Delivery>,
     pub log: Vec<Effect>,
     pub runs_group: bool,
-    keys: DeviceKeys,
+    pub keys: DeviceKeys,
     kind: DeviceKind,
     genesis: Genesis,
 }
@@ -187,7 +187,7 @@ impl World {
         Self { nodes, wires, links, stalled, clock_ms, dice, next_key: 20, kit }
     }
 
-    fn tick(&mut self) -> Tick {
+    pub fn tick(&mut self) -> Tick {
         self.clock_ms += 1;
         self.dice += 1;
         let mut entropy = [7; 32];

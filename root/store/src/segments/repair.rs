@@ -5,7 +5,7 @@
 use super::scan::scan_closed;
 use super::{Damage, DamageKind, Mark, Report, car};
 use crate::{BlockLocation, Disk};
-use rhizome_block::{BLOCK_BYTES_READ_MAX, Cid, Codec};
+use rhizome_block::{BLOCK_BYTES_READ_MAX, Cid, Codec, Gather};
 use std::collections::BTreeMap;
 use std::io;
 
@@ -21,7 +21,7 @@ pub(super) fn unrepaired(
     let names: Vec<Vec<Cid>> =
         damages.iter().map(|damage| names(disk, damage)).collect::<io::Result<_>>()?;
     let mut whole: BTreeMap<Cid, Option<usize>> =
-        names.iter().flatten().map(|name| (*name, None)).collect();
+        names.iter().flatten().map(|name| (*name, None)).gather();
     let mut buffer = Vec::new();
     for mark in segments {
         let mut visit = |_: BlockLocation, cid: Cid, bytes: &[u8]| {

@@ -17,6 +17,9 @@ const PACKAGE = fileURLToPath(new URL('../..', import.meta.url));
 const NAMES = ['laptop', 'phone', 'tablet', 'desktop', 'watch'];
 const USUAL = 2;
 
+/** What a pod keeps in its folder. */
+const OF_POD = /^(genesis|keys|peers|index|store|next)(\.new|\.unfinished)?$/i;
+
 /** Where the dev server's pod lies, in vite's folder of caches. */
 const POD = 'rhizome';
 
@@ -57,7 +60,8 @@ function denyPods(config) {
 /** Whether a file lies in a pod, such as one that the project's programs opened in Node. */
 function isInPod(path) {
   const folder = posix.dirname(path);
-  const isPod = ['genesis', 'keys'].every((name) => existsSync(join(folder, name)));
+  // A pod may share its folder with the project.
+  const isPod = OF_POD.test(posix.basename(path)) && ['genesis', 'keys'].every((name) => existsSync(join(folder, name)));
   return isPod || (folder !== path && isInPod(folder));
 }
 

@@ -1,7 +1,7 @@
 //! Disk space comes back where a checkpoint stands for the history, and whoever lacks that history
 //! begins at the checkpoint: a phone that was away with writes of its own, and another cloud peer.
 
-use crate::support::folder::{files, put_back};
+use crate::support::folder::{files, put_back, segment};
 use crate::support::{
     Node, PATIENCE, World, add_peer, agree, household, laptop_and_phone, link, lone_laptop, until,
 };
@@ -52,6 +52,26 @@ async fn what_is_changed_and_deleted_after_history_went_comes_back_whole() {
     }
     assert_eq!(laptop.get("notes/changed").await.unwrap(), json!({ "title": "old", "n": 2 }));
     assert_eq!(laptop.get("notes/kept").await.unwrap(), json!({ "title": "old", "n": 1 }));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn history_stays_where_only_the_index_has_what_came_after_it() {
+    let world = World::new();
+    let mut laptop = lone_laptop(&world).await;
+    laptop.commit("notes/before", json!({})).await;
+    laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    laptop.stop().await;
+    let whole = std::fs::read(segment(&laptop)).unwrap();
+    laptop.start().await;
+    laptop.commit("notes/after", json!({})).await;
+    laptop.stop().await;
+    // Cut between two sections, it looks whole.
+    std::fs::write(segment(&laptop), whole).unwrap();
+    laptop.start().await;
+    let forget = PruneRequest { forget: true };
+    let refused = laptop.client.ask::<SnapshotPrune>(&forget).await.unwrap_err();
+    assert!(refused.message.contains("damaged"), "{refused:?}");
+    assert!(laptop.get("notes/after").await.is_ok());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

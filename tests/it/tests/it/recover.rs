@@ -137,6 +137,27 @@ async fn a_checkpoint_that_went_bad_at_the_host_is_passed_over_for_the_history()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_checkpoint_of_a_device_that_was_lost_is_passed_over_for_the_history() {
+    let world = World::new();
+    let (mut laptop, mut cloud) = (world.node("laptop").await, world.host("cloud").await);
+    let kit = founded(&mut laptop, &mut cloud, false).await;
+    laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    laptop.settle(Durability::Pinned).await;
+    let documents = export(&laptop).await.0;
+    laptop.stop().await;
+
+    for (name, retire, reads_checkpoint) in [("new", &["laptop"][..], true), ("next", &[], false)] {
+        let mut new = world.node(name).await;
+        new.start().await;
+        let restored = restore(&new, &cloud, &kit.words, retire).await;
+        assert_eq!((restored.bytes > 0, &*restored.identity.name), (reads_checkpoint, "Ana"));
+        assert_eq!(export(&new).await.0, documents);
+        new.settle(Durability::Committed).await;
+        new.stop().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_host_without_the_history_says_at_once_that_its_checkpoint_went_bad() {
     let world = World::new();
     let (mut laptop, new, mut cloud) = household(&world).await;

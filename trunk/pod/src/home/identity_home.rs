@@ -78,7 +78,15 @@ impl IdentityHome {
     pub(super) fn move_to(&self, other: Self) -> Result<Self, HomeError> {
         let moved = fs::rename(&self.dir, &other.dir);
         moved.map_err(|source| HomeError::File { path: self.dir.clone(), source })?;
+        other.sync_name();
         Ok(other)
+    }
+
+    /// Makes the name of its folder durable, as far as the disk lets it.
+    pub(super) fn sync_name(&self) {
+        if let Err(error) = self.dir.parent().map_or(Ok(()), rhizome_store::sync_folder) {
+            tracing::warn!(%error, "a power cut may take the name of an identity's folder");
+        }
     }
 
     /// Reads and verifies the genesis.

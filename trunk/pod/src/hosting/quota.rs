@@ -22,6 +22,9 @@ const CONTROL_BYTES: u64 = 16 << 20;
 /// How much of that the order itself may take, which goes on without this host.
 const ORDER_BYTES: u64 = CONTROL_BYTES / 2;
 
+/// After so many bytes of calls of the voters it is counted what they have left.
+const CALLS_UNCOUNTED_BYTES: u64 = 1 << 20;
+
 /// With how much room left others are to take the order over, at most: several of the largest
 /// messages.
 const SPARE_BYTES_MAX: u64 = 16 << 20;
@@ -45,6 +48,8 @@ pub struct Quota {
     closed: AtomicBool,
     /// Blocks did not.
     closed_for_blocks: AtomicBool,
+    /// Bytes of the voters' calls since the folder was found to have room for them.
+    called: AtomicU64,
 }
 
 /// What a message brings that is stored.
@@ -83,6 +88,7 @@ impl Quota {
             full: AtomicBool::default(),
             closed: AtomicBool::default(),
             closed_for_blocks: AtomicBool::default(),
+            called: AtomicU64::default(),
         };
         quota.full.store(used > quota.ample(), Ordering::Relaxed);
         quota
@@ -110,13 +116,27 @@ impl Quota {
         block_in_place(|| folder_bytes(&self.store)) <= limit
     }
 
+    /// Whether a voter's call of so many bytes is heard: a tenant that has the other votes can fill
+    /// the log of the voters with entries that it never confirms. Most calls store nothing.
+    pub fn takes_call(&self, bytes: usize) -> bool {
+        let before = self.called.fetch_add(bytes as u64, Ordering::Relaxed);
+        if before < CALLS_UNCOUNTED_BYTES {
+            return true;
+        }
+        let has_room = self.takes_records();
+        if has_room {
+            self.called.store(0, Ordering::Relaxed);
+        }
+        has_room
+    }
+
     /// Whether a message of so many bytes is heard.
     pub fn fit(&self, message: &Message, bytes: usize) -> Fit {
         let load = match message {
             Message::Blocks { .. } | Message::Offer { .. } => Load::Blocks,
             Message::Run { .. } => Load::Events,
             Message::Order { .. } => Load::Order,
-            Message::Control { .. } => Load::Control,
+            Message::Control { .. } | Message::Seals { .. } => Load::Control,
             _ => return Fit { is_heard: true, is_news: false },
         };
         self.take(load, bytes)
@@ -177,6 +197,9 @@ mod tests {
         let segment = std::fs::File::create(dir.path().join("segment")).unwrap();
         segment.set_len(CONTROL_BYTES + 1_601).unwrap();
         assert!(!quota.takes_records());
+        assert!(quota.takes_call(1 << 20) && !quota.takes_call(1), "nor do the voters fill it");
+        segment.set_len(0).unwrap();
+        assert!(quota.takes_call(1));
     }
 
     #[tokio::test(flavor = "multi_thread")]

@@ -595,14 +595,17 @@ impl Facts {
     }
 }
 
-/// Those that people mean by `text`: whoever is called so, else whoever's id starts so, given at
-/// least `start_min` characters of it.
+/// Those that people mean by `text`: who has that id, else whoever is called so, else whoever's id
+/// starts so, given at least `start_min` characters of it.
 pub fn meant<T: Copy>(
     among: impl Iterator<Item = T> + Clone,
     text: &str,
     start_min: usize,
     of: impl Fn(&T) -> (&DeviceId, &str),
 ) -> Vec<T> {
+    if let Some(one) = among.clone().find(|one| of(one).0.to_string() == text) {
+        return vec![one];
+    }
     let called: Vec<T> = among.clone().filter(|one| of(one).1 == text).collect();
     if !called.is_empty() || text.len() < start_min {
         return called;

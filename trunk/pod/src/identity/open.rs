@@ -19,7 +19,9 @@ use rhizome_block::{Cid, Codec, peek_kind};
 use rhizome_engine::{Engine, EngineError, forget};
 use rhizome_identity::{DeviceId, Genesis};
 use rhizome_log::{BlockLocation, Index, IndexError, Spot, WriteBatch};
-use rhizome_replica::{Access, Mends, Replica, ReplicaError, ReplicaKeys, Stored, arranged, space};
+use rhizome_replica::{
+    Access, Mend, Mends, Replica, ReplicaError, ReplicaKeys, Stored, arranged, space,
+};
 use rhizome_store::{
     Arrival, FlushIndex, FolderError, Mark, OpenError, Report, SegmentsConfig, Store, StoreFolder,
 };
@@ -147,7 +149,7 @@ fn open_over(
         Some(rows) => (rows, None),
         None => open_index(&folder, failures)?,
     };
-    take_over(handover, &*index)?;
+    go_on_doubting(handover.and_then(|one| one.missing_tail.clone()), &*index)?;
     let mut engine = Engine::open(keys, genesis, &*index)?;
     let (mark, fence) = (index.get(&[space::MARK])?, Fence::default());
     let since = mark.as_deref().and_then(Mark::from_bytes);
@@ -220,8 +222,8 @@ fn take_care(
 }
 
 /// A doubt that the index before this one had goes on.
-fn take_over(handover: Option<&Handover>, index: &dyn Index) -> Result<(), IndexError> {
-    let Some(row) = handover.and_then(|one| one.missing_tail.clone()) else { return Ok(()) };
+pub(super) fn go_on_doubting(row: Option<Vec<u8>>, index: &dyn Index) -> Result<(), IndexError> {
+    let Some(row) = row else { return Ok(()) };
     let mut batch = WriteBatch::default();
     batch.put([space::MISSING_TAIL], row);
     index.write(batch)
@@ -310,8 +312,13 @@ fn opened(
     let visited = journal.store().visit_from(since.unwrap_or_default(), &mut |p, cid, bytes| {
         found.take(p, cid, bytes);
     });
-    visited.map_err(|error| ReplicaError::Open { what: error.to_string() })?;
+    let (_, mut report) =
+        visited.map_err(|error| ReplicaError::Open { what: error.to_string() })?;
+    forget_mended(&mut report, &found.blocks);
     fold(found.blocks, since, index, &mut engine, journal)?;
+    if engine.replica().missing_tail_row().is_none() {
+        take_care(&mut engine, index, home, &report, false)?;
+    }
     Ok(engine)
 }
 
@@ -337,16 +344,17 @@ fn keys_of(home: &IdentityHome, genesis: &Genesis, hosted: bool) -> Result<Repli
 #[derive(Default)]
 struct Found {
     blocks: Vec<Stored>,
-    /// Something was repaired: from there on stand copies of whatever it was.
-    is_mended: bool,
+    /// What was repaired so far: copies of it follow.
+    mended: BTreeSet<Cid>,
 }
 
 impl Found {
     fn take(&mut self, place: BlockLocation, cid: Cid, bytes: &[u8]) {
         let of_event =
             self.blocks.last().is_some_and(|(_, _, header)| peek_kind(header) == Some("event"));
-        self.is_mended |= cid.codec() != Codec::Raw && peek_kind(bytes) == Some("mend");
-        let is_read = cid.codec() != Codec::Raw || of_event || self.is_mended;
+        let copies = Mend::of(&cid, bytes).into_iter().flat_map(|mend| mend.blocks);
+        self.mended.extend(copies.map(|moved| moved.cid));
+        let is_read = cid.codec() != Codec::Raw || of_event || self.mended.contains(&cid);
         self.blocks.push((place, cid, if is_read { bytes.to_vec() } else { Vec::new() }));
     }
 }

@@ -79,7 +79,8 @@ pub fn frontier(
             (about.purpose == PinPurpose::Snapshot && is_whole).then_some(about.seen)
         })
     });
-    let Some(newest) = whole.filter(|seen| !fences.make_void(seen)).max_by_key(|seen| seen.i)
+    let Some(newest) =
+        whole.filter(|seen| seen.i <= applied && !fences.make_void(seen)).max_by_key(|seen| seen.i)
     else {
         return Ok(None);
     };

@@ -56,9 +56,10 @@ impl SharedIndex {
         Ok(Part { index: Arc::new(PrefixIndex::new(Arc::clone(&of), prefix)), of })
     }
 
-    /// Removes the rows of an identity that is not open.
+    /// Removes the rows of an identity that is not open, durably: another store may take its name.
     pub fn forget(&self, identity: &IdentityId) -> Result<(), IndexError> {
-        wipe(&*self.part(identity)?.index)
+        wipe(&*self.part(identity)?.index)?;
+        self.flush()
     }
 
     /// Writes out what is in memory only, so that the next start need not read it again.

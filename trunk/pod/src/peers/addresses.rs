@@ -97,10 +97,31 @@ pub async fn hear_addresses(identity: Arc<Identity>, link: Link, mut receiver: F
             }
             // Not before: a stranger has no names looked up here.
             let is_there = leads_there(&told.addresses, &link).await;
+            make_room(&identity).await;
             note_addresses(&identity, device, told, is_there);
         },
         _ = link.closed() => {}
     }
+}
+
+/// Forgets where those are that do not belong, once there is no room for one that may.
+async fn make_room(identity: &Identity) {
+    if identity.home.meta().is_ok_and(|meta| meta.addresses.len() >= DEVICES_MAX)
+        && let Some(live) = live_ids(identity).await
+        && let Err(error) =
+            identity.home.change_meta(|meta| meta.addresses.retain(|id, _| live.contains(id)))
+    {
+        tracing::warn!(%error, "cannot forget addresses");
+    }
+}
+
+/// The devices that belong, as addresses are noted by them.
+pub async fn live_ids(identity: &Identity) -> Option<BTreeSet<String>> {
+    let live = identity.handle.look(|replica, _| {
+        let live = replica.control().state().devices().filter(|(_, one)| one.is_live());
+        live.map(|(device, _)| device.to_string()).collect()
+    });
+    live.await.ok()
 }
 
 /// Whether one of these addresses is the one at which the device is now.
@@ -155,12 +176,20 @@ fn take_own_word(known: &mut Vec<String>, told: Vec<String>, is_there: bool) {
     known.extend(earlier.into_iter().take(EARLIER_MAX));
 }
 
+/// Whether addresses are noted that a device has not told itself: ids can be made up.
+pub(super) fn has_room_for(meta: &IdentityMeta, device: &str) -> bool {
+    meta.addresses.len() < DEVICES_MAX || meta.addresses.contains_key(device)
+}
+
 /// Takes what others say of a device that is missed: it may have moved. That is tried last.
 pub(super) fn take_hearsay(
     meta: &mut IdentityMeta,
     device: &str,
     told: impl Iterator<Item = String>,
 ) {
+    if !has_room_for(meta, device) {
+        return;
+    }
     for address in told.take(ADDRESSES_MAX) {
         let known = meta.addresses.entry(device.to_owned()).or_default();
         if known.len() < ADDRESSES_MAX && !known.contains(&address) {

@@ -261,8 +261,12 @@ pub async fn dial_as(
             Vec::new()
         });
         for socket in found {
-            if !sockets.contains(&socket) && sockets.len() < ADDRESSES_MAX {
+            if !sockets.contains(&socket) {
                 sockets.push(socket);
+            }
+            // The middle goes: anybody on a network can put sightings before what a person told.
+            if sockets.len() > ADDRESSES_MAX {
+                sockets.remove(ADDRESSES_MAX / 2);
             }
         }
     }

@@ -120,7 +120,11 @@ fn note(pod: &Pod, announced: &Announced, found: &Found) {
     let Some((device, home)) = ours else { return };
     let addresses: Vec<String> = found.addresses.iter().map(ToString::to_string).collect();
     let noted = home.change_meta(|meta| {
-        let known = meta.addresses.entry(DeviceId(device).to_string()).or_default();
+        let device = DeviceId(device).to_string();
+        if !super::addresses::has_room_for(meta, &device) {
+            return;
+        }
+        let known = meta.addresses.entry(device).or_default();
         for address in addresses.into_iter().rev() {
             // The newest is tried first. What a person told stands behind all that was seen.
             known.retain(|one| *one != address);

@@ -13,6 +13,7 @@ use rhizome_net::{FrameReceiver, FrameSender, Link, PeerAddress};
 use rhizome_replica::Replica;
 use serde_bytes::ByteBuf;
 use std::sync::{Arc, Mutex, PoisonError};
+use tokio::sync::Semaphore;
 
 /// The file in which a host keeps what was left with it: a list of blocks, the newest first.
 const LEFT: &str = "hosts";
@@ -67,9 +68,10 @@ async fn send(link: &Link, blocks: &[impl AsRef<[u8]>]) {
 pub(super) async fn hear(
     identity: Arc<Identity>,
     device: DeviceId,
-    _open: FrameSender,
-    mut receiver: FrameReceiver,
+    (_open, mut receiver): (FrameSender, FrameReceiver),
+    reading: Arc<Semaphore>,
 ) {
+    let _turn = reading.acquire().await;
     let mut blocks = Vec::new();
     while blocks.len() < LEFT_MAX
         && let Ok(Some(frame)) = receiver.receive().await

@@ -20,7 +20,7 @@ use rhizome_replica::{CloseReason, Message, Replica};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use tokio::sync::mpsc;
+use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinHandle;
 use tracing::{Instrument, instrument};
 
@@ -29,6 +29,10 @@ pub const OUTBOX_MAX: usize = 8192;
 
 /// Most frames put into one write.
 pub const FRAMES_AT_ONCE: usize = 64;
+
+/// Most short streams of one kind that are read at once on a link: each may hold an unfinished
+/// frame, and those that wait hold no more than the link's window.
+const READ_AT_ONCE_MAX: usize = 8;
 
 /// With this code a device closes a link to one that it does not know.
 const NOT_ADMITTED: u32 = 3;
@@ -150,6 +154,7 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
     let watch = tokio::spawn(dial::watch(Arc::downgrade(&identity), link.clone()));
     let mut standing = Standing { connection, live: false };
     let [mut hearing, mut blocks, mut reach] = [(); 3].map(|()| tokio::spawn(async {}));
+    let [calls, hosts] = [(); 2].map(|()| Arc::new(Semaphore::new(READ_AT_ONCE_MAX)));
     let mut has_begun = dialled;
     let mut why = if session { None } else { link.ended() };
     while session {
@@ -162,8 +167,8 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
             }
             Ok((ORDER_STREAM, sender, receiver)) => {
                 if standing.holds(&identity, device).await {
-                    let identity = Arc::clone(&identity);
-                    tokio::spawn(crate::order::answer(identity, device, sender, receiver));
+                    let (identity, call) = (Arc::clone(&identity), (sender, receiver));
+                    tokio::spawn(crate::order::answer(identity, device, call, Arc::clone(&calls)));
                 }
             }
             Ok((kind @ (BLOCKS_STREAM | REACH_STREAM), _, receiver)) => {
@@ -183,8 +188,8 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
             Ok((ADDRESS_STREAM, ..)) => {}
             Ok((HOSTS_STREAM, sender, receiver)) => {
                 if standing.holds(&identity, device).await {
-                    let identity = Arc::clone(&identity);
-                    tokio::spawn(other_hosts::hear(identity, device, sender, receiver));
+                    let (identity, told) = (Arc::clone(&identity), (sender, receiver));
+                    tokio::spawn(other_hosts::hear(identity, device, told, Arc::clone(&hosts)));
                 }
             }
             // A device with a later version may try streams that are not known here.

@@ -36,8 +36,8 @@ pub(super) async fn read_checkpoint(
     apps.sort_by_key(|(_, root)| Reverse(root.newest));
     for (app, root) in apps {
         let newest_ms = Some(root.newest);
-        let mut reader =
-            Reader::new(*root, DOCUMENTS_MAX).map_err(|error| api_error::internal(&error))?;
+        let mut reader = Reader::new(*root, DOCUMENTS_MAX)
+            .map_err(|error| ApiError::from_error(Problem::DAMAGED, &error))?;
         while !reader.is_done() {
             let blocks = fetch(source, target, reader.wanted(BLOCKS_AT_ONCE)).await?;
             let mut records = Vec::new();

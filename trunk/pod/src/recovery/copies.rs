@@ -12,7 +12,9 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_block::Cid;
 use rhizome_cluster::Certificate;
 use rhizome_engine::Checkpoint;
-use rhizome_identity::{ControlLog, ControlRecord, DeviceId, Genesis, RecoveryKit};
+use rhizome_identity::{
+    ControlLog, ControlRecord, ControlState, DeviceId, Genesis, RecoveryKit, RevokeReason,
+};
 use rhizome_replica::{Base, Fences, Manifest, PinPurpose, ReplicaKeys};
 use serde_bytes::ByteBuf;
 
@@ -30,6 +32,12 @@ pub struct Found {
     pub host: Option<(DeviceId, String)>,
     /// Where the hosts were when a backup was written.
     pub hosts: Hosts,
+}
+
+/// Whether the device that made a set was removed, and may be in other hands.
+pub fn was_lost(state: &ControlState, set: &Manifest) -> bool {
+    let revoked = state.device(&set.author).and_then(|one| one.revoked.as_deref());
+    revoked.is_some_and(|revoked| revoked.reason != RevokeReason::Retired)
 }
 
 impl Found {
@@ -101,13 +109,24 @@ impl Found {
     pub fn newest(&self, keys: &ReplicaKeys) -> Option<(Cid, Checkpoint)> {
         let opened = self.manifests.iter().filter_map(|(cid, bytes)| {
             let list = Manifest::read(bytes).ok()?;
-            self.control.state().device(&list.author)?;
+            self.control.state().device(&list.author).filter(|one| one.holds_keys())?;
             let is_snapshot = list.purpose == PinPurpose::Snapshot;
             Some((*cid, Checkpoint::open(keys, &list).ok().filter(|_| is_snapshot)?))
         });
         let fences = Fences::of(&self.control);
         let counting = opened.filter(|(_, one)| !fences.make_void(&one.base.seen));
         counting.max_by_key(|(_, one)| (one.base.seen.i, one.base.seen.g))
+    }
+
+    /// Leaves out the checkpoints of devices that were lost, if a host has the history that they
+    /// stand for: whoever found such a device may have made them up.
+    pub fn distrust_lost(&mut self, keys: &ReplicaKeys) {
+        let (all, state) = (self.manifests.clone(), self.control.state());
+        let is_suspect = |bytes| Manifest::read(bytes).is_ok_and(|list| was_lost(state, &list));
+        self.manifests = all.iter().filter(|(_, bytes)| !is_suspect(bytes)).cloned().collect();
+        if !self.has_history_from(self.newest(keys).map_or(0, |(_, one)| one.base.seen.i)) {
+            self.manifests = all;
+        }
     }
 
     /// Whether a host has the order and the changes from the place `i` on. One that was added after

@@ -1,5 +1,6 @@
 //! The other side of a recovery: a cloud peer that is asked by somebody who says they hold a kit.
 
+use super::copies::was_lost;
 use super::{RECOVER_STREAM, SIGN_DOMAIN, proven};
 use crate::api_error;
 use crate::clock;
@@ -15,7 +16,7 @@ use rhizome_channel::server_name;
 use rhizome_engine::BLOCKS_AT_ONCE;
 use rhizome_identity::{ControlRecord, IdentityId, SigningPublic, verify};
 use rhizome_net::{FRAME_BYTES_MAX, FrameReceiver, FrameSender, Incoming};
-use rhizome_replica::{Command, PinPurpose, Replica};
+use rhizome_replica::{Command, PinPurpose, Replica, ReplicaError};
 use serde_bytes::ByteBuf;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
@@ -160,17 +161,22 @@ fn not_hosted() -> ApiError {
 async fn found(identity: &Identity) -> Result<RecoverMessage, ApiError> {
     let closed = || ApiError::new(Problem::INTERNAL, "the identity is closed");
     let (genesis, records) = crate::linking::control_log(identity).await.ok_or_else(closed)?;
-    let look = identity.handle.look(rhizome_replica::Replica::pins);
-    let pins = look.await?.map_err(|error| api_error::internal(&error))?;
-    let mut snapshots: Vec<(rhizome_log::ChainPosition, Cid)> = pins
-        .into_iter()
-        .filter(|(_, (manifest, _))| manifest.purpose == PinPurpose::Snapshot)
-        .map(|(cid, (manifest, _))| (manifest.seen, cid))
-        .collect();
-    snapshots.sort();
-    // The newest two: one may be of a device whose epoch the kit cannot open yet.
-    let mut snapshots = snapshots.split_off(snapshots.len().saturating_sub(2));
-    let seen: Vec<u64> = snapshots.iter().map(|(seen, _)| seen.i).collect();
+    let look = identity.handle.look(|replica, access| {
+        let pins = replica.pins(access)?.into_iter();
+        let lists = pins.map(|(cid, (list, _))| (cid, list));
+        let lists = lists.filter(|(_, list)| list.purpose == PinPurpose::Snapshot);
+        let state = replica.control().state();
+        Ok(lists.map(|(cid, list)| (list.seen, cid, was_lost(state, &list))).collect::<Vec<_>>())
+    });
+    let mut all = look.await?.map_err(|error: ReplicaError| api_error::internal(&error))?;
+    all.sort();
+    // The newest two: one may be of a device whose epoch the kit cannot open yet. And one that no
+    // thief has made, where both may be.
+    let mut snapshots = all.split_off(all.len().saturating_sub(2));
+    if snapshots.iter().all(|(.., is_suspect)| *is_suspect) {
+        snapshots.extend(all.into_iter().rfind(|(.., is_suspect)| !is_suspect));
+    }
+    let seen: Vec<u64> = snapshots.iter().map(|(seen, ..)| seen.i).collect();
     let look = identity.handle.look(move |replica, access| {
         let found = seen.into_iter().map(|i| replica.certificate_at(access, i));
         found.filter_map(Result::transpose).collect::<Result<Vec<_>, _>>()
@@ -181,7 +187,7 @@ async fn found(identity: &Identity) -> Result<RecoverMessage, ApiError> {
     let base = identity.handle.look(Replica::standing).await?;
     let base = base.map_err(|error| api_error::internal(&error))?;
     manifests.extend(base.map(|base| ByteBuf::from(base.blinded().block().bytes)));
-    for (_, cid) in snapshots.drain(..) {
+    for (_, cid, _) in snapshots {
         let block = identity.handle.block(cid).await?;
         manifests.extend(block.map(ByteBuf::from));
     }

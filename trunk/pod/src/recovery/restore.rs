@@ -83,6 +83,9 @@ async fn bring_back(
     let checkpoint = found.newest(&keys);
     let called = checkpoint.as_ref().map(|(_, checkpoint)| checkpoint.name.clone());
     let called = called.unwrap_or_else(|| UNNAMED.to_owned());
+    if request.file.is_none() && !request.incomplete {
+        found.distrust_lost(&keys);
+    }
     let told = RestoreEvent::Found {
         name: called.clone(),
         devices: found.devices(&keys),
@@ -379,7 +382,8 @@ async fn admission(
         replica.keys().open_name(&here.certificate.body().name_sealed)
     });
     // One that meets its host again has a name already.
-    let name = request.name.clone().or(called.await?).unwrap_or_else(platform::computer_name);
+    let asked = request.name.as_deref().map(|name| name.trim().to_owned());
+    let name = asked.or(called.await?).unwrap_or_else(platform::computer_name);
     let device_kind = request.kind.map_or_else(device_kind::guessed, device_kind::from_api);
     let now = (clock::now_ms(), clock::random());
     let record = recovery_record(&control, kit, &device, &name, (device_kind, None), now)

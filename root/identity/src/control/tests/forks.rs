@@ -234,12 +234,24 @@ fn what_is_tentative_is_bounded() {
     for clock in 0..=TENTATIVE_MAX as u64 {
         log.insert(Draft { clock, ..draft.clone() }.sign(&keys(1).signing)).unwrap();
     }
-    let last = Draft { clock: u64::MAX, ..draft }.sign(&keys(1).signing);
+    let last = Draft { clock: u64::MAX, ..draft.clone() }.sign(&keys(1).signing);
     assert!(matches!(log.insert(last.clone()), Err(ControlError::Full { .. })));
+    let of_kit = Draft { author: Author::Recovery, ..draft };
+    assert!(log.insert(of_kit.clone().sign(&keys(1).signing)).is_err());
+    let of_kit = of_kit.sign(&kit().recovery());
+    log.insert(of_kit.clone()).unwrap();
+    assert_eq!(log.head(), of_kit.cid(), "the kit has room all the same");
     log.commit(log.head()).unwrap();
     assert!(matches!(log.insert(last), Err(ControlError::Superseded { .. })));
     let next = rotate(log.state());
     put(&mut log, &[1], 0, next);
+}
+
+#[test]
+fn nobody_gets_a_fork_of_the_weight_of_the_kit_by_signing_its_record_too() {
+    let log = family();
+    let error = refused(&log, &[0, 3], 1, rotate(log.state()));
+    assert!(matches!(error, ControlError::SignatureList), "{error}");
 }
 
 /// As by whoever recovers an identity from the words.

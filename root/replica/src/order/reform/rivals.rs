@@ -15,7 +15,9 @@ use crate::stage::Staged;
 use rhizome_block::planted::{Bug, planted};
 use rhizome_block::{Block, Cid, SharedSort};
 use rhizome_cluster::EntryBody;
-use rhizome_identity::{Author, ControlLog, ControlRecord, DeviceId, WAITING_BYTES_MAX};
+use rhizome_identity::{
+    Author, ControlBody, ControlLog, ControlRecord, DeviceId, WAITING_BYTES_MAX,
+};
 use serde_bytes::ByteBuf;
 use std::collections::BTreeMap;
 
@@ -39,6 +41,8 @@ pub(super) struct LosingRecord {
     proven: bool,
     /// The device that brought it; those who are unknown count as one.
     from: Option<DeviceId>,
+    /// Whose share of those that hold it takes.
+    sponsor: Author,
 }
 
 impl Reforms {
@@ -80,14 +84,24 @@ impl Reforms {
         }
     }
 
-    /// Notes that a record holds where it stands; `false` if its author wrote too many such.
-    fn prove(&mut self, record: &ControlRecord) -> bool {
-        let by = |one: &&LosingRecord| one.proven && one.record.author() == record.author();
-        let known = self.losing.values().filter(by).count();
+    /// Notes that a record holds where it stands; `false` if its sponsor has too many such.
+    fn prove(&mut self, record: &ControlRecord, sponsor: Author) -> bool {
+        let known = self.losing.values().filter(|one| one.proven && one.sponsor == sponsor).count();
         let Some(losing) = self.losing.get_mut(&record.cid()) else { return false };
+        losing.sponsor = sponsor;
         (losing.seen, losing.proven) = (true, losing.proven || known < LOSING_RECORDS_MAX);
         losing.proven
     }
+}
+
+/// The author, or who let it in on this path: a thief can make up as many admins as it likes there.
+fn sponsor(author: Author, path: &[ControlRecord]) -> Author {
+    path.iter().rev().fold(author, |author, record| match record.body() {
+        ControlBody::AddDevice(add) if Author::Device(add.certificate.device()) == author => {
+            record.author()
+        }
+        _ => author,
+    })
 }
 
 impl Replica {
@@ -99,7 +113,8 @@ impl Replica {
         }
         let from = from.filter(|device| self.control.state().device(device).is_some());
         self.reforms.make_room(from, bytes);
-        let losing = LosingRecord { record, seen: false, staged: false, proven: false, from };
+        let (sponsor, seen, staged, proven) = (record.author(), false, false, false);
+        let losing = LosingRecord { record, seen, staged, proven, from, sponsor };
         self.reforms.losing.insert(cid, losing);
     }
 
@@ -148,7 +163,10 @@ impl Replica {
             let mut log = self.control.reopened(fork);
             let holds = path.iter().all(|record| log.insert(record.clone()).is_ok());
             let state = log.state_after(&record.cid()).filter(|_| holds);
-            let Some(state) = state.filter(|_| self.reforms.prove(&record)) else {
+            // Whoever adds a signature to the record of another makes a new one.
+            let signer = record.signatures().last().map_or(record.author(), |signed| signed.by);
+            let sponsor = sponsor(signer, &path);
+            let Some(state) = state.filter(|_| self.reforms.prove(&record, sponsor)) else {
                 self.reforms.losing.remove(&record.cid());
                 continue;
             };
@@ -199,8 +217,8 @@ impl Replica {
             self.note_contested(record);
             // Power may have failed between a reform that wins and the going back.
             let seen = !is_reform(record);
-            let (record, from) = (record.clone(), None);
-            let losing = LosingRecord { record, seen, staged: true, proven: true, from };
+            let (sponsor, record, from) = (record.author(), record.clone(), None);
+            let losing = LosingRecord { record, seen, staged: true, proven: true, from, sponsor };
             self.reforms.losing.entry(losing.record.cid()).or_insert(losing);
         }
     }

@@ -77,9 +77,11 @@ fn after_a_failed_sync_appends_fail_reads_go_on_and_opening_again_looks() {
         assert_eq!(disk.faults().syncs, sync_fails_at, "no sync is tried twice");
         check_reads(&segments, &all);
 
-        memory.crash(Crash::Nothing);
+        if sync_fails_at % 2 == 0 {
+            memory.crash(Crash::Nothing);
+        }
         let (mut segments, _, found) = open(disk.clone(), segment_bytes_max, None);
-        assert_eq!(found, all);
+        assert_eq!(found, all, "nor does the cache of the system show what failed");
         all.extend(commit(&mut segments, &mut random, &[33]).unwrap());
         check_reads(&segments, &all);
     }

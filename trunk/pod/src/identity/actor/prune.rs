@@ -44,6 +44,10 @@ impl Actor {
         let Some(pruned) = pruned else {
             return Ok(PruneOutcome::Refused("the checkpoint is not whole here".into()));
         };
+        let damage = self.journal.damage(&*self.index);
+        if damage.ok().is_none_or(|damage| pruned.keep.misses(&damage)) {
+            return Ok(PruneOutcome::Refused("something that is to stay is damaged here".into()));
+        }
         let generation = self.engine.replica().control().committed_state().generation();
         let needless = order::needless(&*self.index, generation)?;
         let compacted = match self.compact(&pruned, &needless) {

@@ -3,6 +3,7 @@
 
 use super::Actor;
 use crate::identity::notices::Notice;
+use crate::identity::open::go_on_doubting;
 use crate::identity::resilient_index::{Gone, Renewal, let_go};
 use rhizome_engine::{Done, EngineError};
 use rhizome_replica::{CloseReason, Input};
@@ -54,17 +55,20 @@ impl Actor {
     /// Opens the index again and folds into it what it lacks. One that fails at once is opened once
     /// more: the disk may have filled up just now.
     fn renew_index(&mut self) -> Result<(), EngineError> {
-        self.open_index().or_else(|error| {
+        // The new one may be empty, and the segments do not tell of a doubt.
+        let doubt = self.engine.replica().missing_tail_row();
+        self.open_index(doubt.clone()).or_else(|error| {
             tracing::warn!(error = &error as &dyn std::error::Error, "index failed again");
-            self.open_index()
+            self.open_index(doubt)
         })
     }
 
-    fn open_index(&mut self) -> Result<(), EngineError> {
+    fn open_index(&mut self, doubt: Option<Vec<u8>>) -> Result<(), EngineError> {
         let Some(renewal) = &mut self.renewal else { return Ok(()) };
         self.shown.hide();
         let_go(std::mem::replace(&mut self.index, Arc::new(Gone::default())));
         self.index = renewal.open()?;
+        go_on_doubting(doubt, &*self.index)?;
         self.engine = (self.reopen)(&*self.index, &self.journal)?;
         self.shown.show(Arc::clone(&self.index));
         Ok(())
