@@ -359,9 +359,7 @@ async fn lies_in_answers_do_not_stop_a_leader() {
     let far = Ballot { term: u64::MAX, node: node(scene.hostile), granted: true };
     let stranger = Ballot { term: scene.ballot.term + 1, node: NodeId([9; 32]), granted: true };
     let beyond = Appended { matched: Some(at(1, 1 << 40)), withheld: true };
-    let own = Ballot { term: scene.ballot.term + 1, node: node(scene.leader), granted: false };
     let lies = [
-        Answer::Outvoted(own),
         Answer::Outvoted(far),
         Answer::Outvoted(stranger),
         Answer::Outvoted(Ballot::default()),
@@ -382,6 +380,23 @@ async fn lies_in_answers_do_not_stop_a_leader() {
     }
     scene.world.net.lie(scene.hostile, None);
     scene.goes_on().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_that_is_told_of_a_higher_ballot_of_its_own_makes_way() {
+    let mut scene = Scene::new().await;
+    let own = Ballot { term: scene.ballot.term + 1, node: node(scene.leader), granted: false };
+    let lie = ReplyEnvelope::new(Answer::Outvoted(own), Vec::new()).encode();
+    scene.world.net.lie(scene.hostile, Some(lie));
+    let until = Instant::now() + PATIENCE;
+    while scene.world.voter(scene.leader).order.shared.state().ballot.term < own.term {
+        assert!(Instant::now() < until, "the lie is not heard");
+        tokio::time::sleep(Duration::from_millis(1)).await;
+    }
+    scene.world.net.cut(scene.hostile);
+    scene.world.net.lie(scene.hostile, None);
+    scene.world.commit_on(1, &[scene.leader, scene.victim]).await;
+    scene.world.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
