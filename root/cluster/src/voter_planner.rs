@@ -3,8 +3,8 @@
 //! Voters are one, three or five. Steadiness decides; phones and browsers vote only when nothing
 //! steadier exists, because a sleeping voter stops the order (`security.md` 4.4 and 4.5).
 
-use rhizome_block::SharedSort;
 use rhizome_block::planted::{Bug, planted};
+use rhizome_block::{Gather, SharedSort};
 use rhizome_identity::{DeviceId, DeviceKind};
 use std::collections::BTreeSet;
 
@@ -88,7 +88,7 @@ pub fn plan_voters(
         // Hosts stay fewer than a majority: a group they could outvote would be theirs.
         let hosts: Vec<_> = hosts.iter().take(size / 2).copied().collect();
         let enough = hosts.len() + trusted.len() >= size;
-        enough.then(|| hosts.iter().chain(trusted).take(size).copied().collect())
+        enough.then(|| hosts.iter().chain(trusted).take(size).copied().gather())
     };
     if planted(Bug::VotersEven)
         && let Some(two) = group(2, &trusted)
@@ -102,7 +102,7 @@ pub fn plan_voters(
         let laptop = able().find(|c| c.kind == DeviceKind::Laptop && !is_steady(c));
         trusted.extend(laptop.map(|candidate| candidate.device));
     }
-    let alone = || ranked.first().map(|candidate| candidate.device).into_iter().collect();
+    let alone = || ranked.first().map(|candidate| candidate.device).into_iter().gather();
     group(3, &trusted).unwrap_or_else(alone)
 }
 

@@ -37,7 +37,7 @@ impl Checked {
     pub(crate) fn of(documents: Documents, batch: &Batch, body: Vec<u8>) -> Self {
         let mut seen = BTreeSet::new();
         let paths = batch.ops.iter().map(|mutation| &mutation.path);
-        let paths = paths.filter(|path| seen.insert(path.as_str())).cloned().collect();
+        let paths = paths.filter(|path| seen.insert((*path).clone())).cloned().collect();
         Self { documents, body, paths, is_transaction: batch.terms.is_some() }
     }
 }

@@ -7,6 +7,7 @@
 //! batch must keep is checked with it ([`crate::Batch::validate`]).
 
 use crate::mutation::{FieldOp, Merge, Mutation, Op};
+use rhizome_block::Gather;
 use rhizome_schema::{Code, DocPath, FieldPath, Fields, PathError, Value};
 use std::collections::BTreeMap;
 
@@ -165,7 +166,7 @@ fn plain(items: Vec<Data>, at: &[String]) -> Result<Vec<Value>, DataError> {
         Data::Array(items) => Ok(Value::Array(plain(items, at)?)),
         Data::Map(map) => {
             let (names, items): (Vec<String>, Vec<Data>) = map.into_iter().unzip();
-            Ok(Value::Map(names.into_iter().zip(plain(items, at)?).collect()))
+            Ok(Value::Map(names.into_iter().zip(plain(items, at)?).gather()))
         }
     };
     items.into_iter().map(one).collect()

@@ -4,9 +4,8 @@
 use super::window::Window;
 use super::{Layout, Mark, car};
 use crate::{BlockLocation, Disk};
-use rhizome_block::{Cid, Gather};
+use rhizome_block::{Cid, SharedSort};
 use rhizome_log::{Gap, Spot};
-use std::collections::BTreeSet;
 use std::io;
 
 /// What a scan calls for each whole section, in the order they were written.
@@ -145,7 +144,8 @@ pub(crate) fn scan(
     let since = if restarted { Mark::default() } else { since };
     let names = disk.list()?;
     let numbers = names.iter().filter_map(|name| car::segment_number(name));
-    let present: BTreeSet<u32> = numbers.filter(|segment| layout.counts(*segment)).gather();
+    let mut present: Vec<u32> = numbers.filter(|segment| layout.counts(*segment)).collect();
+    present.shared_sort();
     let last_present = present.last().copied().unwrap_or(0);
     let last_known = last_present.max(layout.last_set_aside()).max(since.segment);
     let exists = last_present > 0 && last_present == last_known;
@@ -164,7 +164,7 @@ pub(crate) fn scan(
             continue;
         }
         let offset = if segment == since.segment { since.offset } else { 0 };
-        if !present.contains(&segment) {
+        if present.binary_search(&segment).is_err() {
             let (mark, kind) = (layout.mark(segment, 0), DamageKind::Missing);
             scanned.report.add(Damage { mark, bytes: offset, cid: None, kind });
             continue;

@@ -10,7 +10,8 @@ use wasmparser::{FunctionBody, Operator, Result};
 pub struct Function {
     signature: u32,
     code: Vec<u8>,
-    callees: Vec<usize>,
+    /// Those that it calls, as often as it does.
+    pub callees: Vec<usize>,
 }
 
 impl Function {

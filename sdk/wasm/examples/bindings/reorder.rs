@@ -5,10 +5,14 @@
 
 use crate::duplicates::{self, Function};
 use crate::similarity;
+use std::cmp::Reverse;
 use std::convert::Infallible;
 use wasm_encoder::reencode::{Error, Reencode};
 use wasm_encoder::{CodeSection, FunctionSection, Module};
 use wasmparser::{CodeSectionReader, FunctionSectionReader, Parser, Payload};
+
+/// So many functions are called by one byte: those that are called from most places come first.
+const SHORT_INDEXES: usize = 128;
 
 /// Reorders a module; what comes of it is validated.
 pub fn functions(module: &[u8]) -> Result<Vec<u8>, Error> {
@@ -28,9 +32,13 @@ pub fn functions(module: &[u8]) -> Result<Vec<u8>, Error> {
     let originals = duplicates::originals(imported, &functions);
 
     let is_kept = |at: &usize| originals[imported + at] == imported + at;
-    let kept: Vec<usize> = (0..bodies.len()).filter(is_kept).collect();
-    let code: Vec<&[u8]> = kept.iter().map(|at| bodies[*at].as_bytes()).collect();
-    let order: Vec<usize> = similarity::chain(&code).into_iter().map(|at| kept[at]).collect();
+    let mut order: Vec<usize> = (0..bodies.len()).filter(is_kept).collect();
+    let mut calls = vec![0; originals.len()];
+    order.iter().flat_map(|at| &functions[*at].callees).for_each(|to| calls[originals[*to]] += 1);
+    order.sort_by_key(|at| Reverse(calls[imported + at]));
+    let others = order.split_off(SHORT_INDEXES.saturating_sub(imported).min(order.len()));
+    let code: Vec<&[u8]> = others.iter().map(|at| bodies[*at].as_bytes()).collect();
+    order.extend(similarity::chain(&code).into_iter().map(|at| others[at]));
     let mut moved: Vec<usize> = (0..originals.len()).collect();
     for (new, old) in order.iter().enumerate() {
         moved[imported + old] = imported + new;

@@ -10,6 +10,7 @@
 
 use super::{ENCODING, edit, guarded};
 use automerge::{AutoCommit, LoadOptions};
+use rhizome_block::SharedSort;
 
 /// Edits behind a saved text that are never worth saving it again while it is edited.
 const LOOSE_BYTES: usize = 4 * 1024;
@@ -134,7 +135,7 @@ fn weigh(edit: &[u8]) -> u32 {
 
 fn hash_heads(doc: &mut AutoCommit) -> [u8; 32] {
     let mut heads: Vec<[u8; 32]> = doc.get_heads().into_iter().map(|head| head.0).collect();
-    heads.sort_unstable();
+    heads.shared_sort();
     blake3::derive_key(HEADS_DOMAIN, heads.as_flattened())
 }
 
