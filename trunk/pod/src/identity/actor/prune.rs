@@ -8,7 +8,7 @@ use super::Actor;
 use crate::order;
 use rhizome_block::{Cid, Codec};
 use rhizome_engine::EngineError;
-use rhizome_replica::{Input, JournalStart, PruneObstacle, Pruned};
+use rhizome_replica::{Input, JournalStart, PruneObstacle, Pruned, Repair};
 use rhizome_store::{CompactError, Compacted, Mended, Section, StoreError};
 use std::io;
 use std::sync::Arc;
@@ -44,13 +44,13 @@ impl Actor {
         let Some(pruned) = pruned else {
             return Ok(PruneOutcome::Refused("the checkpoint is not whole here".into()));
         };
-        let damage = self.journal.damage(&*self.index);
-        if damage.ok().is_none_or(|damage| pruned.keep.misses(&damage)) {
+        let damage = self.journal.damage(&*self.index).ok();
+        let Some(damage) = damage.filter(|damage| !pruned.keep.misses(damage)) else {
             return Ok(PruneOutcome::Refused("something that is to stay is damaged here".into()));
-        }
+        };
         let generation = self.engine.replica().control().committed_state().generation();
         let needless = order::needless(&*self.index, generation)?;
-        let compacted = match self.compact(&pruned, &needless) {
+        let compacted = match self.compact(&pruned, &damage, &needless) {
             Ok(compacted) => compacted,
             Err(error) => {
                 tracing::warn!(error = &error as &dyn std::error::Error, "history stays");
@@ -77,6 +77,7 @@ impl Actor {
     fn compact(
         &self,
         pruned: &Pruned,
+        damage: &Repair,
         needless: &dyn Fn(&[u8]) -> bool,
     ) -> Result<Compacted, CompactError> {
         let first = pruned.first.iter();
@@ -85,22 +86,12 @@ impl Actor {
         let unread = |source| CompactError::Read { source };
         let mended = if pruned.is_mended { self.journal.mended() } else { Ok(Mended::default()) };
         let mut mended = mended.map_err(unread)?;
-        let write = |mended: &Mended| {
-            let mut keep = pruned.keep.clone();
-            let wants = &mut |_, cid: &Cid, bytes: &[u8]| {
-                keep.wants(cid, bytes) && (cid.codec() == Codec::Raw || !needless(bytes))
-            };
-            self.journal.store().compact_mended(&first, mended, wants)
+        let gaps = self.engine.needless_gaps(&*self.index, &self.journal, damage, &pruned.keep);
+        mended.gaps.extend(gaps.map_err(|error| unread(io::Error::other(error)))?);
+        let mut keep = pruned.keep.clone();
+        let wants = &mut |_, cid: &Cid, bytes: &[u8]| {
+            keep.wants(cid, bytes) && (cid.codec() == Codec::Raw || !needless(bytes))
         };
-        let compacted = write(&mended);
-        let Err(CompactError::Damaged { .. }) = compacted else { return compacted };
-        let damage = self.journal.damage(&*self.index).map_err(unread)?;
-        let gaps = self.engine.needless_gaps(&*self.index, &self.journal, &damage, &pruned.keep);
-        let gaps = gaps.map_err(|error| unread(io::Error::other(error)))?;
-        if gaps.is_empty() {
-            return compacted;
-        }
-        mended.gaps.extend(gaps);
-        write(&mended)
+        self.journal.store().compact_mended(&first, &mended, wants)
     }
 }
