@@ -67,6 +67,8 @@ fn messages() -> Vec<(&'static str, Message)> {
     let bytes = |text: &[u8]| ByteBuf::from(text.to_vec());
     let control = ControlHead { height: 2, record: cid(b"record") };
     let pins = vec![cid(b"manifest")];
+    let (base, manifest) = (bytes(&base().block().bytes), bytes(b"manifest"));
+    let begin = Message::Begin { base, manifest, certificate: certificate.clone() };
     vec![
         (
             "hello",
@@ -101,6 +103,7 @@ fn messages() -> Vec<(&'static str, Message)> {
         ),
         ("copies", Message::Copies { blocks: vec![(cid(b"block"), bytes(b"block"))] }),
         ("seals", Message::Seals { seals: vec![bytes(b"seal")] }),
+        ("begin", begin),
         ("kept", Message::Kept { pins }),
         ("reach", Message::Reach { devices: vec![keys().device_id()], order: 7 }),
     ]

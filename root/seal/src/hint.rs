@@ -51,4 +51,12 @@ mod tests {
         let shared = |part| hints[1].windows(4).any(|other| other == part);
         assert!(!hints[0].windows(4).any(shared));
     }
+
+    #[test]
+    #[cfg(not(feature = "unsealed"))]
+    fn the_stored_hint_reads_back() {
+        let key = HintKey::derive(&Secret::from_bytes([7; 32]));
+        let stored = crate::fixture::check("lan-hint-v2.bin", &key.seal([1; NONCE_BYTES], [9; 32]));
+        assert_eq!(key.open(&stored), Some([9; 32]));
+    }
 }

@@ -14,7 +14,6 @@ mod envelope;
 #[cfg(test)]
 mod fixture;
 mod hint;
-mod keyring;
 mod padding;
 mod secret;
 mod wrap;
@@ -28,7 +27,6 @@ pub use envelope::{
     BODY_BYTES_MIN, COMMITMENT_BYTES, EnvelopeError, EventKey, NONCE_BYTES, body_bytes, seal_event,
 };
 pub use hint::HintKey;
-pub use keyring::{KEYRING_EPOCHS_MAX, Keyring, KeyringError, KeyringKind};
 pub use secret::{EpochSecret, Secret};
 pub use wrap::{SealingKeys, WRAPPED_SECRET_BYTES_MAX, WrapError, unwrap, wrap, wrapped_bytes};
 

@@ -29,8 +29,7 @@ const ENCAPSULATED_BYTES: usize = 32;
 /// Bytes of the tag.
 const TAG_BYTES: usize = 16;
 
-/// Most bytes of a wrapped secret: a keyring with thousands of epochs is sealed under one secret
-/// that is wrapped, not wrapped itself.
+/// Most bytes of a wrapped secret: whatever is longer is sealed under one that is wrapped.
 pub const WRAPPED_SECRET_BYTES_MAX: usize = 1024;
 
 /// Bytes of the wrap of a secret.

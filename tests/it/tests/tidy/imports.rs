@@ -27,7 +27,7 @@ pub const TABLE: &[Row] = &[
     pure("root/block", &[]),
     pure("root/identity", &["root/block"]),
     pure("root/channel", &["root/block", "root/identity"]),
-    pure("root/seal", &["root/block", "root/identity"]),
+    pure("root/seal", &["root/block"]),
     pure("root/log", &["root/block", "root/seal", "root/identity"]),
     pure("root/cluster", &["root/block", "root/identity", "root/log"]),
     pure("root/replica", &["root/block", "root/seal", "root/identity", "root/log", "root/cluster"]),
