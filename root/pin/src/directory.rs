@@ -119,8 +119,13 @@ impl DirectoryTarget {
 
     /// Writes a file whole under a name nobody looks at, then gives it its name.
     fn write(&self, root: &Cid, bytes: &[u8]) -> io::Result<PathBuf> {
-        let number = self.files.len();
-        let path = self.dir.join(format!("{number:08}-{root}.{ENDING}"));
+        // Somebody may have taken files away: the count then names one that is there.
+        let named = |number: usize| self.dir.join(format!("{number:08}-{root}.{ENDING}"));
+        let mut number = self.files.len();
+        while named(number).try_exists()? {
+            number += 1;
+        }
+        let path = named(number);
         let unfinished = path.with_extension("part");
         let mut file = File::create(&unfinished)?;
         file.write_all(bytes)?;
@@ -239,6 +244,18 @@ mod tests {
             at = section.end;
         }
         assert_eq!(found, cids(&one));
+    }
+
+    #[test]
+    fn no_file_is_replaced_after_another_was_taken_away() {
+        let dir = tempfile::tempdir().unwrap();
+        let (one, two) = (blocks(0..10), blocks(10..20));
+        let mut target = open(dir.path());
+        target.put(&one).unwrap();
+        target.put(&two).unwrap();
+        fs::remove_file(&target.files[0]).unwrap();
+        open(dir.path()).put(&two[..1]).unwrap();
+        assert_eq!(open(dir.path()).audit(&cids(&two)).unwrap().missing, []);
     }
 
     #[test]

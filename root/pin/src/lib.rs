@@ -14,5 +14,5 @@ mod target;
 
 pub use directory::{DirectoryTarget, OpenError};
 pub use plan::{AUDIT_BLOCKS, AUDIT_PAUSE_MS, Holding, PUT_BLOCKS_MAX, Pin, Present, Step, plan};
-pub use reconcile::{ReconcileError, Record, reconcile};
+pub use reconcile::{Record, reconcile};
 pub use target::{Audit, PUT_BYTES_MAX, PinError, PinTarget};

@@ -1,23 +1,16 @@
 //! The loop that makes the world match the wish: plan, take one step, act, look again.
 
 use crate::plan::{Pin, Present, Step, plan};
-use crate::target::{PUT_BYTES_MAX, PinError, PinTarget};
+use crate::target::{Audit, PUT_BYTES_MAX, PinError, PinTarget};
 use rhizome_block::{Block, Cid};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Why a step could not be done. The others go on; the next run tries again.
-#[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
-pub enum ReconcileError {
+enum Setback {
     /// The target did not do it.
-    #[error("step at a pin target failed")]
-    Target(#[from] PinError),
-    /// A block that should be kept elsewhere is not here either.
-    #[error("block {cid} of a pin is not here")]
-    Missing {
-        /// The block.
-        cid: Cid,
-    },
+    Target(PinError),
+    /// This block should be kept elsewhere, and is not here either.
+    Missing(Cid),
 }
 
 /// What one run did.
@@ -30,7 +23,9 @@ pub struct Record {
     /// Blocks that a holder had acknowledged and could not prove; they are handed over again.
     pub lost: Vec<(String, Cid)>,
     /// Targets that failed, and why.
-    pub failed: BTreeMap<String, ReconcileError>,
+    pub failed: BTreeMap<String, PinError>,
+    /// Pins that were passed over, by their manifests, each with a block that is not here either.
+    pub incomplete: BTreeMap<Cid, Cid>,
 }
 
 /// Brings every pin to its targets and lets those that are due prove what they hold. `read` gives
@@ -50,10 +45,15 @@ pub fn reconcile(
             .filter(|(name, _)| !record.failed.contains_key(*name))
             .map(|(name, holding)| (name.clone(), holding.clone()))
             .collect();
-        let Some(step) = plan(wanted, &usable, now_ms, dice).into_iter().next() else {
+        let is_possible = |step: &Step| match step {
+            Step::Put { manifest, .. } => !record.incomplete.contains_key(manifest),
+            Step::Audit { .. } => true,
+        };
+        let Some(step) = plan(wanted, &usable, now_ms, dice).into_iter().find(is_possible) else {
             return record;
         };
-        let (Step::Put { target: name, .. } | Step::Audit { target: name, .. }) = &step;
+        let (Step::Put { target: name, manifest, .. } | Step::Audit { target: name, manifest, .. }) =
+            &step;
         let name = name.clone();
         let Some(target) = targets.iter_mut().find(|target| target.name() == name) else {
             known.remove(&name);
@@ -65,8 +65,9 @@ pub fn reconcile(
                 held.blocks.extend(blocks);
                 record.put += blocks.len();
             }),
-            Step::Audit { manifest, blocks, .. } => {
-                target.audit(blocks).map_err(ReconcileError::from).map(|audit| {
+            Step::Audit { blocks, .. } => {
+                let pin = wanted.iter().find(|pin| pin.manifest == *manifest);
+                audit(&mut **target, blocks, pin).map_err(Setback::Target).map(|audit| {
                     let lost: BTreeSet<Cid> = audit.missing.iter().copied().collect();
                     held.blocks.retain(|cid| !lost.contains(cid));
                     held.audited_ms.insert(*manifest, now_ms);
@@ -75,30 +76,47 @@ pub fn reconcile(
                 })
             }
         };
-        if let Err(error) = done {
-            tracing::warn!(target = name, error = &error as &dyn std::error::Error, "pin failed");
-            record.failed.insert(name, error);
+        match done {
+            Ok(()) => {}
+            Err(Setback::Missing(cid)) => {
+                tracing::warn!(%manifest, %cid, "block of a pin is not here");
+                record.incomplete.insert(*manifest, cid);
+            }
+            Err(Setback::Target(error)) => {
+                let why = &error as &dyn std::error::Error;
+                tracing::warn!(target = name, error = why, "pin failed");
+                record.failed.insert(name, error);
+            }
         }
     }
+}
+
+/// Has a target prove a sample of a pin. Where one block of a few is gone, others are: then it
+/// proves them all.
+fn audit(target: &mut dyn PinTarget, sample: &[Cid], pin: Option<&Pin>) -> Result<Audit, PinError> {
+    let sampled = target.audit(sample)?;
+    let Some(pin) = pin.filter(|_| !sampled.missing.is_empty()) else { return Ok(sampled) };
+    let all: BTreeSet<Cid> = pin.blocks.iter().copied().chain([pin.manifest]).collect();
+    target.audit(&Vec::from_iter(all))
 }
 
 fn put(
     target: &mut dyn PinTarget,
     cids: &[Cid],
     read: &dyn Fn(&Cid) -> Option<Vec<u8>>,
-) -> Result<(), ReconcileError> {
+) -> Result<(), Setback> {
     let mut blocks = Vec::new();
     let mut bytes = 0;
     for cid in cids {
-        let block = read(cid).ok_or(ReconcileError::Missing { cid: *cid })?;
+        let block = read(cid).ok_or(Setback::Missing(*cid))?;
         if bytes + block.len() > PUT_BYTES_MAX {
-            target.put(&std::mem::take(&mut blocks))?;
+            target.put(&std::mem::take(&mut blocks)).map_err(Setback::Target)?;
             bytes = 0;
         }
         bytes += block.len();
         blocks.push(Block { cid: *cid, bytes: block });
     }
-    Ok(target.put(&blocks)?)
+    target.put(&blocks).map_err(Setback::Target)
 }
 
 #[cfg(test)]
@@ -144,19 +162,21 @@ mod tests {
         }
         let later = crate::AUDIT_PAUSE_MS;
         let second = reconcile(&wanted, &mut targets, &mut known, &read, later, [8; 32]);
-        assert_eq!(second.lost.len(), crate::AUDIT_BLOCKS);
-        assert_eq!(second.put, crate::AUDIT_BLOCKS);
+        assert_eq!((second.lost.len(), second.put), (51, 51));
         let again = targets[0].audit(&[second.lost[0].1]).unwrap();
         assert_eq!(again.missing, Vec::new(), "the new copy is whole");
     }
 
     #[test]
-    fn a_block_that_is_nowhere_is_told_and_stops_only_its_target() {
+    fn a_block_that_is_nowhere_is_told_and_stops_only_its_pin() {
         let dir = tempfile::tempdir().unwrap();
-        let (wanted, _) = world();
+        let (mut wanted, stored) = world();
+        let [manifest, block] = [b"list", b"gone"].map(|name| Block::raw(name.to_vec()).cid);
+        wanted.insert(0, Pin { manifest, blocks: vec![block], ..wanted[0].clone() });
+        let read = |cid: &Cid| stored.get(cid).cloned();
         let mut known = Present::from([("attic".to_owned(), Holding::default())]);
-        let record = reconcile(&wanted, &mut attic(dir.path()), &mut known, &|_| None, 0, [7; 32]);
-        assert!(matches!(record.failed["attic"], ReconcileError::Missing { .. }));
-        assert_eq!(record.put, 0);
+        let record = reconcile(&wanted, &mut attic(dir.path()), &mut known, &read, 0, [7; 32]);
+        assert_eq!(record.incomplete, BTreeMap::from([(manifest, block)]));
+        assert_eq!((record.put, record.proven), (51, crate::AUDIT_BLOCKS));
     }
 }
