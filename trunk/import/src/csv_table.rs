@@ -113,6 +113,8 @@ pub(crate) fn load(origin: &Origin<'_>, path: &str) -> Result<Table, ItemError> 
         return Err(ItemError::TooManyColumns { columns_max: COLUMNS_MAX });
     }
     let names = header(&record, &mut losses);
+    let mut last = start_of(&record, reader.get_ref().get_ref());
+    losses.extend(stray_quote(&reader, &record, &last, delimiter));
     let id_column = id_column(&names, origin.options.id_column.as_deref());
     let mut kinds = vec![None; names.len()];
     let mut ids = Ids { path, column: id_column, taken: BTreeSet::new(), twins: BTreeMap::new() };
@@ -125,19 +127,17 @@ pub(crate) fn load(origin: &Origin<'_>, path: &str) -> Result<Table, ItemError> 
         for (kind, cell) in kinds.iter_mut().zip(&record) {
             narrow(kind, cell);
         }
-        let text = reader.get_ref().get_ref();
-        let at = start_of(&record, text);
-        let written = from(text, &at).get(..(reader.position().byte() - at.byte()) as usize);
-        if losses.len() < REPORT_LINES_MAX
-            && has_stray_quote(written.unwrap_or_default(), delimiter)
-        {
-            losses.push(LossKind::StrayQuote { line: at.line() });
+        last = start_of(&record, reader.get_ref().get_ref());
+        if losses.len() < REPORT_LINES_MAX {
+            losses.extend(stray_quote(&reader, &record, &last, delimiter));
         }
-        rows.push(ids.name(&record, at));
+        rows.push(ids.name(&record, last.clone()));
     }
-    let last = rows.last().map(|row| &row.at).filter(|_| rows.len() < ITEMS_MAX);
-    if let Some(at) = last.filter(|at| is_open(from(reader.get_ref().get_ref(), at), delimiter)) {
-        losses.push(LossKind::OpenQuote { line: at.line() });
+    if rows.len() < ITEMS_MAX && is_open(from(reader.get_ref().get_ref(), &last), delimiter) {
+        if rows.is_empty() {
+            return Err(ItemError::OpenHeader);
+        }
+        losses.push(LossKind::OpenQuote { line: last.line() });
     }
     let kinds = kinds.into_iter().map(|kind| kind.unwrap_or(Kind::Text));
     Ok(Table {
@@ -166,6 +166,21 @@ fn widest_row(text: &[u8], delimiter: u8) -> usize {
         }
     }
     widest
+}
+
+/// What tells that the row which was read last, and starts `at`, may have swallowed others.
+fn stray_quote(
+    reader: &Reader<Cursor<Vec<u8>>>,
+    row: &StringRecord,
+    at: &Position,
+    delimiter: u8,
+) -> Option<LossKind> {
+    let bytes = (reader.position().byte() - at.byte()) as usize;
+    let written = from(reader.get_ref().get_ref(), at).get(..bytes).unwrap_or_default();
+    // Many programs that part cells by tabs quote nothing: there a quote is a letter.
+    let holds_rows = |cell: &str| delimiter == b'\t' && cell.contains('\t') && cell.contains('\n');
+    let is_stray = has_stray_quote(written, delimiter) || row.iter().any(holds_rows);
+    is_stray.then(|| LossKind::StrayQuote { line: at.line() })
 }
 
 /// Whether text follows a closing quote in a row, which RFC 4180 does not allow.
@@ -291,11 +306,11 @@ fn dialect(text: &str, extension: &str) -> (u8, usize) {
     (best.0, 0)
 }
 
-/// Whether the first line is one cell, and several even rows follow that another delimiter parts.
+/// Whether the first line is one cell, and several even rows follow that a delimiter parts.
 fn has_title_line(text: &str, delimiter: u8) -> bool {
     let sample = cut(text, SNIFF_BYTES);
     let rest = sample.split_once('\n').map_or("", |(_, rest)| rest);
-    let parts = |other: &u8| *other != delimiter && fitness(rest, *other).0 > EVEN_ROWS;
+    let parts = |other: &u8| fitness(rest, *other).0 > EVEN_ROWS;
     fitness(sample, delimiter).1 == 0 && rest.lines().count() > 2 && DELIMITERS.iter().any(parts)
 }
 

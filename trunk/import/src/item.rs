@@ -349,7 +349,7 @@ pub enum LossKind {
         to: String,
     },
     /// A title stands above the table, and is taken for the name of its only column.
-    #[error("the first line names no columns, so each row is one cell: remove that line")]
+    #[error("the first line names no columns, and is taken as if it did: remove that line")]
     TitleLine,
     /// A row has another number of cells than the header.
     #[error("row on line {line} has {cells} cells instead of {columns}")]
@@ -425,6 +425,9 @@ pub enum ItemError {
     /// The table has no header row.
     #[error("table is empty")]
     EmptyTable,
+    /// A quote in the row that names the columns is never closed.
+    #[error("the first line opens a quote and never closes it")]
+    OpenHeader,
     /// It is another kind of text, of which rows would make nonsense.
     #[error("this is {what}, not a table")]
     NoTable {

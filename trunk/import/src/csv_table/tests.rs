@@ -234,8 +234,19 @@ proptest! {
 }
 
 #[test]
+fn quotes_that_swallow_rows_are_told_in_the_first_line_and_between_tabs() {
+    let told = |name, text| outcome(&MemorySource::new().with(name, text), Options::default());
+    assert!(told("a.csv", "id,\"name\n1,a\n2,b\n").contains("first line opens a quote"));
+    assert!(told("a.csv", "id,\"name\n1,\"a\"\n2,b\n").contains("line 1 has a stray quote"));
+    let inches = "id\ta\tb\n1\t\"Heroes\t5\n2\tx\t6\n3\t12\"\t7\n";
+    assert!(told("a.tsv", inches).contains("line 2 has a stray quote"));
+    assert!(!told("a.tsv", "id\ta\n1\t\"two\nlines\"\n").contains('!'));
+}
+
+#[test]
 fn a_title_above_the_table_is_told() {
     let told = |text| outcome(&MemorySource::new().with("a.csv", text), Options::default());
     assert!(told("Account\nday;sum\n1;-800\n2;2000\n").contains("the first line names no columns"));
+    assert!(told("Account\nday,sum\n1,-800\n2,2000\n").contains("the first line names no columns"));
     assert!(!told("words\none; two\nthree\nfour\n").contains('!'));
 }

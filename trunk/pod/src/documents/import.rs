@@ -124,7 +124,12 @@ impl Job {
         collection: Option<String>,
     ) -> Result<Self, ApiError> {
         if let Some(collection) = &collection {
-            rhizome_request::collection(collection)?;
+            let any = rhizome_request::collection(collection)?.doc("any");
+            if any.is_ok_and(|any| rhizome_request::is_note(crate::DEFAULT_APP, &any)) {
+                let message = format!("the pod keeps notes of its own in `{collection}`");
+                let hint = "the same with another --collection";
+                return Err(ApiError::new(Problem::INVALID, message).hint(hint));
+            }
         }
         // Without a slash at the end.
         let path: PathBuf = Path::new(path).components().collect();

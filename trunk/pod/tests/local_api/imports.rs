@@ -447,6 +447,34 @@ async fn a_change_by_hand_that_lost_to_an_import_is_not_settled_by_the_next() {
     assert_eq!(undo(&desk, &second.batch).await.kept.len(), 1);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn an_edit_stays_that_is_made_while_an_import_stores_attachments() {
+    let pod = TestPod::new().await;
+    let (dir, path, _) = one_note(&pod).await;
+    std::fs::write(dir.path().join("a.md"), "second").unwrap();
+    std::fs::write(dir.path().join("b.md"), "![](film.mp4)").unwrap();
+    let mut film = vec![0; 24 << 20];
+    blake3::Hasher::new().finalize_xof().fill(&mut film);
+    std::fs::write(dir.path().join("film.mp4"), film).unwrap();
+    let mut stream = pod.stream::<ImportApply>(&request(dir.path())).await;
+    event(&mut stream).await;
+    // Whether it comes before the note's turn, while that waits, or after all: it stays.
+    tokio::time::sleep(Duration::from_millis(50)).await;
+    pod.set(&path, json!({ "body": "by hand" })).await;
+    stream.all().await.unwrap();
+    let found = pod.call::<DataGet>(&GetRequest { path, ..GetRequest::default() }).await.unwrap();
+    assert_eq!(found.document.fields["body"], "by hand");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn nothing_is_imported_among_the_notes_of_the_pod() {
+    let (pod, dir) = (TestPod::new().await, tempfile::tempdir().unwrap());
+    let (kind, path) = (ImportKind::Markdown, dir.path().display().to_string());
+    let hidden = PlanRequest { kind, path, collection: Some("imports".into()) };
+    let refused = pod.call::<ImportPlan>(&hidden).await.unwrap_err();
+    assert!(refused.message.contains("notes of its own"), "{refused:?}");
+}
+
 /// Writes a note by hand, imports its folder, and finds the note as it was written.
 async fn is_left_alone(pod: &TestPod, folder: &Path, path: String) {
     let fields = json!({ "body": "my own" });

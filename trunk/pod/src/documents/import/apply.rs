@@ -12,7 +12,7 @@ use crate::error_chain::error_chain;
 use data_encoding::HEXLOWER;
 use rhizome_api::import::{ApplyAnswer, ApplyEvent, ImportKind, Item};
 use rhizome_api::{ApiError, Problem, word};
-use rhizome_doc::{Batch, Mutation};
+use rhizome_doc::{Batch, Mutation, Op};
 use rhizome_import::{
     Action, ImportedItem, PlannedItem, Progress, Report, ReportLine, SkipReason, eta_ms,
 };
@@ -54,7 +54,6 @@ pub fn apply(
         report: Report::begin(row.id.clone(), &plan),
         items: ledger::items(&row.document()?),
         row,
-        ops: Vec::new(),
         ready: Vec::new(),
         bytes: 0,
         events: 0,
@@ -182,8 +181,7 @@ struct Writing<'a> {
     report: Report,
     row: BatchRow,
     items: rhizome_schema::CollectionPath,
-    ops: Vec<Mutation>,
-    ready: Vec<(Action, ImportedItem)>,
+    ready: Vec<Ready>,
     bytes: usize,
     events: u64,
     collection: Option<String>,
@@ -192,17 +190,21 @@ struct Writing<'a> {
     other_kind: Option<ImportKind>,
 }
 
+/// An item that waits for its event.
+struct Ready {
+    action: Action,
+    /// Where it lies in the source.
+    source: String,
+    item: ImportedItem,
+    /// Its document, and what is noted of it.
+    mutations: Vec<Mutation>,
+}
+
 impl Writing<'_> {
     /// Adds an item to the event being filled; one that cannot be written is reported, and so is
     /// one that somebody has changed here, which stays.
     fn add(&mut self, action: &Action, source: &str, item: ImportedItem) -> Result<(), ApiError> {
-        if matches!(action, Action::Update)
-            && self.ledger.is_edited(
-                &self.job.identity,
-                &item.id,
-                self.job.collection.as_deref(),
-            )?
-        {
+        if *action == Action::Update && self.is_edited(&item)? {
             self.report.kept(source, SkipReason::Edited.to_string());
             return Ok(());
         }
@@ -215,8 +217,8 @@ impl Writing<'_> {
                     self.flush()?;
                 }
                 self.bytes += bytes;
-                self.ops.extend(mutations);
-                self.ready.push((action.clone(), item));
+                let (action, source) = (action.clone(), source.to_owned());
+                self.ready.push(Ready { action, source, item, mutations });
                 if self.ready.len() >= ITEMS_PER_EVENT {
                     self.flush()?;
                 }
@@ -224,6 +226,20 @@ impl Writing<'_> {
             Err(reason) => self.report.failed_for(source, reason),
         }
         Ok(())
+    }
+
+    fn is_edited(&self, item: &ImportedItem) -> Result<bool, ApiError> {
+        self.ledger.is_edited(&self.job.identity, &item.id, self.job.collection.as_deref())
+    }
+
+    /// Whether somebody wrote its document while it waited: attachments may take minutes.
+    fn is_overtaken(&self, ready: &Ready) -> Result<bool, ApiError> {
+        match (&ready.action, ready.mutations.first()) {
+            (Action::New, Some(Mutation { path, op: Op::Set { value, .. }, .. })) => {
+                Ok(fields_of(&self.job.identity, path)?.is_some_and(|now| *now != *value))
+            }
+            _ => self.is_edited(&ready.item),
+        }
     }
 
     /// The document of an item and what is noted of it, or why it cannot be written. Nothing if
@@ -295,14 +311,23 @@ impl Writing<'_> {
 
     /// Writes the event being filled.
     fn flush(&mut self) -> Result<(), ApiError> {
-        if self.ops.is_empty() {
+        let (mut ops, mut written) = (Vec::new(), Vec::new());
+        for ready in std::mem::take(&mut self.ready) {
+            if self.is_overtaken(&ready)? {
+                self.report.kept(&ready.source, SkipReason::Edited.to_string());
+            } else {
+                ops.extend(ready.mutations);
+                written.push((ready.action, ready.item));
+            }
+        }
+        self.bytes = 0;
+        if ops.is_empty() {
             return Ok(());
         }
-        let ops = std::mem::take(&mut self.ops);
+        self.written_bytes += size(&ops) as u64;
         self.write(ops)?;
         self.events += 1;
-        self.written_bytes += std::mem::take(&mut self.bytes) as u64;
-        for (action, item) in std::mem::take(&mut self.ready) {
+        for (action, item) in written {
             let attached: u64 = item.attachments.iter().map(|file| file.bytes).sum();
             self.written_bytes += attached;
             self.report.wrote(&action, &item);
@@ -363,7 +388,7 @@ impl Writing<'_> {
 /// About how many bytes mutations take in an event.
 fn size(mutations: &[Mutation]) -> usize {
     let one = |mutation: &Mutation| match &mutation.op {
-        rhizome_doc::Op::Set { value, .. } => Value::fields_size(value),
+        Op::Set { value, .. } => Value::fields_size(value),
         _ => 0,
     };
     mutations.iter().map(|mutation| mutation.path.as_str().len() + one(mutation)).sum()

@@ -87,7 +87,7 @@ fn step(
 ) -> Result<Step, ApiError> {
     let Some(now) = fields_of(identity, &item.document)? else { return Ok(Step::Gone) };
     if ledger.is_newer(batch, &item.document) {
-        return Ok(Step::Keep("a later import wrote it".to_owned()));
+        return Ok(Step::Keep("a later import wrote it: take that back, then this again".into()));
     }
     if fingerprint(&now) != item.fingerprint || is_contested(identity, &item.document)? {
         return Ok(Step::Keep("it was changed since".to_owned()));
@@ -98,7 +98,7 @@ fn step(
     let before = item.before.as_deref().and_then(|before| json::fields_from_json(before).ok());
     Ok(match before {
         Some(before) => Step::Restore(Box::new(Mutation::set(item.document.clone(), before))),
-        None => Step::Keep("what was there before was too large to note".to_owned()),
+        None => Step::Keep("what was there is too large to note: see rhizome data history".into()),
     })
 }
 
