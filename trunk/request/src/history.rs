@@ -108,6 +108,9 @@ impl Past {
     /// The write that brings the document back as the last of these changes had left it. One that
     /// lost against another left nothing where both met: then it is as its author saw it.
     /// Where that is gone with a checkpoint, it is what was left, if a part of the change is in it.
+    ///
+    /// # Errors
+    /// `PRECONDITION` if it was deleted then and is now: nothing would come back.
     pub fn restoring(self, changes: &[OpenEvent]) -> Result<Mutation, ApiError> {
         let left = |gone| {
             let before = self.after(&changes[..changes.len().saturating_sub(1)])?.value;
@@ -115,6 +118,10 @@ impl Past {
             if left.is_some() && left != before { Ok(left) } else { Err(gone) }
         };
         let was = self.seen_after(changes).map(|seen| seen.value).or_else(left)?;
+        if was.is_none() && self.record.value.is_none() && self.record.conflicts.is_empty() {
+            let nothing = ApiError::new(Problem::PRECONDITION, "it was deleted then, too");
+            return Err(nothing.hint("rhizome data ls --deleted"));
+        }
         Ok(self.writing(was))
     }
 

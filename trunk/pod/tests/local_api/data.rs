@@ -86,6 +86,19 @@ async fn a_document_is_written_changed_read_and_deleted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_restore_that_would_bring_nothing_back_says_so() {
+    let (pod, path) = (TestPod::new().await, "notes/a".to_owned());
+    pod.set(&path, json!({ "title": "gone" })).await;
+    let delete = DeleteRequest { path: path.clone(), ..DeleteRequest::default() };
+    pod.call::<DataDelete>(&delete).await.unwrap();
+    let history = HistoryRequest { path: path.clone(), ..HistoryRequest::default() };
+    let event = pod.call::<DataHistory>(&history).await.unwrap().entries.remove(0).event;
+    let request = RestoreRequest { path, event, ..RestoreRequest::default() };
+    let refused = pod.call::<DataRestore>(&request).await.unwrap_err();
+    assert_eq!(refused.message, "it was deleted then, too");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn what_the_documents_do_not_allow_is_refused_and_changes_nothing() {
     let pod = TestPod::new().await;
     let update: UpdateRequest =
