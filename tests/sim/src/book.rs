@@ -6,7 +6,7 @@
 use crate::dice::Dice;
 use rhizome_doc::{Batch, FieldOp, Mutation};
 use rhizome_log::LogId;
-use rhizome_replica::{Ticket, Write};
+use rhizome_replica::{CommandError, Ticket, Write};
 use rhizome_schema::{DocPath, FieldPath, Fields, Value};
 use std::collections::BTreeMap;
 
@@ -78,8 +78,15 @@ impl Book {
     }
 
     /// A device refused. Commands have tickets that are not the book's.
-    pub fn refuse(&mut self, ticket: Ticket) {
+    ///
+    /// # Panics
+    ///
+    /// If it refused a write although it belongs and has keys.
+    pub fn refuse(&mut self, ticket: Ticket, why: &CommandError) {
+        use CommandError::{NoKeys, NotAdmitted, Removed};
         if let Some(promise) = self.promises.get_mut(&ticket.0) {
+            let may = matches!(why, NoKeys | NotAdmitted | Removed);
+            assert!(may, "write {} was refused: {why:?}", ticket.0);
             promise.fate = Fate::Refused;
         }
     }

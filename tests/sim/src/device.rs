@@ -292,12 +292,12 @@ impl Device {
 
     /// An index folded from the blocks alone, to compare the live one with.
     #[must_use]
-    pub fn folded_anew(&self) -> MemoryIndex {
+    pub fn folded_anew(&self) -> (MemoryIndex, Engine) {
         let index = MemoryIndex::default();
         let memory = self.memory.fork();
         let disk = Arc::new(FaultDisk::new(Arc::new(memory)));
-        drop(open(&self.genesis, &self.keys, self.kind, &disk, &index));
-        index
+        let (_, engine, _) = open(&self.genesis, &self.keys, self.kind, &disk, &index);
+        (index, engine)
     }
 
     /// Everything that lies whole on its disk.

@@ -70,6 +70,8 @@ pub fn find(bug: Bug, seeds: Range<u64>, jobs: usize) -> Option<Found> {
     let look = |seed| hunts(bug).iter().find_map(|hunt| Some((name(*hunt), show(*hunt, seed)?)));
     let found = sweep::first(seeds, jobs, look);
     plant(None);
+    // What does not hold without the bug, either, has not seen it.
+    let found = found.filter(|(seed, _)| sweep::first(*seed..seed + 1, 1, look).is_none());
     found.map(|(seed, (world, broken))| Found { bug, seed, world, broken })
 }
 

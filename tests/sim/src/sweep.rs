@@ -32,14 +32,17 @@ thread_local! {
     static LAST: RefCell<Option<Broken>> = const { RefCell::new(None) };
 }
 
-/// Runs something that panics where something does not hold.
+/// Runs something that panics where something does not hold. A panic counts also where a runtime
+/// has caught it for one of its tasks.
 pub fn attempt<T>(work: impl FnOnce() -> T) -> Result<T, Broken> {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| std::panic::set_hook(Box::new(keep)));
-    catch_unwind(AssertUnwindSafe(work)).map_err(|_| {
-        let last = LAST.with(|last| last.borrow_mut().take());
-        last.unwrap_or(Broken { file: String::new(), line: 0, words: "no words".to_owned() })
-    })
+    LAST.take();
+    let done = catch_unwind(AssertUnwindSafe(work));
+    if let Some(broken) = LAST.take() {
+        return Err(broken);
+    }
+    done.map_err(|_| Broken { file: String::new(), line: 0, words: "no words".to_owned() })
 }
 
 fn keep(panic: &PanicHookInfo<'_>) {

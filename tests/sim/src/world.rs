@@ -338,7 +338,7 @@ impl World {
                     self.book.acknowledge(ticket, log, seq);
                 }
                 Effect::Rejected(ticket, error) => {
-                    self.book.refuse(ticket);
+                    self.book.refuse(ticket, &error);
                     self.registers.refused(ticket);
                     self.rejected = Some(error.to_string());
                 }

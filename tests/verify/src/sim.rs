@@ -63,7 +63,7 @@ pub fn planted(root: &Path, options: Options) -> Outcome {
     let (from, to) = options.seeds.unwrap_or((0, PLANTED_SEEDS));
     let seeds = format!("{from}..{to}");
     let program = Step::program(folder.join("debug").join(PROGRAM));
-    all(&[build, program.with(&["--planted", "--seeds", &seeds])], root, options.long)
+    all(&[build, program.with(&["--planted", "--seeds", &seeds]).measuring()], root, options.long)
 }
 
 /// Where cargo builds.
@@ -77,7 +77,10 @@ fn steps(target: &OsString, options: Options) -> Vec<Step> {
     let build = ["build", "--locked", "--quiet", "--workspace", "--bin", PROGRAM];
     let build = Step::cargo(&build).with(&["--test", "tidy"]);
     let (build, profile) = match options.long {
-        true => (build.with(&["--release"]), "release"),
+        true => {
+            let build = build.with(&["--release"]);
+            (build.set("CARGO_PROFILE_RELEASE_OVERFLOW_CHECKS", "true"), "release")
+        }
         false => (build, "debug"),
     };
     let program = Path::new(target).join(profile).join(PROGRAM);

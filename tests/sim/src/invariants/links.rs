@@ -51,7 +51,10 @@ fn owed(world: &World, from: &Device, to: &Device) -> Option<String> {
     // What voters tell each other waits for the group's next turn; those to come are in it.
     let states = [sender.control().committed_state(), sender.control().state()];
     let is_voter = |one: &Device| states.iter().any(|state| state.voters().contains(&one.id()));
-    if receiver.status().end.i < status.end.i && !(is_voter(from) && is_voter(to)) {
+    // Who waits for an event cannot know yet who confirms the generations behind it.
+    let end = receiver.status().end;
+    let waits = receiver.applied().i < end.i && receiver.applied().g < status.end.g;
+    if end.i < status.end.i && !waits && !(is_voter(from) && is_voter(to)) {
         return Some("places of the order".to_owned());
     }
     owed_log(from, to)

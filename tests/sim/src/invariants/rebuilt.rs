@@ -2,8 +2,10 @@
 
 use crate::book::APP;
 use crate::world::World;
+use rhizome_block::Cid;
 use rhizome_doc::Documents;
-use rhizome_log::Index;
+use rhizome_log::{ChainPosition, Index, LogId};
+use rhizome_replica::Replica;
 use std::collections::BTreeMap;
 use std::ops::{Bound, ControlFlow};
 
@@ -19,7 +21,9 @@ pub fn check(world: &World) {
     let documents = Documents::new(APP);
     for at in world.live() {
         let device = &world.devices[at];
-        let anew = device.folded_anew();
+        let (anew, engine) = device.folded_anew();
+        let (was, is) = (device.replica().map(stands), Some(stands(engine.replica())));
+        assert_eq!(was, is, "device {at} stands elsewhere with an index built anew");
         let live = documents.state_hash(device.index()).expect("documents can be read");
         let again = documents.state_hash(&anew).expect("documents can be read");
         assert!(
@@ -28,6 +32,12 @@ pub fn check(world: &World) {
             difference(device.index(), &anew)
         );
     }
+}
+
+/// How far the order took effect, who belongs, and how far each log is held: all that a host knows.
+fn stands(replica: &Replica) -> (ChainPosition, Cid, Vec<(LogId, u64)>) {
+    let logs = replica.status().logs.into_iter().filter(|log| log.held > 0);
+    (replica.applied(), replica.control().head(), logs.map(|log| (log.log, log.held)).collect())
 }
 
 /// Rows that only one of two indexes has.

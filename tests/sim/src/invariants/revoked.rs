@@ -4,9 +4,9 @@
 //! knows of holds for it. With every message: whoever knows that a device was removed shows it
 //! control records and nothing else. In the healed world: no removed device holds the secret of an
 //! epoch that began with its removal or later; and each event of it that took effect was named by
-//! the removal, had its place before the removal, or is what an event that counts depends on. That
-//! is worked out here from the order and the sealed events alone, apart from the replica's own
-//! reckoning.
+//! the removal, had its place before the removal, or is what an event that counts depends on; and
+//! each such write shows. That is worked out here from the order and the sealed events alone, apart
+//! from the replica's own reckoning.
 
 use super::events;
 use crate::book::{APP, Fate, mark};
@@ -100,6 +100,8 @@ fn changes_nothing(world: &World, reader: usize) {
         let found = documents.get(device.index(), &mark(*n)).expect("documents can be read");
         let to = effective.get(&log).copied().unwrap_or(0);
         assert!(found.is_none() || seq <= to, "write {n} shows and took no effect");
+        let counts = allowed.get(&log).is_some_and(|to| seq <= *to);
+        assert!(found.is_some() || !counts, "write {n} came before its cut-off, and is lost");
     }
 }
 

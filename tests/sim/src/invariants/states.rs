@@ -10,7 +10,7 @@ use rhizome_block::Cid;
 use rhizome_doc::Documents;
 use rhizome_identity::{DeviceId, DeviceKind};
 use rhizome_log::{ChainPosition, LogId};
-use rhizome_replica::Replica;
+use rhizome_replica::{LogStatus, Replica};
 use std::collections::BTreeMap;
 
 /// The order as it took effect: the place, and how far each log came by it.
@@ -64,7 +64,11 @@ pub fn check(world: &mut World) {
 
 fn stands(replica: &Replica) -> Whole {
     let status = replica.status();
-    let effective = status.logs.iter().map(|log| (log.log, log.effective)).collect();
-    let held = status.logs.iter().map(|log| (log.log, log.held + log.quarantined)).collect();
+    // To know of one more log, of which nothing is here or counts, makes no other state.
+    let each = |count: fn(&LogStatus) -> u64| {
+        let counts = status.logs.iter().map(|log| (log.log, count(log)));
+        counts.filter(|(_, count)| *count > 0).collect()
+    };
+    let (effective, held) = (each(|log| log.effective), each(|log| log.held + log.quarantined));
     ((status.applied, effective), replica.control().head(), held)
 }
