@@ -1,12 +1,15 @@
 //! Documents: batches, stored records, edits of texts and lists.
 //!
-//! Mended: nothing. automerge takes a change whose checksum is wrong.
+//! Mended: the checksum of an edit.
 
+use rhizome_block::{Cid, Codec};
 use rhizome_doc::{Batch, List, Record, Text};
 
 /// How many forms the bytes have.
 pub fn run(bytes: &[u8]) -> u32 {
-    u32::from(batch(bytes)) + u32::from(record(bytes)) + u32::from(edit(bytes))
+    u32::from(batch(bytes))
+        + u32::from(record(bytes))
+        + u32::from(edit(bytes) | edit(&mended(bytes)))
 }
 
 fn batch(bytes: &[u8]) -> bool {
@@ -24,6 +27,12 @@ fn record(bytes: &[u8]) -> bool {
         drop(Text::from_bytes(text));
     }
     true
+}
+
+/// With the checksum that a change of automerge has behind its magic.
+fn mended(bytes: &[u8]) -> Vec<u8> {
+    let Some((head, chunk)) = bytes.split_at_checked(8) else { return Vec::new() };
+    [&head[..4], &Cid::of(Codec::Raw, chunk).digest()[..4], chunk].concat()
 }
 
 fn edit(bytes: &[u8]) -> bool {

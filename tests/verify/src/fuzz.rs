@@ -251,6 +251,26 @@ mod tests {
         }
     }
 
+    /// Nothing else that runs daily would notice that the targets no longer build.
+    #[test]
+    fn our_crates_have_no_dependency_that_the_lock_of_the_targets_lacks() {
+        let read = |path: &str| std::fs::read_to_string(root().join(path)).unwrap();
+        let lock = read("tests/fuzz/Cargo.lock");
+        for folder in TARGETS.iter().flat_map(|(_, folders)| *folders) {
+            let name = format!("\nname = \"rhizome-{}\"", folder.rsplit('/').next().unwrap());
+            let Some(locked) = lock.split("[[package]]").find(|one| one.starts_with(&name)) else {
+                continue;
+            };
+            let manifest = read(&format!("{folder}/Cargo.toml"));
+            let table = manifest.split("\n[").find(|table| table.starts_with("dependencies]"));
+            let lines = table.unwrap().lines().skip(1).filter(|line| !line.contains("optional"));
+            let wanted = lines.filter_map(|line| line.split(['.', ' ', '#']).next());
+            for name in wanted.filter(|name| !name.is_empty()) {
+                assert!(locked.contains(&format!(" \"{name}")), "{folder} needs {name}");
+            }
+        }
+    }
+
     #[test]
     fn a_target_runs_as_often_as_it_is_told_within_its_limits() {
         let step =

@@ -24,13 +24,21 @@ pub(super) fn mend(node: &Node, message: &Message) -> Message {
         Message::Order { entries, certificate } => order(node, entries, certificate),
         Message::Run { run } => Message::Run { run: mend_run(node, run) },
         Message::Offer { manifest } => Message::Offer { manifest: offer(manifest) },
-        Message::Blocks { blocks } => {
-            let named =
-                |(cid, bytes): &(Cid, ByteBuf)| (Cid::of(cid.codec(), bytes), bytes.clone());
-            Message::Blocks { blocks: blocks.iter().take(PARTS_MAX).map(named).collect() }
+        Message::Blocks { blocks } => Message::Blocks { blocks: named(blocks) },
+        Message::Copies { blocks } => Message::Copies { blocks: named(blocks) },
+        Message::Begin { base, manifest, certificate } => {
+            let ack = Ack::sign(signing(), certificate.seen);
+            let certificate = Certificate::new(ack.seen, vec![(ack.device, ack.sig)]);
+            Message::Begin { base: base.clone(), manifest: offer(manifest), certificate }
         }
         other => other.clone(),
     }
+}
+
+/// Each block under the name that its bytes have.
+fn named(blocks: &[(Cid, ByteBuf)]) -> Vec<(Cid, ByteBuf)> {
+    let named = |(cid, bytes): &(Cid, ByteBuf)| (Cid::of(cid.codec(), bytes), bytes.clone());
+    blocks.iter().take(PARTS_MAX).map(named).collect()
 }
 
 fn control(node: &Node, records: &[ByteBuf]) -> Vec<ByteBuf> {
