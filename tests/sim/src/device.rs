@@ -332,6 +332,12 @@ impl Device {
         Some(self.damage(store))
     }
 
+    /// Whether its disk gives back all that it took.
+    #[must_use]
+    pub fn is_whole(&self) -> bool {
+        self.survey().is_some_and(|damage| damage.lost.is_empty() && damage.gaps.is_empty())
+    }
+
     /// What of its store is not whole.
     fn damage(&self, store: &Store) -> Repair {
         let mut inventory = Inventory::of(&self.index).expect("memory answers");

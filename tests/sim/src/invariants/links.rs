@@ -7,7 +7,7 @@ use super::{agreement, events};
 use crate::device::Device;
 use crate::world::World;
 use rhizome_log::LogId;
-use rhizome_replica::{LogStatus, Repair};
+use rhizome_replica::LogStatus;
 
 /// Asked when the network is quiet.
 pub fn check(world: &World) {
@@ -26,8 +26,7 @@ pub fn check(world: &World) {
 
 /// Whether its disk takes writes, and gives back what it took.
 fn is_sound(world: &World, device: &Device) -> bool {
-    let is_whole = |damage: Repair| damage.lost.is_empty() && damage.gaps.is_empty();
-    device.takes_writes() && (!world.kind.rots() || device.survey().is_some_and(is_whole))
+    device.takes_writes() && (!world.kind.rots() || device.is_whole())
 }
 
 /// Something that the receiver would take, and has not got.

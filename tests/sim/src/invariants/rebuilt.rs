@@ -23,7 +23,9 @@ pub fn check(world: &World) {
         let device = &world.devices[at];
         let (anew, engine) = device.folded_anew();
         let (was, is) = (device.replica().map(stands), Some(stands(engine.replica())));
-        assert_eq!(was, is, "device {at} stands elsewhere with an index built anew");
+        // A host may keep history with a gap that nobody can fill, which only its index bridges.
+        let is_whole = !world.kind.rots() || device.is_whole();
+        assert!(was == is || !is_whole, "device {at} stands at {was:?}, and built anew at {is:?}");
         let live = documents.state_hash(device.index()).expect("documents can be read");
         let again = documents.state_hash(&anew).expect("documents can be read");
         assert!(
