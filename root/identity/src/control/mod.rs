@@ -11,6 +11,7 @@ mod rules;
 mod state;
 #[cfg(test)]
 mod tests;
+mod unknown;
 
 pub use body::{
     AddDevice, Adopt, ChangeVoters, ControlBody, Dormant, EpochChange, LOG_HEADS_MAX, LogHead,

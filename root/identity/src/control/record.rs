@@ -3,11 +3,11 @@
 //! A record is read and its own form checked here; whether its signers were entitled to it is
 //! decided by the rules, against the state at its parent.
 
-use super::body::{ControlBody, KNOWN_BODIES};
+use super::body::ControlBody;
+use super::unknown::unknown;
 use crate::format::{Alg1, V1};
 use crate::keys::{Signature, SignatureError, SigningKeys, verify};
 use crate::{Author, ChainPosition, DeviceId, IdentityId};
-use ipld_core::ipld::Ipld;
 use rhizome_block::{BLOCK_BYTES_MAX, CborError, Cid, Codec};
 use serde::{Deserialize, Serialize};
 
@@ -235,26 +235,4 @@ impl ControlRecord {
         };
         rhizome_block::encode(&signed).expect("a control record has a DAG-CBOR form")
     }
-}
-
-/// What in these bytes is newer than this build, if they are a control record at all.
-fn unknown(bytes: &[u8]) -> Option<String> {
-    if rhizome_block::peek_kind(bytes) != Some("control") {
-        return None;
-    }
-    let Ok(Ipld::Map(fields)) = rhizome_block::decode::<Ipld>(bytes) else { return None };
-    for name in ["v", "alg"] {
-        match fields.get(name)? {
-            Ipld::Integer(1) => {}
-            Ipld::Integer(number) => return Some(format!("{name} {number}")),
-            _ => return None,
-        }
-    }
-    let body = match fields.get("body")? {
-        Ipld::String(name) => name,
-        Ipld::Map(body) if body.len() == 1 => body.keys().next()?,
-        _ => return None,
-    };
-    let known = KNOWN_BODIES.contains(&body.as_str());
-    (!known).then(|| format!("body {:?}", body.chars().take(40).collect::<String>()))
 }
