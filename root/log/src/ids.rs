@@ -94,6 +94,10 @@ impl<'de> Deserialize<'de> for LogId {
 pub struct Clock(pub u64);
 
 impl Clock {
+    /// Some 2,200 years. Nobody follows a clock that is so far ahead of their own: they would come
+    /// to the greatest one there is, and nothing could be later than anything else any more.
+    pub const FAR: Self = Self(1 << 62);
+
     /// The clock at the start of a millisecond.
     #[must_use]
     pub const fn at_ms(ms: u64) -> Self {

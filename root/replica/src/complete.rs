@@ -3,6 +3,7 @@
 use crate::access::{Access, ReplicaError};
 use crate::input::Effect;
 use crate::peers::message::Part;
+use crate::removed::given_up::is_given_up;
 use crate::replica::Replica;
 use crate::rows::{self, BlockRow, EntryRow, EventRow, OrderRow};
 use crate::stage::{Staged, StagedEvent};
@@ -191,7 +192,8 @@ impl Replica {
         }
         let previous = state.row.clock;
         let opened = |log: &LogId| self.logs.get(log).map_or(0, |state| state.row.opened);
-        let waits = |dep: &&Dep| opened(&dep.log) < dep.seq && !self.is_lost_cause(dep);
+        let is_free = is_given_up(self.control.state(), &log);
+        let waits = |dep: &&Dep| !is_free && opened(&dep.log) < dep.seq && !self.is_lost_cause(dep);
         for dep in row.deps.iter().filter(waits) {
             // Where another event stands, the order may not wait either.
             if self.event_id(access, &dep.log, dep.seq)?.is_none_or(|there| there == dep.id) {
@@ -247,11 +249,12 @@ impl Replica {
     }
 
     /// Opens what waited for other logs of the same apps, from disk.
-    fn open_waiting(
-        &mut self,
-        access: &mut Access<'_, '_>,
-        tags: &BTreeSet<LogTag>,
-    ) -> Result<(), ReplicaError> {
+    fn open_waiting(&mut self, access: &mut Access<'_, '_>) -> Result<(), ReplicaError> {
+        if !self.keys.can_read() {
+            return Ok(());
+        }
+        let behind = self.logs.iter().filter(|(_, state)| state.row.opened < state.row.held_seq());
+        let tags: BTreeSet<LogTag> = behind.map(|(log, _)| log.tag).gather();
         let logs: Vec<LogId> =
             tags.iter().filter_map(|tag| self.tags.get(tag)).flatten().copied().collect();
         loop {
@@ -307,16 +310,17 @@ impl Replica {
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
         self.waits_for_copy = false;
-        if self.keys.can_read() {
-            let behind: BTreeSet<LogTag> = self
-                .logs
-                .iter()
-                .filter(|(_, state)| state.row.opened < state.row.held_seq())
-                .map(|(log, _)| log.tag)
-                .gather();
-            self.open_waiting(access, &behind)?;
-        }
+        self.open_waiting(access)?;
+        let head = self.control.head();
         let ready = self.apply_order(access, effects)?;
+        if head != self.control.head() {
+            // The order chose another branch, by which less may be waited for.
+            self.open_waiting(access)?;
+        }
+        if !ready.is_empty() && !self.vouched.is_empty() {
+            // What vouched may have taken effect without what it named.
+            self.vouched_at = None;
+        }
         let mut deliveries = Vec::new();
         if self.keys.can_read() {
             self.align(access, &mut deliveries)?;

@@ -13,7 +13,8 @@ pub(crate) mod voters;
 use crate::access::{Access, ReplicaError};
 use crate::control::belongs;
 use crate::input::{Alarm, CloseReason, Effect, OrderCommand, OrderNews};
-use crate::removed::quarantine::{Vouched, ends_forked};
+use crate::removed::given_up::is_given_up;
+use crate::removed::quarantine::{Vouched, has_ended};
 use crate::replica::{Replica, Role};
 use crate::rows::{self, EntryRow, EventRow};
 use rhizome_block::{
@@ -447,10 +448,13 @@ impl Replica {
         loop {
             let state = self.control.committed_state();
             let placed = |log: &LogId| self.logs.get(log).map_or(0, |state| state.row.placed);
-            // Nobody waits for the other branch of a log that was forked.
-            let comes = |dep: &Dep| dep.seq <= placed(&dep.log) || !ends_forked(state, &dep.log);
+            // Nobody waits for the other branch of a log that was forked, nor for who is given up.
+            let comes = |dep: &Dep| dep.seq <= placed(&dep.log) || !has_ended(state, &dep.log);
             let comes = |dep: &Dep| comes(dep) && !void.contains(dep);
             let deps = |ready: Ready| {
+                if is_given_up(state, &ready.log) {
+                    return Ok(Vec::new());
+                }
                 Ok::<_, ReplicaError>(deps_of(access, ready)?.into_iter().filter(comes).collect())
             };
             ready.extend(self.cursors.advance(deps)?.into_iter().map(|ready| (ready, at)));

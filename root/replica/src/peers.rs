@@ -28,7 +28,7 @@ use rhizome_block::Cid;
 use rhizome_block::planted::{Bug, planted};
 use rhizome_cluster::{Certificate, Entry};
 use rhizome_identity::DeviceId;
-use rhizome_log::{ChainPosition, LogId, Run, Session, SessionEffect, SessionInput};
+use rhizome_log::{ChainPosition, LogId, Run, RunSignature, Session, SessionEffect, SessionInput};
 use serde_bytes::ByteBuf;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -70,6 +70,9 @@ const FELLOW_LAG_MAX: u64 = 64;
 /// By how much an incarnation of our own that others tell of may be greater than the newest here:
 /// some that were chosen in doubt ([`crate::damage::missing_tail`]).
 const FORGOTTEN_INCARNATIONS_MAX: u32 = 16 << 20;
+
+/// With so many logs of one app this device begins no other on somebody's mere word.
+const UNPROVEN_LOGS_MAX: usize = 16;
 
 /// Most apps of which a log of our own may be forgotten.
 const FORGOTTEN_LOGS_MAX: usize = 4096;
@@ -276,7 +279,7 @@ impl Replica {
         heads: Vec<(LogId, u64)>,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
-        self.note_forgotten(&heads);
+        self.note_forgotten(&heads, None);
         self.want_if_nobody_brings(device, &heads, effects);
         self.session_step(access, device, SessionInput::TheirsMoved(heads), effects)
     }
@@ -293,7 +296,7 @@ impl Replica {
         let (log, head) = (run.log, run.signature.head);
         let heads = vec![(log, head.seq)];
         if !self.forks.is_known(&log) {
-            self.note_forgotten(&heads);
+            self.note_forgotten(&heads, Some(&run.signature));
         }
         if !self.has_already(access, device, log, head, effects)? {
             self.take_run(access, device, run, effects)?;
@@ -304,18 +307,22 @@ impl Replica {
         self.session_step(access, device, SessionInput::TheirsMoved(heads), effects)
     }
 
-    /// Looks for what this device wrote and does not hold.
-    fn note_forgotten(&mut self, heads: &[(LogId, u64)]) {
+    /// Looks for what this device wrote and does not hold. The signature of a run may prove it.
+    fn note_forgotten(&mut self, heads: &[(LogId, u64)], proof: Option<&RunSignature>) {
         let me = self.device();
         for (log, seq) in heads.iter().filter(|(log, _)| log.author == me) {
             // A peer holds more of our own log than we do: this disk was restored or cut. What was
-            // signed is never signed again. Nobody proves it, so it may neither use up all
-            // incarnations nor fill the table.
+            // signed is never signed again. What nobody proves may neither use up all
+            // incarnations, nor fill the table, nor begin one log after the other.
+            let of_app = self.tags.get(&log.tag).into_iter().flatten();
+            let has_few = of_app.filter(|one| one.author == me).count() < UNPROVEN_LOGS_MAX;
+            let is_proven =
+                || proof.is_some_and(|proof| proof.log == *log && proof.verify().is_ok());
             let newest = self.newest_own(log.tag).map_or(0, |newest| newest.incarnation);
             let is_near = log.incarnation <= newest.saturating_add(FORGOTTEN_INCARNATIONS_MAX);
             let has_room = self.next_incarnations.len() < FORGOTTEN_LOGS_MAX
                 || self.next_incarnations.contains_key(&log.tag);
-            if *seq > self.held(log) && is_near && has_room {
+            if *seq > self.held(log) && (is_near && has_room && has_few || is_proven()) {
                 let next = self.next_incarnations.entry(log.tag).or_default();
                 *next = (*next).max(log.incarnation.saturating_add(1));
             }

@@ -4,6 +4,7 @@
 //!
 //! - `quarantine`: which of their events count, and which are set aside
 //! - `bring_back`: what is set aside, shown to a person and written again if it is wanted
+//! - `given_up`: when their events wait no more, and are not waited for
 //! - `newcomers`: devices that only a removed device let in
 //!
 //! Removing a device is a command of the control log (`control/command.rs`). Where a removed device
@@ -16,5 +17,6 @@
 //! - its own writes, on the device itself: `may_write` in `write.rs`
 
 pub(crate) mod bring_back;
+pub(crate) mod given_up;
 pub(crate) mod newcomers;
 pub(crate) mod quarantine;

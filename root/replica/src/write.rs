@@ -46,7 +46,7 @@ impl Replica {
             k: PayloadKind,
             v: Version,
             app: first.then(|| write.app.clone()),
-            after: self.newest_clock(access, &deps)?.filter(|clock| *clock >= hlc),
+            after: self.clock_to_follow(access, &deps, hlc)?,
             deps,
             hlc,
             schema: write.schema,
@@ -173,11 +173,13 @@ impl Replica {
         Ok(deps)
     }
 
-    /// The greatest effective clock among opened events.
-    pub(crate) fn newest_clock(
+    /// The greatest effective clock among opened events that is not behind `hlc`, nor
+    /// [far](Clock::FAR) ahead.
+    pub(crate) fn clock_to_follow(
         &self,
         access: &Access<'_, '_>,
         deps: &[Dep],
+        hlc: Clock,
     ) -> Result<Option<Clock>, ReplicaError> {
         let mut newest = None;
         for Dep { log, seq, .. } in deps {
@@ -186,7 +188,8 @@ impl Replica {
                 Some(row) => Some(row.clock),
                 None => self.event_clock(access, log, *seq)?,
             };
-            newest = newest.max(clock);
+            let is_near = |clock: &Clock| *clock >= hlc && clock.0 - hlc.0 < Clock::FAR.0;
+            newest = newest.max(clock.filter(is_near));
         }
         Ok(newest)
     }

@@ -136,6 +136,10 @@ pub(crate) fn apply_batch(
     for mutation in &batch.ops {
         let record = records.get_mut(&mutation.path).expect("callers load what a batch names");
         backup.entry(&mutation.path).or_insert_with(|| record.clone());
+        // A lone edit must do the same whether or not others are merged with it at once.
+        if LoneEdit::of(batch).is_none() {
+            record.stamps.set_back(&writer);
+        }
         if let Err(refusal) = apply(record, mutation, writer) {
             for (path, before) in backup {
                 records.insert(path.clone(), before);

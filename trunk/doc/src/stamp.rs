@@ -109,6 +109,16 @@ impl StampTree {
         !self.beside.is_empty() || self.below.values().any(Self::has_any_beside)
     }
 
+    /// Sets stamps back behind a writer's that it knew and did not follow, for they are
+    /// [far](Clock::FAR) ahead: nobody could ever assign these values again.
+    pub(crate) fn set_back(&mut self, writer: &Writer<'_>) {
+        let is_far = |own: &&mut Stamp| own.clock >= Clock::FAR && **own > writer.stamp;
+        if let Some(own) = self.own.as_mut().filter(is_far).filter(|own| writer.knows(own)) {
+            own.clock = Clock(writer.stamp.clock.0.saturating_sub(1));
+        }
+        self.below.values_mut().for_each(|child| child.set_back(writer));
+    }
+
     /// Calls `visit` with each stamp.
     pub(crate) fn each(&self, visit: &mut impl FnMut(Stamp)) {
         self.own.iter().chain(&self.beside).copied().for_each(&mut *visit);

@@ -310,7 +310,8 @@ fn check_reform(
 
 fn check_dormant(state: &ControlState, change: &Dormant) -> Result<(), ControlError> {
     let device = change.device;
-    match state.device(&device).filter(|one| one.is_live()) {
+    // A removed one is given up that way, for good.
+    match state.device(&device).filter(|one| one.is_live() || change.dormant) {
         None => Err(ControlError::NotLive { device }),
         Some(known) if known.dormant == change.dormant => Err(ControlError::Unchanged { device }),
         Some(_) => Ok(()),

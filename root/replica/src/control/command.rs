@@ -71,7 +71,8 @@ pub enum Command {
     /// Graft another identity of this person onto this one, with all its logs.
     Adopt(Box<Adopt>),
     /// Count a device as absent for long, or as back: it does not vote, and nobody waits for what
-    /// it has not seen or sealed.
+    /// it has not seen or sealed. A removed device is given up that way
+    /// ([`Replica::holding_up`]).
     Dormant {
         /// Which.
         device: DeviceId,

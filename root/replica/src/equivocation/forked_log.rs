@@ -16,7 +16,7 @@ use crate::equivocation::evidence::Evidence;
 use crate::input::{Alarm, Effect, Tick};
 use crate::peers::message::Message;
 use crate::removed::bring_back::{REWRITE_EVENTS_MAX, Rewrite};
-use crate::removed::quarantine::ends_forked;
+use crate::removed::quarantine::has_ended;
 use crate::replica::Replica;
 use crate::rows;
 use crate::stage::Staged;
@@ -279,7 +279,7 @@ impl Replica {
     /// branch.
     pub(crate) fn is_lost_cause(&self, dep: &Dep) -> bool {
         dep.seq > self.held(&dep.log)
-            && (self.forks.is_known(&dep.log) || ends_forked(self.control.state(), &dep.log))
+            && (self.forks.is_known(&dep.log) || has_ended(self.control.state(), &dep.log))
     }
 
     /// Whether events are what the order names, or lead there, and nothing before them is doubted.

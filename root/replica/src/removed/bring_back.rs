@@ -211,7 +211,7 @@ impl Replica {
                 k: PayloadKind,
                 v: Version,
                 app: is_first.then(|| rewrite.app.to_owned()),
-                after: self.newest_clock(access, &deps)?.filter(|clock| *clock >= hlc),
+                after: self.clock_to_follow(access, &deps, hlc)?,
                 deps,
                 hlc,
                 schema: original.schema,

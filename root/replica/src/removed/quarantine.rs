@@ -8,6 +8,7 @@
 //! What has effect is a function of the committed prefix (`LogRow::allowed`). What is shown as
 //! pending also follows removals and events that have no place yet, as all that is pending does.
 
+use super::given_up::is_given_up;
 use crate::access::{Access, ReplicaError};
 use crate::control::belongs;
 use crate::replica::Replica;
@@ -31,10 +32,11 @@ pub(crate) enum Vouched {
     Missing,
 }
 
-/// Whether the removal of its author says that a log was forked behind its last event.
-pub(crate) fn ends_forked(state: &ControlState, log: &LogId) -> bool {
-    let revoked = removal(state, &log.author);
-    revoked.and_then(|revoked| last_of(revoked, log)).is_some_and(|head| head.forked)
+/// Whether nobody waits for what a log has not had placed: the removal of its author says that it
+/// was forked behind its last event, or its author was given up.
+pub(crate) fn has_ended(state: &ControlState, log: &LogId) -> bool {
+    let last = removal(state, &log.author).and_then(|revoked| last_of(revoked, log));
+    last.is_some_and(|head| head.forked) || is_given_up(state, log)
 }
 
 /// The last accepted event of one log, as the removal names it.

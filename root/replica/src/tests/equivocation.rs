@@ -1,5 +1,6 @@
 //! A device that signs two events for one place: what the others make of it.
 
+use super::thief::holding_up;
 use super::world::World;
 use crate::{Alarm, Command, Effect, Fork, Input, RevokeReason, Ticket};
 use rhizome_identity::DeviceKind::{Laptop, Phone};
@@ -384,6 +385,22 @@ fn who_read_the_story_that_fell_goes_on_once_the_liar_is_removed() {
     meet(&mut world, phone);
     for at in [0, phone] {
         assert_eq!(world.effective(at), ["before", "one", "two", "reply"], "on {at}");
+    }
+}
+
+#[test]
+fn who_read_a_story_that_falls_after_the_removal_goes_on_once_the_liar_is_given_up() {
+    let (mut world, phone) = two_stories(&["ten", "six", "nine", "two"]);
+    world.write(phone, "notes", b"reply");
+    let device = world.nodes[2].replica.device();
+    world.command(0, Command::Revoke { device, reason: RevokeReason::Compromised });
+    meet(&mut world, phone);
+    assert_eq!(holding_up(&world, 0), [device]);
+    world.command(0, Command::Dormant { device, dormant: true });
+    meet(&mut world, phone);
+    for at in [0, phone] {
+        assert_eq!(world.effective(at), ["before", "one", "two", "reply"], "on {at}");
+        assert_eq!(world.pending(at), 0, "on {at}");
     }
 }
 

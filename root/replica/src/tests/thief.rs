@@ -2,18 +2,20 @@
 
 use super::removed::{four, remove};
 use super::world::World;
+use crate::access::Access;
 use crate::control::command::Command;
 use crate::input::Input;
 use crate::order::reform::rivals::LOSING_RECORDS_MAX;
 use crate::peers::message::Message;
-use rhizome_block::Version;
+use rhizome_block::{Cid, Codec, Version};
 use rhizome_identity::DeviceKind::{Laptop, Phone};
 use rhizome_identity::{
     Acceptance, AddDevice, Author, ControlBody, ControlLog, ControlRecord, DeviceCertificate,
-    DeviceKeys, Dormant, EpochChange, EpochId, SealingPublic, TENTATIVE_MAX, Wrap,
+    DeviceId, DeviceKeys, Dormant, EpochChange, EpochId, SealingPublic, TENTATIVE_MAX, Wrap,
 };
 use rhizome_log::{
-    Clock, Dep, Head, Index, LogId, Payload, PayloadKind, Run, RunSignature, WriteBatch,
+    Clock, Dep, EventId, Head, Index, LogId, Overlay, Payload, PayloadKind, Run, RunSignature,
+    WriteBatch,
 };
 use rhizome_seal::EpochSecret;
 use serde_bytes::ByteBuf;
@@ -223,15 +225,32 @@ fn forged(
     incarnation: u32,
     (body, deps): (&str, Vec<Dep>),
 ) -> Run {
+    forged_at(world, (thief, author), incarnation, (body, deps), Clock(1))
+}
+
+fn forged_at(
+    world: &mut World,
+    (thief, author): (usize, usize),
+    incarnation: u32,
+    (body, deps): (&str, Vec<Dep>),
+    hlc: Clock,
+) -> Run {
     let (tick, signing) = (world.tick(), world.nodes[author].keys.signing.clone());
     let replica = &mut world.nodes[thief].replica;
     let log =
         LogId { author: signing.device_id(), tag: replica.keys().log_tag("notes"), incarnation };
     let (k, v, app, body) = (PayloadKind, Version, Some("notes".to_owned()), body.into());
-    let payload = Payload { k, v, app, after: None, deps, hlc: Clock(1), schema: None, body };
+    let payload = Payload { k, v, app, after: None, deps, hlc, schema: None, body };
     let event = replica.seal(tick, log, &payload).unwrap();
     let signature = RunSignature::sign(&signing, log, Head { seq: 1, id: event.id });
     Run::pack(vec![event], signature)
+}
+
+/// The removed devices that a node would give up.
+pub(super) fn holding_up(world: &World, at: usize) -> Vec<DeviceId> {
+    let node = &world.nodes[at];
+    let access = Access { index: &mut Overlay::new(&node.index), blocks: &node.shelf };
+    node.replica.holding_up(&access).unwrap().into_iter().map(|(device, _)| device).collect()
 }
 
 fn bring(world: &mut World, by: usize, to: usize, run: Run) {
@@ -265,4 +284,80 @@ fn it_keeps_no_place_open_for_what_it_writes_after_its_removal() {
         assert_eq!(world.effective(device), ["begin", "door"]);
         assert_eq!(world.pending(device), 0);
     }
+}
+
+#[test]
+fn what_it_depends_on_in_vain_holds_nothing_up_once_it_is_given_up() {
+    for case in ["a log that never was", "the end of time", "itself"] {
+        let (mut world, thief, other, cloud) = four();
+        let own = forged(&mut world, (thief, thief), 8, ("", Vec::new())).log;
+        let laptop = LogId { author: world.nodes[LAPTOP].replica.device(), incarnation: 0, ..own };
+        let (log, seq) = match case {
+            "a log that never was" => (LogId { incarnation: 7, ..own }, 1),
+            "the end of time" => (laptop, u64::MAX),
+            _ => (own, 1),
+        };
+        let never = Dep { log, seq, id: EventId(Cid::of(Codec::DagCbor, b"never")) };
+        let run = forged(&mut world, (thief, thief), 8, ("forged", vec![never]));
+        bring(&mut world, thief, cloud, run);
+        world.write(other, "notes", b"honest");
+        world.settle();
+        assert_eq!(holding_up(&world, LAPTOP), [], "it still belongs");
+        remove(&mut world, LAPTOP, thief);
+        world.settle();
+        assert!(!world.nodes[LAPTOP].replica.has_applied_all(), "{case}");
+        let device = own.author;
+        assert_eq!(holding_up(&world, LAPTOP).first(), Some(&device), "{case}");
+        world.command(LAPTOP, Command::Dormant { device, dormant: true });
+        world.write(LAPTOP, "notes", b"after");
+        world.settle();
+        let all = world.effective(LAPTOP);
+        assert_eq!((all.len(), world.pending(LAPTOP)), (4, 0), "{case}: {all:?}");
+        assert_eq!(holding_up(&world, LAPTOP), []);
+        let newcomer = world.link(LAPTOP, Phone);
+        world.connect(newcomer, cloud);
+        world.settle();
+        world.reopen(other, false);
+        for device in [other, newcomer] {
+            assert_eq!((&world.effective(device), world.pending(device)), (&all, 0), "{case}");
+            assert_eq!(world.base(device).logs, world.base(LAPTOP).logs);
+        }
+    }
+}
+
+#[test]
+fn nobody_follows_it_to_the_greatest_clock() {
+    let (mut world, thief, _, cloud) = four();
+    let run = forged_at(&mut world, (thief, thief), 8, ("last", Vec::new()), Clock(u64::MAX));
+    let thiefs = run.log;
+    bring(&mut world, thief, cloud, run);
+    world.write(LAPTOP, "notes", b"honest");
+    world.settle();
+    assert_eq!(world.effective(LAPTOP), ["begin", "last", "honest"]);
+    for one in world.base(LAPTOP).logs {
+        assert_eq!(one.clock < Clock::FAR, one.log != thiefs);
+    }
+}
+
+#[test]
+fn a_host_makes_a_device_begin_only_so_many_logs() {
+    let (mut world, _, _, cloud) = four();
+    let (from, me) = (world.nodes[cloud].replica.device(), world.nodes[LAPTOP].replica.device());
+    let own = |world: &World| {
+        let logs = world.nodes[LAPTOP].replica.status().logs.into_iter().map(|one| one.log);
+        logs.filter(|log| log.author == me).collect::<Vec<_>>()
+    };
+    for _ in 0..20 {
+        world.write(LAPTOP, "notes", b"one more");
+        let heads = own(&world).into_iter().map(|log| (log, 1_000)).collect();
+        world.step(LAPTOP, Input::PeerSaid(from, Message::Heads { heads }));
+    }
+    let logs = own(&world);
+    assert_eq!(logs.len(), 16);
+    // What it did sign and has forgotten, it still does not sign again.
+    let forgotten = logs[15].incarnation + 1;
+    let run = forged(&mut world, (LAPTOP, LAPTOP), forgotten, ("forgotten", Vec::new()));
+    world.step(LAPTOP, Input::PeerSaid(from, Message::Run { run }));
+    world.write(LAPTOP, "notes", b"later");
+    assert!(own(&world).last().unwrap().incarnation > forgotten);
 }

@@ -24,7 +24,7 @@ pub fn checked_name(name: &str) -> Result<String, ApiError> {
 pub async fn describe(identity: &Identity, device: DeviceId) -> Device {
     let look = identity.handle.look(move |replica, _| {
         let state = replica.control().state();
-        let away = state.device(&device)?.dormant;
+        let away = state.dormant().any(|one| one == device);
         let known = state.device(&device)?.certificate.body().clone();
         let name = replica.keys().open_name(&known.name_sealed).unwrap_or_default();
         let votes = state.voters().contains(&device);

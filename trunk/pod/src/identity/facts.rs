@@ -224,7 +224,7 @@ impl Facts {
                 kind: device_kind::to_api(body.kind),
                 trusted: device.holds_keys(),
                 live: device.is_live(),
-                dormant: device.dormant,
+                dormant: device.dormant && device.is_live(),
             };
             (id, member)
         };

@@ -6,6 +6,7 @@ use crate::identity::Identity;
 use crate::identity::facts::Facts;
 use crate::identity::handle::AskError;
 use rhizome_api::{ApiError, Problem};
+use rhizome_cluster::Ready;
 use rhizome_identity::{Capability, ControlError, DeviceId, RecoveryKit};
 use rhizome_replica::{Command, CommandError, ReformPlan, RevokeReason};
 use std::collections::BTreeSet;
@@ -31,6 +32,22 @@ pub async fn come_back(identity: &Identity) {
             tracing::warn!(%error, "cannot say that this device is back");
         }
     }
+}
+
+/// Gives up on removed devices that keep the same events from taking effect as at the look `before`,
+/// if this device administers. Returns who does so now.
+pub async fn give_up(identity: &Identity, before: &[(DeviceId, Ready)]) -> Vec<(DeviceId, Ready)> {
+    let now = identity.handle.look(|replica, access| {
+        let may = replica.control().state().may(&replica.device(), Capability::Admin);
+        if may { replica.holding_up(access).unwrap_or_default() } else { Vec::new() }
+    });
+    let now = now.await.unwrap_or_default();
+    let lasting = now.iter().filter(|one| before.contains(one));
+    for device in lasting.map(|(device, _)| *device).collect::<BTreeSet<_>>() {
+        let said = identity.handle.command(Command::Dormant { device, dormant: true }).await;
+        tracing::warn!(device = %device.short(), ?said, "a removed device is waited for no more");
+    }
+    now
 }
 
 /// Refuses what only a device that administers can do, and says which ones do.
@@ -164,4 +181,63 @@ fn kit_needed(
     };
     let message = format!("{why}: use the words of the recovery kit");
     Ok(Err(ApiError::new(Problem::NEEDS_KIT, message)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{DEFAULT_APP, Pod, PodOptions};
+    use rhizome_block::{Cid, Codec, Version};
+    use rhizome_identity::{Acceptance, DeviceKeys, DeviceKind};
+    use rhizome_log::{
+        Clock, Dep, EventId, Head, LogId, Payload, PayloadKind, Run, RunSignature, Slot,
+    };
+    use rhizome_replica::Replica;
+    use rhizome_seal::EventKey;
+
+    /// An event of the device with these keys, which depends on one that never was.
+    fn built_on_nothing(replica: &Replica, keys: &DeviceKeys) -> Run {
+        let (author, tag) = (keys.signing.device_id(), replica.keys().log_tag(DEFAULT_APP));
+        let log = LogId { author, tag, incarnation: 0 };
+        let id = EventId(Cid::of(Codec::DagCbor, b"never"));
+        let deps = vec![Dep { log: LogId { incarnation: 1, ..log }, seq: 1, id }];
+        let (k, v, app, hlc) = (PayloadKind, Version, Some(DEFAULT_APP.to_owned()), Clock(1));
+        let payload = Payload { k, v, app, after: None, deps, hlc, schema: None, body: Vec::new() };
+        let epoch = replica.control().state().epoch().id;
+        let slot = Slot { log, seq: 1, prev: None, epoch, seen: replica.applied() };
+        let key = EventKey::derive(replica.keys().newest_secret().unwrap(), &tag.0);
+        let event = slot.seal(&key, [7; 24], &payload).unwrap();
+        let signature = RunSignature::sign(&keys.signing, log, Head { seq: 1, id: event.id });
+        Run::pack(vec![event], signature)
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_removed_device_that_holds_checkpoints_up_is_given_up_at_the_second_look() {
+        let dir = tempfile::tempdir().unwrap();
+        let options = PodOptions { dir: dir.path().to_owned(), ..PodOptions::default() };
+        let pod = Pod::start(options).await.unwrap();
+        let identity = pod.create_identity("mine", "laptop", DeviceKind::Laptop).unwrap();
+        let (handle, keys) = (&identity.handle, DeviceKeys::from_bytes(&[9; DeviceKeys::BYTES]));
+        let root = handle.look(|replica, _| replica.control().state().root()).await.unwrap();
+        let acceptance = Acceptance::of(&keys, root, DeviceKind::Phone);
+        let (device, signature) = (keys.signing.device_id(), acceptance.sign(&keys.signing));
+        handle
+            .command(Command::Admit { acceptance, signature, name: "phone".into() })
+            .await
+            .unwrap();
+        let run = handle.look(move |replica, _| built_on_nothing(replica, &keys)).await.unwrap();
+        handle.graft(run).await.unwrap();
+        let is_stuck = |replica: &Replica| replica.all_committed() && !replica.has_applied_all();
+        handle.until(is_stuck).await.unwrap();
+        handle.command(Command::Revoke { device, reason: RevokeReason::Lost }).await.unwrap();
+        handle.until(is_stuck).await.unwrap();
+
+        let first = give_up(&identity, &[]).await;
+        assert_eq!(first.len(), 2, "it is the author of the event, and of what that waits for");
+        assert_eq!(give_up(&identity, &first).await, first, "one look does nothing");
+        crate::snapshot::cut(&identity).await.unwrap();
+        assert_eq!(give_up(&identity, &first).await, []);
+        drop(identity);
+        pod.stop().await;
+    }
 }

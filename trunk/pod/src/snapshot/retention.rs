@@ -9,6 +9,7 @@ use crate::disk_space::folder_bytes;
 use crate::identity::Identity;
 use crate::identity::actor::PruneOutcome;
 use crate::identity::device::describe;
+use crate::identity::membership::give_up;
 use crate::pod::Pod;
 use crate::snapshot;
 use rhizome_api::snapshot::{PruneAnswer, PruneRequest};
@@ -92,13 +93,14 @@ fn segment_bytes(identity: &Identity) -> u64 {
 
 /// Looks after the history of an identity for as long as it is open.
 pub async fn keep(identity: Weak<Identity>) {
-    let policy = HistoryPolicy::default();
+    let (policy, mut held_up) = (HistoryPolicy::default(), Vec::new());
     loop {
         tokio::time::sleep(LOOK_EVERY).await;
         let Some(identity) = identity.upgrade() else { return };
         if identity.handle.ask.is_closed() {
             return;
         }
+        held_up = give_up(&identity, &held_up).await;
         if let Err(error) = look_after(&identity, &policy).await {
             tracing::info!(%error, "no checkpoint now");
         }
