@@ -4,6 +4,7 @@ use crate::access::{Access, ReplicaError};
 use crate::input::Effect;
 use crate::peers::message::Part;
 use crate::removed::given_up::is_given_up;
+use crate::removed::quarantine::learn;
 use crate::replica::Replica;
 use crate::rows::{self, BlockRow, EntryRow, EventRow, OrderRow};
 use crate::stage::{Staged, StagedEvent};
@@ -232,10 +233,7 @@ impl Replica {
         let state = self.log_mut(log);
         if !row.deps.is_empty() {
             let knows = Arc::make_mut(&mut state.knows);
-            for dep in &row.deps {
-                let known = knows.entry(dep.log).or_default();
-                *known = (*known).max(dep.seq);
-            }
+            learn(knows, &row.deps);
             state.row.knows = knows.iter().map(|(log, seq)| (*log, *seq)).collect();
         }
         if state.row.shown.is_some() {

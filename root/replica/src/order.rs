@@ -445,6 +445,8 @@ impl Replica {
             return Ok(true);
         }
         let (at, mut void) = (Position::from(self.order.applied), Vec::new());
+        // Who is given up waits for what has a place, too, until nothing else moves.
+        let mut is_last_resort = false;
         loop {
             let state = self.control.committed_state();
             let placed = |log: &LogId| self.logs.get(log).map_or(0, |state| state.row.placed);
@@ -452,15 +454,19 @@ impl Replica {
             let comes = |dep: &Dep| dep.seq <= placed(&dep.log) || !has_ended(state, &dep.log);
             let comes = |dep: &Dep| comes(dep) && !void.contains(dep);
             let deps = |ready: Ready| {
-                if is_given_up(state, &ready.log) {
-                    return Ok(Vec::new());
-                }
-                Ok::<_, ReplicaError>(deps_of(access, ready)?.into_iter().filter(comes).collect())
+                let is_free = is_given_up(state, &ready.log);
+                let is_near = |dep: &Dep| !is_last_resort && dep.seq <= placed(&dep.log);
+                let mut deps = deps_of(access, ready)?;
+                deps.retain(|dep| comes(dep) && (!is_free || is_near(dep)));
+                Ok::<_, ReplicaError>(deps)
             };
             ready.extend(self.cursors.advance(deps)?.into_iter().map(|ready| (ready, at)));
             match self.vouch(access, &mut void)? {
-                Vouched::Nothing => return Ok(true),
-                Vouched::Some => {}
+                Vouched::Nothing if is_last_resort || self.cursors.stuck().is_empty() => {
+                    return Ok(true);
+                }
+                Vouched::Nothing => is_last_resort = true,
+                Vouched::Some => is_last_resort = false,
                 Vouched::Missing => return Ok(false),
             }
         }

@@ -314,11 +314,11 @@ impl Replica {
             // A peer holds more of our own log than we do: this disk was restored or cut. What was
             // signed is never signed again. What nobody proves may neither use up all
             // incarnations, nor fill the table, nor begin one log after the other.
+            let newest = self.newest_own(log.tag).map_or(0, |newest| newest.incarnation);
             let of_app = self.tags.get(&log.tag).into_iter().flatten();
             let has_few = of_app.filter(|one| one.author == me).count() < UNPROVEN_LOGS_MAX;
             let is_proven =
-                || proof.is_some_and(|proof| proof.log == *log && proof.verify().is_ok());
-            let newest = self.newest_own(log.tag).map_or(0, |newest| newest.incarnation);
+                || log.incarnation >= newest && proof.is_some_and(|proof| proof.verify().is_ok());
             let is_near = log.incarnation <= newest.saturating_add(FORGOTTEN_INCARNATIONS_MAX);
             let has_room = self.next_incarnations.len() < FORGOTTEN_LOGS_MAX
                 || self.next_incarnations.contains_key(&log.tag);

@@ -136,10 +136,6 @@ pub(crate) fn apply_batch(
     for mutation in &batch.ops {
         let record = records.get_mut(&mutation.path).expect("callers load what a batch names");
         backup.entry(&mutation.path).or_insert_with(|| record.clone());
-        // A lone edit must do the same whether or not others are merged with it at once.
-        if LoneEdit::of(batch).is_none() {
-            record.stamps.set_back(&writer);
-        }
         if let Err(refusal) = apply(record, mutation, writer) {
             for (path, before) in backup {
                 records.insert(path.clone(), before);
@@ -164,6 +160,10 @@ fn apply(record: &mut Record, mutation: &Mutation, writer: Writer<'_>) -> Result
         if !gone_unseen {
             return Err(Refusal::Missing { path: path() });
         }
+    }
+    // An edit alone must do the same as where it is merged with others at once.
+    if !matches!(&mutation.op, Op::Update(ops) if matches!(ops[..], [(_, FieldOp::Edit(_))])) {
+        record.stamps.set_back(&writer);
     }
     let merging = Merging::taken_from(record);
     let mut fold = Fold { writer, at: Vec::new(), lost: Vec::new(), merging, deep: None };

@@ -109,11 +109,12 @@ impl StampTree {
         !self.beside.is_empty() || self.below.values().any(Self::has_any_beside)
     }
 
-    /// Sets stamps back behind a writer's that it knew and did not follow, for they are
-    /// [far](Clock::FAR) ahead: nobody could ever assign these values again.
+    /// Sets stamps back behind a writer's that it knew, and that are later all the same: those of
+    /// transactions, and those that are too [far](Clock::FAR) ahead to follow. Who knows a value
+    /// can always replace it.
     pub(crate) fn set_back(&mut self, writer: &Writer<'_>) {
-        let is_far = |own: &&mut Stamp| own.clock >= Clock::FAR && **own > writer.stamp;
-        if let Some(own) = self.own.as_mut().filter(is_far).filter(|own| writer.knows(own)) {
+        if let Some(own) = self.own.as_mut().filter(|own| **own > writer.stamp && writer.knows(own))
+        {
             own.clock = Clock(writer.stamp.clock.0.saturating_sub(1));
         }
         self.below.values_mut().for_each(|child| child.set_back(writer));

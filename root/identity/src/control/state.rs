@@ -59,6 +59,12 @@ pub struct Device {
 }
 
 impl Device {
+    /// Whether it was removed, and nobody waits for its events any more.
+    #[must_use]
+    pub fn is_given_up(&self) -> bool {
+        self.dormant && !self.is_live()
+    }
+
     /// Whether it was not removed.
     #[must_use]
     pub const fn is_live(&self) -> bool {

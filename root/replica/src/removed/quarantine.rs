@@ -372,9 +372,15 @@ impl Replica {
 /// What the authors of logs knew of others, each at one of its events.
 pub type Known = BTreeMap<LogId, (u64, Knowledge)>;
 
+/// Most logs that one log knows of: its author may make them up, and each of its events keeps them.
+const KNOWN_LOGS_MAX: usize = 4096;
+
+/// Adds what an event depends on to what its log knows.
 pub(crate) fn learn(knows: &mut Knowledge, deps: &[Dep]) {
     for dep in deps {
-        let known = knows.entry(dep.log).or_default();
-        *known = (*known).max(dep.seq);
+        if knows.len() < KNOWN_LOGS_MAX || knows.contains_key(&dep.log) {
+            let known = knows.entry(dep.log).or_default();
+            *known = (*known).max(dep.seq);
+        }
     }
 }

@@ -326,6 +326,25 @@ fn what_it_depends_on_in_vain_holds_nothing_up_once_it_is_given_up() {
 }
 
 #[test]
+fn who_is_given_up_still_waits_for_what_has_its_place() {
+    let (mut world, thief, other, cloud) = four();
+    let first = forged(&mut world, (thief, thief), 9, ("first", Vec::new()));
+    let never =
+        Dep { log: LogId { incarnation: 7, ..first.log }, seq: 1, id: first.signature.head.id };
+    let first = forged(&mut world, (thief, thief), 9, ("first", vec![never]));
+    let on = |run: &Run| vec![Dep { log: run.log, seq: 1, id: run.signature.head.id }];
+    let second = forged(&mut world, (other, other), 9, ("second", on(&first)));
+    let third = forged(&mut world, (thief, thief), 8, ("third", on(&second)));
+    for run in [first, second, third] {
+        bring(&mut world, thief, cloud, run);
+    }
+    remove(&mut world, LAPTOP, thief);
+    world.command(LAPTOP, Command::Dormant { device: never.log.author, dormant: true });
+    world.settle();
+    assert_eq!(world.effective(LAPTOP), ["begin", "first", "second", "third"]);
+}
+
+#[test]
 fn nobody_follows_it_to_the_greatest_clock() {
     let (mut world, thief, _, cloud) = four();
     let run = forged_at(&mut world, (thief, thief), 8, ("last", Vec::new()), Clock(u64::MAX));

@@ -494,6 +494,16 @@ fn a_transaction_is_judged_where_it_was_placed_and_not_shown_before() {
 }
 
 #[test]
+fn who_knows_a_transaction_overwrites_it_though_it_had_to_outrun_a_fast_clock() {
+    let mut replica = Replica::default();
+    replica.commit(&event(1, 1, 10, &[], body(&[set("notes/a", "{\"n\":1}")])));
+    replica.commit(&event(3, 1, 500, &[(1, 1)], body(&[set("notes/a", "{\"n\":3}")])));
+    replica.commit(&transfer(2, 1, 20, &[], 2));
+    replica.commit(&event(1, 2, 30, &[(2, 1)], body(&[set("notes/a", "{\"n\":4}")])));
+    assert!(replica.show("notes/a").starts_with("{\"n\":4}"), "{}", replica.show("notes/a"));
+}
+
+#[test]
 fn a_transaction_never_yields_and_one_that_is_placed_too_late_has_no_effect() {
     let mut replica = Replica::default();
     replica.commit(&event(1, 1, 500, &[], body(&[set("notes/a", "{\"n\":1}")])));

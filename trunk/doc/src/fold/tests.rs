@@ -53,9 +53,9 @@ fn the_later_edit_wins_and_the_earlier_one_is_kept() {
 }
 
 #[test]
-fn what_was_assigned_by_the_greatest_clock_gives_way_to_whoever_knows_it() {
+fn what_was_assigned_by_a_later_clock_gives_way_to_whoever_knows_it() {
     let base = || (1, 1, 10, &[][..], set("n/a", "{\"t\":0,\"u\":0}"));
-    let last = || (3, 1, Clock(u64::MAX).ms(), &[(1, 1)][..], assign("n/a", "t", "3"));
+    let last = || (3, 1, 1_000, &[(1, 1)][..], assign("n/a", "t", "3"));
     let knowing = |op| (2, 1, 20, &[(1, 1), (3, 1)][..], op);
     check(
         &[base(), last(), knowing(assign("n/a", "t", "2"))],

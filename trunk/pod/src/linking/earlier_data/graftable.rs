@@ -29,6 +29,12 @@ pub async fn obstacle(earlier: &Identity, to: &Identity) -> Result<Option<&'stat
     if !earlier.handle.look(|replica, _| replica.quarantined().is_empty()).await? {
         return Ok(Some("what a removed device wrote would count"));
     }
+    let gave_up = earlier
+        .handle
+        .look(|replica, _| replica.control().state().devices().any(|(_, one)| one.is_given_up()));
+    if gave_up.await? {
+        return Ok(Some("what a device wrote that was given up would wait for good"));
+    }
     if has_refusals(earlier)? {
         return Ok(Some("what did not count might"));
     }
