@@ -326,6 +326,9 @@ impl Shared {
             if !coming.admit(&self.doc, &change, &operations) {
                 return Err(SharedError::Replaced);
             }
+            if !edit::follows(&mut self.doc, changes.iter().rev().map(|(one, _)| one), &change) {
+                return Err(SharedError::Edit);
+            }
             changes.push((change, (*edit, edit::marks(&operations))));
         }
         let (changes, edits): (Vec<Change>, Vec<_>) = changes.into_iter().unzip();

@@ -65,8 +65,9 @@ fn anchors(change: &Change, operations: &[Op]) -> impl Iterator<Item = OpId> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Shared, SharedError, at_no_time};
+    use super::super::{Shape, Shared, SharedError, at_no_time, edit};
     use crate::{Mark, MarkEnd, Splice, Text};
+    use automerge::Change;
     use automerge::transaction::Transactable;
     use rhizome_schema::Value;
 
@@ -90,6 +91,21 @@ mod tests {
         }
         assert_eq!([text.value(), without.value()], ["abc!?", "abc!?"]);
         assert_eq!(Text::from_bytes(text.as_bytes()).unwrap().marks(), text.marks());
+    }
+
+    #[test]
+    fn an_edit_behind_a_gap_or_with_unknown_actors_does_not_reach_automerge() {
+        let typed = Splice { at: 0, delete: 0, insert: "!".to_owned() };
+        let edit = Text::of("abc").edit([2; 16], None, &[typed]).unwrap().unwrap().change;
+        let mut later = Change::from_bytes(edit).unwrap().decode();
+        later.seq = 3;
+        let mut doc = Shared::from_bytes(Text::of("abc").as_bytes()).unwrap().doc;
+        assert!(!edit::follows(&mut doc, [].iter(), &Change::from(later)));
+
+        let mut listing = include_bytes!("../../fixtures/unknown-actor.bin").to_vec();
+        let checksum = Change::from_bytes(listing.clone()).unwrap().hash().0;
+        listing[4..8].copy_from_slice(&checksum[..4]);
+        assert!(edit::read(&listing, Shape::Text).is_err());
     }
 
     #[test]

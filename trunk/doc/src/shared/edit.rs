@@ -4,8 +4,8 @@
 
 use super::{EDIT_OPS_MAX, NOBODY, Shape, SharedError, counters, guarded};
 use crate::{list, text};
-use automerge::legacy::{ObjectId, Op, OpId, OpType};
-use automerge::{ActorId, Change, ChangeHash, ScalarValue};
+use automerge::legacy::{ElementId, Key, ObjectId, Op, OpId, OpType};
+use automerge::{ActorId, AutoCommit, Change, ChangeHash, ChangeMetadata, ScalarValue};
 use rhizome_schema::Value;
 use std::collections::HashMap;
 
@@ -20,7 +20,40 @@ pub(super) fn read(edit: &[u8], shape: Shape) -> Result<(Change, Vec<Op>), Share
     let change = decode(edit).ok_or(SharedError::Edit)?;
     let operations = guarded(|| Some(change.decode().operations)).ok_or(SharedError::Edit)?;
     let fits = operations.iter().all(|one| is_edit(one, shape)) && marks_end(&operations);
+    let fits = fits && change.extra_bytes().is_empty() && uses_its_actors(&change, &operations);
     if fits { Ok((change, operations)) } else { Err(SharedError::Edit) }
+}
+
+/// Whether an operation names each of the other actors that a change lists: those are looked at,
+/// and automerge panics at one that it does not know.
+fn uses_its_actors(change: &Change, operations: &[Op]) -> bool {
+    let (nobody, mut uses) = (ActorId::from(NOBODY), HashMap::new());
+    for one in operations {
+        let key = match &one.key {
+            Key::Seq(ElementId::Id(id)) => Some(id),
+            _ => None,
+        };
+        for actor in one.pred.iter().chain(key).map(OpId::actor).chain([&nobody]) {
+            *uses.entry(actor).or_insert(0_u64) += 1;
+        }
+    }
+    change.other_actor_ids().iter().all(|actor| uses.contains_key(&actor))
+}
+
+/// Whether a change is the first of its actor, or the one before it is among the `earlier` ones or
+/// in the document: automerge panics at a gap.
+pub(super) fn follows<'a>(
+    doc: &mut AutoCommit,
+    mut earlier: impl Iterator<Item = &'a Change>,
+    change: &Change,
+) -> bool {
+    let is_last = |actor: &ActorId, seq: u64| actor == change.actor_id() && seq + 1 == change.seq();
+    let is_it = |one: &ChangeMetadata<'_>| is_last(&one.actor, one.seq);
+    change.seq() == 1
+        || earlier.any(|one| is_last(one.actor_id(), one.seq()))
+        // Nearly always it names that one, and the others need not be gone through.
+        || change.deps().iter().any(|hash| doc.get_change_meta_by_hash(hash).iter().any(is_it))
+        || doc.get_changes_meta(&[]).iter().any(is_it)
 }
 
 /// The hash of an edit, and those of the changes that it follows.
