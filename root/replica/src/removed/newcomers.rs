@@ -29,11 +29,12 @@ pub(crate) struct UnauthorizedNewcomers {
     looked_at: Option<Cid>,
 }
 
-/// The device that a record let in though its author was removed, if that is unknown.
+/// The device that a record let in though its author was removed, or does not administer on the
+/// branch that won, if that is unknown: nobody says such a record again.
 fn let_in<'a>(state: &ControlState, record: &'a ControlRecord) -> Option<&'a AddDevice> {
     let Author::Device(author) = record.author() else { return None };
-    let removed = state.device(&author).is_some_and(|one| !one.is_live());
-    newcomer(state, record).filter(|_| removed)
+    let is_powerless = state.device(&author).is_some() && !state.may(&author, Capability::Admin);
+    newcomer(state, record).filter(|_| is_powerless)
 }
 
 /// The device that a record would let in, if it is unknown where the record does not count.
@@ -126,8 +127,8 @@ impl Replica {
         Some(device)
     }
 
-    /// Devices that only removed ones let in, or the kit for whom nobody speaks, as far as that is
-    /// known here. They never belong.
+    /// Devices that were let in only by who is removed or does not administer, or by the kit for
+    /// whom nobody speaks, as far as that is known here. They never belong.
     pub(crate) fn unauthorized_newcomers(&self) -> BTreeSet<DeviceId> {
         let state = self.control.state();
         let by_kit = |record: &ControlRecord| {

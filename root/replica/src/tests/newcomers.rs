@@ -1,8 +1,9 @@
 //! A removed phone that has not heard lets a tablet in, and an honest one builds on what that
 //! writes.
 
-use super::removed::remove;
+use super::removed::{four, remove};
 use super::world::World;
+use crate::Command;
 use rhizome_identity::ControlBody;
 use rhizome_identity::DeviceKind::{CloudPeer, Laptop, Phone};
 
@@ -117,4 +118,29 @@ fn a_stranger_that_was_let_in_to_be_removed_is_removed_after_a_power_cut_in_betw
     world.reopen(LAPTOP, false);
     world.step(LAPTOP, crate::Input::Opened);
     is_out(&world, &[LAPTOP], tablet);
+}
+
+#[test]
+fn whom_a_device_let_in_that_administered_on_a_lost_branch_only_is_not_waited_for_either() {
+    let (mut world, admin, other, cloud) = four();
+    for device in [LAPTOP, other] {
+        world.disconnect(device, cloud);
+    }
+    world.connect(LAPTOP, other);
+    let promotion = world.promotion(LAPTOP, other);
+    world.command(LAPTOP, Command::Take(Box::new(promotion)));
+    world.settle();
+    let tablet = world.link(other, Phone);
+    world.connect(tablet, other);
+    world.write(tablet, "notes", b"by the tablet");
+    world.settle();
+    world.disconnect(tablet, other);
+    world.command(admin, Command::Rotate);
+    world.settle();
+    for device in [LAPTOP, other] {
+        world.connect(device, cloud);
+    }
+    let set_aside = world.nodes[other].replica.quarantined();
+    assert_eq!(set_aside.len(), 1, "a person can bring it back");
+    assert_eq!(set_aside[0].log.author, world.nodes[tablet].replica.device());
 }
