@@ -52,9 +52,8 @@ pub fn reconcile(
         let Some(step) = plan(wanted, &usable, now_ms, dice).into_iter().find(is_possible) else {
             return record;
         };
-        let (Step::Put { target: name, manifest, .. } | Step::Audit { target: name, manifest, .. }) =
-            &step;
-        let name = name.clone();
+        let (Step::Put { target, manifest, .. } | Step::Audit { target, manifest, .. }) = &step;
+        let name = target.clone();
         let Some(target) = targets.iter_mut().find(|target| target.name() == name) else {
             known.remove(&name);
             continue;

@@ -113,6 +113,9 @@ pub struct ExportAnswer {
     /// How many changes are set aside and wait for a decision: they are not in it.
     #[serde(default, skip_serializing_if = "crate::data::is_none")]
     pub set_aside: u64,
+    /// The words that open it are on this device, and nobody has written them down.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub kit_unwritten: bool,
 }
 
 /// Drops the history below a checkpoint from this device.

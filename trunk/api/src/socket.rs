@@ -19,7 +19,7 @@ const SHORT_ROOT: &str = "/tmp";
 #[must_use]
 pub fn socket_path(dir: &Path) -> PathBuf {
     let near = dir.join("run").join("rhizome.sock");
-    if near.as_os_str().len() <= SOCKET_PATH_BYTES_MAX {
+    if !cfg!(unix) || near.as_os_str().len() <= SOCKET_PATH_BYTES_MAX {
         return near;
     }
     let hash = Sha256::digest(dir.as_os_str().as_encoded_bytes());

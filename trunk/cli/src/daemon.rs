@@ -66,6 +66,11 @@ pub(crate) fn launch(dir: &Path, flags: &[String]) -> Result<Start, ApiError> {
         let hint = "see that this folder can be written, or copy it to where it can";
         ApiError::new(Problem::POD_UNREACHABLE, message).caused_by(&source).hint(hint)
     };
+    if !cfg!(unix) {
+        // It would run on, and nobody could ask or stop it.
+        let message = "commands cannot ask a pod on this system yet";
+        return Err(ApiError::new(Problem::POD_UNREACHABLE, message));
+    }
     // Its owner could not use what a pod of somebody else, such as root, writes there.
     if platform::is_others(dir).unwrap_or(false) {
         let message =

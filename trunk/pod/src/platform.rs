@@ -191,8 +191,12 @@ pub fn computer_name() -> String {
     if name.is_empty() { "this computer".to_owned() } else { name }
 }
 
-/// Whether the computer runs on a battery.
+/// Whether the computer may run on a battery. Only Linux says; elsewhere it counts as one that
+/// sleeps, so that nobody relies on it.
 pub fn has_battery() -> bool {
+    if !cfg!(target_os = "linux") {
+        return true;
+    }
     let Ok(supplies) = std::fs::read_dir("/sys/class/power_supply") else { return false };
     supplies.flatten().any(|one| one.file_name().to_string_lossy().starts_with("BAT"))
 }
@@ -265,8 +269,7 @@ mod system {
     }
 
     pub(super) fn host_name() -> Option<String> {
-        let read = |path| std::fs::read_to_string(path).ok();
-        read("/proc/sys/kernel/hostname").or_else(|| read("/etc/hostname"))
+        rustix::system::uname().nodename().to_str().ok().map(str::to_owned)
     }
 
     pub(super) fn is_open_to_others(path: &Path) -> io::Result<Option<bool>> {

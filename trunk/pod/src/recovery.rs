@@ -53,9 +53,13 @@ const SIGN_DOMAIN: &str = "recover";
 pub async fn kit(pod: &Pod) -> Result<KitAnswer, ApiError> {
     let identity = pod.current()?;
     let kit = identity.home.kit()?;
-    let wiped = || ApiError::new(Problem::KIT_WIPED, "the kit is no longer on this device");
-    let kit =
-        kit.ok_or_else(|| wiped().hint("rhizome recovery test, to try what you wrote down"))?;
+    let kit = kit.ok_or_else(|| {
+        let message = "the kit is not on this device: only the one that began the identity has it, \
+                       until it is written down";
+        let hint =
+            "rhizome recovery kit there; or rhizome recovery test, to try what you wrote down";
+        ApiError::new(Problem::KIT_WIPED, message).hint(hint)
+    })?;
     let meta = identity.home.meta()?;
     let positions = RecoveryKit::check_positions(clock::random());
     let mut peers: Vec<String> = hosts::known(&identity).await?.into_values().flatten().collect();

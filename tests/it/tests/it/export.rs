@@ -16,7 +16,9 @@ async fn notes_and_a_table_of_one_collection_are_exported_as_what_they_were() {
     laptop.set("notes/listed", json!({ "id": 2, "name": ["Ben"] })).await;
     // Imports keep their own notes there.
     std::fs::write(at("wine.md"), "Bordeaux").unwrap();
-    run(&["import", "markdown", &at("wine.md"), "--collection", "imports"]);
+    let refused = run(&["import", "markdown", &at("wine.md"), "--collection", "imports"]);
+    assert!(String::from_utf8(refused).unwrap().contains("notes of its own"));
+    run(&["import", "markdown", &at("wine.md"), "--collection", "cellar"]);
     let said = String::from_utf8(run(&["export", &at("out")])).unwrap();
     let read = |name: &str| std::fs::read_to_string(at(name)).unwrap();
     assert_eq!(read("out/tables/notes.csv").lines().collect::<Vec<_>>(), ["id,name", "1,Ana"]);

@@ -394,10 +394,11 @@ async fn lost(args: LostArgs, context: &Context) -> Result<(), ApiError> {
     };
     let request = LostRequest { device, confirm: Some(confirm), words, dry_run: false };
     context.answer::<DeviceLost>(&request, render::device::lost).await?;
-    context.next_steps(&[
-        ("rhizome status", "see who knows it already"),
-        ("rhizome device link", "link a new device in its place"),
-    ]);
+    let in_its_place = match planned.device.trusted {
+        true => ("rhizome device link", "link a new device in its place"),
+        false => ("rhizome peer add ADDRESS", "add another cloud peer in its place"),
+    };
+    context.next_steps(&[("rhizome status", "see who knows it already"), in_its_place]);
     Ok(())
 }
 

@@ -110,7 +110,10 @@ pub(super) async fn perform(command: SnapshotCommand, context: &Context) -> Resu
             let answer =
                 context.answer::<SnapshotExport>(&request, render::snapshot::exported).await?;
             let restore = format!("rhizome recovery restore --file {}", word(&file));
-            context.next_steps(&[(&restore, what)]);
+            let kit =
+                ("rhizome recovery kit", "write the words down: nothing else opens this file");
+            let steps = answer.kit_unwritten.then_some(kit).into_iter().chain([(&*restore, what)]);
+            context.next_steps(&Vec::from_iter(steps));
             if answer.left_out > 0 {
                 return Ok(Exit::Partial);
             }

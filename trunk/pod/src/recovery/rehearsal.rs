@@ -41,7 +41,7 @@ pub async fn test(
     let kit = match &request.words {
         Some(words) => parse_kit(words)?,
         None => identity.home.kit()?.ok_or_else(|| {
-            ApiError::new(Problem::KIT_WIPED, "the kit is no longer on this device: type its words")
+            ApiError::new(Problem::KIT_WIPED, "the kit is not on this device: type its words")
                 .hint("rhizome recovery test --words-file FILE")
         })?,
     };

@@ -58,7 +58,8 @@ pub async fn export(pod: &Pod, request: ExportRequest) -> Result<ExportAnswer, A
     block_in_place(|| writing.finish(path)).map_err(|error| unwritten(path, &error))?;
     let left_out = left_out + missing;
     let set_aside = quarantine::summary(&identity, &facts).await?.waiting;
-    Ok(ExportAnswer { path: request.to, root: snapshot.id, blocks, bytes, left_out, set_aside })
+    let (path, root, kit_unwritten) = (request.to, snapshot.id, identity.home.kit()?.is_some());
+    Ok(ExportAnswer { path, root, blocks, bytes, left_out, set_aside, kit_unwritten })
 }
 
 /// Why not all there is can be exported, and how to export what was confirmed before.

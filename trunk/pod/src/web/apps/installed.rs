@@ -138,8 +138,9 @@ fn replace(dir: &Path, name: &str, from: &Path) -> io::Result<()> {
         refuse_link(file, path)?;
         let to = new.join(path);
         fs::create_dir_all(to.parent().unwrap_or(&new))?;
-        fs::copy(file.path(), &to)?;
-        File::open(&to)?.sync_all()
+        let mut copy = File::create(&to)?;
+        io::copy(&mut File::open(file.path())?, &mut copy)?;
+        copy.sync_all()
     })?;
     remove(&old)?;
     let here = folder(dir, name);
