@@ -72,8 +72,8 @@ pub use order::seal::{Seal, SealError, SealKind, SealStatus};
 pub use peers::message::{
     ControlHead, Hello, MESSAGE_BYTES_MAX, Message, MessageError, MessageKind, Part,
 };
-pub use pins::PinSet;
 pub use pins::manifest::{Manifest, ManifestError, ManifestKind, PIN_BLOCKS_MAX, PinPurpose};
+pub use pins::{PinSet, WANT_MAX};
 pub use queues::Queue;
 pub use removed::bring_back::{BringBack, QuarantinedRange, REWRITE_EVENTS_MAX};
 pub use removed::quarantine::Known;

@@ -32,7 +32,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
 /// Most blocks asked for in one message.
-const WANT_MAX: usize = 256;
+pub const WANT_MAX: usize = 256;
+
+/// Most sets that a host believes a peer to keep, besides those that are here.
+pub(crate) const KEPT_MAX: usize = 1 << 17;
 
 /// Most blocks the layer above may wait for.
 pub(crate) const WANTED_MAX: usize = 65_536;
@@ -208,6 +211,9 @@ impl Replica {
         if self.keys.can_read() && manifest.purpose == PinPurpose::Snapshot {
             return Ok(());
         }
+        if !self.keys.can_read() {
+            self.make_room_for_set();
+        }
         self.fetch_set(access, device, block, &manifest, effects)
     }
 
@@ -378,12 +384,14 @@ impl Replica {
         pins: Vec<Cid>,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
-        for manifest in &pins {
-            access.index.put(rows::kept_key(&device, manifest), Vec::new());
-        }
         self.learn_sets(access, device, &pins, effects)?;
         if let Some(peer) = self.peers.get_mut(&device) {
-            peer.kept.extend(pins);
+            for pin in pins {
+                let has_room = self.keys.can_read() || peer.kept.len() < KEPT_MAX;
+                if has_room || access.index.get(&rows::pin_key(&pin))?.is_some() {
+                    peer.kept.insert(pin);
+                }
+            }
         }
         self.offer(access, device, &[], effects)
     }

@@ -53,7 +53,7 @@ use rhizome_net::Link;
 use rhizome_replica::{Alarm, Evidence};
 use rhizome_store::{Report, StoreFolder};
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use tokio::sync::{Notify, Semaphore};
 
@@ -74,6 +74,8 @@ pub struct Identity {
     pub had_index: bool,
     /// When it was opened here.
     pub opened_ms: u64,
+    /// When it last came to hear somebody after a long time alone.
+    pub back_ms: AtomicU64,
     /// Live connections.
     pub links: Mutex<BTreeMap<DeviceId, (u64, Connection)>>,
     /// Why devices were not reached when they were last tried.

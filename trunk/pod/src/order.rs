@@ -155,7 +155,8 @@ pub async fn command(identity: &Arc<Identity>, command: OrderCommand) {
             }
         }
         command @ OrderCommand::Run { .. } => {
-            if !run(identity, command, Part::Votes).await {
+            let slot = &mut *identity.order.running.lock().await;
+            if !run(identity, slot, command, Part::Votes).await {
                 tokio::spawn(run_again(Arc::downgrade(identity), Duration::ZERO).in_current_span());
             }
         }
@@ -165,11 +166,13 @@ pub async fn command(identity: &Arc<Identity>, command: OrderCommand) {
 /// Takes part in a group that this device is leaving, as long as the others ask it. `false`: it has
 /// left, or was never in it.
 async fn part(identity: &Arc<Identity>) -> bool {
+    // Taken before the look: what that says must not replace a group that began after it.
+    let slot = &mut *identity.order.running.lock().await;
     let Ok(Some(group)) = identity.handle.look(|replica, _| replica.parting()).await else {
         return false;
     };
-    let was_parting = identity.order.is_parting().await;
-    let takes_part = run(identity, group, Part::Leaves).await;
+    let was_parting = slot.as_ref().is_some_and(|running| running.parting.is_some());
+    let takes_part = run(identity, slot, group, Part::Leaves).await;
     if takes_part && !was_parting {
         tokio::spawn(leave(Arc::downgrade(identity)).in_current_span());
     }
@@ -208,9 +211,10 @@ fn run_again(
             tokio::time::sleep(rest).await;
             ran = Duration::ZERO;
             let Some(identity) = identity.upgrade() else { return };
+            let slot = &mut *identity.order.running.lock().await;
             match identity.handle.look(|replica, _| replica.group()).await {
                 Ok(Some(group)) => {
-                    if run(&identity, group, Part::Votes).await {
+                    if run(&identity, slot, group, Part::Votes).await {
                         return;
                     }
                 }
@@ -222,11 +226,15 @@ fn run_again(
 }
 
 /// Joins a group, or tells the one that runs who votes. `false`: the disk does not allow it now.
-async fn run(identity: &Arc<Identity>, group: OrderCommand, part: Part) -> bool {
+async fn run(
+    identity: &Arc<Identity>,
+    slot: &mut Option<Running>,
+    group: OrderCommand,
+    part: Part,
+) -> bool {
     let OrderCommand::Run { generation, base, sets, applied } = group else { return true };
     let Some((wanted, history)) = sets.split_last() else { return true };
     let parting = (part == Part::Leaves).then(Instant::now);
-    let mut slot = identity.order.running.lock().await;
     if let Some(running) = slot.as_mut().filter(|running| running.generation == generation) {
         running.order.reconcile(&sets);
         running.order.set_may_lead(part == Part::Votes);

@@ -100,10 +100,9 @@ pub fn attend(pod: Pod, identity: Arc<Identity>, notices: NoticeReceiver) {
             // A power cut may leave half a write that nobody waits for. No person need hear of it.
             repair::heal(&identity, repair::LINK_PAUSE);
         }
-        if !pod.inner.options.keep_history {
-            let retention = crate::snapshot::retention::keep(Arc::downgrade(&identity));
-            tokio::spawn(retention.in_current_span());
-        }
+        let keeps_all = pod.inner.options.keep_history;
+        let retention = crate::snapshot::retention::keep(Arc::downgrade(&identity), keeps_all);
+        tokio::spawn(retention.in_current_span());
         tokio::spawn(dial::keep_connected(pod, identity).in_current_span());
     }
 }
@@ -136,6 +135,8 @@ async fn hear(pod: Pod, identity: Arc<Identity>, mut notices: NoticeReceiver) {
             }
         }
     }
+    // Whoever is woken must find it closed: the queue of an actor that failed goes last.
+    identity.handle.ask.closed().await;
     crate::identity::close::release(&identity).await;
 }
 

@@ -205,19 +205,33 @@ impl Pod {
             browsers: OnceLock::new(),
         };
         let pod = Self { inner: Arc::new(inner), subject: None, for_reader: false };
-        if pod.inner.options.host {
-            pod.inner.home.mark_as_host()?;
-            tokio::spawn(tenants::keep(pod.clone()));
-            tokio::spawn(idle::keep(pod.clone()));
+        if let Err(error) = pod.begin(&own, unread).await {
+            // What did open would stay locked for as long as the process lives.
+            pod.stop().await;
+            return Err(error);
         }
-        pod.open_own(&own, unread)?;
-        pod.serve_others().await?;
-        tokio::spawn(peers::accept(pod.clone()));
-        tokio::spawn(crate::peers::last_seen::keep(pod.clone()));
-        tokio::spawn(crate::web::keep(pod.clone()));
-        crate::linking::resume(&pod);
-        crate::peers::lan::start(&pod);
         Ok(pod)
+    }
+
+    /// Opens identities, and starts all that runs for as long as the pod does.
+    async fn begin(
+        &self,
+        own: &[IdentityHome],
+        unread: Vec<(IdentityHome, HomeError)>,
+    ) -> Result<(), PodError> {
+        if self.inner.options.host {
+            self.inner.home.mark_as_host()?;
+            tokio::spawn(tenants::keep(self.clone()));
+            tokio::spawn(idle::keep(self.clone()));
+        }
+        self.open_own(own, unread)?;
+        self.serve_others().await?;
+        tokio::spawn(peers::accept(self.clone()));
+        tokio::spawn(crate::peers::last_seen::keep(self.clone()));
+        tokio::spawn(crate::web::keep(self.clone()));
+        crate::linking::resume(self);
+        crate::peers::lan::start(self);
+        Ok(())
     }
 
     /// Opens the identities of this device. One that does not open keeps the pod from starting only

@@ -103,11 +103,13 @@ async fn cut_above(identity: &Identity, held: Arc<[LogStatus]>) -> Result<Option
         });
         if tokio::time::timeout(SETTLE_WAIT, is_due).await.is_err() {
             let message = "order not confirmed: a checkpoint holds confirmed changes only";
-            let waits = ApiError::new(Problem::NOT_CONFIRMED, message);
-            return Err(waits.saved().hint("rhizome status"));
+            let hint = "rhizome status; for a copy of all that is here now: rhizome export FOLDER";
+            return Err(ApiError::new(Problem::NOT_CONFIRMED, message).saved().hint(hint));
         }
         let index = Arc::clone(&identity.handle.index);
-        let cut = identity.handle.look(move |replica, access| Cut::of(replica, access, &*index));
+        let cut = identity
+            .handle
+            .look(move |replica, access| Cut::of(replica, access, &*index.as_it_is()));
         // Devices seal the place at which they stand, so they are asked before they move on.
         let (cut, asked) = tokio::join!(biased; cut, identity.handle.command(Command::Seal));
         asked?;

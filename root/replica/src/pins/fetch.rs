@@ -34,6 +34,9 @@ const BEHIND_MS_MAX: u64 = 10 * 60 * 1000;
 /// withhold that. A slow line may be busy with other sets as long.
 const QUIET_MS_MAX: u64 = 15 * 60 * 1000;
 
+/// Most bytes of manifests whose sets are on their way to a host; each counts a kibibyte more.
+const MANIFEST_BYTES_MAX: usize = 32 << 20;
+
 /// A set on its way here.
 #[derive(Clone, Debug)]
 pub(crate) struct Fetch {
@@ -46,12 +49,15 @@ pub(crate) struct Fetch {
     quiet_since_ms: Option<u64>,
     /// Somebody may never send what it owes.
     is_doubtful: bool,
+    /// How often a host made room for another set since the last block of this one came.
+    passed: usize,
 }
 
 impl Fetch {
     /// Of the `missing` blocks of a manifest, which nobody is known to hold yet.
     pub(super) const fn new(manifest: Vec<u8>, missing: BTreeSet<Cid>) -> Self {
-        Self { manifest, missing, asked: BTreeMap::new(), quiet_since_ms: None, is_doubtful: false }
+        let asked = BTreeMap::new();
+        Self { manifest, missing, asked, quiet_since_ms: None, is_doubtful: false, passed: 0 }
     }
 
     /// Takes a block off the lists; says whether it stood there.
@@ -60,7 +66,9 @@ impl Fetch {
         for asked in self.asked.values_mut() {
             was_missing |= asked.remove(cid);
         }
-        self.quiet_since_ms.take_if(|_| was_missing);
+        if was_missing {
+            (self.quiet_since_ms, self.passed) = (None, 0);
+        }
         was_missing
     }
 
@@ -134,6 +142,23 @@ impl Pace {
 }
 
 impl Replica {
+    /// Gives up the sets of which nothing came for longest, while there are too many: anybody can
+    /// offer what nobody has. They are offered again after the next hello.
+    pub(super) fn make_room_for_set(&mut self) {
+        loop {
+            let (mut bytes, mut oldest) = (0, (0, None));
+            for (cid, fetch) in &mut self.fetching {
+                bytes += fetch.manifest.len() + 1024;
+                fetch.passed += 1;
+                if fetch.passed > oldest.0 {
+                    oldest = (fetch.passed, Some(*cid));
+                }
+            }
+            let Some(cid) = oldest.1.filter(|_| bytes > MANIFEST_BYTES_MAX) else { return };
+            self.fetching.remove(&cid);
+        }
+    }
+
     /// How many blocks are still to come of the sets that are on their way here. One that several
     /// peers were asked for counts for each.
     #[must_use]

@@ -1,11 +1,13 @@
 //! Many sets of blocks on their way to another device.
 
 use super::world::World;
+use crate::pins::KEPT_MAX;
 use crate::pins::offers::NAMES_MAX;
 use crate::rows::pin_key;
 use crate::{Effect, Input, Manifest, Message, PinPurpose, PinSet};
 use rhizome_block::Block;
-use rhizome_identity::DeviceKind::{Browser, Desktop, Laptop};
+use rhizome_identity::DeviceId;
+use rhizome_identity::DeviceKind::{Browser, CloudPeer, Desktop, Laptop};
 use rhizome_log::{Index, WriteBatch};
 
 /// A set of so many blocks, which nothing else has.
@@ -208,4 +210,42 @@ fn sets_that_a_hello_has_no_room_for_are_named_behind_it() {
         _ => None,
     });
     assert_eq!(named.filter(|count| *count > 0).collect::<Vec<_>>(), [NAMES_MAX, 1]);
+}
+
+/// A laptop, the first node, that is connected to its host.
+fn hosted() -> (World, usize, DeviceId) {
+    let mut world = World::new(Laptop);
+    let host = world.link(0, CloudPeer);
+    world.connect(0, host);
+    let laptop = world.nodes[0].replica.device();
+    (world, host, laptop)
+}
+
+#[test]
+fn sets_that_a_tenant_makes_up_fill_nothing_on_a_host() {
+    let (mut world, host, laptop) = hosted();
+    let rows = world.rows(host).len();
+    let pins = (0..KEPT_MAX + 9).map(|n| Block::raw(n.to_be_bytes().to_vec()).cid).collect();
+    world.step(host, Input::PeerSaid(laptop, Message::Kept { pins }));
+    assert_eq!(world.rows(host).len(), rows);
+    assert_eq!(world.nodes[host].replica.peers[&laptop].kept.len(), KEPT_MAX);
+    (0..9).for_each(|n| world.pin(0, picture(n, 40)));
+    world.settle();
+    assert_eq!(world.pins(host).len(), 9);
+}
+
+#[test]
+fn offers_that_no_blocks_follow_give_way_on_a_host() {
+    let (mut world, host, laptop) = hosted();
+    for n in 0..40 {
+        let node = &world.nodes[0];
+        let (seen, cids) = (node.replica.applied(), picture(n, 1).cids);
+        let list = Manifest::new(PinPurpose::Attachment, seen, cids, vec![0; 1 << 20]);
+        let manifest = list.sign(&node.keys.signing).bytes.into();
+        world.step(host, Input::PeerSaid(laptop, Message::Offer { manifest }));
+    }
+    assert_eq!(world.nodes[host].replica.fetching.len(), 32);
+    world.pin(0, picture(99, 3));
+    world.settle();
+    assert_eq!(world.pins(host).len(), 1);
 }

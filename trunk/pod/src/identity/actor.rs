@@ -6,6 +6,7 @@
 //! In this folder:
 //!
 //! - `ask`: what it can be asked
+//! - `backlog`: bounding what waits for a tenant's devices
 //! - `reopen`: going on after the disk refused
 //! - `prune`: writing the segments anew, from a checkpoint on
 //! - `compaction`: saving texts that are left alone
@@ -13,6 +14,7 @@
 //! - `block_on`: waiting on its own thread
 
 mod ask;
+mod backlog;
 mod block_on;
 mod compaction;
 mod prune;
@@ -20,6 +22,7 @@ mod reopen;
 mod waiters;
 
 pub use ask::Ask;
+pub use backlog::{Backlog, Brake};
 pub use prune::PruneOutcome;
 pub use waiters::Waiter;
 
@@ -74,6 +77,7 @@ struct Line {
     connection: u64,
     /// What is said goes here, until it is hung up.
     sender: Option<mpsc::Sender<Message>>,
+    brake: Option<Brake>,
 }
 
 /// Everything an actor needs to run.
@@ -403,18 +407,20 @@ impl Actor {
                 self.audits.insert(device, had);
                 Some(Input::Audit(device, cids))
             }
-            Ask::PeerUp { device, connection, sender } => {
+            Ask::PeerUp { device, connection, sender, brake } => {
                 // News of connections may overtake each other; the newer one counts.
                 if self.peers.get(&device).is_some_and(|line| line.connection > connection) {
                     return None;
                 }
-                self.peers.insert(device, Line { connection, sender: Some(sender) });
+                self.peers.insert(device, Line { connection, sender: Some(sender), brake });
                 Some(Input::PeerUp(device))
             }
             Ask::PeerSaid { device, connection, message } => {
-                let said = Input::PeerSaid(device, *message);
-                let line = self.peers.get(&device).filter(|line| line.sender.is_some());
-                line.is_some_and(|line| line.connection == connection).then_some(said)
+                self.said(device, connection, *message)
+            }
+            Ask::PeerHasRoom { device, connection, cids } => {
+                self.line(&device, connection)?;
+                Some(Input::PeerSaid(device, Message::WantBlocks { cids }))
             }
             Ask::PeerDown { device, connection } => {
                 self.is_current(&device, connection).then(|| {
@@ -425,6 +431,24 @@ impl Actor {
             Ask::Order(news) => Some(Input::Order(news)),
             Ask::Graft(run) => Some(Input::Graft(run)),
             Ask::Look(_) | Ask::Until(_) | Ask::Prune(..) | Ask::Edit(_) | Ask::Close => None,
+        }
+    }
+
+    /// The connection of a device with this number, unless it was hung up.
+    fn line(&self, device: &DeviceId, connection: u64) -> Option<&Line> {
+        self.peers.get(device).filter(|line| line.sender.is_some() && line.connection == connection)
+    }
+
+    /// What the replica is to hear now of a message.
+    fn said(&mut self, device: DeviceId, connection: u64, message: Message) -> Option<Input> {
+        match (&self.line(&device, connection)?.brake, &message) {
+            (Some(brake), Message::WantBlocks { cids }) => {
+                if !brake.put_off(cids) {
+                    self.hang_up(device, CloseReason::Anew);
+                }
+                None
+            }
+            _ => Some(Input::PeerSaid(device, message)),
         }
     }
 
@@ -494,8 +518,11 @@ impl Actor {
     /// Hands a message to a connection. One whose queue is full does not take part any more: it is
     /// closed, and says hello again when it can keep up.
     fn send(&mut self, device: DeviceId, message: Message) {
-        let line = self.peers.get(&device);
-        let Some(sender) = line.and_then(|line| line.sender.as_ref()) else { return };
+        let Some(Line { sender: Some(sender), brake, .. }) = self.peers.get(&device) else {
+            return;
+        };
+        brake.iter().for_each(|brake| brake.add(&message));
+        let is_braked = brake.is_some();
         match sender.try_send(message) {
             // One that has just ended says so itself.
             Ok(()) | Err(TrySendError::Closed(_)) => {}
@@ -504,12 +531,26 @@ impl Actor {
                 self.hang_up(device, CloseReason::Anew);
             }
         }
+        if is_braked && let Some(slowest) = self.beyond_backlog() {
+            tracing::debug!(peer = %slowest.short(), "connection leaves too much unread");
+            self.hang_up(slowest, CloseReason::Anew);
+        }
+    }
+
+    /// The device for which most waits, if too much does for all together.
+    fn beyond_backlog(&self) -> Option<DeviceId> {
+        let waiting =
+            |(device, line): (&DeviceId, &Line)| Some((line.brake.as_ref()?.bytes(), *device));
+        let waiting = self.peers.iter().filter_map(waiting);
+        let all: usize = waiting.clone().map(|(bytes, _)| bytes).sum();
+        waiting.max().filter(|_| all > backlog::BYTES_MAX).map(|(_, device)| device)
     }
 
     /// Neither says nor hears anything more over a connection. The replica is told when it is gone.
     fn hang_up(&mut self, device: DeviceId, reason: CloseReason) {
         if let Some(line) = self.peers.get_mut(&device) {
             let (connection, sender) = (line.connection, line.sender.take());
+            line.brake = None;
             self.notify(Notice::Close(device, connection, reason, sender));
         }
     }

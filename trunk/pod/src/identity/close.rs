@@ -64,6 +64,20 @@ mod tests {
     use rhizome_identity::DeviceKind;
 
     #[tokio::test(flavor = "multi_thread")]
+    async fn a_pod_that_does_not_start_leaves_no_identity_locked() {
+        let dir = tempfile::tempdir().unwrap();
+        let options = PodOptions { dir: dir.path().to_owned(), ..Default::default() };
+        let pod = Pod::start(options.clone()).await.unwrap();
+        pod.create_identity("Ana", "laptop", DeviceKind::Laptop).unwrap();
+        pod.stop().await;
+        let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let metrics = Some(taken.local_addr().unwrap());
+        let failed = Pod::start(PodOptions { metrics, ..options.clone() }).await.err();
+        assert!(matches!(failed, Some(crate::PodError::Metrics { .. })), "{failed:?}");
+        Pod::start(options).await.unwrap().stop().await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
     async fn an_identity_whose_actor_panicked_is_opened_again() {
         let dir = tempfile::tempdir().unwrap();
         let options = PodOptions { dir: dir.path().to_owned(), ..Default::default() };

@@ -2,7 +2,7 @@
 
 use crate::documents::edit_lock::EditLock;
 use crate::documents::field_indexes::UnderWay;
-use crate::identity::actor::{Ask, PruneOutcome, Waiter};
+use crate::identity::actor::{Ask, Backlog, Brake, PruneOutcome, Waiter};
 use crate::identity::resilient_index::ResilientIndex;
 use crate::listeners::echo::Echo;
 use crate::listeners::registry::Registry;
@@ -312,14 +312,17 @@ impl Handle {
         }
     }
 
-    /// A peer connected; what is said to it goes into `sender`.
+    /// A peer connected; what is said to it goes into `sender`. Of a tenant's device that is
+    /// counted in a `backlog`, and bounded.
     pub async fn peer_up(
         &self,
         device: DeviceId,
         connection: u64,
         sender: mpsc::Sender<Message>,
+        backlog: Option<Backlog>,
     ) -> Result<(), AskError> {
-        self.send(Ask::PeerUp { device, connection, sender }).await
+        let brake = backlog.map(|backlog| Brake::new(self.clone(), (device, connection), backlog));
+        self.send(Ask::PeerUp { device, connection, sender, brake }).await
     }
 
     /// A peer said something.

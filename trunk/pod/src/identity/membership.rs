@@ -34,8 +34,8 @@ pub async fn come_back(identity: &Identity) {
     }
 }
 
-/// Gives up on removed devices that keep the same events from taking effect as at the look `before`,
-/// if this device administers. Returns who does so now.
+/// Gives up on removed devices that keep the same events from taking effect as at the look
+/// `before`, if this device administers. Returns who does so now.
 pub async fn give_up(identity: &Identity, before: &[(DeviceId, Ready)]) -> Vec<(DeviceId, Ready)> {
     let now = identity.handle.look(|replica, access| {
         let may = replica.control().state().may(&replica.device(), Capability::Admin);

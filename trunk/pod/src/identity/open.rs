@@ -140,8 +140,7 @@ fn open_over(
 ) -> Result<(Arc<Identity>, NoticeReceiver), OpenIdentityError> {
     let genesis = home.genesis()?;
     let (identity, hosted) = (genesis.identity_id(), rows.is_some());
-    let keys = keys_of(&home, &genesis, hosted)?;
-    let meta = home.meta()?;
+    let (keys, meta) = (keys_of(&home, &genesis, hosted)?, home.meta()?);
     let folder = open_folder(&home, &meta, hosted)?;
     // Before a torn tail is cut. A cloud peer writes no log.
     let arrival = if hosted { Arrival::default() } else { folder.arrival() };
@@ -170,8 +169,8 @@ fn open_over(
     engine.write_from(first);
     note_begun(&home, &meta, &*index)?;
     let reopen = reopening(home.clone(), hosted, first);
-    let (handle, notices) =
-        actor::start(Parts { identity, engine, index, renewal, journal, reopen });
+    let parts = Parts { identity, engine, index, renewal, journal, reopen };
+    let (handle, notices) = actor::start(parts);
     handle.refuse_writes(meta.adopted_by.is_some());
     let is_damaged = report.damages_count > 0 || meta.checked_ms == Some(NEVER_WHOLE_MS);
     let open = Arc::new(Identity {
@@ -184,6 +183,7 @@ fn open_over(
         had_index: mark.is_some() && !report.restarted,
         report,
         opened_ms: clock::now_ms(),
+        back_ms: 0.into(),
         links: Mutex::default(),
         missed: Mutex::default(),
         full_hosts: Mutex::default(),

@@ -15,6 +15,7 @@ use std::fmt::Display;
 use std::io;
 use std::ops::{Bound, ControlFlow};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError, RwLock, Weak, mpsc};
 use std::time::Duration;
 use tokio::sync::Notify;
@@ -209,11 +210,18 @@ struct Shown {
     index: Arc<dyn Index>,
     /// Dropped behind the index, which may take long to close.
     outlasting: Arc<()>,
+    /// It is shown no more, and may be emptied under whoever still reads it.
+    is_hidden: AtomicBool,
 }
 
 impl Shown {
     fn new(number: u64, index: Arc<dyn Index>) -> Arc<Self> {
-        Arc::new(Self { number, index, outlasting: Arc::new(()) })
+        Arc::new(Self { number, index, outlasting: Arc::new(()), is_hidden: false.into() })
+    }
+
+    /// Fails unless all that was read of it so far counts.
+    fn holds(&self) -> Result<(), IndexError> {
+        if self.is_hidden.load(Ordering::SeqCst) { Err(Gone::default().error()) } else { Ok(()) }
     }
 }
 
@@ -249,6 +257,12 @@ impl ResilientIndex {
     #[must_use]
     pub fn is_broken(&self) -> bool {
         self.turn().broken
+    }
+
+    /// What is shown now, for the actor: it must not wait for itself where that fails.
+    #[must_use]
+    pub fn as_it_is(&self) -> Arc<dyn Index> {
+        Arc::clone(&self.shown().index)
     }
 
     /// Lets go of the index that is shown: whoever reads waits for the next.
@@ -295,6 +309,7 @@ impl ResilientIndex {
             let mut shown = self.shown.write().unwrap_or_else(PoisonError::into_inner);
             std::mem::replace(&mut *shown, next)
         };
+        before.is_hidden.store(true, Ordering::SeqCst);
         // To drop a database takes time.
         drop(before);
     }
@@ -310,12 +325,12 @@ impl ResilientIndex {
     /// Asks the index, and again if another one takes its place.
     fn ask<T>(
         &self,
-        mut ask: impl FnMut(&dyn Index) -> Result<T, IndexError>,
+        mut ask: impl FnMut(&Shown) -> Result<T, IndexError>,
     ) -> Result<T, IndexError> {
         let mut renewals = 0..RENEWALS_MAX;
         loop {
             let shown = self.shown();
-            let (number, answer) = (shown.number, ask(&*shown.index));
+            let (number, answer) = (shown.number, ask(&shown));
             // Whoever waits holds on to nothing: the folder must become free.
             drop(shown);
             if answer.is_ok() || renewals.next().is_none() || !self.another(number) {
@@ -345,7 +360,7 @@ impl ResilientIndex {
 
 impl Index for ResilientIndex {
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, IndexError> {
-        self.ask(|index| index.get(key))
+        self.ask(|shown| shown.index.get(key).and_then(|value| shown.holds().map(|()| value)))
     }
 
     fn scan(
@@ -356,7 +371,7 @@ impl Index for ResilientIndex {
         visit: &mut Visit<'_>,
     ) -> Result<(), IndexError> {
         let mut last: Option<Vec<u8>> = None;
-        self.ask(|index| {
+        self.ask(|shown| {
             // What was visited before the index failed is not visited again.
             let after = last.clone();
             let after = after.as_deref().map(Bound::Excluded);
@@ -364,20 +379,24 @@ impl Index for ResilientIndex {
                 false => (after.unwrap_or(from), to),
                 true => (from, after.unwrap_or(to)),
             };
-            index.scan(from, to, reverse, &mut |key, value| {
-                let flow = visit(key, value);
-                if flow == ControlFlow::Continue(()) {
-                    let last = last.get_or_insert_default();
-                    last.clear();
-                    last.extend_from_slice(key);
+            let mut has_enough = false;
+            shown.index.scan(from, to, reverse, &mut |key, value| {
+                if shown.holds().is_err() {
+                    return ControlFlow::Break(());
                 }
+                let flow = visit(key, value);
+                has_enough = flow.is_break();
+                let last = last.get_or_insert_default();
+                last.clear();
+                last.extend_from_slice(key);
                 flow
-            })
+            })?;
+            if has_enough { Ok(()) } else { shown.holds() }
         })
     }
 
     fn write(&self, batch: WriteBatch) -> Result<(), IndexError> {
-        self.ask(|index| index.write(batch.clone()))
+        self.ask(|shown| shown.index.write(batch.clone()))
     }
 }
 

@@ -15,12 +15,16 @@ use rhizome_identity::{Capability, Device, DeviceId, DeviceKind};
 use rhizome_replica::{Command, Replica};
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::timeout;
 
 /// How long a voter may be away before others take its place: longer than a restart or a walk out
 /// of the network, and short beside a day without one.
 const AWAY_MS: u64 = 15 * 60 * 1000;
+
+/// How long a device that was alone is given to hear of the others.
+const BACK_MS: u64 = 2 * 60 * 1000;
 
 /// How long a host that was full gets no vote. Each change of voters is a record that every device
 /// keeps, and a host may say what it likes.
@@ -31,6 +35,18 @@ const CURRENT_WITHIN: Duration = Duration::from_secs(60);
 
 /// How long a device that has connected may take to say where it stands.
 const HELLO_WITHIN: Duration = Duration::from_secs(5);
+
+/// A link begins. A device that has heard nobody for long does not know yet who is away: it
+/// was itself, perhaps.
+pub fn note_link(identity: &Identity) {
+    if identity.hosted || !identity.links().is_empty() {
+        return;
+    }
+    let (heard, now_ms) = (identity.home.meta().unwrap_or_default().heard_ms, clock::now_ms());
+    if heard.values().all(|then| now_ms.abs_diff(*then) > AWAY_MS / 2) {
+        identity.back_ms.store(now_ms, Ordering::Relaxed);
+    }
+}
 
 /// Lets the replica choose voters for the devices that are there now.
 pub async fn plan_voters(identity: &Arc<Identity>) {
@@ -161,15 +177,15 @@ fn connected(identity: &Identity) -> BTreeSet<DeviceId> {
 }
 
 /// Devices that are connected, and voters that were a moment ago: who starts anew, or whom we have
-/// not met yet since we did, keeps its vote.
+/// not met yet since we did or came back, keeps its vote.
 async fn present(identity: &Identity) -> BTreeSet<DeviceId> {
     last_seen::note_relayed(identity).await;
     let (meta, voters) = (identity.home.meta().unwrap_or_default(), voters(identity).await);
     // What lies far ahead was noted by a clock that has been corrected since.
     let is_lately = |ms: u64| ms.abs_diff(clock::now_ms()) <= AWAY_MS;
-    let lately = |voter: &&DeviceId| {
-        is_lately(identity.opened_ms) || voted_ms(&meta, &voters, voter).any(is_lately)
-    };
+    let back_ms = identity.back_ms.load(Ordering::Relaxed);
+    let is_new_here = is_lately(identity.opened_ms) || back_ms.abs_diff(clock::now_ms()) <= BACK_MS;
+    let lately = |voter: &&DeviceId| is_new_here || voted_ms(&meta, &voters, voter).any(is_lately);
     connected(identity).into_iter().chain(voters.iter().filter(lately).copied()).collect()
 }
 

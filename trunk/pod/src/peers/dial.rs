@@ -125,20 +125,17 @@ pub async fn keep_connected(pod: Pod, identity: Arc<Identity>) {
         if identity.handle.ask.is_closed() || pod.inner.endpoint_closed() {
             return;
         }
-        let removed = is_removed(&identity).await;
-        if removed && heard_removed.is_some_and(|at: Instant| at.elapsed() < REMOVED_PAUSE) {
+        let rests = rests(&pod, &identity, &mut heard_removed).await;
+        // Whom it has dialled, it still hears out.
+        if rests && dialled.is_empty() {
             tokio::select! {
                 () = tokio::time::sleep(PAUSE_MAX) => {}
                 () = identity.wake.notified() => {}
             }
             continue;
         }
-        if removed && let Err(error) = crate::linking::earlier_data::give_back(&pod, &identity) {
-            tracing::error!(%error, "what was here before this device joined stays hidden");
-        }
-        heard_removed = removed.then(Instant::now);
         let mut next = PAUSE_MAX;
-        for device in missing(&identity).await {
+        for device in missing(&identity).await.into_iter().filter(|_| !rests) {
             let now = Instant::now();
             // Who has just started is awaited by nobody yet, and dials at once.
             let turn = if is_fresh { Duration::ZERO } else { turn(&identity, &device) };
@@ -182,6 +179,20 @@ pub async fn keep_connected(pod: Pod, identity: Arc<Identity>) {
             }
         }
     }
+}
+
+/// Whether this device dials nobody now: it was removed, and has `asked` a while ago whether that
+/// still holds.
+async fn rests(pod: &Pod, identity: &Arc<Identity>, asked: &mut Option<Instant>) -> bool {
+    let removed = is_removed(identity).await;
+    if removed && asked.is_some_and(|at| at.elapsed() < REMOVED_PAUSE) {
+        return true;
+    }
+    if removed && let Err(error) = crate::linking::earlier_data::give_back(pod, identity) {
+        tracing::error!(%error, "what was here before this device joined stays hidden");
+    }
+    *asked = removed.then(Instant::now);
+    false
 }
 
 /// Whether this device was removed, as far as it knows.

@@ -4,6 +4,7 @@
 //! identity.
 
 use crate::identity::Identity;
+use crate::identity::actor::Backlog;
 use crate::identity::repair;
 use crate::order::voters;
 use crate::peers::addresses::{hear_addresses, tell_addresses, tell_all};
@@ -33,6 +34,9 @@ pub const FRAMES_AT_ONCE: usize = 64;
 /// Most short streams of one kind that are read at once on a link: each may hold an unfinished
 /// frame, and those that wait hold no more than the link's window.
 const READ_AT_ONCE_MAX: usize = 8;
+
+/// Most links of a tenant, those of strangers included: each costs its host memory.
+const TENANT_LINKS_MAX: usize = 64;
 
 /// With this code a device closes a link to one that it does not know.
 const NOT_ADMITTED: u32 = 3;
@@ -120,6 +124,7 @@ impl Standing {
 
 /// Notes the connection of a device, which counts from now on. Returns its number.
 pub fn register(identity: &Identity, device: DeviceId, line: Connection) -> u64 {
+    voters::note_link(identity);
     let (connection, replaced) = {
         // Numbered under the lock, so that everybody takes the same one for the newer.
         let mut links = identity.links();
@@ -235,8 +240,11 @@ fn told_why(error: &LinkError) -> Option<Missed> {
 }
 
 /// Closes a connection if who is at its other end does not turn out to be a device of the identity,
-/// or if too many wait for that.
+/// or if too many wait for that, or are connected to a host.
 pub async fn part_from_stranger(identity: Arc<Identity>, device: DeviceId, connection: u64) {
+    if identity.hosted && identity.links().len() > TENANT_LINKS_MAX {
+        return close(&identity, &device, connection, CloseReason::Anew);
+    }
     if is_live(&identity, device).await {
         return;
     }
@@ -258,8 +266,10 @@ async fn begin(
     (sender, receiver): (FrameSender, FrameReceiver),
 ) {
     let (device, (outbox, queue)) = (link.peer(), mpsc::channel(OUTBOX_MAX));
-    tokio::spawn(write_frames(sender, SideStreams::over(link.clone()), queue).in_current_span());
-    if identity.handle.peer_up(device, connection, outbox).await.is_ok() {
+    let backlog = identity.hosted.then(Backlog::default);
+    let beside = SideStreams::over(link.clone(), backlog.clone());
+    tokio::spawn(write_frames(sender, beside, queue).in_current_span());
+    if identity.handle.peer_up(device, connection, outbox, backlog).await.is_ok() {
         let reading = read_frames(pod.clone(), Arc::clone(identity), device, connection, receiver);
         tokio::spawn(reading.in_current_span());
         tokio::spawn(last_seen::note_come(Arc::clone(identity), device));
@@ -287,10 +297,13 @@ async fn write_frames(
                     }
                 }
                 Message::Reach { .. } => beside.send_reach(message),
-                _ => match message.to_bytes() {
-                    Ok(frame) => frames.push(frame),
-                    Err(error) => tracing::error!(%error, "a message cannot be sent"),
-                },
+                _ => {
+                    beside.backlog.iter().for_each(|backlog| backlog.take(&message));
+                    match message.to_bytes() {
+                        Ok(frame) => frames.push(frame),
+                        Err(error) => tracing::error!(%error, "a message cannot be sent"),
+                    }
+                }
             }
         }
         if sender.send_many(&frames).await.is_err() || sender.flush().await.is_err() {
@@ -308,8 +321,13 @@ pub async fn takes(
     device: DeviceId,
     (message, bytes): (&Message, usize),
 ) -> bool {
+    if identity.quota.is_none() && !(identity.hosted && may_cost_much(message, bytes)) {
+        return true;
+    }
+    // To ask the actor also keeps a tenant to one such message of a stream in each batch.
+    let is_live = is_live(identity, device).await;
     let Some(quota) = &identity.quota else { return true };
-    if !is_live(identity, device).await {
+    if !is_live {
         // Nothing of it is stored but records that the identity signed.
         return !matches!(message, Message::Control { .. }) || quota.takes_records();
     }
@@ -322,6 +340,13 @@ pub async fn takes(
         let _ = identity.handle.no_room().await;
     }
     fit.is_heard
+}
+
+/// Whether a message of so many bytes, or the answer to it, may take much memory.
+const fn may_cost_much(message: &Message, bytes: usize) -> bool {
+    use Message::{Damaged, Hello, Introduce, Refused, Want};
+    bytes > 64 << 10
+        || matches!(message, Hello(_) | Introduce | Want { .. } | Refused { .. } | Damaged { .. })
 }
 
 /// Brings one message to the replica. `false`: no more is heard over this connection.

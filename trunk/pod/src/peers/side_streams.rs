@@ -7,6 +7,7 @@
 //! Of whom a device reaches only the last word counts, and a session goes on without any.
 
 use crate::identity::Identity;
+use crate::identity::actor::Backlog;
 use crate::peers::BLOCKS_STREAM;
 use crate::peers::session::{OUTBOX_MAX, hear_frame};
 use crate::pod::Pod;
@@ -20,20 +21,22 @@ use tokio::sync::{mpsc, watch};
 /// Sends them over a link. Each stream is opened when its first message comes.
 pub(super) struct SideStreams {
     link: Link,
+    /// What waits for this link, where that is counted.
+    pub(super) backlog: Option<Backlog>,
     blocks: Option<mpsc::Sender<Message>>,
     reach: Option<watch::Sender<Message>>,
 }
 
 impl SideStreams {
-    pub(super) const fn over(link: Link) -> Self {
-        Self { link, blocks: None, reach: None }
+    pub(super) const fn over(link: Link, backlog: Option<Backlog>) -> Self {
+        Self { link, backlog, blocks: None, reach: None }
     }
 
     /// Never waits. `false`: the other side does not read them, and the session cannot go on.
     pub(super) fn send_blocks(&mut self, blocks: Message) -> bool {
         let outbox = self.blocks.get_or_insert_with(|| {
             let (outbox, queue) = mpsc::channel(OUTBOX_MAX);
-            tokio::spawn(write_blocks(self.link.clone(), queue));
+            tokio::spawn(write_blocks(self.link.clone(), queue, self.backlog.clone()));
             outbox
         });
         outbox.try_send(blocks).is_ok()
@@ -51,11 +54,17 @@ impl SideStreams {
     }
 }
 
-async fn write_blocks(link: Link, mut queue: mpsc::Receiver<Message>) {
-    let Ok((mut sender, _)) = link.open(BLOCKS_STREAM).await else { return };
-    while let Some(blocks) = queue.recv().await
-        && write(&mut sender, &blocks).await
-    {}
+async fn write_blocks(link: Link, mut queue: mpsc::Receiver<Message>, backlog: Option<Backlog>) {
+    if let Ok((mut sender, _)) = link.open(BLOCKS_STREAM).await {
+        while let Some(blocks) = queue.recv().await
+            && write(&mut sender, &blocks).await
+        {
+            backlog.iter().for_each(|backlog| backlog.take(&blocks));
+        }
+    }
+    // The next blocks must still be read: they find nobody here, and end the session.
+    drop(queue);
+    backlog.iter().for_each(Backlog::clear);
 }
 
 async fn write_reach(link: Link, mut last: watch::Receiver<Message>) {

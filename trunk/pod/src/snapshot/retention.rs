@@ -10,6 +10,7 @@ use crate::identity::Identity;
 use crate::identity::actor::PruneOutcome;
 use crate::identity::device::describe;
 use crate::identity::membership::give_up;
+use crate::identity::repair;
 use crate::pod::Pod;
 use crate::snapshot;
 use rhizome_api::snapshot::{PruneAnswer, PruneRequest};
@@ -91,8 +92,9 @@ fn segment_bytes(identity: &Identity) -> u64 {
     block_in_place(|| folder_bytes(&identity.home.store_dir().join("segments")))
 }
 
-/// Looks after the history of an identity for as long as it is open.
-pub async fn keep(identity: Weak<Identity>) {
+/// Looks after the history of an identity for as long as it is open. Where it `keeps_all`, only
+/// that it stays whole and that checkpoints stay possible.
+pub async fn keep(identity: Weak<Identity>, keeps_all: bool) {
     let (policy, mut held_up) = (HistoryPolicy::default(), Vec::new());
     loop {
         tokio::time::sleep(LOOK_EVERY).await;
@@ -100,8 +102,12 @@ pub async fn keep(identity: Weak<Identity>) {
         if identity.handle.ask.is_closed() {
             return;
         }
+        if !identity.links().is_empty() && !identity.is_damaged() {
+            // A link may last for months.
+            repair::scrub(&identity);
+        }
         held_up = give_up(&identity, &held_up).await;
-        if let Err(error) = look_after(&identity, &policy).await {
+        if !keeps_all && let Err(error) = look_after(&identity, &policy).await {
             tracing::info!(%error, "no checkpoint now");
         }
     }

@@ -9,6 +9,7 @@ mod wire;
 use super::{forbidden, websocket};
 use crate::clock;
 use crate::identity::Identity;
+use crate::identity::actor::Backlog;
 use crate::linking::{self, Caller};
 use crate::peers::connection::{Connection, SocketConnection};
 use crate::peers::handshakes::Handshakes;
@@ -146,10 +147,11 @@ async fn serve(
     let stranger = session::part_from_stranger(Arc::clone(identity), device, connection);
     let stranger = tokio::spawn(stranger);
     let (outbox, queue) = mpsc::channel(OUTBOX_MAX);
-    let reason = match identity.handle.peer_up(device, connection, outbox).await {
+    let backlog = identity.hosted.then(Backlog::default);
+    let reason = match identity.handle.peer_up(device, connection, outbox, backlog.clone()).await {
         Ok(()) => {
             tokio::spawn(last_seen::note_come(Arc::clone(identity), device));
-            carry(pod, identity, (device, connection), &line, wire, queue).await
+            carry(pod, identity, (device, connection), &line, wire, (queue, backlog)).await
         }
         Err(_) => None,
     };
@@ -167,7 +169,7 @@ async fn carry(
     (device, connection): (DeviceId, u64),
     line: &SocketConnection,
     mut wire: Wire<'_>,
-    mut queue: mpsc::Receiver<Message>,
+    (mut queue, backlog): (mpsc::Receiver<Message>, Option<Backlog>),
 ) -> Option<&'static str> {
     let (mut told, mut telling) = (None, interval(TOLD));
     let (mut batch, mut keepalive) = (Vec::new(), interval(ASKED));
@@ -186,6 +188,9 @@ async fn carry(
                 if count == 0 {
                     wire.flush().await?;
                     return None;
+                }
+                if let Some(backlog) = &backlog {
+                    batch.iter().for_each(|message| backlog.take(message));
                 }
                 say_all(&mut wire, &mut batch)?;
             }

@@ -44,6 +44,17 @@ pub enum Ask {
         connection: u64,
         /// What is said to it goes here.
         sender: mpsc::Sender<Message>,
+        /// Of a tenant's device.
+        brake: Option<super::Brake>,
+    },
+    /// A peer has room for blocks that it asked for, and that were put off.
+    PeerHasRoom {
+        /// Who.
+        device: DeviceId,
+        /// Over which connection.
+        connection: u64,
+        /// The blocks.
+        cids: Vec<Cid>,
     },
     /// A peer said something.
     PeerSaid {

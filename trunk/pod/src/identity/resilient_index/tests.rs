@@ -209,3 +209,19 @@ fn an_index_that_does_not_close_holds_nobody_up() {
     let (_never, may_close) = mpsc::channel::<()>();
     assert!(!let_go(slow(may_close)));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_scan_of_an_index_that_is_emptied_meanwhile_goes_on_in_the_next() {
+    // It has lost what lies behind its third row by the time that the scan comes there.
+    let index = ResilientIndex::new(Failing::filled(3, 99), true);
+    let mut seen = Vec::new();
+    let scan = scan_prefix(&index, &[1], false, &mut |_, value| {
+        seen.push(value[0]);
+        if value == [1] {
+            index.hide();
+            index.show(Failing::filled(5, 99));
+        }
+        ControlFlow::Continue(())
+    });
+    assert_eq!((scan.is_ok(), seen), (true, vec![0, 1, 2, 3, 4]));
+}

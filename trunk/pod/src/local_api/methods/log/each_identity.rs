@@ -3,7 +3,6 @@
 use crate::home::IdentityHome;
 use crate::hosting::tenants::hosted;
 use crate::identity::Identity;
-use crate::identity::close::close_and_wait;
 use crate::pod::{Pod, PodError};
 use rhizome_api::log::{Damage, VerifyAnswer};
 use rhizome_api::{ApiError, Problem};
@@ -52,11 +51,10 @@ where
 {
     let id = home.genesis().map_err(PodError::from)?.identity_id();
     let was_open = pod.identities().iter().any(|open| open.id() == id);
-    let identity = pod.open(home)?;
-    let found = look(Arc::clone(&identity)).await;
-    if !was_open && identity.links().is_empty() {
-        // Whoever connected at this moment comes back.
-        let _ = close_and_wait(pod, &identity).await;
+    let found = look(pod.open(home)?).await;
+    if !was_open {
+        // Whoever connects at this moment comes back. It is not left half closed by who hangs up.
+        let _ = pod.close_if(id, |identity| identity.links().is_empty());
     }
     found
 }
