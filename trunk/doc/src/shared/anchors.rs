@@ -69,6 +69,7 @@ mod tests {
     use crate::{Mark, MarkEnd, Splice, Text};
     use automerge::Change;
     use automerge::transaction::Transactable;
+    use rhizome_block::{Cid, Codec};
     use rhizome_schema::Value;
 
     /// A text whose last letter became a link behind the version that is given.
@@ -102,10 +103,15 @@ mod tests {
         let mut doc = Shared::from_bytes(Text::of("abc").as_bytes()).unwrap().doc;
         assert!(!edit::follows(&mut doc, [].iter(), &Change::from(later)));
 
-        let mut listing = include_bytes!("../../fixtures/unknown-actor.bin").to_vec();
-        let checksum = Change::from_bytes(listing.clone()).unwrap().hash().0;
-        listing[4..8].copy_from_slice(&checksum[..4]);
-        assert!(edit::read(&listing, Shape::Text).is_err());
+        // The first change of actor `A`, without operations, which lists these other actors.
+        let listing = |others: &[u8]| {
+            let change = [&[0, 1, b'A', 1, 1, 0, 0], others, &[0]].concat();
+            let chunk = [&[1, change.len() as u8], &change[..]].concat();
+            let checksum = Cid::of(Codec::Raw, &chunk);
+            [b"\x85\x6f\x4a\x83", &checksum.digest()[..4], &chunk].concat()
+        };
+        assert!(edit::read(&listing(&[0]), Shape::Text).is_ok());
+        assert!(edit::read(&listing(&[1, 1, b'B']), Shape::Text).is_err());
     }
 
     #[test]
