@@ -78,16 +78,18 @@ mod tests {
     fn a_text_with_an_edit_that_would_not_survive_saving_stays_readable() {
         let (mut replica, mut text) = (begun(), Text::of("milk"));
         (2..8).for_each(|seq| type_letter(&mut text, 1, seq, &mut [&mut replica]));
-        // A deletion that does not name what it deletes merges, and leaves no trace in a save.
+        // A change whose numbers go back merges, and is not read again once it is saved.
         let splice = Splice { at: 0, delete: 1, insert: String::new() };
-        let honest = text.edit([2; 16], None, &[splice]).unwrap().unwrap().change;
+        let honest = text.edit([1; 16], None, &[splice]).unwrap().unwrap().change;
         let mut forged = automerge::Change::from_bytes(honest).unwrap().decode();
-        forged.operations[0].pred = Vec::new().into();
+        (forged.operations, forged.start_op) = (Vec::new(), std::num::NonZeroU64::MIN);
         let forged = FieldOp::Edit(automerge::Change::from(forged).raw_bytes().to_vec());
         let before = record(&replica).shared;
         replica.commit(&event(1, 8, 18, &[], body(&[update("n/a", &[("t", forged)])])));
-        assert_ne!(record(&replica).shared, before, "it is merged");
+        let merged = record(&replica).shared;
+        assert!(merged != before, "it is merged");
         compact(&replica);
+        assert!(record(&replica).shared == merged, "it stays as it is stored");
         assert!(record(&replica).shared.values().all(|stored| Text::from_bytes(stored).is_ok()));
     }
 

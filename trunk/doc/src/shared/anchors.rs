@@ -67,10 +67,11 @@ fn anchors(change: &Change, operations: &[Op]) -> impl Iterator<Item = OpId> {
 mod tests {
     use super::super::{Shape, Shared, SharedError, at_no_time, edit};
     use crate::{Mark, MarkEnd, Splice, Text};
-    use automerge::Change;
     use automerge::transaction::Transactable;
+    use automerge::{Change, ExpandedChange};
     use rhizome_block::{Cid, Codec};
     use rhizome_schema::Value;
+    use std::num::NonZeroU64;
 
     /// A text whose last letter became a link behind the version that is given.
     fn linked() -> (Text, crate::SharedVersion) {
@@ -112,6 +113,24 @@ mod tests {
         };
         assert!(edit::read(&listing(&[0]), Shape::Text).is_ok());
         assert!(edit::read(&listing(&[1, 1, b'B']), Shape::Text).is_err());
+    }
+
+    #[test]
+    fn an_edit_that_no_editor_makes_does_not_reach_automerge() {
+        let typed = Splice { at: 1, delete: 1, insert: "!".to_owned() };
+        let honest = Text::of("abc").edit([2; 16], None, &[typed]).unwrap().unwrap().change;
+        let reads = |change: fn(&mut ExpandedChange)| {
+            let mut forged = Change::from_bytes(honest.clone()).unwrap().decode();
+            change(&mut forged);
+            edit::read(Change::from(forged).raw_bytes(), Shape::Text).is_ok()
+        };
+        assert!(reads(|_| {}));
+        assert!(!reads(|edit| edit.time = -1));
+        assert!(!reads(|edit| edit.start_op = NonZeroU64::MIN));
+        assert!(!reads(|edit| {
+            let all = edit.operations.iter().flat_map(|one| one.key.to_opid()).collect::<Vec<_>>();
+            edit.operations.iter_mut().for_each(|one| one.pred = all.clone().into());
+        }));
     }
 
     #[test]

@@ -20,8 +20,23 @@ pub(super) fn read(edit: &[u8], shape: Shape) -> Result<(Change, Vec<Op>), Share
     let change = decode(edit).ok_or(SharedError::Edit)?;
     let operations = guarded(|| Some(change.decode().operations)).ok_or(SharedError::Edit)?;
     let fits = operations.iter().all(|one| is_edit(one, shape)) && marks_end(&operations);
-    let fits = fits && change.extra_bytes().is_empty() && uses_its_actors(&change, &operations);
+    let is_plain = change.timestamp() == 0 && change.extra_bytes().is_empty();
+    let mut numbered = (change.start_op().get()..).zip(&operations);
+    let fits = fits
+        && is_plain
+        && uses_its_actors(&change, &operations)
+        && numbered.all(|(number, one)| holds_on(number, one));
     if fits { Ok((change, operations)) } else { Err(SharedError::Edit) }
+}
+
+/// Whether the operation with this number inserts behind an earlier one or at the beginning, or
+/// deletes one earlier one. At anything else automerge panics, at once or when it reads it again.
+fn holds_on(number: u64, operation: &Op) -> bool {
+    let key = operation.key.to_opid();
+    let is_object = |id: &OpId| matches!(&operation.obj, ObjectId::Id(object) if object == id);
+    let replaced = key.iter().filter(|_| !operation.insert);
+    key.as_ref().map_or(operation.insert, |id| id.counter() < number && !is_object(id))
+        && operation.pred.iter().eq(replaced)
 }
 
 /// Whether an operation names each of the other actors that a change lists: those are looked at,
