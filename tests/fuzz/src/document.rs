@@ -7,9 +7,8 @@ use rhizome_doc::{Batch, List, Record, Text};
 
 /// How many forms the bytes have.
 pub fn run(bytes: &[u8]) -> u32 {
-    u32::from(batch(bytes))
-        + u32::from(record(bytes))
-        + u32::from(edit(bytes) | edit(&mended(bytes)))
+    let merges = edit(bytes) || mended(bytes).is_some_and(|bytes| edit(&bytes));
+    u32::from(batch(bytes)) + u32::from(record(bytes)) + u32::from(merges)
 }
 
 fn batch(bytes: &[u8]) -> bool {
@@ -30,9 +29,10 @@ fn record(bytes: &[u8]) -> bool {
 }
 
 /// With the checksum that a change of automerge has behind its magic.
-fn mended(bytes: &[u8]) -> Vec<u8> {
-    let Some((head, chunk)) = bytes.split_at_checked(8) else { return Vec::new() };
-    [&head[..4], &Cid::of(Codec::Raw, chunk).digest()[..4], chunk].concat()
+fn mended(bytes: &[u8]) -> Option<Vec<u8>> {
+    const MAGIC: &[u8] = b"\x85\x6f\x4a\x83";
+    let chunk = bytes.strip_prefix(MAGIC)?.get(4..)?;
+    Some([MAGIC, &Cid::of(Codec::Raw, chunk).digest()[..4], chunk].concat())
 }
 
 fn edit(bytes: &[u8]) -> bool {
