@@ -317,8 +317,8 @@ impl Replica {
             let newest = self.newest_own(log.tag).map_or(0, |newest| newest.incarnation);
             let of_app = self.tags.get(&log.tag).into_iter().flatten();
             let has_few = of_app.filter(|one| one.author == me).count() < UNPROVEN_LOGS_MAX;
-            let is_proven =
-                || log.incarnation >= newest && proof.is_some_and(|proof| proof.verify().is_ok());
+            let proves = |proof: &RunSignature| proof.log == *log && proof.verify().is_ok();
+            let is_proven = || log.incarnation >= newest && proof.is_some_and(proves);
             let is_near = log.incarnation <= newest.saturating_add(FORGOTTEN_INCARNATIONS_MAX);
             let has_room = self.next_incarnations.len() < FORGOTTEN_LOGS_MAX
                 || self.next_incarnations.contains_key(&log.tag);

@@ -378,5 +378,12 @@ fn a_host_makes_a_device_begin_only_so_many_logs() {
     let run = forged(&mut world, (LAPTOP, LAPTOP), forgotten, ("forgotten", Vec::new()));
     world.step(LAPTOP, Input::PeerSaid(from, Message::Run { run }));
     world.write(LAPTOP, "notes", b"later");
-    assert!(own(&world).last().unwrap().incarnation > forgotten);
+    let logs = own(&world);
+    assert!(logs.last().unwrap().incarnation > forgotten);
+    // A signature of the host's own proves nothing of the device's logs.
+    let mut run = forged(&mut world, (LAPTOP, cloud), 0, ("of the host", Vec::new()));
+    run.log = LogId { author: me, incarnation: u32::MAX - 1, ..run.log };
+    world.step(LAPTOP, Input::PeerSaid(from, Message::Run { run }));
+    world.write(LAPTOP, "notes", b"last");
+    assert_eq!(own(&world), logs);
 }
