@@ -33,7 +33,7 @@ export class DevServer {
   #folder;
   #hub;
   #sockets = new Map();
-  /** How each device said that it stands to the others, and the page that said so last. */
+  /** How each device said that it stands to the others, and the device of each page that said so. */
   #standings = new Map();
   #pages = new Map();
   /** The page that has the replica of each device, and the name under which others dial it. */
@@ -90,7 +90,7 @@ export class DevServer {
     'rhizome:hang-up': ({ socket }) => this.#end(socket),
     'rhizome:stands': ({ device, standing }, client) => {
       this.#standings.set(device, standing);
-      this.#pages.set(device, client);
+      this.#pages.set(client, device);
     },
     'rhizome:serves': ({ device, replica }, client) => {
       this.#replicas.set(device, { client, replica });
@@ -107,7 +107,7 @@ export class DevServer {
   /** A page is gone, or frozen: it answers nothing any more. */
   #forget(client) {
     for (const [socket, one] of this.#sockets) if (one.client === client) this.#end(socket);
-    for (const [device, page] of this.#pages) if (page === client) this.#pages.delete(device);
+    this.#pages.delete(client);
     for (const told of [this.#replicas, this.#grants]) {
       for (const [key, one] of told) if (one.client === client) told.delete(key);
     }
@@ -167,9 +167,14 @@ export class DevServer {
     return this.#server.config.logger.info('  that deletes what all devices wrote: once more, if you are sure');
   }
 
+  /** The newest of a device's open pages. */
+  #pageOf(device) {
+    return [...this.#pages].findLast(([, one]) => one === device)?.[0];
+  }
+
   /** Asks the replica in a device's page; `undefined` if none is open. */
   #ask(device, method, request) {
-    const client = this.#pages.get(device);
+    const client = this.#pageOf(device);
     if (!client) return undefined;
     const id = randomUUID();
     client.send('rhizome:ask', { id, method, request: JSON.stringify(request ?? {}) });
@@ -233,7 +238,7 @@ export class DevServer {
     if (path === '/ask') return (await this.#ask(...JSON.parse(asked))) ?? null;
     if (path === '/network') this.#change(...JSON.parse(asked));
     if (path === '/reset') await this.#reset();
-    const bare = this.#pages.has(BARE) ? [BARE] : [];
+    const bare = this.#pageOf(BARE) ? [BARE] : [];
     return [...this.devices, ...bare].map((name) => this.#told(name));
   }
 
@@ -248,7 +253,7 @@ export class DevServer {
       isApart,
       latency,
       isThere: sockets.size > 0,
-      hasPage: this.#pages.has(name),
+      hasPage: Boolean(this.#pageOf(name)),
       standing: this.#standings.get(name),
       grants: grants.map(({ app, granted }) => ({ app, granted })),
     };

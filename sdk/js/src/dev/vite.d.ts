@@ -5,6 +5,9 @@
 export function rhizome(options?: {
   /** What the devices are called, or how many there are: laptop and phone, if nothing is said. */
   devices?: string[] | number;
-  /** Whether what is built opens without a network; if nothing is said, it does. */
-  offline?: boolean;
+  /**
+   * Whether what is built opens without a network; if nothing is said, it does. `except` matches the paths of files that
+   * are not kept for that, such as `videos/intro.mp4`.
+   */
+  offline?: boolean | { except: RegExp };
 }): import('vite').PluginOption;

@@ -5,7 +5,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { RhizomeError } from '../error.js';
-import { offline } from '../offline/plugin.js';
+import { offline, online } from '../offline/plugin.js';
 import { DevServer } from './server.js';
 
 /** What a page is given before the app begins. */
@@ -27,10 +27,11 @@ const POD = 'rhizome';
  * Serves the app to several devices: `http://laptop.localhost:5173`, `http://phone.localhost:5173`.
  * `devices` says how many there are, or what they are called. What they write is kept in vite's
  * folder of caches, and in the browser. What is built opens without a network, unless `offline` is
- * false.
+ * false; `offline.except` matches the paths of files that are not kept for that.
  */
 export function rhizome({ devices, offline: opens = true } = {}) {
-  return [oneReact, development(Array.isArray(devices) ? devices.map(asHost) : devices), opens && offline()];
+  const built = opens ? offline({ except: opens.except }) : online();
+  return [oneReact, development(Array.isArray(devices) ? devices.map(asHost) : devices), built];
 }
 
 /** A package that is linked from a clone would bring the clone's own React along. */

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
-import { join, relative, sep } from 'node:path';
+import { join, posix, relative, sep } from 'node:path';
 
 /** What it adds to the app. */
 const WORKER = 'offline.js';
@@ -10,20 +10,12 @@ const MANIFEST = 'app.webmanifest';
 const ICON = 'app.svg';
 
 /** What is there for whoever serves the app, and given to no page; or only for who looks for bugs. */
-const FOR_HOSTS = /(^|\/)(\..*|_headers|_redirects|_routes\.json|CNAME|[^/]*\.map)$/;
-
-/**
- * Has the worker keep the app, and asks for a new version at once: browsers do that by themselves a while after a page
- * was loaded, and not at all if it was left before. Without a network there is none.
- */
-const REGISTER = `navigator.serviceWorker?.register(__WORKER__)
-  .then((app) => app.active && app.update().catch(() => {}))
-  .catch((error) => console.warn('This app is not kept for offline use yet:', error.message));`;
+const FOR_HOSTS = /(^|\/)(\..*|_headers|_redirects|_routes\.json|CNAME|web\.config|staticwebapp\.config\.json|[^/]*\.map)$/;
 
 const file = (name) => readFileSync(new URL(name, import.meta.url), 'utf8');
 
-/** Keeps all files of the app on the device, each checked by its hash. */
-export function offline() {
+/** Keeps the files of the app on the device, each checked by its hash; not those whose path matches `except`. */
+export function offline({ except } = {}) {
   let config;
   /** What the app calls itself, if it is a page and describes itself nowhere else. */
   let title;
@@ -33,10 +25,10 @@ export function offline() {
     apply: 'build',
     enforce: 'post',
     configResolved: (resolved) => void (config = resolved),
-    transformIndexHtml(html) {
+    transformIndexHtml(html, { path }) {
       isPage = true;
-      const { base } = config;
-      const script = REGISTER.replace('__WORKER__', () => JSON.stringify(base + WORKER));
+      const base = baseAt(path, config);
+      const script = file('register.js').replace('__WORKER__', () => JSON.stringify(base + WORKER));
       const tags = [{ tag: 'script', attrs: { type: 'module' }, children: script, injectTo: 'body' }];
       if (/<link[^>]*\brel=["']?manifest/i.test(html)) return tags;
       title = /<title>([^<]*)/i.exec(html)?.[1].trim() || 'App';
@@ -44,20 +36,40 @@ export function offline() {
     },
     writeBundle({ dir }, bundle) {
       if (!isPage) return;
-      // Not whatever lies in `dir`: that may be of the build before.
-      const isOwn = (name) => name in bundle || isPublic(config, name);
+      const isOwn = (name) => isOfApp(name, bundle, config);
       if (isOwn(WORKER)) this.error(`the app has an ${WORKER} of its own: rename it, or set \`offline: false\``);
       if (title) describe(dir, title, isOwn);
-      const files = Object.fromEntries(filesIn(dir).map((path) => [path, hashOf(join(dir, path))]));
+      const paths = filesIn(dir).filter((path) => !except || path.search(except) < 0);
+      const files = Object.fromEntries(paths.map((path) => [path, hashOf(join(dir, path))]));
       // A function, because `$` means something in a text that replaces.
       writeFileSync(join(dir, WORKER), file('worker.js').replace('__FILES__', () => JSON.stringify(files, null, 2)));
     },
   };
 }
 
-/** Whether vite copies such a file into what is built. */
-function isPublic({ publicDir, build }, name) {
-  return Boolean(publicDir) && build.copyPublicDir && existsSync(join(publicDir, name));
+/** Browsers go on with a worker whose file is gone, and so with the version that it kept: another takes its place. */
+export function online() {
+  let config;
+  return {
+    name: 'rhizome:online',
+    apply: 'build',
+    enforce: 'post',
+    configResolved: (resolved) => void (config = resolved),
+    writeBundle({ dir }, bundle) {
+      const isPage = Object.keys(bundle).some((name) => name.endsWith('.html'));
+      if (isPage && !isOfApp(WORKER, bundle, config)) writeFileSync(join(dir, WORKER), file('leaving.js'));
+    },
+  };
+}
+
+/** Where the app begins, seen from its page at `path`. */
+function baseAt(path, { base }) {
+  return base === './' ? `${posix.relative(posix.dirname(path), '/') || '.'}/` : base;
+}
+
+/** Whether vite built or copied such a file. Not whatever lies in the folder: that may be of the build before. */
+function isOfApp(name, bundle, { publicDir, build }) {
+  return name in bundle || (Boolean(publicDir) && build.copyPublicDir && existsSync(join(publicDir, name)));
 }
 
 /** Tells systems what they install, with the app's own files where it has them. */

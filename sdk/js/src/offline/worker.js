@@ -22,7 +22,7 @@ addEventListener('fetch', (event) => {
   const url = new URL(request.url);
   if (request.method !== 'GET' || url.origin !== SCOPE.origin) return;
   const file = PLACES.get(placeOf(url));
-  if (file) event.respondWith(kept(file).then((found) => found ?? fetch(request)));
+  if (file) event.respondWith(kept(file).then((found) => found ?? keepAgain(file, request)));
   // A place within the app, which it shows itself.
   else if (request.mode === 'navigate') event.respondWith(page(request));
 });
@@ -57,6 +57,14 @@ async function keep() {
     if (!file) throw new Error(`${path} is not what was built`);
     await cache.put(url, file);
   }));
+}
+
+/** A page may clear all caches of its site, also this one. */
+async function keepAgain(path, request) {
+  const response = await fetch(request);
+  const file = await checked(response.clone(), FILES[path]);
+  if (file) await caches.open(await version).then((cache) => cache.put(urlOf(path), file)).catch(() => {});
+  return response;
 }
 
 /** The response to keep, if it is what was built. */

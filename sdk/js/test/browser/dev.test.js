@@ -109,7 +109,13 @@ test('from an empty folder to two devices, which merge after a cut', { skip }, a
   await add(laptop, 'milk');
   await phone.waitForSelector('li:has-text("milk")');
 
+  // A device is open as long as one of its tabs is.
+  const second = await context.newPage();
+  await second.goto(at.laptop);
+  await second.waitForSelector('li:has-text("milk")');
+  await second.close();
   await tools.uncheck('[aria-label="phone online"]');
+  assert.ok(await tools.evaluate(async () => (await (await fetch('devices')).json())[0].hasPage));
   await laptop.check('li:has-text("milk") input');
   await laptop.uncheck('li:has-text("milk") input');
   await phone.check('li:has-text("milk") input');

@@ -18,6 +18,12 @@ const worker = (page) =>
     return (active ?? waiting ?? installing)?.state;
   });
 
+/** Gives a project these options of the plugin, and these settings of vite. */
+function configure(folder, options, settings = {}) {
+  const config = `export default { ...${JSON.stringify(settings)}, plugins: [rhizome(${options})] };`;
+  writeFileSync(join(folder, 'vite.config.js'), `import { rhizome } from '@rhizome/sdk/vite';\n${config}`);
+}
+
 /** The example with more files, which are served as they are. */
 function withPublic(t, files) {
   const folder = project(t, 'todo');
@@ -77,11 +83,55 @@ test('a file that is not as it was built is not kept', { skip }, async (t) => {
   appendFileSync(join(built, 'assets', script), '\n// Somebody else was here.');
   const browser = await Browser.start(t, built);
   const page = await browser.context.newPage();
+  const warned = page.waitForEvent('console', (said) => said.text().includes('did not arrive as it was built'));
   await page.goto(browser.site.origin);
-  await page.waitForSelector('h1');
+  await warned;
   await until('it was tried', () => page.evaluate(async () => (await caches.keys()).length > 0));
   await until('it was given up', async () => (await worker(page)) === undefined);
   assert.equal(await page.evaluate(async (path) => Boolean(await caches.match(path, { ignoreVary: true })), `/assets/${script}`), false);
+});
+
+test('files can be left out, and a page in a folder finds the worker of an app that may lie anywhere', async (t) => {
+  const folder = withPublic(t, { 'videos/intro.mp4': '', 'logo.png': '' });
+  mkdirSync(join(folder, 'about'));
+  writeFileSync(join(folder, 'about/index.html'), '<html><head></head><body></body></html>');
+  const input = ['index.html', 'about/index.html'].map((page) => join(folder, page));
+  configure(folder, '{ offline: { except: /^videos/ } }', { base: './', build: { rollupOptions: { input } } });
+  const built = await vite(folder);
+  const read = (path) => readFileSync(join(built, path), 'utf8');
+  assert.deepEqual(['logo.png', 'intro.mp4'].map((name) => read('offline.js').includes(name)), [true, false]);
+  assert.match(read('index.html'), /"\.\/offline\.js"/);
+  assert.match(read('about/index.html'), /"\.\.\/offline\.js"/);
+});
+
+test('the worker makes way for a version without it, and for one that the app has itself', { skip }, async (t) => {
+  const folder = withPublic(t, { 'own.js': '' });
+  const browser = await Browser.start(t, await vite(folder));
+  const visit = async (look) => {
+    const page = await browser.context.newPage();
+    await page.goto(browser.site.origin);
+    const seen = await look(page);
+    await page.close();
+    return seen;
+  };
+  const state = (page) => page.evaluate(async () => {
+    const app = await navigator.serviceWorker.getRegistration();
+    await app?.update().catch(() => {});
+    return `${app?.active?.scriptURL.split('/').pop()}, ${(await caches.keys()).length} kept`;
+  });
+  await visit((page) => until('its files are kept', async () => (await worker(page)) === 'activated'));
+  configure(folder, '{ offline: false }');
+  await vite(folder);
+  await until('it has left', async () => (await visit(state)) === 'undefined, 0 kept');
+
+  configure(folder, '');
+  await vite(folder);
+  await visit((page) => page.evaluate(async () => {
+    await navigator.serviceWorker.ready;
+    await navigator.serviceWorker.register('/own.js');
+  }));
+  const isTold = (said) => said.text().includes('own.js is its service worker');
+  await Promise.all([browser.context.waitForEvent('console', isTold), visit((page) => page.waitForSelector('h1'))]);
 });
 
 test('a visit of a second is enough for a new version to come', { skip }, async (t) => {
