@@ -11,6 +11,7 @@ export class Editor {
   #field;
   #layer;
   #name;
+  #warning;
   #carets;
   #mine;
   /** What this note's carets were told to be. */
@@ -18,8 +19,8 @@ export class Editor {
   #stops = [];
   #telling;
 
-  constructor(db, field, layer, name) {
-    [this.#field, this.#layer, this.#name] = [field, layer, name];
+  constructor(db, field, layer, name, warning) {
+    [this.#field, this.#layer, this.#name, this.#warning] = [field, layer, name, warning];
     this.#carets = db.collection('carets');
     this.#mine = this.#carets.doc();
     name.value = localStorage.name ?? '';
@@ -33,13 +34,17 @@ export class Editor {
   /** Shows a note, and follows it. */
   open(note) {
     if (this.note?.path === note.path) return;
-    this.note = note;
+    if (this.#warning.textContent && !confirm('Leave this note, and lose what was not saved?')) return;
+    [this.note, this.#warning.textContent] = [note, ''];
     this.#stops.forEach((stop) => stop());
     const carets = this.#carets.where('note', '==', note.id).watch(({ docs }) => {
       this.#told = docs;
       this.#draw();
     });
-    this.#stops = [bindText(this.#field, note, 'body'), carets];
+    // What was refused stays in the field, and is sent again with the next letter.
+    const refused = ({ message }) => (this.#warning.textContent = `Not saved: ${message}`);
+    const saved = note.watch((doc) => doc?.data.body === this.#field.value && (this.#warning.textContent = ''));
+    this.#stops = [bindText(this.#field, note, 'body', refused), saved, carets];
     this.#field.disabled = false;
     // Whoever types somewhere else is not interrupted.
     if (!document.activeElement.matches('input')) this.#field.focus();

@@ -9,23 +9,37 @@ const POD = 'notes';
 const rhizome = await Rhizome.open(POD);
 const db = rhizome.connect('org.example.notes');
 const notes = db.collection('notes');
-const editor = new Editor(db, find('textarea'), find('#carets'), find('#name'));
+const editor = new Editor(db, find('textarea'), find('#carets'), find('#name'), find('[role=alert]'));
 
-find('#new').onclick = async () => editor.open(await notes.add({ body: '', made: new Date() }));
+find('#new').onclick = () => notes.add({ body: '', made: new Date() }).then(
+  (note) => editor.open(note),
+  ({ message }) => alert(`Not saved: ${message}`),
+);
 offerLink(rhizome, POD, find('#link'), find('dialog'));
 
 notes.orderBy('made', 'desc').watch(({ docs }) => {
-  find('ul').replaceChildren(...docs.map(entry));
+  const [list, items] = [find('ul'), docs.map(entry)];
+  // A button that is put in anew loses the click that is under way, at each letter that somebody types.
+  const isSame = items.length === list.children.length && items.every((item, at) => item === list.children[at]);
+  if (!isSame) list.replaceChildren(...items);
   if (!editor.note && docs.length > 0) editor.open(docs[0].ref);
 });
 
 document.body.inert = false;
 
 /** A note in the list: its first line. */
-function entry({ ref, data }) {
+function entry({ id, ref, data }) {
+  const item = document.getElementById(`note-${id}`) ?? newEntry(ref);
+  const title = data.body.trim().split('\n')[0] || 'New note';
+  item.querySelector('button').firstChild.data = title;
+  return item;
+}
+
+function newEntry(ref) {
   const [item, button] = ['li', 'button'].map((tag) => document.createElement(tag));
-  button.textContent = data.body.trim().split('\n')[0] || 'New note';
+  item.id = `note-${ref.id}`;
   button.onclick = () => editor.open(ref);
+  button.append('');
   item.append(button);
   return item;
 }

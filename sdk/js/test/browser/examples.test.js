@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -135,6 +136,39 @@ test('two people type in one text, and see each other', { skip }, async (t) => {
   await ben.waitForSelector('#carets span[data-name=Ana]');
   assert.equal(await ben.locator('#carets span').count(), 1);
   await ana.waitForSelector('#carets span', { state: 'detached' });
+
+  // A click outlasts what somebody else types meanwhile.
+  await ben.click('#new');
+  await ben.waitForFunction(() => document.querySelector('textarea').value === '');
+  await ben.hover('li:has-text("For Sunday") button');
+  await ben.mouse.down();
+  await ana.keyboard.type('!');
+  await ben.waitForSelector('li:has-text("!")');
+  await ben.mouse.up();
+  await ben.waitForFunction(() => document.querySelector('textarea').value.includes('!'));
+});
+
+test('typing that is not saved is told, and not left without a question', { skip }, async (t) => {
+  const { context, site: { origin } } = await Browser.start(t, await vite(project(t, 'notes')));
+  const page = await context.newPage();
+  const session = await context.newCDPSession(page);
+  const room = (quotaSize) => session.send('Storage.overrideQuotaForOrigin', { origin, quotaSize });
+  await room(40_000);
+  await page.goto(origin);
+  await page.waitForSelector('body:not([inert])');
+  for (const notes of [1, 2]) {
+    await page.click('#new');
+    await page.waitForSelector(`li:nth-child(${notes})`);
+  }
+  await page.keyboard.insertText(`Long\n${randomBytes(30_000).toString('base64')}`);
+  await page.waitForSelector('[role=alert]:has-text("Not saved")');
+  await picture(page, 'not-saved');
+  const asked = page.waitForEvent('dialog').then((dialog) => dialog.dismiss());
+  await Promise.all([asked, page.click('li:nth-child(2) button')]);
+  assert.notEqual(await page.inputValue('textarea'), '');
+  await room();
+  await page.locator('textarea').press('!');
+  await page.waitForSelector('[role=alert]:empty', { state: 'attached' });
 });
 
 test('notes are there still once the browser is linked', { skip: skip || noPod }, async (t) => {
