@@ -47,7 +47,8 @@ impl Documents {
         }
         let mut sums: Vec<Sum> = asked.iter().map(|_| Sum::default()).collect();
         let mut count: i64 = 0;
-        for doc in self.query(index, query)? {
+        let named: Vec<FieldPath> = asked.iter().filter_map(Aggregate::field).cloned().collect();
+        for doc in self.select(index, query, Some(&named))? {
             let fields = &doc.fields;
             let values: Option<Vec<Option<&Value>>> = asked
                 .iter()

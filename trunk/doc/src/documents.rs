@@ -15,10 +15,10 @@
 
 mod typing;
 
-use crate::change::{Change, Doc};
+use crate::change::{Change, Changes, Doc};
 use crate::event_rows::{HistoryEntry, Outcome, OutcomeKind, Past, Stored, touched};
 use crate::field_index::{self, FieldIndex};
-use crate::fold::{Records, Refusal, apply_batch};
+use crate::fold::{Horizons, Records, Refusal, apply_batch};
 use crate::index_damage::DamageHandler;
 use crate::keys::{self, Keys};
 use crate::limits;
@@ -126,8 +126,7 @@ impl Documents {
         &self.app
     }
 
-    /// Takes news in order and returns what changed. A document may be there more than once: each
-    /// entry begins where the one before it ended.
+    /// Takes news in order and returns what changed, each document once.
     ///
     /// News of other apps is passed over; news about an event that is unknown here is taken to be
     /// of another app, for a position does not name its app. Writing the overlay makes the changes
@@ -162,7 +161,7 @@ impl Documents {
             }
         }
         work.refold()?;
-        Ok(work.changes)
+        Ok(work.changes.into_vec())
     }
 
     /// Checks a batch that is about to be written: its form, and whether the documents as seen
@@ -365,14 +364,24 @@ pub(crate) struct Work<'a, 'b> {
     pub(crate) stale: Stale,
     /// The pending event that was read last.
     looked_at: Option<(LogId, u64, Option<Stored>)>,
-    pub(crate) changes: Vec<Change>,
+    horizons: Horizons,
+    pub(crate) changes: Changes,
 }
 
 impl<'a, 'b> Work<'a, 'b> {
     pub(crate) fn new(keys: &'a Keys, overlay: &'a mut Overlay<'b>) -> Self {
         let (indexes, queues) = (FxHashMap::default(), FxHashMap::default());
-        let (stale, looked_at, changes) = (Stale::new(), None, Vec::new());
-        Self { keys, overlay, indexes, queues, stale, looked_at, changes }
+        let (stale, looked_at, changes) = (Stale::new(), None, Changes::default());
+        Self {
+            keys,
+            overlay,
+            indexes,
+            queues,
+            stale,
+            looked_at,
+            horizons: Horizons::default(),
+            changes,
+        }
     }
 
     pub(crate) fn view(&self, path: &DocPath) -> Result<Record, DocumentError> {
@@ -719,15 +728,12 @@ impl<'a, 'b> Work<'a, 'b> {
             let indexes = self.indexes_of(&scope)?;
             field_index::update(self.keys, self.overlay, (&scope, &indexes), path, old, new);
         }
-        let change = Change {
+        self.changes.add(Change {
             path: path.clone(),
             before: Doc::of(path, before),
             after: Doc::of(path, after),
             is_compactable: after.shared.values().any(|stored| shared::is_loose(stored)),
-        };
-        if change.before != change.after {
-            self.changes.push(change);
-        }
+        });
         Ok(())
     }
 

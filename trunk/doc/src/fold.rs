@@ -19,6 +19,7 @@
 //!
 //! Folding is a pure function of the record, the mutation and what its writer knew.
 
+mod ahead;
 mod edits;
 mod merged;
 
@@ -26,6 +27,7 @@ use crate::mutation::{Batch, FieldOp, Merge, Mutation, Op};
 use crate::record::{CONFLICTS_BYTES_MAX, CONFLICTS_MAX, Conflict, Record, Why};
 use crate::shared::inserted_by;
 use crate::stamp::{Stamp, StampTree, Writer};
+pub(crate) use ahead::{Ahead, GAP_MAX, Horizons};
 use edits::bytes_of;
 pub(crate) use edits::{LoneEdit, apply_edits, fitting};
 use merged::{Merging, empties, is_adrift};

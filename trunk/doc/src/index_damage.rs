@@ -113,7 +113,7 @@ mod tests {
         }
         let query = Query::of(scope).order_by("a".parse().unwrap(), Direction::Ascending);
         let Ok(Plan::Scan { wanted }) = documents().plan(&replica.index, &query) else { panic!() };
-        let wanted = WantedIndex::new(&documents(), &query.scope, &wanted);
+        let wanted = WantedIndex::new(&documents(), &query.scope, &wanted[0]);
         keep(&replica, &query, &wanted, TODAY);
         (replica, query, wanted)
     }

@@ -77,7 +77,7 @@ pub use plan::{Plan, Step};
 pub use query::{Cursor, Direction, Query, QueryError};
 pub use record::{CONFLICTS_MAX, Conflict, Record, Why};
 pub use refused::REFUSED_KEY;
-pub use run_query::AnswerError;
+pub use run_query::{AnswerError, FOOTPRINT_MIN};
 pub use scope::Scope;
 pub use shared::{EDIT_OPS_MAX, SharedEdit, SharedError, SharedVersion, inserted_by};
 pub use stamp::{Stamp, StampTree};

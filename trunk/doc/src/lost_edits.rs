@@ -97,7 +97,7 @@ impl LostEdits {
 
     fn merge(&self, base: &Shared, line: &[ChangeHash]) -> Option<Value> {
         let edits: Vec<&[u8]> = line.iter().map(|hash| self.edits[hash].bytes.as_slice()).collect();
-        shared::merge(base.as_bytes(), &edits).ok().map(|merged| merged.value)
+        shared::merge((base.as_bytes(), &base.value()), &edits).ok().map(|merged| merged.value)
     }
 }
 

@@ -2,11 +2,12 @@
 
 use crate::condition::{Branch, Demand, Edge};
 use crate::field_index::{OVERFLOW, Part, PartKind, push_part};
-use crate::query::{Cursor, Direction, Query};
+use crate::query::{Cursor, Direction, Query, directed};
 use crate::scope::Scope;
 use rhizome_block::SharedSort;
 use rhizome_log::prefix_end;
-use rhizome_schema::{DocPath, Value, equal};
+use rhizome_schema::{DocPath, Value, compare};
+use std::cmp::Ordering;
 
 /// How a query will be answered.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -15,8 +16,8 @@ pub enum Plan {
     Read(Vec<Step>),
     /// By looking at every document, because an index is not built yet.
     Scan {
-        /// The index that would answer it, or a part of it.
-        wanted: Vec<Part>,
+        /// The indexes that it lacks, one at least.
+        wanted: Vec<Vec<Part>>,
     },
 }
 
@@ -39,12 +40,12 @@ pub enum Step {
 }
 
 impl Plan {
-    /// The indexes to see to after it: the one that it lacks, or those that it reads and that are
+    /// The indexes to see to after it: those that it lacks, or those that it reads and that are
     /// not noted as used `today`, in days since 1970.
     #[must_use]
     pub fn to_keep(&self, today: u32) -> Vec<&[Part]> {
         let steps = match self {
-            Self::Scan { wanted } => return vec![wanted],
+            Self::Scan { wanted } => return wanted.iter().map(Vec::as_slice).collect(),
             Self::Read(steps) => steps.iter(),
         };
         let unnoted = steps.filter_map(|step| match step {
@@ -59,7 +60,7 @@ impl Plan {
     pub fn explain(&self) -> String {
         let steps = match self {
             Self::Scan { wanted } => {
-                let wanted = list(wanted);
+                let wanted = wanted.first().map(|parts| list(parts)).unwrap_or_default();
                 return format!("looks at every document; an index on {wanted} is not built yet");
             }
             Self::Read(steps) => steps,
@@ -201,8 +202,12 @@ pub(crate) fn bounds(query: &Query, branch: &Branch, parts: &[Part], mut prefix:
     let reverse = query.name_direction() == Direction::Descending;
     for (cursor, starts) in [(&query.start, true), (&query.end, false)] {
         let Some(cursor) = cursor else { continue };
-        let (key, whole) = cursor_key(query, branch, &parts[fixed..], &prefix, cursor);
-        let inclusive = cursor.inclusive || !whole;
+        let (key, there) = cursor_key(query, branch, &parts[fixed..], &prefix, cursor);
+        let inclusive = match there {
+            Some(Ordering::Equal) => cursor.inclusive,
+            Some(side) => side.is_gt() == starts,
+            None => true,
+        };
         if starts == reverse { keys.end(key, inclusive) } else { keys.begin(key, inclusive) }
     }
     keys
@@ -250,28 +255,31 @@ fn push_value(
     }
 }
 
-/// The key a cursor stands at, and whether all of its values are in it.
+/// The key a cursor stands at, and how all that begins with it compares to the cursor, if the same.
 fn cursor_key(
     query: &Query,
     branch: &Branch,
     mut parts: &[Part],
     prefix: &[u8],
     cursor: &Cursor,
-) -> (Vec<u8>, bool) {
+) -> (Vec<u8>, Option<Ordering>) {
     let mut key = prefix.to_vec();
-    for ((field, _), value) in query.order.iter().zip(&cursor.values) {
+    for ((field, direction), value) in query.order.iter().zip(&cursor.values) {
         match parts.split_first() {
             Some((part, rest)) if part.field == *field => {
                 push_part(&mut key, part.kind, value);
                 parts = rest;
             }
             // What is the same for all of the range moves nobody, if the cursor is there, too.
-            _ if branch.equal(field).is_some_and(|fixed| equal(fixed, value)) => {}
+            _ if let Some(fixed) = branch.equal(field) => match compare(fixed, value) {
+                Ordering::Equal => {}
+                side => return (key, Some(directed(side, *direction))),
+            },
             None if field.is_document_id() => {
                 push_value(&mut key, query, None, PartKind::Ascending, value);
             }
-            _ => return (key, false),
+            _ => return (key, None),
         }
     }
-    (key, true)
+    (key, Some(Ordering::Equal))
 }

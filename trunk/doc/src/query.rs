@@ -460,7 +460,7 @@ fn of<'d>(doc: &'d Doc, path: &FieldPath) -> Option<Cow<'d, Value>> {
     field(&doc.fields, path).map(Cow::Borrowed)
 }
 
-fn directed(order: Ordering, direction: Direction) -> Ordering {
+pub(crate) fn directed(order: Ordering, direction: Direction) -> Ordering {
     match direction {
         Direction::Ascending => order,
         Direction::Descending => order.reverse(),

@@ -8,7 +8,7 @@
 
 use crate::documents::{DocumentError, Work, damaged};
 use crate::event_rows::{OutcomeKind, Stored};
-use crate::fold::{LoneEdit, Records, Refusal, apply_batch, apply_edits, fitting};
+use crate::fold::{Ahead, Horizons, LoneEdit, Records, Refusal, apply_batch, apply_edits, fitting};
 use crate::keys;
 use crate::mutation::Batch;
 use crate::record::Record;
@@ -101,8 +101,9 @@ impl Work<'_, '_> {
         };
         let events = refold.events.iter().map(read).collect::<Result<Vec<_>, DocumentError>>()?;
         let mut verdicts = Verdicts::new();
-        let mut rest = events.as_slice();
+        let (mut rest, mut horizons) = (events.as_slice(), Horizons::default());
         while let Some((_, event, batch)) = rest.first() {
+            merge_ahead(&mut records, rest, &mut horizons);
             let typed = typed(&mut records, rest);
             if typed == 0 {
                 let verdict = apply_batch(&mut records, batch, event.writer());
@@ -148,6 +149,19 @@ impl Work<'_, '_> {
     fn outcome_key(&self, event: &Stored) -> Vec<u8> {
         self.keys.event(keys::OUTCOME, &event.log, event.seq)
     }
+}
+
+/// Merges the edits of the text that the first of `events` edits, where other writes lie between.
+fn merge_ahead(records: &mut Records, events: &[(Stamp, &Stored, Batch)], seen: &mut Horizons) {
+    let first = events.first().and_then(|(_, _, batch)| LoneEdit::of(batch));
+    let Some(first) = first.filter(|first| seen.is_beyond(first.path, events.len())) else {
+        return;
+    };
+    let Some(record) = records.get_mut(first.path) else { return };
+    let mut ahead = Ahead::of(first, record);
+    events.iter().all(|(_, event, batch)| ahead.take(batch, event.body.len()));
+    seen.note(first.path, events.len() - ahead.reach());
+    ahead.merge(record);
 }
 
 /// Merges the edits of one text that `events` begin with. Returns how many; none, if there is no

@@ -11,13 +11,19 @@ use crate::record::Record;
 use crate::scope::Scope;
 use rhizome_block::SharedSort;
 use rhizome_log::{Index, prefix_end};
-use rhizome_schema::{Code, DocPath};
+use rhizome_schema::{Code, DocPath, FieldPath, Fields};
 use rustc_hash::{FxBuildHasher, FxHashSet};
 use std::ops::{Bound, ControlFlow};
 use std::sync::Arc;
 
 /// What is said to be damaged where a field index is, and no document.
 const INDEX_ENTRY: &str = "index entry";
+
+/// How long the [`Documents::footprint`] of a scope without indexes is.
+pub const FOOTPRINT_MIN: usize = 2;
+
+/// So many documents beyond twice the limit are kept before those go that others have displaced.
+const CROWD: usize = 256;
 
 /// Why a query has no answer.
 #[derive(Debug, thiserror::Error)]
@@ -47,14 +53,15 @@ impl Documents {
     pub fn plan(&self, index: &dyn Index, query: &Query) -> Result<Plan, AnswerError> {
         query.validate()?;
         let known = self.indexes(index, &query.scope)?;
-        let mut steps = Vec::new();
+        let (mut steps, mut wanted) = (Vec::new(), Vec::new());
         for branch in query.branches() {
             match step(query, &branch, &known) {
                 Ok(step) => steps.push(step),
-                Err(wanted) => return Ok(Plan::Scan { wanted }),
+                Err(parts) if wanted.contains(&parts) => {}
+                Err(parts) => wanted.push(parts),
             }
         }
-        Ok(Plan::Read(steps))
+        Ok(if wanted.is_empty() { Plan::Read(steps) } else { Plan::Scan { wanted } })
     }
 
     /// The indexes of a scope; none if their list is damaged.
@@ -102,89 +109,140 @@ impl Documents {
     /// The documents of the result, in order. A damaged field index costs a scan, and is reported
     /// ([`Documents::on_damaged_index`]).
     pub fn query(&self, index: &dyn Index, query: &Query) -> Result<Vec<Arc<Doc>>, AnswerError> {
+        self.select(index, query, None)
+    }
+
+    /// The same. If `fields` are named, others may be left out of the documents, to save memory.
+    pub(crate) fn select(
+        &self,
+        index: &dyn Index,
+        query: &Query,
+        fields: Option<&[FieldPath]>,
+    ) -> Result<Vec<Arc<Doc>>, AnswerError> {
         query.validate()?;
         if query.last {
-            let mut docs = self.query(index, &query.reversed())?;
+            let mut docs = self.select(index, &query.reversed(), fields)?;
             docs.reverse();
             return Ok(docs);
         }
-        let Plan::Read(steps) = self.plan(index, query)? else { return self.scan(index, query) };
+        let reading = Reading { documents: self, index, query, fields };
+        let Plan::Read(steps) = self.plan(index, query)? else { return reading.scan() };
         let (mut docs, many) = (Vec::new(), steps.len() > 1);
         for (branch, step) in query.branches().iter().zip(&steps) {
-            let read = self.read(index, query, branch, step);
+            let read = reading.branch(branch, step);
             if let Err(AnswerError::Document(DocumentError::Damaged { what, .. })) = &read
                 && let (INDEX_ENTRY, Step::Range { number, parts, .. }) = (*what, step)
             {
                 self.report_damage(&query.scope, parts, *number);
-                return self.scan(index, query);
+                return reading.scan();
             }
             docs.append(&mut read?);
         }
         Ok(if many { merged(query, docs) } else { docs })
     }
+}
 
+/// What a row of the index stands for, if it still exists.
+type Found<'a> = dyn Fn(&[u8], &[u8]) -> Result<Option<Arc<Doc>>, DocumentError> + 'a;
+
+/// One query being answered.
+struct Reading<'a> {
+    documents: &'a Documents,
+    index: &'a dyn Index,
+    query: &'a Query,
+    fields: Option<&'a [FieldPath]>,
+}
+
+impl Reading<'_> {
     /// The result, by looking at every document.
-    fn scan(&self, index: &dyn Index, query: &Query) -> Result<Vec<Arc<Doc>>, AnswerError> {
-        let views = self.views(&query.scope);
+    fn scan(&self) -> Result<Vec<Arc<Doc>>, AnswerError> {
+        let views = self.documents.views(&self.query.scope);
         let keys = Keys { to: prefix_end(&views), from: views };
-        Ok(merged(query, self.read_views(index, query, &keys, None)?))
+        Ok(merged(self.query, self.views(&keys, None)?))
     }
 
     /// The first documents of one branch.
-    fn read(
-        &self,
-        index: &dyn Index,
-        query: &Query,
-        branch: &Branch,
-        step: &Step,
-    ) -> Result<Vec<Arc<Doc>>, AnswerError> {
+    fn branch(&self, branch: &Branch, step: &Step) -> Result<Vec<Arc<Doc>>, AnswerError> {
+        let Self { documents, query, .. } = *self;
         match step {
             Step::Document(path) => {
-                let doc = self.get(index, path)?.filter(|doc| query.matches(doc));
+                let doc = documents.get(self.index, path)?.filter(|doc| query.matches(doc));
                 Ok(doc.into_iter().collect())
             }
             Step::Names => {
-                let keys = bounds(query, branch, &[], self.views(&query.scope));
-                self.read_views(index, query, &keys, query.limit)
+                self.views(&bounds(query, branch, &[], documents.views(&query.scope)), query.limit)
             }
             Step::Range { number, parts, .. } => {
-                let prefix = field_index::entry_prefix(&self.keys, &query.scope, *number);
-                let mut docs = self.read_entries(index, query, &Keys::overflow(&prefix), None)?;
-                let range = bounds(query, branch, parts, prefix);
-                docs.extend(self.read_entries(index, query, &range, query.limit)?);
+                let prefix = field_index::entry_prefix(&documents.keys, &query.scope, *number);
+                let mut docs = self.entries(&Keys::overflow(&prefix), None)?;
+                docs.extend(self.entries(&bounds(query, branch, parts, prefix), query.limit)?);
                 // One that is written meanwhile is newer than its entry, and may be met twice.
                 Ok(merged(query, docs))
             }
         }
     }
 
-    fn read_views(
-        &self,
-        index: &dyn Index,
-        query: &Query,
-        keys: &Keys,
-        limit: Option<usize>,
-    ) -> Result<Vec<Arc<Doc>>, AnswerError> {
-        let found = |key: &[u8], value: &[u8]| {
-            let (path, record) = self.read_view(key, value)?;
+    fn views(&self, keys: &Keys, limit: Option<usize>) -> Result<Vec<Arc<Doc>>, AnswerError> {
+        self.collect(keys, limit, &|key, value| {
+            let (path, record) = self.documents.read_view(key, value)?;
             Ok(Doc::of(&path, &record))
-        };
-        collect(index, query, keys, limit, &found)
+        })
     }
 
-    fn read_entries(
+    fn entries(&self, keys: &Keys, limit: Option<usize>) -> Result<Vec<Arc<Doc>>, AnswerError> {
+        let wrong = || damaged(INDEX_ENTRY)(rhizome_schema::binary::BinaryError { what: "id" });
+        self.collect(keys, limit, &|key, entry| {
+            let path = self.query.scope.document(key, entry).ok_or_else(wrong)?;
+            self.documents.get(self.index, &path)
+        })
+    }
+
+    /// The first `limit` matching documents between keys, in the direction of the query. Without
+    /// one, all of them that may be in the result.
+    fn collect(
         &self,
-        index: &dyn Index,
-        query: &Query,
         keys: &Keys,
         limit: Option<usize>,
+        found: &Found<'_>,
     ) -> Result<Vec<Arc<Doc>>, AnswerError> {
-        let wrong = || damaged(INDEX_ENTRY)(rhizome_schema::binary::BinaryError { what: "id" });
-        let found = |key: &[u8], entry: &[u8]| {
-            let path = query.scope.document(key, entry).ok_or_else(wrong)?;
-            self.get(index, &path)
-        };
-        collect(index, query, keys, limit, &found)
+        let query = self.query;
+        let reverse = query.name_direction() == Direction::Descending;
+        let crowd = query.limit.map_or(usize::MAX, |n| n.saturating_mul(2).saturating_add(CROWD));
+        let (mut docs, mut wrong) = (Vec::new(), Ok(()));
+        let to = keys.to.as_deref().map_or(Bound::Unbounded, Bound::Excluded);
+        let scanned =
+            self.index.scan(Bound::Included(&keys.from), to, reverse, &mut |key, value| {
+                match found(key, value) {
+                    Ok(Some(doc)) if query.matches(&doc) => docs.push(self.selected(doc)),
+                    Ok(_) => {}
+                    Err(error) => wrong = Err(error),
+                }
+                if docs.len() >= crowd {
+                    docs = merged(query, std::mem::take(&mut docs));
+                }
+                if wrong.is_err() || limit.is_some_and(|limit| docs.len() >= limit) {
+                    ControlFlow::Break(())
+                } else {
+                    ControlFlow::Continue(())
+                }
+            });
+        scanned.map_err(DocumentError::from)?;
+        wrong?;
+        Ok(docs)
+    }
+
+    /// A document with the fields that were named, and those that it is ordered by.
+    fn selected(&self, doc: Arc<Doc>) -> Arc<Doc> {
+        let Some(named) = self.fields else { return doc };
+        let order = self.query.full_order();
+        let mut fields = Fields::new();
+        for path in named.iter().chain(order.iter().map(|(path, _)| path)) {
+            let found = path.names().first().and_then(|name| doc.fields.get_key_value(name));
+            if let Some((name, value)) = found {
+                fields.insert(name.clone(), value.clone());
+            }
+        }
+        Arc::new(Doc { fields: Arc::new(fields), ..Arc::unwrap_or_clone(doc) })
     }
 }
 
@@ -212,38 +270,6 @@ fn merged(query: &Query, mut docs: Vec<Arc<Doc>>) -> Vec<Arc<Doc>> {
     sort(&mut docs, &|a, b| query.compare(a, b));
     docs.truncate(query.limit.unwrap_or(usize::MAX));
     docs
-}
-
-/// What a row of the index stands for, if it still exists.
-type Found<'a> = dyn Fn(&[u8], &[u8]) -> Result<Option<Arc<Doc>>, DocumentError> + 'a;
-
-/// The first matching documents between keys, in the direction of the query.
-fn collect(
-    index: &dyn Index,
-    query: &Query,
-    keys: &Keys,
-    limit: Option<usize>,
-    found: &Found<'_>,
-) -> Result<Vec<Arc<Doc>>, AnswerError> {
-    let reverse = query.name_direction() == Direction::Descending;
-    let mut docs = Vec::new();
-    let mut wrong = Ok(());
-    let to = keys.to.as_deref().map_or(Bound::Unbounded, Bound::Excluded);
-    index
-        .scan(Bound::Included(&keys.from), to, reverse, &mut |key, value| {
-            match found(key, value) {
-                Ok(doc) => docs.extend(doc.filter(|doc| query.matches(doc))),
-                Err(error) => wrong = Err(error),
-            }
-            if wrong.is_err() || limit.is_some_and(|limit| docs.len() >= limit) {
-                ControlFlow::Break(())
-            } else {
-                ControlFlow::Continue(())
-            }
-        })
-        .map_err(DocumentError::from)?;
-    wrong?;
-    Ok(docs)
 }
 
 #[cfg(test)]

@@ -331,6 +331,9 @@ impl Shared {
             }
             changes.push((change, (*edit, edit::marks(&operations))));
         }
+        if changes.is_empty() {
+            return Ok(());
+        }
         let (changes, edits): (Vec<Change>, Vec<_>) = changes.into_iter().unzip();
         if changes.len() > 1 && edit::refer_ahead(&changes) {
             return Err(SharedError::Edit);

@@ -184,7 +184,7 @@ impl Documents {
         let mut work = Work::new(&self.keys, overlay);
         work.stale.insert(path, Some(record));
         work.refold()?;
-        Ok(work.changes)
+        Ok(work.changes.into_vec())
     }
 
     /// Compares every field index with what the documents say it should hold.

@@ -221,6 +221,18 @@ fn an_own_write_is_seen_at_once_and_settles_silently() {
 }
 
 #[test]
+fn versions_between_the_first_and_the_last_of_one_call_are_not_kept() {
+    let write = |n: u64| {
+        Delivery::Pending(event(1, n, n, &[], body(&[set("notes/a", &format!("{{\"n\":{n}}}"))])))
+    };
+    let replica = Replica::default();
+    replica.deliver(&[write(1)]);
+    let [change] = &replica.deliver(&[write(2), write(3), write(4)])[..] else { panic!() };
+    let changed_ms = |doc: &Option<Arc<Doc>>| doc.as_ref().unwrap().updated_ms;
+    assert_eq!((changed_ms(&change.before), changed_ms(&change.after)), (1, 4));
+}
+
+#[test]
 fn a_batch_applies_whole_or_not_at_all() {
     let mut replica = Replica::default();
     let first = event(1, 1, 5, &[], body(&[set("n/a", "{\"t\":1}")]));

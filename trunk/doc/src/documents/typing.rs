@@ -4,7 +4,7 @@
 
 use super::{DocumentError, Work};
 use crate::event_rows::{Stored, touched};
-use crate::fold::{LoneEdit, Records, apply_edits, fitting};
+use crate::fold::{Ahead, GAP_MAX, LoneEdit, Records, apply_edits, fitting};
 use crate::keys;
 use crate::mutation::Batch;
 use crate::record::Record;
@@ -56,6 +56,9 @@ impl Work<'_, '_> {
             }
             run.push(next);
         }
+        if let Some(first) = run.first().filter(|_| run.len() < GAP_MAX) {
+            self.merge_ahead(app, &first.batch, deliveries)?;
+        }
         let [first, _, ..] = run.as_slice() else { return Ok(Run::NONE) };
         let path = first.batch.ops[0].path.clone();
         let edits = run.iter().filter_map(|one| LoneEdit::of(&one.batch));
@@ -71,6 +74,63 @@ impl Work<'_, '_> {
             _ => self.commit_typed(&path, &run)?,
         };
         Ok(Run { len: run.len(), merged })
+    }
+
+    /// Merges the edits of the text that `first` of the deliveries edits, where other writes lie
+    /// between them: into the record that they will be folded into.
+    fn merge_ahead(
+        &mut self,
+        app: &str,
+        first: &Batch,
+        deliveries: &[Delivery],
+    ) -> Result<(), DocumentError> {
+        let is_new = |edit: &LoneEdit<'_>| self.horizons.is_beyond(edit.path, deliveries.len());
+        let Some(first) = LoneEdit::of(first).filter(is_new) else { return Ok(()) };
+        let (path, view) = (first.path, self.view(first.path)?);
+        let is_pending = matches!(deliveries[0], Delivery::Pending(_));
+        // The view is the committed record, too, until something is pending.
+        if is_pending && (view.pending == 0 || self.stale.contains_key(path)) {
+            return Ok(());
+        }
+        let mut record = if is_pending { view.clone() } else { self.committed(path, &view)? };
+        let mut ahead = Ahead::of(first, &record);
+        for delivery in deliveries.iter().take_while(|other| same_kind(&deliveries[0], other)) {
+            if !self.foresee(app, delivery)?.is_some_and(|(batch, bytes)| ahead.take(&batch, bytes))
+            {
+                break;
+            }
+        }
+        self.horizons.note(path, deliveries.len() - ahead.reach());
+        match ahead.merge(&mut record) {
+            true if is_pending => self.store(path, &view, None, &record)?,
+            true => self.move_beneath([(path.clone(), record)].gather()),
+            false => {}
+        }
+        Ok(())
+    }
+
+    /// The batch that a delivery will have folded and its bytes, if that is plain to see.
+    fn foresee(
+        &self,
+        app: &str,
+        delivery: &Delivery,
+    ) -> Result<Option<(Batch, usize)>, DocumentError> {
+        let read = |body: &[u8]| Batch::from_body(body).ok().map(|batch| (batch, body.len()));
+        let of_another_app = || Some((Batch::new(Vec::new()), 0));
+        Ok(match delivery {
+            Delivery::Pending(event) | Delivery::Effective { event, .. } => {
+                let key = self.keys.event(keys::PENDING, &event.log, event.seq);
+                match self.overlay.get(&key)? {
+                    _ if *event.app != *app => of_another_app(),
+                    Some(_) => None,
+                    None => read(&event.body),
+                }
+            }
+            Delivery::PendingTookEffect { log, seq, .. } => {
+                self.event(log, *seq)?.map_or_else(of_another_app, |event| read(&event.body))
+            }
+            Delivery::Retracted { .. } => None,
+        })
     }
 
     /// The event of a delivery, if all it does is to edit a text.
@@ -199,25 +259,42 @@ const fn same_kind(a: &Delivery, b: &Delivery) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use super::Work;
     use crate::fixture::*;
-    use crate::{FieldOp, Splice, Text};
+    use crate::{FieldOp, Mutation, Splice, Text};
     use proptest::collection::vec;
     use proptest::prelude::*;
-    use rhizome_log::{Delivery, OpenEvent, Position};
+    use rhizome_log::{Delivery, OpenEvent, Overlay, Position};
 
-    /// Somebody types, or assigns the field, having heard the others or not.
-    type Deed = (u8, bool, usize, String, bool);
+    /// What somebody does.
+    #[derive(Clone, Copy, Debug)]
+    enum Does {
+        Types,
+        Assigns,
+        AssignsBeside,
+        WritesElsewhere,
+        Deletes,
+    }
+
+    /// Who, whether they have heard the others, where, what, and how.
+    type Deed = (u8, bool, usize, String, Does);
 
     fn deeds() -> impl Strategy<Value = Vec<Deed>> {
-        let assigns = prop_oneof![9 => Just(false), 1 => Just(true)];
-        vec((1_u8..4, any::<bool>(), 0_usize..20, "[a-c]{1,3}", assigns), 2..16)
+        let does = prop_oneof![
+            30 => Just(Does::Types),
+            2 => Just(Does::Assigns),
+            6 => Just(Does::AssignsBeside),
+            3 => Just(Does::WritesElsewhere),
+            1 => Just(Does::Deletes),
+        ];
+        vec((1_u8..4, any::<bool>(), 0_usize..20, "[a-c]{1,3}", does), 2..24)
     }
 
     fn events(deeds: &[Deed]) -> Vec<OpenEvent> {
         let mut texts = [Text::of("begin"), Text::of("begin"), Text::of("begin")];
         let (mut log, mut heard, mut seqs) = (Vec::<(u8, Vec<u8>)>::new(), [0; 3], [0_u64; 3]);
         let mut events = Vec::new();
-        for (ms, (who, hears, at, typed, assigns)) in deeds.iter().enumerate() {
+        for (ms, (who, hears, at, typed, does)) in deeds.iter().enumerate() {
             let me = usize::from(*who) - 1;
             if *hears {
                 let news = log[heard[me]..].iter().filter(|(by, _)| by != who);
@@ -225,16 +302,21 @@ mod tests {
                 heard[me] = log.len();
             }
             let at = (*at).min(texts[me].value().chars().count());
-            let op = if *assigns {
-                FieldOp::Assign(typed.clone().into())
-            } else {
-                let splice = Splice { at, delete: 0, insert: typed.clone() };
-                let edit = texts[me].edit([*who; 16], None, &[splice]).unwrap().unwrap().change;
-                log.push((*who, edit.clone()));
-                FieldOp::Edit(edit)
+            let assign = || FieldOp::Assign(typed.clone().into());
+            let mutation = match does {
+                Does::Types => {
+                    let splice = Splice { at, delete: 0, insert: typed.clone() };
+                    let edit = texts[me].edit([*who; 16], None, &[splice]).unwrap().unwrap().change;
+                    log.push((*who, edit.clone()));
+                    update("n/a", &[("t", FieldOp::Edit(edit))])
+                }
+                Does::Assigns => update("n/a", &[("t", assign())]),
+                Does::AssignsBeside => update("n/a", &[("n", assign())]),
+                Does::WritesElsewhere => set("n/b", "{}"),
+                Does::Deletes => Mutation::delete("n/a".parse().unwrap()),
             };
             seqs[me] += 1;
-            let body = body(&[update("n/a", &[("t", op)])]);
+            let body = body(&[mutation]);
             events.push(event(*who, seqs[me], 10 + ms as u64, &[(9, 1)], body));
         }
         events
@@ -246,13 +328,28 @@ mod tests {
         replica
     }
 
+    #[test]
+    fn edits_with_other_writes_between_them_are_merged_before_their_turn() {
+        let twice = [Does::Types, Does::AssignsBeside].into_iter().cycle().take(12);
+        let events = events(&twice.map(|does| (1, true, 0, "a".into(), does)).collect::<Vec<_>>());
+        let at = Position { g: 1, i: 2 };
+        let news: Vec<_> =
+            events.into_iter().map(|event| Delivery::Effective { event, at }).collect();
+        let (replica, documents) = (begun(), documents());
+        let mut overlay = Overlay::new(&replica.index);
+        let mut work = Work::new(&documents.keys, &mut overlay);
+        work.merge_typed(documents.app(), &news).unwrap();
+        let record = work.stale.into_values().next().flatten().unwrap();
+        assert_eq!(record.value.unwrap()["t"], "aaaaaabegin".into());
+    }
+
     proptest! {
-        #![proptest_config(cases(100, 4_000))]
+        #![proptest_config(cases(200, 4_000))]
 
         #[test]
         fn edits_that_arrive_together_do_what_they_do_one_by_one(
             deeds in deeds(),
-            settled in 0_usize..16,
+            settled in 0_usize..24,
             pending in any::<bool>(),
             apart in 0_u8..3,
         ) {

@@ -55,11 +55,23 @@ pub(crate) fn fitting<'b>(record: &Record, edits: impl Iterator<Item = LoneEdit<
 /// Does to `record` what its edits do one by one, if they all merge. Otherwise nothing changes.
 pub(crate) fn apply_edits(record: &mut Record, edits: &[(LoneEdit<'_>, Writer<'_>)]) -> bool {
     let Some((LoneEdit { field, .. }, _)) = edits.first() else { return true };
-    let Some(value) = value_at(record, field.names()) else { return false };
-    if fitting(record, edits.iter().map(|(edit, _)| *edit)) < edits.len() {
+    let changes: Vec<&[u8]> = edits.iter().map(|(edit, _)| edit.change).collect();
+    let fit = fitting(record, edits.iter().map(|(edit, _)| *edit)) == edits.len();
+    if !fit || !merge_into(record, field, &changes) {
         return false;
     }
-    let changes: Vec<&[u8]> = edits.iter().map(|(edit, _)| edit.change).collect();
+    for (_, writer) in edits {
+        let (at, lost, merging) = (Vec::new(), Vec::new(), Merging::default());
+        let mut fold = Fold { writer: *writer, at, lost, merging, deep: None };
+        fold.fields(record, std::iter::once((field.names(), Leaf::Touch)));
+        record.updated_ms = writer.hlc.ms();
+    }
+    true
+}
+
+/// Merges changes into what a field holds, if they all merge; who made them is not noted.
+pub(super) fn merge_into(record: &mut Record, field: &FieldPath, changes: &[&[u8]]) -> bool {
+    let Some(value) = value_at(record, field.names()) else { return false };
     // One that makes the document too deep is refused alone, even if a later one mends it.
     let deep =
         |change: &&[u8]| field.names().len() + inserted_by(change).levels() > MERGED_LEVELS_MAX;
@@ -67,16 +79,10 @@ pub(crate) fn apply_edits(record: &mut Record, edits: &[(LoneEdit<'_>, Writer<'_
         return false;
     }
     let merged = match record.shared.get(field.names()) {
-        Some(stored) => shared::merge(stored, &changes),
-        None => begin(value, &changes),
+        Some(stored) => shared::merge((stored, value), changes),
+        None => begin(value, changes),
     };
     let Ok(merged) = merged else { return false };
-    for (_, writer) in edits {
-        let (at, lost, merging) = (Vec::new(), Vec::new(), Merging::default());
-        let mut fold = Fold { writer: *writer, at, lost, merging, deep: None };
-        fold.fields(record, std::iter::once((field.names(), Leaf::Touch)));
-        record.updated_ms = writer.hlc.ms();
-    }
     if let Some(fields) = &mut record.value {
         replace(Arc::make_mut(fields), field.names(), merged.value);
     }

@@ -33,7 +33,7 @@ impl Merging {
     ) -> Result<Value, SharedError> {
         let known = self.0.get(at).filter(|(value, _)| value == current);
         let merged = match known {
-            Some((_, stored)) => shared::merge(stored, &[edit])?,
+            Some((_, stored)) => shared::merge((stored, current), &[edit])?,
             None => begin(current, &[edit])?,
         };
         self.0.insert(at.to_vec(), (merged.value.clone(), merged.stored));
@@ -63,7 +63,7 @@ pub(super) fn is_adrift(record: &Record, at: &[String], edit: &[u8]) -> bool {
 /// Merges edits into a plain value.
 pub(super) fn begin(plain: &Value, edits: &[&[u8]]) -> Result<shared::Merged, SharedError> {
     let begun = Shared::of(plain).ok_or(SharedError::Replaced)?;
-    shared::merge(begun.as_bytes(), edits)
+    shared::merge((begun.as_bytes(), plain), edits)
 }
 
 pub(super) fn value_at<'r>(record: &'r Record, at: &[String]) -> Option<&'r Value> {

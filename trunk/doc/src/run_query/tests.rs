@@ -26,7 +26,7 @@ fn ids(docs: &[Arc<Doc>]) -> Vec<String> {
 fn build(replica: &Replica, query: &Query) {
     while let Plan::Scan { wanted } = documents().plan(&replica.index, query).unwrap() {
         let mut overlay = Overlay::new(&replica.index);
-        documents().keep_index(&mut overlay, &query.scope, &wanted, 2, 1).unwrap();
+        documents().keep_index(&mut overlay, &query.scope, &wanted[0], 2, 1).unwrap();
         let batch = overlay.into_batch();
         replica.index.write(batch).unwrap();
     }
@@ -124,7 +124,14 @@ fn a_query_reads_no_more_than_its_result() {
         is("state", Operator::Equal, Value::from("open")),
     ]);
     let some = Value::Array(vec![int(3), int(9), int(900)]);
+    let states = Value::Array(vec![Value::from("done"), Value::from("open")]);
+    let by_state = all.clone().filter(name("state"), Operator::In, states);
+    let by_state = by_state.order_by(name("state"), Direction::Ascending);
+    let open = Cursor { values: vec![Value::from("open"), int(7)], inclusive: false };
+    let lacks = documents().plan(&replica.index, &all.clone().and(either.clone())).unwrap();
+    assert_eq!(lacks.to_keep(1).len(), 2, "a listener asks once");
     let cases = [
+        (Query { start: Some(open), ..by_state.order_by(name("n"), Direction::Ascending) }, 3),
         (Query { start: cursor(300), ..by_n(Direction::Ascending) }.limit(5), 5),
         (Query { start: cursor(300), ..by_n(Direction::Descending) }.limit(5), 5),
         (Query { end: cursor(300), ..by_n(Direction::Ascending) }.limit_to_last(5), 5),
@@ -139,6 +146,20 @@ fn a_query_reads_no_more_than_its_result() {
         assert_eq!(documents().query(&replica.index, &query).unwrap().len(), found, "{query:?}");
         assert_eq!(rows_read(&replica, &query), found, "{query:?}");
     }
+}
+
+#[test]
+fn a_scan_keeps_what_is_asked_for_of_however_many() {
+    let (replica, many) = (Replica::default(), 3 * CROWD as u64);
+    for at in 0..many {
+        let fields = format!("{{\"n\":{},\"m\":{{\"x\":1}},\"long\":0}}", at * 7 % many);
+        write(&replica, at + 1, &[set(&format!("n/{at}"), &fields)]);
+    }
+    let query = Query::of(collection()).order_by(name("n"), Direction::Descending).limit(3);
+    let found = documents().select(&replica.index, &query, Some(&[name("m.x")])).unwrap();
+    let greatest = [1, 2, 3].map(|less| Value::Int((many - less) as i64));
+    assert!(found.iter().map(|doc| &doc.fields["n"]).eq(&greatest));
+    assert!(found[0].fields.keys().eq(["m", "n"]));
 }
 
 #[test]

@@ -66,8 +66,11 @@ pub(super) fn note(before: Vec<u8>, edit: &[u8], after: &Shared) {
     put(&mut recent().edits, edited, bytes);
 }
 
-/// Merges edits into a stored text, each into what the ones before left.
-pub(crate) fn merge(stored: &[u8], edits: &[&[u8]]) -> Result<Merged, SharedError> {
+/// Merges edits into a stored text that shows `value`, each into what the ones before left.
+pub(crate) fn merge(
+    (stored, value): (&[u8], &Value),
+    edits: &[&[u8]],
+) -> Result<Merged, SharedError> {
     if let [edit] = edits
         && let Some(known) = recent().find(stored, edit)
     {
@@ -75,6 +78,10 @@ pub(crate) fn merge(stored: &[u8], edits: &[&[u8]]) -> Result<Merged, SharedErro
     }
     let mut text = open(stored)?;
     text.merge(edits)?;
+    if text.as_bytes() == stored {
+        keep(text);
+        return Ok(Merged { value: value.clone(), stored: stored.into() });
+    }
     if let [edit] = edits {
         note(stored.to_vec(), edit, &text);
     }
