@@ -8,6 +8,19 @@ import { until } from './native.js';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 
+test('of very many writes at once a listener hears the first ones and the last', async () => {
+  const { a, close } = await testCluster({ seed: 1 });
+  const [counter, heard] = [a.doc('counters/1'), []];
+  await counter.set({ n: 0 });
+  counter.watch(({ data }) => heard.push(data.n));
+  await until('it listens', () => heard.length > 0);
+  await Promise.all(Array.from({ length: 200 }, (_, n) => counter.update({ n: n + 1 })));
+  await until('it has heard the last', () => heard.at(-1) === 200);
+  assert.deepEqual(heard.slice(0, 3), [0, 1, 2]);
+  assert.ok(heard.length < 100, `${heard.length}`);
+  await close();
+});
+
 test('what two devices write while they are apart merges', async () => {
   const { a, b, net, close } = await testCluster({ seed: 42 });
   await a.doc('todos/1').set({ text: 'milk', done: false });

@@ -5,6 +5,7 @@
 //! Reading one document ends no group: it is answered at once, or behind the append that writes it.
 
 use crate::answers::{envelope, parsed, refusal};
+use crate::durability::Here;
 use crate::replica::{Clock, Replica};
 use crate::writing::Checked;
 use rhizome_api::data::{
@@ -17,6 +18,10 @@ use std::collections::BTreeSet;
 
 /// Most writes of a group: well within one run.
 const WRITES_MAX: usize = 1024;
+
+/// Of so many appends that were asked for at once listeners hear each; then what came of the rest.
+/// All that they hear waits in memory, with the whole document each time.
+const HEARD_MAX: usize = 32;
 
 /// From how many bytes on a group takes no more: a disk that is nearly full refuses it whole.
 pub const GROUP_BYTES_MAX: usize = 512 << 10;
@@ -109,12 +114,14 @@ impl Replica {
     /// refuses them all.
     pub fn ask_all(&mut self, clock: &mut Clock<'_>, requests: &[(String, String)]) -> Vec<String> {
         let mut answers = vec![String::new(); requests.len()];
-        let mut group = Group::default();
+        let (mut group, mut appends) = (Group::default(), 0);
         for (at, (method, request)) in requests.iter().enumerate() {
+            self.watches.is_paused = appends >= HEARD_MAX;
             match BlindWrite::of(method, request) {
                 Ok(Some(write)) => {
                     if !group.takes(&write) {
                         self.commit(clock, &mut group, &mut answers);
+                        appends += 1;
                     }
                     match self.check_asked(write.documents, &write.batch) {
                         Ok(checked) => group.add(checked, (at, write.tell)),
@@ -128,11 +135,14 @@ impl Replica {
                 Ok(None) => {
                     self.commit(clock, &mut group, &mut answers);
                     answers[at] = self.answer(clock, method, request);
+                    appends += 1;
                 }
                 Err(error) => answers[at] = refusal(method, error),
             }
         }
         self.commit(clock, &mut group, &mut answers);
+        // If they cannot read, they do after the next piece of work.
+        let _ = self.watches.resume(Here { index: &self.index, replica: self.engine.replica() });
         answers
     }
 

@@ -30,6 +30,7 @@ impl Watching {
         from_cache: bool,
     ) -> Result<Option<WatchEvent>, ApiError> {
         let ours = changes.iter().filter(|(app, _)| **app == *self.documents.app());
+        let ours = ours.filter(|(_, change)| self.listener.concerns(&change.path));
         let ours: Vec<Change> = ours.map(|(_, change)| change.clone()).collect();
         let snapshot = match ours.is_empty() {
             true => None,
@@ -59,6 +60,9 @@ pub struct Watches {
     open: BTreeMap<WatchId, Watching>,
     last: WatchId,
     news: Vec<(WatchId, WatchEvent)>,
+    /// Whether they are told nothing for now, and whether they have missed something by that.
+    pub is_paused: bool,
+    has_missed: bool,
 }
 
 impl Watches {
@@ -90,6 +94,13 @@ impl Watches {
 
     /// Takes what changed in one batch.
     pub fn tell(&mut self, here: Here<'_>, changes: &[(Arc<str>, Change)]) -> Result<(), ApiError> {
+        if self.is_paused {
+            self.has_missed |= !changes.is_empty();
+            return Ok(());
+        }
+        if std::mem::take(&mut self.has_missed) {
+            return self.look_again(here).inspect_err(|_| self.has_missed = true);
+        }
         let from_cache = !here.replica.is_current();
         for (id, watching) in &mut self.open {
             if let Some(event) = watching.hear(here, changes, from_cache)? {
@@ -116,6 +127,11 @@ impl Watches {
         }
         let changed: Vec<_> = changed.into_iter().map(|((app, _), change)| (app, change)).collect();
         self.tell(here, &changed)
+    }
+
+    /// Ends a pause, and tells what has come of all that was missed.
+    pub fn resume(&mut self, here: Here<'_>) -> Result<(), ApiError> {
+        if std::mem::take(&mut self.is_paused) { self.tell(here, &[]) } else { Ok(()) }
     }
 
     /// Everything since this was asked last.
