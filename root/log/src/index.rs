@@ -18,7 +18,7 @@ pub struct IndexError {
 }
 
 impl IndexError {
-    const EXPIRED: &str = "too much was written while it was read; ask again";
+    const EXPIRED: &str = "too much changed while it was read; ask again";
 
     /// The moment that somebody reads is not kept any more. Nothing is wrong with the index.
     #[must_use]

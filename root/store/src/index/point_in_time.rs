@@ -49,6 +49,8 @@ struct UndoRows {
     bytes: usize,
     /// How the keys begin that the reader cares for, once it has said so.
     prefixes: Option<Vec<Vec<u8>>>,
+    /// Whether it reads rows that an index which is built anew lacks.
+    is_perishable: bool,
 }
 
 impl UndoRows {
@@ -74,9 +76,27 @@ impl Readers {
         open.iter().filter_map(Weak::upgrade).try_for_each(|undo| undo.keep(index, &batch))?;
         index.write(batch)
     }
+
+    /// Tells that the index was built anew: reads of those who are [`PointInTime::perishable`] fail.
+    pub fn renewed(&self) {
+        for undo in lock(&self.open).iter().filter_map(Weak::upgrade) {
+            let mut rows = lock(&undo.rows);
+            if rows.is_perishable {
+                rows.bytes = UNDO_BYTES_MAX + 1;
+                undo.is_used.store(true, Ordering::SeqCst);
+            }
+        }
+    }
 }
 
 impl PointInTime<'_> {
+    /// Expires if the index is built anew, and so does not take what is gone then for empty.
+    #[must_use]
+    pub fn perishable(self) -> Self {
+        lock(&self.undo.rows).is_perishable = true;
+        self
+    }
+
     /// Keeps to its moment only for keys that begin with one of `prefixes`. Others may show later
     /// batches, and writing them costs nothing.
     #[must_use]

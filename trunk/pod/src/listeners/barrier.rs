@@ -5,7 +5,7 @@
 //! is then told nothing older than what it has read.
 
 use super::lock;
-use rhizome_doc::{AnswerError, DocumentError, Documents, Query, VIEW_SPACE};
+use rhizome_doc::{AnswerError, DocumentError, Documents, FOOTPRINT_MIN, Query, VIEW_SPACE};
 use rhizome_log::{Index, IndexError, Visit, WriteBatch};
 use rhizome_store::{PointInTime, Readers};
 use std::ops::Bound;
@@ -46,7 +46,14 @@ impl Barrier {
     ) -> Result<PointInTime<'a>, DocumentError> {
         let now = self.readers.begin(index);
         let footprint = documents.footprint(&now, &query.scope)?;
-        Ok(now.narrowed(footprint))
+        // Indexes of fields are not among what is built anew.
+        let has_indexes = footprint.len() > FOOTPRINT_MIN;
+        Ok(if has_indexes { now.perishable() } else { now }.narrowed(footprint))
+    }
+
+    /// Tells that the index was built anew, before anybody reads of it.
+    pub(super) fn renewed(&self) {
+        self.readers.renewed();
     }
 
     /// Reads for a listener, which nobody would ask again: at a later moment, if too much was

@@ -101,6 +101,11 @@ impl Publisher {
         }
     }
 
+    /// Ends the queries that count on what the index had before it was filled anew.
+    pub fn end_queries(&self) {
+        self.registry.barrier.renewed();
+    }
+
     /// Tells that `index` was filled anew, and that anything may be different.
     pub fn reset(&mut self, index: &dyn Index) {
         self.registry.invalidate_all();

@@ -9,7 +9,7 @@ use rhizome_api::Durability;
 use rhizome_doc::{Batch, Kind, Mutation, Operator, Query, Scope, Target};
 use rhizome_identity::DeviceKind;
 use rhizome_log::{Index, IndexError, MemoryIndex, Visit, WriteBatch};
-use rhizome_schema::{CollectionPath, FieldPath, Fields, Value};
+use rhizome_schema::{Code, CollectionPath, FieldPath, Fields, Value};
 use rhizome_store::UNDO_BYTES_MAX;
 use std::ops::{Bound, Range};
 use std::sync::{Arc, Mutex};
@@ -217,6 +217,24 @@ impl Index for Overtaken<'_> {
     fn write(&self, batch: WriteBatch) -> Result<(), IndexError> {
         self.identity.handle.index().write(batch)
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_query_does_not_take_an_index_that_is_gone_for_empty() {
+    with_identity(async |identity| {
+        let (handle, documents) = (&identity.handle, identity.handle.documents("app"));
+        let Target::Query(query) = notes(Operator::Equal, Value::Int(1)) else { panic!() };
+        write(identity, 0..3, 1).await;
+        while !handle.plan(&documents, &query).unwrap().is_indexed() {
+            tokio::task::yield_now().await;
+        }
+        let (reader, lister) =
+            (handle.for_query(&documents, &query).unwrap(), handle.all_documents());
+        handle.listeners.barrier.renewed();
+        assert_eq!(documents.query(&reader, &query).unwrap_err().code(), Code::Aborted);
+        assert!(documents.get(&lister, &"notes/0".parse().unwrap()).unwrap().is_some());
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

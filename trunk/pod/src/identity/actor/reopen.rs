@@ -70,6 +70,7 @@ impl Actor {
         self.index = renewal.open()?;
         go_on_doubting(doubt, &*self.index)?;
         self.engine = (self.reopen)(&*self.index, &self.journal)?;
+        self.listeners.end_queries();
         self.shown.show(Arc::clone(&self.index));
         Ok(())
     }
@@ -83,6 +84,7 @@ impl Actor {
         let index = Arc::clone(&self.index);
         let folded =
             self.engine.rewind(&*index).and_then(|()| (self.reopen)(&*index, &self.journal));
+        self.listeners.end_queries();
         self.shown.show(index);
         self.engine = folded?;
         self.begin_anew();
