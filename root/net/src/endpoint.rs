@@ -14,8 +14,8 @@ use rhizome_identity::DeviceId;
 use rustls_pki_types::CertificateDer;
 use std::fmt;
 use std::future::IntoFuture;
-use std::net::{IpAddr, SocketAddr, UdpSocket};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::net::{IpAddr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -130,6 +130,8 @@ pub struct Endpoint {
 
 struct Inner {
     quinn: quinn::Endpoint,
+    /// Dials IPv6 where `quinn` listens for IPv4 alone; made when first needed.
+    ipv6: OnceLock<quinn::Endpoint>,
     tls: Tls,
     config: NetConfig,
     dialling: Arc<quinn::TransportConfig>,
@@ -152,7 +154,7 @@ impl Endpoint {
         let crypto = QuicServerConfig::try_from(server)
             .expect("the algorithms of ring contain the one that QUIC begins with");
         let listen = config.listen;
-        let (quinn, local) = open_socket(&config, config.server(crypto))
+        let (quinn, local) = open_socket(&config, listen, Some(config.server(crypto)))
             .map_err(|source| BindError::Socket { listen, source })?;
         let (arrived, arrivals) = mpsc::channel(ARRIVALS_MAX);
         let gate = Arc::new(Gate::new(&config));
@@ -167,7 +169,8 @@ impl Endpoint {
         tracing::info!(%local, "listening");
         let dialling = config.transport(config.keep_alive);
         let arrivals = arrivals.into();
-        let inner = Inner { quinn, tls, config, dialling, arrivals, gate, local };
+        let inner =
+            Inner { quinn, ipv6: OnceLock::new(), tls, config, dialling, arrivals, gate, local };
         Ok(Self { inner: Arc::new(inner) })
     }
 
@@ -194,7 +197,7 @@ impl Endpoint {
         let mut client = quinn::ClientConfig::new(Arc::new(crypto));
         client.transport_config(self.inner.dialling.clone());
         client.token_store(Arc::new(quinn::NoneTokenStore));
-        let connecting = self.inner.quinn.connect_with(client, address, name);
+        let connecting = self.inner.dialling_to(address).connect_with(client, address, name);
         let connecting = connecting.map_err(|source| ConnectError::Undialable {
             address,
             name: name.to_owned(),
@@ -231,19 +234,44 @@ impl Endpoint {
     /// Links that are open, both ways, and handshakes that have begun.
     #[must_use]
     pub fn links(&self) -> usize {
-        self.inner.quinn.open_connections()
+        self.inner.sockets().map(quinn::Endpoint::open_connections).sum()
     }
 
     /// Closes all links and stops listening; waits a moment for the peers to hear of it.
     pub async fn close(&self) {
         self.inner.shut();
-        tokio::time::timeout(CLOSE_WAIT, self.inner.quinn.wait_idle()).await.ok();
+        for socket in self.inner.sockets() {
+            tokio::time::timeout(CLOSE_WAIT, socket.wait_idle()).await.ok();
+        }
     }
 }
 
 impl Inner {
     fn shut(&self) {
-        self.quinn.close(VarInt::from_u32(0), b"endpoint closed");
+        self.sockets().for_each(|socket| socket.close(VarInt::from_u32(0), b"endpoint closed"));
+    }
+
+    fn sockets(&self) -> impl Iterator<Item = &quinn::Endpoint> {
+        std::iter::once(&self.quinn).chain(self.ipv6.get())
+    }
+
+    /// The socket that reaches an address, if any does. One that is kept to loopback or to one
+    /// network stays there.
+    fn dialling_to(&self, address: SocketAddr) -> &quinn::Endpoint {
+        let local = match (self.local.ip(), address) {
+            (IpAddr::V4(local), SocketAddr::V6(_)) if local.is_unspecified() => {
+                Ipv6Addr::UNSPECIFIED
+            }
+            (IpAddr::V4(local), SocketAddr::V6(_)) if local.is_loopback() => Ipv6Addr::LOCALHOST,
+            _ => return &self.quinn,
+        };
+        if self.ipv6.get().is_none() {
+            match open_socket(&self.config, (local, 0).into(), None) {
+                Ok((opened, _)) => drop(self.ipv6.set(opened)),
+                Err(error) => tracing::debug!(%error, "no IPv6 here"),
+            }
+        }
+        self.ipv6.get().unwrap_or(&self.quinn)
     }
 }
 
@@ -253,19 +281,20 @@ impl Drop for Inner {
     }
 }
 
-/// Binds the socket and lets QUIC answer on it.
+/// Binds a socket for QUIC, which answers on it as `server`.
 fn open_socket(
     config: &NetConfig,
-    server: quinn::ServerConfig,
+    listen: SocketAddr,
+    server: Option<quinn::ServerConfig>,
 ) -> std::io::Result<(quinn::Endpoint, SocketAddr)> {
-    let socket = UdpSocket::bind(config.listen)?;
+    let socket = UdpSocket::bind(listen)?;
     let state = quinn::udp::UdpSocketState::new((&socket).into())?;
     // A system that grants smaller buffers only makes us a little slower.
     state.set_recv_buffer_size((&socket).into(), SOCKET_BUFFER_BYTES).ok();
     state.set_send_buffer_size((&socket).into(), SOCKET_BUFFER_BYTES).ok();
     let runtime = Arc::new(quinn::TokioRuntime);
     let settings = reset::settings(config.reset_secret);
-    let quinn = quinn::Endpoint::new(settings, Some(server), socket, runtime)?;
+    let quinn = quinn::Endpoint::new(settings, server, socket, runtime)?;
     let local = quinn.local_addr()?;
     Ok((quinn, local))
 }

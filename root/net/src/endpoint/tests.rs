@@ -53,6 +53,20 @@ async fn pair() -> Pair {
 }
 
 #[tokio::test]
+async fn who_listens_for_ipv4_dials_ipv6_too() {
+    let config = NetConfig { listen: (Ipv6Addr::LOCALHOST, 0).into(), ..NetConfig::default() };
+    let Ok(server) = Endpoint::bind(config, ring([(NAME, SERVER)])) else {
+        // This system has no IPv6.
+        return;
+    };
+    let client = bind(NetConfig::default());
+    let link = client.connect(server.local_addr(), NAME, CLIENT, Expect::Any).await.unwrap();
+    assert_eq!((link.remote_addr(), client.links()), (server.local_addr(), 1));
+    client.close().await;
+    assert!(link.ended().is_some());
+}
+
+#[tokio::test]
 async fn both_sides_learn_the_key_the_other_has_proven() {
     let server = bind(NetConfig::default());
     let client = bind(NetConfig::default());

@@ -29,6 +29,9 @@ const ADDRESSES_MAX: usize = 8;
 /// Most addresses that are kept beside those that a device tells.
 const EARLIER_MAX: usize = 4;
 
+/// So many of the addresses that others tell of a device are taken though there is no room.
+const DISPLACING_MAX: usize = 2;
+
 /// How long it may take to find out where a name leads.
 const RESOLVED_WITHIN: Duration = Duration::from_secs(3);
 
@@ -190,11 +193,19 @@ pub(super) fn take_hearsay(
     if !has_room_for(meta, device) {
         return;
     }
-    for address in told.take(ADDRESSES_MAX) {
+    for (rank, address) in told.take(ADDRESSES_MAX).enumerate() {
         let known = meta.addresses.entry(device.to_owned()).or_default();
-        if known.len() < ADDRESSES_MAX && !known.contains(&address) {
-            known.push(address);
+        if known.contains(&address) {
+            continue;
         }
+        if known.len() >= ADDRESSES_MAX {
+            // The first are the newest sightings or its own word, and names follow it.
+            let mut later = known.iter().enumerate().skip(ADDRESSES_MAX / 2);
+            let stale = later.find(|(_, one)| one.parse::<SocketAddr>().is_ok());
+            let Some((stale, _)) = stale.filter(|_| rank < DISPLACING_MAX) else { continue };
+            known.remove(stale);
+        }
+        known.push(address);
     }
 }
 
@@ -224,5 +235,6 @@ mod tests {
         let known = &meta.addresses["a"];
         assert_eq!(known.len(), ADDRESSES_MAX);
         assert_eq!(known[..2], ["192.0.2.2:1", "192.0.2.2:2"]);
+        assert_eq!(known.last().unwrap(), "192.0.2.2:99");
     }
 }
