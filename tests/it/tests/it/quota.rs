@@ -8,10 +8,11 @@ use rhizome_api::admin::{InviteRequest, QuotaRequest};
 use rhizome_api::device::{LostRequest, RenameRequest};
 use rhizome_api::import::ApplyRequest;
 use rhizome_api::recovery::{RestoreRequest, TestRequest};
+use rhizome_api::snapshot::ExportRequest;
 use rhizome_api::status::StatusAnswer;
 use rhizome_api::{
     AlarmList, DeviceLost, DeviceRename, Durability, Empty, ImportApply, InviteCreate, RecoveryKit,
-    RecoveryRestore, RecoveryTest, SnapshotCreate, TenantList, TenantQuota,
+    RecoveryRestore, RecoveryTest, SnapshotCreate, SnapshotExport, TenantList, TenantQuota,
 };
 use serde_json::json;
 
@@ -88,6 +89,8 @@ async fn a_restore_from_a_full_host_says_what_it_lacks_and_can_go_on_without() {
         laptop.set(&format!("notes/{n}"), json!({ "text": "x".repeat(NOTE_BYTES) })).await;
     }
     laptop.commit("notes/after", json!({ "n": 1 })).await;
+    let to = world.dir().join("backup.car").display().to_string();
+    let backup = laptop.ask::<SnapshotExport>(&ExportRequest { to, id: None }).await.path;
     // The order travels to the host behind the confirmation, and a new name behind that.
     let rename = RenameRequest { device: "cloud".into(), name: "renamed".into() };
     laptop.ask::<DeviceRename>(&rename).await;
@@ -104,10 +107,21 @@ async fn a_restore_from_a_full_host_says_what_it_lacks_and_can_go_on_without() {
     let refused = fresh.stream::<RecoveryRestore>(&request).await.finish(|_| {}).await.unwrap_err();
     assert!(refused.hint.as_ref().is_some_and(|hint| hint.contains("--incomplete")), "{refused:?}");
     request.incomplete = true;
+    let from_file = RestoreRequest { file: Some(backup), peer: None, ..request.clone() };
+    let refused = fresh.stream::<RecoveryRestore>(&from_file).await.finish(|_| {}).await;
+    assert!(refused.unwrap_err().message.contains("backup is newer"), "it would not be read here");
     let restored = fresh.stream::<RecoveryRestore>(&request).await.finish(|_| {}).await.unwrap();
     assert_eq!(restored.retired, ["laptop"]);
     assert_eq!(fresh.get("notes/before").await.unwrap()["n"], 0);
     fresh.commit("notes/new", json!({ "n": 2 })).await;
+
+    // The backup is the only copy of what was given up by that.
+    fresh.is_copied_to("renamed").await;
+    let (third, request) =
+        (world.node("third").await, RestoreRequest { incomplete: false, ..from_file });
+    let request = RestoreRequest { retire: Vec::new(), ..request };
+    let refused = third.stream::<RecoveryRestore>(&request).await.finish(|_| {}).await.unwrap_err();
+    assert!(refused.message.contains("gone on without"), "{refused:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -23,11 +23,12 @@ pub(super) async fn check_backup(
         let _ = events.try_send(RestoreEvent::Progress(progress));
     };
     let came = read_checkpoint(&mut source, &checkpoint, None, &mut tell).await?;
-    let attachments_missing = source.read_attachments(None).await?;
+    let whole = source.read_attachments(None).await?;
+    block_in_place(|| source.read_spares());
     Ok(RestoreAnswer {
         documents: came.documents,
         bytes: came.bytes,
-        attachments_missing,
+        attachments_missing: came.attachments.difference(&whole).count() as u64,
         file_damaged: source.is_damaged(),
         ..RestoreAnswer::default()
     })

@@ -11,8 +11,9 @@ use rhizome_doc::{Documents, Record};
 use rhizome_engine::{BLOCKS_AT_ONCE, Checkpoint, DOCUMENTS_MAX, supply};
 use rhizome_log::Overlay;
 use rhizome_request::is_note;
-use rhizome_schema::DocPath;
+use rhizome_schema::{BlobRef, DocPath};
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 /// What came of a checkpoint.
 #[derive(Default)]
@@ -22,6 +23,20 @@ pub(super) struct Came {
     /// The documents alone.
     pub(super) documents: u64,
     pub(super) bytes: u64,
+    /// The first block of each attachment that they refer to.
+    pub(super) attachments: BTreeSet<Cid>,
+}
+
+impl Came {
+    fn count(&mut self, app: &str, key: &[u8], record: &[u8]) {
+        self.records += 1;
+        let fields = Record::from_bytes(record).ok().and_then(|one| one.value);
+        let Some((path, fields)) = DocPath::from_key(key).zip(fields) else { return };
+        self.documents += u64::from(!is_note(app, &path));
+        let mut found = Vec::new();
+        fields.values().for_each(|value| BlobRef::gather(value, &mut found));
+        self.attachments.extend(found.into_iter().map(|blob| blob.link));
+    }
 }
 
 /// Reads a checkpoint from the host: the app first that wrote last, and its newest documents first.
@@ -47,12 +62,7 @@ pub(super) async fn read_checkpoint(
                     .map_err(|error| ApiError::from_error(Problem::DAMAGED, &error))?;
                 records.extend(found.into_iter().map(|found| (found.key, found.value)));
             }
-            came.records += records.len() as u64;
-            let exists = |(key, bytes): &&(Vec<u8>, Vec<u8>)| {
-                DocPath::from_key(key).is_some_and(|path| !is_note(app, &path))
-                    && Record::from_bytes(bytes).is_ok_and(|record| record.value.is_some())
-            };
-            came.documents += records.iter().filter(exists).count() as u64;
+            records.iter().for_each(|(key, record)| came.count(app, key, record));
             if let Some(identity) = target {
                 let app = app.clone();
                 let take_in = move |overlay: &mut Overlay<'_>| {

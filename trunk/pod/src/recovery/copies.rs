@@ -32,6 +32,8 @@ pub struct Found {
     pub host: Option<(DeviceId, String)>,
     /// Where the hosts were when a backup was written.
     pub hosts: Hosts,
+    /// The checkpoint that a backup has itself, whatever a host adds.
+    pub of_backup: Option<Checkpoint>,
 }
 
 /// Whether the device that made a set was removed, and may be in other hands.
@@ -102,7 +104,7 @@ impl Found {
             control.insert(record).map_err(|error| refused(&error))?;
         }
         let (proofs, host, hosts) = (Vec::new(), None, Hosts::new());
-        Ok(Self { control, records, manifests, proofs, host, hosts })
+        Ok(Self { control, records, manifests, proofs, host, hosts, of_backup: None })
     }
 
     /// The newest checkpoint that opens with these keys and lies in the order that counts.
@@ -143,6 +145,14 @@ impl Found {
         if let Err(error) = self.control.commit(checkpoint.base.control) {
             tracing::warn!(%error, "the backup does not say who belonged");
         }
+        self.of_backup = Some(checkpoint);
+    }
+
+    /// Whether a host knows of a reform that went back on what the backup holds.
+    pub fn is_backup_void(&self) -> bool {
+        self.of_backup
+            .as_ref()
+            .is_some_and(|one| Fences::of(&self.control).make_void(&one.base.seen))
     }
 
     /// Adds what a host has, if what counts there counts where both are known; says whether.

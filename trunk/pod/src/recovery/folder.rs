@@ -25,12 +25,12 @@ pub(super) fn earlier_device(pod: &Pod, found: &Found) -> Option<DeviceId> {
     Some(home.keys().ok()?.device.signing.device_id())
 }
 
-/// Opens the identity, and makes it the one in use. `newest` is the checkpoint of the copy.
+/// Opens the identity, and makes it the one in use.
 pub(super) async fn prepare(
     pod: &Pod,
     kit: &RecoveryKit,
     found: &Found,
-    (name, newest): (&str, Option<&Checkpoint>),
+    name: &str,
 ) -> Result<Arc<Identity>, ApiError> {
     let genesis = found.control.genesis();
     let home: IdentityHome = pod.inner.home.identity(&genesis.identity_id());
@@ -54,7 +54,7 @@ pub(super) async fn prepare(
     pod.choose(&genesis.identity_id())?;
     pod.admit(&home)?;
     let identity = pod.open(&home)?;
-    if let Some(checkpoint) = newest.filter(|_| found.host.is_none()) {
+    if let Some(checkpoint) = found.of_backup.as_ref().filter(|_| !found.is_backup_void()) {
         refuse_newer(&identity, checkpoint).await?;
     }
     take(&identity, &found.records).await?;
@@ -67,7 +67,7 @@ pub(super) async fn has_begun(identity: &Identity) -> Result<bool, ApiError> {
 }
 
 /// An attempt that has begun at one checkpoint reads no other, and a file does not have the changes
-/// between two: what is newer in it would be left out.
+/// between two, nor may a host: what is newer in it would be left out.
 async fn refuse_newer(identity: &Identity, checkpoint: &Checkpoint) -> Result<(), ApiError> {
     let here = identity.handle.look(|replica, _| replica.status().logs).await?;
     let is_newer = |theirs: &BaseLog| {

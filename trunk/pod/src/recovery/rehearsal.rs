@@ -1,4 +1,4 @@
-//! Rehearsing a recovery, which changes nothing.
+//! Rehearsing a recovery, which changes nothing but that the words are known to be at hand.
 
 use super::checkpoint::read_checkpoint;
 use super::copies::Found;
@@ -62,6 +62,7 @@ pub async fn test(
         };
         match rehearse(&identity, &kit, reached, &events).await {
             Ok(answer) => {
+                note_words(&identity)?;
                 let took_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
                 return Ok(TestAnswer { took_ms, from: address, ..answer });
             }
@@ -71,6 +72,14 @@ pub async fn test(
     }
     let none = || ApiError::new(Problem::PEER_UNREACHABLE, "no cloud peer is known");
     Err(failure.unwrap_or_else(|| none().hint("rhizome peer add ADDRESS")))
+}
+
+/// Notes on a device without the kit that the person has its words.
+fn note_words(identity: &Identity) -> Result<(), ApiError> {
+    if identity.home.kit()?.is_none() {
+        identity.home.change_meta(|meta| meta.kit_confirmed_ms = Some(clock::now_ms()))?;
+    }
+    Ok(())
 }
 
 /// Rehearses with one host.

@@ -108,8 +108,7 @@ async fn bring_back(
         return Ok(RestoreAnswer { identity, ..answer });
     }
     refuse_less(&found, &keys, &request, checkpoint.is_some())?;
-    let newest = checkpoint.as_ref().map(|(_, checkpoint)| checkpoint);
-    let mut identity = prepare(pod, &kit, &found, (&called, newest)).await?;
+    let mut identity = prepare(pod, &kit, &found, &called).await?;
     let hosts_not_asked = match request.offline {
         true => std::mem::take(&mut found.hosts).into_values().flatten().collect(),
         false => Vec::new(),
@@ -209,6 +208,12 @@ fn refuse_less(
     let takes_less = request.incomplete || request.file.is_some();
     if let Some(refused) = found.replaced(keys).filter(|_| !takes_less) {
         return Err(refused);
+    }
+    if found.is_backup_void() && !request.incomplete {
+        let message = "the backup holds changes that the identity has gone on without";
+        let hint = "to have them: rhizome --dir NEW recovery restore --file FILE --offline, export \
+                    there and import later; to go on without: the same with --incomplete";
+        return Err(ApiError::new(Problem::PRECONDITION, message).hint(hint));
     }
     if found.host.is_none() && !has_checkpoint {
         return Err(no_checkpoint());

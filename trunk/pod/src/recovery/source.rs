@@ -18,6 +18,7 @@ use rhizome_identity::{ControlRecord, RecoveryKit};
 use rhizome_net::{FrameReceiver, FrameSender, Link, PeerAddress};
 use rhizome_replica::{Manifest, PinPurpose};
 use serde_bytes::ByteBuf;
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 use tokio::sync::mpsc;
@@ -165,24 +166,35 @@ impl Source {
         }
     }
 
-    /// Reads what documents refer to out of the file, and has `target` keep what is whole; says how
-    /// many are not. Hosts send it as they do to every device.
-    pub async fn read_attachments(&mut self, target: Option<&Identity>) -> Result<u64, ApiError> {
-        let mut broken = 0;
+    /// Reads what documents refer to out of the file, and has `target` keep what is whole; returns
+    /// the blocks of that. Hosts send it as they do to every device.
+    pub async fn read_attachments(
+        &mut self,
+        target: Option<&Identity>,
+    ) -> Result<BTreeSet<Cid>, ApiError> {
+        let mut whole = BTreeSet::new();
         for (block, list) in std::mem::take(&mut self.attachments) {
             let cid = block.cid;
-            match (self.read_set(target, &list).await, target) {
-                (Ok(true), Some(identity)) => drop(identity.handle.keep(vec![block]).await?),
-                (Ok(true), None) => {}
-                (Err(error), _) if error.id != Problem::DAMAGED.id => return Err(error),
-                (read, _) => {
+            match self.read_set(target, &list).await {
+                Ok(true) => {
+                    if let Some(identity) = target {
+                        identity.handle.keep(vec![block]).await?;
+                    }
+                    whole.extend(list.blocks);
+                }
+                Err(error) if error.id != Problem::DAMAGED.id => return Err(error),
+                read => {
                     let error = read.err().map(|error| error.message);
                     tracing::warn!(%cid, ?error, "an attachment is not whole in the backup");
-                    broken += 1;
                 }
             }
         }
-        Ok(broken)
+        Ok(whole)
+    }
+
+    /// Reads what a file has twice in both places: damage there costs nothing yet.
+    pub fn read_spares(&mut self) {
+        self.file.iter_mut().for_each(Backup::read_spares);
     }
 
     /// Reads the blocks of a set; `false`: some are not in the copy.

@@ -32,24 +32,34 @@ pub use read::Backup;
 pub async fn export(pod: &Pod, request: ExportRequest) -> Result<ExportAnswer, ApiError> {
     let identity = pod.current()?;
     snapshot::refuse_half_restored(&identity)?;
-    let id = match request.id {
-        Some(id) => id,
-        None => match snapshot::current(&identity).await? {
-            Some(id) => id,
-            None => match snapshot::cut(&identity).await {
-                Ok(cut) => cut.snapshot.id,
-                Err(error) => return Err(or_the_last(&identity, error, &request.to).await),
-            },
-        },
-    };
-    let facts = Facts::of(&identity).await?;
+    if let Some(id) = request.id {
+        return write(&identity, id, request.to).await;
+    }
+    if let Some(id) = snapshot::current(&identity).await? {
+        match write(&identity, id, request.to.clone()).await {
+            // The documents are whole, and another one is made of them.
+            Err(error) if error.id == Problem::DAMAGED.id => {
+                tracing::warn!(%error, "the newest checkpoint is damaged");
+            }
+            written => return written,
+        }
+    }
+    match snapshot::cut(&identity).await {
+        Ok(cut) => write(&identity, cut.snapshot.id, request.to).await,
+        Err(error) => Err(or_the_last(&identity, error, &request.to).await),
+    }
+}
+
+/// Writes the checkpoint `id`.
+async fn write(identity: &Identity, id: String, to: String) -> Result<ExportAnswer, ApiError> {
+    let facts = Facts::of(identity).await?;
     let missing =
-        block_in_place(|| Totals::of(&identity, &facts)?.missing(identity.handle.index()))?;
-    let (snapshot, manifest, checkpoint) = snapshot::find(&identity, Some(id)).await?;
+        block_in_place(|| Totals::of(identity, &facts)?.missing(identity.handle.index()))?;
+    let (snapshot, manifest, checkpoint) = snapshot::find(identity, Some(id)).await?;
     let root: Cid = snapshot.id.parse().map_err(|error| api_error::internal(&error))?;
-    let path = Path::new(&request.to);
+    let path = Path::new(&to);
     let mut writing = Writing::begin(path).map_err(|error| unwritten(path, &error))?;
-    let filled = fill(&identity, &mut writing, (root, &manifest), checkpoint.base.seen.i).await;
+    let filled = fill(identity, &mut writing, (root, &manifest), checkpoint.base.seen.i).await;
     let left_out = filled.map_err(|error| match error {
         Unwritten::Disk(error) => unwritten(path, &error),
         Unwritten::Pod(error) => error,
@@ -57,8 +67,8 @@ pub async fn export(pod: &Pod, request: ExportRequest) -> Result<ExportAnswer, A
     let (blocks, bytes) = (writing.blocks, writing.bytes);
     block_in_place(|| writing.finish(path)).map_err(|error| unwritten(path, &error))?;
     let left_out = left_out + missing;
-    let set_aside = quarantine::summary(&identity, &facts).await?.waiting;
-    let (path, root, kit_unwritten) = (request.to, snapshot.id, identity.home.kit()?.is_some());
+    let set_aside = quarantine::summary(identity, &facts).await?.waiting;
+    let (path, root, kit_unwritten) = (to, snapshot.id, identity.home.kit()?.is_some());
     Ok(ExportAnswer { path, root, blocks, bytes, left_out, set_aside, kit_unwritten })
 }
 

@@ -102,6 +102,13 @@ async fn from_a_damaged_copy(other: &TestPod, file: &Path, words: &Secret) {
         damage(&[at]);
         look(other, &bad, words).await.unwrap_or_else(|error| panic!("byte {at}: {error:?}"));
     }
+    // The second place of a block is looked at, too, and an attachment is missed without its list.
+    damage(&[places(sealed[0])[1]]);
+    assert!(look(other, &bad, words).await.unwrap().file_damaged);
+    let is_list = |one: &&car::Section| one.cid.codec() == Codec::DagCbor;
+    let list = sections.iter().filter(is_list).find(|one| places(one.cid).len() == 1).unwrap();
+    damage(&[list.start]);
+    assert_eq!(look(other, &bad, words).await.unwrap().attachments_missing, 1);
     for cid in [sections[1].cid, roots[0], sealed[0]] {
         let both = places(cid);
         assert_eq!(both.len(), 2);
@@ -164,6 +171,33 @@ async fn a_lone_laptop_comes_back_from_a_file_and_the_words() {
     has(&phone, "notes/two").await;
     has(&phone, "notes/one").await;
     assert_eq!(notes(&phone).await.len(), before.len() + 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backup_is_made_though_the_newest_checkpoint_is_damaged() {
+    let (mut pod, out) = (TestPod::new().await, tempfile::tempdir().unwrap());
+    pod.set("notes/one", json!({ "text": "whole" })).await;
+    let to =
+        |name: &str| ExportRequest { to: out.path().join(name).display().to_string(), id: None };
+    let first =
+        std::fs::read(pod.call::<SnapshotExport>(&to("1.car")).await.unwrap().path).unwrap();
+    pod.stop().await;
+    let mut sections =
+        car::sections(&first, car::read_header(&first).unwrap().1).map(Result::unwrap);
+    let block = &first[sections.find(|one| one.cid.codec() == Codec::Raw).unwrap().range()];
+    let identity = std::fs::read_dir(pod.dir.path().join("identities")).unwrap();
+    let folder = identity.map(|one| one.unwrap().path()).find(|one| one.is_dir()).unwrap();
+    let segment = folder.join("store/segments/00000001.car");
+    let mut bytes = std::fs::read(&segment).unwrap();
+    let at = bytes.windows(block.len()).position(|one| one == block).unwrap();
+    bytes[at] ^= 1;
+    std::fs::write(segment, bytes).unwrap();
+
+    pod.start().await;
+    let second = pod.call::<SnapshotExport>(&to("2.car")).await.unwrap().path;
+    let words = pod.call::<RecoveryKit>(&Empty {}).await.unwrap().words;
+    let seen = look(&TestPod::empty().await, Path::new(&second), &words).await.unwrap();
+    assert_eq!((seen.documents, seen.file_damaged), (1, false));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -112,7 +112,10 @@ impl Backup {
         let halves = [second, root.and_then(|root| first.up_to(root))];
         let mut taken = Err(missing());
         for half in halves.into_iter().flatten() {
-            taken = half.iter().map(|cid| self.block(*cid)?.ok_or_else(missing)).collect();
+            // A file may name a large block any number of times.
+            let mut seen = BTreeSet::new();
+            let once = half.iter().filter(|cid| seen.insert(**cid));
+            taken = once.map(|cid| self.block(*cid)?.ok_or_else(missing)).collect();
             if taken.is_ok() {
                 break;
             }
@@ -214,6 +217,13 @@ impl Backup {
 
     fn holds(&mut self, cid: Cid, (at, bytes): (u64, usize)) -> bool {
         Block { cid, bytes: self.read(at, bytes) }.holds()
+    }
+
+    /// Looks whether blocks are whole in their further places, which are not read otherwise.
+    pub fn read_spares(&mut self) {
+        let spares = self.places.iter().flat_map(|(cid, at)| at[1..].iter().map(|at| (*cid, *at)));
+        let spares: Vec<_> = spares.collect();
+        self.is_damaged |= !spares.into_iter().all(|(cid, place)| self.holds(cid, place));
     }
 
     /// A block, if it is in the file, from wherever it is whole.
