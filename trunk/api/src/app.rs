@@ -136,6 +136,10 @@ pub struct InstallRequest {
     pub name: String,
     /// The folder on this computer that holds them, with an `index.html`.
     pub folder: String,
+    /// Refuse if the app of this name came from another folder: it may be another app, whose data
+    /// in browsers and whose grants these files would get.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub same_folder: bool,
 }
 
 /// A web app whose files are here.

@@ -2,6 +2,8 @@
 
 use crate::format;
 use crate::look::{Look, Tone, clean_line};
+use rhizome_api::DeviceKind;
+use rhizome_api::device::Device;
 use rhizome_api::status::{StateWord, StatusAnswer};
 
 /// A copy that was heard of within this time needs no word about it.
@@ -98,27 +100,43 @@ fn doubt(status: &StatusAnswer) -> Option<String> {
     if status.durability.full_copies == 0 || !others.clone().any(|device| device.holds_all) {
         return Some("Saved here; nobody else acknowledged holding everything.".to_owned());
     }
-    if is_opened_by_kit_alone(status) {
-        let why = "only the recovery kit opens the copy, and it is not written down";
-        return Some(format!("Saved and copied; {why}: rhizome recovery kit"));
+    if !lasting(status).any(|device| device.holds_all) {
+        return Some("Saved here; only a browser holds a copy, and may delete it.".to_owned());
     }
-    let seen = copy_seen(status).filter(|seen| seen + COPY_OLD_MS < status.now_ms)?;
-    let ago = format::ago(status.now_ms, seen);
-    Some(format!("Saved here; whoever else holds everything was last heard {ago}."))
+    if let Some(why) = kit_in_doubt(status) {
+        return Some(format!("Saved and copied; only the recovery kit opens the copy, and {why}"));
+    }
+    let heard = match copy_seen(status) {
+        Some(seen) if status.now_ms <= seen + COPY_OLD_MS => return None,
+        Some(seen) => format!("last heard {}", format::ago(status.now_ms, seen)),
+        None => "never heard here".to_owned(),
+    };
+    Some(format!("Saved here; whoever else holds everything was {heard}."))
 }
 
-/// Whether all that could open the copies would be lost with this device.
-fn is_opened_by_kit_alone(status: &StatusAnswer) -> bool {
-    let is_unwritten = status.identity.as_ref().is_some_and(|it| it.kit_here && !it.kit_confirmed);
-    is_unwritten && !status.devices.iter().any(|device| device.trusted && !device.this)
+/// The other devices, without browsers: those delete what a site keeps when they see fit, and are
+/// often on this very disk.
+fn lasting(status: &StatusAnswer) -> impl Iterator<Item = &Device> {
+    status.devices.iter().filter(|device| !device.this && device.kind != DeviceKind::Browser)
 }
 
-/// When the last copy was heard of, unless it is there now.
+/// Why the words may be lost with this device, if nothing else opens the copies.
+fn kit_in_doubt(status: &StatusAnswer) -> Option<&'static str> {
+    let is_alone = !lasting(status).any(|device| device.trusted);
+    let identity = status.identity.as_ref().filter(|it| is_alone && !it.kit_confirmed)?;
+    Some(match identity.kit_here {
+        true => "it is not written down: rhizome recovery kit",
+        false => "it was not tried here: rhizome recovery test",
+    })
+}
+
+/// When a copy was last known to be there, if only by the word of a peer.
 fn copy_seen(status: &StatusAnswer) -> Option<u64> {
-    let copies = status.devices.iter().filter(|device| !device.this && device.holds_all);
-    let seen = copies.map(|one| if one.connected { None } else { one.last_heard_ms });
-    // Nothing is less than something: who is there, or was always there, says nothing of age.
-    seen.collect::<Option<Vec<u64>>>()?.into_iter().max()
+    let seen = |one: &Device| match one.connected {
+        true => Some(status.now_ms),
+        false => one.last_heard_ms.max(one.heard_of.as_ref().map(|word| word.at_ms)),
+    };
+    lasting(status).filter(|device| device.holds_all).filter_map(seen).max()
 }
 
 fn safe_sentence(status: &StatusAnswer) -> String {

@@ -22,6 +22,9 @@ pub fn set(path: &str, fields: &Json, merge: &Asked) -> Result<Mutation, ApiErro
         }
     };
     let fields = fields.as_object().ok_or_else(|| api_error::invalid(&JsonError::NotAnObject))?;
+    if !matches!(merge, Merge::None) {
+        refuse_several_operations(&mut fields.iter())?;
+    }
     let set = Mutation::set_data(path, data_map(fields)?, merge);
     set.map_err(|error| api_error::invalid(&error))
 }
@@ -29,17 +32,22 @@ pub fn set(path: &str, fields: &Json, merge: &Asked) -> Result<Mutation, ApiErro
 /// Changes fields of a document.
 pub fn update(path: &str, fields: &BTreeMap<String, Json>) -> Result<Mutation, ApiError> {
     let path = document(path)?;
-    if let Some((name, _)) = fields.iter().find(|(_, json)| is_several_operations(json)) {
-        let message =
-            format!("field `{name}` takes one operation; a batch may have several updates");
-        return Err(ApiError::new(Problem::INVALID, message));
-    }
+    refuse_several_operations(&mut fields.iter())?;
     let fields = fields.iter().map(|(name, json)| Ok((field(name)?, data(name, json)?)));
     let update = Mutation::update_data(path, fields.collect::<Result<_, ApiError>>()?);
     update.map_err(|error| api_error::invalid(&error))
 }
 
 /// They would be taken for a map, and that put in the place of what they were to change.
+fn refuse_several_operations(
+    mut fields: &mut dyn Iterator<Item = (&String, &Json)>,
+) -> Result<(), ApiError> {
+    let several = (&mut fields).find(|(_, json)| is_several_operations(json));
+    let Some((name, _)) = several else { return Ok(()) };
+    let message = format!("field `{name}` takes one operation; a batch may have several updates");
+    Err(ApiError::new(Problem::INVALID, message))
+}
+
 fn is_several_operations(json: &Json) -> bool {
     let is_one = |(tag, operand): (&String, _)| matches!(operation("", tag, operand), Ok(Some(_)));
     json.as_object().is_some_and(|object| object.len() > 1 && object.iter().all(is_one))

@@ -147,8 +147,11 @@ pub(super) async fn perform(command: AppCommand, context: &Context) -> Result<Ex
             let folder = std::path::absolute(&args.folder).unwrap_or(args.folder);
             let goes_up = folder.components().any(|part| part == Component::ParentDir);
             let folder = folder.canonicalize().ok().filter(|_| goes_up).unwrap_or(folder);
-            let name = args.name.unwrap_or_else(|| name_of(&folder));
-            let request = InstallRequest { name, folder: folder.to_string_lossy().into_owned() };
+            let request = InstallRequest {
+                same_folder: args.name.is_none(),
+                name: args.name.unwrap_or_else(|| name_of(&folder)),
+                folder: folder.to_string_lossy().into_owned(),
+            };
             let answer = context.answer::<AppInstall>(&request, render::app::installed).await?;
             let remove = format!("rhizome app uninstall {}", word(&answer.name));
             context.next_steps(&[(&remove, "remove it; its documents stay")]);

@@ -148,7 +148,7 @@ fn facts(status: &StatusAnswer, look: &Look) -> String {
         let state = match (identity.kit_confirmed, identity.kit_here) {
             (true, _) => "written down",
             (false, true) => "not confirmed yet: rhizome recovery kit",
-            (false, false) => "is not on this device; the one that began this identity knows more",
+            (false, false) => "is not on this device; to try its words: rhizome recovery test",
         };
         fact("Recovery kit", &format!("{} {state}", identity.kit_key_id));
     }

@@ -1,7 +1,6 @@
 //! Never green without acknowledgements.
 
 use super::*;
-use rhizome_api::device::Device;
 use rhizome_api::identity::Identity;
 use rhizome_api::status::{DurabilitySummary, Order, State, Waiting};
 
@@ -9,11 +8,16 @@ use rhizome_api::status::{DurabilitySummary, Order, State, Waiting};
 fn safe() -> StatusAnswer {
     StatusAnswer {
         now_ms: 100_000,
-        identity: Some(Identity::default()),
+        identity: Some(Identity { kit_confirmed: true, ..Identity::default() }),
         state: State { is: StateWord::UpToDate, ..State::default() },
         devices: vec![
             Device { this: true, holds_all: true, ..Device::default() },
-            Device { name: "cloud".into(), holds_all: true, ..Device::default() },
+            Device {
+                name: "cloud".into(),
+                holds_all: true,
+                last_heard_ms: Some(100_000),
+                ..Device::default()
+            },
         ],
         order: Order { committed_all: true, ..Order::default() },
         durability: DurabilitySummary { committed: 9, full_copies: 1, ..Default::default() },
@@ -78,6 +82,16 @@ fn each_missing_acknowledgement_takes_the_green_away() {
         Level::Waiting,
         "Saved here; 2 attachments are not on this device.",
     );
+    check(
+        |status| status.devices[1].kind = DeviceKind::Browser,
+        Level::Waiting,
+        "Saved here; only a browser holds a copy, and may delete it.",
+    );
+    check(
+        |status| status.devices[1].last_heard_ms = None,
+        Level::Waiting,
+        "Saved here; whoever else holds everything was never heard here.",
+    );
     check(|status| status.identity = None, Level::Waiting, "There is no identity here yet.");
 }
 
@@ -88,6 +102,9 @@ fn a_copy_is_not_safe_while_all_that_opens_it_would_be_lost_with_this_device() {
     };
     let why = "only the recovery kit opens the copy, and it is not written down";
     check(unwritten, Level::Waiting, &format!("Saved and copied; {why}: rhizome recovery kit"));
+    let linked = |status: &mut StatusAnswer| status.identity = Some(Identity::default());
+    let why = "only the recovery kit opens the copy, and it was not tried here";
+    check(linked, Level::Waiting, &format!("Saved and copied; {why}: rhizome recovery test"));
     let with_phone = |status: &mut StatusAnswer| {
         unwritten(status);
         status.devices[1].trusted = true;

@@ -5,14 +5,24 @@ use data_encoding::HEXLOWER;
 use rhizome_api::{ApiError, Problem};
 use rhizome_log::LogId;
 
+/// Ends the name of a transaction, of which history that was dropped does not say how it ended.
+const TRANSACTION: &str = "t";
+
 /// The name of a write.
-pub fn of(done: &WriteDone) -> String {
-    HEXLOWER.encode(&[&done.log.to_bytes()[..], &done.seq.to_be_bytes()].concat())
+pub fn of(done: &WriteDone, is_transaction: bool) -> String {
+    let place = HEXLOWER.encode(&[&done.log.to_bytes()[..], &done.seq.to_be_bytes()].concat());
+    place + if is_transaction { TRANSACTION } else { "" }
 }
 
-/// What a name means.
+/// Whether a name is that of a transaction.
+pub fn is_of_transaction(receipt: &str) -> bool {
+    receipt.ends_with(TRANSACTION)
+}
+
+/// Which write a name means.
 pub fn read(receipt: &str) -> Result<(LogId, u64), ApiError> {
-    let bytes = HEXLOWER.decode(receipt.as_bytes()).ok();
+    let place = receipt.strip_suffix(TRANSACTION).unwrap_or(receipt);
+    let bytes = HEXLOWER.decode(place.as_bytes()).ok();
     let parts = bytes.as_deref().and_then(|bytes| {
         let (log, seq) = bytes.split_first_chunk::<{ LogId::BYTES }>()?;
         Some((LogId::from_bytes(log), u64::from_be_bytes(seq.try_into().ok()?)))
@@ -30,8 +40,12 @@ mod tests {
     fn a_receipt_names_the_write_it_was_made_for() {
         let log = LogId::from_bytes(&[7; LogId::BYTES]);
         let done = WriteDone { log, seq: 300, id: EventId(Cid::of(Codec::DagCbor, b"x")) };
-        let receipt = of(&done);
-        assert_eq!(read(&receipt).unwrap(), (log, 300));
+        for is_transaction in [true, false] {
+            let receipt = of(&done, is_transaction);
+            assert_eq!(read(&receipt).unwrap(), (log, 300));
+            assert_eq!(is_of_transaction(&receipt), is_transaction);
+        }
+        let receipt = of(&done, false);
         for wrong in ["", "00", &receipt[2..], "zz"] {
             assert_eq!(read(wrong).unwrap_err().id, "RZ-0104", "{wrong}");
         }

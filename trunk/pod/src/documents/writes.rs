@@ -182,7 +182,8 @@ pub async fn see_off(
         return Ok(reached_now(identity, batch, &done).await);
     }
     let facts = travelled(identity, place, wait).await;
-    let facts = facts.map_err(|error| error.receipt(receipt::of(&done)))?;
+    let receipt = receipt::of(&done, batch.terms.is_some());
+    let facts = facts.map_err(|error| error.receipt(receipt.clone()))?;
     if batch.terms.is_some() {
         took_effect(identity, app, place, Problem::ABORTED)?;
         rhizome_request::check_verdict_known(identity.handle.index(), &done.log, done.seq)?;
@@ -196,7 +197,7 @@ pub async fn see_off(
         event: done.id.to_string(),
         durability: if pinned { Durability::Pinned } else { reached },
         copies: facts.copies(&done.log, done.seq),
-        receipt: receipt::of(&done),
+        receipt,
     })
 }
 
@@ -283,7 +284,8 @@ async fn reached_now(identity: &Identity, batch: &Batch, done: &WriteDone) -> Wr
         (false, 0) => Durability::Local,
         (false, _) => Durability::Copied,
     };
-    let (event, copies, receipt) = (done.id.to_string(), copies as u64, receipt::of(done));
+    let receipt = receipt::of(done, batch.terms.is_some());
+    let (event, copies) = (done.id.to_string(), copies as u64);
     WriteAnswer { paths: paths_of(batch), event, durability, copies, receipt }
 }
 

@@ -360,13 +360,15 @@ impl Facts {
     /// where it is: it has what came after the backup.
     #[must_use]
     pub fn estranged(&self) -> Option<(&Member, &str)> {
-        let is_estranged = |one: &&Member| {
-            let missed = self.missed(&one.id);
-            missed.is_some_and(|missed| missed.instead == Instead::Stranger)
-                && one.kind == DeviceKind::CloudPeer
-        };
-        let host = self.others().filter(|_| self.restored).find(is_estranged)?;
+        let host = self.host_that_knows_me_not().filter(|_| self.restored)?;
         Some((host, self.address(host)?))
+    }
+
+    /// A host that said so when it was reached last.
+    #[must_use]
+    pub fn host_that_knows_me_not(&self) -> Option<&Member> {
+        let mut hosts = self.others().filter(|one| one.kind == DeviceKind::CloudPeer);
+        hosts.find(|one| self.missed(&one.id).is_some_and(|why| why.instead == Instead::Stranger))
     }
 
     /// Where a device was last, for a command that a person is told to type.

@@ -464,7 +464,7 @@ async fn an_installed_app_opens_at_a_name_of_its_own_also_after_a_restart() {
     std::fs::write(built.path().join("assets/app.js"), "go()").unwrap();
     std::fs::write(built.path().join(".env"), "SECRET=1").unwrap();
     let folder = built.path().to_string_lossy().into_owned();
-    let request = InstallRequest { name: "todo".into(), folder };
+    let request = InstallRequest { name: "todo".into(), folder, same_folder: true };
     pod.call::<AppInstall>(&request).await.unwrap();
     drop(built);
     pod.stop().await;

@@ -66,6 +66,8 @@ fn several_operations_are_no_map() {
         json!({"t": {"$arrayUnion": ["a"], "$arrayRemove": ["b"]}}),
         "RZ-0104 field `t` takes one operation; a batch may have several updates",
     );
+    let fields = json!({"n": {"$increment": 1, "$minimum": 10}});
+    assert!(set("notes/a", &fields, &Asked::All(true)).is_err());
 }
 
 #[test]

@@ -51,6 +51,9 @@ pub async fn connect(pod: &Pod, request: ConnectRequest) -> Result<ConnectAnswer
 pub async fn install(pod: &Pod, request: InstallRequest) -> Result<Installed, ApiError> {
     let dir = pod.inner.home.dir();
     let from = Path::new(&request.folder);
+    if request.same_folder {
+        block_in_place(|| installed::check_source(dir, &request.name, from))?;
+    }
     let installed = block_in_place(|| installed::install(dir, &request.name, from))?;
     pod.inner.door.open();
     address(pod).await?;
@@ -134,7 +137,12 @@ pub async fn revoke(pod: &Pod, request: RevokeRequest) -> Result<RevokeAnswer, A
             0 => format!("no app that is let in is called `{which}`"),
             _ => format!("`{which}` begins the ids of {begins} apps"),
         };
-        return Err(ApiError::new(Problem::UNKNOWN_NAME, message).hint("rhizome app list"));
+        let is_of_another = pod.inner.apps.kept().apps.iter().any(|one| one.grant.app == which);
+        let hint = match is_of_another {
+            true => "another identity let it in: rhizome identity use NAME, and the same again",
+            false => "rhizome app list",
+        };
+        return Err(ApiError::new(Problem::UNKNOWN_NAME, message).hint(hint));
     }
     let is_meant = |grant: &Grant| match of_app {
         true => grant.app == which,

@@ -291,6 +291,9 @@ pub async fn wait(pod: &Pod, request: WaitRequest) -> Result<WaitAnswer, ApiErro
     let wait = Wait::of(Some(request.level), request.timeout_ms);
     writes::travelled(&identity, write, wait).await?;
     writes::took_effect(&identity, &app, write, Problem::PRECONDITION)?;
+    if receipt::is_of_transaction(&request.receipt) {
+        rhizome_request::check_verdict_known(identity.handle.index(), &write.0, write.1)?;
+    }
     Ok(WaitAnswer { level: request.level })
 }
 

@@ -73,7 +73,8 @@ pub async fn status(pod: &Pod) -> Result<StatusAnswer, ApiError> {
     answer.troubled = unused::troubled(pod, &identity).await;
     answer.linked = newcomers::lately(&identity, answer.now_ms).await?;
     let mut answer = status_of(pod, identity, answer).await?;
-    if answer.state.is == StateWord::UpToDate {
+    let alarms = [StateWord::NeedsAttention, StateWord::LowDisk, StateWord::Locked];
+    if !alarms.contains(&answer.state.is) {
         answer.state = tenants_in_trouble(pod).unwrap_or(answer.state);
     }
     Ok(answer)
@@ -283,7 +284,7 @@ fn state(identity: &Identity, facts: &Facts, answer: &StatusAnswer) -> State {
         return back;
     }
     let trouble = trouble(identity, facts, answer.storage.free_bytes);
-    let others = [replaced, estranged, unopened, left_behind, split, full];
+    let others = [replaced, estranged, disowned, unopened, left_behind, split, full];
     let others = || others.into_iter().find_map(|is| is(facts));
     trouble.or_else(others).unwrap_or_else(|| travelling(facts, answer))
 }
@@ -358,6 +359,28 @@ fn estranged(facts: &Facts) -> Option<State> {
     let (host, address) = facts.estranged()?;
     let reason = format!("{} has what came after the backup, and waits for the words", host.name);
     Some(attention(reason, &format!("rhizome recovery restore --peer {address}")))
+}
+
+/// A host does not take this device for one of the identity: the others went on without it.
+fn disowned(facts: &Facts) -> Option<State> {
+    let host = facts.host_that_knows_me_not()?;
+    let action = "if another device was restored since, link this one again: rhizome device link \
+                  there, rhizome device join here";
+    Some(attention(format!("{} does not know this device", host.name), action))
+}
+
+/// A peer holds changes that are not here yet.
+fn receiving(facts: &Facts) -> Option<State> {
+    let is_heeded = |device| facts.members.get(device).is_some_and(|one| facts.keeps_copy(one));
+    let peers = facts.status.peers.iter().filter(|peer| peer.greeted && is_heeded(&peer.device));
+    let peer = peers.max_by_key(|peer| peer.ahead).filter(|peer| peer.ahead > 0)?;
+    Some(State {
+        is: StateWord::Copying,
+        who: Some("this device".to_owned()),
+        left: Some(peer.ahead),
+        action: Some(format!("nothing: they are on their way from {}", facts.name(&peer.device))),
+        ..State::default()
+    })
 }
 
 /// A device that should have a copy takes nothing new.
@@ -510,8 +533,8 @@ fn travelling(facts: &Facts, answer: &StatusAnswer) -> State {
         return sealed;
     }
     let Some(first) = answer.order.waiting.first() else {
-        if let Some(absent) = absent(facts, answer.now_ms) {
-            return absent;
+        if let Some(state) = receiving(facts).or_else(|| absent(facts, answer.now_ms)) {
+            return state;
         }
         let is = match answer.order.committed_all {
             true => StateWord::UpToDate,

@@ -15,6 +15,9 @@ const FOLDER: &str = "apps";
 const NEW: &str = ".new";
 const OLD: &str = ".old-";
 
+/// The file in which the folder is noted that an app came from.
+const SOURCE: &str = ".from-";
+
 /// One at a time: all files arrive in the same place.
 static REPLACING: Mutex<()> = Mutex::new(());
 
@@ -89,6 +92,23 @@ fn measured(folder: &Path, name: String) -> io::Result<Installed> {
     Ok(found)
 }
 
+/// Refuses `from` if an app of this name is here, and came from another folder.
+pub fn check_source(dir: &Path, name: &str, from: &Path) -> Result<(), ApiError> {
+    let is_here = is_name(name) && folder(dir, name).is_dir();
+    let before = is_here.then(|| fs::read_to_string(source_note(dir, name)).ok()).flatten();
+    let Some(before) = before.filter(|before| *before != source(from)) else { return Ok(()) };
+    let hint = format!("--name {name} if this is a new version of it, else another --name");
+    Err(ApiError::new(Problem::INVALID, format!("the app {name} came from {before}")).hint(hint))
+}
+
+fn source_note(dir: &Path, name: &str) -> PathBuf {
+    folder(dir, &format!("{SOURCE}{name}"))
+}
+
+fn source(from: &Path) -> String {
+    from.canonicalize().as_deref().unwrap_or(from).to_string_lossy().into_owned()
+}
+
 /// Copies the files of `from`. Those that an app of this name had before stay until all are here.
 pub fn install(dir: &Path, name: &str, from: &Path) -> Result<Installed, ApiError> {
     if !is_name(name) {
@@ -152,6 +172,7 @@ fn replace(dir: &Path, name: &str, from: &Path) -> io::Result<()> {
         let _ = fs::rename(&old, &here);
         return Err(error);
     }
+    fs::write(source_note(dir, name), source(from))?;
     remove(&old)
 }
 
@@ -166,6 +187,8 @@ pub fn uninstall(dir: &Path, name: &str) -> Result<Installed, ApiError> {
     let old = folder(dir, &format!("{OLD}{name}"));
     let gone = measured(&here, name.to_owned())
         .and_then(|found| remove(&old).and_then(|()| remove(&here)).map(|()| found));
+    // One that stays says nothing while its app is not here.
+    let _ = fs::remove_file(source_note(dir, name));
     gone.map_err(|error| ApiError::from_error(Problem::DISK, &error))
 }
 
@@ -234,6 +257,19 @@ mod tests {
         assert_eq!(uninstall(dir.path(), "todo").unwrap(), told);
         assert!(installed(dir.path()).unwrap().is_empty());
         assert!(uninstall(dir.path(), "todo").is_err() && uninstall(dir.path(), "..").is_err());
+    }
+
+    #[test]
+    fn the_files_of_another_folder_may_be_another_app() {
+        let [dir, one, other] = [(); 3].map(|()| tempfile::tempdir().unwrap());
+        write(one.path(), &[(INDEX, "one")]);
+        check_source(dir.path(), "web", one.path()).unwrap();
+        install(dir.path(), "web", one.path()).unwrap();
+        check_source(dir.path(), "web", &one.path().join(".")).unwrap();
+        let refused = check_source(dir.path(), "web", other.path()).unwrap_err();
+        assert!(refused.message.ends_with(&source(one.path())), "{refused}");
+        uninstall(dir.path(), "web").unwrap();
+        check_source(dir.path(), "web", other.path()).unwrap();
     }
 
     #[test]
