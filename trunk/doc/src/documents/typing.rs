@@ -101,8 +101,13 @@ impl Work<'_, '_> {
             }
         }
         self.horizons.note(path, deliveries.len() - ahead.reach());
+        // The view has what settles: it need not be folded anew.
+        let settles = matches!(deliveries[0], Delivery::PendingTookEffect { .. })
+            && view.pending > 0
+            && !self.stale.contains_key(path);
         match ahead.merge(&mut record) {
             true if is_pending => self.store(path, &view, None, &record)?,
+            true if settles => self.store(path, &view, Some(&record), &view)?,
             true => self.move_beneath([(path.clone(), record)].gather()),
             false => {}
         }

@@ -7,7 +7,7 @@
 //! large it makes the document.
 
 use super::MERGED_BYTES_MAX;
-use super::edits::{LoneEdit, bytes_of, merge_into};
+use super::edits::{GROWTH_MAX, LoneEdit, bytes_of, merge_into};
 use crate::mutation::{Batch, FieldOp, Merge, Mutation, Op};
 use crate::record::Record;
 use rhizome_schema::{DocPath, FieldPath};
@@ -18,9 +18,6 @@ pub(crate) const GAP_MAX: usize = 16;
 
 /// Fewer edits are not worth it.
 const EDITS_MIN: usize = 4;
-
-/// No write makes a document larger by more than so many times its own bytes.
-const GROWTH_MAX: usize = 32;
 
 /// The edits of one text among the batches that are to be folded next.
 pub(crate) struct Ahead<'e> {

@@ -9,6 +9,11 @@ use crate::stamp::Writer;
 use rhizome_schema::{DocPath, FieldPath, Fields, Value};
 use std::sync::Arc;
 
+/// No write makes a document larger by more than so many times its own bytes: a number in a list is
+/// one of them, and counts as eight. An edit of a text stays within the second.
+pub(super) const GROWTH_MAX: usize = 32;
+const TEXT_GROWTH_MAX: usize = 2;
+
 /// A batch that edits one text or list and does nothing else.
 #[derive(Clone, Copy)]
 pub(crate) struct LoneEdit<'b> {
@@ -43,9 +48,11 @@ impl<'b> LoneEdit<'b> {
 /// How many of these edits, from the first on, surely find room in a document: what merges at once
 /// must not hold one that alone would be refused, because the document became too large.
 pub(crate) fn fitting<'b>(record: &Record, edits: impl Iterator<Item = LoneEdit<'b>>) -> usize {
-    let mut room = MERGED_BYTES_MAX.saturating_sub(bytes_of(record)) / 2;
+    let mut room = MERGED_BYTES_MAX.saturating_sub(bytes_of(record));
     let fits = |edit: &LoneEdit<'_>| {
-        let left = room.checked_sub(edit.change.len());
+        let is_text = matches!(value_at(record, edit.field.names()), Some(Value::Text(_)));
+        let growth = if is_text { TEXT_GROWTH_MAX } else { GROWTH_MAX };
+        let left = room.checked_sub(edit.change.len().saturating_mul(growth));
         room = left.unwrap_or(0);
         left.is_some()
     };
@@ -112,14 +119,16 @@ mod tests {
     use rhizome_schema::json;
 
     #[test]
-    fn edits_fit_while_twice_their_bytes_do() {
+    fn edits_fit_while_the_most_that_they_may_add_does() {
         let text = "a".repeat(MERGED_BYTES_MAX - 50_000);
-        let fields = json::fields_from_json(&format!("{{\"t\":\"{text}\"}}")).unwrap();
+        let fields = json::fields_from_json(&format!("{{\"t\":\"{text}\",\"l\":[]}}")).unwrap();
         let record = Record { value: Some(Arc::new(fields)), ..Record::default() };
         let (path, field) = ("n/a".parse().unwrap(), "t".parse().unwrap());
         let change = vec![0; 1_000];
         let edit = LoneEdit { path: &path, field: &field, change: &change };
         assert_eq!(fitting(&record, std::iter::repeat_n(edit, 100)), 24);
         assert_eq!(fitting(&record, std::iter::repeat_n(edit, 3)), 3);
+        let of_list = LoneEdit { field: &"l".parse().unwrap(), ..edit };
+        assert_eq!(fitting(&record, std::iter::repeat_n(of_list, 3)), 1);
     }
 }
