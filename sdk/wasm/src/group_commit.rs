@@ -5,7 +5,6 @@
 //! Reading one document ends no group: it is answered at once, or behind the append that writes it.
 
 use crate::answers::{envelope, parsed, refusal};
-use crate::durability::Here;
 use crate::replica::{Clock, Replica};
 use crate::writing::Checked;
 use rhizome_api::data::{
@@ -141,8 +140,7 @@ impl Replica {
             }
         }
         self.commit(clock, &mut group, &mut answers);
-        // If they cannot read, they do after the next piece of work.
-        let _ = self.watches.resume(Here { index: &self.index, replica: self.engine.replica() });
+        self.resume_watches();
         answers
     }
 

@@ -244,6 +244,12 @@ impl Replica {
         }
     }
 
+    /// Tells listeners what they missed in a pause. If they cannot read, the disk is read again.
+    pub(crate) fn resume_watches(&mut self) {
+        let here = Here { index: &self.index, replica: self.engine.replica() };
+        self.is_doubtful |= self.watches.resume(here).is_err();
+    }
+
     /// Reads the disk again, which did not keep what it had taken: a browser says only later that
     /// there is no room. Listeners hear what is gone.
     pub fn read_again(&mut self, clock: &mut Clock<'_>) -> Result<(), ApiError> {

@@ -5,6 +5,7 @@ use rhizome_api::data::{WatchEvent, WatchRequest};
 use rhizome_api::{ApiError, Problem};
 use rhizome_doc::{Change, Documents, Listener, Snapshot, Target};
 use rhizome_request::{api_error, change_json, target_of};
+use rhizome_schema::DocPath;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -54,15 +55,18 @@ impl Watching {
     }
 }
 
+/// The last change of each document of each app.
+type Changed = BTreeMap<(Arc<str>, DocPath), Change>;
+
 /// All listeners, and what they have not been told yet. The host fetches that after each request.
 #[derive(Default)]
 pub struct Watches {
     open: BTreeMap<WatchId, Watching>,
     last: WatchId,
     news: Vec<(WatchId, WatchEvent)>,
-    /// Whether they are told nothing for now, and whether they have missed something by that.
+    /// Whether they are told nothing for now, and what became of documents meanwhile.
     pub is_paused: bool,
-    has_missed: bool,
+    untold: Changed,
 }
 
 impl Watches {
@@ -95,11 +99,10 @@ impl Watches {
     /// Takes what changed in one batch.
     pub fn tell(&mut self, here: Here<'_>, changes: &[(Arc<str>, Change)]) -> Result<(), ApiError> {
         if self.is_paused {
-            self.has_missed |= !changes.is_empty();
+            for (app, change) in changes {
+                self.untold.insert((Arc::clone(app), change.path.clone()), change.clone());
+            }
             return Ok(());
-        }
-        if std::mem::take(&mut self.has_missed) {
-            return self.look_again(here).inspect_err(|_| self.has_missed = true);
         }
         let from_cache = !here.replica.is_current();
         for (id, watching) in &mut self.open {
@@ -125,13 +128,18 @@ impl Watches {
                 changed.insert((Arc::clone(&app), path.clone()), Change::new(path, before, after));
             }
         }
-        let changed: Vec<_> = changed.into_iter().map(|((app, _), change)| (app, change)).collect();
-        self.tell(here, &changed)
+        self.tell_all(here, changed)
     }
 
     /// Ends a pause, and tells what has come of all that was missed.
     pub fn resume(&mut self, here: Here<'_>) -> Result<(), ApiError> {
-        if std::mem::take(&mut self.is_paused) { self.tell(here, &[]) } else { Ok(()) }
+        let untold = std::mem::take(&mut self.untold);
+        if std::mem::take(&mut self.is_paused) { self.tell_all(here, untold) } else { Ok(()) }
+    }
+
+    fn tell_all(&mut self, here: Here<'_>, changed: Changed) -> Result<(), ApiError> {
+        let changed: Vec<_> = changed.into_iter().map(|((app, _), change)| (app, change)).collect();
+        self.tell(here, &changed)
     }
 
     /// Everything since this was asked last.
