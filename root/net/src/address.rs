@@ -98,11 +98,14 @@ impl PeerAddress {
     pub async fn resolve(&self) -> Result<Vec<SocketAddr>, ResolveError> {
         let host = || self.host.clone();
         let looking = tokio::net::lookup_host((self.host.as_str(), self.port));
-        let found = match tokio::time::timeout(RESOLVE_LIMIT, looking).await {
-            Ok(Ok(found)) => found.take(ADDRESSES_MAX).collect::<Vec<_>>(),
+        let mut found = match tokio::time::timeout(RESOLVE_LIMIT, looking).await {
+            Ok(Ok(found)) => found.collect::<Vec<_>>(),
             Ok(Err(source)) => return Err(ResolveError::Failed { host: host(), source }),
             Err(_) => return Err(ResolveError::Slow { host: host() }),
         };
+        // Most pods listen for IPv4 alone, whatever else their name leads to.
+        found.sort_by_key(SocketAddr::is_ipv6);
+        found.truncate(ADDRESSES_MAX);
         if found.is_empty() { Err(ResolveError::Nowhere { host: host() }) } else { Ok(found) }
     }
 }

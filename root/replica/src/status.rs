@@ -89,8 +89,8 @@ impl Replica {
             ahead: peer
                 .session
                 .announced()
-                // What is of nobody who belongs is not waited for.
-                .filter(|(log, seq)| self.may_keep(log, **seq))
+                // What is of nobody who belongs is not waited for, nor another branch of a log.
+                .filter(|(log, seq)| self.may_keep(log, **seq) && !self.forks.is_known(log))
                 .map(|(log, seq)| seq.saturating_sub(self.held(log)))
                 .sum(),
             order_at: peer.order_at,

@@ -13,12 +13,14 @@
 //! - `folder`: where it is brought, and whether an earlier attempt can go on there
 //! - `source`: the encrypted copy that is read, at a cloud peer or in a file
 //! - `copies`: what copies say of the identity, and what they say together
+//! - `apart`: a host that has gone another way than the restored device
 //! - `checkpoint`: reading the documents of one
 //! - `catch_up`: fetching what came after it
-//! - `attachments`: waiting for those that a host sends
+//! - `attachments`: waiting for those that a host sends, and adding those of a backup
 //! - `lost_devices`: who belongs to the identity afterwards
 //! - `host_side`: a cloud peer that is asked
 
+mod apart;
 mod attachments;
 mod backup_check;
 mod catch_up;

@@ -37,6 +37,7 @@ mod put_back;
 mod quarantine;
 mod quota;
 mod recover;
+mod recover_again;
 mod reform;
 mod repair;
 mod routers;

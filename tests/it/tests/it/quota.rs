@@ -26,7 +26,7 @@ pub async fn limit(host: &Node, bytes: u64) {
 }
 
 /// Waits until a host holds every change that a device does, if not every attachment.
-async fn has_all_changes(node: &Node, host: &str) {
+pub async fn has_all_changes(node: &Node, host: &str) {
     let look = || async {
         let devices = node.devices().await;
         let whole = devices.iter().any(|one| one.name == host && one.behind == Some(0));
@@ -86,7 +86,10 @@ async fn a_restore_from_a_full_host_says_what_it_lacks_and_can_go_on_without() {
     let words = laptop.ask::<RecoveryKit>(&Empty {}).await.words;
     limit(&cloud, 1 << 20).await;
     for n in 0..20 {
-        laptop.set(&format!("notes/{n}"), json!({ "text": "x".repeat(NOTE_BYTES) })).await;
+        // Not to be made shorter: the host has no room for their checkpoint either.
+        let text = (0..NOTE_BYTES / 1_000).flat_map(|_| random::<1_000>());
+        let text = text.map(|byte| char::from(b'0' + byte % 64));
+        laptop.set(&format!("notes/{n}"), json!({ "text": String::from_iter(text) })).await;
     }
     laptop.commit("notes/after", json!({ "n": 1 })).await;
     let to = world.dir().join("backup.car").display().to_string();
@@ -116,10 +119,12 @@ async fn a_restore_from_a_full_host_says_what_it_lacks_and_can_go_on_without() {
     fresh.commit("notes/new", json!({ "n": 2 })).await;
 
     // The backup is the only copy of what was given up by that.
+    limit(&cloud, 1 << 30).await;
     fresh.is_copied_to("renamed").await;
-    let (third, request) =
+    let (mut third, request) =
         (world.node("third").await, RestoreRequest { incomplete: false, ..from_file });
     let request = RestoreRequest { retire: Vec::new(), ..request };
+    third.start().await;
     let refused = third.stream::<RecoveryRestore>(&request).await.finish(|_| {}).await.unwrap_err();
     assert!(refused.message.contains("gone on without"), "{refused:?}");
 }

@@ -60,11 +60,11 @@ async fn founded(laptop: &mut Node, cloud: &mut Node, checkpoint: bool) -> KitAn
     laptop.ask::<RecoveryKit>(&Empty {}).await
 }
 
-async fn restore(onto: &Node, cloud: &Node, words: &Secret, retire: &[&str]) -> RestoreAnswer {
+pub async fn restore(onto: &Node, cloud: &Node, words: &Secret, retire: &[&str]) -> RestoreAnswer {
     try_restore(onto, cloud, words, retire).await.unwrap()
 }
 
-async fn try_restore(
+pub async fn try_restore(
     onto: &Node,
     cloud: &Node,
     words: &Secret,
@@ -256,14 +256,19 @@ enum Host {
 }
 
 /// Writes a backup; gives the words and where it lies.
-async fn back_up(world: &World, laptop: &Node) -> (Secret, String) {
+pub async fn back_up(world: &World, laptop: &Node) -> (Secret, String) {
     let words = laptop.ask::<RecoveryKit>(&Empty {}).await.words;
     let file = world.dir().join("backup.car").display().to_string();
     laptop.ask::<SnapshotExport>(&ExportRequest { to: file.clone(), id: None }).await;
     (words, file)
 }
 
-async fn restore_file(onto: &Node, words: &Secret, file: &str, retire: &[&str]) -> RestoreAnswer {
+pub async fn restore_file(
+    onto: &Node,
+    words: &Secret,
+    file: &str,
+    retire: &[&str],
+) -> RestoreAnswer {
     let request = RestoreRequest {
         words: words.clone(),
         file: Some(file.to_owned()),
@@ -454,7 +459,10 @@ async fn a_device_that_cannot_go_back_to_a_backup_keeps_its_documents() {
 
     laptop.start().await;
     let refused = try_link(&other, &laptop, DeviceKind::Laptop).await.unwrap_err();
-    assert!(refused.hint.as_ref().is_some_and(|hint| hint.contains("data export")), "{refused:?}");
+    assert!(
+        refused.hint.as_ref().is_some_and(|hint| hint.contains("rhizome export")),
+        "{refused:?}"
+    );
     laptop.stop().await;
     laptop.start().await;
     assert_eq!(laptop.get("notes/late").await.unwrap(), json!({ "n": 2 }));

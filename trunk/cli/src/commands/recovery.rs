@@ -280,6 +280,7 @@ fn tell_what_next(answer: &RestoreAnswer, request: &RestoreRequest, context: &Co
     }
     if answer.attachments_missing > 0 {
         steps.push(("rhizome data files --to FOLDER", "it says which are missing"));
+        steps.push(("rhizome recovery restore --file FILE", "if a backup may have them"));
     }
     context.next_steps(&steps);
 }

@@ -433,9 +433,15 @@ impl JoiningTask<'_> {
             self.pod.inner.home.create(&genesis, &keys, &meta)?;
         } else {
             let (keys, records) = (self.machine.keys(), &admission.records);
+            // One that belongs already may have no other way to hear where the others are.
+            let mut told = admission.addresses.clone();
+            told.retain(|device, _| home.meta().is_ok_and(|it| !it.addresses.contains_key(device)));
+            home.change_meta(|meta| meta.addresses.extend(told))?;
             relink::renew(self.pod, &home, keys, &genesis, records).await?;
-            let told = home.change_meta(|meta| meta.addresses.extend(admission.addresses.clone()));
-            told?;
+            home.change_meta(|meta| {
+                meta.addresses.extend(admission.addresses.clone());
+                meta.restoring = None;
+            })?;
         }
         let admission = encode(&admission).expect("bytes and text have a DAG-CBOR form");
         home.write_note(ADMISSION_NOTE, &admission)?;

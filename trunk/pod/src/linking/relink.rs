@@ -46,8 +46,9 @@ pub const OVERRULED: &str = "after a restore or a reform the identity goes on fr
                              history that this device still has; its documents are safe here";
 
 /// What helps then.
-pub const CARRY_OVER: &str = "rhizome data export > FILE here, rhizome data import FILE on the \
-                              other device; then link this computer with another --dir";
+pub const CARRY_OVER: &str = "rhizome export FOLDER here, and on the other device rhizome data \
+                              import FOLDER/documents.jsonl, with --replace where these are newer; \
+                              then link this computer with another --dir";
 
 /// The keys of the device that this one was before.
 pub fn earlier_keys(home: &IdentityHome) -> Option<DeviceKeys> {
@@ -82,7 +83,8 @@ fn hosted_here() -> ApiError {
 
 /// Why a device does not join a second time.
 fn linked() -> ApiError {
-    let message = format!("this device belongs to the identity already; {WAITS}");
+    let message =
+        format!("this device belongs to the identity already, and syncs by itself; {WAITS}");
     ApiError::new(Problem::EXISTS, message).hint("rhizome device list")
 }
 
@@ -105,10 +107,13 @@ pub async fn renew(
         return Err(hosted_here());
     }
     let theirs = told(ControlLog::new(genesis.clone()), records);
+    let identity = pod.open(home)?;
     if theirs.state().is_live(&earlier) {
+        // It may not know the other one, which was restored from a backup: now it dials that.
+        hear(&identity, records).await;
+        identity.wake.notify_one();
         return Err(linked());
     }
-    let identity = pod.open(home)?;
     if outweighs(&identity, records).await? {
         let message = "this computer was restored on its own, and what was decided here outweighs \
                        what the other one decided: link them the other way round";
@@ -121,9 +126,7 @@ pub async fn renew(
     }
     identity.is_replaced.store(true, Ordering::Relaxed);
     // It may have met nobody who told it that it was removed.
-    if let Err(error) = crate::recovery::take(&identity, records).await {
-        tracing::warn!(%error, "not all that the other device knows counts here");
-    }
+    hear(&identity, records).await;
     tracing::info!(was = %earlier.short(), "this device was removed, and comes back as a new one");
     pod.forget_chosen();
     // As the device that it was it lets nobody in any more.
@@ -134,6 +137,13 @@ pub async fn renew(
     home.write_note(EARLIER_NOTE, &*former.to_bytes())?;
     home.write_keys(&KeyFile { device: keys, ..home.keys()? })?;
     Ok(())
+}
+
+/// Takes the records that the trusted device handed over.
+async fn hear(identity: &Identity, records: &[ByteBuf]) {
+    if let Err(error) = crate::recovery::take(identity, records).await {
+        tracing::warn!(%error, "not all that the other device knows counts here");
+    }
 }
 
 /// Brings back what this device wrote as the one that it was before, unless somebody removed that.

@@ -1,10 +1,17 @@
 //! Waiting for attachments: a host offers them as it does to every device, and does not say which
-//! it lacks. So they are waited for as long as any come, and the rest is counted.
+//! it lacks. So they are waited for as long as any come, and the rest is counted. A backup may have
+//! that rest.
 
+use super::copies::Found;
+use super::folder::has_more;
+use super::source::Source;
 use crate::documents::totals::Totals;
 use crate::identity::Identity;
-use rhizome_api::ApiError;
+use crate::identity::facts::Facts;
+use crate::pod::Pod;
 use rhizome_api::recovery::RestoreEvent;
+use rhizome_api::{ApiError, Problem};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 use tokio::task::block_in_place;
@@ -17,6 +24,38 @@ const SILENCE_MAX: Duration = Duration::from_secs(60);
 
 /// How often it is looked.
 const LOOK_PAUSE: Duration = Duration::from_millis(200);
+
+/// Where a backup was `refused` because its identity is here, takes the attachments out of it that
+/// are missing. It stays refused if there were none, or if it has changes that are not here.
+pub(super) async fn add_attachments(
+    pod: &Pod,
+    source: &mut Source,
+    found: &Found,
+    mut refused: ApiError,
+) -> Result<Arc<Identity>, ApiError> {
+    let home = pod.inner.home.identity(&found.control.genesis().identity_id());
+    let is_here = refused.id == Problem::EXISTS.id && home.meta().is_ok_and(|meta| !meta.hosted);
+    let Some(checkpoint) = found.of_backup.as_ref().filter(|_| is_here) else {
+        return Err(refused);
+    };
+    let identity = pod.open(&home)?;
+    let facts = Facts::of(&identity).await?;
+    let missing =
+        || block_in_place(|| Totals::of(&identity, &facts)?.missing(identity.handle.index()));
+    let before = missing()?;
+    if before > 0 {
+        source.read_attachments(Some(&identity)).await?;
+    }
+    if missing()? == before {
+        return Err(refused);
+    }
+    if has_more(checkpoint, &identity).await? {
+        refused.message += "; attachments were taken from the backup, but not its newer changes";
+        return Err(refused);
+    }
+    pod.choose(&identity.id())?;
+    Ok(identity)
+}
 
 /// Returns once all attachments are here that documents refer to, or no more come.
 pub(super) async fn await_attachments(

@@ -69,17 +69,25 @@ pub(super) async fn has_begun(identity: &Identity) -> Result<bool, ApiError> {
 /// An attempt that has begun at one checkpoint reads no other, and a file does not have the changes
 /// between two, nor may a host: what is newer in it would be left out.
 async fn refuse_newer(identity: &Identity, checkpoint: &Checkpoint) -> Result<(), ApiError> {
-    let here = identity.handle.look(|replica, _| replica.status().logs).await?;
-    let is_newer = |theirs: &BaseLog| {
-        let held = here.iter().find(|one| one.log == theirs.log).map_or(0, |one| one.held);
-        theirs.head.is_some_and(|head| head.seq > held)
-    };
-    if !has_begun(identity).await? || !checkpoint.base.logs.iter().any(is_newer) {
+    if !has_begun(identity).await? || !has_more(checkpoint, identity).await? {
         return Ok(());
     }
     let message = "this backup is newer than the copy that an earlier restore began with here";
     let hint = format!("{ELSEWHERE} --file FILE, or go on here with the earlier copy");
     Err(ApiError::new(Problem::PRECONDITION, message).hint(hint))
+}
+
+/// Whether a checkpoint stands for changes that are not here.
+pub(super) async fn has_more(
+    checkpoint: &Checkpoint,
+    identity: &Identity,
+) -> Result<bool, ApiError> {
+    let here = identity.handle.look(|replica, _| replica.status().logs).await?;
+    let is_newer = |theirs: &BaseLog| {
+        let held = here.iter().find(|one| one.log == theirs.log).map_or(0, |one| one.held);
+        theirs.head.is_some_and(|head| head.seq > held)
+    };
+    Ok(checkpoint.base.logs.iter().any(is_newer))
 }
 
 /// Notes which checkpoint is read. An earlier attempt may have brought documents of another one,

@@ -2,12 +2,13 @@
 //!
 //! What was fetched is durable, so an interrupted restore goes on where it was.
 
-use super::attachments::await_attachments;
+use super::apart;
+use super::attachments::{add_attachments, await_attachments};
 use super::backup_check::{check_backup, no_checkpoint};
 use super::catch_up::catch_up_with;
 use super::checkpoint::read_checkpoint;
 use super::copies::Found;
-use super::folder::{NO_CHECKPOINT, earlier_device, has_begun, prepare, without_others};
+use super::folder::{NO_CHECKPOINT, earlier_device, has_begun, has_more, prepare, without_others};
 use super::lost_devices::{back, named, recall, removed, retire};
 use super::source::Source;
 use super::{kit_keys, parse_kit};
@@ -95,20 +96,17 @@ async fn bring_back(
     let _ = events.send(told).await;
     let gone = named(&found, &keys, &request.retire, earlier_device(pod, &found))?;
     if request.dry_run {
-        let identity = ApiIdentity {
-            id: found.control.state().identity().to_string(),
-            name: called,
-            kit_key_id: kit.key_id().to_string(),
-            ..ApiIdentity::default()
-        };
-        let answer = match request.file.as_ref().filter(|_| request.check) {
-            Some(path) => check_backup(Path::new(path), &kit, request.incomplete, &events).await?,
-            None => RestoreAnswer { file_damaged: source.is_damaged(), ..RestoreAnswer::default() },
-        };
-        return Ok(RestoreAnswer { identity, ..answer });
+        return look_into(&source, &found, (&kit, called), &request, &events).await;
     }
     refuse_less(&found, &keys, &request, checkpoint.is_some())?;
-    let mut identity = prepare(pod, &kit, &found, &called).await?;
+    let mut identity = match prepare(pod, &kit, &found, &called).await {
+        Ok(identity) => identity,
+        Err(refused) => {
+            let identity = add_attachments(pod, &mut source, &found, refused).await?;
+            return restored(&identity, &kit, &found, &events).await;
+        }
+    };
+    let takes_reform = apart::takes_reform(&identity, &found).await?;
     let hosts_not_asked = match request.offline {
         true => std::mem::take(&mut found.hosts).into_values().flatten().collect(),
         false => Vec::new(),
@@ -129,13 +127,38 @@ async fn bring_back(
     let ground = base.map(|base| (base, proof.cloned()));
     let record = let_in(pod, &identity, &kit, &request, (&mut source, &mut found)).await?;
     enter(&identity, record, ground).await?;
-    let retired = go_on(&identity, &kit, (&found, gone), request.incomplete, &events).await?;
+    if takes_reform {
+        apart::reform_if_alone(&identity, &kit, &found).await?;
+    }
+    let retired = go_on(&identity, &kit, (&found, gone), request.incomplete, &events).await;
+    let retired = if takes_reform { retired.map_err(apart::with_way_out)? } else { retired? };
     source.read_attachments(Some(&identity)).await?;
     identity.home.change_meta(|meta| meta.restoring = None)?;
     let answer = restored(&identity, &kit, &found, &events).await?;
     let took_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
     let file_damaged = source.is_damaged();
     Ok(RestoreAnswer { file_damaged, bytes, retired, hosts_not_asked, took_ms, ..answer })
+}
+
+/// What a dry run says of the identity that is `called` so.
+async fn look_into(
+    source: &Source,
+    found: &Found,
+    (kit, called): (&RecoveryKit, String),
+    request: &RestoreRequest,
+    events: &mpsc::Sender<RestoreEvent>,
+) -> Result<RestoreAnswer, ApiError> {
+    let identity = ApiIdentity {
+        id: found.control.state().identity().to_string(),
+        name: called,
+        kit_key_id: kit.key_id().to_string(),
+        ..ApiIdentity::default()
+    };
+    let answer = match request.file.as_ref().filter(|_| request.check) {
+        Some(path) => check_backup(Path::new(path), kit, request.incomplete, events).await?,
+        None => RestoreAnswer { file_damaged: source.is_damaged(), ..RestoreAnswer::default() },
+    };
+    Ok(RestoreAnswer { identity, ..answer })
 }
 
 /// Fetches what came after the checkpoint, and goes on without the devices that are gone. Returns
@@ -150,6 +173,9 @@ async fn go_on(
     gone.extend(recall(identity, kit).await?);
     let removed = removed(identity).await?;
     gone.extend(catch_up_with(kit, identity, found, takes_less, events).await?);
+    if !takes_less {
+        refuse_unread(identity, found).await?;
+    }
     gone.extend(back(identity, removed).await?);
     gone.sort();
     gone.dedup();
@@ -209,16 +235,23 @@ fn refuse_less(
     if let Some(refused) = found.replaced(keys).filter(|_| !takes_less) {
         return Err(refused);
     }
-    if found.is_backup_void() && !request.incomplete {
-        let message = "the backup holds changes that the identity has gone on without";
-        let hint = "to have them: rhizome --dir NEW recovery restore --file FILE --offline, export \
-                    there and import later; to go on without: the same with --incomplete";
-        return Err(ApiError::new(Problem::PRECONDITION, message).hint(hint));
-    }
     if found.host.is_none() && !has_checkpoint {
         return Err(no_checkpoint());
     }
     Ok(())
+}
+
+/// Refuses to end without changes that a backup has, and that a reform has gone back on since.
+async fn refuse_unread(identity: &Identity, found: &Found) -> Result<(), ApiError> {
+    match &found.of_backup {
+        Some(unread) if found.is_backup_void() && has_more(unread, identity).await? => {
+            let message = "the backup holds changes that the identity has gone on without";
+            let hint = "to have them: rhizome --dir NEW recovery restore --file FILE --offline, \
+                        export there and import later; to go on here: the same with --incomplete";
+            Err(ApiError::new(Problem::PRECONDITION, message).hint(hint))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// What is there, once the attachments have come that a host has.

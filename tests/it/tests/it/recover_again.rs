@@ -1,0 +1,142 @@
+//! The first copy at hand was not the best one: another is tried on the same machine.
+
+use crate::quota::limit;
+use crate::recover::{back_up, restore, restore_file, try_restore};
+use crate::support::{
+    Node, PATIENCE, World, add_peer, household, laptop_and_phone, link, random, try_link, until,
+};
+use rhizome_api::device::LostRequest;
+use rhizome_api::import::ApplyRequest;
+use rhizome_api::quarantine::ListRequest;
+use rhizome_api::recovery::RestoreRequest;
+use rhizome_api::{
+    DeviceKind, DeviceLost, Durability, Empty, ImportApply, QuarantineList, RecoveryKit,
+    RecoveryRestore, SnapshotCreate,
+};
+use rhizome_block::{Codec, car};
+use serde_json::json;
+
+async fn sets_something_aside(node: &Node) {
+    let look = async || {
+        let list = node.ask::<QuarantineList>(&ListRequest::default()).await;
+        if list.entries.is_empty() { Err("nothing".to_owned()) } else { Ok(()) }
+    };
+    until("what the lost device wrote is set aside", PATIENCE, look).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_host_that_was_given_up_unawares_and_its_successor_come_to_one_order() {
+    let world = World::new();
+    let (mut laptop, other, mut cloud) = household(&world).await;
+    let mut next = world.host("next").await;
+    next.start().await;
+    add_peer(&laptop, &cloud).await;
+    add_peer(&laptop, &next).await;
+    laptop.commit("notes/before", json!({ "n": 1 })).await;
+    laptop.is_copied_to("cloud").await;
+    let words = laptop.ask::<RecoveryKit>(&Empty {}).await.words;
+    cloud.stop().await;
+    let (device, confirm) = ("cloud".to_owned(), Some("cloud".to_owned()));
+    laptop.ask::<DeviceLost>(&LostRequest { device, confirm, ..LostRequest::default() }).await;
+    laptop.commit("notes/later", json!({ "n": 2 })).await;
+    laptop.is_copied_to("cloud-2").await;
+    laptop.kill();
+    next.stop().await;
+
+    cloud.start().await;
+    restore(&other, &cloud, &words, &["laptop"]).await;
+    other.commit("notes/restored", json!({ "n": 3 })).await;
+    next.start().await;
+    restore(&other, &next, &words, &[]).await;
+    other.commit("notes/together", json!({ "n": 4 })).await;
+    other.is_copied_to("cloud-2").await;
+    sets_something_aside(&other).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_host_that_came_after_the_backup_is_told_for_what_it_is() {
+    for (forgets, helps) in [(false, "peer add"), (true, "--dir NEW")] {
+        let world = World::new();
+        let (mut laptop, other, cloud) = household(&world).await;
+        laptop.commit("notes/before", json!({ "n": 1 })).await;
+        let (words, file) = back_up(&world, &laptop).await;
+        laptop.commit("notes/later", json!({ "n": 2 })).await;
+        if forgets {
+            laptop.ask::<SnapshotCreate>(&Empty {}).await;
+            laptop.prune(true).await;
+        }
+        add_peer(&laptop, &cloud).await;
+        laptop.is_copied_to("cloud").await;
+        laptop.kill();
+
+        restore_file(&other, &words, &file, &["laptop"]).await;
+        let refused = try_restore(&other, &cloud, &words, &[]).await.unwrap_err();
+        assert!(refused.hint.as_ref().is_some_and(|hint| hint.contains(helps)), "{refused:?}");
+        if !forgets {
+            add_peer(&other, &cloud).await;
+            sets_something_aside(&other).await;
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backup_adds_the_attachments_that_a_full_host_lacked() {
+    let world = World::new();
+    let (mut laptop, other, cloud) = household(&world).await;
+    add_peer(&laptop, &cloud).await;
+    laptop.ordered_by(&["cloud"]).await;
+    limit(&cloud, 1 << 20).await;
+    let notes = world.dir().join("notes");
+    std::fs::create_dir(&notes).unwrap();
+    let picture: Vec<u8> = (0..100).flat_map(|_| random::<20_000>()).collect();
+    std::fs::write(notes.join("large.md"), "![](picture.png)").unwrap();
+    std::fs::write(notes.join("picture.png"), picture).unwrap();
+    let request = ApplyRequest { path: notes.display().to_string(), ..ApplyRequest::default() };
+    laptop.stream::<ImportApply>(&request).await.finish(|_| {}).await.unwrap();
+    laptop.settle(Durability::Committed).await;
+    crate::quota::has_all_changes(&laptop, "cloud").await;
+    let (words, file) = back_up(&world, &laptop).await;
+    laptop.kill();
+
+    assert_eq!(restore(&other, &cloud, &words, &["laptop"]).await.attachments_missing, 1);
+    assert_eq!(restore_file(&other, &words, &file, &[]).await.attachments_missing, 0);
+    let again = RestoreRequest { words, file: Some(file), ..RestoreRequest::default() };
+    let refused = other.stream::<RecoveryRestore>(&again).await.finish(|_| {}).await.unwrap_err();
+    assert!(refused.message.contains("already"), "{refused:?}");
+}
+
+/// Nothing in a backup says where the phone is.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_phone_that_belongs_already_finds_the_restored_device_by_its_code() {
+    let world = World::new();
+    let (mut laptop, phone) = laptop_and_phone(&world).await;
+    laptop.commit("notes/before", json!({ "n": 1 })).await;
+    phone.hears("notes/before").await;
+    let (words, file) = back_up(&world, &laptop).await;
+    laptop.kill();
+    phone.set("notes/phone", json!({ "n": 2 })).await;
+    let mut other = world.node("other").await;
+    other.start().await;
+    restore_file(&other, &words, &file, &["laptop"]).await;
+
+    try_link(&other, &phone, DeviceKind::Phone).await.unwrap_err();
+    other.hears("notes/phone").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restore_that_was_given_up_for_linking_is_over() {
+    let world = World::new();
+    let (laptop, other, _cloud) = household(&world).await;
+    laptop.commit("notes/before", json!({ "n": 1 })).await;
+    let (words, file) = back_up(&world, &laptop).await;
+    let mut bytes = std::fs::read(&file).unwrap();
+    let sections = car::sections(&bytes, car::read_header(&bytes).unwrap().1).map(Result::unwrap);
+    let sealed: Vec<_> = sections.filter(|one| one.cid.codec() == Codec::Raw).collect();
+    sealed.iter().filter(|one| one.cid == sealed[0].cid).for_each(|one| bytes[one.start] ^= 1);
+    std::fs::write(&file, bytes).unwrap();
+    let request = RestoreRequest { words, file: Some(file), ..RestoreRequest::default() };
+    other.stream::<RecoveryRestore>(&request).await.finish(|_| {}).await.unwrap_err();
+    assert!(other.status().await.storage.restoring);
+    link(&laptop, &other, DeviceKind::Laptop).await;
+    assert!(!other.status().await.storage.restoring);
+}
