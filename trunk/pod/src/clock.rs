@@ -1,12 +1,31 @@
 //! Time and randomness of this machine, as the pure crates want them.
 
 use rhizome_replica::Tick;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// Milliseconds since 1970.
 pub fn now_ms() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
+}
+
+/// A moment by both clocks: the steady one stands still while the computer sleeps.
+#[derive(Clone, Copy)]
+pub struct Moment {
+    steady: Instant,
+    wall: SystemTime,
+}
+
+impl Moment {
+    /// This one.
+    pub fn now() -> Self {
+        Self { steady: Instant::now(), wall: SystemTime::now() }
+    }
+
+    /// For how long the computer has slept since, or by how much its clock was put forward.
+    pub fn slept(&self) -> Duration {
+        self.wall.elapsed().unwrap_or_default().saturating_sub(self.steady.elapsed())
+    }
 }
 
 /// Fresh random bytes of the operating system.
@@ -44,8 +63,17 @@ pub fn tick() -> Tick {
 
 #[cfg(test)]
 mod tests {
-    use super::Ticks;
+    use super::{Moment, Ticks};
     use std::collections::BTreeSet;
+    use std::time::Duration;
+
+    #[test]
+    fn time_that_only_the_wall_clock_saw_was_slept() {
+        let (now, hour) = (Moment::now(), Duration::from_secs(3_600));
+        assert!(now.slept() < hour / 2);
+        assert!(Moment { wall: now.wall - hour, ..now }.slept() > hour / 2);
+        assert_eq!(Moment { wall: now.wall + hour, ..now }.slept(), Duration::ZERO);
+    }
 
     #[test]
     fn no_two_steps_get_the_same_randomness() {

@@ -2,7 +2,7 @@
 //!
 //! The times are written down while links live, so that they are true after a crash.
 
-use crate::clock;
+use crate::clock::{self, Moment};
 use crate::home::Hearsay;
 use crate::identity::Identity;
 use crate::pod::Pod;
@@ -87,22 +87,38 @@ impl Missed {
 /// Writes it down until the pod ends, and has the voters looked at again. Hosts write when a link
 /// ends: they may have thousands.
 pub async fn keep(pod: Pod) {
+    let mut awake_for = Duration::MAX;
     loop {
+        let before = Moment::now();
         tokio::select! {
             () = tokio::time::sleep(NOTE_PAUSE) => {}
             () = pod.asked_to_stop() => return,
         }
+        awake_for = match has_outslept_links(before) {
+            true => Duration::ZERO,
+            false => awake_for.saturating_add(NOTE_PAUSE),
+        };
         for identity in pod.identities().into_iter().filter(|identity| !identity.hosted) {
-            note(&identity).await;
-            note_relayed(&identity).await;
+            if awake_for > NetConfig::default().idle_timeout {
+                note(&identity).await;
+                note_relayed(&identity).await;
+            }
             crate::order::voters::look_again(&identity).await;
         }
     }
 }
 
+/// Whether the computer has slept for so long since then that the others have forgotten its links.
+/// Here they last for a while yet, though nobody was heard.
+pub fn has_outslept_links(since: Moment) -> bool {
+    since.slept() > NetConfig::default().idle_timeout
+}
+
 /// Notes that the session with a device has begun.
 pub async fn note_come(identity: Arc<Identity>, device: DeviceId) {
-    if !identity.hosted || is_stale(&identity, device).await {
+    if !identity.hosted && super::is_live(&identity, device).await {
+        write(&identity, &[device]);
+    } else if identity.hosted && is_stale(&identity, device).await {
         note(&identity).await;
     }
 }

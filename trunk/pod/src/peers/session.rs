@@ -3,6 +3,7 @@
 //! Per device the newest connection counts. Nothing is noted of whoever does not belong to the
 //! identity.
 
+use crate::clock::Moment;
 use crate::identity::Identity;
 use crate::identity::actor::Backlog;
 use crate::identity::repair;
@@ -141,7 +142,7 @@ pub fn register(identity: &Identity, device: DeviceId, line: Connection) -> u64 
 #[instrument(level = "error", name = "session", parent = &identity.handle.span, skip_all,
     fields(peer = %link.peer().short()))]
 pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool) {
-    let device = link.peer();
+    let (device, begun) = (link.peer(), Moment::now());
     let connection = register(&identity, device, Connection::Link(link.clone()));
     tokio::spawn(tell_addresses(pod.clone(), Arc::clone(&identity), link.clone()));
     let session = if dialled { link.open(SESSION_STREAM).await.ok() } else { None };
@@ -207,7 +208,7 @@ pub async fn serve(pod: Pod, identity: Arc<Identity>, link: Link, dialled: bool)
         }
     }
     [hearing, blocks, reach, stranger, watch].iter().for_each(JoinHandle::abort);
-    part(&identity, (device, connection), why, dialled).await;
+    part(&identity, (device, connection), why, (dialled, begun)).await;
 }
 
 /// Ends the session of a link, and notes why that ended.
@@ -215,13 +216,16 @@ async fn part(
     identity: &Arc<Identity>,
     (device, connection): (DeviceId, u64),
     why: Option<LinkError>,
-    dialled: bool,
+    (dialled, begun): (bool, Moment),
 ) {
     // Strangers who dial are not noted: there may be any number.
     match why.as_ref().and_then(told_why).filter(|_| dialled) {
         Some(missed) => identity.missed().insert(device, missed),
         None => identity.missed().remove(&device),
     };
+    if last_seen::has_outslept_links(begun) {
+        return forget(identity, device, connection).await;
+    }
     end(identity, device, connection).await;
     if matches!(why, Some(LinkError::Silent)) && is_live(identity, device).await {
         last_seen::fell_silent(identity, device);
@@ -390,24 +394,33 @@ async fn read_frames(
     }
 }
 
-/// A connection has ended.
+/// A connection has ended, over which a device was heard until now.
 pub async fn end(identity: &Arc<Identity>, device: DeviceId, connection: u64) {
-    {
-        let mut links = identity.links();
-        if links.get(&device).is_some_and(|(current, _)| *current == connection) {
-            links.remove(&device);
-            // It may have room when it is back.
-            identity.full_hosts().remove(&device);
-        }
-    }
+    unregister(identity, device, connection);
     if !identity.hosted {
         last_seen::note_relayed(identity).await;
     }
+    forget(identity, device, connection).await;
+    if is_live(identity, device).await {
+        last_seen::write(identity, &[device]);
+    }
+}
+
+/// A connection has ended.
+async fn forget(identity: &Identity, device: DeviceId, connection: u64) {
+    unregister(identity, device, connection);
     // The actor may have ended before its links did.
     let _ = identity.handle.peer_down(device, connection).await;
-    if !is_live(identity, device).await {
-        return;
+    if is_live(identity, device).await {
+        identity.wake.notify_one();
     }
-    last_seen::write(identity, &[device]);
-    identity.wake.notify_one();
+}
+
+fn unregister(identity: &Identity, device: DeviceId, connection: u64) {
+    let mut links = identity.links();
+    if links.get(&device).is_some_and(|(current, _)| *current == connection) {
+        links.remove(&device);
+        // It may have room when it is back.
+        identity.full_hosts().remove(&device);
+    }
 }
