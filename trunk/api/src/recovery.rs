@@ -220,6 +220,9 @@ pub struct RestoreAnswer {
     /// Addresses of the cloud peers that the file names, where it was read alone.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub hosts_not_asked: Vec<String>,
+    /// The id of another identity that was in use here until now. It keeps its documents.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub in_use_before: Option<String>,
     /// Devices that order and cannot be reached: without them nothing is confirmed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub waiting_for: Vec<String>,

@@ -164,5 +164,9 @@ pub(crate) fn restored(answer: &RestoreAnswer, dry_run: bool, look: &Look) -> St
     if !answer.retired.is_empty() {
         out += &format!("  Removed: {}.\n", clean_line(&answer.retired.join(", ")));
     }
+    if let Some(id) = &answer.in_use_before {
+        let back = format!("rhizome identity use {}", clean_line(id));
+        out += &format!("  What was here before belongs to another identity, and stays: {back}\n");
+    }
     out
 }

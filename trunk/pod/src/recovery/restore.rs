@@ -53,8 +53,13 @@ pub async fn restore(
     let may_go_without = request.file.is_some() && !request.offline;
     let of_host = [Problem::PEER_UNREACHABLE, Problem::PEER_REFUSED, Problem::NOT_CONFIRMED];
     let in_use = pod.find_chosen().ok().and_then(|home| home.genesis().ok());
+    let before =
+        in_use.as_ref().filter(|_| !request.dry_run).map(|it| it.identity_id().to_string());
     let mut error = match bring_back(pod, request, events).await {
-        Ok(answer) => return Ok(answer),
+        Ok(answer) => {
+            let in_use_before = before.filter(|id| *id != answer.identity.id);
+            return Ok(RestoreAnswer { in_use_before, ..answer });
+        }
         Err(error) => error,
     };
     // What is written next is not meant for an identity that is half there.

@@ -123,6 +123,7 @@ async fn from_a_damaged_copy(other: &TestPod, file: &Path, words: &Secret) {
     let in_use = status(&owner).await.identity.map(|identity| identity.id);
     restore(&owner, &bad, words).await.unwrap_err();
     assert_eq!(status(&owner).await.identity.map(|identity| identity.id), in_use);
+    assert_eq!(restore(&owner, file, words).await.unwrap().in_use_before, in_use);
     // Also where it is not known any more where the next block begins. A damaged attachment keeps
     // nobody from the documents.
     let length = sections[0].start - Cid::BYTES - 1;
