@@ -203,6 +203,9 @@ pub struct JoinAnswer {
     /// Whether more is to come, when another device is there again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub incomplete: bool,
+    /// How many attachments are still to come.
+    #[serde(default, skip_serializing_if = "crate::log::is_zero")]
+    pub attachments_missing: u64,
     /// How many documents that were here before came along.
     pub adopted: u64,
     /// The identity in which others stay, if any do: other devices use it, or have documents of the
@@ -301,7 +304,8 @@ pub struct LostAnswer {
     pub done: bool,
     /// What will happen, or happened, a sentence each.
     pub steps: Vec<String>,
-    /// What to look at first, a sentence each: whom it let in, and who had its name before.
+    /// What to look at first, a sentence each: whom it let in, who had its name before, and
+    /// what may be there alone.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cautions: Vec<String>,
     /// Why it takes the words of the recovery kit, if it does.

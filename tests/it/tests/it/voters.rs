@@ -218,3 +218,15 @@ pub async fn votes(node: &Node, wanted: usize) {
     };
     until(&what, PATIENCE, look).await;
 }
+
+/// The link to one that was switched off lasts for a minute.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_host_that_leaves_hands_the_order_to_those_who_answer() {
+    let world = World::new();
+    let (laptop, mut desk, _cloud) = three_that_order(&world).await;
+    laptop.commit("notes/before", json!({ "n": 1 })).await;
+    desk.kill();
+    let (device, confirm) = ("cloud".to_owned(), Some("cloud".to_owned()));
+    laptop.ask::<DeviceLost>(&LostRequest { device, confirm, ..LostRequest::default() }).await;
+    laptop.commit("notes/after", json!({ "n": 2 })).await;
+}

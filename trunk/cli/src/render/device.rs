@@ -154,6 +154,11 @@ pub(crate) fn join_done(answer: &JoinAnswer, look: &Look) -> String {
         out +=
             "  Not all has come yet. The rest does when another device is there: rhizome status\n";
     }
+    if answer.attachments_missing > 0 {
+        let files = counted(answer.attachments_missing, "attachment is", "attachments are");
+        out +=
+            &format!("  {files} still to come; keep the other device until then: rhizome status\n");
+    }
     if answer.adopted > 0 {
         let documents = counted(answer.adopted, "document", "documents");
         out += &format!("  {documents} that were here before came along.\n");
@@ -161,6 +166,8 @@ pub(crate) fn join_done(answer: &JoinAnswer, look: &Look) -> String {
     if let Some(name) = answer.apart.as_deref().map(clean_line) {
         let rest = if answer.adopted > 0 { "Others" } else { "Those that were here before" };
         out += &format!("  {rest} stay in {name}: rhizome identity list\n");
+        out +=
+            "  To bring them here: rhizome export in that identity, rhizome data import in this.\n";
     }
     if let Some(name) = answer.history_in.as_deref().map(clean_line) {
         out += &format!("  Their earlier versions, conflicts and marks stay in {name}.\n");
@@ -170,7 +177,8 @@ pub(crate) fn join_done(answer: &JoinAnswer, look: &Look) -> String {
             &format!("  What was here before does not come along yet, and is tried again: {why}\n");
     }
     for host in answer.left.iter().map(|host| clean_line(host)) {
-        out += &format!("  {host} keeps no copy of this identity: rhizome peer add ADDRESS\n");
+        out +=
+            &format!("  {host} keeps no copy of this identity: rhizome peer add NEW-INVITATION\n");
     }
     if let Some(kit) = answer.outdated_kit.as_deref().map(clean_line) {
         out += &format!(

@@ -302,6 +302,18 @@ pub async fn given_back(pod: &Pod, identity: &Identity) -> Result<Option<Arc<Ide
     Ok(None)
 }
 
+/// The name of another identity with documents here, such as one that a removed device got back
+/// and went on with.
+pub fn beside(pod: &Pod, identity: &Identity) -> Result<Option<String>, ApiError> {
+    for other in pod.identities().iter().filter(|one| !one.hosted && one.id() != identity.id()) {
+        let meta = other.home.meta()?;
+        if meta.adopted_by.is_none() && crate::documents::totals::count(other.handle.index())? > 0 {
+            return Ok(Some(meta.name));
+        }
+    }
+    Ok(None)
+}
+
 /// Whether this device belongs to an identity still. One that is not let in yet is an error: it
 /// will be, or the linking says that it failed.
 async fn belongs(identity: &Identity) -> Result<bool, ApiError> {

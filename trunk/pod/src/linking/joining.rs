@@ -6,6 +6,7 @@ use super::{INPUTS_MAX, refused, unreadable, until};
 use crate::api_error;
 use crate::clock;
 use crate::device_kind;
+use crate::documents::totals::{self, Totals};
 use crate::home::IdentityMeta;
 use crate::identity::Identity;
 use crate::identity::device::describe;
@@ -34,6 +35,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
+use tokio::task::block_in_place;
 
 /// File of a newcomer's machine, in the pod's folder.
 const NEWCOMER_FILE: &str = "joining";
@@ -224,10 +226,15 @@ async fn newcomer(
     }
     let facts = Facts::of(&identity).await?;
     let quarantined = quarantine::summary(&identity, &facts).await?.waiting;
+    let attachments_missing =
+        block_in_place(|| Totals::of(&identity, &facts)?.missing(identity.handle.index()))?;
+    let is_untold = apart.is_none() && adopted == 0 && waits.is_none();
+    let apart = if is_untold { earlier_data::beside(pod, &identity)? } else { apart };
     Ok(JoinAnswer {
+        attachments_missing,
         identity: joined,
         device: describe(&identity, identity.handle.device).await,
-        documents: crate::documents::totals::count(identity.handle.index())?,
+        documents: totals::count(identity.handle.index())?,
         adopted,
         apart,
         waits,

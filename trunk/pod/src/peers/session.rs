@@ -21,7 +21,7 @@ use rhizome_net::{FrameReceiver, FrameSender, Link, LinkError};
 use rhizome_replica::{CloseReason, Message, Replica};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinHandle;
 use tracing::{Instrument, instrument};
@@ -58,6 +58,10 @@ const GOODBYE: Duration = Duration::from_secs(5);
 /// that lets it in.
 const ADMITTED_WITHIN: Duration = Duration::from_secs(60);
 
+/// How long a device that is there takes to acknowledge something, and how often it is looked.
+const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
+const LOOK_PAUSE: Duration = Duration::from_millis(20);
+
 /// Numbers connections, so that news of an old one is told from news of a new one.
 static CONNECTIONS: AtomicU64 = AtomicU64::new(1);
 
@@ -91,6 +95,24 @@ pub fn close(identity: &Identity, device: &DeviceId, connection: u64, reason: Cl
         }
     }
     identity.wake.notify_one();
+}
+
+/// Closes the links over which nobody answers just now. One whose device was switched off lasts
+/// for a minute otherwise, and who is there is dialled again.
+pub async fn part_from_silent(pod: &Pod, identity: &Arc<Identity>) {
+    let heard = |(device, (connection, line)): (&DeviceId, &(u64, Connection))| {
+        line.link().map(|link| (*device, *connection, link.clone(), link.received_bytes()))
+    };
+    let mut silent: Vec<_> = identity.links().iter().filter_map(heard).collect();
+    tell_all(pod, identity);
+    let since = Instant::now();
+    while !silent.is_empty() && since.elapsed() < ANSWERED_WITHIN {
+        tokio::time::sleep(LOOK_PAUSE).await;
+        silent.retain(|(.., link, bytes)| link.received_bytes() == *bytes);
+    }
+    for (device, connection, ..) in silent {
+        close(identity, &device, connection, CloseReason::Anew);
+    }
 }
 
 /// Whether this connection of a device still counts, and the device belongs to the identity.

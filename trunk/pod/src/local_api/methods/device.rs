@@ -149,6 +149,10 @@ pub async fn lost(pod: &Pod, request: LostRequest) -> Result<LostAnswer, ApiErro
         let hint = format!("rhizome device lost {0} --confirm {0}", word(&member.name));
         return Err(ApiError::new(Problem::NAME_DIFFERS, message).hint(hint));
     }
+    if !member.trusted {
+        // Those that stay must be there in fact, to confirm that a cloud peer is gone.
+        crate::peers::session::part_from_silent(pod, &identity).await;
+    }
     match (&request.words, alone) {
         (Some(words), _) => {
             let kit = recovery::parse_kit(words)?;
@@ -263,8 +267,8 @@ async fn takes_history_along(identity: &Identity, leaving: DeviceId) -> Result<b
     Ok(look.await?.unwrap_or(false))
 }
 
-/// What a thief may have done with a device to outlast its removal: let another one in, or hand
-/// its name to an honest one.
+/// What goes with a device, and what a thief may have done with it to outlast its removal: let
+/// another one in, or hand its name to an honest one.
 async fn cautions(
     identity: &Identity,
     facts: &Facts,
@@ -299,7 +303,20 @@ async fn cautions(
         cautions.push(format!("whom {name} let in stays: {names}. Remove any that is not yours"));
     }
     cautions.extend(may_be_cut_off(facts, leaving));
+    cautions.extend(block_in_place(|| may_have_attachments(identity, facts, leaving))?);
     Ok(cautions)
+}
+
+/// Attachments come after documents, and may take hours.
+fn may_have_attachments(
+    identity: &Identity,
+    facts: &Facts,
+    leaving: &Member,
+) -> Result<Option<String>, ApiError> {
+    let missing = Totals::of(identity, facts)?.missing(identity.handle.index())?;
+    let (lacks, name) = (super::status::counted(missing, "attachment"), &leaving.name);
+    let why = "sends nothing once it is removed: if it still runs, wait for rhizome status";
+    Ok((missing > 0).then(|| format!("this device lacks {lacks}, and {name} {why}")))
 }
 
 /// Devices hear where a cloud peer is from each other, and from no cloud peer: those that met only
