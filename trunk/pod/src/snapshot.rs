@@ -261,6 +261,14 @@ pub async fn list(pod: &Pod) -> Result<ListAnswer, ApiError> {
     Ok(ListAnswer { snapshots })
 }
 
+/// The last of them.
+pub async fn newest(identity: &Identity) -> Result<Option<Snapshot>, ApiError> {
+    match manifests(identity).await?.split_last() {
+        Some((one, earlier)) => Ok(Some(describe(identity, one, earlier).await?)),
+        None => Ok(None),
+    }
+}
+
 /// A checkpoint by the start of its name, or the newest, and its parts.
 pub async fn find(
     identity: &Identity,

@@ -181,7 +181,8 @@ impl Facts {
         let cloud = facts.others().filter(|one| one.kind == DeviceKind::CloudPeer);
         let cloud = cloud.filter(|one| facts.keeps_copy(one)).map(|one| one.id).collect();
         let (index, applied) = (identity.handle.index(), facts.status.applied.i);
-        facts.pinned = pins::frontier(index, &cloud, applied, &facts.fences)?;
+        let kept = &identity.handle.listeners.barrier.kept_places;
+        facts.pinned = kept.frontier(index, cloud, (applied, &facts.fences))?;
         Ok(facts)
     }
 

@@ -5,13 +5,14 @@ use crate::identity::facts::Facts;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::Cid;
 use rhizome_identity::DeviceId;
-use rhizome_log::{ChainPosition, Index, scan_prefix};
+use rhizome_log::{ChainPosition, Index, WriteBatch, scan_prefix};
 use rhizome_replica::{
     Fences, Manifest, PinPurpose, ReplicaError, block_bytes, event_bytes, past_control, space,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
-use std::sync::{Mutex, PoisonError};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 
 /// Most manifests whose contents are remembered; beyond, they are read again.
 const KNOWN_MAX: usize = 65_536;
@@ -52,15 +53,67 @@ fn look(index: &dyn Index, cid: &Cid) -> Option<About> {
     about(cid, || row(space::PIN).or_else(|| row(space::LISTED)))
 }
 
-/// The newest place in the order, up to `applied`, before which every event is in a checkpoint that
-/// one of `holders` acknowledged holding. Control records behind it change no document, so a device
-/// that joins later makes nothing less safe.
-pub fn frontier(
+/// Where the checkpoints stand that hosts hold, as it was last read. Every answer about durability
+/// asks, and to read it takes a row for each attachment, too.
+#[derive(Default)]
+pub struct KeptPlaces {
+    /// Counts the changes of rows that it is read from.
+    revision: AtomicU64,
+    known: Mutex<Option<(Asked, Arc<[ChainPosition]>)>>,
+}
+
+/// At which revision it was read, and for which holders.
+type Asked = (u64, BTreeSet<DeviceId>);
+
+impl KeptPlaces {
+    /// Whether a batch changes what it is read from.
+    pub fn is_changed_by(batch: &WriteBatch) -> bool {
+        let is_of_sets = |key: &[u8]| matches!(key, [space::KEPT | space::PIN | space::LISTED, ..]);
+        batch.changes.iter().any(|(key, _)| is_of_sets(key))
+    }
+
+    /// Tells that those rows have changed.
+    pub fn outdate(&self) {
+        self.revision.fetch_add(1, Ordering::SeqCst);
+    }
+
+    /// The newest place in the order, up to `applied`, before which every event is in a checkpoint
+    /// that one of `holders` acknowledged holding. Control records behind it change no document, so
+    /// a device that joins later makes nothing less safe.
+    pub fn frontier(
+        &self,
+        index: &dyn Index,
+        holders: BTreeSet<DeviceId>,
+        (applied, fences): (u64, &Fences),
+    ) -> Result<Option<ChainPosition>, ApiError> {
+        let places = self.of(index, holders)?;
+        let counting = places.iter().filter(|seen| seen.i <= applied && !fences.make_void(seen));
+        let Some(newest) = counting.max_by_key(|seen| seen.i) else { return Ok(None) };
+        let reached = past_control(index, *newest, applied);
+        reached.map(Some).map_err(|error| ApiError::from_error(Problem::DAMAGED, &error))
+    }
+
+    fn of(
+        &self,
+        index: &dyn Index,
+        holders: BTreeSet<DeviceId>,
+    ) -> Result<Arc<[ChainPosition]>, ApiError> {
+        let asked = (self.revision.load(Ordering::SeqCst), holders);
+        let known = || self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, places)) = known().as_ref().filter(|(before, _)| *before == asked) {
+            return Ok(Arc::clone(places));
+        }
+        let places = kept_places(index, &asked.1)?;
+        *known() = Some((asked, Arc::clone(&places)));
+        Ok(places)
+    }
+}
+
+/// Where the checkpoints stand that one of `holders` acknowledged holding as a whole.
+fn kept_places(
     index: &dyn Index,
     holders: &BTreeSet<DeviceId>,
-    applied: u64,
-    fences: &Fences,
-) -> Result<Option<ChainPosition>, ApiError> {
+) -> Result<Arc<[ChainPosition]>, ApiError> {
     let mut kept: BTreeMap<DeviceId, BTreeSet<Cid>> = BTreeMap::new();
     let scanned = scan_prefix(index, &[space::KEPT], false, &mut |key, _| {
         if let Some((device, cid)) = key[1..].split_first_chunk::<32>()
@@ -79,13 +132,7 @@ pub fn frontier(
             (about.purpose == PinPurpose::Snapshot && is_whole).then_some(about.seen)
         })
     });
-    let Some(newest) =
-        whole.filter(|seen| seen.i <= applied && !fences.make_void(seen)).max_by_key(|seen| seen.i)
-    else {
-        return Ok(None);
-    };
-    let reached = past_control(index, newest, applied);
-    reached.map(Some).map_err(|error| ApiError::from_error(Problem::DAMAGED, &error))
+    Ok(whole.collect())
 }
 
 /// How many bytes of what is here a device acknowledged holding: the logs it has all of, or signed

@@ -5,6 +5,7 @@
 //! is then told nothing older than what it has read.
 
 use super::lock;
+use crate::identity::pins::KeptPlaces;
 use rhizome_doc::{AnswerError, DocumentError, Documents, FOOTPRINT_MIN, Query, VIEW_SPACE};
 use rhizome_log::{Index, IndexError, Visit, WriteBatch};
 use rhizome_store::{PointInTime, Readers};
@@ -21,6 +22,8 @@ pub(crate) struct Barrier {
     readers: Readers,
     writes: Mutex<Writes>,
     published: Condvar,
+    /// It is here because every batch comes by.
+    pub(crate) kept_places: KeptPlaces,
 }
 
 #[derive(Default)]
@@ -54,6 +57,7 @@ impl Barrier {
     /// Tells that the index was built anew, before anybody reads of it.
     pub(super) fn renewed(&self) {
         self.readers.renewed();
+        self.kept_places.outdate();
     }
 
     /// Reads for a listener, which nobody would ask again: at a later moment, if too much was
@@ -109,7 +113,12 @@ impl Index for Publishing {
 
     fn write(&self, batch: WriteBatch) -> Result<(), IndexError> {
         lock(&self.barrier.writes).begun += 1;
-        self.barrier.readers.write(&*self.index, batch)
+        let changes_sets = KeptPlaces::is_changed_by(&batch);
+        let written = self.barrier.readers.write(&*self.index, batch);
+        if changes_sets {
+            self.barrier.kept_places.outdate();
+        }
+        written
     }
 }
 

@@ -101,13 +101,14 @@ impl Publisher {
         }
     }
 
-    /// Ends the queries that count on what the index had before it was filled anew.
-    pub fn end_queries(&self) {
+    /// Ends what counts on rows that the index had before it was filled anew.
+    pub fn renewed(&self) {
         self.registry.barrier.renewed();
     }
 
     /// Tells that `index` was filled anew, and that anything may be different.
     pub fn reset(&mut self, index: &dyn Index) {
+        self.registry.barrier.kept_places.outdate();
         self.registry.invalidate_all();
         let taken: Vec<Echo> = std::mem::take(&mut self.echoes).into_values().collect();
         self.registry.rebase_echoes(index, &taken);

@@ -161,7 +161,7 @@ fn unreadable(from: &Path, error: &io::Error) -> ApiError {
 }
 
 /// One line.
-#[derive(Deserialize)]
+#[derive(Clone, Deserialize)]
 struct Document {
     /// The pod's own if there is none.
     app: Option<String>,
@@ -261,7 +261,7 @@ impl Import {
     async fn write(&mut self) -> Result<(), ApiError> {
         self.bytes = 0;
         let batch = self.missing().await?;
-        match self.send(&batch).await {
+        match self.send_all(&batch).await {
             Ok(()) => self.done.written += batch.len() as u64,
             Err(error) if !is_about_documents(&error) => return Err(error),
             Err(_) => {
@@ -280,6 +280,20 @@ impl Import {
             }
         }
         Ok(())
+    }
+
+    /// Writes all as one batch, if need be with their attachments: the pod looks through all that it
+    /// has for each write that names a new one.
+    async fn send_all(&mut self, batch: &[Document]) -> Result<(), ApiError> {
+        let sent = self.send(batch).await;
+        if !sent.as_ref().is_err_and(|error| error.id == Problem::INVALID.id) {
+            return sent;
+        }
+        let (mut batch, mut any) = (batch.to_vec(), false);
+        for document in &mut batch {
+            any |= self.attachments.bring(&self.client, &mut document.fields).await?;
+        }
+        if any { self.send(&batch).await } else { sent }
     }
 
     /// Writes one, if need be with its attachments.

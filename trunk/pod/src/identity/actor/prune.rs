@@ -65,7 +65,7 @@ impl Actor {
         self.shown.hide();
         let index = Arc::clone(&self.index);
         let folded = (self.reopen)(&*index, &self.journal);
-        self.shown.show(index);
+        self.show_index();
         self.engine = folded?;
         self.begin_anew();
         self.batch(Vec::new(), Some(Input::Opened))?;

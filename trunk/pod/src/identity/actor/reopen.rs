@@ -70,9 +70,14 @@ impl Actor {
         self.index = renewal.open()?;
         go_on_doubting(doubt, &*self.index)?;
         self.engine = (self.reopen)(&*self.index, &self.journal)?;
-        self.listeners.end_queries();
-        self.shown.show(Arc::clone(&self.index));
+        self.show_index();
         Ok(())
+    }
+
+    /// Shows the index again, which was hidden while it was filled anew.
+    pub(super) fn show_index(&self) {
+        self.listeners.renewed();
+        self.shown.show(Arc::clone(&self.index));
     }
 
     /// What was ordered here does not count any more: folds the segments into the emptied index.
@@ -84,8 +89,7 @@ impl Actor {
         let index = Arc::clone(&self.index);
         let folded =
             self.engine.rewind(&*index).and_then(|()| (self.reopen)(&*index, &self.journal));
-        self.listeners.end_queries();
-        self.shown.show(index);
+        self.show_index();
         self.engine = folded?;
         self.begin_anew();
         self.batch(Vec::new(), Some(Input::Opened))

@@ -99,8 +99,7 @@ async fn status_of(
     answer.storage = storage(&identity, &facts, answer.storage.free_bytes)?;
     answer.durability = durability(identity.id(), &facts);
     answer.quarantine = quarantine::summary(&identity, &facts).await?;
-    let about_it = pod.speaking_of(Arc::clone(&identity));
-    answer.snapshot = crate::snapshot::list(&about_it).await?.snapshots.pop();
+    answer.snapshot = crate::snapshot::newest(&identity).await?;
     answer.state = state(&identity, &facts, &answer);
     Ok(answer)
 }
