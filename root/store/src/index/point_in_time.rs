@@ -77,7 +77,7 @@ impl Readers {
         index.write(batch)
     }
 
-    /// Tells that the index was built anew: reads of those who are [`PointInTime::perishable`] fail.
+    /// Tells that the index was built anew: reads of [`PointInTime::perishable`] ones fail.
     pub fn renewed(&self) {
         for undo in lock(&self.open).iter().filter_map(Weak::upgrade) {
             let mut rows = lock(&undo.rows);

@@ -123,12 +123,11 @@ async fn bring(kind: ImportKind, args: SourceArgs, context: &Context) -> Result<
     if answer.imported + answer.updated > 0 {
         context.next_steps(&[(&list, "see them"), (&undo, "take it back")]);
     }
-    let may_lack =
-        kind != ImportKind::Csv && answer.unchanged > 0 && lacks_attachments(context).await;
-    if may_lack {
+    // They may as well be of another source, so this import has not failed.
+    if kind != ImportKind::Csv && answer.unchanged > 0 && lacks_attachments(context).await {
         context.warn(STILL_MISSING);
     }
-    Ok(if answer.failed.is_empty() && !may_lack { Exit::Ok } else { Exit::Partial })
+    Ok(if answer.failed.is_empty() { Exit::Ok } else { Exit::Partial })
 }
 
 /// A note that is there already stays as it is, though its files may be lost. Whoever is told that

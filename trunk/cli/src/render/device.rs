@@ -166,8 +166,7 @@ pub(crate) fn join_done(answer: &JoinAnswer, look: &Look) -> String {
     if let Some(name) = answer.apart.as_deref().map(clean_line) {
         let rest = if answer.adopted > 0 { "Others" } else { "Those that were here before" };
         out += &format!("  {rest} stay in {name}: rhizome identity list\n");
-        out +=
-            "  To bring them here: rhizome export in that identity, rhizome data import in this.\n";
+        out += "  If you miss some here: rhizome export there, and rhizome data import.\n";
     }
     if let Some(name) = answer.history_in.as_deref().map(clean_line) {
         out += &format!("  Their earlier versions, conflicts and marks stay in {name}.\n");

@@ -17,6 +17,7 @@ mod graftable;
 
 use crate::api_error;
 use crate::clock;
+use crate::documents::totals;
 use crate::documents::totals::count;
 use crate::home::HomeError;
 use crate::identity::Identity;
@@ -304,14 +305,13 @@ pub async fn given_back(pod: &Pod, identity: &Identity) -> Result<Option<Arc<Ide
 
 /// The name of another identity with documents here, such as one that a removed device got back
 /// and went on with.
-pub fn beside(pod: &Pod, identity: &Identity) -> Result<Option<String>, ApiError> {
-    for other in pod.identities().iter().filter(|one| !one.hosted && one.id() != identity.id()) {
-        let meta = other.home.meta()?;
-        if meta.adopted_by.is_none() && crate::documents::totals::count(other.handle.index())? > 0 {
-            return Ok(Some(meta.name));
-        }
-    }
-    Ok(None)
+pub fn beside(pod: &Pod, identity: &Identity) -> Option<String> {
+    let others =
+        pod.identities().into_iter().filter(|one| !one.hosted && one.id() != identity.id());
+    let has_documents =
+        |one: &Arc<Identity>| totals::count(one.handle.index()).is_ok_and(|n| n > 0);
+    let mut metas = others.filter(has_documents).filter_map(|one| one.home.meta().ok());
+    metas.find(|meta| meta.adopted_by.is_none()).map(|meta| meta.name)
 }
 
 /// Whether this device belongs to an identity still. One that is not let in yet is an error: it

@@ -34,8 +34,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, oneshot};
-use tokio::task::JoinSet;
-use tokio::task::block_in_place;
+use tokio::task::{JoinSet, block_in_place};
 
 /// File of a newcomer's machine, in the pod's folder.
 const NEWCOMER_FILE: &str = "joining";
@@ -195,6 +194,15 @@ async fn newcomer(
     let identity = joining.joined.ok_or_else(|| {
         ApiError::new(Problem::INTERRUPTED, "linking ended before an identity was there")
     })?;
+    arrive(pod, identity, &told).await
+}
+
+/// Waits for the documents of the identity that was joined, and brings those along that were here.
+async fn arrive(
+    pod: &Pod,
+    identity: Arc<Identity>,
+    told: &mpsc::Sender<JoinEvent>,
+) -> Result<JoinAnswer, ApiError> {
     let meta = identity.home.meta()?;
     let joined = rhizome_api::identity::Identity {
         id: identity.id().to_string(),
@@ -212,7 +220,7 @@ async fn newcomer(
         pod.choose(&identity.id())?;
     }
     let began = Instant::now();
-    let earlier = earlier_data::settle_in(pod, &identity, &told).await;
+    let earlier = earlier_data::settle_in(pod, &identity, told).await;
     // Whatever lacks sooner than that was written a moment ago.
     let incomplete = began.elapsed() >= FIRST_SYNC
         && !identity.handle.look(|replica, _| has_caught_up(replica)).await?;
@@ -229,7 +237,7 @@ async fn newcomer(
     let attachments_missing =
         block_in_place(|| Totals::of(&identity, &facts)?.missing(identity.handle.index()))?;
     let is_untold = apart.is_none() && adopted == 0 && waits.is_none();
-    let apart = if is_untold { earlier_data::beside(pod, &identity)? } else { apart };
+    let apart = if is_untold { earlier_data::beside(pod, &identity) } else { apart };
     Ok(JoinAnswer {
         attachments_missing,
         identity: joined,

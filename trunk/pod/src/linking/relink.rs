@@ -108,19 +108,21 @@ pub async fn renew(
     }
     let theirs = told(ControlLog::new(genesis.clone()), records);
     let identity = pod.open(home)?;
-    if theirs.state().is_live(&earlier) {
+    let belongs = theirs.state().is_live(&earlier);
+    let can_follow = identity.handle.look(move |replica, _| replica.can_follow(&theirs)).await?;
+    if belongs && can_follow {
         // It may not know the other one, which was restored from a backup: now it dials that.
         hear(&identity, records).await;
         identity.wake.notify_one();
         return Err(linked());
     }
-    if outweighs(&identity, records).await? {
+    if !belongs && outweighs(&identity, records).await? {
         let message = "this computer was restored on its own, and what was decided here outweighs \
                        what the other one decided: link them the other way round";
         let hint = "rhizome device link here, and rhizome device join on the other computer";
         return Err(ApiError::new(Problem::EXISTS, message).hint(hint));
     }
-    if !identity.handle.look(move |replica, _| replica.can_follow(&theirs)).await? {
+    if !can_follow {
         let message = format!("{OVERRULED}; {WAITS}");
         return Err(ApiError::new(Problem::EXISTS, message).hint(CARRY_OVER));
     }

@@ -37,9 +37,9 @@ const CURRENT_WITHIN: Duration = Duration::from_secs(60);
 const HELLO_WITHIN: Duration = Duration::from_secs(5);
 
 /// A link begins. A device that has heard nobody for long does not know yet who is away: it
-/// was itself, perhaps.
+/// was itself, perhaps, and the links that it has are of before it slept.
 pub fn note_link(identity: &Identity) {
-    if identity.hosted || !identity.links().is_empty() {
+    if identity.hosted {
         return;
     }
     let (heard, now_ms) = (identity.home.meta().unwrap_or_default().heard_ms, clock::now_ms());

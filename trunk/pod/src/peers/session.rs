@@ -97,11 +97,13 @@ pub fn close(identity: &Identity, device: &DeviceId, connection: u64, reason: Cl
     identity.wake.notify_one();
 }
 
-/// Closes the links over which nobody answers just now. One whose device was switched off lasts
-/// for a minute otherwise, and who is there is dialled again.
-pub async fn part_from_silent(pod: &Pod, identity: &Arc<Identity>) {
+/// Closes the links over which nobody answers just now, `but` one. That to a device which was
+/// switched off lasts for a minute otherwise, and who is there is dialled again.
+pub async fn part_from_silent(pod: &Pod, identity: &Arc<Identity>, but: DeviceId) {
     let heard = |(device, (connection, line)): (&DeviceId, &(u64, Connection))| {
-        line.link().map(|link| (*device, *connection, link.clone(), link.received_bytes()))
+        line.link()
+            .filter(|_| *device != but)
+            .map(|link| (*device, *connection, link.clone(), link.received_bytes()))
     };
     let mut silent: Vec<_> = identity.links().iter().filter_map(heard).collect();
     tell_all(pod, identity);

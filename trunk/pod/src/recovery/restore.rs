@@ -108,7 +108,10 @@ async fn bring_back(
         Ok(identity) => identity,
         Err(refused) => {
             let identity = add_attachments(pod, &mut source, &found, refused).await?;
-            return restored(&identity, &kit, &found, &events).await;
+            let retired =
+                if gone.is_empty() { Vec::new() } else { retire(&identity, &kit, gone).await? };
+            let answer = restored(&identity, &kit, &found, &events).await?;
+            return Ok(RestoreAnswer { retired, file_damaged: source.is_damaged(), ..answer });
         }
     };
     let takes_reform = apart::takes_reform(&identity, &found).await?;

@@ -54,6 +54,15 @@ async fn notes(pod: &TestPod) -> Vec<(String, Value)> {
     found.into_iter().map(|document| (document.path, document.fields)).collect()
 }
 
+/// Whoever has another identity goes on with that one until the restore is done, and is told of it.
+async fn beside_another_identity(bad: &Path, whole: &Path, words: &Secret) {
+    let owner = TestPod::new().await;
+    let in_use = status(&owner).await.identity.map(|identity| identity.id);
+    restore(&owner, bad, words).await.unwrap_err();
+    assert_eq!(status(&owner).await.identity.map(|identity| identity.id), in_use);
+    assert_eq!(restore(&owner, whole, words).await.unwrap().in_use_before, in_use);
+}
+
 /// All but attachments lies in a backup twice: whatever is damaged in one place is no loss.
 async fn from_a_damaged_copy(other: &TestPod, file: &Path, words: &Secret) {
     let whole = std::fs::read(file).unwrap();
@@ -105,9 +114,8 @@ async fn from_a_damaged_copy(other: &TestPod, file: &Path, words: &Secret) {
     // The second place of a block is looked at, too, and an attachment is missed without its list.
     damage(&[places(sealed[0])[1]]);
     assert!(look(other, &bad, words).await.unwrap().file_damaged);
-    let is_list = |one: &&car::Section| one.cid.codec() == Codec::DagCbor;
-    let list = sections.iter().filter(is_list).find(|one| places(one.cid).len() == 1).unwrap();
-    damage(&[list.start]);
+    let mut lists = sections.iter().filter(|one| one.cid.codec() == Codec::DagCbor);
+    damage(&[lists.find(|one| places(one.cid).len() == 1).unwrap().start]);
     assert_eq!(look(other, &bad, words).await.unwrap().attachments_missing, 1);
     for cid in [sections[1].cid, roots[0], sealed[0]] {
         let both = places(cid);
@@ -118,12 +126,7 @@ async fn from_a_damaged_copy(other: &TestPod, file: &Path, words: &Secret) {
         let refused = restore(other, &bad, words).await.unwrap_err();
         assert_eq!(refused.exit, 8, "{refused:?}");
     }
-    // Whoever has another identity goes on with that one.
-    let owner = TestPod::new().await;
-    let in_use = status(&owner).await.identity.map(|identity| identity.id);
-    restore(&owner, &bad, words).await.unwrap_err();
-    assert_eq!(status(&owner).await.identity.map(|identity| identity.id), in_use);
-    assert_eq!(restore(&owner, file, words).await.unwrap().in_use_before, in_use);
+    beside_another_identity(&bad, file, words).await;
     // Also where it is not known any more where the next block begins. A damaged attachment keeps
     // nobody from the documents.
     let length = sections[0].start - Cid::BYTES - 1;

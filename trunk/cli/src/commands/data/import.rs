@@ -282,8 +282,8 @@ impl Import {
         Ok(())
     }
 
-    /// Writes all as one batch, if need be with their attachments: the pod looks through all that it
-    /// has for each write that names a new one.
+    /// Writes all as one batch, if need be with their attachments: the pod looks through all that
+    /// it has for each write that names a new one.
     async fn send_all(&mut self, batch: &[Document]) -> Result<(), ApiError> {
         let sent = self.send(batch).await;
         if !sent.as_ref().is_err_and(|error| error.id == Problem::INVALID.id) {

@@ -151,7 +151,7 @@ pub async fn lost(pod: &Pod, request: LostRequest) -> Result<LostAnswer, ApiErro
     }
     if !member.trusted {
         // Those that stay must be there in fact, to confirm that a cloud peer is gone.
-        crate::peers::session::part_from_silent(pod, &identity).await;
+        crate::peers::session::part_from_silent(pod, &identity, member.id).await;
     }
     match (&request.words, alone) {
         (Some(words), _) => {
