@@ -1,25 +1,25 @@
 //! An order of strings of bytes in which each has much in common with what stands just before it.
 //!
-//! What strings have in common is counted in shingles (stretches of seven bytes). The next string
+//! What strings have in common is counted in shingles (stretches of six bytes). The next string
 //! is the one of which most stands in the window that gzip looks back on, among those that share
 //! something with the last. Equal input gives an equal order.
 
 use std::collections::VecDeque;
 
 /// Bytes of a shingle.
-const SHINGLE: usize = 7;
+const SHINGLE: usize = 6;
 
 /// Shingles are told apart by this many bits of a hash. The few that collide are a little noise.
 const HASH_BITS: u32 = 24;
 
 /// A shingle that more strings have says nothing of any, and would take most of the time.
-const HOLDERS_MAX: usize = 150;
+const HOLDERS_MAX: usize = 600;
 
 /// Bytes that gzip looks back on, less those of the string that is to refer to them.
 const WINDOW: usize = 28_000;
 
 /// Shingles that every string is taken to have besides, so that a long one wins over a short one.
-const HANDICAP: usize = 20;
+const HANDICAP: usize = 50;
 
 /// The places of all strings, each once.
 pub fn chain(strings: &[&[u8]]) -> Vec<usize> {
