@@ -31,9 +31,11 @@ async fn a_host_that_was_given_up_unawares_and_its_successor_come_to_one_order()
     let mut next = world.host("next").await;
     next.start().await;
     add_peer(&laptop, &cloud).await;
+    laptop.ordered_by(&["cloud"]).await;
     add_peer(&laptop, &next).await;
     laptop.commit("notes/before", json!({ "n": 1 })).await;
     laptop.is_copied_to("cloud").await;
+    laptop.ordered_by(&["cloud"]).await;
     let words = laptop.ask::<RecoveryKit>(&Empty {}).await.words;
     cloud.stop().await;
     let (device, confirm) = ("cloud".to_owned(), Some("cloud".to_owned()));
