@@ -159,6 +159,8 @@ test('typing that is not saved is told, and not left without a question', { skip
   for (const notes of [1, 2]) {
     await page.click('#new');
     await page.waitForSelector(`li:nth-child(${notes})`);
+    // A note is in the list a moment before it is opened.
+    await page.waitForSelector('textarea:focus');
   }
   await page.keyboard.insertText(`Long\n${randomBytes(30_000).toString('base64')}`);
   await page.waitForSelector('[role=alert]:has-text("Not saved")');
