@@ -6,7 +6,7 @@ use super::{INPUTS_MAX, refused, unreadable, until};
 use crate::api_error;
 use crate::clock;
 use crate::device_kind;
-use crate::documents::totals::{self, Totals};
+use crate::documents::totals::Totals;
 use crate::home::IdentityMeta;
 use crate::identity::Identity;
 use crate::identity::device::describe;
@@ -234,15 +234,15 @@ async fn arrive(
     }
     let facts = Facts::of(&identity).await?;
     let quarantined = quarantine::summary(&identity, &facts).await?.waiting;
-    let attachments_missing =
-        block_in_place(|| Totals::of(&identity, &facts)?.missing(identity.handle.index()))?;
+    let totals = block_in_place(|| Totals::of(&identity, &facts))?;
+    let attachments_missing = block_in_place(|| totals.missing(identity.handle.index()))?;
     let is_untold = apart.is_none() && adopted == 0 && waits.is_none();
     let apart = if is_untold { earlier_data::beside(pod, &identity) } else { apart };
     Ok(JoinAnswer {
         attachments_missing,
         identity: joined,
         device: describe(&identity, identity.handle.device).await,
-        documents: totals::count(identity.handle.index())?,
+        documents: totals.documents,
         adopted,
         apart,
         waits,

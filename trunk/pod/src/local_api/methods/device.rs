@@ -303,20 +303,17 @@ async fn cautions(
         cautions.push(format!("whom {name} let in stays: {names}. Remove any that is not yours"));
     }
     cautions.extend(may_be_cut_off(facts, leaving));
-    cautions.extend(block_in_place(|| may_have_attachments(identity, facts, leaving))?);
+    cautions.extend(block_in_place(|| may_have_attachments(identity, facts, leaving)));
     Ok(cautions)
 }
 
-/// Attachments come after documents, and may take hours.
-fn may_have_attachments(
-    identity: &Identity,
-    facts: &Facts,
-    leaving: &Member,
-) -> Result<Option<String>, ApiError> {
-    let missing = Totals::of(identity, facts)?.missing(identity.handle.index())?;
+/// Attachments come after documents, and may take hours. Documents that cannot be read keep nobody
+/// from removing a device.
+fn may_have_attachments(identity: &Identity, facts: &Facts, leaving: &Member) -> Option<String> {
+    let missing = Totals::of(identity, facts).ok()?.missing(identity.handle.index()).ok()?;
     let (lacks, name) = (super::status::counted(missing, "attachment"), &leaving.name);
     let why = "sends nothing once it is removed: if it still runs, wait for rhizome status";
-    Ok((missing > 0).then(|| format!("this device lacks {lacks}, and {name} {why}")))
+    (missing > 0).then(|| format!("this device lacks {lacks}, and {name} {why}"))
 }
 
 /// Devices hear where a cloud peer is from each other, and from no cloud peer: those that met only
