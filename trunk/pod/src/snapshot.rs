@@ -32,7 +32,7 @@ use rhizome_engine::{
 use rhizome_identity::DeviceId;
 use rhizome_log::ChainPosition;
 use rhizome_replica::{
-    Command, LogStatus, Manifest, Outcome, PinPurpose, PinSet, Replica, block_bytes,
+    Access, Command, LogStatus, Manifest, Outcome, PinPurpose, PinSet, Replica, block_bytes,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -107,13 +107,11 @@ async fn cut_above(identity: &Identity, held: Arc<[LogStatus]>) -> Result<Option
             return Err(ApiError::new(Problem::NOT_CONFIRMED, message).saved().hint(hint));
         }
         let index = Arc::clone(&identity.handle.index);
-        let cut = identity
-            .handle
-            .look(move |replica, access| Cut::of(replica, access, &*index.as_it_is()));
         // Devices seal the place at which they stand, so they are asked before they move on.
-        let (cut, asked) = tokio::join!(biased; cut, identity.handle.command(Command::Seal));
-        asked?;
-        if let Some(cut) = cut? {
+        let cut = move |replica: &Replica, access: &Access<'_, '_>| {
+            Cut::of(replica, access, &*index.as_it_is())
+        };
+        if let Some(cut) = identity.handle.seal_and_look(cut).await? {
             return Ok(Some(cut));
         }
     }

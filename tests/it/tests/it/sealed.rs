@@ -1,6 +1,6 @@
 //! Devices that hold keys compare what they come to; one that lies in a drawer is not waited for.
 
-use crate::support::{Node, PATIENCE, World, add_peer, household, link, until};
+use crate::support::{Node, PATIENCE, World, add_peer, household, link, lone_laptop, until};
 use rhizome_api::device::AwayRequest;
 use rhizome_api::{DeviceAway, DeviceKind, DeviceList, Empty, SnapshotCreate, SnapshotList};
 use serde_json::json;
@@ -64,4 +64,27 @@ async fn a_checkpoint_is_sealed_by_those_who_are_there_and_not_away_for_long() {
     until("the phone counts as here", PATIENCE, here).await;
     let sealed = laptop.ask::<SnapshotList>(&Empty {}).await.snapshots;
     assert!(sealed.iter().any(|one| one.sealed), "{sealed:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_lone_device_seals_each_checkpoint_while_it_is_written_to() {
+    let world = World::new();
+    let laptop = lone_laptop(&world).await;
+    laptop.commit("notes/0", json!({})).await;
+    let write = async |path: &str| {
+        for n in 0_u64.. {
+            laptop.set(path, json!({ "n": n })).await;
+        }
+    };
+    let writes = async { tokio::join!(write("notes/1"), write("notes/2"), write("notes/3")) };
+    let checkpoints = async {
+        for _ in 0..20 {
+            let made = laptop.ask::<SnapshotCreate>(&Empty {}).await;
+            assert!(made.snapshot.sealed, "{made:?}");
+        }
+    };
+    tokio::select! {
+        _ = writes => unreachable!("they go on"),
+        () = checkpoints => {}
+    }
 }

@@ -21,7 +21,7 @@ mod prune;
 mod reopen;
 mod waiters;
 
-pub use ask::Ask;
+pub use ask::{Ask, Look};
 pub use backlog::{Backlog, Brake};
 pub use prune::PruneOutcome;
 pub use waiters::Waiter;
@@ -41,7 +41,7 @@ use rhizome_engine::{Done, Engine, EngineError, Work};
 use rhizome_identity::{DeviceId, IdentityId};
 use rhizome_log::{Index, Overlay};
 use rhizome_replica::{
-    Access, CloseReason, Effect, Input, JournalStart, Message, Outcome, Ticket, Write,
+    Access, CloseReason, Command, Effect, Input, JournalStart, Message, Outcome, Ticket, Write,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -286,7 +286,11 @@ impl Actor {
     /// the disk refuses what came with it.
     fn turn(&mut self, mut asks: Vec<Ask>) -> Result<(), EngineError> {
         let opened = self.mend_index()?.then_some(Input::Opened);
-        let looks: Vec<Ask> = asks.extract_if(.., |ask| matches!(ask, Ask::Look(_))).collect();
+        let is_look = |ask: &mut Ask| matches!(ask, Ask::Look(_) | Ask::Seal(_));
+        let looks: Vec<Ask> = asks.extract_if(.., is_look).collect();
+        if looks.iter().any(|ask| matches!(ask, Ask::Seal(_))) {
+            asks.push(Ask::Command(Command::Seal, oneshot::channel().0));
+        }
         self.batch(asks, opened).or_else(|error| {
             self.recover(error)?;
             // What it has to say itself waits, too, while its disk takes nothing.
@@ -300,7 +304,7 @@ impl Actor {
         let mut overlay = Overlay::new(&*self.index);
         let access = Access { index: &mut overlay, blocks: &self.journal };
         for ask in looks {
-            if let Ask::Look(look) = ask {
+            if let Ask::Look(look) | Ask::Seal(look) = ask {
                 look(self.engine.replica(), &access);
             }
         }
@@ -430,7 +434,8 @@ impl Actor {
             }
             Ask::Order(news) => Some(Input::Order(news)),
             Ask::Graft(run) => Some(Input::Graft(run)),
-            Ask::Look(_) | Ask::Until(_) | Ask::Prune(..) | Ask::Edit(_) | Ask::Close => None,
+            Ask::Look(_) | Ask::Seal(_) | Ask::Until(_) => None,
+            Ask::Prune(..) | Ask::Edit(_) | Ask::Close => None,
         }
     }
 

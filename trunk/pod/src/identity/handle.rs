@@ -2,7 +2,7 @@
 
 use crate::documents::edit_lock::EditLock;
 use crate::documents::field_indexes::UnderWay;
-use crate::identity::actor::{Ask, Backlog, Brake, PruneOutcome, Waiter};
+use crate::identity::actor::{Ask, Backlog, Brake, Look, PruneOutcome, Waiter};
 use crate::identity::resilient_index::ResilientIndex;
 use crate::listeners::echo::Echo;
 use crate::listeners::registry::Registry;
@@ -294,12 +294,28 @@ impl Handle {
         &self,
         look: impl FnOnce(&Replica, &Access<'_, '_>) -> T + Send + 'static,
     ) -> Result<T, AskError> {
+        self.look_by(Ask::Look, look).await
+    }
+
+    /// Has the replica seal a place, and looks at it there, whoever writes meanwhile.
+    pub async fn seal_and_look<T: Send + 'static>(
+        &self,
+        look: impl FnOnce(&Replica, &Access<'_, '_>) -> T + Send + 'static,
+    ) -> Result<T, AskError> {
+        self.look_by(Ask::Seal, look).await
+    }
+
+    async fn look_by<T: Send + 'static>(
+        &self,
+        ask: fn(Look) -> Ask,
+        look: impl FnOnce(&Replica, &Access<'_, '_>) -> T + Send + 'static,
+    ) -> Result<T, AskError> {
         let (reply, answer) = oneshot::channel();
         let look = Box::new(move |replica: &Replica, access: &Access<'_, '_>| {
             // Whoever asked may have given up; then nobody needs the answer.
             let _ = reply.send(look(replica, access));
         });
-        self.send(Ask::Look(look)).await?;
+        self.send(ask(look)).await?;
         answer.await.map_err(|_| self.closed())
     }
 

@@ -34,6 +34,8 @@ pub enum Ask {
     Audit(DeviceId, Vec<Cid>, mpsc::Sender<usize>),
     /// Look at the replica.
     Look(Look),
+    /// Seal the place at which the replica stands after this batch, and look at it there.
+    Seal(Look),
     /// Say when something holds of the replica.
     Until(Waiter),
     /// A peer connected.
