@@ -91,7 +91,8 @@ async fn nobody_is_made_a_voter_while_most_of_the_present_ones_are_off() {
     // One that is removed meanwhile still votes, but nobody is sent to look for it.
     let device = "desk".to_owned();
     let request = LostRequest { confirm: Some(device.clone()), device, ..LostRequest::default() };
-    laptop.ask::<DeviceLost>(&request).await;
+    let cautions = laptop.ask::<DeviceLost>(&request).await.cautions;
+    assert!(cautions.iter().any(|one| one.contains("until cloud can be reached")), "{cautions:?}");
     let waiting = laptop.status().await.order.waiting;
     let is_awaited = |name: &str| waiting.iter().any(|one| one.for_whom == name);
     assert!(is_awaited("cloud") && !is_awaited("desk"), "{waiting:?}");

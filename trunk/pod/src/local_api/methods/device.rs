@@ -130,9 +130,11 @@ pub async fn lost(pod: &Pod, request: LostRequest) -> Result<LostAnswer, ApiErro
     };
     let mut steps = steps(&device, &facts);
     steps.extend(steps_here(&identity, member.id, reform.is_some()).await?);
+    let mut cautions = cautions(&identity, &facts, &member).await?;
+    cautions.extend(waits_for_voters(&facts, &member).filter(|_| reform.is_none()));
     let mut answer = LostAnswer {
         steps,
-        cautions: cautions(&identity, &facts, &member).await?,
+        cautions,
         device,
         done: false,
         needs_kit: alone.as_ref().err().map(|why| why.message.clone()),
@@ -328,6 +330,15 @@ fn may_be_cut_off(facts: &Facts, leaving: &Member) -> Option<String> {
     let (names, address) = (unmet.join(", "), facts.address(stays).unwrap_or("ADDRESS"));
     let unknown = format!("{names} may not know where {} is", stays.name);
     (!unmet.is_empty()).then(|| format!("{unknown}; there: rhizome peer add {}", word(address)))
+}
+
+/// A voter that is out of reach does not even help to confirm that it is gone.
+fn waits_for_voters(facts: &Facts, leaving: &Member) -> Option<String> {
+    let away = facts.voters_away().filter(|one| **one != leaving.id);
+    let away: Vec<String> = away.map(|one| facts.name(one)).collect();
+    let (names, until) = (away.join(", "), "nothing is confirmed, this removal included, until");
+    (facts.lacks_quorum() && !away.is_empty())
+        .then(|| format!("{until} {names} can be reached; if lost too: rhizome cluster reform"))
 }
 
 /// What a removal means for this device.
