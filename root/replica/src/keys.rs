@@ -386,6 +386,11 @@ impl ReplicaKeys {
         self.secrets.get(epoch)
     }
 
+    /// All of those.
+    pub fn secrets(&self) -> impl Iterator<Item = &EpochSecret> {
+        self.secrets.values()
+    }
+
     /// The epoch to write under.
     pub(crate) fn newest_epoch(&self) -> Option<EpochId> {
         self.newest

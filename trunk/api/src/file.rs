@@ -85,3 +85,29 @@ pub struct StoreAnswer {
     /// The value by which a document refers to it.
     pub reference: serde_json::Value,
 }
+
+/// Looks among files on the pod's computer for attachments that documents refer to and the pod
+/// lacks. Other files are not kept, and no document changes.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct MendRequest {
+    /// The files. One that cannot be read is passed over.
+    pub files: Vec<FileEnd>,
+}
+
+/// The end of a file.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct FileEnd {
+    /// The absolute path of the file.
+    pub from: String,
+    /// How many bytes at its end are meant.
+    pub bytes: u64,
+}
+
+/// What came of looking for attachments that were missing.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct MendAnswer {
+    /// How many are back.
+    pub mended: u64,
+    /// How many the pod still lacks.
+    pub missing: u64,
+}

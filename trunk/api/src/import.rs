@@ -1,5 +1,6 @@
 //! Bringing in what other platforms hold: plan, apply, report, undo.
 
+use crate::file::MendAnswer;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -204,6 +205,9 @@ pub struct ApplyAnswer {
     /// What the source seems to be instead, if nothing in it is of this kind.
     #[serde(default)]
     pub other_kind: Option<ImportKind>,
+    /// If the pod lacked attachments: what the items that were here already brought back.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mended: Option<MendAnswer>,
 }
 
 /// Takes an import back.

@@ -231,4 +231,6 @@ methods! {
     FileSave = "file.save": file::SaveRequest => file::SaveAnswer, file::SaveEvent;
     /// Stores a file that `file.save` wrote as an attachment again, here or in another pod.
     FileStore = "file.store": file::StoreRequest => file::StoreAnswer;
+    /// Makes attachments that are missing again, from the files that they were.
+    FileMend = "file.mend": file::MendRequest => file::MendAnswer;
 }

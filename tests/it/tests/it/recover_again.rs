@@ -3,7 +3,8 @@
 use crate::quota::limit;
 use crate::recover::{back_up, restore, restore_file, try_restore};
 use crate::support::{
-    Node, PATIENCE, World, add_peer, household, laptop_and_phone, link, random, try_link, until,
+    Node, PATIENCE, World, add_peer, household, laptop_and_phone, link, random, rhizome, try_link,
+    until,
 };
 use rhizome_api::device::LostRequest;
 use rhizome_api::import::ApplyRequest;
@@ -108,6 +109,55 @@ async fn a_backup_adds_the_attachments_that_a_full_host_lacked() {
     let again = RestoreRequest { words, file: Some(file), ..RestoreRequest::default() };
     let refused = other.stream::<RecoveryRestore>(&again).await.finish(|_| {}).await.unwrap_err();
     assert!(refused.message.contains("already"), "{refused:?}");
+}
+
+/// The restore changes the keys, and the documents refer to what was sealed before.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_export_and_the_notes_bring_back_the_attachments_that_a_full_host_lacked() {
+    let world = World::new();
+    let (mut laptop, other, cloud) = household(&world).await;
+    add_peer(&laptop, &cloud).await;
+    laptop.ordered_by(&["cloud"]).await;
+    limit(&cloud, 1 << 20).await;
+    let at = |name: &str| world.dir().join(name).display().to_string();
+    let run = |node: &Node, words: &[&str]| {
+        let done = rhizome(&node.dir, words).output().unwrap();
+        (done.status.code().unwrap(), String::from_utf8(done.stdout).unwrap())
+    };
+    let noise = || (0..60).flat_map(|_| random::<20_000>()).collect::<Vec<u8>>();
+    let long: String = noise().iter().map(|byte| format!("{byte:02x}")).collect();
+    let (first, second) = (noise(), noise());
+    let files = [
+        ("notes/a.md", &b"![](a.png)"[..]),
+        ("notes/a.png", &first),
+        ("notes/b.md", b"![](b.png)"),
+        ("notes/b.png", &second),
+        ("notes/long.md", long.as_bytes()),
+    ];
+    std::fs::create_dir(at("notes")).unwrap();
+    files.iter().for_each(|(name, bytes)| std::fs::write(at(name), bytes).unwrap());
+    run(&laptop, &["import", "markdown", &at("notes")]);
+    run(&laptop, &["export", &at("out")]);
+    laptop.settle(Durability::Committed).await;
+    crate::quota::has_all_changes(&laptop, "cloud").await;
+    let words = laptop.ask::<RecoveryKit>(&Empty {}).await.words;
+    laptop.kill();
+    assert_eq!(restore(&other, &cloud, &words, &["laptop"]).await.attachments_missing, 3);
+    let documents = run(&other, &["data", "export"]);
+
+    std::fs::write(at("out/notes/notes/b.png"), &first).unwrap();
+    std::fs::remove_file(at("out/notes/notes/long.md")).unwrap();
+    let (exit, said) = run(&other, &["data", "import", &at("out/documents.jsonl")]);
+    assert!(said.contains("1 missing attachment is back"), "{said}");
+    assert!(exit == 9 && said.contains("2 attachments are still missing"), "{exit}: {said}");
+    let (_, said) = run(&other, &["import", "markdown", &at("notes")]);
+    assert!(said.contains("2 missing attachments are back") && !said.contains("still"), "{said}");
+
+    assert_eq!(run(&other, &["data", "export"]), documents);
+    assert_eq!(run(&other, &["export", &at("again")]).0, 0);
+    for (name, bytes) in files {
+        assert!(std::fs::read(at(&format!("again/notes/{name}"))).unwrap() == bytes, "{name}");
+    }
 }
 
 /// Nothing in a backup says where the phone is.

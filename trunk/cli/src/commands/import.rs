@@ -7,7 +7,7 @@ use crate::{prompt, render};
 use clap::{Args, Subcommand};
 use rhizome_api::import::{ApplyEvent, ApplyRequest, ImportKind, PlanRequest, UndoRequest};
 use rhizome_api::{
-    ApiError, Empty, Exit, ImportApply, ImportList, ImportPlan, ImportUndo, Method, Status, word,
+    ApiError, Empty, Exit, ImportApply, ImportList, ImportPlan, ImportUndo, Method, word,
 };
 use rhizome_pod::Next;
 use std::path::PathBuf;
@@ -123,23 +123,7 @@ async fn bring(kind: ImportKind, args: SourceArgs, context: &Context) -> Result<
     if answer.imported + answer.updated > 0 {
         context.next_steps(&[(&list, "see them"), (&undo, "take it back")]);
     }
-    // They may as well be of another source, so this import has not failed.
-    if kind != ImportKind::Csv && answer.unchanged > 0 && lacks_attachments(context).await {
-        context.warn(STILL_MISSING);
-    }
     Ok(if answer.failed.is_empty() { Exit::Ok } else { Exit::Partial })
-}
-
-/// A note that is there already stays as it is, though its files may be lost. Whoever is told that
-/// all is here would throw the source away.
-const STILL_MISSING: &str = "attachments are missing here, maybe of this source: keep it. `rhizome \
-                             data files --to FOLDER` names the notes that lack one; such a note \
-                             comes back whole if it is deleted and imported again";
-
-async fn lacks_attachments(context: &Context) -> bool {
-    let Ok(client) = context.client().await else { return false };
-    let status = client.call::<Status>(&Empty {}).await;
-    status.is_ok_and(|(status, _)| status.storage.attachments_missing > 0)
 }
 
 async fn undo(args: UndoArgs, context: &Context) -> Result<Exit, ApiError> {

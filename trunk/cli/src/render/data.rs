@@ -9,7 +9,7 @@ use rhizome_api::data::{
     Aggregate, Change, ChangeKind, DeletedAnswer, Document, Explain, ExportAnswer, GetAnswer,
     HashAnswer, HistoryAnswer, LsAnswer, QueryAnswer, SearchAnswer, SettleAnswer, WriteAnswer,
 };
-use rhizome_api::file::SaveAnswer;
+use rhizome_api::file::{MendAnswer, SaveAnswer};
 use rhizome_api::text::EditAnswer;
 use rhizome_pod::DEFAULT_APP;
 use serde_json::Value;
@@ -184,17 +184,33 @@ pub(crate) fn exported(answer: &ExportAnswer) -> String {
 }
 
 /// What `data import` came to.
-pub(crate) fn imported(done: &Imported, look: &Look) -> String {
-    let mut said = format!("{} written", counted(done.written, "document", "documents"));
-    for (number, what) in [(done.unchanged, "unchanged"), (done.left, "different here")] {
+pub(crate) fn imported(imported: &Imported, look: &Look) -> String {
+    let mut said = format!("{} written", counted(imported.written, "document", "documents"));
+    for (number, what) in [(imported.unchanged, "unchanged"), (imported.left, "different here")] {
         if number > 0 {
             said += &format!(", {} {what}", count(number));
         }
     }
-    let mut out = crate::render::done(&format!("{said}."), look);
-    for refused in &done.refused {
+    let mut out = done(&format!("{said}."), look) + &mended(imported.mended, look);
+    for refused in &imported.refused {
         out += &clean_line(&format!("  refused {}: {}", refused.path, refused.why));
         out += "\n";
+    }
+    out
+}
+
+/// What an import did about attachments that were missing.
+pub(super) fn mended(answer: Option<MendAnswer>, look: &Look) -> String {
+    let MendAnswer { mended, missing } = answer.unwrap_or_default();
+    let mut out = String::new();
+    if mended > 0 {
+        let back = counted(mended, "missing attachment is", "missing attachments are");
+        out += &done(&format!("{back} back."), look);
+    }
+    if missing > 0 {
+        let still = counted(missing, "attachment is", "attachments are");
+        let still = look.paint(Tone::Attention, format!("{still} still missing"));
+        out += &format!("{still}; of which documents: rhizome data files --to FOLDER\n");
     }
     out
 }

@@ -95,6 +95,7 @@ pub(crate) fn report(answer: &ApplyAnswer, path: &str, look: &Look) -> String {
         span(answer.took_ms),
     );
     done(&summary, look)
+        + &super::data::mended(answer.mended, look)
         + &rest(answer.gone, answer.other_kind, path, look)
         + &losses("lost", &answer.losses, look)
         + &items("skipped", &answer.skipped, unlisted.skipped, look)

@@ -1,14 +1,16 @@
-//! Attachments as files again; `sealing` and `store` go the other way.
+//! Attachments as files again; `sealing`, `store` and `mend` go the other way.
 //!
 //! What is not on this device is asked of the others. A file never takes the place of another, and
 //! its name, which came from wherever it was imported, leads nowhere else. One that is in the
 //! folder already is not there twice, so whoever was interrupted says the same again.
 
+mod mend;
 mod patience;
 mod references;
 mod sealing;
 mod store;
 
+pub use mend::{Mending, mend};
 pub use patience::Patience;
 pub use sealing::Sealer;
 pub use store::store;

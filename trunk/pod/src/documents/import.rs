@@ -8,6 +8,7 @@ mod apply;
 mod attachments;
 mod folder;
 mod ledger;
+mod mend;
 mod scope;
 mod undo;
 mod value;

@@ -22,8 +22,8 @@ pub struct Totals {
     pub documents: u64,
     /// When one was changed last, by the clock of who did, in milliseconds since 1970.
     pub newest_ms: Option<u64>,
-    /// The first block of each attachment that they refer to.
-    attachments: BTreeSet<Cid>,
+    /// The first block of each attachment that they refer to, and the bytes of its contents.
+    attachments: BTreeMap<Cid, u64>,
 }
 
 /// Of which state something was counted: how far each log is held and effective, and the order.
@@ -60,7 +60,7 @@ impl Totals {
                 let mut found = Vec::new();
                 let fields = record.value.iter().flat_map(|fields| fields.values());
                 fields.for_each(|value| BlobRef::gather(value, &mut found));
-                totals.attachments.extend(found.into_iter().map(|blob| blob.link));
+                totals.attachments.extend(found.into_iter().map(|blob| (blob.link, blob.bytes)));
                 true
             })?;
         }
@@ -77,13 +77,20 @@ impl Totals {
 
     /// How many attachments begin with none of these blocks.
     pub fn not_among<'a>(&self, blocks: impl Iterator<Item = &'a Cid>) -> u64 {
-        let among: BTreeSet<&Cid> = blocks.filter(|cid| self.attachments.contains(cid)).collect();
+        let among: BTreeSet<&Cid> =
+            blocks.filter(|cid| self.attachments.contains_key(cid)).collect();
         (self.attachments.len() - among.len()) as u64
     }
 
     /// How many attachments are not on this device as a whole.
     pub fn missing(&self, index: &dyn Index) -> Result<u64, ApiError> {
-        let kept = pins::kept_of(index, self.attachments.iter().copied())?;
-        Ok((self.attachments.len() - kept.len()) as u64)
+        Ok(self.not_here(index)?.len() as u64)
+    }
+
+    /// Which those are, each with the bytes of its contents.
+    pub fn not_here(&self, index: &dyn Index) -> Result<Vec<(Cid, u64)>, ApiError> {
+        let kept = pins::kept_of(index, self.attachments.keys().copied())?;
+        let all = self.attachments.iter().map(|(link, bytes)| (*link, *bytes));
+        Ok(all.filter(|(link, _)| !kept.contains(link)).collect())
     }
 }

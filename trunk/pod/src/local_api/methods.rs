@@ -169,6 +169,7 @@ table! {
     bare ImportList => crate::documents::import::list;
     stream FileSave => crate::documents::attachments::save;
     plain FileStore => crate::documents::attachments::store;
+    plain FileMend => crate::documents::attachments::mend;
 }
 
 /// Answers the method called `name`. A bug in one answer ends that answer and nothing else.

@@ -12,9 +12,8 @@ use crate::progress::Progress;
 use crate::render;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use rhizome_api::data::{BatchRequest, GetRequest, Merge, Write};
-use rhizome_api::{
-    ApiError, DataBatch, DataGet, Empty, Envelope, ErrorCode, Exit, Problem, Status, schema_name,
-};
+use rhizome_api::file::MendAnswer;
+use rhizome_api::{ApiError, DataBatch, DataGet, Envelope, ErrorCode, Exit, Problem, schema_name};
 use rhizome_pod::Client;
 use rhizome_schema::json::check_numbers;
 use serde::{Deserialize, Serialize};
@@ -51,6 +50,9 @@ pub(crate) struct Imported {
     pub(crate) left: u64,
     /// Refused by the pod.
     pub(crate) refused: Vec<Refused>,
+    /// If the pod lacked attachments: what the documents that were there brought back.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) mended: Option<MendAnswer>,
     /// What helps against the first refusal that something helps against.
     #[serde(skip)]
     hint: Option<String>,
@@ -79,7 +81,6 @@ pub(super) async fn import(args: ImportArgs, context: &Context) -> Result<Exit, 
         replace: args.replace,
         batch: Vec::new(),
         bytes: 0,
-        has_left_files: false,
         done: Imported::default(),
     };
     let progress = Progress::new(context, "documents");
@@ -103,13 +104,12 @@ pub(super) async fn import(args: ImportArgs, context: &Context) -> Result<Exit, 
     }
     import.write().await?;
     progress.finish();
-    let warnings = Vec::from_iter(import.still_missing().await);
-    let is_whole = import.done.refused.is_empty() && warnings.is_empty();
-    warnings.iter().for_each(|warning| context.warn(warning));
-    let done = import.done;
+    let mut done = import.done;
+    done.mended = import.attachments.mend(&import.client).await?;
+    let is_whole = done.refused.is_empty() && done.mended.is_none_or(|it| it.missing == 0);
     if context.json {
         let (schema, data) = (schema_name(NAME), Some(&done));
-        context.print_json(&Envelope { schema, ok: true, data, error: None, warnings });
+        context.print_json(&Envelope { schema, ok: true, data, error: None, warnings: Vec::new() });
     } else {
         context.print(&render::data::imported(&done, &context.data));
     }
@@ -191,8 +191,6 @@ struct Import {
     replace: bool,
     batch: Vec<Document>,
     bytes: usize,
-    /// Whether a document was equal whose files were taken to be here, too.
-    has_left_files: bool,
     done: Imported,
 }
 
@@ -207,19 +205,6 @@ impl Import {
         self.bytes += bytes;
         self.batch.push(document);
         if self.batch.len() < DOCUMENTS_AT_ONCE { Ok(()) } else { self.write().await }
-    }
-
-    /// A document that is equal here stays as it is, though its file may be lost. Whoever is told
-    /// that all is here would throw the export away.
-    async fn still_missing(&self) -> Option<String> {
-        if !self.has_left_files {
-            return None;
-        }
-        let storage = self.client.call::<Status>(&Empty {}).await.ok()?.0.storage;
-        let warning = "attachments are missing here, maybe of this export: keep it. `rhizome data \
-                       files --to FOLDER` names the documents of an app that lack one; one that is \
-                       in this export comes back whole if it is deleted and imported again";
-        (storage.attachments_missing > 0).then(|| warning.to_owned())
     }
 
     async fn fields_here(&self, document: &Document) -> Result<Option<Value>, ApiError> {
@@ -245,12 +230,15 @@ impl Import {
             match here {
                 Some(mut here) if here == *fields => {
                     self.done.unchanged += 1;
-                    self.has_left_files |= self.attachments.has_any_of(&mut here);
+                    self.attachments.note_left(&mut here);
                 }
                 Some(here) if self.attachments.make_equal(client, fields, &here).await => {
                     self.done.unchanged += 1;
                 }
-                Some(_) if !self.replace => self.done.left += 1,
+                Some(mut here) if !self.replace => {
+                    self.done.left += 1;
+                    self.attachments.note_left(&mut here);
+                }
                 _ => missing.push(document),
             }
         }

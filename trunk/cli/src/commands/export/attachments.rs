@@ -5,12 +5,13 @@
 
 use super::target::{Target, unwritten};
 use crate::commands::snapshot::absolute;
-use rhizome_api::file::{Contents, StoreRequest};
-use rhizome_api::{ApiError, FileStore, Problem};
+use rhizome_api::file::{Contents, FileEnd, MendAnswer, MendRequest, StoreRequest};
+use rhizome_api::{ApiError, FileMend, FileStore, Problem};
 use rhizome_pod::Client;
 use rhizome_schema::{BLOB_KEY, BlobRef, json};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use std::collections::BTreeSet;
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, Write};
@@ -18,6 +19,9 @@ use std::path::{Component, Path, PathBuf};
 
 /// Its name.
 pub(super) const NAME: &str = "attachments.jsonl";
+
+/// Files of one request: it holds so many of the longest paths.
+const OFFERED_AT_ONCE: usize = 1_000;
 
 /// One attachment.
 #[derive(Deserialize, Serialize)]
@@ -35,6 +39,8 @@ pub(crate) struct Attachments {
     by_link: BTreeMap<String, Line>,
     /// What the pod made of each reference. Many notes show one picture.
     stored: BTreeMap<String, Value>,
+    /// Files of documents that the pod has, and how many bytes at their ends are the contents.
+    left: BTreeSet<(String, u64)>,
 }
 
 impl Attachments {
@@ -82,11 +88,30 @@ impl Attachments {
         Ok(list)
     }
 
-    /// Whether it has a file that these fields refer to.
-    pub(crate) fn has_any_of(&self, fields: &mut Value) -> bool {
-        let is_listed =
-            |(blob, _): &(BlobRef, _)| self.by_link.contains_key(&blob.link.to_string());
-        !self.by_link.is_empty() && references(fields).iter().any(is_listed)
+    /// Notes the files that a document refers to which stays as it is in the pod.
+    pub(crate) fn note_left(&mut self, fields: &mut Value) {
+        for (blob, _) in references(fields) {
+            if let Some(line) = self.by_link.get(&blob.link.to_string()) {
+                self.left.insert((line.file.clone(), blob.bytes));
+            }
+        }
+    }
+
+    /// Has the pod look among those for attachments that it lacks. Nothing if it lacks none.
+    pub(crate) async fn mend(&self, client: &Client) -> Result<Option<MendAnswer>, ApiError> {
+        let end = |(file, bytes): &(String, u64)| {
+            Ok(FileEnd { from: absolute(&self.folder.join(file))?, bytes: *bytes })
+        };
+        let files = self.left.iter().map(end).collect::<Result<Vec<_>, ApiError>>()?;
+        let mut all = MendAnswer::default();
+        for files in files.chunks(OFFERED_AT_ONCE) {
+            let (answer, _) = client.call::<FileMend>(&MendRequest { files: files.into() }).await?;
+            all = MendAnswer { mended: all.mended + answer.mended, ..answer };
+            if all.missing == 0 {
+                break;
+            }
+        }
+        Ok(Some(all).filter(|all| *all != MendAnswer::default()))
     }
 
     /// Has the pod store the files that fields refer to, and puts its references in place of those.

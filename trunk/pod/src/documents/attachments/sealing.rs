@@ -15,7 +15,7 @@ const KEEP_BYTES: usize = 16 << 20;
 /// Longest name and media type in a reference.
 const TEXT_BYTES_MAX: usize = 255;
 
-/// Seals under the newest keys of an identity.
+/// Seals under one secret of an identity.
 pub struct Sealer {
     identity: Arc<Identity>,
     runtime: runtime::Handle,
@@ -23,13 +23,21 @@ pub struct Sealer {
 }
 
 impl Sealer {
-    /// Fails on a device without keys.
+    /// Under the newest. Fails on a device without keys.
     pub fn new(identity: Arc<Identity>, runtime: runtime::Handle) -> Result<Self, ApiError> {
         let look = identity.handle.look(|replica, _| replica.keys().newest_secret().cloned());
         let secret = runtime.block_on(look)?.ok_or_else(|| {
             ApiError::new(Problem::LOCKED, "this device holds no keys and stores no attachments")
         })?;
-        Ok(Self { identity, runtime, secret })
+        Ok(Self::under(identity, runtime, secret))
+    }
+
+    pub(super) fn under(
+        identity: Arc<Identity>,
+        runtime: runtime::Handle,
+        secret: EpochSecret,
+    ) -> Self {
+        Self { identity, runtime, secret }
     }
 
     /// Begins one tree.

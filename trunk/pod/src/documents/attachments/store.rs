@@ -39,13 +39,12 @@ fn read(request: &StoreRequest, mut take: impl FnMut(&[u8])) -> Result<(), ApiEr
         let message = format!("file {} cannot be read: {error}", request.from);
         ApiError::new(Problem::LOCAL_FILE, message)
     };
-    let (mut file, mut hash) = (end_of(request).map_err(unread)?, Sha256::new());
-    while let piece @ [_, ..] = file.fill_buf().map_err(unread)? {
+    let mut hash = Sha256::new();
+    let take = &mut |piece: &[u8]| {
         hash.update(piece);
         take(piece);
-        let bytes = piece.len();
-        file.consume(bytes);
-    }
+    };
+    end_of(&request.from, request.bytes).and_then(|end| pour(end, take)).map_err(unread)?;
     if HEXLOWER.encode(&hash.finalize()) == request.sha256 {
         return Ok(());
     }
@@ -53,13 +52,24 @@ fn read(request: &StoreRequest, mut take: impl FnMut(&[u8])) -> Result<(), ApiEr
     Err(ApiError::new(Problem::INVALID, message))
 }
 
-fn end_of(request: &StoreRequest) -> io::Result<impl BufRead> {
-    let about = fs::metadata(&request.from)?;
+/// Hands out all that is left to read.
+pub(super) fn pour(mut from: impl BufRead, take: &mut dyn FnMut(&[u8])) -> io::Result<()> {
+    while let piece @ [_, ..] = from.fill_buf()? {
+        take(piece);
+        let bytes = piece.len();
+        from.consume(bytes);
+    }
+    Ok(())
+}
+
+/// So many bytes at the end of a file.
+pub(super) fn end_of(path: &str, bytes: u64) -> io::Result<impl BufRead + use<>> {
+    let about = fs::metadata(path)?;
     // Opening a pipe would wait for ever.
     if !about.is_file() {
         return Err(io::Error::other("it is no regular file"));
     }
-    let mut file = File::open(&request.from)?;
-    file.seek(SeekFrom::Start(about.len().saturating_sub(request.bytes)))?;
-    Ok(BufReader::with_capacity(PIECE_BYTES, file.take(request.bytes)))
+    let mut file = File::open(path)?;
+    file.seek(SeekFrom::Start(about.len().saturating_sub(bytes)))?;
+    Ok(BufReader::with_capacity(PIECE_BYTES, file.take(bytes)))
 }

@@ -3,8 +3,8 @@
 use super::attachments::Attachments;
 use super::ledger::{self, BatchRow, ItemRow, Ledger};
 use super::{
-    Job, LISTED_MAX, fields_of, fingerprint, importer, is_contested, losses, other_kind, scope,
-    unlisted, value,
+    Job, LISTED_MAX, fields_of, fingerprint, importer, is_contested, losses, mend, other_kind,
+    scope, unlisted, value,
 };
 use crate::DEFAULT_APP;
 use crate::clock;
@@ -87,7 +87,8 @@ pub fn apply(
         }
     }
     writing.finish(total > 0)?;
-    Ok(writing.answer(since))
+    let mended = mend::mend(job, (&*source, &mut import), &plan, &|| events.is_closed())?;
+    Ok(ApplyAnswer { mended, ..writing.answer(since) })
 }
 
 /// Tells now and then how far the look at the source is, and ends it once nobody listens.
@@ -381,6 +382,7 @@ impl Writing<'_> {
             took_ms: u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX),
             gone: self.gone,
             other_kind: self.other_kind,
+            mended: None,
         }
     }
 }

@@ -1,0 +1,41 @@
+//! Attachments that were lost since an earlier import, from the items that stay as they are.
+
+use super::Job;
+use crate::documents::attachments::Mending;
+use rhizome_api::ApiError;
+use rhizome_api::file::MendAnswer;
+use rhizome_import::{Action, Import, Plan, SkipReason, Source};
+use std::sync::Arc;
+
+/// Looks for them until `is_stopped`. Nothing where none was missing, or no item was there before.
+pub fn mend(
+    job: &Job,
+    (source, import): (&dyn Source, &mut Import<'_>),
+    plan: &Plan,
+    is_stopped: &dyn Fn() -> bool,
+) -> Result<Option<MendAnswer>, ApiError> {
+    let stays = |action: &Action| matches!(action, Action::Same | Action::Skip(SkipReason::Edited));
+    let mut items = plan.items.iter().filter(|item| stays(&item.action)).peekable();
+    if items.peek().is_none() {
+        return Ok(None);
+    }
+    let mut mending = Mending::begin(Arc::clone(&job.identity), job.runtime.clone())?;
+    if mending.is_done() {
+        return Ok(None);
+    }
+    while let Some(item) = items.next().filter(|_| !mending.is_done() && !is_stopped()) {
+        let Ok(item) = import.read_item(item) else { continue };
+        for file in &item.attachments {
+            mending
+                .offer(file.bytes, &|take| source.stream(&file.path, file.bytes, take).is_ok())?;
+        }
+        // One that was too long for its document became an attachment.
+        for text in item.fields.values().filter_map(|field| field.as_text()) {
+            mending.offer(text.len() as u64, &|take| {
+                take(text.as_bytes());
+                true
+            })?;
+        }
+    }
+    Ok(Some(mending.end()))
+}
