@@ -98,6 +98,10 @@ impl Clock {
     /// to the greatest one there is, and nothing could be later than anything else any more.
     pub const FAR: Self = Self(1 << 62);
 
+    /// After this counter a writer goes on with the next millisecond: it gives the microseconds
+    /// of server times, which must rise also while the time here is behind the clock.
+    pub const COUNTER_MAX: u16 = 999;
+
     /// The clock at the start of a millisecond.
     #[must_use]
     pub const fn at_ms(ms: u64) -> Self {

@@ -140,7 +140,11 @@ impl Replica {
     /// unless that runs far ahead.
     pub(crate) fn next_clock(&self, now_ms: u64) -> Clock {
         let limit = Clock::at_ms(now_ms.saturating_add(CLOCK_AHEAD_MS_MAX));
-        Clock::at_ms(now_ms).max(self.clock.next().min(limit))
+        let next = match self.clock.counter() < Clock::COUNTER_MAX {
+            true => self.clock.next(),
+            false => Clock::at_ms(self.clock.ms() + 1).max(self.clock),
+        };
+        Clock::at_ms(now_ms).max(next.min(limit))
     }
 
     /// Heads of the app's other logs that `log` does not depend on yet.

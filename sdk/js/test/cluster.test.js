@@ -21,6 +21,17 @@ test('of very many writes at once a listener hears the first ones and the last',
   await close();
 });
 
+test('server times go on rising after a clock was put right', async () => {
+  const { a, time, close } = await testCluster({ devices: 1 });
+  await a.doc('posts/ahead').set({});
+  time.pass(-60_000);
+  const ids = Array.from({ length: 1_100 }, (_, n) => `${9_999 - n}`);
+  await Promise.all(ids.map((id) => a.doc(`posts/${id}`).set({ at: serverTime() })));
+  const posts = await a.collection('posts').orderBy('at').get();
+  assert.deepEqual(posts.map(({ id }) => id), ids);
+  await close();
+});
+
 test('what two devices write while they are apart merges', async () => {
   const { a, b, net, close } = await testCluster({ seed: 42 });
   await a.doc('todos/1').set({ text: 'milk', done: false });

@@ -68,7 +68,7 @@ impl Writer<'_> {
     /// than those it knew of: also within a millisecond, and behind a clock that is ahead.
     pub(crate) fn server_time(&self) -> Timestamp {
         let begun = Timestamp::at_ms(self.hlc.ms()).micros;
-        let within = i64::from(self.hlc.counter().min(999));
+        let within = i64::from(self.hlc.counter().min(Clock::COUNTER_MAX));
         Timestamp { micros: begun - begun % 1_000 + within }
     }
 
