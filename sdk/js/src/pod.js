@@ -2,6 +2,7 @@
 
 import { Connection, OPEN } from './connection.js';
 import { RhizomeError, told } from './error.js';
+import { Fairness } from './fair.js';
 import { GroupCommit } from './group-commit.js';
 import { soon } from './isolated.js';
 import { parse } from './values.js';
@@ -69,6 +70,9 @@ export class Pod {
   /** Who waits for a transaction, by its number. */
   #awaits = new Map();
 
+  /** Whoever needs the same course of things at any speed takes it away. */
+  fairness = new Fairness();
+
   /** Hears why the disk did not keep something, also what other devices sent. */
   refused = () => {};
 
@@ -107,7 +111,8 @@ export class Pod {
    * before that, and may have the disk keep it with the rest.
    */
   ask(method, request, answered) {
-    return this.#requests.ask({ method, request, answered });
+    const answer = this.#requests.ask({ method, request, answered });
+    return this.fairness?.behind(answer) ?? answer;
   }
 
   /** A promise of its answer for each request. */

@@ -457,3 +457,24 @@ test('an instance waits for the folder that another one is still closing', async
   assert.throws(() => late.delete(doc(second, 'notes/7')), { code: 'invalid-argument' });
   await Promise.all([ended, terminate(second)]);
 });
+
+test('timers have their turn while a program awaits one answer after the other', async (t) => {
+  const job = doc(instance(t), 'jobs/one');
+  await getDoc(job);
+  setTimeout(() => setDoc(job, { done: true }), 5);
+  let polls = 0;
+  while (!(await getDoc(job)).exists()) assert.ok((polls += 1) < 100_000, 'the timer never comes');
+});
+
+test('results of a listener share the snapshots of documents that stayed as they were', async (t) => {
+  const [db, heard] = [instance(t), []];
+  await Promise.all(['a', 'b'].map((id) => setDoc(doc(db, `notes/${id}`), { n: 0 })));
+  const all = query(collection(db, 'notes'), firestore.limit(Infinity));
+  await new Promise((resolve) => onSnapshot(all, ({ docs }) => resolve(heard.push(docs))));
+  await setDoc(doc(db, 'notes/b'), { n: 1 });
+  await disableNetwork(db);
+  await setDoc(doc(db, 'notes/b'), { n: 2 });
+  const [first, second, offline] = heard;
+  assert.ok(first[0] === second[0] && first[1].get('n') === 0 && second[1].get('n') === 1);
+  assert.deepEqual([first[0].metadata.fromCache, offline[0].metadata.fromCache], [false, true]);
+});

@@ -18,9 +18,11 @@ class Listener {
   #isPatient;
   #docs;
   #fromCache = false;
-  /** What was told last of the metadata, and of which documents that they were not saved. */
-  #metadata;
-  #pending = [];
+  /** What was told last: whether it may not be the newest, and which documents were not saved. */
+  #toldFromCache;
+  #pending = new Set();
+  /** The snapshot of each document, which results share for as long as it is true. */
+  #made = new WeakMap();
   /** Whether a document of the result has a pending server timestamp. */
   #hasStamps = false;
   /** A review is queued: one serves all writes that are over by then. */
@@ -99,32 +101,37 @@ class Listener {
     const changes = this.#saved();
     const isNews = !changes.every(isMetadata);
     this.#hasStamps = this.#docs.some(hasStamps);
-    if (isNews || this.#all) this.#tell(changes, isNews);
+    const isOtherwise = changes.length > 0 || this.#isFromCache !== this.#toldFromCache;
+    if (isNews || (this.#all && isOtherwise)) this.#tell(changes);
     if (isNews) inSync(this.#target.firestore);
   }
 
-  /** Tells the result; unless it `isNews`, only if its metadata are others than before. */
-  #tell(changes, isNews = true) {
+  get #isFromCache() {
+    return this.#fromCache || !this.#target.firestore._isOnline;
+  }
+
+  #tell(changes) {
     if (!this.#isOpen) return;
-    const snapshot = this.#snapshot(changes);
     if (this.#all) {
-      this.#pending = (snapshot._docs ?? []).map(({ metadata }) => metadata.hasPendingWrites);
-      const metadata = JSON.stringify([snapshot, ...(snapshot._docs ?? [])].map((one) => one.metadata));
-      if (!isNews && metadata === this.#metadata) return;
-      this.#metadata = metadata;
+      const pending = this.#docs.filter((doc) => isPending(this.#target.firestore, doc));
+      [this.#pending, this.#toldFromCache] = [new Set(pending.map(({ path }) => path)), this.#isFromCache];
     }
-    this.#observer.next?.(snapshot);
+    this.#observer.next?.(this.#snapshot(changes));
   }
 
   /** Brings documents up to date that are saved now, or not any more, and returns them as changes. */
   #saved() {
     const db = this.#target.firestore;
-    return this.#docs.flatMap((before, at) => {
-      const doc = hasStamps(before) ? withStamps(db, before) : before;
-      if (doc === before && (!this.#all || isPending(db, doc) === this.#pending[at])) return [];
+    const changes = [];
+    this.#docs.forEach((before, at) => {
+      const isNow = isPending(db, before);
+      const isOver = hasStamps(before) && !(isNow && db._serverTimestamps.hasAll(before));
+      const doc = isOver ? withStamps(db, before) : before;
+      if (doc === before && (!this.#all || isNow === this.#pending.has(doc.path))) return;
       this.#docs[at] = doc;
-      return { ...doc, kind: 'modified', before, old_index: at, new_index: at };
+      changes.push({ ...doc, kind: 'modified', before, old_index: at, new_index: at });
     });
+    return changes;
   }
 
   #snapshot(changes) {
@@ -132,8 +139,14 @@ class Listener {
     if (target instanceof DocumentReference) {
       return new DocumentSnapshot(target, this.#docs[0], this.#fromCache);
     }
-    const docs = this.#docs.map((doc) => documentOf(target, doc, this.#fromCache));
-    return new QuerySnapshot(target, docs, changes, this.#fromCache);
+    const [db, fromCache] = [target.firestore, this.#isFromCache];
+    const docs = this.#docs.map((doc) => {
+      const known = this.#made.get(doc)?.metadata;
+      const isTrue = known?.fromCache === fromCache && known.hasPendingWrites === isPending(db, doc);
+      if (!isTrue) this.#made.set(doc, documentOf(target, doc, fromCache));
+      return this.#made.get(doc);
+    });
+    return new QuerySnapshot(target, docs, changes, fromCache);
   }
 
   #fail(error) {

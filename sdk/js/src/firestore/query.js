@@ -132,10 +132,10 @@ export function orderBy(field, direction = 'asc') {
   });
 }
 
-/** Apps pass on what they were given: a number as text, or `undefined`, which is no limit. */
+/** Apps pass on what they were given: a number as text, or `undefined` or a number beyond all counting, which are no limit. */
 const limited = (type, last) => (given) => {
-  const count = given === undefined ? undefined : Number(given);
-  if (given !== undefined && !(Number.isInteger(count) && count > 0)) {
+  const count = given === undefined || given > Number.MAX_SAFE_INTEGER ? undefined : Number(given);
+  if (count !== undefined && !(Number.isInteger(count) && count > 0)) {
     throw invalid(`Function ${type}() requires a positive number, but it was: ${given}.`);
   }
   return new QueryLimitConstraint(type, (parts) => ({ ...parts, limit: count, last }));

@@ -74,6 +74,12 @@ export class ServerTimestamps {
     return held.filter((stamp) => stamp === held.find(({ names }) => isSameField(names, stamp.names)));
   }
 
+  /** Whether all that were found in a document are still pending. */
+  hasAll({ path, stamps }) {
+    const pending = this.#pending.get(path);
+    return stamps.every((stamp) => pending?.has(stamp));
+  }
+
   /** Calls `action` once those of all earlier writes are known, which mostly is at once. */
   whenKnown(action) {
     if (this.#queue.length === 0) action();

@@ -59,6 +59,7 @@ export async function testCluster({ app = 'org.example.test', devices = 2, seed 
   const cluster = { net, time, pods: [] };
   for (const name of NAMES.slice(1, devices)) pods.push(await first.twin(disk(), name));
   for (const [at, pod] of pods.entries()) {
+    pod.fairness = undefined;
     const rhizome = new Rhizome(pod);
     cluster.pods.push(rhizome);
     cluster[NAMES[at]] = rhizome.connect(app);
