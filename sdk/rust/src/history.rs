@@ -24,7 +24,8 @@ impl<T> DocumentRef<T> {
     pub async fn history(&self, limit: u64) -> Result<Vec<HistoryEntry>, Error> {
         self.may(Verb::Read)?;
         let (app, path) = self.named();
-        let request = HistoryRequest { app, path, limit: Some(limit.min(u32::MAX.into())) };
+        let limit = Some(limit.min(u32::MAX.into()));
+        let request = HistoryRequest { app, path, limit, before: None };
         Ok(ask!(self, history, look::<DataHistory>, request)?.entries)
     }
 

@@ -24,6 +24,7 @@ impl Replica {
     /// Says who changed a document, when, and on which device.
     pub(crate) fn history(&self, asked: HistoryRequest) -> Result<HistoryAnswer, ApiError> {
         let past = Past::of(&self.index, asked.app.clone(), &asked.path)?;
+        let changes = past.asked(&asked)?;
         let entries = self.look(|_, access| {
             let tell = |change: &Change| {
                 let replica = self.engine().replica();
@@ -36,7 +37,7 @@ impl Replica {
                     ..past.told(change, batch)
                 }
             };
-            past.asked(&asked).map(tell).collect()
+            changes.into_iter().map(tell).collect()
         });
         Ok(HistoryAnswer { path: asked.path, entries, earlier: past.earlier() })
     }

@@ -632,6 +632,9 @@ pub struct HistoryRequest {
     /// older ones.
     #[serde(default)]
     pub limit: Option<u64>,
+    /// Only those that are older than this change: its event, or the last six letters or more.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub before: Option<String>,
 }
 
 /// The history of a document.

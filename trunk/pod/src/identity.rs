@@ -96,6 +96,8 @@ pub struct Identity {
     /// When everything was last read and repaired; locked while that goes on.
     pub checked: tokio::sync::Mutex<Option<repair::Checked>>,
     damaged: AtomicBool,
+    /// Whether it was seen without a restore under way: none begins after that.
+    is_restored: AtomicBool,
     /// Holds the index's mark back for other appenders.
     pub fence: Fence,
     /// The group of voters, while this device is one of several.
@@ -144,6 +146,17 @@ impl Identity {
     /// Locks what the hosts have said of their room.
     pub fn full_hosts(&self) -> std::sync::MutexGuard<'_, BTreeMap<DeviceId, bool>> {
         self.full_hosts.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether its restore has not ended.
+    #[must_use]
+    pub fn is_half_restored(&self) -> bool {
+        if self.is_restored.load(Ordering::Relaxed) {
+            return false;
+        }
+        let is_half = self.home.meta().is_ok_and(|meta| meta.restoring.is_some());
+        self.is_restored.store(!is_half, Ordering::Relaxed);
+        is_half
     }
 
     /// Whether something on this disk is damaged, as far as is known.

@@ -58,9 +58,14 @@ impl Past {
     }
 
     /// The changes that a request asks for, newest first.
-    pub fn asked(&self, request: &HistoryRequest) -> impl Iterator<Item = &HistoryEntry> {
+    ///
+    /// # Errors
+    /// `NOT_FOUND` if there is no such change as they are to be older than.
+    pub fn asked(&self, request: &HistoryRequest) -> Result<Vec<&HistoryEntry>, ApiError> {
+        let end = request.before.as_ref().map_or(Ok(self.changes.len()), |it| self.place(it))?;
         let limit = request.limit.unwrap_or(HISTORY_DEFAULT).clamp(1, HISTORY_MAX);
-        self.changes.iter().rev().take(usize::try_from(limit).unwrap_or(usize::MAX))
+        let limit = usize::try_from(limit).unwrap_or(usize::MAX);
+        Ok(self.changes[..end].iter().rev().take(limit).collect())
     }
 
     /// A change as it is told, given what its event says. Who wrote it, and how far it has
@@ -93,16 +98,19 @@ impl Past {
         if request.event == CHECKPOINT && self.earlier() > 0 {
             return Ok(&[]);
         }
-        let is_meant = |change: &HistoryEntry| {
-            request.event.len() >= NAME_MIN && change.id.to_string().ends_with(&request.event)
-        };
-        let at = self.changes.iter().position(is_meant).ok_or_else(|| {
+        Ok(&self.changes[..=self.place(&request.event)?])
+    }
+
+    /// Where a change stands, named by the end of its event.
+    fn place(&self, event: &str) -> Result<usize, ApiError> {
+        let is_meant =
+            |one: &HistoryEntry| event.len() >= NAME_MIN && one.id.to_string().ends_with(event);
+        self.changes.iter().position(is_meant).ok_or_else(|| {
             let path = self.path.as_str();
-            let message = format!("`{path}` has no change `{}`", request.event);
+            let message = format!("`{path}` has no change `{event}`");
             let hint = command_for(&self.app, &format!("rhizome data history {}", word(path)));
             ApiError::new(Problem::NOT_FOUND, message).hint(hint)
-        })?;
-        Ok(&self.changes[..=at])
+        })
     }
 
     /// The write that brings the document back as the last of these changes had left it. One that

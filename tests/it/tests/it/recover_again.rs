@@ -192,6 +192,11 @@ async fn a_restore_that_was_given_up_for_linking_is_over() {
     let request = RestoreRequest { words, file: Some(file), ..RestoreRequest::default() };
     other.stream::<RecoveryRestore>(&request).await.finish(|_| {}).await.unwrap_err();
     assert!(other.status().await.storage.restoring);
+    let hint = other.get("notes/before").await.unwrap_err().hint.unwrap();
+    assert!(hint.contains("documents may be missing"), "{hint}");
+    let listed = rhizome(&other.dir, &["data", "ls"]).output().unwrap().stderr;
+    assert!(String::from_utf8(listed).unwrap().contains("documents may be missing"));
     link(&laptop, &other, DeviceKind::Laptop).await;
     assert!(!other.status().await.storage.restoring);
+    assert_eq!(other.get("notes/none").await.unwrap_err().hint.filter(|it| *it == hint), None);
 }

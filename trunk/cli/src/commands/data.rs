@@ -13,8 +13,8 @@ use crate::look::clean_line;
 use crate::progress::Progress;
 use crate::{parse, prompt, render};
 use arguments::{
-    ExportArgs, FilesArgs, LsArgs, QueryArgs, SearchArgs, SetArgs, UpdateArgs, WatchArgs,
-    WriteFlags,
+    ExportArgs, FilesArgs, HistoryArgs, LsArgs, QueryArgs, SearchArgs, SetArgs, UpdateArgs,
+    WatchArgs, WriteFlags,
 };
 use rhizome_api::data::{
     Aggregate, AggregateAnswer, AggregateRequest, DeleteRequest, DeletedRequest, ExportEvent,
@@ -63,15 +63,7 @@ pub(super) async fn perform(command: DataCommand, context: &Context) -> Result<E
         DataCommand::Query(args) => query(args, context).await?,
         DataCommand::Search(args) => search(args, context).await?,
         DataCommand::Watch(args) => watch(args, context).await?,
-        DataCommand::History(args) => {
-            let limit = args.limit;
-            let request = HistoryRequest { app: args.app.app, path: args.path, limit };
-            let answer = context.answer::<DataHistory>(&request, render::data::history).await?;
-            let shown = answer.entries.len() as u64;
-            if shown == limit.unwrap_or(HISTORY_DEFAULT) && shown < HISTORY_MAX {
-                context.say(&format!("There may be older ones: --limit {HISTORY_MAX}"));
-            }
-        }
+        DataCommand::History(args) => history(args, context).await?,
         DataCommand::Restore(args) => {
             let (wait, timeout_ms) = how_far(&args.write);
             let (app, path, event) = (args.app.app, args.path, args.change);
@@ -96,6 +88,18 @@ pub(super) async fn perform(command: DataCommand, context: &Context) -> Result<E
         }
     }
     Ok(Exit::Ok)
+}
+
+async fn history(args: HistoryArgs, context: &Context) -> Result<(), ApiError> {
+    let HistoryArgs { path, limit, before, app } = args;
+    let request = HistoryRequest { app: app.app, path, limit, before };
+    let answer = context.answer::<DataHistory>(&request, render::data::history).await?;
+    let is_full = answer.entries.len() as u64 == limit.unwrap_or(HISTORY_DEFAULT).min(HISTORY_MAX);
+    if let Some(last) = answer.entries.last().filter(|_| is_full) {
+        let last = render::data::short(&last.event);
+        context.say(&format!("There may be older ones: --before {last}"));
+    }
+    Ok(())
 }
 
 async fn ls(args: LsArgs, context: &Context) -> Result<(), ApiError> {

@@ -208,7 +208,7 @@ async fn a_history_that_may_be_longer_says_how_to_see_more() {
         &expect![[r#"
         CHANGE    WHEN                        DEVICE  DID  FIELDS  STATE
         12345678  now (1970-01-01T00:00:00Z)  laptop  set  null    saved here
-        2> There may be older ones: --limit 1000
+        2> There may be older ones: --before 12345678
         exit 0
     "#]],
     )

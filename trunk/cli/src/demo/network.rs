@@ -165,7 +165,7 @@ async fn tell(
     stage.story.fact(&format!("{field} was written by both: the {winner}'s is seen"));
     let kept = format::counted(seen.conflicts, "value is kept", "values are kept");
     stage.story.note(&format!("{kept} beside it: {loser}"));
-    let request = HistoryRequest { path: seen.path.clone(), limit: None, app: None };
+    let request = HistoryRequest { path: seen.path.clone(), ..HistoryRequest::default() };
     let history = stage.laptop.call::<DataHistory>(&request).await?;
     let yielded = history.entries.iter().find(|entry| entry.yielded);
     if let Some(entry) = yielded {

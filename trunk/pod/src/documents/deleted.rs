@@ -54,9 +54,9 @@ impl Identity {
     ) -> Result<Deleted, ApiError> {
         let mut deleted = Deleted { path, deleted_ms, ..Deleted::default() };
         let past = self.past(Some(app.to_owned()), &deleted.path)?;
-        let all = HistoryRequest::default();
+        let newest = past.asked(&HistoryRequest::default())?.into_iter();
         // The deletion may lie in a checkpoint, and an older change have come since.
-        let mut changes = past.asked(&all).skip_while(|change| change.summary != Summary::Delete);
+        let mut changes = newest.skip_while(|change| change.summary != Summary::Delete);
         let Some(last) = changes.next() else { return Ok(deleted) };
         deleted.by = Facts::of(self).await?.name(&last.log.author);
         let checkpoint = (past.earlier() > 0).then(|| CHECKPOINT.to_owned());

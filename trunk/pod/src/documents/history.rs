@@ -27,7 +27,7 @@ impl Identity {
         }
         let facts = Facts::of(self).await?;
         let past = self.past(request.app.clone(), &request.path)?;
-        let asked: Vec<_> = past.asked(&request).collect();
+        let asked = past.asked(&request)?;
         let opened = self.opened(asked.iter().map(|change| (change.log, change.seq))).await?;
         let mut entries = Vec::new();
         for (change, opened) in asked.into_iter().zip(opened) {

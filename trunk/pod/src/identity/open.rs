@@ -179,6 +179,7 @@ fn open_over(
         handle,
         hosted,
         checked: tokio::sync::Mutex::default(),
+        is_restored: AtomicBool::new(false),
         damaged: AtomicBool::new(is_damaged),
         had_index: mark.is_some() && !report.restarted,
         report,

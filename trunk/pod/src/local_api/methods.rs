@@ -33,7 +33,7 @@ use axum::body::Bytes;
 use axum::response::Response;
 use futures_util::FutureExt;
 use rhizome_api as api;
-use rhizome_api::{ApiError, Envelope, METHOD_NAMES, Method, Problem};
+use rhizome_api::{ApiError, Envelope, ErrorCode, METHOD_NAMES, Method, Problem};
 use std::future::Future;
 use std::panic::AssertUnwindSafe;
 use tracing::Instrument;
@@ -196,10 +196,26 @@ where
         Err(error) => return refuse(M::NAME, &error),
     };
     drop(body);
+    // Before, for the last documents may come while the answer is made.
+    let is_half_there = M::NAME.starts_with("data.") && is_half_restored(&pod);
+    let warnings = Vec::from_iter(is_half_there.then(|| HALF_RESTORED.to_owned()));
+    let may_lack =
+        |error: &ApiError| matches!(error.code, ErrorCode::NotFound | ErrorCode::Unavailable);
     match ask(pod, request).instrument(span::<M>()).await {
-        Ok(answer) => envelope(&Envelope::answer::<M>(answer, Vec::new())),
+        Ok(answer) => envelope(&Envelope::answer::<M>(answer, warnings)),
+        Err(error) if is_half_there && may_lack(&error) => {
+            refuse(M::NAME, &error.hint(HALF_RESTORED))
+        }
         Err(error) => refuse(M::NAME, &error),
     }
+}
+
+/// Said with all that is asked of documents meanwhile: some of them must not pass for all.
+const HALF_RESTORED: &str =
+    "rhizome recovery restore, as before: it has not ended, and documents may be missing";
+
+fn is_half_restored(pod: &Pod) -> bool {
+    pod.current().is_ok_and(|identity| identity.is_half_restored())
 }
 
 /// What somebody is told who asks for a method that there is not.

@@ -74,7 +74,6 @@ pub(super) async fn await_attachments(
         if last.0 != Some((missing, blocks, is_idle)) {
             last = (Some((missing, blocks, is_idle)), Instant::now());
             let total = totals.attachments();
-            // A client that went away does not stop a restore.
             let _ = events.try_send(RestoreEvent::Attachments { here: total - missing, total });
         } else if identity.inflow.silence(last.1) > if is_idle { OFFER_WAIT } else { SILENCE_MAX } {
             return Ok(());

@@ -107,7 +107,6 @@ async fn follow(
             let changes = if let Behind::By(changes) = now { changes } else { 0 };
             let device = address.to_owned();
             if changes > 0 || now == Behind::Silent {
-                // A client that went away does not stop a restore.
                 let _ = events.try_send(RestoreEvent::Waiting { device, changes });
             }
         }

@@ -25,7 +25,7 @@ pub(super) fn earlier_device(pod: &Pod, found: &Found) -> Option<DeviceId> {
     Some(home.keys().ok()?.device.signing.device_id())
 }
 
-/// Opens the identity, and makes it the one in use.
+/// Opens the identity. It is the one in use from now on, unless another one is, and whole.
 pub(super) async fn prepare(
     pod: &Pod,
     kit: &RecoveryKit,
@@ -34,6 +34,7 @@ pub(super) async fn prepare(
 ) -> Result<Arc<Identity>, ApiError> {
     let genesis = found.control.genesis();
     let home: IdentityHome = pod.inner.home.identity(&genesis.identity_id());
+    let in_use = pod.find_chosen().ok();
     if home.genesis().is_err() {
         let meta = IdentityMeta {
             name: name.to_owned(),
@@ -47,11 +48,11 @@ pub(super) async fn prepare(
     } else if home.meta().is_ok_and(|meta| meta.restoring.is_none())
         && !meets_again(pod, &home, found).await
     {
-        let message = "this identity is on this machine already";
-        let hint = format!("rhizome status. To look into this copy: {ELSEWHERE}");
-        return Err(ApiError::new(Problem::EXISTS, message).hint(hint));
+        return Err(here_already(pod, &home, found, in_use.as_ref()));
     }
-    pod.choose(&genesis.identity_id())?;
+    if in_use.is_none_or(|home| home.meta().is_ok_and(|meta| meta.restoring.is_some())) {
+        pod.choose(&genesis.identity_id())?;
+    }
     pod.admit(&home)?;
     let identity = pod.open(&home)?;
     if let Some(checkpoint) = found.of_backup.as_ref().filter(|_| !found.is_backup_void()) {
@@ -59,6 +60,37 @@ pub(super) async fn prepare(
     }
     take(&identity, &found.records).await?;
     Ok(identity)
+}
+
+/// Why an identity is not restored into a pod that has it.
+fn here_already(
+    pod: &Pod,
+    home: &IdentityHome,
+    found: &Found,
+    in_use: Option<&IdentityHome>,
+) -> ApiError {
+    if home.meta().is_ok_and(|meta| meta.hosted) {
+        let message = "this pod keeps an encrypted copy of the identity, and cannot read it, too";
+        return ApiError::new(Problem::EXISTS, message).hint(ELSEWHERE);
+    }
+    let state = found.control.state();
+    let known = earlier_device(pod, found).and_then(|me| state.device(&me));
+    let message = match known.is_some_and(|me| !me.is_live()) {
+        true => "this identity is on this machine already, as a device that was removed from it",
+        false => "this identity is on this machine already",
+    };
+    let look = match in_use.is_some_and(|in_use| in_use.folder_name() == home.folder_name()) {
+        true => "rhizome status".to_owned(),
+        false => format!("rhizome identity use {}", state.identity()),
+    };
+    let hint = format!("{look}. To look into this copy: {ELSEWHERE}");
+    ApiError::new(Problem::EXISTS, message).hint(hint)
+}
+
+/// Why a restore does not go on whose device was removed meanwhile: its key never counts again.
+pub(super) fn removed_here() -> ApiError {
+    let message = "this device was removed from the identity since its restore began";
+    ApiError::new(Problem::NOT_PERMITTED, message).hint(ELSEWHERE)
 }
 
 /// Whether anything has taken effect here.

@@ -8,7 +8,9 @@ use super::backup_check::{check_backup, no_checkpoint};
 use super::catch_up::catch_up_with;
 use super::checkpoint::read_checkpoint;
 use super::copies::Found;
-use super::folder::{NO_CHECKPOINT, earlier_device, has_begun, has_more, prepare, without_others};
+use super::folder::{
+    NO_CHECKPOINT, earlier_device, has_begun, has_more, prepare, removed_here, without_others,
+};
 use super::lost_devices::{back, named, recall, removed, retire};
 use super::source::Source;
 use super::{kit_keys, parse_kit};
@@ -31,7 +33,7 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, Cid};
 use rhizome_cluster::Certificate;
 use rhizome_engine::Checkpoint;
-use rhizome_identity::{ControlError, ControlRecord, DeviceId, RecoveryKit};
+use rhizome_identity::{ControlError, ControlRecord, DeviceId, IdentityId, RecoveryKit};
 use rhizome_replica::{Base, Command, CommandError, Outcome, ReplicaKeys, recovery_record};
 use serde_bytes::ByteBuf;
 use std::path::Path;
@@ -53,23 +55,17 @@ pub async fn restore(
     let may_go_without = request.file.is_some() && !request.offline;
     let of_host = [Problem::PEER_UNREACHABLE, Problem::PEER_REFUSED, Problem::NOT_CONFIRMED];
     let in_use = pod.find_chosen().ok().and_then(|home| home.genesis().ok());
-    let before =
-        in_use.as_ref().filter(|_| !request.dry_run).map(|it| it.identity_id().to_string());
+    let (before, is_dry) = (in_use.map(|genesis| genesis.identity_id()), request.dry_run);
     let mut error = match bring_back(pod, request, events).await {
-        Ok(answer) => {
-            let in_use_before = before.filter(|id| *id != answer.identity.id);
+        Ok((_, answer)) if is_dry => return Ok(answer),
+        Ok((id, answer)) => {
+            // Not before: who stops a restore goes on writing to the identity that was in use.
+            pod.choose(&id)?;
+            let in_use_before = before.filter(|before| *before != id).map(|id| id.to_string());
             return Ok(RestoreAnswer { in_use_before, ..answer });
         }
         Err(error) => error,
     };
-    // What is written next is not meant for an identity that is half there.
-    let is_half =
-        pod.find_chosen().is_ok_and(|home| home.meta().is_ok_and(|it| it.restoring.is_some()));
-    if let Some(genesis) = in_use.filter(|_| is_half)
-        && let Err(error) = pod.choose(&genesis.identity_id())
-    {
-        tracing::warn!(%error, "the identity that is not restored stays in use");
-    }
     if may_go_without && of_host.iter().any(|one| one.id == error.id) {
         let better = error.hint.take().map(|hint| format!("{hint}; else ")).unwrap_or_default();
         error = error.hint(format!("{better}the same with --offline: it reads the file alone"));
@@ -81,7 +77,7 @@ async fn bring_back(
     pod: &Pod,
     request: RestoreRequest,
     events: mpsc::Sender<RestoreEvent>,
-) -> Result<RestoreAnswer, ApiError> {
+) -> Result<(IdentityId, RestoreAnswer), ApiError> {
     let started = Instant::now();
     let kit = parse_kit(&request.words)?;
     let (mut source, mut found) = copy(pod, &kit, &request, &events).await?;
@@ -97,11 +93,11 @@ async fn bring_back(
         devices: found.devices(&keys),
         last_change_ms: checkpoint.as_ref().and_then(|(_, checkpoint)| newest_of(checkpoint)),
     };
-    // A client that went away does not stop a restore.
     let _ = events.send(told).await;
     let gone = named(&found, &keys, &request.retire, earlier_device(pod, &found))?;
     if request.dry_run {
-        return look_into(&source, &found, (&kit, called), &request, &events).await;
+        let answer = look_into(&source, &found, (&kit, called), &request, &events).await?;
+        return Ok((found.control.genesis().identity_id(), answer));
     }
     refuse_less(&found, &keys, &request, checkpoint.is_some())?;
     let mut identity = match prepare(pod, &kit, &found, &called).await {
@@ -111,7 +107,8 @@ async fn bring_back(
             let retired =
                 if gone.is_empty() { Vec::new() } else { retire(&identity, &kit, gone).await? };
             let answer = restored(&identity, &kit, &found, &events).await?;
-            return Ok(RestoreAnswer { retired, file_damaged: source.is_damaged(), ..answer });
+            let file_damaged = source.is_damaged();
+            return Ok((identity.id(), RestoreAnswer { retired, file_damaged, ..answer }));
         }
     };
     let takes_reform = apart::takes_reform(&identity, &found).await?;
@@ -145,7 +142,8 @@ async fn bring_back(
     let answer = restored(&identity, &kit, &found, &events).await?;
     let took_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
     let file_damaged = source.is_damaged();
-    Ok(RestoreAnswer { file_damaged, bytes, retired, hosts_not_asked, took_ms, ..answer })
+    let answer = RestoreAnswer { file_damaged, bytes, retired, hosts_not_asked, took_ms, ..answer };
+    Ok((identity.id(), answer))
 }
 
 /// What a dry run says of the identity that is `called` so.
@@ -420,6 +418,9 @@ async fn admission(
     };
     if control.state().is_live(&identity.handle.device) {
         return Ok(None);
+    }
+    if control.state().device(&identity.handle.device).is_some() {
+        return Err(removed_here());
     }
     let device = identity.home.keys()?.device;
     let me = identity.handle.device;

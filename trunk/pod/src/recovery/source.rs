@@ -296,7 +296,8 @@ impl Conversation {
         let heard = hear_unless_silent(&mut self.receiver, SILENCE_MAX).await;
         let silent = || {
             let message = format!("{} does not answer any more", self.address);
-            ApiError::new(Problem::PEER_UNREACHABLE, message)
+            let hint = "the same again, also with another host";
+            ApiError::new(Problem::PEER_UNREACHABLE, message).hint(hint)
         };
         match heard.ok_or_else(silent)?? {
             RecoverMessage::Refused { why } => {

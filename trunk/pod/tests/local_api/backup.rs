@@ -60,7 +60,13 @@ async fn beside_another_identity(bad: &Path, whole: &Path, words: &Secret) {
     let in_use = status(&owner).await.identity.map(|identity| identity.id);
     restore(&owner, bad, words).await.unwrap_err();
     assert_eq!(status(&owner).await.identity.map(|identity| identity.id), in_use);
-    assert_eq!(restore(&owner, whole, words).await.unwrap().in_use_before, in_use);
+    let restored = restore(&owner, whole, words).await.unwrap();
+    assert_eq!(restored.in_use_before, in_use);
+    assert_eq!(status(&owner).await.identity.unwrap().id, restored.identity.id);
+    let back = rhizome_api::identity::UseRequest { id: in_use.unwrap() };
+    owner.call::<rhizome_api::IdentityUse>(&back).await.unwrap();
+    let hint = restore(&owner, whole, words).await.unwrap_err().hint.unwrap();
+    assert!(hint.contains(&format!("identity use {}", restored.identity.id)), "{hint}");
 }
 
 /// All but attachments lies in a backup twice: whatever is damaged in one place is no loss.

@@ -56,6 +56,8 @@ async fn a_document_is_written_changed_read_and_deleted() {
     assert_eq!(kinds, ["merge", "update", "set"]);
     assert_eq!(history[1].fields["n"], json!({"$increment": 2}));
     assert!(history.iter().all(|entry| entry.device == "laptop" && entry.position.is_some()));
+    let older = HistoryRequest { before: Some(history[0].event.clone()), ..request.clone() };
+    assert_eq!(pod.call::<DataHistory>(&older).await.unwrap().entries.len(), 2);
 
     let request = DeleteRequest { path: "notes/a".into(), ..DeleteRequest::default() };
     pod.call::<DataDelete>(&request).await.unwrap();

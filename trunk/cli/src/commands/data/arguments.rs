@@ -374,6 +374,9 @@ pub(crate) struct HistoryArgs {
     /// How many at most, the newest first; 1000 is the most [default: 50].
     #[arg(long, value_name = "COUNT")]
     pub(crate) limit: Option<u64>,
+    /// Only those that are older than this change.
+    #[arg(long, value_name = "CHANGE")]
+    pub(crate) before: Option<String>,
     #[command(flatten)]
     pub(crate) app: AppFlag,
 }
