@@ -5,7 +5,7 @@
 //! release profile.
 
 use crate::Options;
-use crate::step::{Outcome, Step, all};
+use crate::step::{Outcome, Step, all, each};
 use std::ffi::OsString;
 use std::path::Path;
 
@@ -51,7 +51,13 @@ const PLANTED_SEEDS: u64 = 500;
 /// Builds the simulator, runs the listed seeds, then worlds of every kind.
 pub fn run(root: &Path, options: Options) -> Outcome {
     let steps = steps(&target(root), options);
-    all(&steps, root, options.long)
+    let (build, sweeps) = steps.split_at(1);
+    match all(build, root, options.long) {
+        // A night's run is to find all that it can.
+        Outcome::Passed if options.long && !options.stop => each(sweeps, root, true),
+        Outcome::Passed => all(sweeps, root, options.long),
+        other => other,
+    }
 }
 
 /// Builds the simulator with planted bugs, in a folder of its own, so that nothing built like that

@@ -174,6 +174,21 @@ pub fn all(steps: &[Step], root: &Path, long: bool) -> Outcome {
     passed(said)
 }
 
+/// Runs all `steps`, and fails with what those said that did.
+#[must_use]
+pub fn each(steps: &[Step], root: &Path, long: bool) -> Outcome {
+    let (mut said, mut failures) = (String::new(), Vec::new());
+    for step in steps {
+        match step.run(root, long) {
+            Outcome::Passed => {}
+            Outcome::Measured { figures } => said += &figures,
+            Outcome::Failed { output } => failures.push(output),
+            skipped @ Outcome::Skipped { .. } => return skipped,
+        }
+    }
+    if failures.is_empty() { passed(said) } else { Outcome::Failed { output: failures.join("\n") } }
+}
+
 /// The end of an output, beginning with a whole line.
 #[must_use]
 pub fn tail(output: &str) -> &str {
@@ -186,6 +201,14 @@ pub fn tail(output: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_step_runs_and_every_failure_is_told() {
+        let steps = ["echo on$0; false", "true", "echo tw$0; false"];
+        let steps = steps.map(|script| Step::program("sh").with(&["-c", script, "!"]));
+        let Outcome::Failed { output } = each(&steps, Path::new("."), false) else { panic!() };
+        assert!(output.contains("on!") && output.contains("tw!"), "{output}");
+    }
 
     #[test]
     fn a_silent_command_fails_when_it_warns() {
