@@ -35,7 +35,7 @@ impl Doc {
             path: path.clone(),
             fields: Arc::clone(record.value.as_ref()?),
             created_ms: record.created_ms,
-            updated_ms: record.updated_ms,
+            updated_ms: record.changed_ms(),
             pending: record.pending > 0,
             at: record.at,
             conflicts: record.conflicts.len(),

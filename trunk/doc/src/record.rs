@@ -70,7 +70,7 @@ pub struct Record {
     pub shared: BTreeMap<Vec<String>, Arc<[u8]>>,
     /// When it came into being (writer's clock, milliseconds).
     pub created_ms: u64,
-    /// When it last changed (writer's clock, milliseconds).
+    /// When the change was written that was folded last (writer's clock, milliseconds).
     pub updated_ms: u64,
     /// How many committed events changed it.
     pub changes: u64,
@@ -224,6 +224,16 @@ impl Record {
         self.changes += 1;
         (self.at, self.last) = (Some(at), Some((event.log, event.seq)));
         self
+    }
+
+    /// When it last changed, for people: an old change that comes late does not turn that back.
+    #[must_use]
+    pub fn changed_ms(&self) -> u64 {
+        let folded = self.pending_last.map(|stamp| (stamp.log, stamp.seq)).or(self.last);
+        let mut newest = None;
+        self.stamps.each(&mut |stamp| newest = newest.max(Some(stamp)));
+        let is_other = |one: &Stamp| Some((one.log, one.seq)) != folded && one.clock < Clock::FAR;
+        self.updated_ms.max(newest.filter(is_other).map_or(0, |stamp| stamp.clock.ms()))
     }
 
     /// How many edits marked something in its texts, which the fields do not show.

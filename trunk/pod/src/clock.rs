@@ -5,7 +5,11 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// Milliseconds since 1970.
 pub fn now_ms() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    millis(SystemTime::now())
+}
+
+fn millis(time: SystemTime) -> u64 {
+    let since = time.duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }
 
@@ -20,6 +24,11 @@ impl Moment {
     /// This one.
     pub fn now() -> Self {
         Self { steady: Instant::now(), wall: SystemTime::now() }
+    }
+
+    /// Milliseconds since 1970, had nobody set the clock since and the computer not slept.
+    pub fn steady_ms(&self) -> u64 {
+        millis(self.wall + self.steady.elapsed())
     }
 
     /// For how long the computer has slept since, or by how much its clock was put forward.

@@ -19,7 +19,7 @@ pub mod relink;
 pub use joining::{first_sync, join};
 
 use crate::api_error;
-use crate::clock;
+use crate::clock::{self, Moment};
 use crate::device_kind;
 use crate::identity::Identity;
 use crate::identity::device::describe;
@@ -110,8 +110,8 @@ pub fn resume(pod: &Pod) {
         match (Admitter::from_bytes(&bytes), pod.inner.link.open()) {
             (Ok(machine), Some(inputs)) => {
                 let (events, _) = mpsc::channel(INPUTS_MAX);
-                let (pod, _door) = (pod.clone(), Held::open(pod));
-                let admitting = Admitting { pod, identity, machine, events, _door };
+                let (pod, _door, begun) = (pod.clone(), Held::open(pod), Moment::now());
+                let admitting = Admitting { pod, identity, machine, events, _door, begun };
                 tokio::spawn(admitting.run_until_stopped(inputs));
             }
             (Err(error), _) => tracing::error!(%error, "cannot go on with a linking"),
@@ -142,8 +142,14 @@ pub async fn start_link(
         random: clock::random(),
     };
     let machine = Admitter::new(clock::now_ms(), &invite);
-    let admitting =
-        Admitting { pod: pod.clone(), identity: Arc::clone(&identity), machine, events, _door };
+    let admitting = Admitting {
+        pod: pod.clone(),
+        identity: Arc::clone(&identity),
+        machine,
+        events,
+        _door,
+        begun: Moment::now(),
+    };
     // On its own: whoever shows the code may go away while a device is being let in.
     let running = tokio::spawn(admitting.run_until_stopped(inputs));
     match running.await.map_err(|error| api_error::internal(&error))? {
@@ -251,9 +257,15 @@ struct Admitting {
     events: mpsc::Sender<LinkEvent>,
     /// The newcomer may be a page of this computer's browser.
     _door: Held,
+    begun: Moment,
 }
 
 impl Admitting {
+    /// A code ends while the computer sleeps, and though its clock is put back.
+    fn now_ms(&self) -> u64 {
+        self.begun.steady_ms().max(clock::now_ms())
+    }
+
     /// Runs to its end, or until the pod ends; then it goes on when the pod starts again.
     async fn run_until_stopped(self, inputs: mpsc::Receiver<DeskInput>) -> Option<AdmitterOutcome> {
         let pod = self.pod.clone();
@@ -266,7 +278,7 @@ impl Admitting {
     async fn run(mut self, mut inputs: mpsc::Receiver<DeskInput>) -> Option<AdmitterOutcome> {
         // Who spoke last in the exchange that took the code, and whose message is being answered.
         let (mut newcomer, mut speaker): (Option<Caller>, Option<Caller>) = (None, None);
-        let mut todo = self.machine.step(clock::now_ms(), AdmitterInput::Opened);
+        let mut todo = self.machine.step(self.now_ms(), AdmitterInput::Opened);
         let mut watched = true;
         let mut typed: Option<oneshot::Sender<Result<(), ApiError>>> = None;
         loop {
@@ -310,7 +322,7 @@ impl Admitting {
                         None => AdmitterInput::Declined,
                     },
                 },
-                () = until(self.machine.deadline()) => AdmitterInput::DeadlinePassed,
+                () = until(self.now_ms(), self.machine.deadline()) => AdmitterInput::DeadlinePassed,
                 news = news_of(&self.identity, self.machine.admitted_device()) => news,
                 // A code that nobody looks at any more is burned; an admission goes on.
                 () = self.events.closed(), if watched => {
@@ -318,7 +330,7 @@ impl Admitting {
                     AdmitterInput::Declined
                 }
             };
-            todo = self.machine.step(clock::now_ms(), input);
+            todo = self.machine.step(self.now_ms(), input);
         }
     }
 
@@ -337,7 +349,7 @@ impl Admitting {
                 }
                 AdmitterEffect::Admit(introduction) => {
                     let next = self.admit(&introduction).await;
-                    todo.extend(self.machine.step(clock::now_ms(), next));
+                    todo.extend(self.machine.step(self.now_ms(), next));
                 }
                 effect => self.perform(effect, peer).await,
             }
@@ -497,12 +509,9 @@ pub async fn control_log(identity: &Identity) -> Option<(ByteBuf, Vec<ByteBuf>)>
 }
 
 /// Resolves at a deadline, or never.
-async fn until(deadline_ms: Option<u64>) {
+async fn until(now_ms: u64, deadline_ms: Option<u64>) {
     match deadline_ms {
-        Some(at) => {
-            let left = at.saturating_sub(clock::now_ms());
-            tokio::time::sleep(Duration::from_millis(left)).await;
-        }
+        Some(at) => tokio::time::sleep(Duration::from_millis(at.saturating_sub(now_ms))).await,
         None => std::future::pending().await,
     }
 }

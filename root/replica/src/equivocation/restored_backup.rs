@@ -188,6 +188,6 @@ impl Replica {
             record.author() == me && revoked.is_some_and(Vec::is_empty)
         };
         let newest = self.newest_reform().filter(alone);
-        newest.is_some_and(|one| tick.now_ms.saturating_sub(one.clock() >> 16) < PAUSE_MS)
+        newest.is_some_and(|one| tick.now_ms.abs_diff(one.clock() >> 16) < PAUSE_MS)
     }
 }

@@ -527,3 +527,17 @@ fn a_transaction_never_yields_and_one_that_is_placed_too_late_has_no_effect() {
     replica.commit(&transfer(2, 2, 20, &[], 3));
     assert!(replica.show("notes/a").starts_with("{\"n\":2}"), "{}", replica.show("notes/a"));
 }
+
+#[test]
+fn an_old_change_that_comes_late_does_not_turn_back_when_a_document_changed() {
+    let mut replica = Replica::default();
+    replica.commit(&event(1, 1, 10, &[], body(&[set("n/a", r#"{"t":1}"#)])));
+    replica.commit(&event(1, 2, 900, &[], body(&[assign("n/a", "t", "2")])));
+    let old = event(2, 1, 20, &[(1, 1)], body(&[assign("n/a", "t", "3")]));
+    replica.pend(&old);
+    assert_eq!(replica.doc("n/a").unwrap().updated_ms, 900);
+    replica.settle(&old);
+    assert_eq!(replica.doc("n/a").unwrap().updated_ms, 900);
+    replica.commit(&event(2, 2, 950, &[(1, 2)], body(&[assign("n/a", "t", "4")])));
+    assert_eq!(replica.doc("n/a").unwrap().updated_ms, 950);
+}

@@ -31,7 +31,7 @@ impl Identity {
             let walk = Walk::new(self.handle.index(), &app, collection.as_ref(), None);
             walk.each_record(|path, record| {
                 if record.value.is_none() && !is_note(&app, &path) {
-                    found.push((record.updated_ms, path.as_str().to_owned()));
+                    found.push((record.changed_ms(), path.as_str().to_owned()));
                 }
                 true
             })

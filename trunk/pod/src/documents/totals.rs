@@ -56,7 +56,7 @@ impl Totals {
         for app in facts.apps() {
             Walk::new(identity.handle.index(), &app, None, None).each(|path, record| {
                 totals.documents += u64::from(!is_note(&app, &path));
-                totals.newest_ms = totals.newest_ms.max(Some(record.updated_ms));
+                totals.newest_ms = totals.newest_ms.max(Some(record.changed_ms()));
                 let mut found = Vec::new();
                 let fields = record.value.iter().flat_map(|fields| fields.values());
                 fields.for_each(|value| BlobRef::gather(value, &mut found));

@@ -13,6 +13,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Version of the file.
 const VERSION: u64 = 2;
 
+/// By so much a clock may be set back that was about right.
+const SET_BACK_MS_MAX: u64 = 10 * 60 * 1_000;
+
 /// What people call an identity, and how its devices are reached.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(default)]
@@ -122,6 +125,16 @@ fn name_of(removal: &OverruledRemoval) -> String {
 }
 
 impl IdentityMeta {
+    /// Leaves out when devices were heard by a clock that ran ahead: that would never be long ago.
+    /// It is not for saving, since the clock that is wrong may be the one of now.
+    pub fn forget_times_ahead(&mut self, now_ms: u64) {
+        let is_past = |ms: u64| ms <= now_ms.saturating_add(SET_BACK_MS_MAX);
+        self.heard_ms.retain(|_, ms| is_past(*ms));
+        self.heard_of.retain(|_, word| is_past(word.at_ms));
+        let told = self.heard_of.values_mut().map(|word| &mut word.at_ms);
+        self.heard_ms.values_mut().chain(told).for_each(|ms| *ms = now_ms.min(*ms));
+    }
+
     /// Notes that the person does not want a removal which did not hold.
     pub fn keep(&mut self, removal: &OverruledRemoval) {
         self.kept.insert(name_of(removal));
@@ -182,6 +195,15 @@ mod tests {
         let newer = String::from_utf8(first).unwrap().replacen('{', "{\"version\": 3,", 1);
         let newer = IdentityMeta::from_bytes(newer.as_bytes()).unwrap_err();
         assert!(matches!(newer, Unread::Newer(3)), "{newer:?}");
+    }
+
+    #[test]
+    fn a_device_that_was_heard_in_years_to_come_was_not_heard_just_now() {
+        let heard = |all: &[(&str, u64)]| all.iter().map(|(id, ms)| ((*id).into(), *ms)).collect();
+        let heard_ms = heard(&[("past", 5), ("soon", 1_010), ("far", u64::MAX)]);
+        let mut meta = IdentityMeta { heard_ms, ..IdentityMeta::default() };
+        meta.forget_times_ahead(10);
+        assert_eq!(meta.heard_ms, heard(&[("past", 5), ("soon", 10)]));
     }
 
     #[test]

@@ -110,6 +110,8 @@ pub struct Facts {
     pub pinned: Option<ChainPosition>,
     /// What people call things.
     pub meta: IdentityMeta,
+    /// When the identity was opened here.
+    pub opened_ms: u64,
     /// What reforms made void.
     pub fences: Fences,
     /// Who leads the voters, if there are several.
@@ -170,11 +172,8 @@ impl Facts {
     pub async fn of(identity: &Identity) -> Result<Self, ApiError> {
         let mut facts = identity.handle.look(Self::inside).await?;
         facts.meta = identity.home.meta().unwrap_or_default();
-        // What was noted by a clock that ran ahead was before this run, at the latest.
-        let now_ms = clock::now_ms();
-        let told = facts.meta.heard_of.values_mut().map(|word| &mut word.at_ms);
-        let ahead = facts.meta.heard_ms.values_mut().chain(told).filter(|ms| **ms > now_ms);
-        ahead.for_each(|heard_ms| *heard_ms = identity.opened_ms);
+        facts.meta.forget_times_ahead(clock::now_ms());
+        facts.opened_ms = identity.opened_ms;
         facts.leading = identity.order.leader().await;
         facts.connected = identity.links().keys().copied().collect();
         facts.missed = identity.missed().clone();
@@ -260,6 +259,7 @@ impl Facts {
             status,
             pinned: None,
             meta: IdentityMeta::default(),
+            opened_ms: 0,
             fences: replica.fences(),
             leading: None,
             of_another_order: None,

@@ -4,7 +4,7 @@ use super::long_control::whole_admission;
 use super::relink;
 use super::{INPUTS_MAX, refused, unreadable, until};
 use crate::api_error;
-use crate::clock;
+use crate::clock::{self, Moment};
 use crate::device_kind;
 use crate::documents::totals::Totals;
 use crate::home::IdentityMeta;
@@ -311,9 +311,10 @@ struct JoiningTask<'a> {
 
 impl JoiningTask<'_> {
     async fn run(&mut self) -> Result<(), ApiError> {
-        let mut input = NewcomerInput::Opened;
+        // A new computer may have its clock put right at any moment.
+        let (begun, mut input) = (Moment::now(), NewcomerInput::Opened);
         loop {
-            let mut todo = self.machine.step(clock::now_ms(), input);
+            let mut todo = self.machine.step(begun.steady_ms(), input);
             while !todo.is_empty() {
                 let mut more = Vec::new();
                 for effect in std::mem::take(&mut todo) {
@@ -327,7 +328,7 @@ impl JoiningTask<'_> {
                             }
                             self.joined = Some(stored?);
                             let stored = NewcomerInput::Stored;
-                            more.extend(self.machine.step(clock::now_ms(), stored));
+                            more.extend(self.machine.step(begun.steady_ms(), stored));
                         }
                         effect => self.perform(effect).await?,
                     }
@@ -340,11 +341,11 @@ impl JoiningTask<'_> {
                     Some(bytes) => NewcomerInput::Received(bytes),
                     _ => {
                         self.line = None;
-                        until(deadline).await;
+                        until(begun.steady_ms(), deadline).await;
                         NewcomerInput::DeadlinePassed
                     }
                 },
-                () = until(deadline) => {
+                () = until(begun.steady_ms(), deadline) => {
                     // What was not answered is said again over a new line: the trusted device may
                     // have started anew, and an old line would only be silent.
                     self.line = None;

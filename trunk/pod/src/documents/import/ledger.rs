@@ -352,14 +352,16 @@ impl Ledger {
 
 /// How new a file is at least that is newer than one which another device imported at `at_ms`, and
 /// which says that it was `changed` then. The clock there may have been behind, or ahead.
+/// Where all of it lies ahead, the clock here may be behind as well, and nothing is overwritten.
 fn newest_known(at_ms: u64, changed: Option<&Value>) -> Option<i64> {
     let changed_ms = match changed {
         Some(Value::Timestamp(changed)) => u64::try_from(changed.micros / 1_000).ok(),
         _ => None,
     };
     let latest_ms = clock::now_ms() + CLOCKS_DIFFER_MS;
-    let times = std::iter::once(at_ms).chain(changed_ms).filter(|ms| *ms <= latest_ms);
-    times.max().and_then(|ms| i64::try_from(ms).ok())
+    let times = std::iter::once(at_ms).chain(changed_ms);
+    let past = times.clone().filter(|ms| *ms <= latest_ms).max();
+    past.or(times.min()).and_then(|ms| i64::try_from(ms).ok())
 }
 
 /// By so much the clocks of two devices may differ that are both right.
@@ -379,5 +381,7 @@ mod tests {
         for wrong_ms in [now_ms - year_ms, now_ms + year_ms] {
             assert_eq!(newest_known(wrong_ms, Some(&changed)), Some(changed_ms));
         }
+        let ahead_ms = now_ms + year_ms;
+        assert_eq!(newest_known(ahead_ms, None), i64::try_from(ahead_ms).ok());
     }
 }

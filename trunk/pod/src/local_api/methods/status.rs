@@ -438,7 +438,7 @@ fn absent(facts: &Facts, now_ms: u64) -> Option<State> {
     let is_steady = |kind| matches!(kind, DeviceKind::CloudPeer | DeviceKind::HomeServer);
     let steady = facts.others().filter(|one| is_steady(one.kind) && !one.dormant);
     let absent = steady.filter(|one| facts.missed(&one.id).is_some());
-    let since = absent.filter_map(|one| Some((facts.there_ms(&one.id)?, &one.name)));
+    let since = absent.map(|one| (facts.there_ms(&one.id).unwrap_or(facts.opened_ms), &one.name));
     let (since_ms, name) = since.min().filter(|(heard, _)| heard + ABSENT_MS < now_ms)?;
     Some(State {
         is: StateWord::WaitingForDevice,
