@@ -1,36 +1,35 @@
-// A replica answers without waiting for anything. A program that awaits one answer after the other would
+// In Node a replica writes without waiting for anything. A program that awaits one write after the other would
 // never get to its timers, to its requests, or to what other devices send.
+//
+// Only answers to writes are held back: that to a read would be older than what listeners hear meanwhile.
 
-/** For how long answers are given without a turn of the event loop, in milliseconds. */
+import { isNode } from './platform.js';
+
+/** For how long writes are answered without a turn of the event loop, in milliseconds. */
 const BUSY_MS_MAX = 20;
 
-/** Lets the event loop have its turns between answers, which keep their order. */
+/** Tests of apps expect the same course of things on a slow machine as on a quick one, and may fake timers. */
+const later = isNode && globalThis.process.env.NODE_ENV !== 'test' ? globalThis.setImmediate : undefined;
+
+/** Lets the event loop have its turns between writes, whose answers keep their order. */
 export class Fairness {
-  /** Since when the loop has not turned, as far as is known. */
-  #busySince;
-  #turn;
+  /** Since when the loop has not turned, what resolves once it has, and its timer. */
+  #busy;
 
   /** The same answer: at once, or after a turn. */
   behind(answer) {
-    const now = performance.now();
-    if (this.#busySince === undefined) {
-      this.#busySince = now;
-      setTimeout(() => (this.#busySince = undefined)).unref?.();
-    } else if (now - this.#busySince > BUSY_MS_MAX && globalThis.MessageChannel) {
-      this.#turn ??= turn().then(() => {
-        this.#turn = undefined;
-        this.#busySince &&= performance.now();
-      });
-    }
-    return this.#turn ? Promise.all([answer, this.#turn]).then(([text]) => text) : answer;
+    if (!later) return answer;
+    const { since, turn, timer } = (this.#busy ??= this.#begin());
+    if (performance.now() - since < BUSY_MS_MAX) return answer;
+    timer.ref?.();
+    return Promise.all([answer, turn]).then(([text]) => text);
   }
-}
 
-/** By a message, which neither a test that fakes timers nor a hidden page holds up. */
-function turn() {
-  const { port1, port2 } = new MessageChannel();
-  return new Promise((resolve) => {
-    port1.onmessage = () => resolve(port1.close());
-    port2.postMessage(0);
-  });
+  #begin() {
+    let timer;
+    const turn = new Promise((resolve) => (timer = later(() => resolve((this.#busy = undefined)))));
+    // It keeps no program from ending, unless somebody waits for it.
+    timer.unref?.();
+    return { since: performance.now(), turn, timer };
+  }
 }

@@ -22,6 +22,9 @@ export function exit() {
   flushAll();
 }
 
+/** Whether the answer to a request may be left for later. */
+export const mayLinger = (method) => WRITES.has(method) && !isExiting;
+
 /** Requests on their way to a replica, which gets them in the order in which they were asked. */
 export class GroupCommit {
   #answer;

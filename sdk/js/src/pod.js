@@ -3,7 +3,7 @@
 import { Connection, OPEN } from './connection.js';
 import { RhizomeError, told } from './error.js';
 import { Fairness } from './fair.js';
-import { GroupCommit } from './group-commit.js';
+import { GroupCommit, mayLinger } from './group-commit.js';
 import { soon } from './isolated.js';
 import { parse } from './values.js';
 import { loadReplica } from './wasm.js';
@@ -112,7 +112,7 @@ export class Pod {
    */
   ask(method, request, answered) {
     const answer = this.#requests.ask({ method, request, answered });
-    return this.fairness?.behind(answer) ?? answer;
+    return this.fairness && mayLinger(method) ? this.fairness.behind(answer) : answer;
   }
 
   /** A promise of its answer for each request. */

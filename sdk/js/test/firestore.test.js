@@ -458,12 +458,15 @@ test('an instance waits for the folder that another one is still closing', async
   await Promise.all([ended, terminate(second)]);
 });
 
-test('timers have their turn while a program awaits one answer after the other', async (t) => {
+test('timers have their turn while a program awaits one write after the other', async (t) => {
   const job = doc(instance(t), 'jobs/one');
-  await getDoc(job);
-  setTimeout(() => setDoc(job, { done: true }), 5);
-  let polls = 0;
-  while (!(await getDoc(job)).exists()) assert.ok((polls += 1) < 100_000, 'the timer never comes');
+  let [writes, isDue] = [0, false];
+  await setDoc(job, { writes });
+  setTimeout(() => (isDue = true), 5);
+  while (!isDue) {
+    await setDoc(job, { writes });
+    assert.ok((writes += 1) < 5_000, 'the timer never comes');
+  }
 });
 
 test('results of a listener share the snapshots of documents that stayed as they were', async (t) => {
