@@ -9,8 +9,12 @@ const PAUSE_TIMES = 12;
 const PAUSE_GROWTH = 3;
 const PAUSE_MAX_MS = 5_000;
 
+/** A test may fake timers since. */
+const timerAtFirst = setTimeout;
+
 /** Transactions that got in each other's way begin again at different times. */
 export function backoff(attempt, tookMs) {
   const mostMs = (PAUSE_MS + PAUSE_TIMES * tookMs) * PAUSE_GROWTH ** (attempt - 1);
-  return new Promise((resolve) => setTimeout(resolve, Math.random() * Math.min(mostMs, PAUSE_MAX_MS)));
+  const ms = Math.random() * Math.min(mostMs, PAUSE_MAX_MS);
+  return new Promise((resolve) => new Set([timerAtFirst, setTimeout]).forEach((later) => later(resolve, ms)));
 }

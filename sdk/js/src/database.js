@@ -4,6 +4,7 @@ import { checkFunction, nameOf } from './arguments.js';
 import { Batch } from './batch.js';
 import { Collection, Query } from './collection.js';
 import { Document, DocumentRef } from './document.js';
+import { unheard } from './isolated.js';
 import { opaque } from './opaque.js';
 import { isMerelyKnown, step } from './results.js';
 import { transact } from './transaction.js';
@@ -96,8 +97,4 @@ export class Database {
     };
     return this.#rhizome.watch(asked, hear, fail);
   }
-}
-
-function unheard(error) {
-  throw error;
 }

@@ -2,6 +2,7 @@
 // moves in around the caret.
 
 import { RhizomeError } from './error.js';
+import { unheard } from './isolated.js';
 import { difference } from './text.js';
 
 /** How often, in milliseconds, it is asked what became of an edit while the pod does not answer. */
@@ -288,8 +289,4 @@ function leftOf(stretches, { at, delete: length, insert }) {
   const shift = insert.length - length;
   const around = ([from, to]) => [[from, Math.min(to, at)], [Math.max(from, at + length) + shift, to + shift]];
   return stretches.flatMap(around).filter(([from, to]) => from < to);
-}
-
-function unheard(error) {
-  throw error;
 }

@@ -15,3 +15,8 @@ export function isolated(action) {
 export function soon(action) {
   Promise.resolve().then(() => isolated(action));
 }
+
+/** For who gave no function that hears errors: then they are uncaught. */
+export function unheard(error) {
+  throw error;
+}

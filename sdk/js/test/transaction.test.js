@@ -85,3 +85,13 @@ test('a write that comes after the end of its transaction is refused', async (t)
   const ended = await a.transaction((transaction) => transaction);
   assert.throws(() => ended.set(a.doc('notes/late'), {}), /has ended/);
 });
+
+test('transactions that meet each other end though a test has faked timers', { timeout: 20_000 }, async (t) => {
+  const { a } = await cluster(t);
+  const counter = a.doc('counters/1');
+  await counter.set({ n: 0 });
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const add = async (transaction) => transaction.set(counter, { n: (await transaction.get(counter)).data.n + 1 });
+  await Promise.all([a.transaction(add), a.transaction(add)]);
+  assert.equal((await counter.get()).data.n, 2);
+});

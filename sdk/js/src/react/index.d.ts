@@ -16,11 +16,12 @@ export function useQuery<T>(query: Query<T> | undefined): Reading & { docs: Docu
 
 /**
  * Gives a field a text that several people write: `<textarea ref={useText(doc, 'body')} />`. The first letter makes the
- * document if it is missing.
+ * document if it is missing. `fail` hears what is refused, such as a field that holds no text.
  */
 export function useText(
   ref: DocumentRef<any> | undefined,
   name: string,
+  fail?: (error: RhizomeError) => void,
 ): (field: HTMLTextAreaElement | HTMLInputElement | null) => void;
 
 /** Follows how this device stands to the others of its identity; `undefined`: it is not known. */

@@ -1,16 +1,20 @@
 // Hooks for React: what a component shows stays what the pod holds.
 
-import { useEffect, useMemo, useState, useSyncExternalStore } from 'react';
+import { useEffect, useMemo, useRef, useState, useSyncExternalStore } from 'react';
+import { RhizomeError } from '../error.js';
 import { bindText } from '../field.js';
+import { unheard } from '../isolated.js';
+import { watchTogether } from './together.js';
 
 /** Follows a document: `{ doc, isLoading, error }`, with `doc` undefined if there is none. */
 export function useDoc(ref) {
-  return useWatched(ref, noDocument, (doc) => ({ doc }));
+  return useWatched(ref, (doc) => ({ doc }));
 }
 
 /** Follows a collection or a query: `{ docs, isLoading, error }`. */
 export function useQuery(query) {
-  return useWatched(query, noDocuments, ({ docs }) => ({ docs }));
+  // Each component has an array of its own, to sort as it likes.
+  return useWatched(query, (result) => ({ docs: [...(result?.docs ?? [])] }));
 }
 
 /** Follows how this device stands to the others: what `rhizome.status()` tells, once it is known. */
@@ -32,35 +36,43 @@ export function usePermission(access, collection) {
   return useSyncExternalStore(store.subscribe, store.value, store.value);
 }
 
-/** Gives a `<textarea>` or an `<input>` a text that several people write: `ref={useText(doc, 'body')}`. */
-export function useText(ref, name) {
+/**
+ * Gives a `<textarea>` or an `<input>` a text that several people write: `ref={useText(doc, 'body')}`. `fail` hears
+ * what is refused; if nobody listens, the error is nobody's, as any other.
+ */
+export function useText(ref, name, fail = unheard) {
   const same = useSame(ref);
   const [field, setField] = useState(null);
+  const newest = useRef(fail);
+  useEffect(() => void (newest.current = fail));
   useEffect(() => {
     if (!field || !same) return undefined;
-    const letGo = bindText(field, same, name);
-    return () => {
-      letGo();
-      field.value = '';
-    };
+    try {
+      const letGo = bindText(field, same, name, (error) => newest.current(error));
+      return () => {
+        letGo();
+        field.value = '';
+      };
+    } catch (error) {
+      // A path may come from an address that somebody typed.
+      return void newest.current(error);
+    }
   }, [field, same, name]);
   return setField;
 }
 
-const noDocument = { doc: undefined, isLoading: true, error: undefined };
-const noDocuments = { docs: [], isLoading: true, error: undefined };
-
 /** Follows what can be watched; nothing, as long as `asked` is undefined. */
-function useWatched(asked, first, read) {
+function useWatched(asked, read) {
   const same = useSame(asked);
   const store = useMemo(() => {
+    const first = { ...read(), isLoading: true, error: undefined };
     const watch = (tell) => {
       let last = first;
       const hear = (news) => tell((last = { ...read(news), isLoading: false, error: undefined }));
       // What a page shows of a pod that is lost may be the last copy.
       const fail = (error) => tell({ ...(error.code === 'data-loss' ? last : first), isLoading: false, error });
       try {
-        return same?.watch(hear, fail);
+        return same && watchTogether(same, hear, fail);
       } catch (error) {
         // A path may come from an address that somebody typed.
         return fail(error);
@@ -74,6 +86,7 @@ function useWatched(asked, first, read) {
 /** The first of equal questions: a component may write its query anew at each rendering. */
 function useSame(given) {
   const asked = given || undefined;
+  if (asked && !asked.isEqual) throw RhizomeError.invalid('a hook takes a document or a query of `@rhizome/sdk`');
   const [kept, keep] = useState(asked);
   if (kept === asked || kept?.isEqual(asked)) return kept;
   keep(asked);

@@ -1,5 +1,6 @@
 // Hooks that no example uses, in a page.
 
+import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -12,18 +13,33 @@ const FILES = {
   'main.js': `import { createElement } from 'react';
     import { createRoot } from 'react-dom/client';
     import { Rhizome } from '@rhizome/sdk';
-    import { useDoc } from '@rhizome/sdk/react';
+    import { useDoc, useQuery, useText } from '@rhizome/sdk/react';
     globalThis.db = (await Rhizome.open()).connect('org.example.test');
     function Note({ path }) {
       const { doc, isLoading, error } = useDoc(path && db.doc(path));
       return isLoading ? 'loading' : (error?.code ?? doc?.data.text ?? 'missing');
     }
+    function Row() {
+      return useQuery(db.collection('notes')).docs.length;
+    }
+    function Field() {
+      return createElement('textarea', { ref: useText(db.doc('notes/a/b'), 'text', ({ code }) => (document.title = code)) });
+    }
     const root = createRoot(document.querySelector('main'));
     globalThis.show = (path) => root.render(createElement(Note, { path }));
+    globalThis.rows = (n) => root.render(Array.from({ length: n }, (_, key) => createElement(Row, { key })));
+    globalThis.field = () => root.render(['stays', createElement(Field, { key: 0 })]);
+    const watch = db.watch.bind(db);
+    globalThis.watches = 0;
+    db.watch = (...asked) => {
+      const end = watch(...asked);
+      watches += 1;
+      return () => end((watches -= 1));
+    };
     show(undefined);`,
 };
 
-test('useDoc follows a document, and then another', { skip: !program && 'no Chromium' }, async (t) => {
+test('hooks follow one thing, and then another, all with one listener', { skip: !program && 'no Chromium' }, async (t) => {
   const folder = emptyFolder(t);
   install(folder);
   for (const [name, text] of Object.entries(FILES)) writeFileSync(join(folder, name), text);
@@ -39,9 +55,17 @@ test('useDoc follows a document, and then another', { skip: !program && 'no Chro
     [() => show('notes/__reserved__'), 'invalid-argument'],
     [() => show('notes/1'), 'milk'],
     [() => show('notes/a/b'), 'invalid-argument'],
+    [() => rows(2), '11'],
+    [() => rows(3), '111'],
+    [() => rows(1), '1'],
+    [() => Promise.all([rows(2), db.doc('notes/3').set({})]), '22'],
   ];
   for (const [act, shown] of steps) {
     await page.evaluate(act);
     await page.waitForSelector(`main:text-is("${shown}")`);
   }
+  assert.equal(await page.evaluate('watches'), 1);
+  await page.evaluate('field()');
+  await page.waitForFunction("document.title === 'invalid-argument' && watches === 0");
+  assert.equal(await page.textContent('main'), 'stays');
 });
