@@ -26,19 +26,22 @@ impl Batch {
     /// Replaces a document.
     pub fn set<T: Serialize>(self, document: &DocumentRef<T>, value: &T) -> Self {
         let fields = fields_of(value);
-        self.with(fields.map(|fields| Mutation::set(document.doc_path().clone(), fields)))
+        self.with(document, fields.map(|fields| Mutation::set(document.doc_path().clone(), fields)))
     }
 
     /// Writes a document unless there is one: then the batch fails with `already-exists`.
     pub fn create<T: Serialize>(self, document: &DocumentRef<T>, value: &T) -> Self {
         let create = |fields| Mutation::set(document.doc_path().clone(), fields).if_exists(false);
-        self.with(fields_of(value).map(create))
+        self.with(document, fields_of(value).map(create))
     }
 
     /// Writes fields of a document, leaving the others.
     pub fn merge<T>(self, document: &DocumentRef<T>, value: &impl Serialize) -> Self {
         let fields = fields_of(value);
-        self.with(fields.map(|fields| Mutation::merge(document.doc_path().clone(), fields)))
+        self.with(
+            document,
+            fields.map(|fields| Mutation::merge(document.doc_path().clone(), fields)),
+        )
     }
 
     /// Writes only these fields of a document, as [`DocumentRef::merge_fields`] does.
@@ -48,22 +51,22 @@ impl Batch {
         value: &impl Serialize,
         fields: &[&str],
     ) -> Self {
-        self.with(document.merging_fields(value, fields))
+        self.with(document, document.merging_fields(value, fields))
     }
 
     /// Changes fields of a document, which must exist.
     pub fn update<T>(self, document: &DocumentRef<T>, update: Update) -> Self {
         let ops = update.into_ops();
-        self.with(ops.map(|ops| Mutation::update(document.doc_path().clone(), ops)))
+        self.with(document, ops.map(|ops| Mutation::update(document.doc_path().clone(), ops)))
     }
 
     /// Removes a document.
     pub fn delete<T>(self, document: &DocumentRef<T>) -> Self {
-        self.with(Ok(Mutation::delete(document.doc_path().clone())))
+        self.with(document, Ok(Mutation::delete(document.doc_path().clone())))
     }
 
-    fn with(mut self, mutation: Result<Mutation, Error>) -> Self {
-        match mutation {
+    fn with<T>(mut self, document: &DocumentRef<T>, mutation: Result<Mutation, Error>) -> Self {
+        match self.db.check_own(document).and(mutation) {
             Ok(mutation) => self.ops.push(mutation),
             Err(error) => self.wrong = self.wrong.or(Some(error)),
         }

@@ -5,6 +5,7 @@ use crate::batch::Batch;
 use crate::collection::Collection;
 use crate::error::Error;
 use crate::query::Query;
+use crate::reference::DocumentRef;
 use crate::source::Source;
 use crate::turns::Turns;
 use crate::watch::SyncBarrier;
@@ -81,6 +82,16 @@ impl Database {
 
     pub(crate) fn check(&self, collection: &CollectionPath, verb: Verb) -> Result<(), Error> {
         self.shared.app.check(collection, verb)
+    }
+
+    /// Refuses a reference to a document of another app or folder: its path means another one here.
+    pub(crate) fn check_own<T>(&self, document: &DocumentRef<T>) -> Result<(), Error> {
+        let other = document.database();
+        if self.app() == other.app() && Arc::ptr_eq(&self.shared.turns, &other.shared.turns) {
+            return Ok(());
+        }
+        let message = format!("document {} is of another database", document.doc_path());
+        Err(Error::new(Code::InvalidArgument, message))
     }
 
     /// Writes one event; resolves once it is durable here.

@@ -22,6 +22,7 @@ use rhizome_replica::Replica;
 use rhizome_schema::{Code, DocPath, Value};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
+use tokio::task::coop::consume_budget;
 
 /// How long each step of a transaction may take: earlier writes of this device, and its own place.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -62,6 +63,8 @@ impl Embedded {
         if level == ReadLevel::Latest {
             self.place(Reads::new(), Vec::new()).await?;
         }
+        // Nothing is waited for here, and a loop of reads must not outlast its timeout.
+        consume_budget().await;
         let index = self.handle.index();
         // One row takes less time than handing this thread's other tasks on would.
         Ok(match level {
@@ -71,6 +74,7 @@ impl Embedded {
     }
 
     pub(crate) async fn query(&self, query: &Query) -> Result<Vec<Arc<Doc>>, Error> {
+        consume_budget().await;
         Ok(block_in_place(|| self.documents.query(&self.index_for(query)?, query))?)
     }
 
@@ -83,6 +87,7 @@ impl Embedded {
         query: &Query,
         numbers: &[Aggregate],
     ) -> Result<Vec<Value>, Error> {
+        consume_budget().await;
         Ok(block_in_place(|| self.documents.aggregate(&self.index_for(query)?, query, numbers))?)
     }
 

@@ -107,6 +107,13 @@ impl Successor {
         if matches!(*state, State::Closed) {
             return Err(closed());
         }
+        if let State::Serving(pod, serving) = &*state
+            && serving.is_finished()
+        {
+            // The runtime that served it may be gone, and it holds the folder all the same.
+            pod.stop().await;
+            *state = State::Asking;
+        }
         if let Found::Embedded(server) = find(&self.options).await.map_err(failed)? {
             let pod = server.pod().clone();
             *state = State::Serving(pod, tokio::spawn(server.serve()));
@@ -125,11 +132,7 @@ impl Successor {
 
     /// An error once the folder was closed.
     pub(crate) fn check(&self) -> Result<(), ApiError> {
-        // Whoever opens the folder has not closed it.
-        match self.state.try_lock().as_deref() {
-            Ok(State::Closed) => Err(closed()),
-            _ => Ok(()),
-        }
+        if *self.closed.borrow() { Err(closed()) } else { Ok(()) }
     }
 
     /// Waits until the folder is closed, and says so.
@@ -139,14 +142,17 @@ impl Successor {
         closed()
     }
 
-    /// Asks no more, and ends the pod if it runs here.
+    /// Asks no more, and ends the pod if it runs here, once what is being written is.
     pub(crate) async fn close(&self) {
         self.closed.send_replace(true);
+        self.calls.written().await;
         let before = std::mem::replace(&mut *self.state.lock().await, State::Closed);
         if let State::Serving(pod, serving) = before {
             pod.ask_to_stop();
             // What it says of its socket does not matter any more.
-            let _ = serving.await;
+            if serving.await.is_err() {
+                pod.stop().await;
+            }
         }
     }
 }

@@ -72,8 +72,8 @@ async fn identify(client: &Client) -> Result<(), Error> {
 impl Rhizome {
     /// Opens the folder `dir`. If a pod has it open already (`rhizome run`, or another program),
     /// that one is asked, and once it is gone, the next one, or a pod that this program opens then;
-    /// otherwise the replica runs in this process, and others ask it while it does. An empty folder
-    /// gets an identity of its own, with this device as its first.
+    /// otherwise the replica runs in this process, and others ask it for as long as this runtime
+    /// lasts. An empty folder gets an identity of its own, with this device as its first.
     pub async fn open(dir: impl AsRef<Path>) -> Result<Self, Error> {
         Self::options().open(dir).await
     }

@@ -193,6 +193,7 @@ impl Transaction {
         document: &DocumentRef<T>,
     ) -> Result<Option<Document<T>>, Error> {
         let path = document.doc_path();
+        self.db.check_own(document)?;
         self.db.check(&path.collection(), Verb::Read)?;
         if self.with(|steps| !steps.ops.is_empty())? {
             let message = "a transaction reads before it writes";
@@ -207,7 +208,7 @@ impl Transaction {
 
     /// Replaces a document.
     pub fn set<T: Serialize>(&self, document: &DocumentRef<T>, value: &T) -> Result<(), Error> {
-        self.write(Mutation::set(document.doc_path().clone(), fields_of(value)?))
+        self.write(document, Mutation::set(document.doc_path().clone(), fields_of(value)?))
     }
 
     /// Writes a document unless there is one: then the transaction fails with `already-exists`.
@@ -215,12 +216,12 @@ impl Transaction {
         let path = document.doc_path();
         let set = Mutation::set(path.clone(), fields_of(value)?);
         // What was read is verified anyway, and whoever is overtaken there tries again.
-        self.write(if self.is_missing(path)? { set } else { set.if_exists(false) })
+        self.write(document, if self.is_missing(path)? { set } else { set.if_exists(false) })
     }
 
     /// Writes fields of a document, leaving the others.
     pub fn merge<T>(&self, document: &DocumentRef<T>, value: &impl Serialize) -> Result<(), Error> {
-        self.write(Mutation::merge(document.doc_path().clone(), fields_of(value)?))
+        self.write(document, Mutation::merge(document.doc_path().clone(), fields_of(value)?))
     }
 
     /// Writes only these fields of a document, as [`DocumentRef::merge_fields`] does.
@@ -230,7 +231,7 @@ impl Transaction {
         value: &impl Serialize,
         fields: &[&str],
     ) -> Result<(), Error> {
-        self.write(document.merging_fields(value, fields)?)
+        self.write(document, document.merging_fields(value, fields)?)
     }
 
     /// Changes fields of a document, which must exist.
@@ -240,12 +241,12 @@ impl Transaction {
             let message = format!("no document {path} to update, as was read before");
             return Err(Error::new(Code::InvalidArgument, message));
         }
-        self.write(Mutation::update(path.clone(), update.into_ops()?))
+        self.write(document, Mutation::update(path.clone(), update.into_ops()?))
     }
 
     /// Removes a document, if it is there.
     pub fn delete<T>(&self, document: &DocumentRef<T>) -> Result<(), Error> {
-        self.write(Mutation::delete(document.doc_path().clone()))
+        self.write(document, Mutation::delete(document.doc_path().clone()))
     }
 
     /// Whether a document was read and not found, and was not written since.
@@ -255,7 +256,8 @@ impl Transaction {
         })
     }
 
-    fn write(&self, mutation: Mutation) -> Result<(), Error> {
+    fn write<T>(&self, document: &DocumentRef<T>, mutation: Mutation) -> Result<(), Error> {
+        self.db.check_own(document)?;
         self.db.check(&mutation.path.collection(), Verb::Write)?;
         self.with(|steps| steps.ops.push(mutation))
     }

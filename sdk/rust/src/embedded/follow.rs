@@ -53,12 +53,20 @@ impl Following {
         }
     }
 
-    pub(crate) async fn catch_up(&mut self) -> Result<(), Error> {
-        if !Arc::ptr_eq(&self.chosen.embedded()?, &self.embedded) {
-            return self.reopen().await;
+    /// Resolves once all that this device has by now can be taken, after [`Self::arrive`].
+    pub(crate) fn told(&self) -> impl Future<Output = ()> + use<> {
+        let handle = self.embedded.handle.clone();
+        // The actor answers once it has told all views of the batch that it is at. One that has
+        // ended tells nothing more.
+        async move { handle.look(|_, _| ()).await.unwrap_or_default() }
+    }
+
+    /// Follows the documents, if they went to another identity.
+    pub(crate) async fn arrive(&mut self) -> Result<(), Error> {
+        match Arc::ptr_eq(&self.chosen.embedded()?, &self.embedded) {
+            true => Ok(()),
+            false => self.reopen().await,
         }
-        // The actor answers once it has told all views of the batch that it is at.
-        Ok(self.embedded.handle.look(|_, _| ()).await?)
     }
 
     /// Goes on where the documents are now.

@@ -18,6 +18,9 @@ const AT_ONCE_MAX: usize = 128;
 /// How much longer than it was asked to wait a pod may take to say that it did.
 const GRACE: Duration = Duration::from_secs(1);
 
+/// How long whoever closes waits for the writes that are under way.
+const WRITTEN_WITHIN: Duration = Duration::from_secs(30);
+
 /// What is under way.
 pub(crate) struct Calls {
     room: Arc<Semaphore>,
@@ -27,6 +30,8 @@ pub(crate) struct Calls {
     room_to_wait: Semaphore,
     /// Writes that nobody waits for; each ends with its sender.
     abandoned: Mutex<Vec<watch::Receiver<()>>>,
+    /// Each write that is under way has a receiver.
+    writing: watch::Sender<()>,
 }
 
 impl Default for Calls {
@@ -37,17 +42,19 @@ impl Default for Calls {
             room_to_place: room(),
             room_to_wait: Semaphore::new(AT_ONCE_MAX),
             abandoned: Mutex::default(),
+            writing: watch::Sender::new(()),
         }
     }
 }
 
 impl Calls {
-    /// Makes a call that waits for nobody else, once there is room for it.
+    /// Makes a call that waits for nobody else, once there is room for it, unless it was given up
+    /// by then.
     pub(super) async fn make<T: Send + 'static>(
         &self,
         call: impl Future<Output = Result<T, ApiError>> + Send + 'static,
     ) -> Result<T, ApiError> {
-        in_turn(Arc::clone(&self.room), call).await
+        unless_given_up(Arc::clone(&self.room), call).await
     }
 
     /// Makes a call that waits for its place in the order, behind all writes that were given up.
@@ -56,14 +63,7 @@ impl Calls {
         call: impl Future<Output = Result<T, ApiError>> + Send + 'static,
     ) -> Result<T, ApiError> {
         self.behind_abandoned().await;
-        let (_awaited, caller) = watch::channel(());
-        let unless_given_up = async move {
-            match caller.has_changed() {
-                Ok(_) => call.await,
-                Err(_) => Err(ApiError::new(Problem::INTERRUPTED, "given up before its turn")),
-            }
-        };
-        in_turn(Arc::clone(&self.room_to_place), unless_given_up).await
+        unless_given_up(Arc::clone(&self.room_to_place), call).await
     }
 
     /// Room for a call that waits for a write to travel, if there is some within `patience`.
@@ -79,11 +79,17 @@ impl Calls {
         self.behind_abandoned().await;
         let (under_way, ended) = watch::channel(());
         let _awaited = Awaited { calls: self, ended };
+        let under_way = (under_way, self.writing.subscribe());
         let writing = async move {
             let _under_way = under_way;
             call.await
         };
-        self.make(writing).await
+        in_turn(Arc::clone(&self.room), writing).await
+    }
+
+    /// Waits until no write is under way, unless the pod hangs.
+    pub(crate) async fn written(&self) {
+        let _ = tokio::time::timeout(WRITTEN_WITHIN, self.writing.closed()).await;
     }
 
     /// Waits until no write is under way that was given up.
@@ -111,6 +117,21 @@ async fn in_turn<T: Send + 'static>(
         call.await
     });
     answer.await.map_err(|error| ApiError::from_error(Problem::POD_UNREACHABLE, &error))?
+}
+
+/// The same, unless its caller has gone before there is room.
+async fn unless_given_up<T: Send + 'static>(
+    room: Arc<Semaphore>,
+    call: impl Future<Output = Result<T, ApiError>> + Send + 'static,
+) -> Result<T, ApiError> {
+    let (_awaited, caller) = watch::channel(());
+    let wanted = async move {
+        match caller.has_changed() {
+            Ok(_) => call.await,
+            Err(_) => Err(ApiError::new(Problem::INTERRUPTED, "given up before its turn")),
+        }
+    };
+    in_turn(room, wanted).await
 }
 
 /// Notes a write that has not ended when its caller goes.

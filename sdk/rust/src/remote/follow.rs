@@ -80,9 +80,8 @@ impl Following {
     }
 
     /// A stream does not say whether more is on its way, but a new one begins with everything.
-    pub(crate) async fn catch_up(&mut self) -> Result<(), Error> {
-        *self = Self::open(Arc::clone(&self.remote), self.target.clone()).await?;
-        Ok(())
+    pub(crate) fn anew(&self) -> impl Future<Output = Result<Self, Error>> + use<> {
+        Self::open(Arc::clone(&self.remote), self.target.clone())
     }
 }
 

@@ -218,3 +218,20 @@ async fn a_document_with_an_attachment_can_be_moved() {
         notes.doc(name).unwrap().set(&note.data).await.unwrap();
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_reference_of_another_app_means_no_document_here() {
+    let dir = folder();
+    let (rhizome, db) = open(&dir).await;
+    let other = rhizome.connect(App::new("org.example.other")).unwrap();
+    let milk = |db: &Database| db.collection::<Todo>("todos").unwrap().doc("milk").unwrap();
+    let (same, foreign) = (&milk(&rhizome.connect(app()).unwrap()), &milk(&other));
+    db.batch().set(same, &todo("milk", 1)).commit().await.unwrap();
+    let refused = [
+        db.batch().delete(foreign).commit().await.err(),
+        db.transaction(|it| async move { it.delete(foreign) }).await.err(),
+        db.transaction(|it| async move { it.get(foreign).await }).await.err(),
+    ];
+    assert_eq!(refused.map(|one| one.map(|error| error.code())), [Some(Code::InvalidArgument); 3]);
+    rhizome.close().await;
+}

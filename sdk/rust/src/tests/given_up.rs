@@ -102,3 +102,50 @@ async fn hundreds_of_transactions_at_once_are_all_done() {
     })
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_write_that_was_given_up_is_over_once_the_folder_is_closed() {
+    let dir = folder();
+    let (first, _) = open(&dir).await;
+    let (second, _) = open(&dir).await;
+    give_up(note(&second).set(&json!({ "numbers": (0..20_000).collect::<Vec<_>>() })), 1).await;
+    second.close().await;
+    assert!(note(&first).get().await.unwrap().is_some());
+    first.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_watch_that_is_looked_at_once_a_frame_comes_to_be_in_sync() {
+    here_and_there(async |rhizome| {
+        let db = rhizome.connect(app()).unwrap();
+        let mut watch = db.collection::<Value>("todos").unwrap().query().watch().await.unwrap();
+        let frames = async {
+            loop {
+                give_up(watch.next(), 1).await;
+                tokio::time::sleep(Duration::from_millis(2)).await;
+            }
+        };
+        tokio::select! {
+            in_sync = tokio::time::timeout(TIMEOUT, db.snapshots_in_sync()) => in_sync.unwrap(),
+            () = frames => {}
+        }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_loop_of_reads_can_be_given_up() {
+    here_and_there(async |rhizome| {
+        let (note, mut reads) = (note(&rhizome), 0);
+        let reading = async {
+            while reads < 1_000 {
+                reads += u32::from(note.get().await.unwrap().is_none());
+            }
+        };
+        // In the turn that opened the folder, tokio counts nothing.
+        tokio::task::yield_now().await;
+        give_up(reading, 1).await;
+        assert!(reads < 1_000);
+    })
+    .await;
+}

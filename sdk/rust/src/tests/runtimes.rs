@@ -93,3 +93,16 @@ fn a_folder_is_closed_though_the_runtime_that_opened_it_is_gone() {
         Rhizome::open(dir.path()).await.unwrap().close().await;
     });
 }
+
+#[test]
+fn a_folder_that_was_taken_over_is_served_again_when_that_runtime_is_gone() {
+    let (dir, runtime, first) = opened();
+    let (second, db) = runtime.block_on(open(&dir));
+    runtime.block_on(first.close());
+    let milk = db.collection::<Todo>("todos").unwrap().doc("milk").unwrap();
+    for rank in 0..3 {
+        Runtime::new().unwrap().block_on(milk.set(&todo("milk", rank))).unwrap();
+    }
+    runtime.block_on(second.close());
+    runtime.block_on(async { open(&dir).await.0.close().await });
+}

@@ -4,8 +4,11 @@ use super::in_sync::Member;
 use crate::database::Database;
 use crate::error::Error;
 use crate::{embedded, remote};
+use futures_util::{FutureExt, TryFutureExt};
 use rhizome_doc::Target;
 use rhizome_pod::{Delta, ResultSet};
+use std::pin::Pin;
+use std::sync::{Mutex, PoisonError};
 
 /// Stages what its source tells.
 pub(super) struct Listener {
@@ -15,7 +18,12 @@ pub(super) struct Listener {
     pub(super) metadata: bool,
     member: Member,
     is_first: bool,
+    /// Under way, and for which round: begun anew by each call, it might never end.
+    catching_up: Mutex<Option<(Option<u64>, CatchingUp)>>,
 }
+
+/// Ends with what is to be followed instead, if anything.
+type CatchingUp = Pin<Box<dyn Future<Output = Result<Option<Following>, Error>> + Send>>;
 
 /// Where changes come from, here or there.
 pub(crate) enum Following {
@@ -29,7 +37,14 @@ impl Listener {
         let mut following = db.source().follow(target.clone()).await?;
         let mut result = ResultSet::new(db.app(), &target)?;
         result.stage(following.take().await?, false);
-        Ok(Self { following, result, metadata: false, member, is_first: true })
+        Ok(Self {
+            following,
+            result,
+            metadata: false,
+            member,
+            is_first: true,
+            catching_up: Mutex::default(),
+        })
     }
 
     /// Waits until what is staged is worth a snapshot. The future may be dropped.
@@ -40,10 +55,7 @@ impl Listener {
         // Whoever asks again is done with the snapshot before.
         self.member.arrive();
         loop {
-            let round = self.member.open_round();
-            if round.is_some() {
-                self.following.catch_up().await?;
-            }
+            let round = self.catch_up().await?;
             let is_due = self.result.stage(self.following.take().await?, self.metadata);
             self.member.caught_up(round);
             if is_due {
@@ -55,6 +67,21 @@ impl Listener {
                 () = self.member.called() => {}
             }
         }
+    }
+
+    /// If a round is open: waits until all that this device has by now can be taken, and names it.
+    async fn catch_up(&mut self) -> Result<Option<u64>, Error> {
+        let under_way = self.catching_up.get_mut().unwrap_or_else(PoisonError::into_inner);
+        if let (None, round @ Some(_)) = (&under_way, self.member.open_round()) {
+            *under_way = Some((round, self.following.catching_up().await?));
+        }
+        let Some((round, catching_up)) = under_way else { return Ok(None) };
+        let (round, caught_up) = (*round, catching_up.await);
+        *under_way = None;
+        if let Some(following) = caught_up? {
+            self.following = following;
+        }
+        Ok(round)
     }
 }
 
@@ -82,11 +109,16 @@ impl Following {
         }
     }
 
-    /// Waits until all that this device has by now can be taken.
-    async fn catch_up(&mut self) -> Result<(), Error> {
-        match self {
-            Self::Embedded(embedded) => embedded.catch_up().await,
-            Self::Remote(remote) => remote.catch_up().await,
-        }
+    /// Begins to catch up with all that this device has by now.
+    async fn catching_up(&mut self) -> Result<CatchingUp, Error> {
+        Ok(match self {
+            Self::Embedded(embedded) => {
+                embedded.arrive().await?;
+                Box::pin(embedded.told().map(|()| Ok(None)))
+            }
+            Self::Remote(remote) => {
+                Box::pin(remote.anew().map_ok(|anew| Some(Self::Remote(Box::new(anew)))))
+            }
+        })
     }
 }
