@@ -360,6 +360,7 @@ pub enum Write {
         /// The path of the document.
         path: String,
         /// By field path, a value or an operation.
+        #[schemars(with = "Value")]
         fields: BTreeMap<String, Value>,
     },
     /// As `data.delete`.

@@ -138,8 +138,17 @@ fn rename(value: &mut Value, names: &BTreeMap<String, String>) {
     }
 }
 
-/// Writes schemas as generators of code understand them: `{}` for anything, and one `enum` for
-/// words that come with a description each.
+/// Names the forms of a condition that hold others: generators do not follow a circle without.
+fn name_circles(schemas: &mut Map<String, Value>) {
+    for (at, name) in [(1, "AllOf"), (2, "AnyOf")] {
+        let named = json!({ "$ref": format!("{SCHEMAS}{name}") });
+        let form = std::mem::replace(&mut schemas["Condition"]["anyOf"][at], named);
+        schemas.insert(name.to_owned(), form);
+    }
+}
+
+/// Writes schemas as generators of code understand them: `{}` for anything, one `enum` for words
+/// that come with a description each, and no defaults, which some take for fields that are required.
 fn simplify(value: &mut Value) {
     let fields = match value {
         Value::Object(fields) => fields,
@@ -148,6 +157,10 @@ fn simplify(value: &mut Value) {
     };
     if let Some(items) = fields.get_mut("items").filter(|items| **items == Value::Bool(true)) {
         *items = json!({});
+    }
+    let properties = fields.get_mut("properties").and_then(Value::as_object_mut);
+    for property in properties.into_iter().flat_map(Map::values_mut) {
+        property.as_object_mut().map(|property| property.remove("default"));
     }
     let words = fields.get("oneOf").and_then(Value::as_array).and_then(|forms| {
         let word = |form: &Value| Some((form["const"].as_str()?.to_owned(), described(form)));
@@ -180,6 +193,7 @@ fn document() -> Value {
     visit_methods(&mut drawn);
     let Paths { mut schemas, names, paths } = drawn;
     let mut schemas = schemas.take_definitions(true);
+    name_circles(&mut schemas);
     let renamed = names.iter().filter_map(|(old, new)| Some((new.clone(), schemas.remove(old)?)));
     let renamed: Vec<(String, Value)> = renamed.collect();
     for (name, schema) in renamed {

@@ -1,17 +1,14 @@
 //! Which documents a query is about: conditions, order, cursors, limit.
 
-use crate::data::{Filter, OrderBy};
+use crate::data::{CompareOp, Filter, OrderBy};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::de::Error;
+use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
 /// What a document must meet.
-#[derive(Clone, Debug, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
-#[serde(
-    untagged,
-    expecting = "a condition has `field`, `op` and `value`, or `all` or `any` with a list; \
-                 op is ==, !=, <, <=, >, >=, in, not-in, array-contains or array-contains-any"
-)]
+#[derive(Clone, Debug, Eq, JsonSchema, PartialEq, Serialize)]
+#[serde(untagged)]
 pub enum Condition {
     /// One field compares like this: `{"field": …, "op": …, "value": …}`.
     Is(Filter),
@@ -25,6 +22,40 @@ pub enum Condition {
         /// They.
         any: Vec<Condition>,
     },
+}
+
+/// All that a condition may have. Trying one form after the other would copy what lies inside, at
+/// each level: a megabyte would take a gigabyte.
+#[derive(Deserialize)]
+#[serde(expecting = "a condition")]
+struct Parts {
+    field: Option<String>,
+    op: Option<CompareOp>,
+    #[serde(default, deserialize_with = "given")]
+    value: Option<Value>,
+    all: Option<Vec<Condition>>,
+    any: Option<Vec<Condition>>,
+}
+
+/// Null is a value, too.
+fn given<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Value>, D::Error> {
+    Value::deserialize(deserializer).map(Some)
+}
+
+impl<'de> Deserialize<'de> for Condition {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let Parts { field, op, value, all, any } = Parts::deserialize(deserializer)?;
+        match ((field, op, value), all, any) {
+            ((Some(field), Some(op), Some(value)), None, None) => {
+                Ok(Self::Is(Filter { field, op, value }))
+            }
+            ((None, None, None), Some(all), None) => Ok(Self::All { all }),
+            ((None, None, None), None, Some(any)) => Ok(Self::Any { any }),
+            _ => Err(D::Error::custom(
+                "a condition has `field`, `op` and `value`, or `all` or `any` with a list",
+            )),
+        }
+    }
 }
 
 /// Where a result begins or ends.
@@ -69,5 +100,20 @@ impl Selection {
     #[must_use]
     pub fn is_all(&self) -> bool {
         *self == Self::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::{from_value, json, to_value};
+
+    #[test]
+    fn a_condition_has_one_form_and_may_compare_with_null() {
+        let good = json!({"any": [{"all": [{"field": "a", "op": "==", "value": null}]}]});
+        assert_eq!(to_value(from_value::<Condition>(good.clone()).unwrap()).unwrap(), good);
+        for bad in [json!({"field": "a", "op": "=="}), json!({"all": [], "any": []}), json!({})] {
+            assert!(from_value::<Condition>(bad.clone()).is_err(), "{bad}");
+        }
     }
 }

@@ -54,8 +54,15 @@ pub fn target_of(path: &str, selection: &Selection) -> Result<Target, ApiError> 
     Err(ApiError::new(Problem::INVALID, message))
 }
 
+/// Most numbers of one request: each is worked out of every document.
+const NUMBERS_MAX: usize = 100;
+
 /// The numbers that a request wants of a query.
 pub fn aggregates_of(numbers: &[ApiAggregate]) -> Result<Vec<Aggregate>, ApiError> {
+    if numbers.len() > NUMBERS_MAX {
+        let message = format!("a request asks for {NUMBERS_MAX} numbers at most");
+        return Err(ApiError::new(Problem::INVALID, message));
+    }
     let number = |number: &ApiAggregate| {
         Ok(match number {
             ApiAggregate::Count => Aggregate::Count,

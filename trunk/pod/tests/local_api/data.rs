@@ -292,6 +292,8 @@ async fn conditions_cursors_groups_and_numbers_are_understood() {
     let answer = pod.call::<DataAggregate>(&request).await.unwrap();
     assert_eq!(answer.values.len(), 3);
     assert_eq!((&answer.values[0], &answer.values[1]), (&json!(3), &json!(14)));
+    let numbers = request.numbers.iter().cycle().take(101).cloned().collect();
+    assert!(pod.call::<DataAggregate>(&AggregateRequest { numbers, ..request }).await.is_err());
     let elsewhere = query(json!({"collection": "lists/a/items", "group": true}));
     let error = pod.call::<DataQuery>(&elsewhere).await.err().map(|error| error.code);
     assert_eq!(error.map(rhizome_api::ErrorCode::as_str), Some("invalid-argument"));

@@ -101,6 +101,10 @@ pub async fn check(_pod: &Pod, request: CheckRequest) -> Result<CheckAnswer, Api
         let message = format!("file {} cannot be read", request.from);
         ApiError::new(Problem::LOCAL_FILE, message).caused_by(&error)
     };
+    // Opening a pipe would wait for ever.
+    if !fs::metadata(&request.from).map_err(unread)?.is_file() {
+        return Err(unread(std::io::Error::other("it is no regular file")));
+    }
     let file = fs::File::open(&request.from).map_err(unread)?;
     let mut bytes = Vec::new();
     file.take(FILE_BYTES_MAX).read_to_end(&mut bytes).map_err(unread)?;
