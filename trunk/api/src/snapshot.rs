@@ -66,7 +66,8 @@ pub struct VerifyAnswer {
     pub blocks: u64,
     /// Blocks of it that should be here and are not, or are damaged.
     pub missing: Vec<String>,
-    /// How many of its blocks were never here: another device cut it. Then only holders are asked.
+    /// How many of its blocks are not to be here: another device cut it, or it was dropped with
+    /// the history. Then only holders are asked.
     #[serde(default, skip_serializing_if = "crate::log::is_zero")]
     pub elsewhere: u64,
     /// What each holder that is connected answered when asked for random blocks.

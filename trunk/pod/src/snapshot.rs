@@ -290,13 +290,15 @@ pub async fn verify(pod: &Pod, request: VerifyRequest) -> Result<VerifyAnswer, A
     let identity = pod.current()?;
     let (snapshot, manifest, checkpoint) = find(&identity, request.id).await?;
     let (mut missing, mut elsewhere) = (Vec::new(), 0);
+    let is_own = manifest.author == identity.handle.device;
+    let belongs_here = is_own && !is_outlived(&identity, &manifest).await?;
     for cid in &manifest.blocks {
         if identity.handle.block(*cid).await?.is_some() {
             continue;
         }
         let stored = block_bytes(identity.handle.index(), &[*cid].into());
         let was_stored = stored.map_err(|error| api_error::internal(&error))? > 0;
-        match was_stored || manifest.author == identity.handle.device {
+        match was_stored || belongs_here {
             true => missing.push(cid.to_string()),
             false => elsewhere += 1,
         }
@@ -321,6 +323,13 @@ pub async fn verify(pod: &Pod, request: VerifyRequest) -> Result<VerifyAnswer, A
         holders,
         snapshot,
     })
+}
+
+/// Whether this device has dropped its history up to a later place, and a checkpoint with it.
+async fn is_outlived(identity: &Identity, manifest: &Manifest) -> Result<bool, ApiError> {
+    let base = identity.handle.look(Replica::standing).await?;
+    let base = base.map_err(|error| api_error::replica(&error))?;
+    Ok(base.is_some_and(|base| manifest.seen < base.seen))
 }
 
 /// Asks the connected holders of a checkpoint for some of its blocks, each time for others.

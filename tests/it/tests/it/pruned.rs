@@ -9,11 +9,11 @@ use rhizome_api::alarm::LieKind;
 use rhizome_api::cluster::ReformRequest;
 use rhizome_api::data::{DeleteRequest, DeletedRequest, HistoryRequest, RestoreRequest};
 use rhizome_api::device::{AwayRequest, LostRequest};
-use rhizome_api::snapshot::PruneRequest;
+use rhizome_api::snapshot::{ExportRequest, PruneRequest, VerifyRequest};
 use rhizome_api::{
     AlarmList, ClusterReform, DataDelete, DataDeleted, DataHistory, DataRestore, DataUpdate,
     DeviceAway, DeviceKind, DeviceLost, Durability, Empty, Problem, RecoveryKit, SnapshotCreate,
-    SnapshotPrune,
+    SnapshotExport, SnapshotPrune, SnapshotVerify,
 };
 use serde_json::json;
 
@@ -72,6 +72,29 @@ async fn history_stays_where_only_the_index_has_what_came_after_it() {
     let refused = laptop.client.ask::<SnapshotPrune>(&forget).await.unwrap_err();
     assert!(refused.message.contains("damaged"), "{refused:?}");
     assert!(laptop.get("notes/after").await.is_ok());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_checkpoint_that_went_with_the_history_is_not_called_damaged() {
+    let world = World::new();
+    let (laptop, _phone, cloud) = household(&world).await;
+    add_peer(&laptop, &cloud).await;
+    let mut ids = Vec::new();
+    for n in 0..2 {
+        laptop.commit("notes/1", json!({ "n": n })).await;
+        ids.push(laptop.ask::<SnapshotCreate>(&Empty {}).await.snapshot.id);
+        laptop.settle(Durability::Pinned).await;
+    }
+    laptop.prune(false).await;
+    let id = Some(ids.remove(0));
+    let request = VerifyRequest { id: id.clone() };
+    let verify =
+        async || laptop.client.ask::<SnapshotVerify>(&request).await.map_err(|it| it.message);
+    let verified = until("the host has told of it again", PATIENCE, verify).await;
+    assert!(verified.missing.is_empty() && verified.elsewhere > 0, "{verified:?}");
+    let export = ExportRequest { to: world.dir().join("backup").display().to_string(), id };
+    let refused = laptop.client.ask::<SnapshotExport>(&export).await.unwrap_err();
+    assert_eq!(refused.id, Problem::PRECONDITION.id, "{refused:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

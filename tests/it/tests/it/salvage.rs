@@ -322,6 +322,26 @@ async fn an_attachment_of_which_nobody_has_a_copy_can_be_given_up() {
     assert!(laptop.ask::<SnapshotPrune>(&PruneRequest { forget: true }).await.needed.is_none());
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_damaged_attachment_comes_back_from_its_file_also_after_it_was_given_up() {
+    for gives_up in [false, true] {
+        let world = World::new();
+        let mut laptop = lone_laptop(&world).await;
+        import_picture(&world, &laptop).await;
+        laptop.stop().await;
+        damage_largest(&laptop);
+        laptop.start().await;
+        assert!(is_told_damaged(&laptop).await);
+        if gives_up {
+            laptop.ask::<LogSalvage>(&Empty {}).await;
+        }
+        import_picture(&world, &laptop).await;
+        assert!(!is_told_damaged(&laptop).await);
+        let out = world.dir().join("out").display().to_string();
+        assert!(run(&laptop, &["data", "files", "--to", &out]).status.success(), "{gives_up}");
+    }
+}
+
 /// A lone device whose journal begins at a checkpoint of 300 documents, with a damaged block of it.
 async fn with_a_damaged_checkpoint(world: &World) -> Node {
     let (mut laptop, ..) = household(world).await;

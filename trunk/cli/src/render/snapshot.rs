@@ -59,7 +59,7 @@ pub(crate) fn verified(answer: &VerifyAnswer, look: &Look) -> String {
     let mut out = match (answer.root_matches, answer.missing.as_slice()) {
         (true, []) => done(&format!("{id}: {blocks} whole, with what it was cut of."), look),
         (false, []) if answer.elsewhere > 0 => {
-            format!("{id} was cut by another device, and is not kept on this one.\n")
+            format!("{id} is not kept on this device.\n")
         }
         (false, []) => {
             let cross = look.paint(Tone::Bad, "✘");

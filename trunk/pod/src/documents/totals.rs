@@ -84,13 +84,12 @@ impl Totals {
 
     /// How many attachments are not on this device as a whole.
     pub fn missing(&self, index: &dyn Index) -> Result<u64, ApiError> {
-        Ok(self.not_here(index)?.len() as u64)
+        let kept = pins::kept_of(index, self.attachments.keys().copied())?;
+        Ok((self.attachments.len() - kept.len()) as u64)
     }
 
-    /// Which those are, each with the bytes of its contents.
-    pub fn not_here(&self, index: &dyn Index) -> Result<Vec<(Cid, u64)>, ApiError> {
-        let kept = pins::kept_of(index, self.attachments.keys().copied())?;
-        let all = self.attachments.iter().map(|(link, bytes)| (*link, *bytes));
-        Ok(all.filter(|(link, _)| !kept.contains(link)).collect())
+    /// The first block of each attachment, and the bytes of its contents.
+    pub fn each_attachment(&self) -> impl Iterator<Item = (Cid, u64)> {
+        self.attachments.iter().map(|(link, bytes)| (*link, *bytes))
     }
 }

@@ -60,8 +60,13 @@ async fn write(identity: &Identity, id: String, to: String) -> Result<ExportAnsw
     let path = Path::new(&to);
     let mut writing = Writing::begin(path).map_err(|error| unwritten(path, &error))?;
     let filled = fill(identity, &mut writing, (root, &manifest), checkpoint.base.seen.i).await;
+    let is_outlived = snapshot::is_outlived(identity, &manifest).await?;
     let left_out = filled.map_err(|error| match error {
         Unwritten::Disk(error) => unwritten(path, &error),
+        Unwritten::Pod(error) if is_outlived && error.id == Problem::DAMAGED.id => {
+            let message = "this checkpoint was dropped here, with the history below a newer one";
+            ApiError::new(Problem::PRECONDITION, message).hint("the same without --id")
+        }
         Unwritten::Pod(error) => error,
     })?;
     let (blocks, bytes) = (writing.blocks, writing.bytes);

@@ -13,6 +13,7 @@ use crate::pod::Pod;
 use rhizome_api::ApiError;
 use rhizome_api::file::{MendAnswer, MendRequest};
 use rhizome_block::{Cid, tree};
+use rhizome_replica::{PinPurpose, Replica, block_bytes};
 use rhizome_seal::{EpochSecret, seal_block};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -51,7 +52,8 @@ impl Mending {
     pub fn begin(identity: Arc<Identity>, runtime: runtime::Handle) -> Result<Self, ApiError> {
         let facts = runtime.block_on(Facts::of(&identity))?;
         let mut missing: BTreeMap<u64, BTreeSet<Cid>> = BTreeMap::new();
-        for (link, bytes) in Totals::of(&identity, &facts)?.not_here(identity.handle.index())? {
+        let (totals, whole) = (Totals::of(&identity, &facts)?, whole(&identity, &runtime)?);
+        for (link, bytes) in totals.each_attachment().filter(|(link, _)| !whole.contains(link)) {
             missing.entry(bytes).or_default().insert(link);
         }
         let secrets =
@@ -91,6 +93,20 @@ impl Mending {
         let missing = self.missing.values().map(|links| links.len() as u64).sum();
         MendAnswer { mended: self.mended, missing }
     }
+}
+
+/// The blocks of the attachments of which none was given up. Where the disk is known to be damaged
+/// they are read, too.
+fn whole(identity: &Identity, runtime: &runtime::Handle) -> Result<BTreeSet<Cid>, ApiError> {
+    let is_here = |cid: &Cid| match identity.is_damaged() {
+        true => runtime.block_on(identity.handle.block(*cid)).is_ok_and(|block| block.is_some()),
+        false => block_bytes(identity.handle.index(), &[*cid].into()).is_ok_and(|bytes| bytes > 0),
+    };
+    let sets = runtime.block_on(identity.handle.look(Replica::pins))?;
+    let sets = sets.map_err(|error| api_error::replica(&error))?.into_values();
+    let files = sets.filter(|(list, _)| list.purpose == PinPurpose::Attachment);
+    let files = files.map(|(list, _)| list.blocks);
+    Ok(files.filter(|blocks| blocks.iter().all(is_here)).flatten().collect())
 }
 
 /// The first block of contents that are sealed under a secret.
