@@ -20,6 +20,7 @@ pub use error::PodError;
 pub use server::{PodServer, run};
 pub use unserved::Unserved;
 
+use crate::blocking::block_in_place;
 use crate::clock;
 use crate::home::{Home, HomeError, IdentityHome};
 use crate::hosting::arrivals::Arrivals;
@@ -42,7 +43,6 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock, RwLock, Weak};
 use std::time::Duration;
 use tokio::sync::{Notify, watch};
-use tokio::task::block_in_place;
 
 /// Under this name a cloud peer answers a recovery kit.
 pub const RECOVER_NAME: &str = "recover.rhizome";

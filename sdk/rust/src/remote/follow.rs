@@ -81,7 +81,13 @@ impl Following {
 
     /// A stream does not say whether more is on its way, but a new one begins with everything.
     pub(crate) fn anew(&self) -> impl Future<Output = Result<Self, Error>> + use<> {
-        Self::open(Arc::clone(&self.remote), self.target.clone())
+        // A task: one that nobody polls might keep others from opening or closing the folder.
+        let mut opening = JoinSet::new();
+        opening.spawn(Self::open(Arc::clone(&self.remote), self.target.clone()));
+        async move {
+            let opened = opening.join_next().await.and_then(Result::ok);
+            opened.unwrap_or_else(|| Err(Error::new(Code::Unavailable, "its runtime has ended")))
+        }
     }
 }
 

@@ -103,6 +103,6 @@ fn a_folder_that_was_taken_over_is_served_again_when_that_runtime_is_gone() {
     for rank in 0..3 {
         Runtime::new().unwrap().block_on(milk.set(&todo("milk", rank))).unwrap();
     }
-    runtime.block_on(second.close());
+    Builder::new_current_thread().enable_all().build().unwrap().block_on(second.close());
     runtime.block_on(async { open(&dir).await.0.close().await });
 }

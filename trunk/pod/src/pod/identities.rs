@@ -186,7 +186,7 @@ impl Pod {
     /// Waits until no identity is being opened.
     pub(crate) fn let_openings_end(&self) {
         let turns: Vec<Arc<Mutex<()>>> = self.openings().values().cloned().collect();
-        block_in_place(|| {
+        crate::blocking::block_in_place(|| {
             for turn in turns {
                 drop(turn.lock().unwrap_or_else(PoisonError::into_inner));
             }

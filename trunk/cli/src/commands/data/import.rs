@@ -105,11 +105,16 @@ pub(super) async fn import(args: ImportArgs, context: &Context) -> Result<Exit, 
     import.write().await?;
     progress.finish();
     let mut done = import.done;
-    done.mended = import.attachments.mend(&import.client).await?;
+    let mut warnings = Vec::new();
+    match import.attachments.mend(&import.client).await {
+        Ok(mended) => done.mended = mended,
+        Err(error) => warnings.push(format!("missing attachments were not looked for: {error}")),
+    }
+    warnings.iter().for_each(|warning| context.warn(warning));
     let is_whole = done.refused.is_empty() && done.mended.is_none_or(|it| it.missing == 0);
     if context.json {
         let (schema, data) = (schema_name(NAME), Some(&done));
-        context.print_json(&Envelope { schema, ok: true, data, error: None, warnings: Vec::new() });
+        context.print_json(&Envelope { schema, ok: true, data, error: None, warnings });
     } else {
         context.print(&render::data::imported(&done, &context.data));
     }
@@ -225,20 +230,17 @@ impl Import {
         let here = stream::iter(batch.iter().map(|document| self.fields_here(document)));
         let here: Vec<_> = here.buffered(ASKED_AT_ONCE).try_collect().await?;
         let mut missing = Vec::new();
-        for (document, here) in batch.into_iter().zip(here) {
+        for (mut document, here) in batch.into_iter().zip(here) {
+            if here.is_some() {
+                self.attachments.note_left(&mut document.fields);
+            }
             let (client, fields) = (&self.client, &document.fields);
             match here {
-                Some(mut here) if here == *fields => {
-                    self.done.unchanged += 1;
-                    self.attachments.note_left(&mut here);
-                }
+                Some(here) if here == *fields => self.done.unchanged += 1,
                 Some(here) if self.attachments.make_equal(client, fields, &here).await => {
                     self.done.unchanged += 1;
                 }
-                Some(mut here) if !self.replace => {
-                    self.done.left += 1;
-                    self.attachments.note_left(&mut here);
-                }
+                Some(_) if !self.replace => self.done.left += 1,
                 _ => missing.push(document),
             }
         }

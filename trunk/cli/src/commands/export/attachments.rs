@@ -88,7 +88,7 @@ impl Attachments {
         Ok(list)
     }
 
-    /// Notes the files that a document refers to which stays as it is in the pod.
+    /// Notes the files that a document refers to of which the pod has one already.
     pub(crate) fn note_left(&mut self, fields: &mut Value) {
         for (blob, _) in references(fields) {
             if let Some(line) = self.by_link.get(&blob.link.to_string()) {

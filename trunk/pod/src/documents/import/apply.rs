@@ -87,7 +87,10 @@ pub fn apply(
         }
     }
     writing.finish(total > 0)?;
-    let mended = mend::mend(job, (&*source, &mut import), &plan, &|| events.is_closed())?;
+    let mended = mend::mend(job, (&*source, &mut import), &plan, &|| events.is_closed());
+    // The import itself is done.
+    let mended = mended.inspect_err(|error| tracing::warn!(%error, "nothing was mended"));
+    let mended = mended.unwrap_or_default();
     Ok(ApplyAnswer { mended, ..writing.answer(since) })
 }
 

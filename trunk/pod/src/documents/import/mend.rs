@@ -4,7 +4,7 @@ use super::Job;
 use crate::documents::attachments::Mending;
 use rhizome_api::ApiError;
 use rhizome_api::file::MendAnswer;
-use rhizome_import::{Action, Import, Plan, SkipReason, Source};
+use rhizome_import::{Action, Field, Import, ImportedItem, Plan, SkipReason, Source};
 use std::sync::Arc;
 
 /// Looks for them until `is_stopped`. Nothing where none was missing, or no item was there before.
@@ -25,17 +25,24 @@ pub fn mend(
     }
     while let Some(item) = items.next().filter(|_| !mending.is_done() && !is_stopped()) {
         let Ok(item) = import.read_item(item) else { continue };
-        for file in &item.attachments {
-            mending
-                .offer(file.bytes, &|take| source.stream(&file.path, file.bytes, take).is_ok())?;
-        }
-        // One that was too long for its document became an attachment.
-        for text in item.fields.values().filter_map(|field| field.as_text()) {
-            mending.offer(text.len() as u64, &|take| {
-                take(text.as_bytes());
-                true
-            })?;
+        if let Err(error) = offer(&mut mending, source, &item) {
+            tracing::warn!(%error, "attachments stay missing");
+            break;
         }
     }
     Ok(Some(mending.end()))
+}
+
+fn offer(mending: &mut Mending, source: &dyn Source, item: &ImportedItem) -> Result<(), ApiError> {
+    for file in &item.attachments {
+        mending.offer(file.bytes, &|take| source.stream(&file.path, file.bytes, take).is_ok())?;
+    }
+    // One that was too long for its document became an attachment.
+    for text in item.fields.values().filter_map(Field::as_text) {
+        mending.offer(text.len() as u64, &|take| {
+            take(text.as_bytes());
+            true
+        })?;
+    }
+    Ok(())
 }
