@@ -89,7 +89,7 @@ async fn host(dir: &Path) -> Outcome<()> {
 async fn serve(dir: &Path) -> Outcome<()> {
     say("serving")?;
     tokio::select! {
-        served = rhizome_pod::run(options(dir, false), |_| ()) => Ok(served?),
+        served = rhizome_pod::run(options(dir, false), |_| ()) => Ok(served.map(drop)?),
         gone = parent_is_gone() => gone,
     }
 }

@@ -61,6 +61,6 @@ pub use listeners::echo::Echo;
 pub use listeners::result_set::{Delta, Entry, ResultSet};
 pub use listeners::subscription::Subscription;
 pub use local_api::client::{Client, Events, Next, Opener, ReachError};
-pub use platform::{is_let_go, real_folder, usual_folder};
+pub use platform::{Claim, is_let_go, real_folder, usual_folder};
 pub use pod::{Pod, PodError, PodOptions, PodServer, run};
 pub use rhizome_request::DEFAULT_APP;

@@ -69,6 +69,7 @@ pub fn lock_id(dir: &Path) -> Option<FileId> {
 
 /// This process's claim on a pod's folder. It is taken before anything there is opened and let go
 /// of last; the system does so, too, when the process ends, however it ends.
+#[derive(Debug)]
 pub struct Claim {
     _lock: File,
 }

@@ -36,7 +36,7 @@ use key_ring::{Known, Ring};
 use rhizome_api::ApiError;
 use rhizome_channel::LINK_NAME;
 use rhizome_identity::{IdentityId, SigningKeys};
-use rhizome_net::{Endpoint, KeyRing, NetConfig};
+use rhizome_net::{BindError, Endpoint, KeyRing, NetConfig};
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -175,7 +175,7 @@ impl Pod {
         let listen = options.listen.unwrap_or_else(|| SocketAddr::from((local, 0)));
         let reset_secret = Some(*transport.secret());
         let config = NetConfig { listen, reset_secret, ..NetConfig::default() };
-        let endpoint = bind(&home, config, Arc::clone(&ring) as Arc<dyn KeyRing>)?;
+        let endpoint = bind(&home, config, Arc::clone(&ring) as Arc<dyn KeyRing>).await?;
         let (stop, _) = watch::channel(false);
         let inner = Inner {
             apps: Apps::open(home.dir()),
@@ -329,14 +329,21 @@ impl Pod {
 
 /// Listens. Whoever does not care for the port gets the one it had last, if that is free: its other
 /// devices know it.
-fn bind(home: &Home, config: NetConfig, ring: Arc<dyn KeyRing>) -> Result<Endpoint, PodError> {
+async fn bind(
+    home: &Home,
+    config: NetConfig,
+    ring: Arc<dyn KeyRing>,
+) -> Result<Endpoint, PodError> {
     if config.listen.port() != 0 {
-        return Ok(Endpoint::bind(config, ring)?);
+        return Ok(bind_once_free(config, ring).await?);
     }
-    let same = home.port().map(|port| SocketAddr::new(config.listen.ip(), port));
-    let same = same.map(|listen| NetConfig { listen, ..config.clone() });
-    if let Some(Ok(endpoint)) = same.map(|config| Endpoint::bind(config, Arc::clone(&ring))) {
-        return Ok(endpoint);
+    if let Some(port) = home.port() {
+        let same =
+            NetConfig { listen: SocketAddr::new(config.listen.ip(), port), ..config.clone() };
+        match bind_once_free(same, Arc::clone(&ring)).await {
+            Ok(endpoint) => return Ok(endpoint),
+            Err(error) => tracing::warn!(%error, "other devices have to learn another port"),
+        }
     }
     let endpoint = Endpoint::bind(config, ring)?;
     if let Err(error) = home.set_port(endpoint.local_addr().port()) {
@@ -344,4 +351,18 @@ fn bind(home: &Home, config: NetConfig, ring: Arc<dyn KeyRing>) -> Result<Endpoi
         tracing::warn!(error = &error as &dyn std::error::Error, "port cannot be noted");
     }
     Ok(endpoint)
+}
+
+/// How often a port is tried, and how long between: the pod before may be ending just now.
+const BIND_TRIES: u32 = 5;
+const BIND_PAUSE: Duration = Duration::from_millis(10);
+
+async fn bind_once_free(config: NetConfig, ring: Arc<dyn KeyRing>) -> Result<Endpoint, BindError> {
+    for _ in 1..BIND_TRIES {
+        if let Ok(endpoint) = Endpoint::bind(config.clone(), Arc::clone(&ring)) {
+            return Ok(endpoint);
+        }
+        tokio::time::sleep(BIND_PAUSE).await;
+    }
+    Endpoint::bind(config, ring)
 }

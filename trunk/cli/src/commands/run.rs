@@ -9,6 +9,7 @@ use clap::Args;
 use rhizome_api::{ApiError, Empty, Exit, PodStop, Problem};
 use rhizome_pod::{Pod, PodOptions};
 use std::net::SocketAddr;
+use tokio::sync::oneshot;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::Directive;
 
@@ -88,20 +89,26 @@ pub(super) async fn perform(args: RunArgs, context: &Context) -> Result<Exit, Ap
     if !is_host && rhizome_pod::is_host(&context.dir) {
         context.warn("this folder hosts others: without --host, `rhizome admin` does not see them");
     }
+    let (has_started, starting) = oneshot::channel();
+    tokio::spawn(end_when_asked(starting));
     let started = |pod: &Pod| {
         greet(pod, is_host, context);
-        tokio::spawn(end_when_asked(pod.clone()));
+        // Whoever waits for it ends with the process.
+        let _ = has_started.send(pod.clone());
         tokio::spawn(pod_log::keep_short(pod_log::path(pod.dir())));
     };
-    rhizome_pod::run(options, started).await?;
+    std::mem::forget(rhizome_pod::run(options, started).await?);
     Ok(Exit::Ok)
 }
 
 /// Ends the pod as `rhizome stop` does: others hear of it at once, and do not have to miss it.
-async fn end_when_asked(pod: Pod) {
-    if platform::asked_to_end().await.is_ok() {
-        pod.ask_to_stop();
-    }
+/// Ctrl-C while it starts counts once it has.
+async fn end_when_asked(mut starting: oneshot::Receiver<Pod>) {
+    let pod = tokio::select! {
+        Ok(()) = tokio::signal::ctrl_c() => starting.await.ok(),
+        pod = &mut starting => platform::asked_to_end().await.ok().and(pod.ok()),
+    };
+    pod.iter().for_each(Pod::ask_to_stop);
 }
 
 /// Says that the pod is there; of a host also how others come to it.

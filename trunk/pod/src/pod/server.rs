@@ -1,12 +1,13 @@
 //! A pod that serves its folder: to be run until somebody asks it to end.
 
-use crate::platform;
+use crate::platform::{self, Claim};
 use crate::pod::{Pod, PodError, PodOptions};
 use rhizome_api::{ApiError, Problem};
 
 /// Starts a pod, shows it to `started`, serves its local API, and returns when it is asked to end.
-/// It is for a process that ends then.
-pub async fn run(options: PodOptions, started: impl FnOnce(&Pod)) -> Result<(), ApiError> {
+/// It is for a process that ends then, and keeps its claim to the folder until it does: its ports
+/// are open for as long, and whoever waits for the folder needs them.
+pub async fn run(options: PodOptions, started: impl FnOnce(&Pod)) -> Result<Claim, ApiError> {
     if rhizome_seal::UNSEALED {
         let message = "this program was built without sealing, for a test; it holds no real data";
         return Err(ApiError::new(Problem::INTERNAL, message));
@@ -19,13 +20,13 @@ pub async fn run(options: PodOptions, started: impl FnOnce(&Pod)) -> Result<(), 
     if !server.pod.is_moved() {
         server.pod.stop().await;
     }
-    served.map_err(|error| error.told())
+    served.map(|()| server.claim).map_err(|error| error.told())
 }
 
 /// A pod that has its folder for itself, and lets others ask it.
 pub struct PodServer {
     pod: Pod,
-    claim: platform::Claim,
+    claim: Claim,
 }
 
 impl PodServer {

@@ -84,7 +84,8 @@ impl TestPod {
                     let (host, advertise) = (self.host, self.advertise.clone());
                     let options =
                         PodOptions { dir, listen, host, advertise, ..PodOptions::default() };
-                    self.running = Some(tokio::spawn(run(options, |_| ())));
+                    let running = run(options, |_| ());
+                    self.running = Some(tokio::spawn(async { running.await.map(drop) }));
                 }
                 tokio::time::sleep(Duration::from_millis(5)).await;
             }

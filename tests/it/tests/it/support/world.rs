@@ -198,7 +198,8 @@ impl Node {
 
     /// Starts it inside this process and waits until it answers.
     pub async fn start_here(&mut self) {
-        self.running = Running::Here(tokio::spawn(rhizome_pod::run(self.options(), |_| ())));
+        let running = rhizome_pod::run(self.options(), |_| ());
+        self.running = Running::Here(tokio::spawn(async { running.await.map(drop) }));
         self.answers().await;
     }
 
