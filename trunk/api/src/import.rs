@@ -205,7 +205,7 @@ pub struct ApplyAnswer {
     /// What the source seems to be instead, if nothing in it is of this kind.
     #[serde(default)]
     pub other_kind: Option<ImportKind>,
-    /// If the pod lacked attachments: what the items that were here already brought back.
+    /// If the pod lacked attachments: what the files of the source brought back.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mended: Option<MendAnswer>,
 }

@@ -148,7 +148,7 @@ fn name_circles(schemas: &mut Map<String, Value>) {
 }
 
 /// Writes schemas as generators of code understand them: `{}` for anything, one `enum` for words
-/// that come with a description each, and no defaults, which some take for fields that are required.
+/// that come with a description each, and no defaults, for which some require a field.
 fn simplify(value: &mut Value) {
     let fields = match value {
         Value::Object(fields) => fields,

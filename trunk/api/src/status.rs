@@ -158,7 +158,7 @@ pub struct Storage {
     pub events: u64,
     /// How many documents.
     pub documents: u64,
-    /// How many attachments.
+    /// How many attachments that documents refer to are here.
     pub attachments: u64,
     /// How many more documents refer to that are not here.
     #[serde(default, skip_serializing_if = "crate::log::is_zero")]

@@ -103,9 +103,9 @@ pub struct Known {
     pub since_ms: Option<i64>,
     /// How many attachments its document has.
     pub attachments: u64,
-    /// The hash that it had when this device wrote it last. An item that is still like that was not
-    /// changed here, whatever the date of its file says.
-    pub hash_here: Option<ContentHash>,
+    /// The hashes that it had before, if another device wrote it last. An item that is still like
+    /// that is a stale copy, whatever the date of its file says.
+    pub outdated: Vec<ContentHash>,
 }
 
 /// What an import will do with an item.
@@ -187,6 +187,19 @@ pub struct PlannedItem {
     pub row: Option<u64>,
     /// How many bytes of the source it stands for, attachments left out.
     pub bytes: u64,
+}
+
+impl PlannedItem {
+    /// Why it is left out, for a report: one row of many is told by its document.
+    #[must_use]
+    pub fn skipped_for(&self, reason: &SkipReason) -> String {
+        match (self.row, reason) {
+            (Some(_), SkipReason::Edited | SkipReason::Older) => {
+                format!("document {}: {reason}", self.key.document_id().as_str())
+            }
+            _ => reason.to_string(),
+        }
+    }
 }
 
 /// One document, ready to be written.
@@ -271,7 +284,7 @@ impl Known {
         }
         let content_hash = fields.get("contentHash")?.as_text()?.parse().ok()?;
         let batch = fields.get("batch")?.as_text()?.to_owned();
-        Some(Known { content_hash, batch, since_ms: None, attachments: 0, hash_here: None })
+        Some(Known { content_hash, batch, since_ms: None, attachments: 0, outdated: Vec::new() })
     }
 }
 
@@ -509,7 +522,7 @@ mod tests {
         let (content_hash, batch) = (ContentHash([7; 32]), "b1".to_owned());
         assert_eq!(
             known,
-            Known { content_hash, batch, since_ms: None, attachments: 0, hash_here: None }
+            Known { content_hash, batch, since_ms: None, attachments: 0, outdated: Vec::new() }
         );
         assert_eq!(Known::from_field(&Field::Null), None);
     }

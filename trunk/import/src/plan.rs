@@ -159,7 +159,7 @@ fn judge(item: &Item, known: Option<&Known>, edited: impl FnOnce() -> bool) -> A
         Action::Same
     } else if edited() {
         Action::Skip(SkipReason::Edited)
-    } else if known.since_ms.is_some_and(is_old) || known.hash_here == Some(item.content_hash) {
+    } else if known.since_ms.is_some_and(is_old) || known.outdated.contains(&item.content_hash) {
         Action::Skip(SkipReason::Older)
     } else if item.attachments < known.attachments && known.since_ms.is_some_and(is_as_old) {
         // A Takeout of several parts has a note in one, and its picture in another.

@@ -75,7 +75,7 @@ impl Report {
         };
         for item in &plan.items {
             match &item.action {
-                Action::Skip(reason) => report.kept(&item.path, reason.to_string()),
+                Action::Skip(reason) => report.kept(&item.path, item.skipped_for(reason)),
                 Action::Fail(reason) => report.failed_for(&item.path, reason.clone()),
                 Action::New | Action::Update | Action::Same => {}
             }

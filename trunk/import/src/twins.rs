@@ -121,7 +121,7 @@ mod tests {
             batch: String::new(),
             since_ms: None,
             attachments: 0,
-            hash_here: None,
+            outdated: Vec::new(),
         };
         let items = before.iter().map(|(name, text)| ((*name).to_owned(), known(text))).collect();
         let earlier = Earlier { items, ..Earlier::default() };

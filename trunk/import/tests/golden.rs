@@ -58,7 +58,7 @@ fn outcome(source: &MemorySource, importer: Importer) -> Value {
                     content_hash,
                     batch: "first".to_owned(),
                     since_ms: None,
-                    hash_here: None,
+                    outdated: Vec::new(),
                 };
                 earlier.items.insert(item.key.original_id.clone(), known);
                 shown["document"] = json!(format!("{}/{}", read.collection, read.id));

@@ -153,7 +153,7 @@ fn a_link_in_a_hidden_folder_fails_no_import() {
 }
 
 #[test]
-fn an_export_is_not_called_unchanged_where_its_picture_is_lost_here() {
+fn an_export_brings_back_a_picture_that_is_lost_here() {
     let shell = Shell::new("pod");
     shell.says("mkdir v; echo '![](p.png)' > v/a.md; head -c 300000 /dev/urandom > v/p.png");
     shell.says("r import markdown v; r export out; r snapshot export b.car");
@@ -169,5 +169,29 @@ fn an_export_is_not_called_unchanged_where_its_picture_is_lost_here() {
     std::fs::write(backup, bytes).unwrap();
     let restore = "r recovery restore --file b.car --words-file -";
     let script = format!("POD=new; echo {} | {restore} >/dev/null", kit["data"]["words"]);
-    assert_eq!(shell.says(&format!("{script}; {import}; r stop")), "9");
+    let files = "r data files --to files >/dev/null; echo $?";
+    assert_eq!(shell.says(&format!("{script}; {files}; {import}; {files}; r stop")), "9\n0\n0");
+}
+
+#[test]
+fn a_pod_that_is_started_while_the_one_before_ends_has_its_port() {
+    let shell = Shell::new("pod");
+    let again = r#""$RHIZOME" --dir pod run >/dev/null & pid=$!
+        until r --no-start status >/dev/null; do sleep 0.05; done
+        cat pod/port; echo; kill $pid"#;
+    let ports =
+        shell.says(&format!("r stop >/dev/null; for n in 1 2 3 4 5 6; do {again}; done; wait"));
+    let ports: Vec<&str> = ports.split_whitespace().collect();
+    assert_eq!(ports, [ports[0]; 6]);
+}
+
+#[test]
+fn an_export_does_not_revive_an_import_that_was_taken_back() {
+    let shell = Shell::new("pod");
+    let import = "r import csv t.csv --batch";
+    shell.says(&format!("printf 'id,n\\n1,a\\n' >t.csv; {import} one"));
+    shell.says(&format!("printf 'id,n\\n1,b\\n' >t.csv; {import} two; r export out"));
+    shell.says("r import undo two --yes; r data import out/documents.jsonl");
+    let said = shell.says(&format!("{import} three"));
+    assert!(said.contains("1 updated"), "{said}");
 }

@@ -40,7 +40,7 @@ fn known(content_hash: ContentHash) -> Known {
         batch: "earlier".to_owned(),
         since_ms: None,
         attachments: 0,
-        hash_here: None,
+        outdated: Vec::new(),
     }
 }
 

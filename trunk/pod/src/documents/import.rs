@@ -336,7 +336,7 @@ fn failure_of(item: &PlannedItem) -> Option<Item> {
 
 fn skipped_of(item: &PlannedItem) -> Option<Item> {
     match &item.action {
-        Action::Skip(reason) => Some(Item { path: item.path.clone(), reason: reason.to_string() }),
+        Action::Skip(why) => Some(Item { path: item.path.clone(), reason: item.skipped_for(why) }),
         _ => None,
     }
 }

@@ -375,31 +375,11 @@ impl Actor {
                 self.writes.insert(wanted.ticket, reply);
                 Some(Input::BringBack(wanted))
             }
-            Ask::Command(command, reply) => {
-                let ticket = self.ticket();
-                self.commands.insert(ticket, reply);
-                Some(Input::Command(ticket, command))
-            }
-            Ask::Pin(set, reply) => {
-                let ticket = self.ticket();
-                self.commands.insert(ticket, reply);
-                Some(Input::Pin(ticket, set))
-            }
-            Ask::Keep(blocks, reply) => {
-                let ticket = self.ticket();
-                self.commands.insert(ticket, reply);
-                Some(Input::Keep(ticket, blocks))
-            }
-            Ask::Begin(base, proof, reply) => {
-                let ticket = self.ticket();
-                self.commands.insert(ticket, reply);
-                Some(Input::Begin(ticket, base, proof))
-            }
-            Ask::Repair(repair, reply) => {
-                let ticket = self.ticket();
-                self.commands.insert(ticket, reply);
-                Some(Input::Repair(ticket, repair))
-            }
+            Ask::Command(command, reply) => Some(Input::Command(self.awaited(reply), command)),
+            Ask::Pin(set, reply) => Some(Input::Pin(self.awaited(reply), set)),
+            Ask::Keep(blocks, reply) => Some(Input::Keep(self.awaited(reply), blocks)),
+            Ask::Begin(base, proof, reply) => Some(Input::Begin(self.awaited(reply), base, proof)),
+            Ask::Repair(repair, reply) => Some(Input::Repair(self.awaited(reply), repair)),
             Ask::PeerStalled(device) => Some(Input::PeerStalled(device)),
             Ask::NoRoom => Some(Input::NoRoom),
             Ask::EndRepair => Some(Input::EndRepair),
@@ -466,6 +446,13 @@ impl Actor {
 
     fn is_current(&self, device: &DeviceId, connection: u64) -> bool {
         self.peers.get(device).is_some_and(|line| line.connection == connection)
+    }
+
+    /// The ticket of a command whose outcome goes to `reply`.
+    fn awaited(&mut self, reply: Reply<Outcome>) -> Ticket {
+        let ticket = self.ticket();
+        self.commands.insert(ticket, reply);
+        ticket
     }
 
     fn ticket(&mut self) -> Ticket {

@@ -172,7 +172,6 @@ fn open_over(
     let parts = Parts { identity, engine, index, renewal, journal, reopen };
     let (handle, notices) = actor::start(parts);
     handle.refuse_writes(meta.adopted_by.is_some());
-    let is_damaged = report.damages_count > 0 || meta.checked_ms == Some(NEVER_WHOLE_MS);
     let open = Arc::new(Identity {
         quota: Quota::of(&home, &meta),
         home,
@@ -180,7 +179,7 @@ fn open_over(
         hosted,
         checked: tokio::sync::Mutex::default(),
         is_restored: AtomicBool::new(false),
-        damaged: AtomicBool::new(is_damaged),
+        damaged: (report.damages_count > 0 || meta.checked_ms == Some(NEVER_WHOLE_MS)).into(),
         had_index: mark.is_some() && !report.restarted,
         report,
         opened_ms: clock::now_ms(),

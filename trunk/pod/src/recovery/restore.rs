@@ -88,12 +88,9 @@ async fn bring_back(
     if request.file.is_none() && !request.incomplete {
         found.distrust_lost(&keys);
     }
-    let told = RestoreEvent::Found {
-        name: called.clone(),
-        devices: found.devices(&keys),
-        last_change_ms: checkpoint.as_ref().and_then(|(_, checkpoint)| newest_of(checkpoint)),
-    };
-    let _ = events.send(told).await;
+    let last_change_ms = checkpoint.as_ref().and_then(|(_, checkpoint)| newest_of(checkpoint));
+    let (name, devices) = (called.clone(), found.devices(&keys));
+    let _ = events.send(RestoreEvent::Found { name, devices, last_change_ms }).await;
     let gone = named(&found, &keys, &request.retire, earlier_device(pod, &found))?;
     if request.dry_run {
         let answer = look_into(&source, &found, (&kit, called), &request, &events).await?;

@@ -386,6 +386,15 @@ async fn what_another_device_imported_is_there_and_gives_way_only_to_what_is_new
     write("b.md", "b.md").set_modified(now + Duration::from_secs(3_600)).unwrap();
     let (_, done) = apply(&laptop, &notes).await;
     assert!(done.skipped.iter().any(|one| one.path == "b.md"), "{done:?}");
+
+    // So is what the tablet only found to be there already.
+    write("c.md", "changed on the laptop");
+    apply(&laptop, &notes).await;
+    laptop.set("notes/later", json!({})).await;
+    has(&tablet, "notes/later").await;
+    write("c.md", "c.md").set_modified(now + Duration::from_secs(3_600)).unwrap();
+    let (_, done) = apply(&tablet, &notes).await;
+    assert!(done.skipped.iter().any(|one| one.path == "c.md"), "{done:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

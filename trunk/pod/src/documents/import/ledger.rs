@@ -234,6 +234,8 @@ struct Entry {
     /// What the item is called at its source.
     name: String,
     known: Known,
+    /// What all its imports brought.
+    hashes: Vec<ContentHash>,
     document: DocPath,
     fingerprint: String,
     /// Whether it is where an import puts it that is told no collection.
@@ -277,6 +279,13 @@ impl Ledger {
     ) -> Result<(), ApiError> {
         let Some(row) = fields.and_then(ItemRow::from_fields) else { return Ok(()) };
         let Some(now) = fields_of(identity, &row.document)? else { return Ok(()) };
+        let mut of_item = self.known.get(id).into_iter().flatten();
+        let before = of_item.find(|before| before.document == row.document);
+        // It was taken back, and its note has come again with an export.
+        if batch.undone && before.is_some_and(|before| before.fingerprint == fingerprint(&now)) {
+            return Ok(());
+        }
+        let mut hashes = before.map(|before| before.hashes.clone()).unwrap_or_default();
         // Keep says when a note was edited; the time of a file may be that of a copy.
         let is_here = batch.is_here(identity);
         let since_ms = match (batch.kind, now.get("modifiedAt")) {
@@ -290,20 +299,16 @@ impl Ledger {
         };
         let read = |fields: &Fields| {
             let content_hash = text(fields, "contentHash")?.parse::<ContentHash>().ok()?;
-            let mut of_item = self.known.get(id).into_iter().flatten();
-            let before = of_item.find(|before| before.document == row.document);
-            let hash_here = match is_here {
-                true => Some(content_hash),
-                false => before.and_then(|before| before.known.hash_here),
-            };
+            let outdated = if is_here { Vec::new() } else { hashes.clone() };
             let batch = batch.id.clone();
-            let known = Known { content_hash, batch, since_ms, attachments, hash_here };
+            let known = Known { content_hash, batch, since_ms, attachments, outdated };
             Some((text(fields, "originalId")?.to_owned(), known))
         };
         let Some((name, known)) = fields.and_then(read) else { return Ok(()) };
         let ItemRow { document, fingerprint, .. } = row;
         let is_usual = document.collection().as_str() == importer(batch.kind).collection(&name);
-        let entry = Entry { name, known, document, fingerprint, is_usual };
+        hashes.push(known.content_hash);
+        let entry = Entry { name, known, hashes, document, fingerprint, is_usual };
         if batch.kind == ImportKind::Csv {
             self.columns.add(&entry.name, now.keys().map(String::as_str));
         }

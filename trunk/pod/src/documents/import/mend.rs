@@ -1,24 +1,25 @@
-//! Attachments that were lost since an earlier import, from the items that stay as they are.
+//! Attachments that were lost since an earlier import, from the files of this one.
 
 use super::Job;
 use crate::documents::attachments::Mending;
 use rhizome_api::ApiError;
 use rhizome_api::file::MendAnswer;
-use rhizome_import::{Action, Field, Import, ImportedItem, Plan, SkipReason, Source};
+use rhizome_import::{Action, Field, Import, ImportedItem, Plan, PlannedItem, SkipReason, Source};
 use std::sync::Arc;
 
-/// Looks for them until `is_stopped`. Nothing where none was missing, or no item was there before.
+/// Looks for them until `is_stopped`. Nothing where none was missing, nor is likely of this source.
 pub fn mend(
     job: &Job,
     (source, import): (&dyn Source, &mut Import<'_>),
     plan: &Plan,
     is_stopped: &dyn Fn() -> bool,
 ) -> Result<Option<MendAnswer>, ApiError> {
-    let stays = |action: &Action| matches!(action, Action::Same | Action::Skip(SkipReason::Edited));
-    let mut items = plan.items.iter().filter(|item| stays(&item.action)).peekable();
-    if items.peek().is_none() {
-        return Ok(None);
-    }
+    let stays = |item: &PlannedItem| {
+        use SkipReason::{Edited, Older, Poorer};
+        matches!(item.action, Action::Same | Action::Skip(Edited | Older | Poorer))
+    };
+    // A note that was renamed is a new one, with the pictures of the old.
+    let mut items = plan.items.iter().filter(|item| stays(item) || item.action.writes());
     let mut mending = Mending::begin(Arc::clone(&job.identity), job.runtime.clone())?;
     if mending.is_done() {
         return Ok(None);
@@ -30,7 +31,7 @@ pub fn mend(
             break;
         }
     }
-    Ok(Some(mending.end()))
+    Ok(Some(mending.end()).filter(|end| end.mended > 0 || plan.items.iter().any(stays)))
 }
 
 fn offer(mending: &mut Mending, source: &dyn Source, item: &ImportedItem) -> Result<(), ApiError> {

@@ -18,7 +18,6 @@ use crate::hosting::FREE_BYTES_TAKEN_IN;
 use crate::hosting::tenants::{hosted, is_damaged};
 use crate::identity::Identity;
 use crate::identity::facts::{Facts, Member, Removed};
-use crate::identity::pins;
 use crate::linking::relink::{CARRY_OVER, OVERRULED};
 use crate::local_api::methods::{alarm, identity, process, quarantine};
 use crate::peers::last_seen::Instead;
@@ -190,13 +189,14 @@ fn storage(
     let index = identity.handle.index();
     block_in_place(|| {
         let totals = Totals::of(identity, facts)?;
+        let attachments_missing = totals.missing(index)?;
         Ok(Storage {
             segment_bytes: folder_bytes(&store.join("segments")),
             index_bytes: folder_bytes(&identity.folder.index_path()),
             events,
             documents: totals.documents,
-            attachments: pins::attachments(index)?.len() as u64,
-            attachments_missing: totals.missing(index)?,
+            attachments: totals.attachments() - attachments_missing,
+            attachments_missing,
             free_bytes,
             damaged: identity.is_damaged(),
             restoring: facts.meta.restoring.is_some(),
