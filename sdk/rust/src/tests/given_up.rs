@@ -122,7 +122,7 @@ async fn a_watch_that_is_looked_at_once_a_frame_comes_to_be_in_sync() {
         let frames = async {
             loop {
                 give_up(watch.next(), 1).await;
-                tokio::time::sleep(Duration::from_millis(2)).await;
+                tokio::time::sleep(Duration::from_millis(200)).await;
             }
         };
         tokio::select! {

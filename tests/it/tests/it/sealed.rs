@@ -78,7 +78,7 @@ async fn a_lone_device_seals_each_checkpoint_while_it_is_written_to() {
     };
     let writes = async { tokio::join!(write("notes/1"), write("notes/2"), write("notes/3")) };
     let checkpoints = async {
-        for _ in 0..20 {
+        for _ in 0..100 {
             let made = laptop.ask::<SnapshotCreate>(&Empty {}).await;
             assert!(made.snapshot.sealed, "{made:?}");
         }
