@@ -103,8 +103,8 @@ pub struct Known {
     pub since_ms: Option<i64>,
     /// How many attachments its document has.
     pub attachments: u64,
-    /// The hashes that it had before, if another device wrote it last. An item that is still like
-    /// that is a stale copy, whatever the date of its file says.
+    /// The hashes that other devices have replaced since the source here was last as new as theirs.
+    /// An item that is still like that is a stale copy, whatever the date of its file says.
     pub outdated: Vec<ContentHash>,
 }
 

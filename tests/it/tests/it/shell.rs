@@ -177,8 +177,9 @@ fn an_export_brings_back_a_picture_that_is_lost_here() {
 fn a_pod_that_is_started_while_the_one_before_ends_has_its_port() {
     let shell = Shell::new("pod");
     let again = r#""$RHIZOME" --dir pod run >/dev/null & pid=$!
-        until r --no-start status >/dev/null; do sleep 0.05; done
-        cat pod/port; echo; kill $pid"#;
+        until r --no-start status >/dev/null; do kill -0 $pid || exit; sleep 0.05; done
+        cat pod/port; echo; kill $pid
+        while [ -S pod/run/rhizome.sock ] && kill -0 $pid; do :; done"#;
     let ports =
         shell.says(&format!("r stop >/dev/null; for n in 1 2 3 4 5 6; do {again}; done; wait"));
     let ports: Vec<&str> = ports.split_whitespace().collect();
@@ -192,6 +193,7 @@ fn an_export_does_not_revive_an_import_that_was_taken_back() {
     shell.says(&format!("printf 'id,n\\n1,a\\n' >t.csv; {import} one"));
     shell.says(&format!("printf 'id,n\\n1,b\\n' >t.csv; {import} two; r export out"));
     shell.says("r import undo two --yes; r data import out/documents.jsonl");
+    assert!(!shell.says("r import undo two --dry-run").contains("a later import"));
     let said = shell.says(&format!("{import} three"));
     assert!(said.contains("1 updated"), "{said}");
 }

@@ -72,6 +72,9 @@ pub struct IdentityMeta {
     /// How large its segments were when this device last cut a checkpoint, or dropped history.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cut_bytes: Option<u64>,
+    /// By source: the rank of the last import of another device that its copy here was as new as.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub caught_up: BTreeMap<String, u64>,
     /// What it is as a tenant of this pod.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tenancy: Option<Tenancy>,

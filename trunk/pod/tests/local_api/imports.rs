@@ -395,6 +395,12 @@ async fn what_another_device_imported_is_there_and_gives_way_only_to_what_is_new
     write("c.md", "c.md").set_modified(now + Duration::from_secs(3_600)).unwrap();
     let (_, done) = apply(&tablet, &notes).await;
     assert!(done.skipped.iter().any(|one| one.path == "c.md"), "{done:?}");
+    // Once it has caught up, the same is a change.
+    write("c.md", "changed on the laptop");
+    let (_, done) = apply(&tablet, &notes).await;
+    assert_eq!(done.unchanged, 5, "{done:?}");
+    write("c.md", "c.md").set_modified(now + Duration::from_secs(3_600)).unwrap();
+    assert_eq!(apply(&tablet, &notes).await.1.updated, 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -111,7 +111,8 @@ pub(super) async fn import(args: ImportArgs, context: &Context) -> Result<Exit, 
         Err(error) => warnings.push(format!("missing attachments were not looked for: {error}")),
     }
     warnings.iter().for_each(|warning| context.warn(warning));
-    let is_whole = done.refused.is_empty() && done.mended.is_none_or(|it| it.missing == 0);
+    let has_files = warnings.is_empty() && done.mended.is_none_or(|it| it.missing == 0);
+    let is_whole = done.refused.is_empty() && has_files;
     if context.json {
         let (schema, data) = (schema_name(NAME), Some(&done));
         context.print_json(&Envelope { schema, ok: true, data, error: None, warnings });

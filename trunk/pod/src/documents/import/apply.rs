@@ -87,6 +87,12 @@ pub fn apply(
         }
     }
     writing.finish(total > 0)?;
+    let may_be_stale = |it: &PlannedItem| {
+        matches!(it.action, Action::Skip(SkipReason::Older | SkipReason::Edited))
+    };
+    if !plan.items.iter().any(may_be_stale) {
+        ledger.catch_up(&job.identity, &writing.row)?;
+    }
     let mended = mend::mend(job, (&*source, &mut import), &plan, &|| events.is_closed());
     // The import itself is done.
     let mended = mended.inspect_err(|error| tracing::warn!(%error, "nothing was mended"));

@@ -98,6 +98,12 @@ impl BatchRow {
         })
     }
 
+    /// What it has in common with the other imports of its source into its collection.
+    fn source(&self) -> String {
+        let collection = self.collection.as_deref().unwrap_or_default();
+        format!("{} {} {collection}", self.kind.name(), self.scope)
+    }
+
     /// Whether it was imported on this device.
     pub fn is_here(&self, identity: &Identity) -> bool {
         self.device.is_empty() || self.device == identity.handle.device.to_string()
@@ -227,6 +233,8 @@ pub struct Ledger {
     /// By the id of the item, which may be in several collections; the newest comes last.
     known: BTreeMap<String, Vec<Entry>>,
     columns: Columns,
+    /// As [`crate::home::IdentityMeta::caught_up`].
+    caught_up: BTreeMap<String, u64>,
 }
 
 /// What the last import of an item wrote.
@@ -234,8 +242,8 @@ struct Entry {
     /// What the item is called at its source.
     name: String,
     known: Known,
-    /// What all its imports brought.
-    hashes: Vec<ContentHash>,
+    /// That of its batch.
+    rank: u64,
     document: DocPath,
     fingerprint: String,
     /// Whether it is where an import puts it that is told no collection.
@@ -255,7 +263,8 @@ impl Ledger {
         let mut rows = batches(identity)?;
         rows.retain(|row| row.kind == kind && row.scope == scope);
         rows.sort_by(|a, b| (a.rank, &a.id).cmp(&(b.rank, &b.id)));
-        let mut ledger = Self { known: BTreeMap::new(), columns: Columns::default() };
+        let caught_up = identity.home.meta()?.caught_up;
+        let mut ledger = Self { known: BTreeMap::new(), columns: Columns::default(), caught_up };
         for row in rows {
             let collection = items(&row.document()?);
             let walk = Walk::new(identity.handle.index(), DEFAULT_APP, Some(&collection), None);
@@ -285,7 +294,8 @@ impl Ledger {
         if batch.undone && before.is_some_and(|before| before.fingerprint == fingerprint(&now)) {
             return Ok(());
         }
-        let mut hashes = before.map(|before| before.hashes.clone()).unwrap_or_default();
+        let caught_up = self.caught_up.get(&batch.source()).is_some_and(|it| batch.rank <= *it);
+        let missed = before.map(|it| &it.known).filter(|_| !batch.is_here(identity) && !caught_up);
         // Keep says when a note was edited; the time of a file may be that of a copy.
         let is_here = batch.is_here(identity);
         let since_ms = match (batch.kind, now.get("modifiedAt")) {
@@ -299,7 +309,8 @@ impl Ledger {
         };
         let read = |fields: &Fields| {
             let content_hash = text(fields, "contentHash")?.parse::<ContentHash>().ok()?;
-            let outdated = if is_here { Vec::new() } else { hashes.clone() };
+            let outdated = missed.map(|it| [&it.outdated[..], &[it.content_hash]].concat());
+            let outdated = outdated.unwrap_or_default();
             let batch = batch.id.clone();
             let known = Known { content_hash, batch, since_ms, attachments, outdated };
             Some((text(fields, "originalId")?.to_owned(), known))
@@ -307,8 +318,7 @@ impl Ledger {
         let Some((name, known)) = fields.and_then(read) else { return Ok(()) };
         let ItemRow { document, fingerprint, .. } = row;
         let is_usual = document.collection().as_str() == importer(batch.kind).collection(&name);
-        hashes.push(known.content_hash);
-        let entry = Entry { name, known, hashes, document, fingerprint, is_usual };
+        let entry = Entry { name, known, rank: batch.rank, document, fingerprint, is_usual };
         if batch.kind == ImportKind::Csv {
             self.columns.add(&entry.name, now.keys().map(String::as_str));
         }
@@ -335,10 +345,21 @@ impl Ledger {
     }
 
     /// Whether a later import than `batch` wrote a document.
-    pub fn is_newer(&self, batch: &str, document: &DocPath) -> bool {
+    pub fn is_newer(&self, batch: &BatchRow, document: &DocPath) -> bool {
         let of_item = self.known.get(document.id()).into_iter().flatten();
         let mut last = of_item.filter(|entry| entry.document == *document);
-        last.any(|entry| entry.known.batch != batch)
+        last.any(|entry| (entry.rank, &entry.known.batch) > (batch.rank, &batch.id))
+    }
+
+    /// Notes that the source of `batch` is as new here as all that other devices imported of it. If
+    /// an item is as it once was from now on, somebody has changed it back.
+    pub fn catch_up(&self, identity: &Identity, batch: &BatchRow) -> Result<(), ApiError> {
+        let entries = || self.known.values().flatten();
+        if entries().all(|entry| entry.known.outdated.is_empty()) {
+            return Ok(());
+        }
+        let rank = entries().map(|entry| entry.rank).max().unwrap_or_default();
+        Ok(identity.home.change_meta(|meta| meta.caught_up.extend([(batch.source(), rank)]))?)
     }
 
     /// Whether somebody changed what an import wrote, though that may have lost.

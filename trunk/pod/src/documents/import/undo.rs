@@ -44,7 +44,7 @@ pub fn undo(
                 return Err(ApiError::new(Problem::INTERRUPTED, message));
             }
         }
-        match step(identity, &ledger, id, &item)? {
+        match step(identity, &ledger, &row, &item)? {
             Step::Gone => ops.push(Mutation::delete(note)),
             Step::Remove => {
                 answer.removed += 1;
@@ -82,7 +82,7 @@ enum Step {
 fn step(
     identity: &Identity,
     ledger: &Ledger,
-    batch: &str,
+    batch: &BatchRow,
     item: &ItemRow,
 ) -> Result<Step, ApiError> {
     let Some(now) = fields_of(identity, &item.document)? else { return Ok(Step::Gone) };
