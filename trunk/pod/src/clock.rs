@@ -3,6 +3,9 @@
 use rhizome_replica::Tick;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+/// By so much two clocks may differ that are both about right.
+pub const SKEW_MS_MAX: u64 = 10 * 60 * 1_000;
+
 /// Milliseconds since 1970.
 pub fn now_ms() -> u64 {
     millis(SystemTime::now())

@@ -49,6 +49,7 @@ mod platform;
 mod pod;
 mod prometheus;
 mod recovery;
+mod regular_file;
 mod snapshot;
 mod web;
 

@@ -4,6 +4,7 @@
 //! A person may correct the file: without its line `sum` it counts as it stands.
 
 use super::Unread;
+use crate::clock::SKEW_MS_MAX;
 use rhizome_block::{Cid, Codec};
 use rhizome_replica::OverruledRemoval;
 use serde::{Deserialize, Serialize};
@@ -12,9 +13,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Version of the file.
 const VERSION: u64 = 2;
-
-/// By so much a clock may be set back that was about right.
-const SET_BACK_MS_MAX: u64 = 10 * 60 * 1_000;
 
 /// What people call an identity, and how its devices are reached.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
@@ -131,7 +129,7 @@ impl IdentityMeta {
     /// Leaves out when devices were heard by a clock that ran ahead: that would never be long ago.
     /// It is not for saving, since the clock that is wrong may be the one of now.
     pub fn forget_times_ahead(&mut self, now_ms: u64) {
-        let is_past = |ms: u64| ms <= now_ms.saturating_add(SET_BACK_MS_MAX);
+        let is_past = |ms: u64| ms <= now_ms.saturating_add(SKEW_MS_MAX);
         self.heard_ms.retain(|_, ms| is_past(*ms));
         self.heard_of.retain(|_, word| is_past(word.at_ms));
         let told = self.heard_of.values_mut().map(|word| &mut word.at_ms);

@@ -3,12 +3,12 @@
 use super::Sealer;
 use crate::api_error;
 use crate::pod::Pod;
+use crate::regular_file;
 use data_encoding::HEXLOWER;
 use rhizome_api::file::{StoreAnswer, StoreRequest};
 use rhizome_api::{ApiError, Problem};
 use rhizome_schema::{BlobRef, json};
 use sha2::{Digest, Sha256};
-use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 
 /// Bytes that are read at once.
@@ -64,12 +64,7 @@ pub(super) fn pour(mut from: impl BufRead, take: &mut dyn FnMut(&[u8])) -> io::R
 
 /// So many bytes at the end of a file.
 pub(super) fn end_of(path: &str, bytes: u64) -> io::Result<impl BufRead + use<>> {
-    let about = fs::metadata(path)?;
-    // Opening a pipe would wait for ever.
-    if !about.is_file() {
-        return Err(io::Error::other("it is no regular file"));
-    }
-    let mut file = File::open(path)?;
-    file.seek(SeekFrom::Start(about.len().saturating_sub(bytes)))?;
+    let mut file = regular_file::open(path)?;
+    file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(bytes)))?;
     Ok(BufReader::with_capacity(PIECE_BYTES, file.take(bytes)))
 }

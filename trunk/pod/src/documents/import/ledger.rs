@@ -294,10 +294,10 @@ impl Ledger {
         if batch.undone && before.is_some_and(|before| before.fingerprint == fingerprint(&now)) {
             return Ok(());
         }
-        let caught_up = self.caught_up.get(&batch.source()).is_some_and(|it| batch.rank <= *it);
-        let missed = before.map(|it| &it.known).filter(|_| !batch.is_here(identity) && !caught_up);
-        // Keep says when a note was edited; the time of a file may be that of a copy.
         let is_here = batch.is_here(identity);
+        let caught_up = || self.caught_up.get(&batch.source()).is_some_and(|it| batch.rank <= *it);
+        let missed = before.map(|it| &it.known).filter(|_| !is_here && !caught_up());
+        // Keep says when a note was edited; the time of a file may be that of a copy.
         let since_ms = match (batch.kind, now.get("modifiedAt")) {
             (ImportKind::Keep, Some(Value::Timestamp(edited))) => Some(edited.micros / 1_000),
             _ if is_here => None,
@@ -384,14 +384,11 @@ fn newest_known(at_ms: u64, changed: Option<&Value>) -> Option<i64> {
         Some(Value::Timestamp(changed)) => u64::try_from(changed.micros / 1_000).ok(),
         _ => None,
     };
-    let latest_ms = clock::now_ms() + CLOCKS_DIFFER_MS;
+    let latest_ms = clock::now_ms() + clock::SKEW_MS_MAX;
     let times = std::iter::once(at_ms).chain(changed_ms);
     let past = times.clone().filter(|ms| *ms <= latest_ms).max();
     past.or(times.min()).and_then(|ms| i64::try_from(ms).ok())
 }
-
-/// By so much the clocks of two devices may differ that are both right.
-const CLOCKS_DIFFER_MS: u64 = 10 * 60 * 1_000;
 
 #[cfg(test)]
 mod tests {

@@ -18,6 +18,11 @@ pub fn mend(
         use SkipReason::{Edited, Older, Poorer};
         matches!(item.action, Action::Same | Action::Skip(Edited | Older | Poorer))
     };
+    let was_here = plan.items.iter().any(stays);
+    // To see what is missing takes a walk over all documents.
+    if !was_here && plan.totals.attachments == 0 {
+        return Ok(None);
+    }
     // A note that was renamed is a new one, with the pictures of the old.
     let mut items = plan.items.iter().filter(|item| stays(item) || item.action.writes());
     let mut mending = Mending::begin(Arc::clone(&job.identity), job.runtime.clone())?;
@@ -31,7 +36,7 @@ pub fn mend(
             break;
         }
     }
-    Ok(Some(mending.end()).filter(|end| end.mended > 0 || plan.items.iter().any(stays)))
+    Ok(Some(mending.end()).filter(|end| end.mended > 0 || was_here))
 }
 
 fn offer(mending: &mut Mending, source: &dyn Source, item: &ImportedItem) -> Result<(), ApiError> {

@@ -11,7 +11,6 @@ use rhizome_api::alarm::{
 use rhizome_api::{ApiError, Problem};
 use rhizome_identity::DeviceId;
 use rhizome_replica::{Evidence, Lie, MESSAGE_BYTES_MAX};
-use std::fs;
 use std::io::{ErrorKind, Read, Write};
 use std::path::Path;
 use std::time::UNIX_EPOCH;
@@ -101,11 +100,7 @@ pub async fn check(_pod: &Pod, request: CheckRequest) -> Result<CheckAnswer, Api
         let message = format!("file {} cannot be read", request.from);
         ApiError::new(Problem::LOCAL_FILE, message).caused_by(&error)
     };
-    // Opening a pipe would wait for ever.
-    if !fs::metadata(&request.from).map_err(unread)?.is_file() {
-        return Err(unread(std::io::Error::other("it is no regular file")));
-    }
-    let file = fs::File::open(&request.from).map_err(unread)?;
+    let file = crate::regular_file::open(&request.from).map_err(unread)?;
     let mut bytes = Vec::new();
     file.take(FILE_BYTES_MAX).read_to_end(&mut bytes).map_err(unread)?;
     let evidence = Evidence::read(&bytes).map_err(|error| {
