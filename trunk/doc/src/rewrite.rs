@@ -3,12 +3,15 @@
 //! Letters that happen to be the same in both are no reason to keep them: where two people write
 //! something else, each of their sentences stays in one piece. Only where letters came and none
 //! went, or the other way round, nothing else counts as written anew: two people who type within
-//! one word do not get it twice.
+//! one word do not get it twice. A line that stays in part keeps its own letters, so that what
+//! somebody else does to it meanwhile does not land in its neighbour.
 
 mod anchors;
+mod pairs;
 
 use crate::text::Splice;
 use anchors::anchors;
+use pairs::pairs;
 use similar::DiffOp;
 use similar::algorithms::{Capture, Compact, Replace, myers};
 use std::ops::Range;
@@ -28,15 +31,25 @@ impl Part {
     fn size(&self) -> usize {
         self.old.len().max(self.new.len())
     }
+
+    /// Whether whole lines came or went, and nothing else happened.
+    fn is_of_lines(&self, (old, new): (&str, &str)) -> bool {
+        let is_whole = |text: &str, part: &Range<usize>| {
+            let is_cut = |at: usize| at == 0 || at == text.len() || text[..at].ends_with('\n');
+            is_cut(part.start) && is_cut(part.end)
+        };
+        let has_one_side = self.old.is_empty() || self.new.is_empty();
+        has_one_side && is_whole(old, &self.old) && is_whole(new, &self.new)
+    }
 }
 
 /// What makes `new` of `old`, each splice after the one before.
 pub(crate) fn splices(old: &str, new: &str) -> Vec<Splice> {
     let all = Part { old: 0..old.len(), new: 0..new.len() };
-    let lines = changed((old, new), &all, |text| text.split_inclusive('\n').collect());
+    let blocks = changed((old, new), &all, lines);
     let mut parts: Vec<Part> = Vec::new();
-    for mut part in lines.iter().flat_map(|part| changed((old, new), part, words)) {
-        while let Some(before) = parts.pop_if(|before| is_one(before, &part)) {
+    for mut part in blocks.iter().flat_map(|block| within((old, new), block)) {
+        while let Some(before) = parts.pop_if(|before| is_one((old, new), before, &part)) {
             part =
                 Part { old: before.old.start..part.old.end, new: before.new.start..part.new.end };
         }
@@ -55,9 +68,47 @@ pub(crate) fn splices(old: &str, new: &str) -> Vec<Splice> {
     parts.into_iter().map(splice).collect()
 }
 
-/// Whether two changes are one: what lies between them is shorter than both.
-fn is_one(before: &Part, after: &Part) -> bool {
-    after.old.start - before.old.end <= before.size().min(after.size())
+/// What differs in some changed lines: line by line, unless that writes more than twice as much
+/// anew, as where lines were split or joined.
+fn within(texts: (&str, &str), block: &Part) -> Vec<Part> {
+    let at_once = changed(texts, block, words);
+    let paired = paired(texts, block);
+    if paired.len() == 1 {
+        return at_once;
+    }
+    let by_lines: Vec<Part> = paired.iter().flat_map(|part| changed(texts, part, words)).collect();
+    let anew = |parts: &[Part]| -> usize {
+        let narrow = parts.iter().map(|part| narrowed(texts, part.clone()));
+        narrow.map(|part| part.old.len() + part.new.len()).sum()
+    };
+    if anew(&by_lines) > 2 * anew(&at_once) { at_once } else { by_lines }
+}
+
+/// Changed lines, cut before and behind each of their [`pairs`].
+fn paired((old, new): (&str, &str), block: &Part) -> Vec<Part> {
+    let (old, new) = (lines(&old[block.old.clone()]), lines(&new[block.new.clone()]));
+    let (from, to) = (starts(block.old.start, &old), starts(block.new.start, &new));
+    let mut cuts = vec![(0, 0)];
+    for (x, y) in pairs(&old, &new) {
+        cuts.extend([(x, y), (x + 1, y + 1)]);
+    }
+    cuts.push((old.len(), new.len()));
+    cuts.dedup();
+    let part = |cut: &[(usize, usize)]| Part {
+        old: from[cut[0].0]..from[cut[1].0],
+        new: to[cut[0].1]..to[cut[1].1],
+    };
+    cuts.windows(2).map(part).collect()
+}
+
+/// Whether two changes are one: what lies between them is shorter than both, and is not what has
+/// stayed of another line.
+fn is_one(texts: (&str, &str), before: &Part, after: &Part) -> bool {
+    let between = &texts.0[before.old.end..after.old.start];
+    between.len() <= before.size().min(after.size())
+        && (!between.contains('\n') || between.trim().is_empty())
+        && !before.is_of_lines(texts)
+        && !after.is_of_lines(texts)
 }
 
 /// The letters that came or went, if that is all that happened to a part.
@@ -149,6 +200,10 @@ fn starts(first: usize, pieces: &[&str]) -> Vec<usize> {
     std::iter::once(first).chain(ends).collect()
 }
 
+fn lines(text: &str) -> Vec<&str> {
+    text.split_inclusive('\n').collect()
+}
+
 /// Words, spaces between them, and signs. Scripts without spaces are cut into letters.
 fn words(text: &str) -> Vec<&str> {
     let mut words = Vec::new();
@@ -220,6 +275,36 @@ mod tests {
         assert_eq!(told("helo", "helos"), r#"4-0+"s""#);
         assert_eq!(told("grüßße", "grüße"), r#"4-1+"""#);
         assert_eq!(told("teh", "the"), r#"0-3+"the""#);
+    }
+
+    #[test]
+    fn an_item_of_a_list_keeps_its_own_box() {
+        let (rent, mum) = ("- [ ] pay rent\n", "- [ ] call mum\n");
+        assert_eq!(
+            told(rent, "- [ ] see doctor\n- [ ] pay rent today, at the bank\n"),
+            r#"0-0+"- [ ] see doctor\n" 31-0+" today, at the bank""#
+        );
+        assert_eq!(
+            told(&format!("{rent}{mum}"), "- [ ] call mum today\n"),
+            r#"0-15+"" 14-0+" today""#
+        );
+        assert_eq!(
+            told(mum, &format!("{rent}{mum}{rent}")),
+            r#"0-0+"- [ ] pay rent\n" 30-0+"- [ ] pay rent\n""#
+        );
+        assert_eq!(
+            told(&format!("{rent}{mum}"), "- [ ] pay rent this week\n- [ ] do please call mum\n"),
+            r#"14-0+" this week" 31-0+"do please ""#
+        );
+    }
+
+    #[test]
+    fn lines_that_are_split_or_joined_keep_their_words() {
+        assert_eq!(told("a b", "a\n b"), r#"1-0+"\n""#);
+        assert_eq!(
+            told("a b c d e f g h i\nj\n", "a b c d e\nf g h i j\n"),
+            r#"9-1+"\n" 17-1+" ""#
+        );
     }
 
     #[test]
