@@ -24,7 +24,8 @@ mod table;
 mod verdict;
 
 use arguments::Command;
-use rhizome_api::{ApiError, Exit, Problem};
+use commands::data::DataCommand;
+use rhizome_api::{ApiError, Problem};
 use std::process::ExitCode;
 
 /// An event takes some hundred allocations: with the system's allocator they are a fifth of its
@@ -54,7 +55,7 @@ fn main() -> ExitCode {
     let presses = match cli.command {
         Command::Run(_) => 2,
         // The program that has the terminal decides.
-        Command::Dev(_) => usize::MAX,
+        Command::Dev(_) | Command::Data(DataCommand::Edit(_)) => usize::MAX,
         _ => 1,
     };
     let work = commands::perform(cli.command, &context);
@@ -69,10 +70,10 @@ fn main() -> ExitCode {
 
 /// Ends `work` at once when the person has pressed Ctrl-C so often. The pod notices that nobody
 /// listens.
-async fn until_interrupted(
-    work: impl Future<Output = Result<Exit, ApiError>>,
+async fn until_interrupted<T>(
+    work: impl Future<Output = Result<T, ApiError>>,
     presses: usize,
-) -> Result<Exit, ApiError> {
+) -> Result<T, ApiError> {
     let pressed = async {
         for _ in 0..presses {
             tokio::signal::ctrl_c().await?;

@@ -70,14 +70,43 @@ fn a_pod_that_is_started_on_demand_keeps_no_file_of_the_script_open() {
     assert_eq!(shell.says(&format!("r stop; {held}")), "1", "1 is the end of the pipe");
 }
 
+/// Edits `body` of `notes/1`, which is `one two` before, with a shell function for an editor.
+fn edit_with(shell: &Shell, editor: &str) -> String {
+    shell.says("r data set notes/1 body='one two'");
+    shell.says(&format!("EDITOR='f() {{ {editor}; }}; f' r data edit notes/1 body 2>&1"))
+}
+
+fn body(shell: &Shell) -> serde_json::Value {
+    let answer = shell.says("r data get notes/1 --json");
+    let answer: serde_json::Value = serde_json::from_str(&answer).unwrap();
+    answer["data"]["document"]["fields"]["body"].clone()
+}
+
 #[test]
-fn what_was_typed_into_an_editor_that_failed_is_kept() {
+fn what_was_typed_into_an_editor_that_failed_is_written_later_and_undoes_nothing() {
     let shell = Shell::new("pod");
-    let edit = r#"EDITOR='f() { echo typed >>"$1"; exit 1; }; f' r data edit notes/1 body"#;
-    assert_eq!(
-        shell.says(&format!("r data set notes/1 body= >/dev/null; {edit}; cat .*.md")),
-        "typed"
-    );
+    let said = edit_with(&shell, r#"printf " three" >>"$1"; exit 1"#);
+    shell.says("printf 'zero one two' | r data edit notes/1 body --from -");
+    let again = said.lines().find_map(|line| line.strip_prefix("  rhizome ")).expect(&said);
+    shell.says(&format!("r {again}"));
+    assert_eq!(body(&shell), "zero one two three");
+}
+
+#[test]
+fn ctrl_c_is_the_editors_and_neither_its_copies_nor_its_last_line_break_stay() {
+    let shell = Shell::new("pod");
+    edit_with(&shell, r#"kill -INT $PPID; sleep 0.2; cp "$1" "$1~"; echo typed >"$1""#);
+    assert_eq!(body(&shell), "typed");
+    assert_eq!(shell.says("find . -name '*.md*'"), "");
+}
+
+#[test]
+fn a_pipe_that_brings_nothing_empties_a_text_only_if_that_is_meant() {
+    let shell = Shell::new("pod");
+    shell.says("r data set notes/1 body=one; false | r data edit notes/1 body --from -");
+    assert_eq!(body(&shell), "one");
+    shell.says("false | r data edit notes/1 body --from - --yes");
+    assert_eq!(body(&shell), "");
 }
 
 #[test]

@@ -26,7 +26,10 @@ pub fn note_path(fields: &Fields) -> Option<String> {
 pub fn note_text(fields: &Fields, files: &[String]) -> String {
     let text = |name: &str| fields.get(name).and_then(Field::as_text).unwrap_or_default();
     if note_path(fields).is_some() {
-        return format!("{}{}", text("frontMatter"), text("body"));
+        let (front, body) = (text("frontMatter"), text("body"));
+        // Edited by hand, its last dashes may have lost the end of their line.
+        let is_open = !front.is_empty() && !body.is_empty() && !front.ends_with('\n');
+        return format!("{front}{}{body}", if is_open { "\n" } else { "" });
     }
     let mut out = format!("---\n{}---\n{}", front_matter(fields), text("body"));
     let mut add = |line: &str, is_first: bool| {
@@ -132,6 +135,13 @@ mod tests {
         let survey = import.survey(&mut |_| ControlFlow::Continue(())).unwrap();
         let plan = survey.plan("", &Earlier::default(), &mut |_| false);
         import.read_item(&plan.items[0]).unwrap().fields
+    }
+
+    #[test]
+    fn front_matter_that_was_edited_still_ends_its_line() {
+        let fields = [("path", "a.md"), ("frontMatter", "---\na: 1\n---"), ("body", "# A")];
+        let fields = fields.into_iter().map(|(name, text)| (name.to_owned(), Field::text(text)));
+        assert_eq!(note_text(&fields.collect(), &[]), "---\na: 1\n---\n# A");
     }
 
     #[test]

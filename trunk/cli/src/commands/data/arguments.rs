@@ -149,6 +149,9 @@ pub(crate) struct EditArgs {
     /// Take the new text from a file, or from the input if it is `-`, instead of opening `$EDITOR`.
     #[arg(long, value_name = "FILE")]
     pub(crate) from: Option<PathBuf>,
+    /// The version that the file was made from, if not the latest: what was written since stays.
+    #[arg(long, value_name = "VERSION", requires = "from")]
+    pub(crate) base: Option<String>,
     #[command(flatten)]
     pub(crate) app: AppFlag,
     #[command(flatten)]

@@ -7,85 +7,142 @@
 use super::arguments::EditArgs;
 use super::how_far;
 use crate::context::Context;
-use crate::{prompt, render};
-use rhizome_api::text::{EditRequest, ReadRequest};
-use rhizome_api::{ApiError, Problem, TextEdit, TextRead};
+use crate::{platform, prompt, render, until_interrupted};
+use rhizome_api::text::{EditRequest, ReadAnswer, ReadRequest};
+use rhizome_api::{ApiError, Problem, TextEdit, TextRead, word};
 use std::error::Error;
-use std::io::Write;
+use std::path::{Path, PathBuf};
 use std::process::Command;
-use tempfile::NamedTempFile;
+use std::time::{Duration, Instant};
+use std::{env, fs};
+use tempfile::TempDir;
 
 /// Editors that are tried, in this order.
 const VARIABLES: [&str; 2] = ["VISUAL", "EDITOR"];
 
-/// Opens a text in an editor, or takes it from a file, and writes what changed.
+/// Nobody has read a text in so little time: the editor has left it to a window.
+const AT_ONCE: Duration = Duration::from_secs(1);
+
+/// Opens a text in an editor, or takes it from a file, and writes what changed. Ctrl-C ends that,
+/// except while it is the editor's.
 pub(super) async fn edit(args: EditArgs, context: &Context) -> Result<(), ApiError> {
-    let (app, path, field) = (args.app.app.clone(), args.path.clone(), args.field.clone());
-    let request = ReadRequest { app: app.clone(), path, field, since: None };
-    let context = &context.staying().await?;
-    let (before, _) = context.client().await?.call::<TextRead>(&request).await?;
-    let mut typed = Typed { context, file: None };
-    let new = match &args.from {
-        Some(from) => prompt::read_document(from).await?,
-        None => {
-            let (file, is_done) = tokio::task::block_in_place(|| edited(&before.text))?;
-            let new = std::fs::read_to_string(file.path());
-            typed.file = Some(file).filter(|_| new.as_ref().ok() != Some(&before.text));
-            if !is_done {
-                let message = "the editor ended with an error, so nothing was written";
-                return Err(ApiError::new(Problem::INTERRUPTED, message));
-            }
-            new.map_err(failed)?
-        }
+    let (context, before) = until_interrupted(read(&args, context), 1).await?;
+    if let Some(from) = &args.from {
+        let written = async {
+            let new = prompt::read_document(from).await?;
+            write(&args, &before, new, &context).await
+        };
+        return until_interrupted(written, 1).await;
+    }
+    let draft = Draft::of(&before.text)?;
+    let written = match tokio::task::block_in_place(|| draft.edited(&before.text, &context)) {
+        Ok(new) => until_interrupted(write(&args, &before, new, &context), 1).await,
+        Err(error) => Err(error),
     };
+    if written.as_ref().is_err_and(|error| !error.saved) && draft.differs_from(&before.text) {
+        let kept = draft.keep();
+        let again = again(&args, &before.version, &kept);
+        context.warn(&format!("what you typed is kept; to write it:\n  {again}"));
+    }
+    written
+}
+
+/// The text as it is, and a context that stays with its identity.
+async fn read(args: &EditArgs, context: &Context) -> Result<(Context, ReadAnswer), ApiError> {
+    let (app, path, field) = (args.app.app.clone(), args.path.clone(), args.field.clone());
+    let context = context.staying().await?;
+    let request = ReadRequest { app, path, field, since: None };
+    let (before, _) = context.client().await?.call::<TextRead>(&request).await?;
+    Ok((context, before))
+}
+
+async fn write(
+    args: &EditArgs,
+    before: &ReadAnswer,
+    new: String,
+    context: &Context,
+) -> Result<(), ApiError> {
+    // It is what a program leaves in a pipe that has failed.
+    if new.is_empty() && !before.text.is_empty() {
+        prompt::confirm(context, "The new text is empty. Take all of the old one away?").await?;
+    }
     let (wait, timeout_ms) = how_far(&args.write);
     let request = EditRequest {
-        app,
-        path: args.path,
-        field: args.field,
-        version: Some(before.version),
+        app: args.app.app.clone(),
+        path: args.path.clone(),
+        field: args.field.clone(),
+        version: Some(args.base.clone().unwrap_or_else(|| before.version.clone())),
         text: Some(new),
         wait,
         timeout_ms,
         ..EditRequest::default()
     };
-    let written = context.answer::<TextEdit>(&request, render::data::edited).await;
-    if written.as_ref().err().is_none_or(|error| error.saved) {
-        typed.file = None;
+    context.answer::<TextEdit>(&request, render::data::edited).await.map(drop)
+}
+
+/// The command that writes a draft later. Without its version it would undo what others wrote.
+fn again(args: &EditArgs, version: &str, draft: &Path) -> String {
+    let app = args.app.app.as_ref().map(|app| format!(" --app {}", word(app))).unwrap_or_default();
+    let (path, field, draft) = (word(&args.path), word(&args.field), draft.to_string_lossy());
+    format!("rhizome data edit {path} {field}{app} --from {} --base {version}", word(&draft))
+}
+
+/// The file that is edited. It has a folder of its own, with which the editor's copies go, too.
+struct Draft {
+    folder: TempDir,
+    file: PathBuf,
+}
+
+impl Draft {
+    fn of(text: &str) -> Result<Self, ApiError> {
+        let folder = platform::private_temp_dir(&env::temp_dir(), "rhizome-").map_err(failed)?;
+        let file = folder.path().join("text.md");
+        fs::write(&file, text).map_err(failed)?;
+        Ok(Self { folder, file })
     }
-    written.map(drop)
-}
 
-/// Keeps the file with what was typed and not written, however the command ends.
-struct Typed<'a> {
-    context: &'a Context,
-    file: Option<NamedTempFile>,
-}
-
-impl Drop for Typed<'_> {
-    fn drop(&mut self) {
-        if let Some(Ok((_, path))) = self.file.take().map(NamedTempFile::keep) {
-            self.context.warn(&format!("what you typed is kept in {}", path.display()));
+    /// What somebody makes of it in their editor.
+    fn edited(&self, before: &str, context: &Context) -> Result<String, ApiError> {
+        let began = Instant::now();
+        open_in_editor(&self.file)?;
+        if began.elapsed() < AT_ONCE && !self.differs_from(before) {
+            context.warn("the editor ended at once; one with a window must wait, as `code --wait`");
         }
+        let mut new = fs::read_to_string(&self.file).map_err(failed)?;
+        // Editors end the last line, which a title must not be.
+        if !before.is_empty() && !before.ends_with('\n') && new.ends_with('\n') {
+            new.pop();
+        }
+        Ok(new)
     }
+
+    fn differs_from(&self, text: &str) -> bool {
+        fs::read(&self.file).is_ok_and(|typed| typed != text.as_bytes())
+    }
+
+    /// Leaves it on the disk, and says where.
+    fn keep(self) -> PathBuf {
+        let _ = self.folder.keep();
+        self.file
+    }
+}
+
+/// Returns when the person's editor has ended.
+fn open_in_editor(file: &Path) -> Result<(), ApiError> {
+    let editor = VARIABLES.iter().filter_map(env::var_os).find(|editor| !editor.is_empty());
+    let editor = editor.ok_or_else(|| {
+        ApiError::new(Problem::USAGE, "no editor is set").hint("export EDITOR=nano")
+    })?;
+    // Through the shell, because the variable may hold flags, too. Ctrl-C is the editor's.
+    let command = format!("trap : INT; {} \"$1\"", editor.to_string_lossy());
+    let status = Command::new("sh").args(["-c", &command, "sh"]).arg(file).status();
+    if status.map_err(failed)?.success() {
+        return Ok(());
+    }
+    let message = "the editor ended with an error, so nothing was written";
+    Err(ApiError::new(Problem::INTERRUPTED, message))
 }
 
 fn failed(error: impl Error + 'static) -> ApiError {
     ApiError::from_error(Problem::LOCAL_FILE, &error)
-}
-
-/// What somebody makes of a text in their editor, and whether that ended well.
-fn edited(text: &str) -> Result<(NamedTempFile, bool), ApiError> {
-    let editor = VARIABLES.iter().filter_map(std::env::var_os).find(|editor| !editor.is_empty());
-    let editor = editor.ok_or_else(|| {
-        ApiError::new(Problem::USAGE, "no editor is set").hint("export EDITOR=nano")
-    })?;
-    let mut file = tempfile::Builder::new().suffix(".md").tempfile().map_err(failed)?;
-    file.write_all(text.as_bytes()).map_err(failed)?;
-    file.flush().map_err(failed)?;
-    // Through the shell, because the variable may hold flags, too. Ctrl-C is the editor's.
-    let command = format!("trap : INT; {} \"$1\"", editor.to_string_lossy());
-    let mut shell = Command::new("sh");
-    let status = shell.args(["-c", &command, "sh"]).arg(file.path()).status().map_err(failed)?;
-    Ok((file, status.success()))
 }

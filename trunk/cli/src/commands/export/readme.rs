@@ -54,7 +54,8 @@ fn text(
     row(true, DOCUMENTS, &all);
     row(has(ATTACHMENTS), ATTACHMENTS, "which file holds what a document refers to");
     let import = |kind: &str, path: &String| format!("rhizome import {kind} {}\n", word(path));
-    out += "\n## Back into Rhizome\n\nAll of it, in this folder:\n\n```sh\n";
+    out += "\n## Back into Rhizome\n\nAll of it as it was exported, whatever was changed\n\
+            in notes and tables since. In this folder:\n\n```sh\n";
     out += &format!("rhizome data import {DOCUMENTS}\n```\n");
     let mut parts: String = notes.iter().map(|folder| import("markdown", folder)).collect();
     parts.extend(tables.iter().map(|table| import("csv", table)));
@@ -89,7 +90,8 @@ mod tests {
 
             ## Back into Rhizome
 
-            All of it, in this folder:
+            All of it as it was exported, whatever was changed
+            in notes and tables since. In this folder:
 
             ```sh
             rhizome data import documents.jsonl
