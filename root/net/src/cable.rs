@@ -27,8 +27,8 @@ const CLIENTS_MAX: usize = 512;
 /// At 1,452 bytes each this is 12 MB.
 const IN_FLIGHT_MAX: usize = 8192;
 
-/// How long a datagram waits in front of a narrow cable at most; later ones are lost.
-const QUEUED_MAX: Duration = Duration::from_millis(250);
+/// How long a datagram waits in front of a narrow cable at most, unless [`Cable::buffer`] is told.
+const BUFFER_MS: u32 = 250;
 
 /// How many captured datagrams may wait for the disk before the cable waits too.
 const CAPTURE_QUEUE_MAX: usize = 1024;
@@ -139,6 +139,11 @@ impl Cable {
         self.shared.bytes_per_second.store(bytes_per_second, Ordering::SeqCst);
     }
 
+    /// From now on what comes faster than its rate waits so many milliseconds before it is lost.
+    pub fn buffer(&self, milliseconds: u32) {
+        self.shared.buffer_ms.store(milliseconds, Ordering::SeqCst);
+    }
+
     /// From now on this many of a thousand datagrams are lost, the same ones in every run.
     pub fn loss(&self, per_mille: u32) {
         self.shared.loss_per_mille.store(per_mille, Ordering::SeqCst);
@@ -243,6 +248,7 @@ struct Shared {
     cut: AtomicBool,
     delay_us: AtomicU64,
     bytes_per_second: AtomicU32,
+    buffer_ms: AtomicU32,
     /// Up and down: when what was let on a narrow cable has passed at its rate.
     busy_until: Mutex<[Instant; 2]>,
     loss_per_mille: AtomicU32,
@@ -262,6 +268,7 @@ impl Shared {
             cut: AtomicBool::new(false),
             delay_us: AtomicU64::new(0),
             bytes_per_second: AtomicU32::new(0),
+            buffer_ms: AtomicU32::new(BUFFER_MS),
             busy_until: Mutex::new([Instant::now(); 2]),
             loss_per_mille: AtomicU32::new(0),
             lots: AtomicU64::new(0),
@@ -300,7 +307,8 @@ impl Shared {
         }
         let mut busy_until = self.busy_until.lock().unwrap_or_else(PoisonError::into_inner);
         let busy_until = &mut busy_until[direction as usize];
-        if *busy_until > now + QUEUED_MAX {
+        let buffer = Duration::from_millis(self.buffer_ms.load(Ordering::SeqCst).into());
+        if *busy_until > now + buffer {
             return None;
         }
         *busy_until = now.max(*busy_until) + Duration::from_secs(bytes as u64) / rate;

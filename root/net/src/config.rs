@@ -1,5 +1,6 @@
 //! How an endpoint behaves: timeouts and bounds, and the QUIC settings that follow from them.
 
+use crate::congestion::ShortQueues;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
@@ -95,6 +96,7 @@ impl NetConfig {
             .max_idle_timeout(quinn::IdleTimeout::try_from(self.idle_timeout).ok())
             .keep_alive_interval(keep_alive)
             .initial_rtt(INITIAL_ROUND_TRIP)
+            .congestion_controller_factory(Arc::new(ShortQueues))
             .mtu_discovery_config(Some(path_discovery))
             .max_concurrent_bidi_streams(self.streams_max.into())
             .max_concurrent_uni_streams(0u32.into())

@@ -11,6 +11,7 @@ mod address;
 mod admission;
 mod cable;
 mod config;
+mod congestion;
 mod endpoint;
 mod frame;
 mod lan;

@@ -14,17 +14,8 @@ use std::time::Duration;
 /// What a phone gets far from the next mast.
 const BYTES_PER_SECOND: u32 = 25_000;
 
-/// A laptop that has just imported a note with a picture that takes the line to its phone so many
-/// seconds. The phone has the note, and the picture is on its way.
-async fn picture_under_way(world: &World, seconds: u32) -> (Node, Node, Vec<u8>) {
-    let (laptop, phone) = laptop_and_phone(world).await;
-    let cables = [&laptop.cable, &phone.cable];
-    let carried = || -> u64 {
-        cables.iter().map(|cable| cable.counts()).map(|it| it.up_bytes + it.down_bytes).sum()
-    };
-    cables.iter().for_each(|cable| cable.rate(BYTES_PER_SECOND));
-    let before = carried();
-
+/// Imports a note with a picture that takes the line so many seconds.
+async fn import_picture(world: &World, laptop: &Node, seconds: u32) -> Vec<u8> {
     let notes = world.dir().join("notes");
     std::fs::create_dir(&notes).unwrap();
     let picture: Vec<u8> =
@@ -33,6 +24,20 @@ async fn picture_under_way(world: &World, seconds: u32) -> (Node, Node, Vec<u8>)
     std::fs::write(notes.join("picture.png"), &picture).unwrap();
     let request = ApplyRequest { path: notes.display().to_string(), ..ApplyRequest::default() };
     laptop.stream::<ImportApply>(&request).await.finish(|_| {}).await.unwrap();
+    picture
+}
+
+/// A laptop that has just imported such a note. Its phone has the note, and the picture is on its
+/// way.
+async fn picture_under_way(world: &World, seconds: u32) -> (Node, Node, Vec<u8>) {
+    let (laptop, phone) = laptop_and_phone(world).await;
+    let cables = [&laptop.cable, &phone.cable];
+    let carried = || -> u64 {
+        cables.iter().map(|cable| cable.counts()).map(|it| it.up_bytes + it.down_bytes).sum()
+    };
+    cables.iter().for_each(|cable| cable.rate(BYTES_PER_SECOND));
+    let before = carried();
+    let picture = import_picture(world, &laptop, seconds).await;
 
     let has_begun = async || match (carried() - before, phone.status().await.storage.documents) {
         (50_000.., 1..) => Ok(()),
@@ -49,6 +54,23 @@ async fn a_change_overtakes_an_attachment() {
     laptop.set("lists/shopping", json!({ "milk": 1 })).await;
     phone.hears("lists/shopping").await;
     assert_eq!(phone.status().await.storage.attachments_missing, 1);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_attachment_leaves_room_for_votes_in_a_router_that_holds_seconds() {
+    let world = World::new();
+    let (laptop, mut desk, cloud) = three_that_order(&world).await;
+    desk.stop().await;
+    cloud.cable.rate(2 * BYTES_PER_SECOND);
+    cloud.cable.buffer(10_000);
+    let before = cloud.cable.counts().up_bytes;
+    import_picture(&world, &laptop, 300).await;
+    let has_filled = async || match cloud.cable.counts().up_bytes - before {
+        600_000.. => Ok(()),
+        bytes => Err(format!("{bytes} bytes came")),
+    };
+    until("the router has had time to fill", PATIENCE, has_filled).await;
+    laptop.commit("lists/shopping", json!({ "milk": 1 })).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,0 +1,85 @@
+//! How much a link has under way: what CUBIC allows, and no more than the line has lately carried.
+//!
+//! CUBIC sends until something is lost, and a router with a deep buffer loses nothing before
+//! seconds of a slow line wait in it (*bufferbloat*). Votes would wait behind an attachment until
+//! they are too late, and so would everything else that the household sends. By Little's law, what
+//! is under way takes as long as the line needs to carry it: that is what is bounded here.
+
+use quinn::congestion::{Controller, ControllerFactory, CubicConfig};
+use quinn_proto::RttEstimator;
+use std::any::Any;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// How long what is under way may take the line, besides twice its shortest round trip. Too low,
+/// and a radio that answers in bursts is not kept busy; too high, and elections fail.
+const QUEUED_MAX: Duration = Duration::from_millis(300);
+
+/// Makes a [`ShortQueue`] for each link.
+pub(crate) struct ShortQueues;
+
+impl ControllerFactory for ShortQueues {
+    fn build(self: Arc<Self>, now: Instant, mtu: u16) -> Box<dyn Controller> {
+        let cubic = Arc::new(CubicConfig::default()).build(now, mtu);
+        Box::new(ShortQueue { cubic, carried: Carried { bytes: 0.0, at: now } })
+    }
+}
+
+struct ShortQueue {
+    cubic: Box<dyn Controller>,
+    carried: Carried,
+}
+
+/// The bytes that were acknowledged, fading with their age: at a steady rate, those of one `span`.
+#[derive(Clone, Copy)]
+struct Carried {
+    bytes: f64,
+    at: Instant,
+}
+
+impl Carried {
+    fn add(&mut self, now: Instant, bytes: u64, span: Duration) {
+        let age = now.saturating_duration_since(self.at).div_duration_f64(span);
+        *self = Self { bytes: self.bytes * (-age).exp() + bytes as f64, at: now };
+    }
+}
+
+impl ShortQueue {
+    /// A link that was idle begins as a new one does.
+    fn bound(&self) -> u64 {
+        self.cubic.initial_window() + self.carried.bytes as u64
+    }
+}
+
+impl Controller for ShortQueue {
+    fn on_ack(&mut self, now: Instant, sent: Instant, bytes: u64, idle: bool, rtt: &RttEstimator) {
+        // A window that is not used was not tried, and must not grow.
+        let is_unused = idle || self.bound() < self.cubic.window();
+        self.cubic.on_ack(now, sent, bytes, is_unused, rtt);
+        self.carried.add(now, bytes, QUEUED_MAX + 2 * rtt.min());
+    }
+
+    fn on_congestion_event(&mut self, now: Instant, sent: Instant, lasts: bool, lost_bytes: u64) {
+        self.cubic.on_congestion_event(now, sent, lasts, lost_bytes);
+    }
+
+    fn on_mtu_update(&mut self, mtu: u16) {
+        self.cubic.on_mtu_update(mtu);
+    }
+
+    fn window(&self) -> u64 {
+        self.cubic.window().min(self.bound())
+    }
+
+    fn initial_window(&self) -> u64 {
+        self.cubic.initial_window()
+    }
+
+    fn clone_box(&self) -> Box<dyn Controller> {
+        Box::new(Self { cubic: self.cubic.clone_box(), carried: self.carried })
+    }
+
+    fn into_any(self: Box<Self>) -> Box<dyn Any> {
+        self
+    }
+}
