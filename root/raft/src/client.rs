@@ -308,6 +308,10 @@ impl Client {
             if lower { Ok(voted.ballot) } else { higher() }
         };
         let theirs = theirs.map_err(|error| self.refuse(device, error))?;
+        if theirs.granted && theirs.term < ours.term {
+            let (now_ms, long_ms) = (self.shared.now_ms(), self.shared.make_way_ms());
+            self.shared.state().elections.met_follower(now_ms, long_ms, ours.term);
+        }
         let granted = voted.granted && same;
         let last = voted.last.filter(|last| guard::term(ours.term, last.term).is_ok());
         Ok(VoteResponse::new(vote(&theirs), last.map(log_id), granted))

@@ -14,6 +14,9 @@
 //!
 //! Five voters may each reach the cloud peer and no other. Those four neither lead nor try to:
 //! their heartbeats and ever higher terms would keep the one that can win from doing so.
+//!
+//! Of three, the one that misses the leader does reach a majority, and is refused by it for as long
+//! as that one leads. Each try costs its disk a vote, so it tries ever more seldom.
 
 use crate::LogAt;
 
@@ -22,6 +25,21 @@ const GIVEN_UP_EVERY: u64 = 20;
 
 /// For how many times as long as a voter makes way it may lead although it is not to.
 const NEEDED_TIMES: u64 = 4;
+
+/// So many elections in a row may meet a voter that follows another, as after each leader's death.
+const IN_VAIN_FREE: u32 = 3;
+
+/// How often the rest after further ones doubles: to some five minutes.
+const REST_DOUBLINGS_MAX: u32 = 5;
+
+/// Elections in a row that met a voter which follows another.
+#[derive(Clone, Copy, Debug, Default)]
+struct InVain {
+    count: u32,
+    /// The term of the last one.
+    term: u64,
+    rests_until_ms: u64,
+}
 
 /// Whether to call elections.
 #[derive(Debug)]
@@ -40,10 +58,11 @@ pub(crate) struct Elections {
     refused_ms: Option<u64>,
     /// When it last knew that somebody leads, or roused the others.
     led_ms: u64,
+    in_vain: InVain,
 }
 
 impl Elections {
-    pub(crate) const fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self {
             allowed: true,
             is_outnumbered: false,
@@ -52,6 +71,7 @@ impl Elections {
             gave_up_ms: None,
             refused_ms: None,
             led_ms: 0,
+            in_vain: InVain::default(),
         }
     }
 
@@ -63,12 +83,24 @@ impl Elections {
         theirs: Option<LogAt>,
         ours: Option<LogAt>,
     ) {
+        // Whoever asks follows nobody.
+        self.in_vain = InVain::default();
         let had_its_turn = self.since_ms.is_none_or(|since| now_ms >= since + 2 * long_ms);
         if theirs > ours && had_its_turn {
             self.since_ms = Some(now_ms);
         }
         if theirs < ours {
             self.refused_ms = Some(now_ms);
+        }
+    }
+
+    /// A voter refused its vote in this term, for it follows a leader.
+    pub(crate) fn met_follower(&mut self, now_ms: u64, long_ms: u64, term: u64) {
+        if term > self.in_vain.term {
+            let count = self.in_vain.count.saturating_add(1);
+            let doublings = count.checked_sub(IN_VAIN_FREE + 1);
+            let rest_ms = doublings.map_or(0, |times| long_ms << times.min(REST_DOUBLINGS_MAX));
+            self.in_vain = InVain { count, term, rests_until_ms: now_ms + rest_ms };
         }
     }
 
@@ -91,6 +123,7 @@ impl Elections {
     /// Somebody leads.
     pub(crate) fn led(&mut self, now_ms: u64) {
         self.led_ms = now_ms;
+        self.in_vain = InVain::default();
     }
 
     /// Whether it is time to rouse those that leave: once in `long_ms` without a leader.
@@ -108,7 +141,8 @@ impl Elections {
     pub(crate) fn open(&self, now_ms: u64, long_ms: u64) -> bool {
         let is_needed = self.refused_ms.is_some_and(|at| now_ms < at + NEEDED_TIMES * long_ms);
         let has_its_turn = self.since_ms.is_none_or(|since| now_ms >= since + long_ms);
-        (self.allowed || self.all_leave || is_needed) && has_its_turn && !self.is_outnumbered
+        let may_win = !self.is_outnumbered && now_ms >= self.in_vain.rests_until_ms;
+        (self.allowed || self.all_leave || is_needed) && has_its_turn && may_win
     }
 }
 
@@ -154,6 +188,19 @@ mod tests {
         elections.hands_over(100);
         elections.asked(101, 10, None, Some(at(3, 7)));
         assert!(!elections.open(109, 10) && elections.open(110, 10));
+    }
+
+    #[test]
+    fn who_meets_only_followers_of_another_rests_until_one_of_them_asks() {
+        let mut elections = Elections::new();
+        let mut rest_after = |term| {
+            (0..2).for_each(|_| elections.met_follower(0, 10, term));
+            (0..).find(|now_ms| elections.open(*now_ms, 10)).unwrap()
+        };
+        let rests: Vec<u64> = (1..=10).map(&mut rest_after).collect();
+        assert_eq!(rests, [0, 0, 0, 10, 20, 40, 80, 160, 320, 320]);
+        elections.asked(0, 10, None, None);
+        assert!(elections.open(0, 10));
     }
 
     #[test]

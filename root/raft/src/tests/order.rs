@@ -210,6 +210,30 @@ async fn a_voter_that_reaches_nobody_calls_no_elections() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_voter_that_misses_only_the_leader_rests_and_is_there_when_that_goes() {
+    let mut world = World::of(&[1, 2, 3], &[1, 2, 3]).await;
+    world.commit(1).await;
+    let leader = world.leader().await;
+    let (hub, apart) = (leader % 3 + 1, (leader + 1) % 3 + 1);
+    *world.net.hub.lock().unwrap() = Some(crate::testing::device(hub));
+    // Several times as long as it waits for a leader.
+    let term = || world.voter(apart).order.metrics().term;
+    let mut rests = false;
+    for _ in 0..15 {
+        let before = term();
+        tokio::time::sleep(std::time::Duration::from_secs(2)).await;
+        rests = term() == before;
+        if rests {
+            break;
+        }
+    }
+    assert!(rests, "it has come to term {}", term());
+    world.net.cut(leader);
+    world.commit_on(1, &[hub, apart]).await;
+    world.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn voters_commit_over_lines_that_take_several_heartbeats() {
     let mut world = World::of(&[1, 2, 3], &[1, 2, 3]).await;
     world.commit(1).await;
