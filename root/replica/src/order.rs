@@ -13,6 +13,7 @@ pub(crate) mod voters;
 use crate::access::{Access, ReplicaError};
 use crate::control::belongs;
 use crate::input::{Alarm, CloseReason, Effect, OrderCommand, OrderNews};
+use crate::peers::Peer;
 use crate::removed::given_up::is_given_up;
 use crate::removed::quarantine::{Vouched, has_ended};
 use crate::replica::{Replica, Role};
@@ -75,7 +76,21 @@ impl Replica {
     fn may_place_alone(&self, access: &Access<'_, '_>) -> Result<bool, ReplicaError> {
         Ok(self.order.chain.end() == self.order.end
             && !self.may_lack_placed_entries()
+            && !self.is_host_told_of_more()
             && !self.has_handed_over(access)?)
+    }
+
+    /// Whether a device holds more of the order than this cloud peer, which was put back then. The
+    /// control records come first, and must not be placed before the order that has them is here.
+    /// A device that was put back mends that later; a cloud peer cannot, for it holds no keys.
+    fn is_host_told_of_more(&self) -> bool {
+        let has_more = |(device, peer): (&DeviceId, &Peer)| {
+            let end = peer.hello.as_ref().map_or(&peer.order_end, |hello| &hello.order);
+            end.i > self.order.end.i && !self.is_fenced(end) && self.is_trusted(device)
+        };
+        // Of another order, nothing more would come.
+        let is_disputed = || self.has_two_orders() || self.reforms.is_disputed();
+        self.is_cloud_peer(&self.device()) && self.peers.iter().any(has_more) && !is_disputed()
     }
 
     /// Whether the order that is here has left this one voter, though that has not taken effect:

@@ -105,6 +105,11 @@ impl Reforms {
         Ok(Self { void_places, void, ..Self::default() })
     }
 
+    /// Whether records are known of another branch than the one that is followed here.
+    pub(crate) fn is_disputed(&self) -> bool {
+        !self.contested.is_empty() || !self.losing.is_empty()
+    }
+
     /// The driver must fold the segments anew.
     pub(crate) const fn fold_anew(&mut self) {
         self.rewinds = true;

@@ -82,7 +82,8 @@ impl Replica {
         (reached, order)
     }
 
-    fn is_trusted(&self, device: &DeviceId) -> bool {
+    /// Whether a device belongs, and holds keys.
+    pub(crate) fn is_trusted(&self, device: &DeviceId) -> bool {
         self.control.state().device(device).is_some_and(|one| one.is_live() && one.holds_keys())
     }
 
