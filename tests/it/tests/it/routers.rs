@@ -2,7 +2,7 @@
 
 use crate::quota::limit;
 use crate::support::folder::{contains, files};
-use crate::support::{Node, PATIENCE, World, add_peer, household, link, until};
+use crate::support::{Node, PATIENCE, World, add_peer, household, link, three_that_order, until};
 use rhizome_api::cluster::ReformRequest;
 use rhizome_api::data::GetRequest;
 use rhizome_api::device::Device;
@@ -109,6 +109,27 @@ async fn a_full_host_is_no_way_to_the_home_server() {
     }
     misses(&phone, "home").await;
     assert_eq!(latest(&phone, "notes/a").await.unwrap_err(), "RZ-0113");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn voters_that_meet_only_at_a_host_without_a_vote_are_told_what_helps() {
+    let world = World::new();
+    let (mut laptop, mut desk, mut cloud) = three_that_order(&world).await;
+    let mut second = world.host("second").await;
+    second.start().await;
+    add_peer(&laptop, &second).await;
+    desk.meets("cloud-2").await;
+    cloud.stop().await;
+    hide(&mut [&mut laptop, &mut desk]).await;
+    laptop.set("notes/a", json!({ "n": 1 })).await;
+    let is_told = || async {
+        let waiting = laptop.status().await.order.waiting;
+        let told = waiting.iter().find(|one| one.for_whom == "desk");
+        let told = told.filter(|one| one.action.contains("cloud-2, which has no vote"));
+        told.map(|one| one.since_ms).ok_or(format!("{waiting:?}"))
+    };
+    let since_ms = until("it is told", PATIENCE, is_told).await;
+    assert_eq!(is_told().await, Ok(since_ms), "it does not wait since now");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

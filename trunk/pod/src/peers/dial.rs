@@ -14,7 +14,7 @@ use crate::pod::Pod;
 use rhizome_channel::server_name;
 use rhizome_identity::{DeviceId, DeviceKeys, IdentityId};
 use rhizome_net::{ConnectError, Expect, Link, PeerAddress};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
@@ -304,18 +304,26 @@ pub async fn first_to_answer(
     seed: impl Fn() -> [u8; 32],
     expect: Expect,
 ) -> Result<(SocketAddr, Link), Vec<(SocketAddr, ConnectError)>> {
-    let mut tries = JoinSet::new();
-    for (n, socket) in (0..).zip(sockets.iter().copied()) {
+    let try_after = |pause: Duration, socket: SocketAddr| {
         let (pod, name, seed) = (pod.clone(), name.to_owned(), seed());
-        tries.spawn(async move {
-            tokio::time::sleep(ADDRESS_STAGGER * n).await;
+        async move {
+            tokio::time::sleep(pause).await;
             (socket, pod.inner.endpoint.connect(socket, &name, seed, expect).await)
-        });
-    }
-    let mut failures = Vec::new();
+        }
+    };
+    let staggered = (0..).zip(sockets).map(|(n, socket)| try_after(ADDRESS_STAGGER * n, *socket));
+    let mut tries: JoinSet<_> = staggered.collect();
+    let (mut failures, mut asked_again) = (Vec::new(), BTreeSet::new());
     while let Some(tried) = tries.join_next().await {
         match tried {
             Ok((socket, Ok(link))) => return Ok((socket, link)),
+            // A host that is being added knows the name in a moment, long before a silent address
+            // is given up.
+            Ok((socket, Err(ConnectError::UnknownName { .. })))
+                if !tries.is_empty() && asked_again.insert(socket) =>
+            {
+                tries.spawn(try_after(2 * ADDRESS_STAGGER, socket));
+            }
             Ok((socket, Err(error))) => failures.push((socket, error)),
             Err(error) => tracing::error!(%error, "a dial did not end as it should"),
         }

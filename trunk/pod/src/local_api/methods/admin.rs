@@ -14,8 +14,11 @@ fn hosts(pod: &Pod) -> Result<(), ApiError> {
     if pod.inner.options.host {
         return Ok(());
     }
-    let error = ApiError::new(Problem::PRECONDITION, "this pod hosts nobody");
-    Err(error.hint("rhizome run --host"))
+    let message = match crate::is_host(pod.dir()) {
+        true => "this folder hosts others, but its pod was started without --host",
+        false => "this pod hosts nobody",
+    };
+    Err(ApiError::new(Problem::PRECONDITION, message).hint("rhizome run --host"))
 }
 
 fn told(pod: &Pod, kept: Kept) -> Invitation {

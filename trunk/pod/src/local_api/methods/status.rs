@@ -151,7 +151,8 @@ fn tenants_in_trouble(pod: &Pod) -> Option<State> {
 }
 
 fn hosting(pod: &Pod) -> Result<Option<Hosting>, ApiError> {
-    if !pod.inner.options.host {
+    // Without `--host` it takes nobody in, but serves whom it has.
+    if !pod.inner.options.host && !crate::is_host(pod.dir()) {
         return Ok(None);
     }
     let mut hosting = Hosting { unserved: pod.unserved().len() as u64, ..Hosting::default() };
@@ -419,10 +420,13 @@ fn replaced(facts: &Facts) -> Option<State> {
     }
     if missed.instead == Instead::Renewed {
         let reason = format!("{host} was added again, and this device has not heard of that");
-        let action = "bring another device online; if one was restored or reformed since, link \
-                      this one again: rhizome device link there, rhizome device join here; if \
-                      the host moved, or was put back to an earlier copy: rhizome peer add ADDRESS";
-        return Some(attention(reason, action));
+        let action = format!(
+            "rhizome peer add {}, or wherever the host is now; if a device was restored or \
+             reformed since, link this one again: rhizome device link there, rhizome device join \
+             here",
+            word(facts.address(member).unwrap_or("ADDRESS"))
+        );
+        return Some(attention(reason, &action));
     }
     let action = format!(
         "ask whoever runs it: they can bring back for two weeks whom they removed; if it moved: \

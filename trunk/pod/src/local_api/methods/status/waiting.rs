@@ -55,7 +55,7 @@ pub(super) fn waiting(facts: &Facts, started_ms: u64, now_ms: u64) -> Vec<Waitin
             let what = format!("the place of {} in the order", changes(unplaced));
             let mut wait = waits(what, voter, wants_vote(facts, voter));
             // One that is there may confirm nothing for days.
-            if facts.reaches_voter(voter) {
+            if facts.reaches_voter(voter) || facts.relay_to(voter).is_some() {
                 wait.since_ms = facts.unplaced_since_ms.map_or(now_ms, |then| then.min(now_ms));
             }
             waiting.push(wait);
@@ -138,8 +138,17 @@ fn wants_vote(facts: &Facts, voter: &DeviceId) -> String {
         false if let Some((_, address)) = estranged => {
             return format!("rhizome recovery restore --peer {address}");
         }
-        false if facts.members.get(voter).is_some_and(|one| !one.live) && facts.lacks_quorum() => {
-            return "it was removed, and cannot confirm that: rhizome cluster reform".into();
+        false if facts.members.get(voter).is_some_and(|one| !one.live) => {
+            return match facts.lacks_quorum() {
+                true => "it was removed, and cannot confirm that: rhizome cluster reform".into(),
+                false => "nothing: the others confirm that it was removed".into(),
+            };
+        }
+        false if let Some(relay) = facts.relay_to(voter).filter(|_| facts.lacks_quorum()) => {
+            return format!(
+                "it is reached only through {relay}, which has no vote: bring it onto the network \
+                 of this device, or rhizome cluster reform"
+            );
         }
         false if is_unlocated_host(facts, voter) => wants_address(&name),
         false => test,
