@@ -20,6 +20,9 @@ use std::ops::Range;
 /// square. More are cut at their [`anchors`]; where there are none, they count as written anew.
 const COMPARED_MAX: usize = 8_000;
 
+/// Most bytes, in all of a text, of changed lines among which [`pairs`] are looked for.
+const PAIRED_BYTES_MAX: usize = 16 << 10;
+
 /// A part of the old text, in bytes, and what stands there in the new one.
 #[derive(Clone, Debug)]
 struct Part {
@@ -47,8 +50,8 @@ impl Part {
 pub(crate) fn splices(old: &str, new: &str) -> Vec<Splice> {
     let all = Part { old: 0..old.len(), new: 0..new.len() };
     let blocks = changed((old, new), &all, lines);
-    let mut parts: Vec<Part> = Vec::new();
-    for mut part in blocks.iter().flat_map(|block| within((old, new), block)) {
+    let (mut parts, mut budget): (Vec<Part>, _) = (Vec::new(), PAIRED_BYTES_MAX);
+    for mut part in blocks.iter().flat_map(|block| within((old, new), block, &mut budget)) {
         while let Some(before) = parts.pop_if(|before| is_one((old, new), before, &part)) {
             part =
                 Part { old: before.old.start..part.old.end, new: before.new.start..part.new.end };
@@ -68,25 +71,26 @@ pub(crate) fn splices(old: &str, new: &str) -> Vec<Splice> {
     parts.into_iter().map(splice).collect()
 }
 
-/// What differs in some changed lines: line by line, unless that writes more than twice as much
-/// anew, as where lines were split or joined.
-fn within(texts: (&str, &str), block: &Part) -> Vec<Part> {
+/// What differs in some changed lines: line by line, unless that deletes more than twice as much,
+/// as where lines were split or joined.
+fn within(texts: (&str, &str), block: &Part, budget: &mut usize) -> Vec<Part> {
     let at_once = changed(texts, block, words);
-    let paired = paired(texts, block);
-    if paired.len() == 1 {
-        return at_once;
-    }
+    let Some(paired) = paired(texts, block, budget) else { return at_once };
     let by_lines: Vec<Part> = paired.iter().flat_map(|part| changed(texts, part, words)).collect();
-    let anew = |parts: &[Part]| -> usize {
-        let narrow = parts.iter().map(|part| narrowed(texts, part.clone()));
-        narrow.map(|part| part.old.len() + part.new.len()).sum()
+    let deleted = |parts: &[Part]| -> usize {
+        parts.iter().map(|part| narrowed(texts, part.clone()).old.len()).sum()
     };
-    if anew(&by_lines) > 2 * anew(&at_once) { at_once } else { by_lines }
+    if deleted(&by_lines) > 2 * deleted(&at_once) { at_once } else { by_lines }
 }
 
-/// Changed lines, cut before and behind each of their [`pairs`].
-fn paired((old, new): (&str, &str), block: &Part) -> Vec<Part> {
+/// Changed lines, cut before and behind each of their [`pairs`]. Their bytes are taken from
+/// `budget`; none if that is too small, or there is nothing to choose.
+fn paired((old, new): (&str, &str), block: &Part, budget: &mut usize) -> Option<Vec<Part>> {
     let (old, new) = (lines(&old[block.old.clone()]), lines(&new[block.new.clone()]));
+    if old.len().saturating_mul(new.len()) <= 1 {
+        return None;
+    }
+    *budget = budget.checked_sub(block.old.len() + block.new.len())?;
     let (from, to) = (starts(block.old.start, &old), starts(block.new.start, &new));
     let mut cuts = vec![(0, 0)];
     for (x, y) in pairs(&old, &new) {
@@ -98,7 +102,7 @@ fn paired((old, new): (&str, &str), block: &Part) -> Vec<Part> {
         old: from[cut[0].0]..from[cut[1].0],
         new: to[cut[0].1]..to[cut[1].1],
     };
-    cuts.windows(2).map(part).collect()
+    Some(cuts.windows(2).map(part).collect())
 }
 
 /// Whether two changes are one: what lies between them is shorter than both, and is not what has
@@ -299,7 +303,17 @@ mod tests {
     }
 
     #[test]
+    fn of_lines_that_have_all_its_words_a_line_becomes_the_same_or_the_first() {
+        assert_eq!(told("milk", "milk powder\nmilk\n"), r#"0-0+"milk powder\n" 16-0+"\n""#);
+        assert_eq!(told("milk\n", "milk, eggs\nmilk tea\n"), r#"4-0+", eggs" 11-0+"milk tea\n""#);
+    }
+
+    #[test]
     fn lines_that_are_split_or_joined_keep_their_words() {
+        assert_eq!(
+            told("Call Bob. Then buy milk\n", "Call Bob.\nThen buy milk, and do not forget eggs\n"),
+            r#"9-1+"\n" 23-0+", and do not forget eggs""#
+        );
         assert_eq!(told("a b", "a\n b"), r#"1-0+"\n""#);
         assert_eq!(
             told("a b c d e f g h i\nj\n", "a b c d e\nf g h i j\n"),
