@@ -85,11 +85,19 @@ fn body(shell: &Shell) -> serde_json::Value {
 #[test]
 fn what_was_typed_into_an_editor_that_failed_is_written_later_and_undoes_nothing() {
     let shell = Shell::new("pod");
-    let said = edit_with(&shell, r#"printf " three" >>"$1"; exit 1"#);
+    let said = edit_with(&shell, r#"echo " three" >>"$1"; exit 1"#);
     shell.says("printf 'zero one two' | r data edit notes/1 body --from -");
     let again = said.lines().find_map(|line| line.strip_prefix("  rhizome ")).expect(&said);
     shell.says(&format!("r {again}"));
     assert_eq!(body(&shell), "zero one two three");
+}
+
+#[test]
+fn what_an_editor_saves_beside_the_text_when_it_crashes_is_kept() {
+    let shell = Shell::new("pod");
+    let said = edit_with(&shell, r#"echo typed >"$1.save"; exit 1"#);
+    assert!(said.contains("what the editor has left is kept in"), "{said}");
+    assert_eq!(shell.says("cat rhizome-*/*.save"), "typed");
 }
 
 #[test]

@@ -11,6 +11,7 @@ use crate::{platform, prompt, render, until_interrupted};
 use rhizome_api::text::{EditRequest, ReadAnswer, ReadRequest};
 use rhizome_api::{ApiError, Problem, TextEdit, TextRead, word};
 use std::error::Error;
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -35,14 +36,17 @@ pub(super) async fn edit(args: EditArgs, context: &Context) -> Result<(), ApiErr
         return until_interrupted(written, 1).await;
     }
     let draft = Draft::of(&before.text)?;
-    let written = match tokio::task::block_in_place(|| draft.edited(&before.text, &context)) {
-        Ok(new) => until_interrupted(write(&args, &before, new, &context), 1).await,
-        Err(error) => Err(error),
+    let new = match tokio::task::block_in_place(|| draft.edited(&before.text, &context)) {
+        Ok(new) => new,
+        Err(error) => {
+            draft.keep(&args, &before, "to write it", &context);
+            return Err(error);
+        }
     };
-    if written.as_ref().is_err_and(|error| !error.saved) && draft.differs_from(&before.text) {
-        let kept = draft.keep();
-        let again = again(&args, &before.version, &kept);
-        context.warn(&format!("what you typed is kept; to write it:\n  {again}"));
+    let written = until_interrupted(write(&args, &before, new, &context), 1).await;
+    if written.as_ref().is_err_and(|error| !error.saved) {
+        // The answer may be all that was lost, and an edit that is made twice counts twice.
+        draft.keep(&args, &before, "if `rhizome data get` does not show it", &context);
     }
     written
 }
@@ -108,22 +112,39 @@ impl Draft {
         if began.elapsed() < AT_ONCE && !self.differs_from(before) {
             context.warn("the editor ended at once; one with a window must wait, as `code --wait`");
         }
-        let mut new = fs::read_to_string(&self.file).map_err(failed)?;
-        // Editors end the last line, which a title must not be.
-        if !before.is_empty() && !before.ends_with('\n') && new.ends_with('\n') {
-            new.pop();
-        }
-        Ok(new)
+        let new = fs::read_to_string(&self.file).map_err(failed)?;
+        Ok(ended_as(before, &new).to_owned())
     }
 
     fn differs_from(&self, text: &str) -> bool {
         fs::read(&self.file).is_ok_and(|typed| typed != text.as_bytes())
     }
 
-    /// Leaves it on the disk, and says where.
-    fn keep(self) -> PathBuf {
+    /// Leaves it on the disk if it has something that was typed, and says what to do `when`.
+    fn keep(self, args: &EditArgs, before: &ReadAnswer, when: &str, context: &Context) {
+        if self.differs_from(&before.text) {
+            // Whoever writes it later takes it as it is.
+            if let Ok(typed) = fs::read_to_string(&self.file) {
+                let length = ended_as(&before.text, &typed).len() as u64;
+                let _ = File::options().write(true).open(&self.file).map(|it| it.set_len(length));
+            }
+            let again = again(args, &before.version, &self.file);
+            context.warn(&format!("what you typed is kept; {when}:\n  {again}"));
+        } else if fs::read_dir(self.folder.path()).is_ok_and(|files| files.count() > 1) {
+            let folder = self.folder.path().display();
+            context.warn(&format!("what the editor has left is kept in {folder}"));
+        } else {
+            return;
+        }
         let _ = self.folder.keep();
-        self.file
+    }
+}
+
+/// A text without the line break that editors end it with, unless it had one: a title has none.
+fn ended_as<'a>(before: &str, new: &'a str) -> &'a str {
+    match new.strip_suffix('\n').filter(|_| !before.is_empty() && !before.ends_with('\n')) {
+        Some(line) => line.strip_suffix('\r').unwrap_or(line),
+        None => new,
     }
 }
 
