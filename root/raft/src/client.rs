@@ -308,7 +308,9 @@ impl Client {
             if lower { Ok(voted.ballot) } else { higher() }
         };
         let theirs = theirs.map_err(|error| self.refuse(device, error))?;
-        if theirs.granted && theirs.term < ours.term {
+        // Of three, whoever is refused so is asked when the leader is gone. Of five, those that
+        // followed may reach too few to try.
+        if theirs.granted && theirs.term < ours.term && voters.wanted().ids.len() <= 3 {
             let (now_ms, long_ms) = (self.shared.now_ms(), self.shared.make_way_ms());
             self.shared.state().elections.met_follower(now_ms, long_ms, ours.term);
         }

@@ -105,9 +105,10 @@ impl Reforms {
         Ok(Self { void_places, void, ..Self::default() })
     }
 
-    /// Whether records are known of another branch than the one that is followed here.
+    /// Whether a reform is known besides those that count: somebody may have followed it.
     pub(crate) fn is_disputed(&self) -> bool {
-        !self.contested.is_empty() || !self.losing.is_empty()
+        let is_reform = |losing: &LosingRecord| as_reform(&losing.record).is_some();
+        !self.contested.is_empty() || self.losing.values().any(is_reform)
     }
 
     /// The driver must fold the segments anew.

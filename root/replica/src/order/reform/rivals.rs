@@ -32,7 +32,7 @@ const LOSING_RECORDS_OF_ONE_MAX: usize = LOSING_RECORDS_MAX / 4;
 /// A record that lost to what is committed.
 #[derive(Clone, Debug)]
 pub(super) struct LosingRecord {
-    record: ControlRecord,
+    pub record: ControlRecord,
     /// It was looked at, with all it builds on.
     seen: bool,
     /// It is durable, or about to be.
