@@ -29,4 +29,6 @@ pub use rhizome_identity::ChainPosition;
 pub use run::{
     Head, RUN_BYTES_MAX, RUN_EVENTS_MAX, RUN_VERSION, Run, RunError, RunKind, RunSignature, Stretch,
 };
-pub use session::{EVENTS_UNDER_WAY_MAX, Session, SessionEffect, SessionInput};
+pub use session::{
+    BYTES_UNDER_WAY_MIN, EVENTS_UNDER_WAY_MAX, Session, SessionEffect, SessionInput,
+};

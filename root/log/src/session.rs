@@ -6,6 +6,9 @@
 //! needs no quorum and no order, so it works between any two devices over any path. It leaves
 //! reading and checking runs to the replica.
 //!
+//! Whatever is said next waits behind what is under way: a removal, or that the peer has enough. So
+//! the bytes are bounded by what the peer has taken in the last seconds.
+//!
 //! Where several peers hold the same news, each would send it. So a peer that got a run from
 //! somebody else already says that it has enough of that log; from then on it is only told of new
 //! heads, until it wants the log from here again (the eager and lazy links of Plumtree: Leitão,
@@ -18,8 +21,14 @@ use std::collections::{BTreeMap, BTreeSet};
 /// disk, and bound what a slow peer makes us hold.
 pub const EVENTS_UNDER_WAY_MAX: u64 = 4 * crate::RUN_EVENTS_MAX as u64;
 
-/// So many bytes under way to one peer, and no other run begins.
-pub const BYTES_UNDER_WAY_MAX: usize = 4 * crate::RUN_BYTES_MAX;
+/// So many bytes under way to one peer, and no other run begins, however quick it is.
+const BYTES_UNDER_WAY_MAX: usize = 4 * crate::RUN_BYTES_MAX;
+
+/// So many may always be under way: a slow line carries them in seconds.
+pub const BYTES_UNDER_WAY_MIN: usize = 256 << 10;
+
+/// After so many milliseconds, what a peer has taken counts half.
+const HALF_LIFE_MS: u64 = 2_000;
 
 /// Most logs that a peer is believed to hold beyond as many as are here: it can make up any.
 const LOGS_BEYOND_MAX: usize = 1 << 16;
@@ -76,6 +85,9 @@ pub struct Session {
     shipped: BTreeMap<LogId, u64>,
     /// The runs of it that the peer has not said to hold.
     sent: Vec<Sent>,
+    /// The bytes of those that it has lately said to hold, and when they were halved last.
+    taken: usize,
+    halved_ms: u64,
     /// Logs whose head the peer was not told, neither by an announcement nor by a run.
     untold: BTreeSet<LogId>,
     /// Logs that the peer gets from somebody else.
@@ -138,10 +150,20 @@ impl Session {
             }
         }
         let (theirs, shipped) = (&self.theirs, &self.shipped);
-        self.sent.retain(|Sent { log, to, .. }| {
-            !self.refused.contains(log) && seq_of(theirs, log) < *to && *to <= seq_of(shipped, log)
+        self.sent.retain(|Sent { log, to, bytes }| {
+            let is_taken = seq_of(theirs, log) >= *to;
+            self.taken = self.taken.saturating_add(if is_taken { *bytes } else { 0 });
+            !is_taken && !self.refused.contains(log) && *to <= seq_of(shipped, log)
         });
         self.announcement().into_iter().chain(self.next_run()).collect()
+    }
+
+    /// The peer is heard at this time, in milliseconds by any clock.
+    pub fn heard_at(&mut self, now_ms: u64) {
+        let halvings = now_ms.abs_diff(self.halved_ms) / HALF_LIFE_MS;
+        if halvings > 0 {
+            (self.taken, self.halved_ms) = (self.taken >> halvings.min(31), now_ms);
+        }
     }
 
     fn knows(&self, log: &LogId) -> bool {
@@ -178,8 +200,8 @@ impl Session {
 
     /// The next run to ship, if the peer lacks one and little enough is under way.
     fn next_run(&self) -> Option<SessionEffect> {
-        if self.under_way() >= EVENTS_UNDER_WAY_MAX || self.bytes_under_way() >= BYTES_UNDER_WAY_MAX
-        {
+        let window = self.taken.saturating_add(BYTES_UNDER_WAY_MIN).min(BYTES_UNDER_WAY_MAX);
+        if self.under_way() >= EVENTS_UNDER_WAY_MAX || self.bytes_under_way() >= window {
             return None;
         }
         let waits = |log: &LogId| self.lazy.contains(log) || self.refused.contains(log);
@@ -313,8 +335,27 @@ mod tests {
     }
 
     #[test]
+    fn a_peer_has_as_much_under_way_as_it_takes_in_seconds() {
+        let run = BYTES_UNDER_WAY_MIN / 2;
+        let under_way_at = |ms_a_run: u64| {
+            let (mut session, mut to) = (Session::default(), 0);
+            let mut effects = session.step(SessionInput::OursMoved(vec![(log(1), 10_000)]));
+            for held in 1..200 {
+                session.heard_at(held * ms_a_run);
+                while !effects.is_empty() {
+                    to += 1;
+                    effects = session.step(SessionInput::Shipped { log: log(1), to, bytes: run });
+                }
+                effects = session.step(SessionInput::TheirsMoved(vec![(log(1), held)]));
+            }
+            session.bytes_under_way() / run + 1
+        };
+        assert_eq!([6_000, 1_000, 10].map(under_way_at), [3, 5, BYTES_UNDER_WAY_MAX / run]);
+    }
+
+    #[test]
     fn large_events_are_bounded_by_their_bytes() {
-        let mut session = Session::default();
+        let mut session = Session { taken: usize::MAX, ..Session::default() };
         session.step(SessionInput::OursMoved(vec![(log(1), 100)]));
         let ship = |session: &mut Session, to| {
             let bytes = BYTES_UNDER_WAY_MAX / 4;

@@ -33,7 +33,7 @@ pub(crate) const ENTRIES_MAX: usize = 1024;
 
 /// So many bytes may be on their way to a voter for which events are proposed while they travel: a
 /// slow line carries them in seconds, and hundreds of writers on a quick one stay below.
-const BACKLOG_BYTES_MAX: usize = 256 << 10;
+const BACKLOG_BYTES_MAX: usize = rhizome_log::BYTES_UNDER_WAY_MIN - 1;
 
 impl Replica {
     /// Places what is staged or held and not placed yet, if this replica orders.

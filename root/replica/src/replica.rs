@@ -217,6 +217,9 @@ impl Replica {
             Input::PeerUp(device) => self.peer_up(access, device, &mut effects)?,
             Input::PeerDown(device) => self.peer_down(access, device, &mut effects)?,
             Input::PeerSaid(device, message) => {
+                if let Some(peer) = self.peers.get_mut(&device) {
+                    peer.session.heard_at(tick.now_ms);
+                }
                 self.peer_said(access, device, message, &mut effects)?;
                 self.save_branch(tick, access)?;
                 self.mend_restored_backup(tick, access, &mut effects)?;

@@ -3,6 +3,7 @@
 use crate::access::{Access, ReplicaError};
 use crate::control::command::CommandError;
 use crate::input::{Effect, Tick, Ticket, Write};
+use crate::peers::transfer::BYTES_SHIPPED;
 use crate::replica::Replica;
 use crate::rows::{self, EventRow, FloorRow};
 use crate::stage::{Staged, StagedEvent};
@@ -11,7 +12,7 @@ use rhizome_block::planted::{Bug, planted};
 use rhizome_identity::EpochId;
 use rhizome_log::{
     Clock, DEPS_MAX, Dep, Event, EventError, EventId, Head, LogId, LogTag, Payload, PayloadKind,
-    RUN_BYTES_MAX, RunSignature, Slot,
+    RunSignature, Slot,
 };
 use std::sync::Arc;
 
@@ -91,7 +92,8 @@ impl Replica {
         self.stage_event(event, staged, None);
         let unsigned = self.unsigned.entry(log).or_default();
         *unsigned += bytes;
-        if *unsigned >= RUN_BYTES_MAX / 2 {
+        // What was signed at once travels at once, however often the line breaks.
+        if *unsigned >= BYTES_SHIPPED {
             self.sign(log);
         }
     }
