@@ -15,8 +15,9 @@ const DEVICE_PATH = '/v1/device';
 const PAUSE_MIN_MS = 100;
 const PAUSE_MAX_MS = 20_000;
 
-/** A connection that lasted this long was a good one, and is tried again soon. */
+/** A connection that lasted this long, or carried so much, was a good one, and is tried again soon. */
 const LASTED_MS = 5_000;
+const CARRIED_BYTES = 64 << 10;
 
 /** So many short ones in a row may be of the right device: either side may begin anew. */
 const SHORT_ONES_MAX = 3;
@@ -36,6 +37,9 @@ const SILENT_LOOKS_MAX = 12;
 
 /** So many looks a socket may take to open: a network that comes back answers no call that it swallowed. */
 const DIALLED_LOOKS_MAX = 3;
+
+/** And so many until its first word: a proxy opens one for a pod that is gone. */
+const UNGREETED_LOOKS_MAX = 6;
 
 /** At its first try, one of several addresses has less time: that of a pod at home is silent anywhere else. */
 const FIRST_TRY_MS = 3_000;
@@ -92,6 +96,7 @@ export class Connection {
   #looking;
   #looked = Date.now();
   #silentLooks = 0;
+  #looksMax = DIALLED_LOOKS_MAX;
   #isClosed = false;
   /** Whether somebody may still answer, how many tries in a row failed, and when it is too late. */
   #isHopeful = false;
@@ -152,10 +157,11 @@ export class Connection {
       return;
     }
     const dialledMs = Date.now();
-    let [socket, openedMs, answeredMs, wasHurried] = [undefined, 0, dialledMs, false];
+    let [socket, openedMs, answeredMs, wasHurried, heard] = [undefined, 0, dialledMs, false, 0];
     try {
       const ended = (_, code) => {
-        const wasGood = openedMs && Date.now() - openedMs > LASTED_MS;
+        const lasted = openedMs && Date.now() - openedMs > LASTED_MS;
+        const wasGood = heard > (lasted ? 0 : CARRIED_BYTES);
         if (wasGood) this.#hope();
         this.#told.closed(socket, code);
         if (this.#socket !== socket) return;
@@ -163,7 +169,7 @@ export class Connection {
         else if (!wasHurried && !(openedMs && this.#wasGood)) this.#miss();
         this.#wasGood = wasGood;
         this.#shortOnes = wasGood ? 0 : this.#shortOnes + 1;
-        if (!openedMs || this.#shortOnes > SHORT_ONES_MAX) this.#passOver(address);
+        if (!openedMs || (lasted && !heard) || this.#shortOnes > SHORT_ONES_MAX) this.#passOver(address);
         this.#again();
       };
       socket = openSocket(address, ended, this.#path);
@@ -174,7 +180,7 @@ export class Connection {
       this.#open();
       return;
     }
-    [this.#socket, this.#silentLooks] = [socket, 0];
+    [this.#socket, this.#silentLooks, this.#looksMax] = [socket, 0, DIALLED_LOOKS_MAX];
     this.#hurryFirstTry(address, () => {
       wasHurried = socket.readyState === CONNECTING;
       if (!wasHurried) return;
@@ -183,11 +189,13 @@ export class Connection {
     });
     socket.onopen = () => {
       openedMs = Date.now();
+      if (this.#socket === socket) [this.#silentLooks, this.#looksMax] = [0, UNGREETED_LOOKS_MAX];
       this.#tookMs.set(address, openedMs - dialledMs);
       this.#told.opened(socket);
     };
     socket.onmessage = ({ data }) => {
-      if (this.#socket === socket) this.#silentLooks = 0;
+      heard += 1 + (data.byteLength ?? data.length);
+      if (this.#socket === socket) [this.#silentLooks, this.#looksMax] = [0, SILENT_LOOKS_MAX];
       // Timers of a hidden page come once a minute; what it hears in between shows that it was awake.
       if (!this.#slept) this.#looked = Date.now();
       if (this.#isFar && Date.now() - answeredMs > ANSWER_MS) {
@@ -270,9 +278,8 @@ export class Connection {
   #look() {
     const slept = this.#slept;
     this.#looked = Date.now();
-    const most = this.#socket?.readyState === OPEN ? SILENT_LOOKS_MAX : DIALLED_LOOKS_MAX;
     if (slept) this.#wake();
-    else if (this.#isFar && this.#socket && (this.#silentLooks += 1) > most) drop(this.#socket);
+    else if (this.#isFar && this.#socket && (this.#silentLooks += 1) > this.#looksMax) drop(this.#socket);
   }
 
   close() {

@@ -8,6 +8,7 @@ import { Connection, OPEN } from '../src/connection.js';
 function stalled(t, options) {
   const line = dialling(t, options, OPEN);
   line.sockets[0].onopen();
+  line.sockets[0].onmessage({ data: new ArrayBuffer(18) });
   return line;
 }
 
@@ -76,6 +77,25 @@ test('an address at which somebody else answers and hangs up keeps no other from
     sockets.at(-1).onopen();
   }
   assert.deepEqual(sockets.map(({ port }) => port), ['1', '1', '1', '1', '2']);
+});
+
+test('an address that opens and says nothing keeps no other from being tried', (t) => {
+  const { connection, sockets, wait } = dialling(t, undefined, OPEN);
+  connection.add('ws://127.0.0.1:2');
+  sockets[0].onopen();
+  wait(37);
+  assert.deepEqual(sockets.map(({ port }) => port), ['1', '2']);
+});
+
+test('short connections that carry much are followed at once by the next', (t) => {
+  const { sockets, wait } = stalled(t);
+  for (let n = 1; n <= 10; n += 1) {
+    assert.equal(sockets.length, n);
+    sockets.at(-1).onmessage({ data: new ArrayBuffer(100_000) });
+    sockets.at(-1).onclose({ code: 1006 });
+    wait(1);
+    sockets.at(-1).onopen();
+  }
 });
 
 test('a connection on which nothing comes for a minute is given up, and sooner one that never opens', (t) => {
