@@ -72,6 +72,8 @@ pub struct Status {
     pub control_waiting: u64,
     /// Devices to be met before this one trusts its disk again.
     pub tail_witnesses: BTreeSet<DeviceId>,
+    /// Blocks that are still to come of the checkpoint at which this device is to begin.
+    pub checkpoint_blocks_awaited: u64,
     /// Whether an event is damaged here that was not shown yet: what follows it waits for a copy.
     pub waits_for_copy: bool,
     /// The latest time that an event was stamped with, in milliseconds since 1970.
@@ -115,6 +117,7 @@ impl Replica {
             left_behind: devices.filter(|one| self.is_left_behind(one)).collect(),
             control_waiting: control.state().height() - control.committed_state().height(),
             tail_witnesses: self.tail_witnesses(),
+            checkpoint_blocks_awaited: self.checkpoint_blocks_awaited() as u64,
             latest_ms: self.clock.ms(),
             waits_for_copy: self.waits_for_copy
                 || self.lacks_base_record()

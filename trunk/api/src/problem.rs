@@ -65,7 +65,8 @@ problems! {
     TOO_LARGE = "RZ-0112", ResourceExhausted, Quota, "A bound of size or number was reached.";
     ALONE = "RZ-0113", Unavailable, Error,
         "This needs other devices at once, and too few can be reached.";
-    PEER_UNREACHABLE = "RZ-0201", Unavailable, Error, "The other device or peer does not answer.";
+    PEER_UNREACHABLE = "RZ-0201", Unavailable, Error,
+        "The other device or peer does not answer. It is reached by UDP, which some networks block.";
     LINK_REFUSED = "RZ-0202", PermissionDenied, NotPermitted,
         "The linking code or its digits were wrong; the code is burned.";
     LINK_EXPIRED = "RZ-0203", DeadlineExceeded, Error, "The linking code is older than its time.";

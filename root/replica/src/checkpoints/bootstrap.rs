@@ -11,6 +11,7 @@ use crate::access::{Access, ReplicaError};
 use crate::checkpoints::base::Base;
 use crate::input::{CloseReason, Effect};
 use crate::peers::message::Message;
+use crate::pins::fetch::Fetch;
 use crate::pins::manifest::{Manifest, PinPurpose};
 use crate::replica::Replica;
 use crate::rows;
@@ -124,6 +125,14 @@ impl Replica {
         self.journal_start =
             Some(JournalStart { journal_base, seen: base.seen, certificate: Some(certificate) });
         self.begin_if_whole(access, effects)
+    }
+
+    /// How many blocks are still to come of the checkpoint at which the journal is to begin.
+    pub(crate) fn checkpoint_blocks_awaited(&self) -> usize {
+        match self.journal_start.as_ref().map(|start| &start.journal_base) {
+            Some(JournalBase::Checkpoint(set)) => self.fetching.get(set).map_or(0, Fetch::awaited),
+            _ => 0,
+        }
     }
 
     /// Whether the journal is to begin at a checkpoint that was cut at `seen`.

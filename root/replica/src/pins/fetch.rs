@@ -72,7 +72,8 @@ impl Fetch {
         was_missing
     }
 
-    fn awaited(&self) -> usize {
+    /// How many of its blocks have not come.
+    pub(crate) fn awaited(&self) -> usize {
         self.missing.len() + self.asked.values().map(BTreeSet::len).sum::<usize>()
     }
 

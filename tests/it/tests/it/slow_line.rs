@@ -1,13 +1,18 @@
 //! A line that is long or narrow makes things slow, and nothing else.
 
 use crate::support::{
-    Node, PATIENCE, World, add_peer, is_long, laptop_and_phone, lone_laptop, random, rhizome,
-    three_that_order, until,
+    Node, PATIENCE, World, add_peer, household, is_long, laptop_and_phone, link, lone_laptop,
+    random, rhizome, three_that_order, until,
 };
 use data_encoding::BASE64;
+use rhizome_api::device::LostRequest;
 use rhizome_api::import::ApplyRequest;
 use rhizome_api::recovery::TestRequest;
-use rhizome_api::{Durability, Empty, ImportApply, RecoveryKit, RecoveryTest, SnapshotCreate};
+use rhizome_api::status::StateWord;
+use rhizome_api::{
+    DeviceKind, DeviceLost, Durability, Empty, ImportApply, RecoveryKit, RecoveryTest,
+    SnapshotCreate,
+};
 use serde_json::json;
 use std::time::Duration;
 
@@ -71,6 +76,47 @@ async fn an_attachment_leaves_room_for_votes_in_a_router_that_holds_seconds() {
     };
     until("the router has had time to fill", PATIENCE, has_filled).await;
     laptop.commit("lists/shopping", json!({ "milk": 1 })).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_removal_does_not_wait_behind_minutes_of_changes() {
+    let world = World::new();
+    let (laptop, mut phone, cloud) = household(&world).await;
+    add_peer(&laptop, &cloud).await;
+    link(&laptop, &phone, DeviceKind::Phone).await;
+    phone.meets("cloud").await;
+    laptop.ordered_by(&["cloud"]).await;
+    phone.stop().await;
+    [&laptop.cable, &phone.cable].iter().for_each(|cable| cable.cut());
+    cloud.cable.rate(2 * BYTES_PER_SECOND);
+    for n in 0..60 {
+        let text = BASE64.encode(&random::<{ 3 * BYTES_PER_SECOND as usize }>());
+        laptop.set(&format!("notes/{n}"), json!({ "text": text })).await;
+    }
+    let device = "phone".to_owned();
+    let request = LostRequest { confirm: Some(device.clone()), device, ..LostRequest::default() };
+    laptop.ask::<DeviceLost>(&request).await;
+    phone.start().await;
+    let is_told = async || match phone.status().await.state {
+        state if state.reason.as_ref().is_some_and(|why| why.contains("removed")) => Ok(()),
+        state => Err(format!("{state:?}")),
+    };
+    until("the cloud peer sends the phone away", PATIENCE, is_told).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nothing_is_said_to_be_on_its_way_over_a_line_that_is_cut() {
+    let world = World::new();
+    let (laptop, phone) = laptop_and_phone(&world).await;
+    laptop.meets("phone").await;
+    [&laptop.cable, &phone.cable].iter().for_each(|cable| cable.cut());
+    laptop.set("lists/shopping", json!({ "milk": 1 })).await;
+    let is_missed = async || match laptop.status().await.state {
+        state if state.is == StateWord::WaitingForDevice => Ok(()),
+        state => Err(format!("{state:?}")),
+    };
+    // A silent link ends by itself after a minute.
+    until("the phone is missed", PATIENCE * 2 / 3, is_missed).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

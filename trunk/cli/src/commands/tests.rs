@@ -403,10 +403,10 @@ async fn a_peer_that_cannot_be_reached_ends_with_1_and_undo_asks_first() {
         &[PING, TEST],
         &["peer", "test", "cloud"],
         &expect![[r#"
-        ✘ connection: timed out
-        cloud cannot be reached; your changes stay saved here.
-        exit 1
-    "#]],
+            ✘ connection: timed out
+            cloud cannot be reached; your changes stay saved here. If it runs, a firewall or this network may block UDP.
+            exit 1
+        "#]],
     )
     .await;
     check(

@@ -221,7 +221,7 @@ pub(crate) fn lost(answer: &LostAnswer, look: &Look) -> String {
         format!("{} {name} will:\n", look.paint(Tone::Attention, "Removing"))
     };
     for step in &answer.steps {
-        let sign = if answer.done { look.paint(Tone::Good, "✔") } else { "•".to_owned() };
+        let sign = if answer.committed { look.paint(Tone::Good, "✔") } else { "•".to_owned() };
         out += &format!("  {sign} {}\n", clean_line(step));
     }
     for caution in &answer.cautions {
@@ -251,7 +251,8 @@ pub(crate) fn lost(answer: &LostAnswer, look: &Look) -> String {
         };
     }
     if answer.done && !answer.committed {
-        out += "Removed here; the others learn of it when they are reached.\n";
+        out += "Removed here, and not confirmed yet: whoever has not heard of it still lets that \
+                device in. rhizome status says who is waited for.\n";
     }
     out
 }

@@ -70,7 +70,10 @@ pub(crate) fn test(answer: &TestAnswer, look: &Look) -> String {
         (true, Some(ms)) => format!("{peer} answers within {ms} ms.\n"),
         (true, None) => format!("{peer} answers.\n"),
         (false, Some(ms)) => format!("{peer} answers within {ms} ms, and is of no use as it is.\n"),
-        (false, None) => format!("{peer} cannot be reached; your changes stay saved here.\n"),
+        (false, None) => format!(
+            "{peer} cannot be reached; your changes stay saved here. If it runs, a firewall or \
+             this network may block UDP.\n"
+        ),
     };
     out
 }

@@ -185,6 +185,20 @@ impl Facts {
         Ok(facts)
     }
 
+    /// Counts nobody as connected whose link has stalled. That is for people to read: the link may
+    /// go on, so nothing is refused or allowed by it.
+    pub fn overlook_stalled(&mut self, identity: &Identity) {
+        let links = identity.links();
+        let is_stalled = |device| links.get(device).is_some_and(|(_, line)| line.is_stalled());
+        self.connected = self.connected.iter().filter(|one| !is_stalled(one)).copied().collect();
+    }
+
+    /// The devices to which events are on their way.
+    pub fn peers_that_lack(&self) -> impl Iterator<Item = &PeerStatus> {
+        let lacks = |peer: &&PeerStatus| peer.greeted && peer.lacking > 0;
+        self.status.peers.iter().filter(lacks).filter(|peer| self.is_connected(&peer.device))
+    }
+
     /// Counts which attachments other devices lack. Most questions are not about that.
     pub fn count_attachments(&mut self, index: &dyn Index) -> Result<(), ApiError> {
         let here = pins::attachments(index)?;

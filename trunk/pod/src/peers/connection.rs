@@ -29,6 +29,11 @@ impl Connection {
         }
     }
 
+    /// Whether it is a link that [has stalled](Link::is_stalled).
+    pub fn is_stalled(&self) -> bool {
+        self.link().is_some_and(Link::is_stalled)
+    }
+
     /// The link between pods, if it is one.
     pub fn link(&self) -> Option<&Link> {
         match self {

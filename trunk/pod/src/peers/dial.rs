@@ -7,7 +7,6 @@
 use crate::clock;
 use crate::home::addresses_of;
 use crate::identity::Identity;
-use crate::peers::connection::Connection;
 use crate::peers::last_seen::{Instead, Missed};
 use crate::peers::session;
 use crate::pod::Pod;
@@ -24,6 +23,10 @@ use tokio::task::{AbortHandle, JoinSet};
 /// seldom enough for a device that is gone for days.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(20);
+
+/// The longest pause while a cloud peer is reached, which passes everything on: each try costs some
+/// 13 kB. Whoever starts, or is seen in the local network, does not wait for it.
+const PAUSE_BESIDE_HOST_MAX: Duration = Duration::from_secs(300);
 
 /// How long a device that was removed waits before it asks others again: a removal is undone only
 /// where two were written at once.
@@ -66,8 +69,8 @@ impl Pause {
     }
 
     /// A try failed.
-    fn failed(&mut self, now: Instant) {
-        self.length = (self.length * 2).min(PAUSE_MAX);
+    fn failed(&mut self, now: Instant, length_max: Duration) {
+        self.length = (self.length * 2).min(length_max);
         self.until = now + jittered(self.length);
     }
 
@@ -165,7 +168,7 @@ pub async fn keep_connected(pod: Pod, identity: Arc<Identity>) {
                         tokio::spawn(session::serve(pod, identity, link, true));
                     }
                     Err(missed) => {
-                        pause.failed(now);
+                        pause.failed(now, pause_max(&identity, device).await);
                         identity.missed().insert(device, missed);
                     }
                 }
@@ -238,9 +241,22 @@ async fn missing(identity: &Identity) -> Vec<DeviceId> {
     });
     let live = live.await.unwrap_or_default();
     let links = identity.links();
-    let is_stalled = |line: &Connection| line.link().is_some_and(Link::is_stalled);
-    let is_missing = |device: &DeviceId| links.get(device).is_none_or(|(_, line)| is_stalled(line));
+    let is_missing = |one: &DeviceId| links.get(one).is_none_or(|(_, line)| line.is_stalled());
     live.into_iter().filter(is_missing).collect()
+}
+
+/// The longest pause between two tries to reach a device.
+async fn pause_max(identity: &Identity, device: DeviceId) -> Duration {
+    let hosts = identity.handle.look(|replica, _| {
+        let hosts = replica.control().state().devices().filter(|(_, one)| !one.holds_keys());
+        hosts.map(|(id, _)| id).collect::<Vec<_>>()
+    });
+    let hosts = hosts.await.unwrap_or_default();
+    let is_reached = |host| identity.link(host).is_some_and(|link| !link.is_stalled());
+    match !hosts.contains(&device) && hosts.iter().any(is_reached) {
+        true => PAUSE_BESIDE_HOST_MAX,
+        false => PAUSE_MAX,
+    }
 }
 
 /// Tries the known addresses of a device; the first that answers with its key counts.

@@ -247,7 +247,7 @@ impl Conversation {
         }
         Err(match last {
             Some(cause) => unreachable().caused_by(&cause),
-            None => unreachable(),
+            None => unreachable().hint("another network, or its firewall: UDP must get through"),
         })
     }
 

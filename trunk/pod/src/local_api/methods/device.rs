@@ -37,6 +37,7 @@ const HAND_OVER_PAUSE: Duration = Duration::from_millis(200);
 pub async fn list(pod: &Pod) -> Result<ListAnswer, ApiError> {
     let identity = pod.current()?;
     let mut facts = Facts::of(&identity).await?;
+    facts.overlook_stalled(&identity);
     block_in_place(|| facts.count_attachments(identity.handle.index()))?;
     Ok(ListAnswer { devices: facts.devices() })
 }

@@ -86,6 +86,7 @@ async fn status_of(
     mut answer: StatusAnswer,
 ) -> Result<StatusAnswer, ApiError> {
     let mut facts = Facts::of(&identity).await?;
+    facts.overlook_stalled(&identity);
     block_in_place(|| facts.count_attachments(identity.handle.index()))?;
     let another = identity.handle.look(Replica::follows_another_order);
     facts.of_another_order = another.await?.unwrap_or_default();
@@ -561,8 +562,7 @@ fn travelling(facts: &Facts, answer: &StatusAnswer) -> State {
         let lost = facts.lacks_quorum().then(|| format!("without {name} nothing can be confirmed"));
         return State { reason: lost, ..of(StateWord::OrderPending, one, Some(unplaced)) };
     }
-    let lacking = facts.status.peers.iter().filter(|peer| peer.greeted && peer.lacking > 0);
-    if let Some(peer) = lacking.max_by_key(|peer| peer.lacking) {
+    if let Some(peer) = facts.peers_that_lack().max_by_key(|peer| peer.lacking) {
         let name = facts.name(&peer.device);
         let one = answer.order.waiting.iter().find(|one| one.for_whom == name).unwrap_or(first);
         return of(StateWord::Copying, one, Some(peer.lacking));

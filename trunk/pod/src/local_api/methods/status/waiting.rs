@@ -70,7 +70,7 @@ pub(super) fn waiting(facts: &Facts, started_ms: u64, now_ms: u64) -> Vec<Waitin
             add("what this disk may have forgotten".to_owned(), device, action);
         }
     }
-    for peer in facts.status.peers.iter().filter(|peer| peer.greeted && peer.lacking > 0) {
+    for peer in facts.peers_that_lack() {
         let action = wants_room(facts, &peer.device);
         let action = action.unwrap_or_else(|| "nothing: they are on their way".to_owned());
         add(format!("copying {}", changes(peer.lacking)), &peer.device, action);
@@ -118,6 +118,10 @@ fn wants_vote(facts: &Facts, voter: &DeviceId) -> String {
     let estranged = facts.estranged().filter(|(host, _)| host.id == *voter);
     let reach = match facts.reaches_voter(voter) {
         _ if let Some(action) = wants_room(facts, voter) => return action,
+        true if let blocks @ 1.. = facts.status.checkpoint_blocks_awaited => {
+            let left = counted(blocks, "block");
+            return format!("nothing: this device fetches a checkpoint first, {left} left");
+        }
         _ if let Some(ahead) = facts.ahead().filter(|_| facts.lacks_quorum()) => {
             return wants_catching_up(facts, ahead);
         }
