@@ -7,7 +7,8 @@
 //! reading and checking runs to the replica.
 //!
 //! Whatever is said next waits behind what is under way: a removal, or that the peer has enough. So
-//! the bytes are bounded by what the peer has taken in the last seconds.
+//! the bytes of each log are bounded by what the peer has taken in the last seconds. Of each, for a
+//! run of a forked log may never be acknowledged, and must not hold the others up.
 //!
 //! Where several peers hold the same news, each would send it. So a peer that got a run from
 //! somebody else already says that it has enough of that log; from then on it is only told of new
@@ -24,7 +25,7 @@ pub const EVENTS_UNDER_WAY_MAX: u64 = 4 * crate::RUN_EVENTS_MAX as u64;
 /// So many bytes under way to one peer, and no other run begins, however quick it is.
 const BYTES_UNDER_WAY_MAX: usize = 4 * crate::RUN_BYTES_MAX;
 
-/// So many may always be under way: a slow line carries them in seconds.
+/// So many of one log may always be under way: a slow line carries them in seconds.
 pub const BYTES_UNDER_WAY_MIN: usize = 256 << 10;
 
 /// After so many milliseconds, what a peer has taken counts half.
@@ -200,14 +201,19 @@ impl Session {
 
     /// The next run to ship, if the peer lacks one and little enough is under way.
     fn next_run(&self) -> Option<SessionEffect> {
-        let window = self.taken.saturating_add(BYTES_UNDER_WAY_MIN).min(BYTES_UNDER_WAY_MAX);
-        if self.under_way() >= EVENTS_UNDER_WAY_MAX || self.bytes_under_way() >= window {
+        let bytes = self.bytes_under_way();
+        if self.under_way() >= EVENTS_UNDER_WAY_MAX || bytes >= BYTES_UNDER_WAY_MAX {
             return None;
         }
+        let window = self.taken.saturating_add(BYTES_UNDER_WAY_MIN);
+        let has_room = |log: &LogId| {
+            let runs = self.sent.iter().filter(|sent| sent.log == *log);
+            bytes < window || runs.map(|sent| sent.bytes).sum::<usize>() < window
+        };
         let waits = |log: &LogId| self.lazy.contains(log) || self.refused.contains(log);
         self.ours.iter().filter(|(log, _)| !waits(log)).find_map(|(log, ours)| {
             let after = seq_of(&self.theirs, log).max(seq_of(&self.shipped, log));
-            (after < *ours).then_some(SessionEffect::Ship { log: *log, after })
+            (after < *ours && has_room(log)).then_some(SessionEffect::Ship { log: *log, after })
         })
     }
 
@@ -351,6 +357,14 @@ mod tests {
             session.bytes_under_way() / run + 1
         };
         assert_eq!([6_000, 1_000, 10].map(under_way_at), [3, 5, BYTES_UNDER_WAY_MAX / run]);
+    }
+
+    #[test]
+    fn a_log_whose_run_is_not_acknowledged_holds_no_other_up() {
+        let mut session = Session::default();
+        session.step(SessionInput::OursMoved(vec![(log(1), 9), (log(2), 1)]));
+        let next = session.step(SessionInput::Shipped { log: log(1), to: 5, bytes: 2 << 20 });
+        assert_eq!(next, [SessionEffect::Ship { log: log(2), after: 0 }]);
     }
 
     #[test]

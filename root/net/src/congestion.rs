@@ -47,7 +47,7 @@ impl Carried {
 impl ShortQueue {
     /// A link that was idle begins as a new one does.
     fn bound(&self) -> u64 {
-        self.cubic.initial_window() + self.carried.bytes as u64
+        self.cubic.initial_window().max(self.carried.bytes as u64)
     }
 }
 

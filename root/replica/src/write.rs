@@ -3,7 +3,6 @@
 use crate::access::{Access, ReplicaError};
 use crate::control::command::CommandError;
 use crate::input::{Effect, Tick, Ticket, Write};
-use crate::peers::transfer::BYTES_SHIPPED;
 use crate::replica::Replica;
 use crate::rows::{self, EventRow, FloorRow};
 use crate::stage::{Staged, StagedEvent};
@@ -12,7 +11,7 @@ use rhizome_block::planted::{Bug, planted};
 use rhizome_identity::EpochId;
 use rhizome_log::{
     Clock, DEPS_MAX, Dep, Event, EventError, EventId, Head, LogId, LogTag, Payload, PayloadKind,
-    RunSignature, Slot,
+    RUN_BYTES_MAX, RunSignature, Slot,
 };
 use std::sync::Arc;
 
@@ -92,8 +91,7 @@ impl Replica {
         self.stage_event(event, staged, None);
         let unsigned = self.unsigned.entry(log).or_default();
         *unsigned += bytes;
-        // What was signed at once travels at once, however often the line breaks.
-        if *unsigned >= BYTES_SHIPPED {
+        if *unsigned >= RUN_BYTES_MAX / 2 {
             self.sign(log);
         }
     }

@@ -22,8 +22,9 @@ const WRITES_MAX: usize = 1024;
 /// All that they hear waits in memory, with the whole document each time.
 const HEARD_MAX: usize = 32;
 
-/// From how many bytes on a group takes no more: a disk that is nearly full refuses it whole.
-pub const GROUP_BYTES_MAX: usize = 512 << 10;
+/// From how many bytes on a group takes no more: a disk that is nearly full refuses it whole, and
+/// it has one signature, so it travels anew whenever a line breaks before its end.
+pub const GROUP_BYTES_MAX: usize = 128 << 10;
 
 /// Tells what became of a write, in the envelope of its method.
 type Tell = fn(Result<WriteAnswer, ApiError>) -> String;

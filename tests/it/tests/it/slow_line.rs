@@ -66,6 +66,7 @@ async fn an_attachment_leaves_room_for_votes_in_a_router_that_holds_seconds() {
     let world = World::new();
     let (laptop, mut desk, cloud) = three_that_order(&world).await;
     desk.stop().await;
+    laptop.commit("lists/before", json!({})).await;
     cloud.cable.rate(2 * BYTES_PER_SECOND);
     cloud.cable.buffer(10_000);
     let before = cloud.cable.counts().up_bytes;
