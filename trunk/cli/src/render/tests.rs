@@ -359,6 +359,9 @@ fn losing_a_device_is_told_before_and_after() {
             Removed here, and not confirmed yet: whoever has not heard of it still lets that device in. rhizome status says who is waited for.
         "#]],
     );
+    answer.committed = true;
+    let confirmed = render::device::lost(&answer, &LOOK);
+    assert!(confirmed.contains("✔ change the keys") && !confirmed.contains("not confirmed"));
 }
 
 #[test]

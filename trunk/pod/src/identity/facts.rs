@@ -188,9 +188,11 @@ impl Facts {
     /// Counts nobody as connected whose link has stalled. That is for people to read: the link may
     /// go on, so nothing is refused or allowed by it.
     pub fn overlook_stalled(&mut self, identity: &Identity) {
-        let links = identity.links();
-        let is_stalled = |device| links.get(device).is_some_and(|(_, line)| line.is_stalled());
-        self.connected = self.connected.iter().filter(|one| !is_stalled(one)).copied().collect();
+        for (device, _) in identity.links().iter().filter(|(_, (_, line))| line.is_stalled()) {
+            self.connected.remove(device);
+            // It may be of days ago, when the device was dialled before this link.
+            self.missed.retain(|one, why| one != device || why.instead == Instead::Full);
+        }
     }
 
     /// The devices to which events are on their way.

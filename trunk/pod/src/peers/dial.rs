@@ -25,7 +25,8 @@ const PAUSE_MIN: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(20);
 
 /// The longest pause while a cloud peer is reached, which passes everything on: each try costs some
-/// 13 kB. Whoever starts, or is seen in the local network, does not wait for it.
+/// 13 kB. Whoever starts, or is seen in the local network, does not wait for it, nor a voter that
+/// is missed.
 const PAUSE_BESIDE_HOST_MAX: Duration = Duration::from_secs(300);
 
 /// How long a device that was removed waits before it asks others again: a removal is undone only
@@ -89,9 +90,8 @@ impl Pause {
     /// Something changed: an address is known, a link ended, the network is another.
     fn woken(&mut self, now: Instant, turn: Duration) {
         self.length = PAUSE_MIN;
-        if self.brief <= BRIEF_LINKS {
-            self.until = self.until.min(now + turn);
-        }
+        let pause = if self.brief <= BRIEF_LINKS { turn } else { PAUSE_MAX };
+        self.until = self.until.min(now + pause);
     }
 }
 
@@ -247,13 +247,18 @@ async fn missing(identity: &Identity) -> Vec<DeviceId> {
 
 /// The longest pause between two tries to reach a device.
 async fn pause_max(identity: &Identity, device: DeviceId) -> Duration {
-    let hosts = identity.handle.look(|replica, _| {
-        let hosts = replica.control().state().devices().filter(|(_, one)| !one.holds_keys());
+    let look = identity.handle.look(move |replica, _| {
+        let (state, voters) = (replica.control().state(), replica.control().committed_state());
+        let is_needed = voters.voters().contains(&device) && !replica.reaches_voter(&device);
+        let hosts = state.devices().filter(|(_, one)| !one.holds_keys() && !is_needed);
         hosts.map(|(id, _)| id).collect::<Vec<_>>()
     });
-    let hosts = hosts.await.unwrap_or_default();
-    let is_reached = |host| identity.link(host).is_some_and(|link| !link.is_stalled());
-    match !hosts.contains(&device) && hosts.iter().any(is_reached) {
+    let hosts = look.await.unwrap_or_default();
+    let passes_on = |host: &DeviceId| {
+        let is_full = identity.full_hosts().get(host) == Some(&true);
+        !is_full && identity.link(host).is_some_and(|link| !link.is_stalled())
+    };
+    match !hosts.contains(&device) && hosts.iter().any(passes_on) {
         true => PAUSE_BESIDE_HOST_MAX,
         false => PAUSE_MAX,
     }
@@ -373,6 +378,17 @@ mod tests {
         assert!(pauses[..4].iter().all(|pause| *pause < 200), "{pauses:?}");
         assert!(pauses[12..].iter().all(|pause| *pause >= 9_000), "{pauses:?}");
         assert!(pauses.iter().all(|pause| *pause <= PAUSE_MAX.as_millis()), "{pauses:?}");
+    }
+
+    #[test]
+    fn news_shortens_a_long_pause_also_after_links_that_ended_at_once() {
+        let now = Instant::now();
+        let mut pause = Pause::new(now);
+        (0..9).for_each(|_| pause.linked(now));
+        (0..20).for_each(|_| pause.failed(now, PAUSE_BESIDE_HOST_MAX));
+        assert!(pause.until >= now + PAUSE_BESIDE_HOST_MAX / 2);
+        pause.woken(now, Duration::ZERO);
+        assert_eq!(pause.until, now + PAUSE_MAX);
     }
 
     #[test]

@@ -375,11 +375,16 @@ fn receiving(facts: &Facts) -> Option<State> {
     let is_heeded = |device| facts.members.get(device).is_some_and(|one| facts.keeps_copy(one));
     let peers = facts.status.peers.iter().filter(|peer| peer.greeted && is_heeded(&peer.device));
     let peer = peers.max_by_key(|peer| peer.ahead).filter(|peer| peer.ahead > 0)?;
+    let name = facts.name(&peer.device);
+    let action = match facts.is_connected(&peer.device) {
+        true => format!("nothing: they are on their way from {name}"),
+        false => format!("rhizome peer test {}", word(&name)),
+    };
     Some(State {
         is: StateWord::Copying,
         who: Some("this device".to_owned()),
         left: Some(peer.ahead),
-        action: Some(format!("nothing: they are on their way from {}", facts.name(&peer.device))),
+        action: Some(action),
         ..State::default()
     })
 }
