@@ -66,7 +66,7 @@ problems! {
     ALONE = "RZ-0113", Unavailable, Error,
         "This needs other devices at once, and too few can be reached.";
     PEER_UNREACHABLE = "RZ-0201", Unavailable, Error,
-        "The other device or peer does not answer. It is reached by UDP, which some networks block.";
+        "The other device or peer does not answer. It needs UDP, which some networks block.";
     LINK_REFUSED = "RZ-0202", PermissionDenied, NotPermitted,
         "The linking code or its digits were wrong; the code is burned.";
     LINK_EXPIRED = "RZ-0203", DeadlineExceeded, Error, "The linking code is older than its time.";

@@ -75,7 +75,7 @@ pub(super) async fn perform(command: AlarmCommand, context: &Context) -> Result<
                         (&export, "hand the proof to somebody"),
                     ];
                     if answer.alarms.iter().any(|one| !one.removed && one.lie == LieKind::Order) {
-                        let why = "on any device but that one, if they differ or changes stay unconfirmed";
+                        let why = "on any but that one, if devices differ or nothing is confirmed";
                         steps.insert(0, ("rhizome cluster reform --anyway", why));
                     }
                     context.next_steps(&steps);

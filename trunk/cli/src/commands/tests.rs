@@ -404,7 +404,8 @@ async fn a_peer_that_cannot_be_reached_ends_with_1_and_undo_asks_first() {
         &["peer", "test", "cloud"],
         &expect![[r#"
             ✘ connection: timed out
-            cloud cannot be reached; your changes stay saved here. If it runs, a firewall or this network may block UDP.
+            cloud cannot be reached; your changes stay saved here.
+            If it runs, a firewall or this network may block UDP.
             exit 1
         "#]],
     )

@@ -251,8 +251,8 @@ pub(crate) fn lost(answer: &LostAnswer, look: &Look) -> String {
         };
     }
     if answer.done && !answer.committed {
-        out += "Removed here, and not confirmed yet: whoever has not heard of it still lets that \
-                device in. rhizome status says who is waited for.\n";
+        out += "Removed here, and not confirmed yet: rhizome status says who is waited for.\n\
+                Whoever has not heard of it still lets that device in.\n";
     }
     out
 }

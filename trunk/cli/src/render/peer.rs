@@ -71,8 +71,8 @@ pub(crate) fn test(answer: &TestAnswer, look: &Look) -> String {
         (true, None) => format!("{peer} answers.\n"),
         (false, Some(ms)) => format!("{peer} answers within {ms} ms, and is of no use as it is.\n"),
         (false, None) => format!(
-            "{peer} cannot be reached; your changes stay saved here. If it runs, a firewall or \
-             this network may block UDP.\n"
+            "{peer} cannot be reached; your changes stay saved here.\n\
+             If it runs, a firewall or this network may block UDP.\n"
         ),
     };
     out

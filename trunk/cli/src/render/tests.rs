@@ -356,7 +356,8 @@ fn losing_a_device_is_told_before_and_after() {
             It may still hold what it already had: 412 documents.
             It was last heard of: 3 min ago (2026-03-01T13:59:11Z).
             Keys changed (E-7F3A → E-8B10). Your recovery kit is still valid; nothing to reprint.
-            Removed here, and not confirmed yet: whoever has not heard of it still lets that device in. rhizome status says who is waited for.
+            Removed here, and not confirmed yet: rhizome status says who is waited for.
+            Whoever has not heard of it still lets that device in.
         "#]],
     );
     answer.committed = true;
@@ -424,7 +425,8 @@ fn peers_say_what_they_see() {
         &expect![[r#"
             ✔ name: 203.0.113.7
             ✘ connection: timed out
-            cloud cannot be reached; your changes stay saved here. If it runs, a firewall or this network may block UDP.
+            cloud cannot be reached; your changes stay saved here.
+            If it runs, a firewall or this network may block UDP.
         "#]],
     );
 }
