@@ -6,9 +6,9 @@
 //! needs no quorum and no order, so it works between any two devices over any path. It leaves
 //! reading and checking runs to the replica.
 //!
-//! Whatever is said next waits behind what is under way: a removal, or that the peer has enough. So
-//! the bytes of each log are bounded by what the peer has taken in the last seconds. Of each, for a
-//! run of a forked log may never be acknowledged, and must not hold the others up.
+//! Whatever is said next waits behind what is under way, a removal too. So the bytes of each log
+//! that this device writes are bounded by what the peer has taken in the last seconds. Those of
+//! others are not: a peer that has enough of them asks no more if their author then fails it.
 //!
 //! Where several peers hold the same news, each would send it. So a peer that got a run from
 //! somebody else already says that it has enough of that log; from then on it is only told of new
@@ -16,6 +16,7 @@
 //! Pereira, Rodrigues, *Epidemic Broadcast Trees*, 2007).
 
 use crate::LogId;
+use rhizome_identity::DeviceId;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Most events under way to one peer. Four full runs keep a link busy while the peer writes to
@@ -81,6 +82,10 @@ pub enum SessionEffect {
 /// One side of a sync session with one peer.
 #[derive(Clone, Debug, Default)]
 pub struct Session {
+    /// This device, whose logs are paced.
+    me: Option<DeviceId>,
+    /// Those of them that are not: the peer may hold another branch.
+    unpaced: BTreeSet<LogId>,
     ours: BTreeMap<LogId, u64>,
     theirs: BTreeMap<LogId, u64>,
     shipped: BTreeMap<LogId, u64>,
@@ -107,6 +112,12 @@ struct Sent {
 }
 
 impl Session {
+    /// The side of this device.
+    #[must_use]
+    pub fn of(me: DeviceId) -> Self {
+        Self { me: Some(me), ..Self::default() }
+    }
+
     /// Takes one input and returns what must happen because of it, in this order.
     pub fn step(&mut self, input: SessionInput) -> Vec<SessionEffect> {
         match input {
@@ -146,7 +157,11 @@ impl Session {
                 self.lazy.remove(&log);
                 self.refused.remove(&log);
                 self.shipped.insert(log, after);
-                // It may have held another branch of a forked log, and want this one.
+                // It may have held another branch of a forked log, and want this one. It answers
+                // what both share with its own head, so where they part must be under way by then.
+                if after < self.theirs(&log) {
+                    self.unpaced.insert(log);
+                }
                 self.theirs.entry(log).and_modify(|held| *held = after.min(*held));
             }
         }
@@ -208,7 +223,8 @@ impl Session {
         let window = self.taken.saturating_add(BYTES_UNDER_WAY_MIN);
         let has_room = |log: &LogId| {
             let runs = self.sent.iter().filter(|sent| sent.log == *log);
-            bytes < window || runs.map(|sent| sent.bytes).sum::<usize>() < window
+            let is_paced = self.me == Some(log.author) && !self.unpaced.contains(log);
+            !is_paced || bytes < window || runs.map(|sent| sent.bytes).sum::<usize>() < window
         };
         let waits = |log: &LogId| self.lazy.contains(log) || self.refused.contains(log);
         self.ours.iter().filter(|(log, _)| !waits(log)).find_map(|(log, ours)| {
@@ -247,7 +263,6 @@ fn raise(heads: &mut BTreeMap<LogId, u64>, log: LogId, seq: u64) {
 mod tests {
     use super::*;
     use crate::LogTag;
-    use rhizome_identity::DeviceId;
 
     fn log(n: u8) -> LogId {
         LogId { author: DeviceId([n; 32]), tag: LogTag([0; 16]), incarnation: 0 }
@@ -344,7 +359,7 @@ mod tests {
     fn a_peer_has_as_much_under_way_as_it_takes_in_seconds() {
         let run = BYTES_UNDER_WAY_MIN / 2;
         let under_way_at = |ms_a_run: u64| {
-            let (mut session, mut to) = (Session::default(), 0);
+            let (mut session, mut to) = (Session::of(log(1).author), 0);
             let mut effects = session.step(SessionInput::OursMoved(vec![(log(1), 10_000)]));
             for held in 1..200 {
                 session.heard_at(held * ms_a_run);
@@ -361,15 +376,33 @@ mod tests {
 
     #[test]
     fn a_log_whose_run_is_not_acknowledged_holds_no_other_up() {
-        let mut session = Session::default();
-        session.step(SessionInput::OursMoved(vec![(log(1), 9), (log(2), 1)]));
+        let (mut session, other) = (Session::of(log(1).author), LogId { incarnation: 1, ..log(1) });
+        session.step(SessionInput::OursMoved(vec![(log(1), 9), (other, 1)]));
         let next = session.step(SessionInput::Shipped { log: log(1), to: 5, bytes: 2 << 20 });
-        assert_eq!(next, [SessionEffect::Ship { log: log(2), after: 0 }]);
+        assert_eq!(next, [SessionEffect::Ship { log: other, after: 0 }]);
+    }
+
+    #[test]
+    fn a_peer_that_wants_what_it_said_to_hold_is_not_paced() {
+        let mut session = Session::of(log(1).author);
+        session.step(SessionInput::TheirsMoved(vec![(log(1), 9)]));
+        session.step(SessionInput::OursMoved(vec![(log(1), 9)]));
+        session.step(SessionInput::Wanted { log: log(1), after: 0 });
+        let next = session.step(SessionInput::Shipped { log: log(1), to: 5, bytes: 2 << 20 });
+        assert_eq!(next, [SessionEffect::Ship { log: log(1), after: 5 }]);
+    }
+
+    #[test]
+    fn the_log_of_another_device_is_not_paced() {
+        let mut session = Session::of(log(2).author);
+        session.step(SessionInput::OursMoved(vec![(log(1), 9)]));
+        let next = session.step(SessionInput::Shipped { log: log(1), to: 5, bytes: 2 << 20 });
+        assert_eq!(next, [SessionEffect::Ship { log: log(1), after: 5 }]);
     }
 
     #[test]
     fn large_events_are_bounded_by_their_bytes() {
-        let mut session = Session { taken: usize::MAX, ..Session::default() };
+        let mut session = Session::default();
         session.step(SessionInput::OursMoved(vec![(log(1), 100)]));
         let ship = |session: &mut Session, to| {
             let bytes = BYTES_UNDER_WAY_MAX / 4;

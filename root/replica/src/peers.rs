@@ -129,12 +129,12 @@ pub(crate) struct Peer {
 }
 
 impl Peer {
-    pub(crate) fn new() -> Self {
+    pub(crate) fn new(me: DeviceId) -> Self {
         Self {
             greeted: false,
             is_stalled: false,
             was_told: false,
-            session: Session::default(),
+            session: Session::of(me),
             order_at: 0,
             order_end: ChainPosition::default(),
             order_sent: 0,

@@ -26,7 +26,7 @@ impl Replica {
         self.tell_removed(device, effects);
         // The link before it may have ended unnoticed; what was heard there holds until it greets.
         self.part_from(device);
-        self.peers.insert(device, Peer::new());
+        self.peers.insert(device, Peer::new(self.device()));
         self.fetch_from_others(device, effects);
         self.repair_without(access, device, effects)?;
         self.tell_reach(effects);
@@ -153,13 +153,13 @@ impl Replica {
         Hello { control, order, heads, pins }: Hello,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
-        let ours = self.durable_heads();
+        let (me, ours) = (self.device(), self.durable_heads());
         let Some(peer) = self.peers.get_mut(&device) else { return Ok(()) };
         self.parted.remove(&device);
         self.parted_behind.remove(&device);
         if std::mem::replace(&mut peer.greeted, true) {
             // It can take now what it refused before: begin from what it holds.
-            peer.session = Session::default();
+            peer.session = Session::of(me);
             peer.shown_base = false;
         }
         (peer.control, peer.control_end) = (Some(control), Some(control.record));
