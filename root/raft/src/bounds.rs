@@ -110,6 +110,14 @@ pub const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(5);
 /// second try fit, lease included.
 pub const MAKE_WAY_HEARTBEATS: u32 = 30;
 
+/// For how many heartbeats nothing must happen before a leader rests. More than
+/// [`ANSWER_HEARTBEATS`]: no answer to a rest comes after the next has begun.
+pub const CALM_HEARTBEATS: u32 = 30;
+
+/// For how many heartbeats one of them stands at rest. So much later a leader is replaced that dies
+/// while nobody needs it.
+pub const REST_HEARTBEATS: u32 = 100;
+
 /// After how many heartbeats without an answer a voter counts as off, where the group changes.
 pub const SILENT_HEARTBEATS: u32 = 20;
 

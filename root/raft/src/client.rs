@@ -111,13 +111,15 @@ pub(crate) struct Sent {
     pub(crate) ballot: Ballot,
     /// The places the follower may say it matches: the one before the entries, and theirs.
     pub(crate) places: Vec<Option<LogAt>>,
+    /// Whether it proposes a rest.
+    rests: bool,
 }
 
 impl Sent {
-    fn of(device: DeviceId, call: &AppendEntriesRequest<Types>) -> Self {
+    fn of(device: DeviceId, call: &AppendEntriesRequest<Types>, rests: bool) -> Self {
         let entries = call.entries.iter().map(|entry| Some(log_at(&entry.log_id)));
         let places = [call.prev_log_id.as_ref().map(log_at)].into_iter().chain(entries).collect();
-        Self { device, ballot: ballot(&call.vote), places }
+        Self { device, ballot: ballot(&call.vote), places, rests }
     }
 }
 
@@ -126,22 +128,26 @@ impl Client {
         self.device.ok_or(CallError::Unknown(self.node))
     }
 
-    /// Whether an append says nothing new to a voter that answered a moment ago. openraft sends one
-    /// to spread each commit index; certificates do that here.
-    fn is_idle_talk(&self, device: DeviceId, call: &AppendEntriesRequest<Types>) -> bool {
-        if !call.entries.is_empty() || call.prev_log_id.is_none() {
-            return false;
-        }
-        let (now_ms, state) = (self.shared.now_ms(), self.shared.state());
-        let Some(peer) = state.peers.get(&device) else { return false };
-        let fresh_ms = u64::try_from(self.shared.heartbeat.as_millis() / 2).unwrap_or(u64::MAX);
-        let heard = peer.heard_ms.is_some_and(|at| now_ms.saturating_sub(at) < fresh_ms);
-        heard && peer.matched == call.prev_log_id.as_ref().map(log_at)
+    /// Whether an append says nothing new to a voter that answered a moment ago, or rests. openraft
+    /// sends one to spread each commit index; certificates do that here.
+    fn is_idle_talk(&self, asked: &Sent) -> bool {
+        let [prev @ Some(_)] = asked.places[..] else { return false };
+        let peer = self.shared.state().peers.get(&asked.device).cloned().unwrap_or_default();
+        let Some(heard_ms) = peer.heard_ms.filter(|_| peer.matched == prev) else { return false };
+        let now_ms = self.shared.now_ms();
+        let rests = asked.rests && peer.rests && !self.shared.rest().is_over(now_ms, heard_ms);
+        rests || Duration::from_millis(now_ms.saturating_sub(heard_ms)) < self.shared.heartbeat / 2
+    }
+
+    /// Whether this leader may rest towards a voter: no answer of it is needed for anything.
+    fn may_rest(&self, device: DeviceId) -> bool {
+        let is_calm = self.shared.rest().is_calm(self.shared.now_ms());
+        is_calm && self.shared.transport.reaches(&device) && self.shared.state().is_idle()
     }
 
     fn prepare(
         &self,
-        device: DeviceId,
+        &Sent { device, rests, .. }: &Sent,
         call: AppendEntriesRequest<Types>,
     ) -> Result<RequestEnvelope, CallError> {
         let prev = call.prev_log_id.as_ref().map(log_at);
@@ -156,12 +162,14 @@ impl Client {
             None => return Err(CallError::Deposed),
         };
         let certificate = Shared::news_for(&mut state, device);
+        state.peers.entry(device).or_default().rests = false;
         drop(state);
         let commit = call.leader_commit.as_ref().map(log_at);
         let append = Append { ballot, prev, chain, entries, commit };
         // openraft reads entries while the next leader may be replacing them.
         guard::sequence(&append).map_err(|_| CallError::Deposed)?;
-        Ok(self.shared.envelope(certificate, Request::Append(append)))
+        let request = if rests { Request::Rest(append) } else { Request::Append(append) };
+        Ok(self.shared.envelope(certificate, request))
     }
 
     async fn append(
@@ -169,15 +177,15 @@ impl Client {
         call_in: AppendEntriesRequest<Types>,
     ) -> Result<AppendEntriesResponse<NodeId>, CallError> {
         let device = self.device()?;
-        if self.is_idle_talk(device, &call_in) {
+        let asked = Sent::of(device, &call_in, call_in.entries.is_empty() && self.may_rest(device));
+        if self.is_idle_talk(&asked) {
             return Ok(AppendEntriesResponse::Success);
         }
-        let asked = Sent::of(device, &call_in);
         let last = asked.places.last().copied().flatten();
         let at = match self.under_way.like(&asked) {
             Some(at) => at,
             None => {
-                let (shared, envelope) = (Arc::clone(&self.shared), self.prepare(device, call_in)?);
+                let (shared, envelope) = (Arc::clone(&self.shared), self.prepare(&asked, call_in)?);
                 let patience = shared.heartbeat * ANSWER_HEARTBEATS;
                 let reply = async move { call(&shared, device, &envelope, patience).await };
                 self.under_way.begin(asked, reply)
@@ -220,7 +228,7 @@ impl Client {
                 let peer = state.peers.entry(sent.device).or_default();
                 if same_lead {
                     peer.matched = peer.matched.max(matched);
-                    peer.heard_ms = Some(now_ms);
+                    (peer.heard_ms, peer.rests) = (Some(now_ms), sent.rests);
                     state.nudge |= withheld;
                 }
                 // Whoever has all that this leader has can win, and no other.

@@ -120,4 +120,8 @@ pub trait Holdings: Send + Sync + 'static {
     /// Whether the replica has applied the order up to `seen`, with that very hash, waiting up to
     /// `patience`. A voter asks before it starts its Raft log from there.
     async fn reached(&self, seen: &ChainPosition, patience: Duration) -> bool;
+
+    /// A number that changes whenever the replica may have something new to be ordered, or a new
+    /// connection. While it stays the same, the group rests.
+    fn changes(&self) -> u64;
 }

@@ -83,6 +83,10 @@ impl Holdings for World {
     async fn reached(&self, seen: &ChainPosition, _patience: Duration) -> bool {
         seen.c[0].is_multiple_of(2)
     }
+
+    fn changes(&self) -> u64 {
+        0
+    }
 }
 
 #[async_trait]
@@ -176,7 +180,7 @@ pub fn mend(request: &[u8]) -> Option<Vec<u8>> {
         *ballot = Ballot { term: ballot.term % (2 * TERM), node: by, granted };
     };
     match &mut envelope.request {
-        Request::Append(append) => {
+        Request::Append(append) | Request::Rest(append) => {
             ballot(&mut append.ballot, true);
             mend_append(append, by);
         }

@@ -1,10 +1,11 @@
 //! The task that looks after what nobody waits for: the pipeline of proposals, membership,
-//! snapshots, and news about the lead.
+//! snapshots, news about the lead, and rest.
 
 use crate::bounds::{ANNOUNCE_PATIENCE, JOIN_LAG_MAX, SILENT_HEARTBEATS, SNAPSHOT_EVERY};
 use crate::client::call;
 use crate::log_storage::{Done, Job};
 use crate::payload::Members;
+use crate::rest::{Circumstances, Turn};
 use crate::shared::Shared;
 use crate::types::{Raft, Waiting, members};
 use crate::wire::{Request, VoteCall};
@@ -46,7 +47,10 @@ pub(crate) async fn keep(shared: Arc<Shared>, raft: Raft) {
                 }
             }
             () = keeper.shared.wake.notified() => {}
-            _ = tick.tick() => keeper.note_commit(),
+            _ = tick.tick() => {
+                keeper.note_commit();
+                keeper.rest().await;
+            }
         }
         if keeper.shared.is_stopped() {
             return;
@@ -91,6 +95,33 @@ impl Keeper {
         self.change_members();
     }
 
+    /// Looks whether the group may rest, and stands in for a leader that does.
+    async fn rest(&self) {
+        let (shared, changes) = (&self.shared, self.shared.holdings.changes());
+        let circumstances = {
+            let state = shared.state();
+            Circumstances { ballot: state.ballot, last: state.raft_log.last(), changes }
+        };
+        shared.rest().look(shared.now_ms(), circumstances);
+        let turn = shared.rest().turn(shared.now_ms());
+        match turn {
+            Some(Turn::Repeat(leader, heartbeat)) if shared.transport.reaches(&leader) => {
+                // It has passed the guard before, and nobody waits for the answer.
+                let _ = shared.append((leader, heartbeat.ballot.node), &heartbeat).await;
+            }
+            Some(Turn::Wake(leader)) => self.prod(leader, Request::Certified),
+            Some(Turn::Repeat(..)) | None => {}
+        }
+    }
+
+    /// Asks another voter something for what that does to it; the answer says nothing.
+    fn prod(&self, device: DeviceId, request: Request) {
+        let shared = Arc::clone(&self.shared);
+        tokio::spawn(async move {
+            let _ = call(&shared, device, &shared.envelope(None, request), ANNOUNCE_PATIENCE).await;
+        });
+    }
+
     /// Notes whether this voter could win: each try in vain would write a vote to its disk. And
     /// whether it is left to those who leave to try.
     fn count_reached(&self) {
@@ -124,12 +155,7 @@ impl Keeper {
         }
         let ballot = Ballot { term: 0, node: server.id, granted: false };
         for &device in state.voters.peers().difference(&state.voters.wanted().devices) {
-            let shared = Arc::clone(&self.shared);
-            tokio::spawn(async move {
-                let asking = shared.envelope(None, Request::Vote(VoteCall { ballot, last: None }));
-                // The answer is no, if there is any.
-                let _ = call(&shared, device, &asking, ANNOUNCE_PATIENCE).await;
-            });
+            self.prod(device, Request::Vote(VoteCall { ballot, last: None }));
         }
     }
 

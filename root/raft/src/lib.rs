@@ -39,6 +39,7 @@ mod node;
 mod payload;
 mod raft_log;
 mod record;
+mod rest;
 mod serve;
 mod shared;
 mod state;

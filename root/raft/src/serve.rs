@@ -69,13 +69,18 @@ impl Shared {
         node: NodeId,
         envelope: RequestEnvelope,
     ) -> Result<(Answer, Vec<Ack>), GuardError> {
+        // Whoever leads asks all else; of a follower it means that it does not rest.
+        if !matches!(envelope.request, Request::Append(_) | Request::Rest(_)) {
+            self.rest().stir(self.now_ms());
+        }
         let news = envelope.certificate.map_or(Ok(()), |certificate| self.learn(certificate));
         match (envelope.request, news) {
             (Request::Certified, news) => news.map(|()| (Answer::Noted, Vec::new())),
             // A voter set we have not heard of yet signs certificates we cannot judge; that is no
             // reason to miss a heartbeat.
             (request, Ok(()) | Err(GuardError::Certificate { .. })) => match request {
-                Request::Append(append) => self.append((from, node), append).await,
+                Request::Append(append) => self.follow((from, node), append, false).await,
+                Request::Rest(append) => self.follow((from, node), append, true).await,
                 Request::Vote(call) => self.vote(from, node, call).await,
                 Request::Base(call) => self.adopt((from, node), call).await,
                 Request::Certified => Ok((Answer::Noted, Vec::new())),
@@ -104,15 +109,30 @@ impl Shared {
         Ok(())
     }
 
-    async fn append(
+    /// Takes an append from the wire, and notes whether its leader `rests` now.
+    async fn follow(
         self: &Arc<Self>,
         (from, node): (DeviceId, NodeId),
         append: Append,
+        rests: bool,
+    ) -> Result<(Answer, Vec<Ack>), GuardError> {
+        let (answer, acks) = self.append((from, node), &append).await?;
+        if matches!(answer, Answer::Appended(_)) {
+            let resting = (rests && append.entries.is_empty()).then_some(append);
+            self.rest().heard(self.now_ms(), from, resting);
+        }
+        Ok((answer, acks))
+    }
+
+    pub(crate) async fn append(
+        self: &Arc<Self>,
+        (from, node): (DeviceId, NodeId),
+        append: &Append,
     ) -> Result<(Answer, Vec<Ack>), GuardError> {
         guard::claim(node, &append.ballot)?;
         guard::ballot(&append.ballot, true)?;
         guard::size(&append.entries)?;
-        guard::sequence(&append)?;
+        guard::sequence(append)?;
         let (known, fresh) = {
             let mut state = self.state();
             state.may_raise(from, append.ballot.term, self.now_ms())?;
@@ -120,7 +140,7 @@ impl Shared {
                 return Ok((newer, Vec::new()));
             }
             state.elections.led(self.now_ms());
-            if judge(&state, &append, append.entries.len())? == Fate::Missed {
+            if judge(&state, append, append.entries.len())? == Fate::Missed {
                 return Ok((Answer::Conflict, Vec::new()));
             }
             let known = guard::known_members(&state.voters, &append.entries);
@@ -130,14 +150,14 @@ impl Shared {
             (known, append.entries[..known].iter().take_while(have).count())
         };
         let held = self.held(&append.entries, fresh, known, Duration::ZERO).await;
-        let first = self.deliver(&append, held).await?;
+        let first = self.deliver(append, held).await?;
         if held > 0 || known == 0 || !matches!(first.0, Answer::Appended(_)) {
             return Ok(first);
         }
         // The heartbeat in it has been delivered; now there is time to wait for bytes.
         let patience = self.heartbeat / 3;
         let held = self.held(&append.entries, fresh, known, patience).await;
-        if held == 0 { Ok(first) } else { self.deliver(&append, held).await }
+        if held == 0 { Ok(first) } else { self.deliver(append, held).await }
     }
 
     /// How many leading entries name only bytes that are durable here. Waits for those of the first

@@ -6,6 +6,7 @@
 use crate::bounds::{ANNOUNCE_PATIENCE, EVENTS_WAITING_MAX};
 use crate::client::call;
 use crate::log_storage::Job;
+use crate::rest::Rest;
 use crate::state::State;
 use crate::types::Raft;
 use crate::wire::{Answer, Request, RequestEnvelope, RequestKind};
@@ -26,6 +27,7 @@ pub(crate) struct Shared {
     pub(crate) generation: u64,
     pub(crate) heartbeat: Duration,
     state: Mutex<State>,
+    rest: Mutex<Rest>,
     pub(crate) transport: Arc<dyn RaftTransport>,
     pub(crate) holdings: Arc<dyn Holdings>,
     /// The queue of the disk, until the voter stops.
@@ -65,6 +67,7 @@ impl Shared {
             generation: parts.generation,
             heartbeat: parts.heartbeat,
             state: Mutex::new(parts.state),
+            rest: Mutex::new(Rest::new(parts.heartbeat)),
             transport: parts.transport,
             holdings: parts.holdings,
             jobs: Mutex::new(Some(parts.jobs)),
@@ -81,6 +84,16 @@ impl Shared {
 
     pub(crate) fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().expect("nobody panics while holding the state")
+    }
+
+    pub(crate) fn rest(&self) -> MutexGuard<'_, Rest> {
+        self.rest.lock().expect("nobody panics while holding the rest")
+    }
+
+    /// Something has happened that ends a rest, and that the keeper looks after.
+    pub(crate) fn stir(&self) {
+        self.rest().stir(self.now_ms());
+        self.wake.notify_one();
     }
 
     pub(crate) fn now_ms(&self) -> u64 {

@@ -33,6 +33,8 @@ pub(crate) struct Peer {
     pub(crate) matched: Option<LogAt>,
     /// When it last answered.
     pub(crate) heard_ms: Option<u64>,
+    /// Whether it then agreed to a rest, and was sent nothing since.
+    pub(crate) rests: bool,
 }
 
 /// How much a peer may still send.
@@ -400,6 +402,16 @@ impl State {
     /// Bodies placed or about to be, that no certificate covers.
     pub(crate) fn uncertified(&self) -> u64 {
         self.raft_log.end().i.saturating_sub(self.certified_seen.i)
+    }
+
+    /// Whether a leader has nothing to bring about: all is certified, the group is the wanted one,
+    /// and it is to keep its lead.
+    pub(crate) fn is_idle(&self) -> bool {
+        let members = self.raft_log.members();
+        members.is_some_and(|members| members.configs.iter().eq([&self.voters.wanted().ids]))
+            && self.uncertified() == 0
+            && self.elections.allowed
+            && !self.elections.is_outnumbered
     }
 
     /// Bodies that wait to be proposed.

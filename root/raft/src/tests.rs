@@ -4,5 +4,6 @@ mod attack;
 mod group;
 mod measure;
 mod order;
+mod rest;
 mod unguarded;
 mod world;

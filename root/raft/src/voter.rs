@@ -255,14 +255,14 @@ impl RaftVoter {
     /// about by one joint change, without a stop. Asking for the same again changes nothing.
     pub fn reconcile(&self, sets: &[VoterSet]) {
         Arc::make_mut(&mut self.shared.state().voters).follow(sets);
-        self.shared.wake.notify_one();
+        self.shared.stir();
     }
 
     /// Lets this device lead, or keeps it from calling elections. A leader gives its lead up as
     /// soon as another voter that is to stay has all of its log, who then can lead.
     pub fn set_may_lead(&self, may_lead: bool) {
         self.shared.state().elections.allowed = may_lead;
-        self.shared.wake.notify_one();
+        self.shared.stir();
     }
 
     /// Has [`RaftEvent::Leader`] said once more, for whoever has lost proposals, or track of who

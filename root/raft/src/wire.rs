@@ -40,6 +40,8 @@ pub(crate) struct RequestEnvelope {
 pub(crate) enum Request {
     /// Entries, or a heartbeat.
     Append(Append),
+    /// A heartbeat that stands for many.
+    Rest(Append),
     /// A candidate asks for a vote.
     Vote(VoteCall),
     /// A position to start from.

@@ -9,6 +9,7 @@ use crate::{Outcome, Run};
 use rhizome_cluster::VoterPolicy;
 use rhizome_identity::DeviceKind;
 use rhizome_log::LogId;
+use rhizome_net::Link;
 use rhizome_pod::{Handle, Pod};
 use rhizome_replica::Command;
 use std::collections::BTreeSet;
@@ -96,7 +97,17 @@ impl Trio {
         tokio::time::timeout(Duration::from_secs(60), confirmed).await?
     }
 
-    async fn stop(self) {
+    /// Bytes that the three have sent each other so far, everything inside UDP counted.
+    pub fn carried(&self) -> Outcome<u64> {
+        let (desktop, laptop) = (self.desktop.pod.current()?, self.laptop.pod.current()?);
+        let (desktops, laptops) = (desktop.links().clone(), laptop.links().clone());
+        let laptops = laptops.into_iter().filter(|(to, _)| *to != desktop.handle.device());
+        let bytes = |link: &Link| link.sent_bytes() + link.received_bytes();
+        Ok(laptops.chain(desktops).filter_map(|(_, (_, line))| line.link().map(bytes)).sum())
+    }
+
+    /// Ends all three.
+    pub async fn stop(self) {
         self.laptop.pod.stop().await;
         self.desktop.pod.stop().await;
         self.cloud.stop().await;

@@ -1,6 +1,7 @@
 //! What an idle identity costs its host: memory, wake-ups, bytes.
 
 use crate::child::Child;
+use crate::commit::Trio;
 use crate::measure::{Process, count, size};
 use crate::table::Table;
 use crate::world::random;
@@ -22,6 +23,9 @@ const SESSION_STREAM: u8 = 1;
 
 /// Devices keep a link alive every 25 s: two of these.
 const WATCHED: Duration = Duration::from_secs(50);
+
+/// Voters on loopback begin to rest after somewhat more than two of these.
+const AWAKE: Duration = Duration::from_secs(2);
 
 /// A hosted identity, seen from its device.
 struct Tenant {
@@ -151,5 +155,25 @@ pub async fn run(run: &Run) -> Outcome<()> {
     tokio::time::sleep(Duration::from_secs(1)).await;
     add("open, devices gone", &watch(run, child.id(), &[]).await?);
     table.print();
+    three_voters(run).await
+}
+
+/// What a group of voters says while nothing is written.
+async fn three_voters(run: &Run) -> Outcome<()> {
+    let trio = Trio::start(run).await?;
+    let mut table = Table::new("Three idle voters", &["when", "bytes/h, all three"]);
+    let mut add = async |what: &str, watched: Duration| {
+        let before = trio.carried()?;
+        tokio::time::sleep(watched).await;
+        let bytes = trio.carried()?.saturating_sub(before) as f64;
+        table.row(vec![what.to_owned(), size(bytes * 3600.0 / watched.as_secs_f64())]);
+        Outcome::Ok(())
+    };
+    tokio::time::sleep(AWAKE / 2).await;
+    add("after a write", AWAKE).await?;
+    tokio::time::sleep(2 * AWAKE).await;
+    add("at rest", if run.quick { WATCHED / 10 } else { WATCHED }).await?;
+    table.print();
+    trio.stop().await;
     Ok(())
 }

@@ -34,6 +34,9 @@ const ACTS: u64 = 150;
 /// How much time passes between two of them, at most.
 const PAUSE_MS: u64 = 1_500;
 
+/// How long a lull lasts, at most.
+const LULL_MS: u64 = 20_000;
+
 /// How long a healed group may take to agree on everything: elections take seconds.
 const HEALING: Duration = Duration::from_secs(600);
 
@@ -201,7 +204,8 @@ impl Group {
 
     async fn act(&mut self) {
         match self.dice.below(100) {
-            0..55 => self.propose().await,
+            0..52 => self.propose().await,
+            52..55 => self.lull().await,
             55..67 => {
                 let (a, b) = (self.any(), self.any());
                 self.counts.cuts += u64::from(a != b);
@@ -216,6 +220,11 @@ impl Group {
             }
             _ => self.change().await,
         }
+    }
+
+    /// Nothing happens for so long that the group may rest when the next thing does.
+    async fn lull(&mut self) {
+        sleep(Duration::from_millis(self.dice.below(LULL_MS))).await;
     }
 
     fn any(&mut self) -> DeviceId {

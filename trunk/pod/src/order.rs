@@ -455,4 +455,8 @@ impl Holdings for Held {
             }
         }
     }
+
+    fn changes(&self) -> u64 {
+        self.handle.pulse.borrow().batches
+    }
 }

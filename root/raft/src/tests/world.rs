@@ -10,6 +10,7 @@ use rhizome_cluster::{Certificate, Chain, Entry, EntryBody, VoterSet};
 use rhizome_identity::DeviceId;
 use rhizome_log::ChainPosition;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::sync::watch;
@@ -32,6 +33,8 @@ pub(super) struct Net {
     lies: Mutex<BTreeMap<DeviceId, Vec<u8>>>,
     /// How long every answer is on its way.
     pub(super) delay: Mutex<Duration>,
+    /// How many calls were carried.
+    pub(super) calls: AtomicU32,
 }
 
 impl Net {
@@ -78,6 +81,7 @@ impl RaftTransport for Line {
     ) -> Result<Vec<u8>, TransportError> {
         let down = || TransportError { what: "cut".to_owned() };
         let order = self.net.route(self.from, to).ok_or_else(down)?;
+        self.net.calls.fetch_add(1, Ordering::SeqCst);
         let delay = *self.net.delay.lock().unwrap();
         let answered = async {
             let answer = order.handle(self.from, &request).await;
@@ -175,11 +179,13 @@ impl RaftDisk for FileDisk {
 pub(super) struct Stock {
     pub(super) missing: watch::Sender<BTreeSet<String>>,
     pub(super) reached: watch::Sender<u64>,
+    pub(super) changes: AtomicU64,
 }
 
 impl Default for Stock {
     fn default() -> Self {
-        Self { missing: watch::Sender::new(BTreeSet::new()), reached: watch::Sender::new(u64::MAX) }
+        let reached = watch::Sender::new(u64::MAX);
+        Self { missing: watch::Sender::default(), reached, changes: AtomicU64::new(0) }
     }
 }
 
@@ -208,6 +214,10 @@ impl Holdings for Stock {
     async fn reached(&self, seen: &ChainPosition, patience: Duration) -> bool {
         let mut reached = self.reached.subscribe();
         timeout(patience, reached.wait_for(|at| *at >= seen.i)).await.is_ok()
+    }
+
+    fn changes(&self) -> u64 {
+        self.changes.load(Ordering::SeqCst)
     }
 }
 

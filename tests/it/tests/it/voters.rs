@@ -61,6 +61,31 @@ async fn three_devices_vote_and_any_one_may_stop() {
     desktop.stop().await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn idle_voters_fall_silent_and_replace_a_leader_that_died_meanwhile() {
+    let world = World::new();
+    let mut trio: [Node; 3] = three_that_order(&world).await.into();
+    trio[0].commit("notes/before", json!({})).await;
+    let carried = || -> u64 {
+        trio.iter().map(|node| node.cable.counts()).map(|it| it.up_bytes + it.down_bytes).sum()
+    };
+    let is_silent = async || {
+        let before = carried();
+        // Longer than followers wait for a leader that does not rest.
+        tokio::time::sleep(std::time::Duration::from_secs(3)).await;
+        match carried() - before {
+            ..2_000 => Ok(()),
+            bytes => Err(format!("{bytes} bytes in three seconds")),
+        }
+    };
+    until("the voters rest", PATIENCE, is_silent).await;
+
+    let leader = trio[0].status().await.order.leader.expect("somebody leads");
+    let leader = trio.iter().position(|node| node.name == leader).unwrap();
+    trio[leader].kill();
+    trio[usize::from(leader == 0)].commit("notes/after", json!({})).await;
+}
+
 /// The third one does not administer, and it is the one that dials.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn three_computers_vote_as_soon_as_the_third_is_linked() {

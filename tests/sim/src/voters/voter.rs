@@ -157,4 +157,9 @@ impl Holdings for Stock {
     async fn reached(&self, _: &ChainPosition, patience: Duration) -> bool {
         self.comes(patience).await
     }
+
+    /// It never tells: a group must get out of its rest even so.
+    fn changes(&self) -> u64 {
+        0
+    }
 }
