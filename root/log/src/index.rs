@@ -19,6 +19,7 @@ pub struct IndexError {
 
 impl IndexError {
     const EXPIRED: &str = "too much changed while it was read; ask again";
+    const NEWER: &str = "a newer version has written it";
 
     /// The moment that somebody reads is not kept any more. Nothing is wrong with the index.
     #[must_use]
@@ -30,6 +31,18 @@ impl IndexError {
     #[must_use]
     pub fn is_expired(&self) -> bool {
         self.what == Self::EXPIRED
+    }
+
+    /// The index is of a newer version, and was left as it is.
+    #[must_use]
+    pub fn newer() -> Self {
+        Self { what: Self::NEWER.to_owned() }
+    }
+
+    /// Whether it is [`IndexError::newer`].
+    #[must_use]
+    pub fn is_newer(&self) -> bool {
+        self.what == Self::NEWER
     }
 }
 

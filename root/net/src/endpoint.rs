@@ -31,6 +31,9 @@ const CLOSE_WAIT: Duration = Duration::from_secs(2);
 /// answers for a name.
 const ALERT_ACCESS_DENIED: u8 = 49;
 
+/// The alert `no_application_protocol` (RFC 7301, section 3.2): it does not speak [`crate::ALPN`].
+const ALERT_NO_APPLICATION_PROTOCOL: u8 = 120;
+
 /// Why an endpoint could not be bound.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -70,6 +73,12 @@ pub enum ConnectError {
         address: SocketAddr,
         /// The name.
         name: String,
+    },
+    /// The peer speaks another version of the protocol, or is another program.
+    #[error("who answers at {address} speaks another version, or is no pod")]
+    Protocol {
+        /// The address.
+        address: SocketAddr,
     },
     /// The peer takes no further handshakes at the moment.
     #[error("{address} refused the connection")]
@@ -314,6 +323,9 @@ fn dial_error(
             }
             if close.error_code == TransportErrorCode::crypto(ALERT_ACCESS_DENIED) {
                 return ConnectError::UnknownName { address, name: name.to_owned() };
+            }
+            if close.error_code == TransportErrorCode::crypto(ALERT_NO_APPLICATION_PROTOCOL) {
+                return ConnectError::Protocol { address };
             }
         }
         _ => {}

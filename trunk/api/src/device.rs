@@ -166,6 +166,10 @@ pub struct JoinRequest {
     /// of their own in any case if that has other devices.
     #[serde(default)]
     pub apart: bool,
+    /// The person was not asked about them, for there were none, or other devices had them. They
+    /// stay apart even if that changes before this device has joined.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unasked: bool,
 }
 
 /// How joining goes on, on the newcomer.

@@ -19,4 +19,7 @@ pub struct PingAnswer {
     /// Its folder is not there any more: it must be stopped.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub moved: bool,
+    /// Its program was replaced since it started, as by an update.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub replaced: bool,
 }

@@ -92,6 +92,21 @@ pub struct TestAnswer {
     /// The attachments, if there are any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attachments: Option<TestedAttachments>,
+    /// The other peers, where there are several. All above is about the one that did worst.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub others: Vec<TestedPeer>,
+}
+
+/// What a rehearsal showed of a further peer.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct TestedPeer {
+    /// Where it was asked.
+    pub from: String,
+    /// Whether a restore from it would bring everything back.
+    pub whole: bool,
+    /// Why nothing was read from it, if nothing was.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub untested: Option<String>,
 }
 
 /// What a rehearsal showed of attachments. It reads 256 MiB of them, each time others.

@@ -65,6 +65,9 @@ pub struct Linked {
     /// Whether it was removed since.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub removed: bool,
+    /// The name of its identity, if that is not the one in use.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub identity: Option<String>,
 }
 
 /// The words for a pod's state. The list is closed.

@@ -165,6 +165,8 @@ impl Context {
         }
         if !ping.version.is_empty() && ping.version != env!("CARGO_PKG_VERSION") {
             self.warn(&format!("the pod is of version {}; restart it: rhizome stop", ping.version));
+        } else if ping.replaced {
+            self.warn("rhizome was updated since the pod started; restart it: rhizome stop");
         }
         Ok(self.staying.clone().unwrap_or(client))
     }

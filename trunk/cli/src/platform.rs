@@ -71,19 +71,31 @@ pub(crate) fn open_many_files() {
     }
 }
 
-/// Waits until somebody presses Ctrl-C, or the system asks this process to end.
+/// Waits until somebody presses Ctrl-C or closes the terminal, or the system asks this process to
+/// end.
 pub(crate) async fn asked_to_end() -> io::Result<()> {
     #[cfg(unix)]
     {
         use tokio::signal::unix::{SignalKind, signal};
         let mut end = signal(SignalKind::terminate())?;
+        let mut hang_up = dies_of_hang_up().then(|| signal(SignalKind::hangup())).transpose()?;
         tokio::select! {
             pressed = tokio::signal::ctrl_c() => pressed,
             _ = end.recv() => Ok(()),
+            Some(()) = async { hang_up.as_mut()?.recv().await } => Ok(()),
         }
     }
     #[cfg(not(unix))]
     tokio::signal::ctrl_c().await
+}
+
+/// Whether this process is known not to ignore SIGHUP, as it does under `nohup`: listening would
+/// undo that. Only Linux says so without unsafe code (`proc_pid_status(5)`).
+#[cfg(unix)]
+fn dies_of_hang_up() -> bool {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
+    ignored.is_some_and(|mask| u64::from_str_radix(mask.trim(), 16).is_ok_and(|it| it & 1 == 0))
 }
 
 /// Runs a program in the place of this one: keys, signals and the exit code are its own. Returns

@@ -7,6 +7,7 @@ use crate::identity::handle::AskError;
 use crate::pod::PodError;
 use rhizome_api::{ApiError, Problem};
 use rhizome_identity::RecordError;
+use rhizome_net::ConnectError;
 use rhizome_replica::ReplicaError;
 pub use rhizome_request::api_error::{
     UPDATE, command, documents, index, invalid, missing, query, write,
@@ -67,12 +68,11 @@ impl From<OpenIdentityError> for ApiError {
             OpenIdentityError::Gone => {
                 return Self::from_error(Problem::DAMAGED, &error).hint(STORE_GONE);
             }
+            error if error.is_newer() => return PodError::Identity(error).told(),
             error => error,
         };
         let problem = match &error {
-            OpenIdentityError::Folder(FolderError::Newer { .. } | FolderError::TooOld { .. }) => {
-                Problem::FORMAT
-            }
+            OpenIdentityError::Folder(FolderError::TooOld { .. }) => Problem::FORMAT,
             OpenIdentityError::Folder(FolderError::Locked { .. }) => Problem::DIR_BUSY,
             OpenIdentityError::Folder(_)
             | OpenIdentityError::Disk(_)
@@ -97,6 +97,16 @@ impl From<AskError> for ApiError {
                 Self::from_error(Problem::DISK, &error).hint("rhizome doctor")
             }
         }
+    }
+}
+
+/// A host could not be dialled. `unreachable` says so where nothing more is known.
+pub fn undialled(error: &ConnectError, unreachable: ApiError) -> ApiError {
+    match error {
+        ConnectError::Protocol { .. } => {
+            ApiError::from_error(Problem::PEER_VERSION, error).hint("update rhizome on both")
+        }
+        _ => unreachable.caused_by(error),
     }
 }
 

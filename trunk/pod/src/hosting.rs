@@ -110,7 +110,7 @@ pub async fn add(pod: &Pod, address: &str) -> Result<AddAnswer, ApiError> {
     let error = ApiError::new(Problem::PEER_UNREACHABLE, format!("cannot reach {target}"));
     let error = error.hint(format!("rhizome peer test {}", word(address)));
     Err(match last {
-        Some(cause) => error.caused_by(&cause),
+        Some(cause) => crate::api_error::undialled(&cause, error),
         None => error,
     })
 }

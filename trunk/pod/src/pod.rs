@@ -3,9 +3,11 @@
 //! In this folder:
 //!
 //! - `identities`: opening and closing them, and the one that commands speak about
+//! - `names`: which of them are the person's own, and what they are called
 //! - `addresses`: where the pod is reached
 //! - `key_ring`: the keys with which it answers
 //! - `unserved`: why some of them do not open
+//! - `program`: whether it was updated while it ran
 //! - `server`: a pod that serves its folder until somebody asks it to end
 //! - `error`: why one could not be started or asked
 
@@ -13,6 +15,8 @@ mod addresses;
 mod error;
 mod identities;
 mod key_ring;
+pub(crate) mod names;
+mod program;
 mod server;
 mod unserved;
 
@@ -33,6 +37,7 @@ use crate::platform;
 use crate::web::apps::Apps;
 use addresses::leads_somewhere;
 use key_ring::{Known, Ring};
+use program::Program;
 use rhizome_api::ApiError;
 use rhizome_channel::LINK_NAME;
 use rhizome_identity::{IdentityId, SigningKeys};
@@ -100,6 +105,8 @@ pub(crate) struct Inner {
     pub endpoint: Endpoint,
     pub transport: SigningKeys,
     pub started_ms: u64,
+    /// What it was started from, unless that is an app.
+    pub(crate) program: Option<Program>,
     /// The lock of its folder, as it was then.
     lock_id: Option<platform::FileId>,
     pub link: crate::linking::Desk,
@@ -186,6 +193,7 @@ impl Pod {
             web: watch::channel(None).0,
             shared: SharedIndex::new(&home.hosting_index()),
             home,
+            program: Program::of_this_process().filter(|_| !options.embedded),
             lock_id: platform::lock_id(&options.dir),
             options,
             endpoint,

@@ -107,6 +107,19 @@ async fn a_name_that_nobody_answers_for_is_refused() {
     assert!(matches!(dial.unwrap_err(), ConnectError::Undialable { .. }));
 }
 
+#[tokio::test]
+async fn a_server_of_another_version_is_told_from_silence() {
+    let mut tls = Tls::new().server(ring([(NAME, SERVER)])).unwrap();
+    tls.alpn_protocols = vec![b"rhizome/2".to_vec()];
+    let config =
+        quinn::ServerConfig::with_crypto(Arc::new(QuicServerConfig::try_from(tls).unwrap()));
+    let server = quinn::Endpoint::server(config, "127.0.0.1:0".parse().unwrap()).unwrap();
+    let client = bind(NetConfig::default());
+    let dial = client.connect(server.local_addr().unwrap(), NAME, CLIENT, Expect::Any);
+    let (dial, _) = tokio::join!(dial, async { server.accept().await.unwrap().await });
+    assert!(matches!(dial.unwrap_err(), ConnectError::Protocol { .. }));
+}
+
 /// Dials with `tls`, however wrong it is, and says how the connection ended.
 async fn dial_raw(to: SocketAddr, tls: rustls::ClientConfig) -> ConnectionError {
     let crypto = QuicClientConfig::try_from(tls).unwrap();

@@ -1,4 +1,4 @@
-//! Rows of other versions: a few are carried over, and all others are built again.
+//! Rows of other versions: of earlier ones a few are carried over, and all others built again.
 
 use super::intent::Intents;
 use super::pages::Pages;
@@ -28,6 +28,15 @@ pub(super) fn carried(database: &sled::Db, carry: Carry) -> Result<WriteBatch, I
         ControlFlow::Continue(())
     })?;
     Ok(batch)
+}
+
+/// Refuses a database that has rows of a later version than those in the tree `ours`.
+pub(super) fn refuse_newer(database: &sled::Db, ours: &[u8]) -> Result<(), IndexError> {
+    let version = |name: &[u8]| -> Option<u32> {
+        str::from_utf8(name.strip_prefix(b"rows-")?).ok()?.parse().ok()
+    };
+    let is_newer = database.tree_names().iter().any(|name| version(name) > version(ours));
+    if is_newer { Err(IndexError::newer()) } else { Ok(()) }
 }
 
 /// Removes all trees but these.

@@ -84,10 +84,11 @@ enum Visibility {
 
 impl SledIndex {
     /// Opens the index in `folder`, or begins one. An index that cannot be opened is to be wiped
-    /// and built again.
+    /// and built again; one of a [newer version](IndexError::newer) says so.
     #[tracing::instrument(level = "debug", skip(carry))]
     pub fn open(folder: &Path, config: &SledConfig, carry: Carry) -> Result<Self, IndexError> {
         let database = open_database(folder, config)?;
+        earlier_version::refuse_newer(&database, TREE)?;
         let values = FileDisk::open_for_index(&folder.join(VALUES_FOLDER)).map_err(refused)?;
         Self::over(database, Arc::new(values), carry)
     }

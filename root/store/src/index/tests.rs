@@ -186,6 +186,17 @@ fn rows_are_carried_over_from_the_version_before_once() {
 }
 
 #[test]
+fn rows_of_a_newer_version_are_left_as_they_are() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("index");
+    let newer = || ::sled::open(&path).unwrap().open_tree(b"rows-10").unwrap();
+    newer().insert(b"row", b"new").unwrap();
+    let opened = SledIndex::open(&path, &SledConfig::default(), CARRY);
+    assert!(opened.is_err_and(|error| error.is_newer()));
+    assert_eq!(newer().len(), 1);
+}
+
+#[test]
 fn a_prefix_among_others_passes_the_suite() {
     for prefix in [&b"b"[..], b"\xff\xff", b""] {
         suite(|| {

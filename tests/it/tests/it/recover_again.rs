@@ -9,10 +9,10 @@ use crate::support::{
 use rhizome_api::device::LostRequest;
 use rhizome_api::import::ApplyRequest;
 use rhizome_api::quarantine::ListRequest;
-use rhizome_api::recovery::RestoreRequest;
+use rhizome_api::recovery::{RestoreRequest, TestRequest};
 use rhizome_api::{
     DeviceKind, DeviceLost, Durability, Empty, ImportApply, QuarantineList, RecoveryKit,
-    RecoveryRestore, SnapshotCreate,
+    RecoveryRestore, RecoveryTest, SnapshotCreate,
 };
 use rhizome_block::{Codec, car};
 use serde_json::json;
@@ -199,4 +199,31 @@ async fn a_restore_that_was_given_up_for_linking_is_over() {
     link(&laptop, &other, DeviceKind::Laptop).await;
     assert!(!other.status().await.storage.restoring);
     assert_eq!(other.get("notes/none").await.unwrap_err().hint.filter(|it| *it == hint), None);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_rehearsal_asks_every_host_and_names_the_one_that_it_could_not() {
+    let world = World::new();
+    let (laptop, _other, mut cloud) = household(&world).await;
+    let mut second = world.host("second").await;
+    second.start().await;
+    add_peer(&laptop, &cloud).await;
+    add_peer(&laptop, &second).await;
+    laptop.commit("notes/1", json!({})).await;
+    laptop.ask::<SnapshotCreate>(&Empty {}).await;
+    let rehearse = async || {
+        let rehearsal = laptop.stream::<RecoveryTest>(&TestRequest::default()).await;
+        rehearsal.finish(|_| {}).await.map_err(|error| error.message)
+    };
+    let both_have_it = async || match rehearse().await? {
+        answer if answer.others.iter().map(|one| one.whole).eq([true]) => Ok(()),
+        answer => Err(format!("{answer:?}")),
+    };
+    until("both hosts bring everything back", PATIENCE, both_have_it).await;
+    // It answers, so that nobody waits for silence.
+    cloud.stop().await;
+    std::fs::remove_dir_all(cloud.dir.join("identities")).unwrap();
+    cloud.start().await;
+    let answer = rehearse().await.unwrap();
+    assert!(answer.complete && answer.others[0].untested.is_some(), "{answer:?}");
 }

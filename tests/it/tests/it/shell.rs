@@ -223,6 +223,28 @@ fn a_pod_that_is_started_while_the_one_before_ends_has_its_port() {
     assert_eq!(ports, [ports[0]; 6]);
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+fn a_closed_terminal_ends_a_pod_in_good_order_unless_it_is_to_stay() {
+    let shell = Shell::new("pod");
+    let hang_up = r#""$RHIZOME" --dir pod run >/dev/null & pid=$!
+        until r --no-start status >/dev/null; do kill -0 $pid || exit; sleep 0.05; done
+        sleep 0.3; kill -HUP $pid"#;
+    assert_eq!(shell.says(&format!("r stop >/dev/null; {hang_up}; wait $pid; echo $?")), "0");
+    let stays = format!("nohup {hang_up}; sleep 0.5; r --no-start status >/dev/null; echo $?");
+    assert_eq!(shell.says(&format!("exec 2>&-; {stays}; r stop >/dev/null")), "0");
+}
+
+#[test]
+fn whoever_has_updated_is_told_that_the_pod_is_still_the_old_one() {
+    let shell = Shell::new("pod");
+    let warned = "r data ls 2>&1 | grep -c 'was updated'";
+    let old = r#"r stop >/dev/null; ln "$RHIZOME" mine || cp "$RHIZOME" mine; RHIZOME=./mine"#;
+    assert_eq!(shell.says(&format!("{old}; {warned}")), "0");
+    assert_eq!(shell.says(&format!("touch new; mv new mine; {warned}")), "1");
+    assert_eq!(shell.says(&format!("r stop >/dev/null; {warned}")), "0");
+}
+
 #[test]
 fn an_export_does_not_revive_an_import_that_was_taken_back() {
     let shell = Shell::new("pod");

@@ -279,17 +279,18 @@ async fn in_use(client: &Client) -> Result<Option<Identity>, ApiError> {
 }
 
 /// Asks whether the documents that are here may come along: from then on every device of the other
-/// identity reads them. So where nobody can be asked, a flag has to say it.
-async fn may_bring(client: &Client, name: &str, context: &Context) -> Result<(), ApiError> {
+/// identity reads them. So where nobody can be asked, a flag has to say it. `false`: there was
+/// nothing to ask.
+async fn may_bring(client: &Client, name: &str, context: &Context) -> Result<bool, ApiError> {
     let (list, _) = client.call::<DeviceList>(&Empty {}).await?;
     if list.devices.iter().any(|device| device.trusted && !device.this) {
         // Others go on with what is here, so it stays where it is; the answer says so.
-        return Ok(());
+        return Ok(false);
     }
     let (here, _) = client.call::<DataLs>(&LsRequest::default()).await?;
     let documents = here.collections.iter().map(|one| one.documents).sum();
     if documents == 0 && here.apps.is_empty() {
-        return Ok(());
+        return Ok(false);
     }
     let storage = client.call::<Status>(&Empty {}).await.map(|(status, _)| status.storage);
     if storage.is_ok_and(|it| it.damaged || it.restoring || it.attachments_missing > 0) {
@@ -300,7 +301,8 @@ async fn may_bring(client: &Client, name: &str, context: &Context) -> Result<(),
         true => "rhizome device join --apart",
         false => "rhizome device join --apart, or --yes to take them along",
     };
-    prompt::confirm(context, &question).await.map_err(|error| error.hint(hint))
+    prompt::confirm(context, &question).await.map_err(|error| error.hint(hint))?;
+    Ok(true)
 }
 
 /// The other device may be letting this one in already, so the pod does not give up by itself.
@@ -324,9 +326,10 @@ impl Drop for Unattended<'_> {
 async fn join(args: JoinArgs, context: &Context) -> Result<(), ApiError> {
     let client = context.client().await?;
     let earlier = in_use(&client).await?;
-    if let Some(earlier) = earlier.as_ref().filter(|_| !args.apart && !context.yes) {
-        may_bring(&client, &earlier.name, context).await?;
-    }
+    let unasked = match earlier.as_ref().filter(|_| !args.apart && !context.yes) {
+        Some(earlier) => !may_bring(&client, &earlier.name, context).await?,
+        None => false,
+    };
     let question = "Type the code that the other device shows:";
     let code =
         prompt::secret(context, args.code_file.as_deref(), question, "--code-file FILE").await?;
@@ -336,7 +339,7 @@ async fn join(args: JoinArgs, context: &Context) -> Result<(), ApiError> {
         let message = "another identity was chosen meanwhile";
         return Err(ApiError::new(Problem::ABORTED, message).hint("rhizome identity list"));
     }
-    let request = JoinRequest { code, name, kind: kind.map(Into::into), at, apart };
+    let request = JoinRequest { code, name, kind: kind.map(Into::into), at, apart, unasked };
     let mut events = client.stream::<DeviceJoin>(&request).await?;
     let mut unattended = Unattended { context, says: Some(GOES_ON) };
     let progress = Progress::new(context, "changes");

@@ -125,6 +125,7 @@ async fn kit(args: KitArgs, context: &Context) -> Result<Exit, ApiError> {
         context.answer::<RecoveryConfirm>(&request, render::recovery::confirmed).await?;
         return Ok(Exit::Ok);
     }
+    let context = &context.staying().await?;
     let shown = context.answer::<RecoveryKit>(&Empty {}, render::recovery::kit).await?;
     if !context.may_ask() {
         let confirm = "rhizome recovery kit --answers-file FILE";
@@ -170,7 +171,7 @@ async fn ask_words(kit: &KitAnswer, context: &Context) -> Result<Vec<KitWord>, A
 
 /// Rehearses with the seed that is still here, or with the words once it was wiped.
 async fn rehearse(args: TestArgs, context: &Context) -> Result<Exit, ApiError> {
-    let client = context.client().await?;
+    let client = context.staying().await?.client().await?;
     let typed = |file: Option<PathBuf>| async move {
         prompt::secret(context, file.as_deref(), prompt::KIT_QUESTION, "--words-file FILE").await
     };

@@ -74,7 +74,7 @@ async fn link_phone(stage: &mut Stage<'_>) -> Result<(), ApiError> {
         name: Some("phone".to_owned()),
         kind: Some(DeviceKind::Phone),
         at: vec![laptop.address().to_string()],
-        apart: false,
+        ..JoinRequest::default()
     };
     let mut join = phone.stream::<DeviceJoin>(&request).await?;
     let asked = asking(laptop, &mut link);

@@ -6,7 +6,7 @@ use crate::render::{device, done, short};
 use crate::table::Table;
 use rhizome_api::device::Device;
 use rhizome_api::recovery::{
-    ConfirmAnswer, KitAnswer, RestoreAnswer, TestAnswer, TestedAttachments,
+    ConfirmAnswer, KitAnswer, RestoreAnswer, TestAnswer, TestedAttachments, TestedPeer,
 };
 
 /// Words per line of the sheet.
@@ -82,7 +82,18 @@ pub(crate) fn tested(answer: &TestAnswer, look: &Look) -> String {
     } else if answer.newer_here > 0 {
         out += "  More came after that checkpoint; a restore gets what has reached the peer.\n";
     }
-    out
+    out + &answer.others.iter().map(|other| tested_too(other, look)).collect::<String>()
+}
+
+fn tested_too(peer: &TestedPeer, look: &Look) -> String {
+    let from = clean_line(&peer.from);
+    match &peer.untested {
+        Some(why) => format!("• {from} was not tested: {}\n", clean_line(why)),
+        None if peer.whole => done(&format!("Everything came back from {from}."), look),
+        None => {
+            format!("{} Not everything is whole at {from} either.\n", look.paint(Tone::Bad, "✘"))
+        }
+    }
 }
 
 /// What the peer has.

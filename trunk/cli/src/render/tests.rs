@@ -159,7 +159,7 @@ fn status_of_a_pod_that_waits_says_for_whom_and_since_when() {
     (status.devices[1].connected, status.devices[1].last_heard_ms) = (false, Some(NOW - 7_200_000));
     status.identity = Some(ana());
     let (name, by) = ("Ana's phone".into(), Some("laptop".into()));
-    status.linked.push(Linked { name, by, at_ms: NOW - 600_000, removed: false });
+    status.linked.push(Linked { name, by, at_ms: NOW - 600_000, ..Linked::default() });
     status.state = State {
         is: StateWord::OrderPending,
         who: Some("cloud".into()),

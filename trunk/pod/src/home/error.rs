@@ -99,6 +99,7 @@ impl HomeError {
     pub fn way_out(&self) -> Option<String> {
         let path = match self {
             Self::Occupied { .. } => return Some("name a new folder for the pod".to_owned()),
+            Self::Version { .. } => return Some(crate::api_error::UPDATE.to_owned()),
             Self::OfAnApp { .. } => {
                 return Some("take another --dir; an app joins it with Rhizome.join()".to_owned());
             }

@@ -2,10 +2,12 @@
 //!
 //! One that cannot be read, or that another version wrote, counts as empty and is left as it is.
 
+use crate::api_error::UPDATE;
 use rhizome_api::{ApiError, Problem};
 use rhizome_store::write_private;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use std::cmp::Ordering;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -23,17 +25,30 @@ pub trait Content: Clone + Default + DeserializeOwned + Serialize {
     const WAY_OUT: &'static str;
 
     /// Reads the bytes of a file.
-    fn read(bytes: &[u8]) -> Result<Self, String> {
+    fn read(bytes: &[u8]) -> Result<Self, Unusable> {
         #[derive(Deserialize)]
         struct Dated {
             version: u8,
         }
-        let Dated { version } = serde_json::from_slice(bytes).map_err(|error| error.to_string())?;
-        if version != Self::VERSION {
-            return Err(format!("it has version {version}, this program reads {}", Self::VERSION));
+        let damaged = |error: serde_json::Error| Unusable::Damaged(error.to_string());
+        let Dated { version } = serde_json::from_slice(bytes).map_err(damaged)?;
+        match version.cmp(&Self::VERSION) {
+            Ordering::Equal => serde_json::from_slice(bytes).map_err(damaged),
+            Ordering::Greater => Err(Unusable::Newer(version)),
+            Ordering::Less => Err(Unusable::Damaged(format!("there was no version {version}"))),
         }
-        serde_json::from_slice(bytes).map_err(|error| error.to_string())
     }
+}
+
+/// Why a file is not used.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum Unusable {
+    /// It cannot be read.
+    #[error("{0}")]
+    Damaged(String),
+    /// A newer program has written it.
+    #[error("it has version {0}, which this program does not know")]
+    Newer(u8),
 }
 
 /// The file, and what it holds now.
@@ -42,7 +57,7 @@ pub struct JsonFile<T> {
     changing: Mutex<()>,
     content: watch::Sender<Arc<T>>,
     /// Why the file is not used, if it is not.
-    wrong: Option<String>,
+    wrong: Option<Unusable>,
 }
 
 impl<T: Content> JsonFile<T> {
@@ -52,10 +67,10 @@ impl<T: Content> JsonFile<T> {
         let read = match std::fs::read(&path) {
             Ok(bytes) => T::read(&bytes),
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(T::default()),
-            Err(error) => Err(error.to_string()),
+            Err(error) => Err(Unusable::Damaged(error.to_string())),
         };
         if let Err(why) = &read {
-            tracing::error!(path = %path.display(), why, "a file is not used");
+            tracing::error!(path = %path.display(), %why, "a file is not used");
         }
         let wrong = read.as_ref().err().cloned();
         let (content, _) = watch::channel(Arc::new(read.unwrap_or_default()));
@@ -81,7 +96,10 @@ impl<T: Content> JsonFile<T> {
     pub fn check(&self) -> Result<(), ApiError> {
         let Some(why) = &self.wrong else { return Ok(()) };
         let message = format!("{} cannot be used: {why}", self.path.display());
-        Err(ApiError::new(Problem::DAMAGED, message).hint(T::WAY_OUT))
+        Err(match why {
+            Unusable::Damaged(_) => ApiError::new(Problem::DAMAGED, message).hint(T::WAY_OUT),
+            Unusable::Newer(_) => ApiError::new(Problem::FORMAT, message).hint(UPDATE),
+        })
     }
 
     /// Changes it, one change after the other.

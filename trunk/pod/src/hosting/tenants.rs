@@ -66,10 +66,10 @@ pub fn is_damaged(pod: &Pod, home: &IdentityHome) -> bool {
 
 /// What whoever runs the host can do for somebody who is not served.
 fn way_out(one: &Unserved) -> String {
-    if is_own(&one.home) {
+    if is_own(&one.home) && !one.is_newer {
         return "it is this pod's own: put back a copy of the file, or write {} into it".to_owned();
     }
-    if let Some(way) = one.way_out.as_ref().filter(|_| one.is_of_pod) {
+    if let Some(way) = one.way_out.as_ref().filter(|_| one.is_of_pod || one.is_newer) {
         return way.clone();
     }
     let mend = match one.is_of_file {

@@ -73,6 +73,15 @@ pub enum OpenIdentityError {
 }
 
 impl OpenIdentityError {
+    /// Whether a newer version has written what does not open: then nothing is wrong with it.
+    pub(crate) fn is_newer(&self) -> bool {
+        match self {
+            Self::Home(HomeError::Version { .. }) | Self::Folder(FolderError::Newer { .. }) => true,
+            Self::Index(error) => error.is_newer(),
+            _ => false,
+        }
+    }
+
     /// Whether another index may help.
     fn is_of_index(&self) -> bool {
         match self {

@@ -68,6 +68,7 @@ pub fn let_go(index: Arc<dyn Index>) -> bool {
 pub struct Shelf {
     folder: PathBuf,
     carry: Carry,
+    is_shared: bool,
 }
 
 /// An index that was opened.
@@ -82,14 +83,14 @@ impl Shelf {
     /// The index of one identity in `folder`.
     #[must_use]
     pub fn new(folder: &Path) -> Self {
-        Self { folder: folder.to_owned(), carry: carried }
+        Self { folder: folder.to_owned(), carry: carried, is_shared: false }
     }
 
     /// The index in `folder` that many identities share, each behind its prefix.
     #[must_use]
     pub fn shared(folder: &Path) -> Self {
         let carry = |key: &[u8], value: &[u8]| carried(key.get(SHARED_PREFIX_BYTES..)?, value);
-        Self { folder: folder.to_owned(), carry }
+        Self { folder: folder.to_owned(), carry, is_shared: true }
     }
 
     /// Where it lies.
@@ -108,6 +109,10 @@ impl Shelf {
             self.wipe()?;
         }
         self.on_disk_or_in_memory().or_else(|error| {
+            // No store speaks for it, and without it every tenant doubts its disk.
+            if error.is_newer() && self.is_shared {
+                return Err(error);
+            }
             tracing::warn!(%error, "index cannot be opened and is built anew");
             self.wipe()?;
             self.on_disk()

@@ -17,8 +17,10 @@ use crate::local_api::methods::quarantine;
 use crate::order::voters::plan_voters;
 use crate::peers::conversation::SavedJoining;
 use crate::peers::dial::first_to_answer;
+use crate::peers::dial::is_removed;
 use crate::platform;
 use crate::pod::Pod;
+use crate::pod::names::tell_apart;
 use rhizome_api::device::{JoinAnswer, JoinEvent, JoinRequest};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{decode, encode};
@@ -106,7 +108,11 @@ pub async fn join(
     let kind = kind.map_or_else(device_kind::guessed, device_kind::from_api);
     let machine = Newcomer::new(clock::now_ms(), code, &keys, &name, kind, &clock::random())
         .map_err(|error| ApiError::from_error(Problem::INVALID, &error))?;
-    let brings = earlier.map(|earlier| earlier.id());
+    let brings = match earlier {
+        // Linked again, a removed device brings what it was given back: that was agreed to before.
+        Some(earlier) if !request.unasked || is_removed(&earlier).await => Some(earlier.id()),
+        _ => None,
+    };
     run_newcomer(pod, machine, Plan { at, brings }, events).await
 }
 
@@ -204,7 +210,7 @@ async fn arrive(
     told: &mpsc::Sender<JoinEvent>,
 ) -> Result<JoinAnswer, ApiError> {
     let meta = identity.home.meta()?;
-    let joined = rhizome_api::identity::Identity {
+    let mut joined = rhizome_api::identity::Identity {
         id: identity.id().to_string(),
         name: meta.name,
         current: true,
@@ -237,6 +243,7 @@ async fn arrive(
     let totals = block_in_place(|| Totals::of(&identity, &facts))?;
     let attachments_missing = block_in_place(|| totals.missing(identity.handle.index()))?;
     let is_untold = apart.is_none() && adopted == 0 && waits.is_none();
+    joined.name = tell_apart(pod, &identity).await?;
     let apart = if is_untold { earlier_data::beside(pod, &identity) } else { apart };
     Ok(JoinAnswer {
         attachments_missing,

@@ -5,6 +5,7 @@
 use crate::clock::{self, Moment};
 use crate::home::Hearsay;
 use crate::identity::Identity;
+use crate::peers::connection::Connection;
 use crate::pod::Pod;
 use rhizome_identity::DeviceId;
 use rhizome_net::{ConnectError, NetConfig};
@@ -36,6 +37,8 @@ pub enum Instead {
     Full,
     /// The device itself, which cannot open what it keeps of this identity.
     Unopened,
+    /// Somebody who speaks another version of the protocol.
+    OtherVersion,
 }
 
 /// Why a device was not reached the last time it was tried.
@@ -78,6 +81,7 @@ impl Missed {
             ConnectError::WrongKey { .. } => {
                 ("another device answers in its place".to_owned(), Instead::Renewed)
             }
+            ConnectError::Protocol { .. } => (error.to_string(), Instead::OtherVersion),
             _ => (error.to_string(), Instead::Silence),
         };
         Self { why, instead }
@@ -133,9 +137,12 @@ async fn is_stale(identity: &Identity, device: DeviceId) -> bool {
     heard.get(&device.to_string()).is_none_or(|then| clock::now_ms().abs_diff(*then) > STALE_MS)
 }
 
-/// Notes that every device with a link was heard just now, as far as it belongs to the identity.
+/// Notes that every device with a link that carries was heard just now, if it is of the identity.
 async fn note(identity: &Identity) {
-    let linked: Vec<DeviceId> = identity.links().keys().copied().collect();
+    let heard = |(device, (_, line)): (&DeviceId, &(_, Connection))| {
+        (!line.is_stalled()).then_some(*device)
+    };
+    let linked: Vec<DeviceId> = identity.links().iter().filter_map(heard).collect();
     if linked.is_empty() {
         return;
     }

@@ -257,7 +257,7 @@ async fn part(
 }
 
 /// What keeps the other device from taking part, if it closed the link for that.
-fn told_why(error: &LinkError) -> Option<Missed> {
+pub fn told_why(error: &LinkError) -> Option<Missed> {
     let LinkError::ClosedByPeer { code, .. } = error else { return None };
     match u32::try_from(*code) {
         Ok(NOT_ADMITTED) => Some(Missed::estranged()),

@@ -83,12 +83,24 @@ impl PodError {
     }
 }
 
+/// What helps where a newer version has written the index that tenants share.
+const NEWER_INDEX: &str = "update rhizome; to stay with this version, stop it and delete \
+                           hosting-index: then some wait until all their devices were here";
+
 impl PodError {
+    /// Whether a newer version has written what cannot be used.
+    pub(crate) fn is_newer(&self) -> bool {
+        match self {
+            Self::Identity(error) => error.is_newer(),
+            _ => matches!(self, Self::Home(HomeError::Version { .. })),
+        }
+    }
+
     /// The problem it is for whoever started the pod.
     fn problem(&self) -> Problem {
         match self {
+            _ if self.is_newer() => Problem::FORMAT,
             Self::Identity(OpenIdentityError::Folder(error)) => match error {
-                FolderError::Newer { .. } => Problem::FORMAT,
                 FolderError::Locked { .. } => Problem::DIR_BUSY,
                 _ => Problem::DISK,
             },
@@ -114,6 +126,8 @@ impl PodError {
     /// What whoever started the pod may do about it.
     pub(super) fn way_out(&self) -> Option<String> {
         let way = match self {
+            Self::Identity(OpenIdentityError::Index(error)) if error.is_newer() => NEWER_INDEX,
+            _ if self.is_newer() => crate::api_error::UPDATE,
             Self::Home(error) | Self::Identity(OpenIdentityError::Home(error)) => {
                 return error.way_out();
             }

@@ -217,8 +217,7 @@ impl Pod {
     /// How many identities are hosted here for others, open or not.
     #[must_use]
     pub fn tenants(&self) -> usize {
-        let names = self.inner.names.read().unwrap_or_else(PoisonError::into_inner);
-        names.values().filter(|home| home.meta().is_ok_and(|meta| meta.hosted)).count()
+        crate::hosting::tenants::hosted(self).map_or(0, |homes| homes.len())
     }
 
     /// Chooses the identity that commands speak about.

@@ -23,6 +23,8 @@ pub struct Unserved {
     pub is_of_file: bool,
     /// Whether nothing is wrong with it, and the pod has no room for it.
     pub is_of_pod: bool,
+    /// Whether nothing is wrong with it, and this program is too old for it.
+    pub is_newer: bool,
 }
 
 impl Pod {
@@ -33,7 +35,8 @@ impl Pod {
         let is_of_file =
             matches!(error, PodError::Home(_) | PodError::Identity(OpenIdentityError::Home(_)));
         let (way_out, is_of_pod) = (error.way_out(), matches!(error, PodError::Crowded));
-        let new = Unserved { home: home.clone(), why: cause, way_out, is_of_file, is_of_pod };
+        let (why, is_newer) = (cause, error.is_newer());
+        let new = Unserved { home: home.clone(), why, way_out, is_of_file, is_of_pod, is_newer };
         let why = new.why.clone();
         let before = self.unserved_now().insert(home.dir().to_owned(), new);
         if before.is_none_or(|before| before.why != why) {

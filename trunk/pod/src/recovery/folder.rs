@@ -7,6 +7,7 @@ use crate::home::{IdentityHome, IdentityMeta};
 use crate::identity::Identity;
 use crate::identity::rebuild::rebuild_index;
 use crate::pod::Pod;
+use crate::pod::names::spare_name;
 use rhizome_api::{ApiError, Problem};
 use rhizome_engine::Checkpoint;
 use rhizome_identity::{ControlRecord, DeviceId, DeviceKeys, KeyFile, RecoveryKit};
@@ -37,7 +38,7 @@ pub(super) async fn prepare(
     let in_use = pod.find_chosen().ok();
     if home.genesis().is_err() {
         let meta = IdentityMeta {
-            name: name.to_owned(),
+            name: spare_name(pod, name)?,
             kit_key_id: kit.key_id().to_string(),
             kit_confirmed_ms: Some(clock::now_ms()),
             restoring: Some(NO_CHECKPOINT.to_owned()),
@@ -72,6 +73,11 @@ fn here_already(
     if home.meta().is_ok_and(|meta| meta.hosted) {
         let message = "this pod keeps an encrypted copy of the identity, and cannot read it, too";
         return ApiError::new(Problem::EXISTS, message).hint(ELSEWHERE);
+    }
+    if home.meta().is_ok_and(|meta| meta.adopted_by.is_some()) {
+        let message = "its documents came along when this device joined another identity";
+        let hint = format!("rhizome identity list. To look into this copy: {ELSEWHERE}");
+        return ApiError::new(Problem::EXISTS, message).hint(hint);
     }
     let state = found.control.state();
     let known = earlier_device(pod, found).and_then(|me| state.device(&me));

@@ -151,7 +151,13 @@ fn hosted_by(
 /// Opens the identity that answers for a name, unless it was removed meanwhile.
 fn open(pod: &Pod, name: &str) -> Result<Arc<Identity>, ApiError> {
     let home = pod.by_name(name).ok_or_else(not_hosted)?;
-    pod.open(&home).map_err(|error| api_error::internal(&error))
+    pod.open(&home).map_err(|error| {
+        let what = match error.is_passing() {
+            true => "is closing it just now; try again",
+            false => "cannot open it; whoever runs it learns why by: rhizome admin tenant list",
+        };
+        ApiError::new(Problem::INTERNAL, format!("this host has your copy, and {what}"))
+    })
 }
 
 fn not_hosted() -> ApiError {

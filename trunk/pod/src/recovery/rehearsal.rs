@@ -10,7 +10,7 @@ use crate::identity::facts::{Facts, Member};
 use crate::peers::hosts;
 use crate::pod::Pod;
 use crate::{api_error, clock};
-use rhizome_api::recovery::{TestAnswer, TestEvent, TestRequest, TestedAttachments};
+use rhizome_api::recovery::{TestAnswer, TestEvent, TestRequest, TestedAttachments, TestedPeer};
 use rhizome_api::{ApiError, Problem};
 use rhizome_engine::BLOCKS_AT_ONCE;
 use rhizome_identity::{DeviceId, RecoveryKit};
@@ -29,14 +29,13 @@ const HELLO_WAIT: Duration = Duration::from_secs(5);
 /// How often it is looked whether it has.
 const LOOK_PAUSE: Duration = Duration::from_millis(100);
 
-/// Rehearses a recovery: reads the newest checkpoint, and attachments, with the kit, from the first
-/// host that has one.
+/// Rehearses a recovery: reads the newest checkpoint, and attachments, with the kit, from each
+/// host.
 pub async fn test(
     pod: &Pod,
     request: TestRequest,
     events: mpsc::Sender<TestEvent>,
 ) -> Result<TestAnswer, ApiError> {
-    let started = Instant::now();
     let identity = pod.current()?;
     let kit = match &request.words {
         Some(words) => parse_kit(words)?,
@@ -49,29 +48,75 @@ pub async fn test(
         let message = format!("these are not the words of {}", identity.home.meta()?.name);
         return Err(ApiError::new(Problem::KIT_OTHER, message).hint("rhizome identity list"));
     }
-    let mut failure: Option<ApiError> = None;
-    for address in hosts::known(&identity).await?.into_values().flatten() {
-        let reached = match Source::at_host(pod, &address, &kit).await {
+    let (mut tested, mut untested) = (Vec::new(), Vec::new());
+    for addresses in hosts::known(&identity).await?.into_values() {
+        match test_host(pod, &identity, &kit, &addresses, &events).await? {
+            Ok(answer) => tested.push(answer),
+            Err(why) => untested.push((addresses.into_iter().next().unwrap_or_default(), why)),
+        }
+    }
+    tested.sort_by_key(flaws);
+    let Some(worst) = tested.pop() else {
+        let none = || ApiError::new(Problem::PEER_UNREACHABLE, "no cloud peer is known");
+        let failure = untested.into_iter().map(|(_, why)| why).reduce(more_telling);
+        return Err(failure.unwrap_or_else(|| none().hint("rhizome peer add ADDRESS")));
+    };
+    note_words(&identity)?;
+    let tested = tested.into_iter().map(|one| TestedPeer {
+        whole: flaws(&one) == Flaws::default(),
+        from: one.from,
+        untested: None,
+    });
+    let untested = untested.into_iter().map(|(from, why)| TestedPeer {
+        from,
+        whole: false,
+        untested: Some(why.message),
+    });
+    Ok(TestAnswer { others: tested.chain(untested).collect(), ..worst })
+}
+
+/// Whether documents were missing, and how much was damaged and lacking: the worse, the greater.
+type Flaws = (bool, u64, u64);
+
+fn flaws(answer: &TestAnswer) -> Flaws {
+    let attachments = answer.attachments.clone().unwrap_or_default();
+    (!answer.complete, attachments.damaged, answer.lacking + attachments.lacking)
+}
+
+/// What a host answers says more than that another one is away.
+fn more_telling(one: ApiError, other: ApiError) -> ApiError {
+    if one.id == Problem::PEER_UNREACHABLE.id { other } else { one }
+}
+
+/// Rehearses with one host, at the first of its addresses that leads there. The inner error says why
+/// there was nothing to read.
+async fn test_host(
+    pod: &Pod,
+    identity: &Identity,
+    kit: &RecoveryKit,
+    addresses: &[String],
+    events: &mpsc::Sender<TestEvent>,
+) -> Result<Result<TestAnswer, ApiError>, ApiError> {
+    let mut failure = ApiError::new(Problem::PEER_UNREACHABLE, "no address of it is known");
+    for address in addresses {
+        let started = Instant::now();
+        let reached = match Source::at_host(pod, address, kit).await {
             Ok(reached) => reached,
             Err(error) => {
-                // What a host answers says more than that another one is away.
-                let was_answered = |one: &ApiError| one.id != Problem::PEER_UNREACHABLE.id;
-                failure = failure.filter(was_answered).or(Some(error));
+                failure = more_telling(failure, error);
                 continue;
             }
         };
-        match rehearse(&identity, &kit, reached, &events).await {
+        return match rehearse(identity, kit, reached, events).await {
             Ok(answer) => {
-                note_words(&identity)?;
                 let took_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
-                return Ok(TestAnswer { took_ms, from: address, ..answer });
+                Ok(Ok(TestAnswer { took_ms, from: address.clone(), ..answer }))
             }
-            Err(error) if error.id == Problem::NOT_FOUND.id => failure = Some(error),
-            Err(error) => return Err(error),
-        }
+            Err(error) if error.id == Problem::NOT_FOUND.id => Ok(Err(error)),
+            Err(error) => Err(error),
+        };
     }
-    let none = || ApiError::new(Problem::PEER_UNREACHABLE, "no cloud peer is known");
-    Err(failure.unwrap_or_else(|| none().hint("rhizome peer add ADDRESS")))
+    Ok(Err(failure))
 }
 
 /// Notes on a device without the kit that the person has its words.

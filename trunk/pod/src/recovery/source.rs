@@ -246,7 +246,7 @@ impl Conversation {
             }
         }
         Err(match last {
-            Some(cause) => unreachable().caused_by(&cause),
+            Some(cause) => crate::api_error::undialled(&cause, unreachable()),
             None => unreachable().hint("another network, or its firewall: UDP must get through"),
         })
     }
@@ -301,7 +301,8 @@ impl Conversation {
         };
         match heard.ok_or_else(silent)?? {
             RecoverMessage::Refused { why } => {
-                Err(ApiError::new(self.refusal, crate::api_error::quoted(&why)))
+                let message = format!("{}: {}", self.address, crate::api_error::quoted(&why));
+                Err(ApiError::new(self.refusal, message))
             }
             message => Ok(message),
         }

@@ -248,10 +248,12 @@ mod tests {
 
     #[test]
     fn a_file_that_cannot_be_read_lets_nobody_in_and_stays() {
-        let dir = tempfile::tempdir().unwrap();
-        std::fs::write(dir.path().join(Kept::FILE), "{\"version\":9}").unwrap();
-        let apps = Apps::open(dir.path());
-        assert_eq!(apps.keep_port(7).unwrap_err().id, Problem::DAMAGED.id);
-        assert_eq!(std::fs::read(dir.path().join(Kept::FILE)).unwrap(), b"{\"version\":9}");
+        for (text, problem) in [("{", Problem::DAMAGED), ("{\"version\":9}", Problem::FORMAT)] {
+            let dir = tempfile::tempdir().unwrap();
+            std::fs::write(dir.path().join(Kept::FILE), text).unwrap();
+            let apps = Apps::open(dir.path());
+            assert_eq!(apps.keep_port(7).unwrap_err().id, problem.id);
+            assert_eq!(std::fs::read_to_string(dir.path().join(Kept::FILE)).unwrap(), text);
+        }
     }
 }

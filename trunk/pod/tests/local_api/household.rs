@@ -55,12 +55,24 @@ pub async fn try_link(
     name: &str,
     kind: DeviceKind,
 ) -> Result<JoinAnswer, ApiError> {
+    let (name, kind) = (Some(name.to_owned()), Some(kind));
+    link_while(trusted, newcomer, JoinRequest { name, kind, ..JoinRequest::default() }, async {})
+        .await
+}
+
+/// The same as the newcomer asks, with something that happens while it shows its digits.
+pub async fn link_while(
+    trusted: &TestPod,
+    newcomer: &TestPod,
+    request: JoinRequest,
+    meanwhile: impl Future<Output = ()>,
+) -> Result<JoinAnswer, ApiError> {
     let mut shown = trusted.stream::<DeviceLink>(&LinkRequest {}).await;
     let LinkEvent::Code { words, addresses, .. } = shown.event().await else { panic!("no code") };
-    let (name, kind) = (Some(name.to_owned()), Some(kind));
-    let request = JoinRequest { code: words, name, kind, at: addresses, apart: false };
+    let request = JoinRequest { code: words, at: addresses, ..request };
     let mut joining = newcomer.stream::<DeviceJoin>(&request).await;
     let JoinEvent::Digits { digits } = joining.event().await else { panic!("no digits") };
+    meanwhile.await;
     let LinkEvent::Asking { session, address, .. } = shown.event().await else {
         panic!("nobody asks")
     };

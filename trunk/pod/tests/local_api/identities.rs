@@ -1,15 +1,17 @@
 //! Several identities on one installation: what is wrong with one is told, and stops no other.
 
 use crate::client::TestPod;
-use crate::household::{create, has, link, status};
+use crate::household::{confirmed, create, has, invite, link, link_while, status, until};
 use rhizome_api::data::GetRequest;
-use rhizome_api::device::{JoinRequest, LinkEvent, LinkRequest};
+use rhizome_api::device::{JoinRequest, LinkEvent, LinkRequest, LostRequest};
 use rhizome_api::identity::{CreateRequest, UseRequest};
+use rhizome_api::peer::AddRequest;
 use rhizome_api::status::DoctorRequest;
 use rhizome_api::{
-    DataGet, DeviceJoin, DeviceKind, DeviceLink, Doctor, Empty, IdentityCreate, IdentityList,
-    IdentityUse, Problem,
+    DataGet, DeviceJoin, DeviceKind, DeviceLink, DeviceLost, Doctor, Empty, IdentityCreate,
+    IdentityList, IdentityUse, PeerAdd, Problem,
 };
+use rhizome_pod::Home;
 use serde_json::json;
 use std::path::{Path, PathBuf};
 
@@ -58,6 +60,75 @@ async fn damage_of_an_identity_that_is_not_in_use_is_told() {
     pod.start().await;
     let troubled = status(&pod).await.troubled;
     assert_eq!(troubled.iter().map(|one| &one.name).collect::<Vec<_>>(), ["ana"]);
+}
+
+async fn names(pod: &TestPod) -> Vec<String> {
+    let all = pod.call::<IdentityList>(&Empty {}).await.unwrap().identities;
+    let mut names: Vec<String> = all.into_iter().map(|one| one.name).collect();
+    names.sort();
+    names
+}
+
+/// Two computers, each with an identity of its own that is called Ana.
+async fn namesakes() -> (TestPod, TestPod) {
+    let (one, other) = (TestPod::reachable(false).await, TestPod::reachable(false).await);
+    create(&one, "laptop").await;
+    create(&other, "desk").await;
+    (one, other)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_nobody_was_asked_about_does_not_come_along_and_keeps_its_name() {
+    let (laptop, desk) = namesakes().await;
+    let unasked = JoinRequest { unasked: true, ..JoinRequest::default() };
+    let meanwhile = async { drop(desk.set("diary/today", json!({})).await) };
+    let joined = link_while(&laptop, &desk, unasked, meanwhile).await.unwrap();
+    assert_eq!((joined.adopted, joined.documents, joined.device.name.as_str()), (0, 0, "desk"));
+    assert_eq!((joined.identity.name.as_str(), joined.apart.as_deref()), ("Ana-2", Some("Ana")));
+    choose(&desk, "Ana").await;
+    has(&desk, "diary/today").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_identity_that_was_never_used_leaves_its_name_to_the_one_that_is_joined() {
+    let (laptop, desk) = namesakes().await;
+    assert_eq!(link(&laptop, &desk, "desk", DeviceKind::Desktop).await.identity.name, "Ana");
+    assert_eq!(names(&desk).await, ["Ana", "Ana-2"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn devices_of_an_identity_that_is_not_in_use_are_not_overlooked() {
+    let (laptop, phone) = (TestPod::reachable(false).await, TestPod::reachable(false).await);
+    create(&laptop, "laptop").await;
+    link(&laptop, &phone, "phone", DeviceKind::Phone).await;
+    create_work(&laptop).await;
+    let linked = status(&laptop).await.linked.remove(0);
+    assert_eq!((linked.name.as_str(), linked.identity.as_deref()), ("phone", Some("Ana")));
+
+    link(&laptop, &phone, "phone", DeviceKind::Phone).await;
+    let plan = LostRequest { device: "phone".into(), dry_run: true, ..LostRequest::default() };
+    let cautions = laptop.call::<DeviceLost>(&plan).await.unwrap().cautions;
+    assert!(cautions.iter().any(|one| one.contains("identity use Ana")), "{cautions:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn changes_of_an_identity_that_is_not_in_use_are_told_once_they_were_only_here_for_a_day() {
+    let (mut laptop, mut cloud) = (TestPod::reachable(false).await, TestPod::reachable(true).await);
+    create(&laptop, "laptop").await;
+    laptop.call::<PeerAdd>(&AddRequest { address: invite(&cloud).await }).await.unwrap();
+    let orders = || async { (status(&laptop).await.order.voters == ["cloud"]).then_some(()) };
+    until("the cloud peer orders", orders).await;
+    confirmed(&laptop).await;
+    cloud.stop().await;
+    laptop.set("notes/only-here", json!({})).await;
+    let ana = Home::open(laptop.dir.path()).unwrap().identities().unwrap().remove(0);
+    create_work(&laptop).await;
+    assert_eq!(status(&laptop).await.troubled, []);
+    laptop.stop().await;
+    ana.change_meta(|meta| meta.heard_ms.values_mut().for_each(|ms| *ms -= 90_000_000)).unwrap();
+    laptop.start().await;
+    let reason = status(&laptop).await.troubled.remove(0).reason;
+    assert_eq!(reason, "1 change only here, and cloud was not heard for over a day");
 }
 
 #[tokio::test(flavor = "multi_thread")]

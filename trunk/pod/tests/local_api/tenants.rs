@@ -4,13 +4,13 @@ use crate::client::TestPod;
 use crate::household::{has, invite, link, names, status, until};
 use rhizome_api::admin::{InviteRequest, QuotaRequest, RemoveTenantRequest, Tenant, TenantRequest};
 use rhizome_api::data::SettleRequest;
-use rhizome_api::peer::{AddAnswer, AddRequest};
+use rhizome_api::peer::{AddAnswer, AddRequest, TestRequest};
 use rhizome_api::recovery::{RestoreEvent, RestoreRequest};
 use rhizome_api::status::StateWord;
 use rhizome_api::{
     ApiError, DataSettle, DeviceKind, Durability, Empty, InviteCreate, InviteList, PeerAdd,
-    PeerList, Problem, RecoveryKit, RecoveryRestore, SnapshotCreate, TenantList, TenantQuota,
-    TenantRemove, TenantRestore,
+    PeerList, PeerTest, Problem, RecoveryKit, RecoveryRestore, SnapshotCreate, TenantList,
+    TenantQuota, TenantRemove, TenantRestore,
 };
 use rhizome_identity::DeviceId;
 use rhizome_net::Cable;
@@ -285,6 +285,29 @@ async fn a_tenant_with_a_damaged_file_is_named_and_keeps_nobody_else_out() {
     assert_eq!(tenants(&host).await.len(), 1);
     add(&ana, &invite(&host).await).await.unwrap();
     assert!(tenants(&host).await.iter().all(|one| one.unserved.is_none()));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_tenant_that_a_newer_version_has_written_wants_an_update_and_no_repair() {
+    let (mut ana, mut host) = (TestPod::new().await, TestPod::reachable(true).await);
+    add(&ana, &invite(&host).await).await.unwrap();
+    is_safe(&ana, 1).await;
+    let folder = host.dir.path().join("identities").join(tenants(&host).await.remove(0).id);
+    host.stop().await;
+    std::fs::write(folder.join("store/FORMAT"), "rhizome-store 99\n").unwrap();
+    ana.stop().await;
+    ana.start().await;
+    host.start().await;
+    let tried = ana.call::<PeerTest>(&TestRequest { peer: "cloud".to_owned() }).await.unwrap();
+    assert!(!tried.reachable && tried.steps.last().unwrap().what == "its copy", "{tried:?}");
+    assert_eq!(tenants(&host).await[0].action.as_deref(), Some("update rhizome on this device"));
+
+    host.stop().await;
+    for name in ["meta.json", "meta.json.copy"] {
+        std::fs::write(folder.join(name), r#"{"version":99}"#).unwrap();
+    }
+    host.start().await;
+    assert_eq!(tenants(&host).await[0].action.as_deref(), Some("update rhizome on this device"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -256,7 +256,7 @@ pub async fn begin_join(
         name: Some(newcomer.name.clone()),
         kind: Some(kind),
         at: addresses,
-        apart: false,
+        ..JoinRequest::default()
     };
     newcomer.client.stream::<DeviceJoin>(&request).await
 }

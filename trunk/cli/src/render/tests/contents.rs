@@ -11,7 +11,9 @@ use rhizome_api::import::{
     ApplyAnswer, ImportKind, Item, Loss, PlanAnswer, SampleDocument, UndoAnswer,
 };
 use rhizome_api::log::{Damage, Entry, SalvageAnswer, VerifyAnswer as LogVerifyAnswer};
-use rhizome_api::recovery::{KitAnswer, RestoreAnswer, TestAnswer as Rehearsal, TestedAttachments};
+use rhizome_api::recovery::{
+    KitAnswer, RestoreAnswer, TestAnswer as Rehearsal, TestedAttachments, TestedPeer,
+};
 use rhizome_api::snapshot::VerifyAnswer as SnapshotVerifyAnswer;
 use rhizome_api::snapshot::{Audit, CreateAnswer as Cut, ListAnswer as Snapshots};
 use rhizome_api::{Durability, Secret};
@@ -320,7 +322,7 @@ fn a_rehearsal_says_whether_all_came_back() {
         took_ms: 2_140,
         newer_here: 2,
         lacking: 0,
-        attachments: None,
+        ..Rehearsal::default()
     };
     check(
         &render::recovery::tested(&test, &LOOK),
@@ -332,14 +334,24 @@ fn a_rehearsal_says_whether_all_came_back() {
     test.complete = false;
     test.documents = 1_200;
     test.attachments = Some(TestedAttachments { kept: 9, asked: 9, damaged: 1, lacking: 2 });
+    let peer = |from: &str, whole, untested: Option<&str>| TestedPeer {
+        from: from.into(),
+        whole,
+        untested: untested.map(Into::into),
+    };
+    test.others =
+        vec![peer("a", true, None), peer("b", false, None), peer("c", false, Some("away"))];
     check(
         &render::recovery::tested(&test, &LOOK),
         &expect![[r#"
-        ✘ 1 200 of 1 284 documents came back from cloud in 2.1 s.
-        ✘ 1 of 11 attachments not whole there.
-        ✘ 2 of 11 attachments not there.
-          More came after that checkpoint; a restore gets what has reached the peer.
-    "#]],
+            ✘ 1 200 of 1 284 documents came back from cloud in 2.1 s.
+            ✘ 1 of 11 attachments not whole there.
+            ✘ 2 of 11 attachments not there.
+              More came after that checkpoint; a restore gets what has reached the peer.
+            ✔ Everything came back from a.
+            ✘ Not everything is whole at b either.
+            • c was not tested: away
+        "#]],
     );
 }
 

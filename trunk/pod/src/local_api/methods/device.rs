@@ -133,6 +133,7 @@ pub async fn lost(pod: &Pod, request: LostRequest) -> Result<LostAnswer, ApiErro
     steps.extend(steps_here(&identity, member.id, reform.is_some()).await?);
     let mut cautions = cautions(&identity, &facts, &member).await?;
     cautions.extend(waits_for_voters(&facts, &member).filter(|_| reform.is_none()));
+    cautions.extend(may_stay_in_others(pod, &identity, &member).await);
     let mut answer = LostAnswer {
         steps,
         cautions,
@@ -308,6 +309,18 @@ async fn cautions(
     cautions.extend(may_be_cut_off(facts, leaving));
     cautions.extend(block_in_place(|| may_have_attachments(identity, facts, leaving)));
     Ok(cautions)
+}
+
+/// A computer is another device in each identity, and nothing says that they are one.
+async fn may_stay_in_others(pod: &Pod, identity: &Identity, leaving: &Member) -> Option<String> {
+    let others = crate::pod::names::others_with_devices(pod, identity).await.ok()?;
+    let first = word(others.first().filter(|_| leaving.trusted)?);
+    let (this, others) = (identity.home.meta().ok()?.name, others.join(" or "));
+    Some(format!(
+        "this is about {this} only. If {} is a device of {others}, too, it goes on reading there: \
+         rhizome identity use {first}, then rhizome device list",
+        leaving.name
+    ))
 }
 
 /// Attachments come after documents, and may take hours. Documents that cannot be read keep nobody

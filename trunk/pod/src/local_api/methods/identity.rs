@@ -5,6 +5,7 @@ use crate::identity::Identity;
 use crate::identity::device::checked_name;
 use crate::identity::facts::Facts;
 use crate::pod::Pod;
+use crate::pod::names::own;
 use crate::{device_kind, platform};
 use rhizome_api::identity::{
     CreateAnswer, CreateRequest, CurrentAnswer, Identity as ApiIdentity, ListAnswer, RenameAnswer,
@@ -84,20 +85,6 @@ fn free_name(pod: &Pod, name: &str) -> Result<String, ApiError> {
         return Err(ApiError::new(Problem::EXISTS, message).hint("rhizome identity list"));
     }
     Ok(name)
-}
-
-/// Own identities in order of creation; those hosted for others and those adopted are left out.
-fn own(pod: &Pod) -> Result<Vec<IdentityHome>, ApiError> {
-    let mut own = Vec::new();
-    for home in pod.inner.home.identities()? {
-        // `status` names whoever is damaged.
-        let (Ok(meta), Ok(genesis)) = (home.meta(), home.genesis()) else { continue };
-        if !meta.hosted && meta.adopted_by.is_none() {
-            own.push((genesis.device().body().made_ms, home));
-        }
-    }
-    own.sort_by_key(|(made_ms, _)| *made_ms);
-    Ok(own.into_iter().map(|(_, home)| home).collect())
 }
 
 /// An identity as the local API shows it.

@@ -6,18 +6,22 @@ use crate::identity::Identity;
 use crate::identity::facts::{Facts, Member};
 use crate::identity::pins;
 use crate::peers::last_seen::Missed;
+use crate::peers::session::told_why;
 use crate::pod::{HOST_NAME, Pod};
 use rhizome_api::peer::{
     AddAnswer, AddRequest, ListAnswer, Peer, TestAnswer, TestRequest, TestStep,
 };
 use rhizome_api::{ApiError, DeviceKind, Problem};
 use rhizome_channel::{LINK_NAME, server_name};
-use rhizome_net::{ConnectError, Expect, PeerAddress};
+use rhizome_net::{ConnectError, Expect, Link, PeerAddress};
 use std::fmt::Display;
 use std::net::SocketAddr;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
 use tokio::task::block_in_place;
+
+/// How long a device takes to find that its copy does not open.
+const OPENED_WITHIN: Duration = Duration::from_millis(500);
 
 /// Adds a cloud peer.
 pub async fn add(pod: &Pod, request: AddRequest) -> Result<AddAnswer, ApiError> {
@@ -76,10 +80,6 @@ pub async fn test(pod: &Pod, request: TestRequest) -> Result<TestAnswer, ApiErro
         Err(unknown) => stranger(pod, text).ok_or(unknown)?,
     };
     trial.dial(pod, dial).await;
-    if facts.find(text).is_ok_and(|member| facts.is_unopened(member)) {
-        trial.step("its copy", false, Missed::unopened().why);
-        trial.answer.reachable = false;
-    }
     Ok(trial.answer)
 }
 
@@ -138,6 +138,15 @@ impl Trial {
         true
     }
 
+    /// A device whose copy does not open hangs up at once.
+    async fn copy(&mut self, link: &Link) {
+        let ended = tokio::time::timeout(2 * link.rtt() + OPENED_WITHIN, link.closed()).await;
+        if ended.is_ok_and(|why| told_why(&why) == Some(Missed::unopened())) {
+            self.step("its copy", false, Missed::unopened().why);
+            self.answer.reachable = false;
+        }
+    }
+
     /// Nobody is hosted there: says whether a pod is there at all.
     async fn no_host(&mut self, pod: &Pod, at: SocketAddr) {
         match knock(pod, at).await {
@@ -186,17 +195,25 @@ impl Trial {
                     Expect::Key(key) => Expect::Key(*key),
                     Expect::Any => Expect::Any,
                 };
+                let begun = Instant::now();
                 let dialled = pod.inner.endpoint.connect(socket, &dial.name, dial.seed, expect);
                 match dialled.await {
                     Ok(link) => {
                         self.step(format!("reach {socket}"), true, "it answers");
                         self.step("key", true, link.peer());
                         self.reached(link.rtt());
+                        if dial.name != HOST_NAME {
+                            self.copy(&link).await;
+                        }
                         link.close(0, "only a test");
                         return;
                     }
                     Err(ConnectError::UnknownName { .. }) if dial.name == HOST_NAME => {
                         self.no_host(pod, socket).await;
+                    }
+                    Err(error @ ConnectError::Protocol { .. }) => {
+                        self.step(format!("reach {socket}"), false, error);
+                        self.answered(begun.elapsed());
                     }
                     Err(error) => {
                         self.step(format!("reach {socket}"), false, Missed::by(&error).why);

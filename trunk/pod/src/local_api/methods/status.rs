@@ -71,6 +71,7 @@ pub async fn status(pod: &Pod) -> Result<StatusAnswer, ApiError> {
     };
     answer.troubled = unused::troubled(pod, &identity).await;
     answer.linked = newcomers::lately(&identity, answer.now_ms).await?;
+    answer.linked.extend(unused::linked(pod, &identity, answer.now_ms).await);
     let mut answer = status_of(pod, identity, answer).await?;
     let alarms = [StateWord::NeedsAttention, StateWord::LowDisk, StateWord::Locked];
     if !alarms.contains(&answer.state.is) {
@@ -285,7 +286,7 @@ fn state(identity: &Identity, facts: &Facts, answer: &StatusAnswer) -> State {
         return back;
     }
     let trouble = trouble(identity, facts, answer.storage.free_bytes);
-    let others = [replaced, estranged, disowned, unopened, left_behind, split, full];
+    let others = [replaced, estranged, disowned, unopened, other_version, left_behind, split, full];
     let others = || others.into_iter().find_map(|is| is(facts));
     trouble.or_else(others).unwrap_or_else(|| travelling(facts, answer))
 }
@@ -324,6 +325,17 @@ fn unopened(facts: &Facts) -> Option<State> {
         _ => "rhizome doctor, on that device",
     };
     Some(attention(format!("{} cannot open its copy", member.name), action))
+}
+
+/// A host answers, and cannot be talked to.
+fn other_version(facts: &Facts) -> Option<State> {
+    let is_other = |one: &&Member| {
+        let missed = facts.missed(&one.id).filter(|_| one.kind == DeviceKind::CloudPeer);
+        missed.is_some_and(|missed| missed.instead == Instead::OtherVersion)
+    };
+    let name = &facts.others().find(is_other)?.name;
+    let action = "update rhizome here, or tell whoever runs it to";
+    Some(attention(format!("{name} speaks another version"), action))
 }
 
 /// A device holds what a reform went back on. Unless it is going back just now, it cannot.

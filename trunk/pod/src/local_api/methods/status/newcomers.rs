@@ -42,6 +42,7 @@ fn later(replica: &Replica) -> Vec<(String, Linked)> {
             by: signer(record).map(|by| device_name(replica, &by)),
             at_ms: record.clock() >> 16,
             removed: !one.is_live(),
+            identity: None,
         };
         Some((record.height(), (id.to_string(), linked)))
     };

@@ -1,20 +1,46 @@
 //! What is wrong with identities of this installation that are not in use. They go on as the one
 //! in use does, and nobody looks at them.
 
-use super::status_of;
+use super::{counted, newcomers, status_of};
 use crate::clock;
 use crate::identity::Identity;
 use crate::peers::dial::is_removed;
 use crate::pod::Pod;
-use rhizome_api::status::{StateWord, StatusAnswer, Troubled};
+use rhizome_api::status::{Linked, StateWord, StatusAnswer, Troubled};
 use rhizome_api::word;
 use std::sync::Arc;
+
+/// How long changes may be only here before that is told: a journey takes less.
+const ONLY_HERE_MS: u64 = 24 * 60 * 60 * 1000;
+
+/// Those beside `in_use` that go on, and their names.
+async fn unused(pod: &Pod, in_use: &Identity) -> Vec<(String, Arc<Identity>)> {
+    let mut unused = Vec::new();
+    for one in pod.identities().into_iter().filter(|one| !one.hosted && one.id() != in_use.id()) {
+        let meta = one.home.meta().ok().filter(|meta| meta.adopted_by.is_none());
+        // That it was removed from one stays so, and nobody could make it be told no more.
+        if let (Some(meta), false) = (meta, is_removed(&one).await) {
+            unused.push((meta.name, one));
+        }
+    }
+    unused
+}
+
+/// Devices that were lately let into those beside `in_use`: a thief would choose one of these.
+pub(super) async fn linked(pod: &Pod, in_use: &Identity, now_ms: u64) -> Vec<Linked> {
+    let mut linked = Vec::new();
+    for (name, identity) in unused(pod, in_use).await {
+        let lately = newcomers::lately(&identity, now_ms).await.unwrap_or_default();
+        linked.extend(lately.into_iter().map(|one| Linked { identity: Some(name.clone()), ..one }));
+    }
+    linked
+}
 
 /// Those beside `in_use` that do not open, or need a person.
 pub(super) async fn troubled(pod: &Pod, in_use: &Identity) -> Vec<Troubled> {
     let mut troubled = unopened(pod);
-    for identity in pod.identities().into_iter().filter(|one| one.id() != in_use.id()) {
-        troubled.extend(needs_attention(pod, identity).await);
+    for (name, identity) in unused(pod, in_use).await {
+        troubled.extend(needs_attention(pod, name, identity).await);
     }
     troubled
 }
@@ -30,15 +56,21 @@ fn unopened(pod: &Pod) -> Vec<Troubled> {
     told.collect()
 }
 
-async fn needs_attention(pod: &Pod, identity: Arc<Identity>) -> Option<Troubled> {
-    // That it was removed from one stays so, and nobody could make it be told no more.
-    if identity.hosted || is_removed(&identity).await {
-        return None;
-    }
-    let name = identity.home.meta().ok().filter(|meta| meta.adopted_by.is_none())?.name;
+async fn needs_attention(pod: &Pod, name: String, identity: Arc<Identity>) -> Option<Troubled> {
     let now = StatusAnswer { now_ms: clock::now_ms(), ..StatusAnswer::default() };
-    let state = status_of(pod, identity, now).await.ok()?.state;
-    let reason = state.reason.filter(|_| state.is == StateWord::NeedsAttention)?;
+    let StatusAnswer { state, durability, now_ms, .. } =
+        status_of(pod, identity, now).await.ok()?;
+    let has_waited = state.since_ms.is_some_and(|since_ms| since_ms + ONLY_HERE_MS < now_ms);
+    let reason = match (state.is, state.who, durability.local_only) {
+        (StateWord::NeedsAttention, ..) => state.reason?,
+        (_, Some(who), changes @ 1..) if has_waited => {
+            format!(
+                "{} only here, and {who} was not heard for over a day",
+                counted(changes, "change")
+            )
+        }
+        _ => return None,
+    };
     let action = format!("rhizome identity use {}, then rhizome status", word(&name));
     Some(Troubled { name, reason, action })
 }
