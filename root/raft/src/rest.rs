@@ -4,9 +4,9 @@
 //! next ones itself. The follower repeats that one to itself, so leases and election timers run as
 //! ever, and whenever it leaves off the leader has fallen silent just then.
 //!
-//! Whatever happens to either ends the rest, and a follower tells its leader so. Whoever writes
-//! thus waits no longer for a dead leader to be replaced than in a group that never rests. Safety
-//! does not depend on any of this: Raft's depends on no clock.
+//! Whatever happens to either ends the rest, and a follower tells its leader so. To whoever writes,
+//! a leader that died at rest has thus died just then. Safety does not depend on any of this:
+//! Raft's depends on no clock.
 
 use crate::bounds::{ANSWER_HEARTBEATS, CALM_HEARTBEATS, REST_HEARTBEATS};
 use crate::wire::Append;
@@ -27,7 +27,7 @@ pub(crate) struct Circumstances {
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) enum Turn {
     /// Hear this heartbeat of that leader once more.
-    Repeat(DeviceId, Append),
+    Repeat(DeviceId, Box<Append>),
     /// Ask that leader for real ones.
     Wake(DeviceId),
 }
@@ -103,7 +103,7 @@ impl Rest {
         if self.have_passed(REST_HEARTBEATS + ANSWER_HEARTBEATS, promise.heard_ms, now_ms) {
             return None;
         }
-        let turn = Turn::Repeat(promise.leader, promise.heartbeat.clone());
+        let turn = Turn::Repeat(promise.leader, Box::new(promise.heartbeat.clone()));
         self.promise = Some(promise);
         Some(turn)
     }

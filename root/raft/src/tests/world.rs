@@ -1,6 +1,7 @@
 //! The world around the voters: a network, disks, and what each voter holds.
 
 use crate::testing::{device, identity, signing_keys, voter_set};
+use crate::wire::{Request, RequestEnvelope};
 use crate::{
     DiskError, Holdings, RaftConfig, RaftDisk, RaftEvent, RaftRecord, RaftTransport, RaftVoter,
     TransportError,
@@ -35,6 +36,8 @@ pub(super) struct Net {
     pub(super) delay: Mutex<Duration>,
     /// How many calls were carried.
     pub(super) calls: AtomicU32,
+    /// The voter whose program cannot read a proposal to rest.
+    pub(super) older: Mutex<Option<DeviceId>>,
 }
 
 impl Net {
@@ -83,6 +86,10 @@ impl RaftTransport for Line {
         let order = self.net.route(self.from, to).ok_or_else(down)?;
         self.net.calls.fetch_add(1, Ordering::SeqCst);
         let delay = *self.net.delay.lock().unwrap();
+        let is_rest = |envelope: RequestEnvelope| matches!(envelope.request, Request::Rest(_));
+        let is_unreadable = *self.net.older.lock().unwrap() == Some(to)
+            && RequestEnvelope::read(&request).is_ok_and(is_rest);
+        let request = if is_unreadable { Vec::new() } else { request };
         let answered = async {
             let answer = order.handle(self.from, &request).await;
             if !delay.is_zero() {
