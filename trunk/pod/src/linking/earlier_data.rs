@@ -304,10 +304,14 @@ pub async fn given_back(pod: &Pod, identity: &Identity) -> Result<Option<Arc<Ide
 }
 
 /// The name of another identity with documents here, such as one that a removed device got back
-/// and went on with.
-pub fn beside(pod: &Pod, identity: &Identity) -> Option<String> {
-    let others =
-        pod.identities().into_iter().filter(|one| !one.hosted && one.id() != identity.id());
+/// and went on with. Of several it is the one that was `used_before`.
+pub fn beside(
+    pod: &Pod,
+    identity: &Identity,
+    used_before: Option<Arc<Identity>>,
+) -> Option<String> {
+    let all = used_before.into_iter().chain(pod.identities());
+    let others = all.filter(|one| !one.hosted && one.id() != identity.id());
     let has_documents =
         |one: &Arc<Identity>| totals::count(one.handle.index()).is_ok_and(|n| n > 0);
     let mut metas = others.filter(has_documents).filter_map(|one| one.home.meta().ok());

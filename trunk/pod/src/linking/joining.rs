@@ -222,6 +222,7 @@ async fn arrive(
     // Whoever asked may have gone away.
     let _ = told.send(JoinEvent::Joined { identity: joined.clone() }).await;
     identity.wake.notify_one();
+    let used_before = pod.current().ok();
     if !earlier_data::brings(&identity) {
         pod.choose(&identity.id())?;
     }
@@ -230,7 +231,7 @@ async fn arrive(
     // Whatever lacks sooner than that was written a moment ago.
     let incomplete = began.elapsed() >= FIRST_SYNC
         && !identity.handle.look(|replica, _| has_caught_up(replica)).await?;
-    let Earlier { adopted, apart, history_in, waits, left, outdated_kit } = earlier;
+    let Earlier { adopted, apart, mut history_in, waits, left, outdated_kit } = earlier;
     plan_voters(&identity).await;
     relink::bring_along(pod, &identity).await;
     if identity.handle.store.is_full() {
@@ -243,8 +244,9 @@ async fn arrive(
     let totals = block_in_place(|| Totals::of(&identity, &facts))?;
     let attachments_missing = block_in_place(|| totals.missing(identity.handle.index()))?;
     let is_untold = apart.is_none() && adopted == 0 && waits.is_none();
-    joined.name = tell_apart(pod, &identity).await?;
-    let apart = if is_untold { earlier_data::beside(pod, &identity) } else { apart };
+    let superseded = history_in.as_mut().filter(|_| apart.is_none());
+    joined.name = tell_apart(pod, &identity, superseded).await?;
+    let apart = if is_untold { earlier_data::beside(pod, &identity, used_before) } else { apart };
     Ok(JoinAnswer {
         attachments_missing,
         identity: joined,

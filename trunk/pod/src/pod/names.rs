@@ -29,8 +29,13 @@ pub fn spare_name(pod: &Pod, name: &str) -> Result<String, ApiError> {
 }
 
 /// Sees that an identity that was just joined has its name alone, and says which that is. One that
-/// was here keeps its own, for people mean it by that, unless it was never used.
-pub async fn tell_apart(pod: &Pod, joined: &Identity) -> Result<String, ApiError> {
+/// was here keeps its own, for people mean it by that, unless it was never used or is `superseded`:
+/// that is the name of one whose documents all came along, and is kept up to date.
+pub async fn tell_apart(
+    pod: &Pod,
+    joined: &Identity,
+    superseded: Option<&mut String>,
+) -> Result<String, ApiError> {
     let name = joined.home.meta()?.name;
     let is_namesake = |home: &IdentityHome| {
         home.dir() != joined.home.dir() && home.meta().is_ok_and(|meta| meta.name == name)
@@ -44,7 +49,12 @@ pub async fn tell_apart(pod: &Pod, joined: &Identity) -> Result<String, ApiError
         Err(_) => false,
     };
     let spare = spare_name(pod, &name)?;
-    if is_unused { &namesake } else { &joined.home }.change_meta(|meta| meta.name = spare)?;
+    let superseded = superseded.filter(|superseded| **superseded == name);
+    let renamed = if is_unused || superseded.is_some() { &namesake } else { &joined.home };
+    renamed.change_meta(|meta| meta.name.clone_from(&spare))?;
+    if let Some(superseded) = superseded {
+        *superseded = spare;
+    }
     Ok(joined.home.meta()?.name)
 }
 

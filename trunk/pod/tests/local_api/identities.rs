@@ -11,6 +11,7 @@ use rhizome_api::{
     DataGet, DeviceJoin, DeviceKind, DeviceLink, DeviceLost, Doctor, Empty, IdentityCreate,
     IdentityList, IdentityUse, PeerAdd, Problem,
 };
+use rhizome_block::Cid;
 use rhizome_pod::Home;
 use serde_json::json;
 use std::path::{Path, PathBuf};
@@ -94,6 +95,37 @@ async fn an_identity_that_was_never_used_leaves_its_name_to_the_one_that_is_join
     let (laptop, desk) = namesakes().await;
     assert_eq!(link(&laptop, &desk, "desk", DeviceKind::Desktop).await.identity.name, "Ana");
     assert_eq!(names(&desk).await, ["Ana", "Ana-2"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn so_does_one_whose_documents_were_all_written_anew() {
+    let ((laptop, desk), second) = (namesakes().await, TestPod::reachable(false).await);
+    // From the third on, newcomers do not administer, and cannot have their history adopted.
+    link(&laptop, &second, "second", DeviceKind::Laptop).await;
+    desk.set("diary/today", json!({})).await;
+    let joined = link(&laptop, &desk, "desk", DeviceKind::Desktop).await;
+    assert_eq!(
+        (joined.identity.name.as_str(), joined.history_in.as_deref()),
+        ("Ana", Some("Ana-2"))
+    );
+    choose(&desk, "Ana").await;
+    desk.set("diary/tomorrow", json!({})).await;
+    has(&laptop, "diary/tomorrow").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_stays_behind_is_said_of_the_identity_that_was_in_use() {
+    let (laptop, desk) = namesakes().await;
+    desk.set("diary/today", json!({})).await;
+    create_work(&desk).await;
+    desk.set("tasks/today", json!({})).await;
+    let all = desk.call::<IdentityList>(&Empty {}).await.unwrap().identities;
+    // Whoever goes through them all comes to the other one first.
+    let last = all.into_iter().max_by_key(|one| one.id.parse::<Cid>().unwrap()).unwrap();
+    choose(&desk, &last.name).await;
+    let unasked = JoinRequest { unasked: true, ..JoinRequest::default() };
+    let joined = link_while(&laptop, &desk, unasked, async {}).await.unwrap();
+    assert_eq!(joined.apart, Some(last.name));
 }
 
 #[tokio::test(flavor = "multi_thread")]
