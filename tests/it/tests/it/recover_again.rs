@@ -226,4 +226,6 @@ async fn a_rehearsal_asks_every_host_and_names_the_one_that_it_could_not() {
     cloud.start().await;
     let answer = rehearse().await.unwrap();
     assert!(answer.complete && answer.others[0].untested.is_some(), "{answer:?}");
+    let command = rhizome(&laptop.dir, &["recovery", "test"]).output().unwrap();
+    assert_eq!(command.status.code(), Some(9), "{command:?}");
 }

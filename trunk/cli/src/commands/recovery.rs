@@ -200,6 +200,10 @@ async fn rehearse(args: TestArgs, context: &Context) -> Result<Exit, ApiError> {
         context.next_steps(&[("rhizome status", "see whether they are on their way")]);
         return Ok(Exit::Partial);
     }
+    if answer.complete && answer.others.iter().any(|other| other.untested.is_some()) {
+        context.next_steps(&[("rhizome status", "see which copies you can count on")]);
+        return Ok(Exit::Partial);
+    }
     Ok(if answer.complete { Exit::Ok } else { Exit::Damaged })
 }
 

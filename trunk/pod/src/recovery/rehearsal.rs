@@ -50,7 +50,7 @@ pub async fn test(
     }
     let (mut tested, mut untested) = (Vec::new(), Vec::new());
     for addresses in hosts::known(&identity).await?.into_values() {
-        match test_host(pod, &identity, &kit, &addresses, &events).await? {
+        match test_host(pod, &identity, &kit, &addresses, &events).await {
             Ok(answer) => tested.push(answer),
             Err(why) => untested.push((addresses.into_iter().next().unwrap_or_default(), why)),
         }
@@ -88,15 +88,14 @@ fn more_telling(one: ApiError, other: ApiError) -> ApiError {
     if one.id == Problem::PEER_UNREACHABLE.id { other } else { one }
 }
 
-/// Rehearses with one host, at the first of its addresses that leads there. The inner error says why
-/// there was nothing to read.
+/// Rehearses with one host, at the first of its addresses that leads there.
 async fn test_host(
     pod: &Pod,
     identity: &Identity,
     kit: &RecoveryKit,
     addresses: &[String],
     events: &mpsc::Sender<TestEvent>,
-) -> Result<Result<TestAnswer, ApiError>, ApiError> {
+) -> Result<TestAnswer, ApiError> {
     let mut failure = ApiError::new(Problem::PEER_UNREACHABLE, "no address of it is known");
     for address in addresses {
         let started = Instant::now();
@@ -107,16 +106,11 @@ async fn test_host(
                 continue;
             }
         };
-        return match rehearse(identity, kit, reached, events).await {
-            Ok(answer) => {
-                let took_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
-                Ok(Ok(TestAnswer { took_ms, from: address.clone(), ..answer }))
-            }
-            Err(error) if error.id == Problem::NOT_FOUND.id => Ok(Err(error)),
-            Err(error) => Err(error),
-        };
+        let answer = rehearse(identity, kit, reached, events).await?;
+        let took_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
+        return Ok(TestAnswer { took_ms, from: address.clone(), ..answer });
     }
-    Ok(Err(failure))
+    Err(failure)
 }
 
 /// Notes on a device without the kit that the person has its words.

@@ -298,8 +298,13 @@ async fn a_tenant_that_a_newer_version_has_written_wants_an_update_and_no_repair
     ana.stop().await;
     ana.start().await;
     host.start().await;
-    let tried = ana.call::<PeerTest>(&TestRequest { peer: "cloud".to_owned() }).await.unwrap();
-    assert!(!tried.reachable && tried.steps.last().unwrap().what == "its copy", "{tried:?}");
+    // Ana's own link may stand for a moment, before the host has found out.
+    let fails = || async {
+        let tried = ana.call::<PeerTest>(&TestRequest { peer: "cloud".to_owned() }).await.unwrap();
+        (!tried.reachable).then_some(tried)
+    };
+    let tried = until("the test of the host fails", fails).await;
+    assert_eq!(tried.steps.last().unwrap().what, "its copy", "{tried:?}");
     assert_eq!(tenants(&host).await[0].action.as_deref(), Some("update rhizome on this device"));
 
     host.stop().await;

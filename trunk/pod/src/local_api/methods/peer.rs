@@ -23,6 +23,9 @@ use tokio::task::block_in_place;
 /// How long a device takes to find that its copy does not open.
 const OPENED_WITHIN: Duration = Duration::from_millis(500);
 
+/// How long one is given that has said so before: a busy one must not pass for mended.
+const REOPENED_WITHIN: Duration = Duration::from_secs(5);
+
 /// Adds a cloud peer.
 pub async fn add(pod: &Pod, request: AddRequest) -> Result<AddAnswer, ApiError> {
     /// Whoever tries again finds what the first try left.
@@ -64,6 +67,8 @@ struct Dial {
     name: String,
     seed: [u8; 32],
     expect: Expect,
+    /// How long it may take to say that its copy does not open, if it has one.
+    opened_within: Option<Duration>,
 }
 
 /// Tries to reach a peer, step by step.
@@ -87,7 +92,7 @@ pub async fn test(pod: &Pod, request: TestRequest) -> Result<TestAnswer, ApiErro
 fn stranger(pod: &Pod, text: &str) -> Option<Dial> {
     let Way { address, expect, .. } = crate::hosting::parse(text).ok()?;
     let (name, seed) = (HOST_NAME.to_owned(), *pod.inner.transport.secret());
-    Some(Dial { addresses: vec![address], name, seed, expect })
+    Some(Dial { addresses: vec![address], name, seed, expect, opened_within: None })
 }
 
 /// How long a question and its answer take, where any pod is: every one listens for new devices.
@@ -139,8 +144,8 @@ impl Trial {
     }
 
     /// A device whose copy does not open hangs up at once.
-    async fn copy(&mut self, link: &Link) {
-        let ended = tokio::time::timeout(2 * link.rtt() + OPENED_WITHIN, link.closed()).await;
+    async fn copy(&mut self, link: &Link, within: Duration) {
+        let ended = tokio::time::timeout(2 * link.rtt() + within, link.closed()).await;
         if ended.is_ok_and(|why| told_why(&why) == Some(Missed::unopened())) {
             self.step("its copy", false, Missed::unopened().why);
             self.answer.reachable = false;
@@ -173,11 +178,13 @@ impl Trial {
             true => self.step("address", false, format!("none of {} is known", member.name)),
             false => self.step("address", true, texts.join(", ")),
         }
+        let opened_within = if facts.is_unopened(member) { REOPENED_WITHIN } else { OPENED_WITHIN };
         Ok(Dial {
             addresses,
             name: server_name(&identity.id()),
             seed: *identity.home.keys()?.device.signing.secret(),
             expect: Expect::Key(member.id),
+            opened_within: Some(opened_within),
         })
     }
 
@@ -202,8 +209,8 @@ impl Trial {
                         self.step(format!("reach {socket}"), true, "it answers");
                         self.step("key", true, link.peer());
                         self.reached(link.rtt());
-                        if dial.name != HOST_NAME {
-                            self.copy(&link).await;
+                        if let Some(within) = dial.opened_within {
+                            self.copy(&link, within).await;
                         }
                         link.close(0, "only a test");
                         return;
