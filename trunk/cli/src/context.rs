@@ -4,6 +4,7 @@ use crate::arguments::Global;
 use crate::daemon;
 use crate::look::{ColorFacts, Look, Tone, clean_json, clean_line};
 use anstream::{AutoStream, ColorChoice};
+use rhizome_api::pod::PingAnswer;
 use rhizome_api::{ApiError, Envelope, Method, Problem, StreamLine};
 use rhizome_pod::{Client, Events, Next, usual_folder};
 use std::io::{ErrorKind, IsTerminal, Write};
@@ -163,12 +164,24 @@ impl Context {
         if self.verbose > 0 {
             self.say(&format!("pod {} of version {}", ping.pid, ping.version));
         }
-        if !ping.version.is_empty() && ping.version != env!("CARGO_PKG_VERSION") {
-            self.warn(&format!("the pod is of version {}; restart it: rhizome stop", ping.version));
-        } else if ping.replaced {
-            self.warn("rhizome was updated since the pod started; restart it: rhizome stop");
+        if self.staying.is_none() {
+            self.warn_if_outdated(&ping);
         }
         Ok(self.staying.clone().unwrap_or(client))
+    }
+
+    /// Says so if the pod runs another program than this one.
+    fn warn_if_outdated(&self, ping: &PingAnswer) {
+        let what = if !ping.version.is_empty() && ping.version != env!("CARGO_PKG_VERSION") {
+            format!("the pod is of version {}", ping.version)
+        } else if ping.replaced {
+            "rhizome was updated since the pod started".to_owned()
+        } else {
+            return;
+        };
+        // A host that is merely stopped stays off, for all its tenants.
+        let how = if rhizome_pod::is_host(&self.dir) { "its service" } else { "it: rhizome stop" };
+        self.warn(&format!("{what}; restart {how}"));
     }
 
     /// A client of the pod if one runs; none is started.

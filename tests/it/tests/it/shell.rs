@@ -230,7 +230,9 @@ fn a_closed_terminal_ends_a_pod_in_good_order_unless_it_is_to_stay() {
     let hang_up = r#""$RHIZOME" --dir pod run >/dev/null & pid=$!
         until r --no-start status >/dev/null; do kill -0 $pid || exit; sleep 0.05; done
         sleep 0.3; kill -HUP $pid"#;
-    assert_eq!(shell.says(&format!("r stop >/dev/null; {hang_up}; wait $pid; echo $?")), "0");
+    // The tests themselves may run under `nohup`, which their children inherit.
+    let ends = format!("env --default-signal=HUP {hang_up}; wait $pid; echo $?");
+    assert_eq!(shell.says(&format!("r stop >/dev/null; {ends}")), "0");
     let stays = format!("nohup {hang_up}; sleep 0.5; r --no-start status >/dev/null; echo $?");
     assert_eq!(shell.says(&format!("exec 2>&-; {stays}; r stop >/dev/null")), "0");
 }
@@ -242,6 +244,8 @@ fn whoever_has_updated_is_told_that_the_pod_is_still_the_old_one() {
     let old = r#"r stop >/dev/null; ln "$RHIZOME" mine || cp "$RHIZOME" mine; RHIZOME=./mine"#;
     assert_eq!(shell.says(&format!("{old}; {warned}")), "0");
     assert_eq!(shell.says(&format!("touch new; mv new mine; {warned}")), "1");
+    let of_host = shell.says("mkdir pod/hosting-index; r data ls 2>&1; rmdir pod/hosting-index");
+    assert!(of_host.contains("its service") && !of_host.contains("rhizome stop"), "{of_host}");
     assert_eq!(shell.says(&format!("r stop >/dev/null; {warned}")), "0");
 }
 

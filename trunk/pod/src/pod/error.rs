@@ -84,7 +84,7 @@ impl PodError {
 }
 
 /// What helps where a newer version has written the index that tenants share.
-const NEWER_INDEX: &str = "update rhizome; to stay with this version, stop it and delete \
+const NEWER_INDEX: &str = "update rhizome; to stay with this version, stop it and empty \
                            hosting-index: then some wait until all their devices were here";
 
 impl PodError {
