@@ -207,7 +207,7 @@ impl SledIndex {
     }
 }
 
-fn open_database(folder: &Path, config: &SledConfig) -> Result<sled::Db, IndexError> {
+pub(super) fn open_database(folder: &Path, config: &SledConfig) -> Result<sled::Db, IndexError> {
     let sled = sled::Config::default()
         .path(folder)
         .cache_capacity(config.cache_bytes)

@@ -7,6 +7,11 @@ use rhizome_log::{MemoryIndex, Visit, WriteBatch};
 use std::ops::Bound;
 use std::sync::{Arc, Condvar, Mutex};
 
+/// The database itself, once whoever had it before has let go.
+fn bare_sled(path: &std::path::Path) -> ::sled::Db {
+    super::sled::open_database(path, &SledConfig::default()).unwrap()
+}
+
 /// An index and what must outlive it, dropped in this order.
 struct Kept<I> {
     index: I,
@@ -159,12 +164,12 @@ fn readers_find_every_row_while_the_pages_around_it_are_split_and_joined() {
 fn rows_of_another_version_are_forgotten() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("index");
-    let database = ::sled::open(&path).unwrap();
+    let database = bare_sled(&path);
     database.insert(b"old", b"row").unwrap();
     database.open_tree(b"rows-1").unwrap().insert(b"old", b"row").unwrap();
     drop(database);
     drop(sled_in(&folder));
-    let database = ::sled::open(&path).unwrap();
+    let database = bare_sled(&path);
     assert!(database.is_empty());
     assert!(!database.tree_names().iter().any(|name| *name == *b"rows-1"));
     drop(database);
@@ -189,7 +194,7 @@ fn rows_are_carried_over_from_the_version_before_once() {
 fn rows_of_a_newer_version_are_left_as_they_are() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("index");
-    let newer = || ::sled::open(&path).unwrap().open_tree(b"rows-10").unwrap();
+    let newer = || bare_sled(&path).open_tree(b"rows-10").unwrap();
     newer().insert(b"row", b"new").unwrap();
     let opened = SledIndex::open(&path, &SledConfig::default(), CARRY);
     assert!(opened.is_err_and(|error| error.is_newer()));
