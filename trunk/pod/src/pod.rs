@@ -106,7 +106,7 @@ pub(crate) struct Inner {
     pub transport: SigningKeys,
     pub started_ms: u64,
     /// What it was started from, unless that is an app.
-    pub(crate) program: Option<Program>,
+    program: Option<Program>,
     /// The lock of its folder, as it was then.
     lock_id: Option<platform::FileId>,
     pub link: crate::linking::Desk,

@@ -112,20 +112,7 @@ fn facts(status: &StatusAnswer, look: &Look) -> String {
         let of = aside.devices.join(", ");
         fact("Set aside", &format!("{changes} of {of}, removed before: rhizome quarantine list"));
     }
-    for Linked { name, by, at_ms, removed, identity } in &status.linked {
-        let (by, when) = (by.as_deref().unwrap_or("the recovery kit"), ago(status.now_ms, *at_ms));
-        let gone = if *removed { ", and removed since" } else { "" };
-        let of = identity.as_ref().map(|identity| format!(" of {identity}")).unwrap_or_default();
-        fact("New device", &format!("{name}{of}, let in by {by} {when}{gone}"));
-    }
-    match status.linked.iter().filter(|one| !one.removed).collect::<Vec<_>>().as_slice() {
-        [] => {}
-        new if new.iter().any(|one| one.identity.is_some()) => {
-            fact("", "not you? rhizome identity use IDENTITY, then rhizome device lost NAME");
-        }
-        [one] => fact("", &format!("not you? rhizome device lost {}", word(&one.name))),
-        _ => fact("", "not you? rhizome device lost NAME"),
-    }
+    new_devices(status, &mut fact);
     let stored = &status.storage;
     fact(
         "Storage",
@@ -168,6 +155,24 @@ fn facts(status: &StatusAnswer, look: &Look) -> String {
         fact("Hosting", &format!("{identities}, {}{unserved}", bytes(hosting.bytes)));
     }
     out
+}
+
+/// Who was let in lately, and what to do if that was somebody else.
+fn new_devices(status: &StatusAnswer, fact: &mut impl FnMut(&str, &str)) {
+    for Linked { name, by, at_ms, removed, identity } in &status.linked {
+        let (by, when) = (by.as_deref().unwrap_or("the recovery kit"), ago(status.now_ms, *at_ms));
+        let gone = if *removed { ", and removed since" } else { "" };
+        let of = identity.as_ref().map(|identity| format!(" of {identity}")).unwrap_or_default();
+        fact("New device", &format!("{name}{of}, let in by {by} {when}{gone}"));
+    }
+    match status.linked.iter().filter(|one| !one.removed).collect::<Vec<_>>().as_slice() {
+        [] => {}
+        new if new.iter().any(|one| one.identity.is_some()) => {
+            fact("", "not you? rhizome identity use IDENTITY, then rhizome device lost NAME");
+        }
+        [one] => fact("", &format!("not you? rhizome device lost {}", word(&one.name))),
+        _ => fact("", "not you? rhizome device lost NAME"),
+    }
 }
 
 fn attachments(stored: &Storage) -> String {

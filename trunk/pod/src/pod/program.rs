@@ -23,3 +23,10 @@ impl Program {
         modified.is_ok_and(|modified| modified != self.modified)
     }
 }
+
+impl super::Pod {
+    /// Whether the program was updated since this pod started.
+    pub(crate) fn is_program_replaced(&self) -> bool {
+        self.inner.program.as_ref().is_some_and(Program::is_replaced)
+    }
+}

@@ -148,11 +148,7 @@ pub async fn lost(pod: &Pod, request: LostRequest) -> Result<LostAnswer, ApiErro
     if request.dry_run {
         return Ok(answer);
     }
-    if request.confirm.as_deref().map(str::trim) != Some(member.name.as_str()) {
-        let message = format!("the name typed is not `{}`", member.name);
-        let hint = format!("rhizome device lost {0} --confirm {0}", word(&member.name));
-        return Err(ApiError::new(Problem::NAME_DIFFERS, message).hint(hint));
-    }
+    check_typed_name(&request, &member)?;
     if !member.trusted {
         // Those that stay must be there in fact, to confirm that a cloud peer is gone.
         crate::peers::session::part_from_silent(pod, &identity, member.id).await;
@@ -179,6 +175,16 @@ pub async fn lost(pod: &Pod, request: LostRequest) -> Result<LostAnswer, ApiErro
     answer.done = true;
     answer.key_after = Some(key_name(&Facts::of(&identity).await?.epoch));
     Ok(answer)
+}
+
+/// A device is removed only by somebody who has typed its name.
+fn check_typed_name(request: &LostRequest, member: &Member) -> Result<(), ApiError> {
+    if request.confirm.as_deref().map(str::trim) != Some(member.name.as_str()) {
+        let message = format!("the name typed is not `{}`", member.name);
+        let hint = format!("rhizome device lost {0} --confirm {0}", word(&member.name));
+        return Err(ApiError::new(Problem::NAME_DIFFERS, message).hint(hint));
+    }
+    Ok(())
 }
 
 /// Waits a moment for the place of a removal; `facts` are of before it.

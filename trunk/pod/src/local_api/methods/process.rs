@@ -15,7 +15,7 @@ pub async fn ping(pod: &Pod) -> Result<PingAnswer, ApiError> {
         dir: pod.dir().display().to_string(),
         started_ms: pod.inner.started_ms,
         moved: pod.is_moved(),
-        replaced: pod.inner.program.as_ref().is_some_and(|program| program.is_replaced()),
+        replaced: pod.is_program_replaced(),
     })
 }
 
