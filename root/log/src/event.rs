@@ -90,7 +90,8 @@ pub enum EventError {
     },
 }
 
-/// What stands in front of an event, open to whoever stores it.
+/// What stands in front of an event, open to whoever stores it. Its fields are in the order of
+/// DAG-CBOR, so that nothing has to be sorted.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize, Deserialize)]
 pub struct Header {
     /// Kind.
@@ -105,10 +106,10 @@ pub struct Header {
     pub seq: u64,
     /// The event before it.
     pub prev: Option<EventId>,
-    /// The epoch whose secret seals it.
-    pub epoch: EpochId,
     /// The newest order its author had applied.
     pub seen: ChainPosition,
+    /// The epoch whose secret seals it.
+    pub epoch: EpochId,
     /// Bytes of the body.
     pub ct_len: u32,
     /// SHA2-256 of the body.
@@ -125,8 +126,8 @@ struct BoundHeader {
     log: LogId,
     seq: u64,
     prev: Option<EventId>,
-    epoch: EpochId,
     seen: ChainPosition,
+    epoch: EpochId,
 }
 
 /// Where an event stands and under which keys: the header before there is a body.

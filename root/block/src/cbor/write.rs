@@ -78,35 +78,6 @@ struct Writer {
     spare: Vec<u8>,
 }
 
-/// The first bytes of an item.
-struct Head {
-    bytes: [u8; 9],
-    length: usize,
-}
-
-impl Head {
-    fn new(major: u8, argument: u64) -> Self {
-        let mut bytes = [0; 9];
-        let mut put = |first: u8, argument: &[u8]| {
-            bytes[0] = major | first;
-            bytes[1..=argument.len()].copy_from_slice(argument);
-            1 + argument.len()
-        };
-        let length = match argument {
-            0..=23 => put(argument as u8, &[]),
-            24..=0xff => put(24, &[argument as u8]),
-            0x100..=0xffff => put(25, &(argument as u16).to_be_bytes()),
-            0x1_0000..=0xffff_ffff => put(26, &(argument as u32).to_be_bytes()),
-            _ => put(27, &argument.to_be_bytes()),
-        };
-        Self { bytes, length }
-    }
-
-    fn as_slice(&self) -> &[u8] {
-        &self.bytes[..self.length]
-    }
-}
-
 impl Writer {
     #[inline]
     fn head(&mut self, major: u8, argument: u64) {
@@ -116,8 +87,15 @@ impl Writer {
         }
     }
 
+    /// Each length is written by itself: copying a number of bytes that is not known costs a call.
     fn long_head(&mut self, major: u8, argument: u64) {
-        self.out.extend_from_slice(Head::new(major, argument).as_slice());
+        let [a, b, c, d, e, f, g, h] = argument.to_be_bytes();
+        match argument {
+            ..=0xff => self.out.extend_from_slice(&[major | 24, h]),
+            0x100..=0xffff => self.out.extend_from_slice(&[major | 25, g, h]),
+            0x1_0000..=0xffff_ffff => self.out.extend_from_slice(&[major | 26, e, f, g, h]),
+            _ => self.out.extend_from_slice(&[major | 27, a, b, c, d, e, f, g, h]),
+        }
     }
 
     #[inline]
@@ -204,9 +182,10 @@ impl Collect<'_> {
             self.writer.starts.truncate(self.first);
         }
         if self.count != self.expected {
-            let head = Head::new(self.major, self.count as u64);
-            let old = self.at..self.content;
-            self.writer.out.splice(old, head.as_slice().iter().copied());
+            let items = self.writer.out.split_off(self.content);
+            self.writer.out.truncate(self.at);
+            self.writer.head(self.major, self.count as u64);
+            self.writer.out.extend_from_slice(&items);
         }
         Ok(())
     }
@@ -243,6 +222,8 @@ macro_rules! fields {
             type Ok = ();
             type Error = Unwritable;
 
+            // Where it is called, the name is known.
+            #[inline]
             fn serialize_field<T: Serialize + ?Sized>(
                 &mut self,
                 name: &'static str,
