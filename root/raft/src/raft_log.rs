@@ -28,6 +28,8 @@ pub struct RaftBase {
 pub(crate) struct Held {
     pub(crate) entry: RaftEntry,
     pub(crate) end: ChainPosition,
+    /// Index of the last entry up to this one that set a membership, of those that were held.
+    members_index: Option<u64>,
 }
 
 /// The log of one generation.
@@ -119,7 +121,7 @@ impl RaftLog {
     pub(crate) fn push(&mut self, entry: RaftEntry) -> ChainPosition {
         assert_eq!(entry.at.index, self.next(), "openraft appends without holes");
         let end = self.after(self.end(), &entry.payload);
-        self.held.push_back(Held { entry, end });
+        self.hold(entry, end);
         end
     }
 
@@ -127,9 +129,17 @@ impl RaftLog {
     pub(crate) fn restore(&mut self, entry: RaftEntry, end: ChainPosition) -> bool {
         let next = entry.at.index == self.next();
         if next {
-            self.held.push_back(Held { entry, end });
+            self.hold(entry, end);
         }
         next
+    }
+
+    fn hold(&mut self, entry: RaftEntry, end: ChainPosition) {
+        let members_index = match entry.payload {
+            Payload::Members(_) => Some(entry.at.index),
+            _ => self.held.back().and_then(|before| before.members_index),
+        };
+        self.held.push_back(Held { entry, end, members_index });
     }
 
     /// Restores where memory begins.
@@ -207,16 +217,11 @@ impl RaftLog {
 
     /// The membership in force after `index`.
     pub(crate) fn members_before(&self, index: u64) -> Option<(LogAt, &Members)> {
-        let members = |held: &'_ Held| match &held.entry.payload {
-            Payload::Members(_) if held.entry.at.index <= index => Some(held.entry.at),
-            _ => None,
-        };
-        if let Some(at) = self.held.iter().rev().find_map(members) {
-            let held = self.get(at.index)?;
-            let Payload::Members(members) = &held.entry.payload else { return None };
-            return Some((at, members));
+        let last = self.get(index.min(self.next().saturating_sub(1)));
+        match last.and_then(|last| self.get(last.members_index?)).map(|held| &held.entry) {
+            Some(RaftEntry { at, payload: Payload::Members(members) }) => Some((*at, members)),
+            _ => self.base.as_ref().map(|base| (base.members_at, &base.members)),
         }
-        self.base.as_ref().map(|base| (base.members_at, &base.members))
     }
 
     /// The membership in force.

@@ -18,6 +18,19 @@ fn raft_log() -> RaftLog {
 }
 
 #[test]
+fn the_membership_at_an_index_is_the_last_one_before_it_that_was_not_cut_off() {
+    let mut log = raft_log();
+    let others = Members { configs: vec![[NodeId([2; 32])].into()], nodes: [].into() };
+    log.push(entry(1, 4, Payload::Members(others)));
+    log.push(bodies_entry(1, 5, &[4]));
+    let set_at = |log: &RaftLog, index| log.members_before(index).map(|(at, _)| at.index);
+    assert_eq!([0, 3, 4, 5, 9].map(|index| set_at(&log, index)), [0, 0, 4, 4, 4].map(Some));
+    log.truncate(4);
+    log.push(bodies_entry(2, 4, &[5]));
+    assert_eq!(set_at(&log, 9), Some(0));
+}
+
+#[test]
 fn only_bodies_move_the_order_and_the_chain_goes_on_from_the_former_generation() {
     let raft_log = raft_log();
     let ends: Vec<_> = raft_log.iter().map(|held| (held.end.g, held.end.i)).collect();
