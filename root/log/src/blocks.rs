@@ -77,4 +77,9 @@ pub enum ReadError {
 pub trait Blocks: Send + Sync {
     /// Reads the block `cid` at `place`.
     fn read(&self, location: BlockLocation, cid: &Cid) -> Result<Vec<u8>, ReadError>;
+
+    /// The same for each of several blocks, which a disk may read at once if they lie together.
+    fn read_each(&self, blocks: &[(BlockLocation, Cid)]) -> Vec<Result<Vec<u8>, ReadError>> {
+        blocks.iter().map(|(location, cid)| self.read(*location, cid)).collect()
+    }
 }

@@ -17,7 +17,7 @@ pub use compact::{CompactError, Compacted, Mended};
 pub(crate) use compact::{check_first, rewrite};
 pub(crate) use layout::{Layout, remove};
 pub use read::ReadError;
-pub(crate) use read::read;
+pub(crate) use read::{Span, read};
 use rhizome_block::planted::{Bug, planted};
 use scan::Scanned;
 pub use scan::{Damage, DamageKind, Report, SectionVisit, Torn};

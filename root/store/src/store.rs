@@ -5,7 +5,7 @@
 //! Segments are left to [`crate::Segments`]; which thread blocks is the caller's choice.
 
 use crate::segments::{
-    Base, Encoded, Layout, check_first, check_sizes, read, remove, rewrite, scan,
+    Base, Encoded, Layout, Span, check_first, check_sizes, read, remove, rewrite, scan,
 };
 use crate::{
     BlockLocation, CompactError, Compacted, Disk, Mark, Mended, OpenError, ReadError, Report,
@@ -311,6 +311,18 @@ impl rhizome_log::Blocks for Store {
                 rhizome_log::ReadError::Disk { cid: *cid, what: source.to_string() }
             }
         })
+    }
+
+    fn read_each(
+        &self,
+        blocks: &[(BlockLocation, Cid)],
+    ) -> Vec<Result<Vec<u8>, rhizome_log::ReadError>> {
+        let span = Span::read(&*self.shared.disk, blocks);
+        let read = |(location, cid): &(BlockLocation, Cid)| {
+            let whole = span.as_ref().and_then(|span| span.block(*location, cid));
+            whole.map_or_else(|| rhizome_log::Blocks::read(self, *location, cid), Ok)
+        };
+        blocks.iter().map(read).collect()
     }
 }
 

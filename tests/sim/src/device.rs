@@ -62,6 +62,10 @@ impl Blocks for SimJournal<'_> {
     fn read(&self, place: BlockLocation, cid: &Cid) -> Result<Vec<u8>, ReadError> {
         Blocks::read(self.0, place, cid)
     }
+
+    fn read_each(&self, blocks: &[(BlockLocation, Cid)]) -> Vec<Result<Vec<u8>, ReadError>> {
+        self.0.read_each(blocks)
+    }
 }
 
 impl Journal for SimJournal<'_> {

@@ -9,14 +9,15 @@ use crate::rows::{self, EntryRow, EventRow, space};
 use crate::stage::StagedEvent;
 use crate::write::BATCH_EVENTS_MAX;
 use rhizome_block::planted::{Bug, planted};
-use rhizome_block::{Cid, Codec};
+use rhizome_block::{Cid, decode_own};
 use rhizome_cluster::{Certificate, EntryBody};
 use rhizome_identity::DeviceId;
 use rhizome_log::{
-    BlockLocation, Event, Head, LogId, Payload, RUN_BYTES_MAX, RUN_EVENTS_MAX, Run, RunSignature,
+    BlockLocation, Event, Head, LogId, Payload, RUN_BYTES_MAX, RUN_EVENTS_MAX, ReadError, Run,
+    RunSignature,
 };
 use serde_bytes::ByteBuf;
-use std::ops::ControlFlow;
+use std::ops::{ControlFlow, RangeInclusive};
 
 /// A run ends at the first signature behind so many events, so that its receiver works on one while
 /// the next is read.
@@ -27,9 +28,9 @@ const EVENTS_PACKED: u64 = 1024;
 /// every half minute is to get on.
 pub(crate) const BYTES_SHIPPED: usize = 128 << 10;
 
-/// What the disk has of an event.
+/// What the disk has of a stretch of a log.
 enum Stored {
-    Whole(Box<Event>),
+    Whole(Vec<Event>),
     Damaged,
     Nowhere,
 }
@@ -74,21 +75,13 @@ impl Replica {
         let mut bytes = 0;
         let mut packed = None;
         for signature in signatures {
-            let mut next = after + events.len() as u64 + 1;
-            let mut stretch = Vec::new();
-            while next <= signature.head.seq {
-                let event = match self.recent.get(&(*log, next)) {
-                    Some(event) => event.clone(),
-                    None => match self.stored_event(access, log, next)? {
-                        Stored::Whole(event) => *event,
-                        Stored::Damaged => return Ok(finish(events, packed)),
-                        Stored::Nowhere => return Ok(None),
-                    },
-                };
-                bytes += event.body.len();
-                stretch.push(event);
-                next += 1;
-            }
+            let next = after + events.len() as u64 + 1;
+            let mut stretch = match self.stretch(access, log, next..=signature.head.seq)? {
+                Stored::Whole(stretch) => stretch,
+                Stored::Damaged => break,
+                Stored::Nowhere => return Ok(None),
+            };
+            bytes += stretch.iter().map(|event| event.body.len()).sum::<usize>();
             let count = events.len() + stretch.len();
             if packed.is_some() && (bytes > RUN_BYTES_MAX || count > RUN_EVENTS_MAX) {
                 break;
@@ -112,25 +105,35 @@ impl Replica {
         if self.logs.get(log).is_some_and(|state| seq <= state.row.floor) {
             return Ok(None);
         }
-        if let Some(event) = self.recent.get(&(*log, seq)) {
-            return Ok(Some(event.clone()));
-        }
-        Ok(match self.stored_event(access, log, seq)? {
-            Stored::Whole(event) => Some(*event),
+        Ok(match self.stretch(access, log, seq..=seq)? {
+            Stored::Whole(mut events) => events.pop(),
             Stored::Damaged | Stored::Nowhere => None,
         })
     }
 
-    fn stored_event(
+    fn stretch(
         &self,
         access: &Access<'_, '_>,
         log: &LogId,
-        seq: u64,
+        seqs: RangeInclusive<u64>,
     ) -> Result<Stored, ReplicaError> {
-        let row: Option<EventRow> = rows::get(access.index, &rows::event_key(log, seq))?;
-        let Some(row) = row else { return Ok(Stored::Nowhere) };
-        let event = self.read_event(access, &row)?;
-        Ok(event.map_or(Stored::Damaged, |event| Stored::Whole(Box::new(event))))
+        let recent = seqs.clone().map(|seq| self.recent.get(&(*log, seq)).cloned());
+        if let Some(events) = recent.collect() {
+            return Ok(Stored::Whole(events));
+        }
+        let (mut rows, mut has_gap) = (Vec::<EventRow>::new(), false);
+        for seq in seqs {
+            let Some(row) = rows::get(access.index, &rows::event_key(log, seq))? else {
+                has_gap = true;
+                break;
+            };
+            rows.push(row);
+        }
+        Ok(match read_events(access, &rows)? {
+            None => Stored::Damaged,
+            Some(_) if has_gap => Stored::Nowhere,
+            Some(events) => Stored::Whole(events),
+        })
     }
 
     /// Reads an event from disk; a damaged one is reported and not returned.
@@ -139,12 +142,7 @@ impl Replica {
         access: &Access<'_, '_>,
         row: &EventRow,
     ) -> Result<Option<Event>, ReplicaError> {
-        let Some(header) = read_or_report(access, row.header, &row.id.0)? else { return Ok(None) };
-        let Ok(parsed) = rhizome_log::read_header(&header) else { return Ok(None) };
-        let body = Cid::from_digest(Codec::Raw, parsed.ct_hash);
-        let Some(body) = read_or_report(access, row.body, &body)? else { return Ok(None) };
-        // Both were checked against their names as they were read.
-        Ok(Some(Event { id: row.id, header: parsed, header_bytes: header, body }))
+        Ok(read_events(access, std::slice::from_ref(row))?.and_then(|mut events| events.pop()))
     }
 
     /// Entries after `from` up to the last certificate within bounds and within one generation.
@@ -344,15 +342,41 @@ fn last_certificate(
     broken.map_or(Ok(last), |error| Err(error.into()))
 }
 
+/// Reads the headers of events, then the bodies that those name. `None`: one of them is damaged.
+fn read_events(
+    access: &Access<'_, '_>,
+    rows: &[EventRow],
+) -> Result<Option<Vec<Event>>, ReplicaError> {
+    let mut blocks: Vec<_> = rows.iter().map(|row| (row.header, row.id.0)).collect();
+    let mut events = Vec::with_capacity(rows.len());
+    for (row, read) in rows.iter().zip(access.blocks.read_each(&blocks)) {
+        let Some(header_bytes) = reported(read)? else { return Ok(None) };
+        // It has the name that it had when it was found to be canonical.
+        let Ok(header) = decode_own(&header_bytes) else { return Ok(None) };
+        events.push(Event { id: row.id, header, header_bytes, body: Vec::new() });
+    }
+    blocks.clear();
+    blocks.extend(rows.iter().zip(&events).map(|(row, event)| (row.body, event.body_cid())));
+    for (event, read) in events.iter_mut().zip(access.blocks.read_each(&blocks)) {
+        let Some(body) = reported(read)? else { return Ok(None) };
+        event.body = body;
+    }
+    Ok(Some(events))
+}
+
 /// Reads a block; a damaged one is logged, and `None` lets a peer's copy stand in.
 pub(crate) fn read_or_report(
     access: &Access<'_, '_>,
     location: BlockLocation,
     cid: &Cid,
 ) -> Result<Option<Vec<u8>>, ReplicaError> {
-    match access.blocks.read(location, cid) {
+    reported(access.blocks.read(location, cid))
+}
+
+fn reported(read: Result<Vec<u8>, ReadError>) -> Result<Option<Vec<u8>>, ReplicaError> {
+    match read {
         Ok(bytes) => Ok(Some(bytes)),
-        Err(rhizome_log::ReadError::Damaged { cid }) => {
+        Err(ReadError::Damaged { cid }) => {
             tracing::error!(%cid, "a block on this disk is damaged");
             Ok(None)
         }

@@ -1,9 +1,15 @@
-//! Reading one block, never without checking its hash.
+//! Reading blocks, never without checking their hashes.
 
 use super::car;
 use crate::{BlockLocation, Disk};
 use rhizome_block::{BLOCK_BYTES_READ_MAX, Cid};
 use std::io;
+
+/// Most bytes that are read at once for several blocks.
+const SPAN_BYTES_MAX: u64 = 4 << 20;
+
+/// So many bytes between two blocks are copied in about the time of another call of the system.
+const GAP_BYTES_MAX: u64 = 4 << 10;
 
 /// Why a block could not be read.
 #[derive(Debug, thiserror::Error)]
@@ -68,4 +74,34 @@ pub(crate) fn read(
     debug_assert!(expected.is_none_or(|expected| *expected == cid), "the name was checked");
     bytes.drain(..front);
     Ok(bytes)
+}
+
+/// Bytes of a segment that were read at once, for the blocks that lie in them.
+pub(crate) struct Span {
+    first: BlockLocation,
+    bytes: Vec<u8>,
+}
+
+impl Span {
+    /// Reads from the first of several blocks to the last, if that pays and the disk allows it.
+    pub(crate) fn read(disk: &dyn Disk, blocks: &[(BlockLocation, Cid)]) -> Option<Self> {
+        let [(first, _), .., (last, _)] = *blocks else { return None };
+        let len = last.offset.checked_sub(first.offset)?.saturating_add(last.bytes.into());
+        let worth: u64 = blocks.iter().map(|(at, _)| u64::from(at.bytes) + GAP_BYTES_MAX).sum();
+        if first.segment != last.segment || len > worth.min(SPAN_BYTES_MAX) {
+            return None;
+        }
+        let (name, mut bytes) = (car::segment_name(first.segment), vec![0; len as usize]);
+        let count = disk.read_at(&name, first.offset, &mut bytes).ok()?;
+        metrics::counter!("rhizome_store_read_bytes_total").increment(count as u64);
+        bytes.truncate(count);
+        Some(Self { first, bytes })
+    }
+
+    /// A block that lies in it and is whole. What is wrong with any other, [`read`] tells.
+    pub(crate) fn block(&self, location: BlockLocation, cid: &Cid) -> Option<Vec<u8>> {
+        let start = usize::try_from(location.offset.checked_sub(self.first.offset)?).ok()?;
+        let bytes = self.bytes.get(start..)?.get(..location.bytes as usize)?;
+        (location.segment == self.first.segment && cid.names(bytes)).then(|| bytes.to_vec())
+    }
 }

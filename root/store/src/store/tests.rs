@@ -182,6 +182,32 @@ fn a_visit_begins_at_its_mark_and_ends_at_the_end() {
 }
 
 #[test]
+fn blocks_that_are_read_together_are_each_checked() {
+    let memory = MemoryDisk::default();
+    let store = open(Arc::new(memory.clone()));
+    let found = [1, 2, 3, 4].map(|n| append(&store, vec![n; 50]).unwrap());
+    let blocks = found.each_ref().map(|one| (one.location, one.cid));
+    let first_bytes = |blocks: &[(BlockLocation, Cid)]| -> Vec<Option<u8>> {
+        let each = rhizome_log::Blocks::read_each(&store, blocks).into_iter();
+        each.map(|read| read.ok().map(|bytes| bytes[0])).collect()
+    };
+    let span = Span::read(&memory, &blocks).unwrap();
+    for one in &found {
+        assert_eq!(span.block(one.location, &one.cid).as_ref(), Some(&one.bytes));
+    }
+    // A good copy lies behind its neighbours, anywhere.
+    assert_eq!(first_bytes(&[blocks[1], blocks[3], blocks[0], blocks[2]]), [2, 4, 1, 3].map(Some));
+    assert!(!store.met_damage());
+
+    memory.rot("00000001.car", |bytes| {
+        bytes[found[1].location.offset as usize + 7] ^= 1;
+        bytes.truncate(found[3].location.offset as usize + 49);
+    });
+    assert_eq!(first_bytes(&blocks), [Some(1), None, Some(3), None]);
+    assert!(store.met_damage());
+}
+
+#[test]
 fn a_repaired_block_is_found_at_its_newer_place() {
     let memory = MemoryDisk::default();
     let store = open(Arc::new(memory.clone()));

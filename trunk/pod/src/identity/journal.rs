@@ -72,15 +72,22 @@ impl Segments {
     pub const fn store(&self) -> &Store {
         &self.store
     }
-}
 
-impl Blocks for Segments {
-    fn read(&self, place: BlockLocation, cid: &Cid) -> Result<Vec<u8>, ReadError> {
-        let read = Blocks::read(&self.store, place, cid);
+    fn noting_damage(&self, read: Result<Vec<u8>, ReadError>) -> Result<Vec<u8>, ReadError> {
         if let Err(ReadError::Damaged { .. }) = read {
             self.damaged.store(true, Ordering::Relaxed);
         }
         read
+    }
+}
+
+impl Blocks for Segments {
+    fn read(&self, place: BlockLocation, cid: &Cid) -> Result<Vec<u8>, ReadError> {
+        self.noting_damage(Blocks::read(&self.store, place, cid))
+    }
+
+    fn read_each(&self, blocks: &[(BlockLocation, Cid)]) -> Vec<Result<Vec<u8>, ReadError>> {
+        self.store.read_each(blocks).into_iter().map(|read| self.noting_damage(read)).collect()
     }
 }
 
