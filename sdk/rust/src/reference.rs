@@ -136,7 +136,7 @@ impl<T> DocumentRef<T> {
     ) -> Result<Mutation, Error> {
         let paths = fields.iter().map(|field| FieldPath::parse(field));
         let merge = Merge::Fields(paths.collect::<Result<_, _>>()?);
-        let op = Op::Set { value: fields_of(value)?, merge, ops: Vec::new() };
+        let op = Op::Set { value: fields_of(value)?.into(), merge, ops: Vec::new() };
         Ok(Mutation::new(self.path.clone(), op))
     }
 

@@ -56,7 +56,7 @@ impl Book {
         let one = FieldOp::Increment(rhizome_schema::Number::Int(1));
         let count = Mutation {
             op: rhizome_doc::Op::Set {
-                value: Fields::new(),
+                value: Fields::new().into(),
                 merge: rhizome_doc::Merge::All,
                 ops: vec![(field("count"), one)],
             },

@@ -3,7 +3,6 @@
 use crate::record::Record;
 use rhizome_log::Position;
 use rhizome_schema::{DocPath, Fields};
-use rustc_hash::FxHashMap;
 use std::sync::Arc;
 
 /// A document that exists.
@@ -70,30 +69,5 @@ impl Change {
     #[must_use]
     pub const fn new(path: DocPath, before: Option<Arc<Doc>>, after: Option<Arc<Doc>>) -> Self {
         Self { path, before, after, is_compactable: false }
-    }
-}
-
-/// What changed in one call, each document once: a thousand small edits of a large one would
-/// otherwise keep a thousand versions of it.
-#[derive(Default)]
-pub(crate) struct Changes {
-    all: Vec<Change>,
-    places: FxHashMap<DocPath, usize>,
-}
-
-impl Changes {
-    /// Adds one that begins where the last of its document ended.
-    pub(crate) fn add(&mut self, change: Change) {
-        let place = *self.places.entry(change.path.clone()).or_insert(self.all.len());
-        match self.all.get_mut(place) {
-            Some(known) => *known = Change { before: known.before.take(), ..change },
-            None => self.all.push(change),
-        }
-    }
-
-    /// Those that left something else than there was.
-    pub(crate) fn into_vec(mut self) -> Vec<Change> {
-        self.all.retain(|change| change.before != change.after);
-        self.all
     }
 }

@@ -78,7 +78,7 @@ impl Mutation {
             Merge::Fields(mask) => Merge::Fields(masked(mask, &value, &mut ops)?),
             merge => merge,
         };
-        Ok(Self::new(path, Op::Set { value, merge, ops }))
+        Ok(Self::new(path, Op::Set { value: value.into(), merge, ops }))
     }
 
     /// Changes fields of a document that exists.

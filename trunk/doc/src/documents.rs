@@ -12,12 +12,18 @@
 //!
 //! So the state is a function of the committed prefix and the set of pending events, whatever the
 //! order of arrival. Queries are [`crate::query`]'s, hashes and snapshots [`crate::state`]'s.
+//!
+//! In this folder:
+//!
+//! - `typing`: edits of one text that arrive together
+//! - `write_back`: the documents that a call works on, until it ends
 
 mod typing;
+mod write_back;
 
-use crate::change::{Change, Changes, Doc};
+use crate::change::{Change, Doc};
 use crate::event_rows::{HistoryEntry, Outcome, OutcomeKind, Past, Stored, touched};
-use crate::field_index::{self, FieldIndex};
+use crate::field_index::FieldIndex;
 use crate::fold::{Horizons, Records, Refusal, apply_batch};
 use crate::index_damage::DamageHandler;
 use crate::keys::{self, Keys};
@@ -26,7 +32,6 @@ use crate::mutation::{Batch, BatchError};
 use crate::record::Record;
 use crate::refold::Stale;
 use crate::scope::Scope;
-use crate::shared;
 use crate::stamp::{Knows, Stamp, Writer};
 use crate::transaction::writer_of;
 use rhizome_block::planted::{Bug, planted};
@@ -160,8 +165,7 @@ impl Documents {
                 Delivery::Pending(_) | Delivery::Effective { .. } => {}
             }
         }
-        work.refold()?;
-        Ok(work.changes.into_vec())
+        work.finish()
     }
 
     /// Checks a batch that is about to be written: its form, and whether the documents as seen
@@ -179,11 +183,11 @@ impl Documents {
     fn allow(&self, overlay: &Overlay<'_>, batch: &Batch) -> Result<(), WriteError> {
         let mut records = Records::new();
         for (path, _) in touched(batch) {
-            let mut record = load(overlay, &self.keys.view(&path))?;
-            if batch.terms.is_some() && record.pending > 0 {
+            let record = match batch.terms {
                 // A transaction has read, and meets, what is committed.
-                record = load(overlay, &self.keys.committed(&path))?;
-            }
+                Some(_) => load_committed(overlay, &self.keys, &path)?,
+                None => load(overlay, &self.keys.view(&path))?,
+            };
             records.insert(path, record);
         }
         Self::preview(&mut records, batch, 0)?;
@@ -352,6 +356,16 @@ pub(crate) fn load(overlay: &Overlay<'_>, key: &[u8]) -> Result<Record, Document
     }
 }
 
+/// The record of a document without what is pending.
+pub(crate) fn load_committed(
+    overlay: &Overlay<'_>,
+    keys: &Keys,
+    path: &DocPath,
+) -> Result<Record, DocumentError> {
+    let view = load(overlay, &keys.view(path))?;
+    if view.pending == 0 { Ok(view) } else { load(overlay, &keys.committed(path)) }
+}
+
 /// One call of [`Documents::deliver`] under way.
 pub(crate) struct Work<'a, 'b> {
     pub(crate) keys: &'a Keys,
@@ -365,38 +379,21 @@ pub(crate) struct Work<'a, 'b> {
     /// The pending event that was read last.
     looked_at: Option<(LogId, u64, Option<Stored>)>,
     horizons: Horizons,
-    pub(crate) changes: Changes,
+    cache: write_back::Cache,
 }
 
 impl<'a, 'b> Work<'a, 'b> {
     pub(crate) fn new(keys: &'a Keys, overlay: &'a mut Overlay<'b>) -> Self {
-        let (indexes, queues) = (FxHashMap::default(), FxHashMap::default());
-        let (stale, looked_at, changes) = (Stale::new(), None, Changes::default());
         Self {
             keys,
             overlay,
-            indexes,
-            queues,
-            stale,
-            looked_at,
+            indexes: FxHashMap::default(),
+            queues: FxHashMap::default(),
+            stale: Stale::new(),
+            looked_at: None,
             horizons: Horizons::default(),
-            changes,
+            cache: write_back::Cache::default(),
         }
-    }
-
-    pub(crate) fn view(&self, path: &DocPath) -> Result<Record, DocumentError> {
-        load(self.overlay, &self.keys.view(path))
-    }
-
-    /// The committed record beneath `view`.
-    pub(crate) fn committed(&self, path: &DocPath, view: &Record) -> Result<Record, DocumentError> {
-        if let Some(Some(moved)) = self.stale.get(path) {
-            return Ok(moved.clone());
-        }
-        if view.pending == 0 {
-            return Ok(view.clone());
-        }
-        load(self.overlay, &self.keys.committed(path))
     }
 
     pub(crate) fn event(&self, log: &LogId, seq: u64) -> Result<Option<Stored>, DocumentError> {
@@ -478,16 +475,13 @@ impl<'a, 'b> Work<'a, 'b> {
             self.outdate(&stored);
             return Ok(());
         }
-        let before = records.clone();
         if let Err(refusal) = apply_batch(&mut records, &batch, stored.writer()) {
             self.note(&stored, None, refusal.to_string(), OutcomeKind::Refused);
         }
         for (path, mut after) in records {
             after.pending += 1;
             after.pending_last = Some(stamp);
-            let before = &before[&path];
-            let committed = (before.pending == 0).then_some(before);
-            self.store(&path, before, committed, &after)?;
+            self.store(&path, after, None)?;
         }
         Ok(())
     }
@@ -525,22 +519,19 @@ impl<'a, 'b> Work<'a, 'b> {
         let mut calm = true;
         for (path, _) in &stored.docs {
             let view = self.view(path)?;
-            calm &= view.pending == 0 && !self.stale.contains_key(path);
-            records.insert(path.clone(), self.committed(path, &view)?);
+            let is_committed = view.pending == 0 && !self.stale.contains_key(path);
+            records.insert(path.clone(), if is_committed { view } else { self.committed(path)? });
+            calm &= is_committed;
         }
-        let before = calm.then(|| records.clone());
         if !self.advance(&mut records, stored, batch, at)? {
+            self.cache.evict_clean();
             return Ok(());
         }
-        match before {
-            Some(before) => records
-                .iter()
-                .try_for_each(|(path, after)| self.store(path, &before[path], None, after)),
-            None => {
-                self.move_beneath(records);
-                Ok(())
-            }
+        if !calm {
+            self.move_beneath(records);
+            return Ok(());
         }
+        records.into_iter().try_for_each(|(path, after)| self.store(&path, after, None))
     }
 
     /// The views of an event's documents must be folded anew.
@@ -637,8 +628,8 @@ impl<'a, 'b> Work<'a, 'b> {
         }
         let batch = self.body_of(&event)?;
         let mut records = Records::new();
-        for (path, view) in &views {
-            records.insert(path.clone(), self.committed(path, view)?);
+        for path in views.keys() {
+            records.insert(path.clone(), self.committed(path)?);
         }
         if self.advance(&mut records, &event, &batch, at)? && outcome.is_some() {
             self.overlay.remove(outcome_key);
@@ -647,17 +638,28 @@ impl<'a, 'b> Work<'a, 'b> {
             self.move_beneath(records);
             return Ok(());
         }
-        for (path, before) in views {
-            let committed = &records[&path];
-            let Record { changes, at, last, .. } = *committed;
-            let mut after = Record { changes, at, last, ..before.clone() };
-            after.pending -= 1;
-            if after.pending == 0 {
-                after = committed.clone();
-            }
-            self.store(&path, &before, Some(committed), &after)?;
+        for ((path, view), committed) in views.into_iter().zip(records.into_values()) {
+            self.store_settled(&path, view, committed, 1)?;
         }
         Ok(())
+    }
+
+    /// Stores a document of which so many of the first pending events are `committed` now. Its
+    /// view has them already.
+    fn store_settled(
+        &mut self,
+        path: &DocPath,
+        view: Record,
+        committed: Record,
+        settled: u64,
+    ) -> Result<(), DocumentError> {
+        let Record { changes, at, last, .. } = committed;
+        match view.pending - settled {
+            0 => self.store(path, committed, None),
+            pending => {
+                self.store(path, Record { changes, at, last, pending, ..view }, Some(committed))
+            }
+        }
     }
 
     /// The event was all that was pending on its documents, and applied: the views are what the
@@ -669,9 +671,8 @@ impl<'a, 'b> Work<'a, 'b> {
         at: Position,
     ) -> Result<(), DocumentError> {
         self.remember(event, at, &views);
-        for (path, before) in views {
-            let after = before.clone().without_pending().changed_by(event, at);
-            self.store(&path, &before, None, &after)?;
+        for (path, view) in views {
+            self.store(&path, view.without_pending().changed_by(event, at), None)?;
         }
         Ok(())
     }
@@ -694,57 +695,6 @@ impl<'a, 'b> Work<'a, 'b> {
     pub(crate) fn body_of(&self, event: &Stored) -> Result<Batch, DocumentError> {
         let wrong = |_| damaged("pending event")(BinaryError { what: "body" });
         Batch::from_body(&event.body).map_err(wrong)
-    }
-
-    /// Writes a document that was `before` and is `after`; `committed` is given if the committed
-    /// record beneath it changed or is not stored on its own yet.
-    pub(crate) fn store(
-        &mut self,
-        path: &DocPath,
-        before: &Record,
-        committed: Option<&Record>,
-        after: &Record,
-    ) -> Result<(), DocumentError> {
-        if before == after && committed.is_none() {
-            return Ok(());
-        }
-        let nothing = Record::default();
-        if *after == nothing {
-            self.overlay.remove(self.keys.view(path));
-        } else {
-            self.overlay.put(self.keys.view(path), after.to_bytes());
-        }
-        match committed {
-            Some(committed) if after.pending > 0 && *committed != nothing => {
-                self.overlay.put(self.keys.committed(path), committed.to_bytes());
-            }
-            _ if before.pending > 0 && after.pending == 0 => {
-                self.overlay.remove(self.keys.committed(path));
-            }
-            _ => {}
-        }
-        let (old, new) = (before.value.as_deref(), after.value.as_deref());
-        for scope in Scope::both(path) {
-            let indexes = self.indexes_of(&scope)?;
-            field_index::update(self.keys, self.overlay, (&scope, &indexes), path, old, new);
-        }
-        self.changes.add(Change {
-            path: path.clone(),
-            before: Doc::of(path, before),
-            after: Doc::of(path, after),
-            is_compactable: after.shared.values().any(|stored| shared::is_loose(stored)),
-        });
-        Ok(())
-    }
-
-    fn indexes_of(&mut self, scope: &Scope) -> Result<Arc<Vec<FieldIndex>>, DocumentError> {
-        if let Some(known) = self.indexes.get(scope) {
-            return Ok(Arc::clone(known));
-        }
-        let bytes = self.overlay.get(&field_index::registry_key(self.keys, scope))?;
-        let indexes = Arc::new(field_index::read_registry(bytes.as_deref())?);
-        self.indexes.insert(scope.clone(), Arc::clone(&indexes));
-        Ok(indexes)
     }
 }
 

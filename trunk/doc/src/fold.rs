@@ -134,13 +134,14 @@ pub(crate) fn apply_batch(
     batch: &Batch,
     writer: Writer<'_>,
 ) -> Result<(), Refusal> {
-    let mut backup: BTreeMap<&DocPath, Record> = BTreeMap::new();
+    // Boxed, or a map of one would take the room of eleven.
+    let mut backup: BTreeMap<&DocPath, Box<Record>> = BTreeMap::new();
     for mutation in &batch.ops {
         let record = records.get_mut(&mutation.path).expect("callers load what a batch names");
-        backup.entry(&mutation.path).or_insert_with(|| record.clone());
+        backup.entry(&mutation.path).or_insert_with(|| Box::new(record.clone()));
         if let Err(refusal) = apply(record, mutation, writer) {
             for (path, before) in backup {
-                records.insert(path.clone(), before);
+                records.insert(path.clone(), *before);
             }
             return Err(refusal);
         }
@@ -314,7 +315,7 @@ struct Fold<'a> {
 
 impl Fold<'_> {
     /// Set without merge, or delete.
-    fn root(&mut self, record: &mut Record, new: Option<&Fields>) {
+    fn root(&mut self, record: &mut Record, new: Option<&Arc<Fields>>) {
         self.settle(record, &[]);
         let tree = &mut record.stamps;
         let plain = tree.below.is_empty()
@@ -322,11 +323,11 @@ impl Fold<'_> {
         if plain {
             let forgets = new.is_none() && planted(Bug::TombstoneForgotten);
             tree.own = Some(self.writer.stamp).filter(|_| !forgets);
-            record.value = new.cloned().map(Arc::new);
+            record.value = new.cloned();
             return;
         }
         let current = take_value(record);
-        let new = new.cloned().map(Value::Map);
+        let new = new.map(|fields| Value::Map(Fields::clone(fields)));
         let result = self.lay(&mut record.stamps, None, current, new, true);
         put_value(record, result);
     }

@@ -10,6 +10,7 @@ use rhizome_schema::{
     ValueError,
 };
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
 
 kind!(
     /// `k` of a batch.
@@ -75,8 +76,8 @@ pub struct Mutation {
 pub enum Op {
     /// Writes fields, and creates the document if need be.
     Set {
-        /// The fields.
-        value: Fields,
+        /// The fields. A document that is set whole shares them.
+        value: Arc<Fields>,
         /// What happens to fields that are not named.
         merge: Merge,
         /// Operations on fields, applied after the fields are written.
@@ -279,13 +280,13 @@ impl Mutation {
     /// Replaces the document.
     #[must_use]
     pub fn set(path: DocPath, value: Fields) -> Self {
-        Self::new(path, Op::Set { value, merge: Merge::None, ops: Vec::new() })
+        Self::new(path, Op::Set { value: value.into(), merge: Merge::None, ops: Vec::new() })
     }
 
     /// Merges fields into the document.
     #[must_use]
     pub fn merge(path: DocPath, value: Fields) -> Self {
-        Self::new(path, Op::Set { value, merge: Merge::All, ops: Vec::new() })
+        Self::new(path, Op::Set { value: value.into(), merge: Merge::All, ops: Vec::new() })
     }
 
     /// Changes fields of a document that exists.

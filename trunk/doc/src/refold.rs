@@ -55,7 +55,7 @@ impl Work<'_, '_> {
             let (records, verdicts) = self.fold(&refold)?;
             self.stale = refold.left_out(&verdicts);
             if self.stale.is_empty() {
-                return self.write(&refold, &records, verdicts);
+                return self.write(refold, records, verdicts);
             }
         }
         Ok(())
@@ -80,10 +80,10 @@ impl Work<'_, '_> {
                 refold.events.insert(stamp, Waiting { event, refused });
             }
             let before = self.view(&path)?;
-            let is_moved = moved.is_some() || before.pending == 0;
+            let is_moved = moved.is_some();
             let committed = match moved {
                 Some(committed) => committed,
-                None => self.committed(&path, &before)?,
+                None => self.committed(&path)?,
             };
             refold.docs.insert(path, Refolded { before, committed, moved: is_moved });
         }
@@ -127,8 +127,8 @@ impl Work<'_, '_> {
     /// Writes the documents, and why batches were refused.
     fn write(
         &mut self,
-        refold: &Refold,
-        records: &Records,
+        refold: Refold,
+        records: Records,
         verdicts: Verdicts,
     ) -> Result<(), DocumentError> {
         for (stamp, verdict) in verdicts {
@@ -139,9 +139,10 @@ impl Work<'_, '_> {
                 Ok(()) => {}
             }
         }
-        for (path, doc) in &refold.docs {
-            let committed = doc.moved.then_some(&doc.committed);
-            self.store(path, &doc.before, committed, &records[path])?;
+        for (doc, (path, view)) in refold.docs.into_values().zip(records) {
+            if doc.moved || doc.before != view {
+                self.store(&path, view, doc.moved.then_some(doc.committed))?;
+            }
         }
         Ok(())
     }

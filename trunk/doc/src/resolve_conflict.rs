@@ -59,7 +59,7 @@ fn write_fields<'f>(
         Some((FieldPath::new(field.to_vec()).ok()?, op))
     });
     let (value, merge, ops) = (Fields::new(), Merge::All, ops.collect::<Option<_>>()?);
-    Some(Mutation::new(path.clone(), Op::Set { value, merge, ops }))
+    Some(Mutation::new(path.clone(), Op::Set { value: value.into(), merge, ops }))
 }
 
 #[cfg(test)]

@@ -183,8 +183,7 @@ impl Documents {
         }
         let mut work = Work::new(&self.keys, overlay);
         work.stale.insert(path, Some(record));
-        work.refold()?;
-        Ok(work.changes.into_vec())
+        work.finish()
     }
 
     /// Compares every field index with what the documents say it should hold.

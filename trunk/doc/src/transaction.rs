@@ -4,7 +4,7 @@
 //! takes effect if all it had read is as it was. What it writes never yields to an edit that is
 //! later by the clock: whoever made that had not known it, and the order says who was first.
 
-use crate::documents::{DocumentError, Documents, Work, load};
+use crate::documents::{DocumentError, Documents, Work, load_committed};
 use crate::event_rows::{Stored, touched};
 use crate::fold::{Records, Refusal};
 use crate::mutation::{Batch, Terms};
@@ -21,10 +21,7 @@ impl Documents {
         reads: &[(DocPath, Option<Position>)],
     ) -> Result<Result<(), Refusal>, DocumentError> {
         for (path, read) in reads {
-            let mut record = load(overlay, &self.keys.view(path))?;
-            if record.pending > 0 {
-                record = load(overlay, &self.keys.committed(path))?;
-            }
+            let record = load_committed(overlay, &self.keys, path)?;
             if record.value.as_ref().and(record.at) != *read {
                 return Ok(Err(Refusal::Changed { path: path.clone() }));
             }
@@ -51,7 +48,7 @@ impl Work<'_, '_> {
             return Ok(Err(Refusal::Late));
         }
         for (path, read) in &terms.reads {
-            let committed = self.committed(path, &self.view(path)?)?;
+            let committed = self.committed(path)?;
             let now = committed.value.as_ref().and(committed.at);
             if now != *read {
                 return Ok(Err(Refusal::Changed { path: path.clone() }));

@@ -210,7 +210,7 @@ impl Past {
         let field = FieldPath::new(conflict.field.clone());
         let ops =
             vec![(field.map_err(|error| api_error::invalid(&error))?, FieldOp::Assign(value))];
-        let op = Op::Set { value: Arc::unwrap_or_clone(seen), merge: Merge::None, ops };
+        let op = Op::Set { value: seen, merge: Merge::None, ops };
         Ok(Mutation::new(self.path.clone(), op))
     }
 
@@ -309,7 +309,7 @@ mod tests {
     fn change((author, seq): (u8, u64), ms: u64, knows: u64, op: FieldOp) -> OpenEvent {
         let log = |author| LogId::from_bytes(&[author; 52]);
         let ops = vec![("t".parse().unwrap(), op)];
-        let op = Op::Set { value: Fields::new(), merge: Merge::All, ops };
+        let op = Op::Set { value: Fields::new().into(), merge: Merge::All, ops };
         let body = Batch::new(vec![Mutation::new(path(), op)]).to_body().unwrap();
         OpenEvent {
             id: EventId(Cid::of(Codec::DagCbor, &ms.to_be_bytes())),

@@ -107,7 +107,7 @@ impl Refused {
 fn again(mutation: &Mutation) -> Mutation {
     let op = match &mutation.op {
         Op::Update(ops) => {
-            Op::Set { value: Fields::default(), merge: Merge::All, ops: ops.clone() }
+            Op::Set { value: Fields::new().into(), merge: Merge::All, ops: ops.clone() }
         }
         op => op.clone(),
     };
@@ -117,7 +117,7 @@ fn again(mutation: &Mutation) -> Mutation {
 impl Left {
     /// The write that leaves a document as it is, and says that this is known.
     pub(crate) fn kept(&self, exists: bool) -> Mutation {
-        let nothing = Op::Set { value: Fields::default(), merge: Merge::All, ops: Vec::new() };
+        let nothing = Op::Set { value: Fields::new().into(), merge: Merge::All, ops: Vec::new() };
         let op = if exists { nothing } else { Op::Delete };
         Mutation { path: self.path.clone(), exists: None, op }
     }

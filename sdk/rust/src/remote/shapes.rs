@@ -145,7 +145,8 @@ fn write(mutation: Mutation) -> Write {
         Op::Set { value, .. } if mutation.exists == Some(false) => {
             Write::Create { path, fields: fields_json(&value) }
         }
-        Op::Set { mut value, merge, ops } => {
+        Op::Set { value, merge, ops } => {
+            let mut value = Arc::unwrap_or_clone(value);
             debug_assert!(ops.is_empty(), "operations of a set would be lost");
             if let Merge::Fields(fields) = &merge {
                 fields.iter().for_each(|field| make_way(&mut value, field.names()));

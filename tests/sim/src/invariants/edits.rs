@@ -11,6 +11,7 @@ use rhizome_log::{Clock, Dep, LogId};
 use rhizome_replica::{Access, Replica};
 use rhizome_schema::{DocPath, Fields, Value};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 type Event = (LogId, u64);
 
@@ -111,9 +112,11 @@ fn note(edits: &mut BTreeMap<DocPath, Edits>, stamp: Stamp, event: &Opened) {
         let edits = edits.entry(mutation.path).or_default();
         match mutation.op {
             Op::Delete => edits.all(stamp, None),
-            Op::Set { value, merge: Merge::None, .. } => edits.all(stamp, Some(value)),
+            Op::Set { value, merge: Merge::None, .. } => {
+                edits.all(stamp, Some(Arc::unwrap_or_clone(value)));
+            }
             Op::Set { value, .. } => {
-                for (name, value) in value {
+                for (name, value) in Arc::unwrap_or_clone(value) {
                     let known = edits.fields.get(&name).is_some_and(|(known, _)| *known > stamp);
                     if !known {
                         edits.fields.insert(name, (stamp, value));

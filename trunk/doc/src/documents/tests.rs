@@ -47,10 +47,10 @@ fn mutation() -> impl Strategy<Value = Mutation> {
     let op = prop_oneof![
         (map(), field_ops()).prop_map(|(value, ops)| {
             let merge = crate::Merge::All;
-            crate::Op::Set { value, merge, ops }
+            crate::Op::Set { value: value.into(), merge, ops }
         }),
         map().prop_map(|value| {
-            crate::Op::Set { value, merge: crate::Merge::None, ops: Vec::new() }
+            crate::Op::Set { value: value.into(), merge: crate::Merge::None, ops: Vec::new() }
         }),
         field_ops().prop_map(crate::Op::Update),
         field_ops().prop_map(crate::Op::Update),

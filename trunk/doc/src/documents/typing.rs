@@ -92,7 +92,7 @@ impl Work<'_, '_> {
         if is_pending && (view.pending == 0 || self.stale.contains_key(path)) {
             return Ok(());
         }
-        let mut record = if is_pending { view.clone() } else { self.committed(path, &view)? };
+        let mut record = if is_pending { view.clone() } else { self.committed(path)? };
         let mut ahead = Ahead::of(first, &record);
         for delivery in deliveries.iter().take_while(|other| same_kind(&deliveries[0], other)) {
             if !self.foresee(app, delivery)?.is_some_and(|(batch, bytes)| ahead.take(&batch, bytes))
@@ -106,8 +106,8 @@ impl Work<'_, '_> {
             && view.pending > 0
             && !self.stale.contains_key(path);
         match ahead.merge(&mut record) {
-            true if is_pending => self.store(path, &view, None, &record)?,
-            true if settles => self.store(path, &view, Some(&record), &view)?,
+            true if is_pending => self.store(path, record, None)?,
+            true if settles => self.store(path, view, Some(record))?,
             true => self.move_beneath([(path.clone(), record)].gather()),
             false => {}
         }
@@ -167,10 +167,9 @@ impl Work<'_, '_> {
     }
 
     fn pend_typed(&mut self, path: &DocPath, run: &[Typed]) -> Result<bool, DocumentError> {
-        let before = self.view(path)?;
-        let mut last = before.pending_last;
+        let mut after = self.view(path)?;
+        let mut last = after.pending_last;
         let ascending = run.iter().all(|one| last.replace(one.event.stamp()) < last);
-        let mut after = before.clone();
         if !ascending || !merge(&mut after, run) {
             return Ok(false);
         }
@@ -181,14 +180,13 @@ impl Work<'_, '_> {
             after.pending += 1;
         }
         after.pending_last = last;
-        let committed = (before.pending == 0).then_some(&before);
-        self.store(path, &before, committed, &after)?;
+        self.store(path, after, None)?;
         Ok(true)
     }
 
     fn commit_typed(&mut self, path: &DocPath, run: &[Typed]) -> Result<bool, DocumentError> {
         let before = self.view(path)?;
-        let mut after = self.committed(path, &before)?;
+        let mut after = self.committed(path)?;
         if !merge(&mut after, run) {
             return Ok(false);
         }
@@ -196,7 +194,7 @@ impl Work<'_, '_> {
         if before.pending > 0 || self.stale.contains_key(path) {
             self.move_beneath([(path.clone(), after)].gather());
         } else {
-            self.store(path, &before, None, &after)?;
+            self.store(path, after, None)?;
         }
         Ok(true)
     }
@@ -207,12 +205,11 @@ impl Work<'_, '_> {
             return Ok(false);
         }
         let before = self.view(path)?;
-        let left = before.pending - run.len() as u64;
-        let committed = if left == 0 {
+        let committed = if before.pending == run.len() as u64 {
             // All that was pending is merged already.
             before.clone().without_pending()
         } else {
-            let mut committed = self.committed(path, &before)?;
+            let mut committed = self.committed(path)?;
             if !merge(&mut committed, run) {
                 return Ok(false);
             }
@@ -223,13 +220,7 @@ impl Work<'_, '_> {
             self.dequeue(path, event.stamp());
         }
         let committed = self.placed(path, committed, run);
-        if left == 0 {
-            self.store(path, &before, None, &committed)?;
-        } else {
-            let Record { changes, at, last, .. } = committed;
-            let after = Record { changes, at, last, pending: left, ..before.clone() };
-            self.store(path, &before, Some(&committed), &after)?;
-        }
+        self.store_settled(path, before, committed, run.len() as u64)?;
         Ok(true)
     }
 

@@ -18,7 +18,7 @@ fn everything() -> Batch {
         ("`i.j`", FieldOp::ArrayRemove(vec![Value::Bytes(vec![1]), Value::Null])),
     ];
     let masked = Op::Set {
-        value: fields("{\"x\":{\"$geo\":[1.5,2.0]},\"y\":{\"$vector\":[1.0]}}"),
+        value: fields("{\"x\":{\"$geo\":[1.5,2.0]},\"y\":{\"$vector\":[1.0]}}").into(),
         merge: Merge::Fields(vec!["x".parse().unwrap(), "z".parse().unwrap()]),
         ops: vec![("w".parse().unwrap(), FieldOp::ServerTime)],
     };
@@ -74,7 +74,7 @@ fn what_breaks_a_rule_is_refused_with_a_code() {
         vec![Mutation::new(
             path("n/a"),
             Op::Set {
-                value: Fields::new(),
+                value: Fields::new().into(),
                 merge: Merge::None,
                 ops: vec![("a".parse().unwrap(), FieldOp::DeleteField)],
             },

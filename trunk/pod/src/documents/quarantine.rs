@@ -145,7 +145,7 @@ pub fn hidden(id: &str, up_to: u64) -> Result<Batch, ApiError> {
     let up_to = Number::Int(i64::try_from(up_to).unwrap_or(i64::MAX));
     let field: FieldPath = rhizome_request::field(HIDDEN_TO)?;
     let ops = vec![(field, FieldOp::Maximum(up_to))];
-    let op = Op::Set { value: decision_fields(None), merge: Merge::All, ops };
+    let op = Op::Set { value: decision_fields(None).into(), merge: Merge::All, ops };
     Ok(Batch::new(vec![Mutation::new(decision(id)?, op)]))
 }
 

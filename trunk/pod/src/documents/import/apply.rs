@@ -246,7 +246,7 @@ impl Writing<'_> {
     fn is_overtaken(&self, ready: &Ready) -> Result<bool, ApiError> {
         match (&ready.action, ready.mutations.first()) {
             (Action::New, Some(Mutation { path, op: Op::Set { value, .. }, .. })) => {
-                Ok(fields_of(&self.job.identity, path)?.is_some_and(|now| *now != *value))
+                Ok(fields_of(&self.job.identity, path)?.is_some_and(|now| *now != **value))
             }
             _ => self.is_edited(&ready.item),
         }
