@@ -16,6 +16,25 @@ const EDITS: u64 = 100;
 /// Writes that are followed one by one, to see what a lone event costs on the wire.
 const LONE: u64 = 200;
 
+/// Edits of one large document, all at once.
+const EDITS_OF_LARGE: u64 = 500;
+
+/// What the newcomer took in.
+struct Taken {
+    events: u64,
+    took: Duration,
+    wire_bytes: u64,
+}
+
+impl Taken {
+    fn row(&self, what: &str, target: Option<Target>) -> Vec<String> {
+        let (events, wire) = (self.events as f64, self.wire_bytes as f64);
+        let (rate, target) = (events / self.took.as_secs_f64(), target.map(|one| one.cell()));
+        let cells = [time(self.took), count(rate), size(wire), size(wire / events)];
+        [what.to_owned()].into_iter().chain(cells).chain([target.unwrap_or_default()]).collect()
+    }
+}
+
 /// Catches up on the library, then follows.
 pub async fn run(run: &Run) -> Outcome<()> {
     let mut library = Library::of(run).await?;
@@ -26,56 +45,56 @@ pub async fn run(run: &Run) -> Outcome<()> {
     let mut table =
         Table::new(&format!("A newcomer and {} documents", count(all as f64)), &columns);
     let (newcomer, log, took) = join(made, dir.path()).await?;
-    let wire = newcomer.wire_bytes() as f64;
-    let target = Target::most(took.as_secs_f64(), 1.0, "1 s");
-    let mut add = |what: &str, took: Duration, events: u64, wire: f64, target: String| {
-        let rate = count(events as f64 / took.as_secs_f64());
-        let per_event = size(wire / events as f64);
-        table.row(vec![what.to_owned(), time(took), rate, size(wire), per_event, target]);
-    };
-    add("catches up", took, all, wire, target.cell());
+    let taken = Taken { events: all, took, wire_bytes: newcomer.wire_bytes() };
+    table.row(taken.row("catches up", Some(Target::most(took.as_secs_f64(), 1.0, "1 s"))));
     let memory = Process::own()?.rss;
-    let founder = made.node().await?;
-    let mut seq = documents::effective(&founder.handle).await?.ok_or("no log")?.1;
+    let founder = &made.node().await?.handle;
 
-    let edit = |n| documents::edit([n], -1);
-    let before = newcomer.wire_bytes();
-    let started = Instant::now();
-    documents::write(&founder.handle, EDITS, 0, EDITS, edit).await?;
-    seq += EDITS;
-    documents::reach(&newcomer.handle, log, seq).await?;
-    let took = started.elapsed();
-    settle(&newcomer).await;
-    let wire = (newcomer.wire_bytes() - before) as f64;
-    let met = Target::most(took.as_secs_f64().max(wire / 1e4 * 0.02), 0.02, "20 ms, 10 kB");
-    add("100 edits, an event each", took, EDITS, wire, met.cell());
+    let edits = documents::write(founder, EDITS, 0, EDITS, |n| documents::edit([n], -1));
+    let taken = follow(&newcomer, log, EDITS, edits).await?;
+    let share = (taken.took.as_secs_f64() / 0.02).max(taken.wire_bytes as f64 / 1e4);
+    let target = Target::most(share, 1.0, "20 ms, 10 kB");
+    table.row(taken.row("100 edits, an event each", Some(target)));
 
-    let before = newcomer.wire_bytes();
-    let started = Instant::now();
-    founder.handle.write(documents::APP, None, documents::edit(0..EDITS, -2)).await?;
-    seq += 1;
-    documents::reach(&newcomer.handle, log, seq).await?;
-    let took = started.elapsed();
-    settle(&newcomer).await;
-    let wire = (newcomer.wire_bytes() - before) as f64;
-    add("100 edits, one event", took, 1, wire, String::new());
+    let write = async |body| Outcome::Ok(founder.write(documents::APP, None, body).await?);
+    let taken = follow(&newcomer, log, 1, write(documents::edit(0..EDITS, -2))).await?;
+    table.row(taken.row("100 edits, one event", None));
 
-    let before = newcomer.wire_bytes();
-    let started = Instant::now();
-    for n in 0..LONE {
-        founder.handle.write(documents::APP, None, documents::set(all + n)).await?;
-        seq += 1;
-        documents::reach(&newcomer.handle, log, seq).await?;
-    }
-    let took = started.elapsed();
-    settle(&newcomer).await;
-    let wire = (newcomer.wire_bytes() - before) as f64;
-    add("new documents, one at a time", took, LONE, wire, String::new());
+    let one_at_a_time = async {
+        for n in 0..LONE {
+            let done = write(documents::set(all + n)).await?;
+            documents::reach(&newcomer.handle, log, done.seq).await?;
+        }
+        Ok(())
+    };
+    let taken = follow(&newcomer, log, LONE, one_at_a_time).await?;
+    table.row(taken.row("new documents, one at a time", None));
+
+    follow(&newcomer, log, 1, write(documents::set_large())).await?;
+    let edits = documents::write(founder, EDITS_OF_LARGE, 0, EDITS_OF_LARGE, documents::edit_large);
+    let taken = follow(&newcomer, log, EDITS_OF_LARGE, edits).await?;
+    table.row(taken.row("500 edits of one document of 300 kB", None));
     table.print();
     println!("\nBoth pods in one process: {} resident after catching up.", size(memory as f64));
     newcomer.pod.stop().await;
     made.documents += LONE;
     Ok(())
+}
+
+/// Waits until so many more events, which `write` adds to the log, took effect at the newcomer.
+async fn follow<T>(
+    newcomer: &Node,
+    log: LogId,
+    events: u64,
+    write: impl Future<Output = Outcome<T>>,
+) -> Outcome<Taken> {
+    let (_, seq) = documents::effective(&newcomer.handle).await?.ok_or("no log")?;
+    let (before, started) = (newcomer.wire_bytes(), Instant::now());
+    write.await?;
+    documents::reach(&newcomer.handle, log, seq + events).await?;
+    let took = started.elapsed();
+    settle(newcomer).await;
+    Ok(Taken { events, took, wire_bytes: newcomer.wire_bytes() - before })
 }
 
 /// Acknowledgements that follow belong to what they acknowledge.

@@ -96,6 +96,22 @@ pub fn edit(documents: impl IntoIterator<Item = u64>, rank: i64) -> Vec<u8> {
     body(documents.into_iter().map(change).collect())
 }
 
+/// The body of the event that writes one large document: a thousand notes, some 300 kB.
+pub fn set_large() -> Vec<u8> {
+    let notes = (0..1_000).map(|n| (format!("n{n}"), Value::Map(fields(n))));
+    body(vec![Mutation::set(large_path(), notes.collect())])
+}
+
+/// The body of an event that changes one number in it.
+pub fn edit_large(n: u64) -> Vec<u8> {
+    let field = FieldPath::parse(&format!("n{}.rank", n % 1_000)).expect("two names make a path");
+    body(vec![Mutation::update(large_path(), vec![(field, FieldOp::Assign(Value::Int(-1)))])])
+}
+
+fn large_path() -> DocPath {
+    DocPath::parse("books/large").expect("two names make a path")
+}
+
 fn body(ops: Vec<Mutation>) -> Vec<u8> {
     Batch::new(ops).to_body().expect("the batch keeps the rules")
 }

@@ -6,6 +6,7 @@
 //! is often busy with something else. Results of a whole run are in `docs/benchmarks.md`.
 #![expect(clippy::disallowed_methods, reason = "measures time, starts children, reads /proc")]
 
+mod budget;
 mod catchup;
 mod child;
 mod commit;
@@ -42,7 +43,7 @@ type Outcome<T> = Result<T, Box<dyn Error + Send + Sync>>;
 #[command(name = "cargo bench-all")]
 struct Arguments {
     /// Which benchmarks (all unless named):
-    /// write, commit, catchup, reconnect, idle, open, read, text, history, import.
+    /// budget, write, commit, catchup, reconnect, idle, open, read, text, history, import.
     names: Vec<String>,
     /// Small sizes, to see that everything runs.
     #[arg(long)]
@@ -80,6 +81,7 @@ impl Run {
 }
 
 const NAMES: &[&str] = &[
+    "budget",
     "write",
     "commit",
     "catchup",
@@ -113,6 +115,7 @@ async fn main() -> Outcome<()> {
         |name: &&&str| arguments.names.is_empty() || arguments.names.iter().any(|n| n == **name);
     for name in NAMES.iter().filter(wanted) {
         match *name {
+            "budget" => budget::run(&run).await?,
             "write" => write::run(&run).await?,
             "commit" => commit::run(&run).await?,
             "catchup" => catchup::run(&run).await?,
