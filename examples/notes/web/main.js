@@ -6,7 +6,7 @@ import { offerLink } from './link.js';
 
 const find = (selector) => document.querySelector(selector);
 const POD = 'notes';
-const rhizome = await Rhizome.open(POD);
+const rhizome = await Rhizome.open(POD).catch(giveUp);
 const db = rhizome.connect('org.example.notes');
 const notes = db.collection('notes');
 const editor = new Editor(db, find('textarea'), find('#carets'), find('#name'), find('[role=alert]'));
@@ -26,6 +26,15 @@ notes.orderBy('made', 'desc').watch(({ docs }) => {
 });
 
 document.body.inert = false;
+
+/** Says why there are no notes, in place of a page that does nothing. */
+function giveUp(error) {
+  const warning = find('[role=alert]');
+  warning.textContent = `Your notes cannot be opened: ${error.message}`;
+  document.body.replaceChildren(warning);
+  document.body.inert = false;
+  throw error;
+}
 
 /** A note in the list: its first line. */
 function entry({ id, ref, data }) {

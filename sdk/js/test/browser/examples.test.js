@@ -148,13 +148,26 @@ test('two people type in one text, and see each other', { skip }, async (t) => {
   await ben.waitForFunction(() => document.querySelector('textarea').value.includes('!'));
 });
 
-test('typing that is not saved is told, and not left without a question', { skip }, async (t) => {
+/** The notes, in a site that may keep so many bytes. `room` says another number, or lifts the limit. */
+async function cramped(t, bytes) {
   const { context, site: { origin } } = await Browser.start(t, await vite(project(t, 'notes')));
   const page = await context.newPage();
   const session = await context.newCDPSession(page);
   const room = (quotaSize) => session.send('Storage.overrideQuotaForOrigin', { origin, quotaSize });
-  await room(40_000);
+  await room(bytes);
   await page.goto(origin);
+  return { page, room };
+}
+
+test('notes that cannot be opened say why', { skip }, async (t) => {
+  const { page } = await cramped(t, 1);
+  await page.waitForSelector('body:not([inert]) [role=alert]:has-text("Your notes cannot be opened")');
+  await picture(page, 'not-opened');
+});
+
+test('typing that is not saved is told, and not left without a question', { skip }, async (t) => {
+  // Chromium counts 40 to 75 kB for a pod without documents.
+  const { page, room } = await cramped(t, 120_000);
   await page.waitForSelector('body:not([inert])');
   for (const notes of [1, 2]) {
     await page.click('#new');
@@ -162,7 +175,7 @@ test('typing that is not saved is told, and not left without a question', { skip
     // A note is in the list a moment before it is opened.
     await page.waitForSelector('textarea:focus');
   }
-  await page.keyboard.insertText(`Long\n${randomBytes(30_000).toString('base64')}`);
+  await page.keyboard.insertText(`Long\n${randomBytes(100_000).toString('base64')}`);
   await page.waitForSelector('[role=alert]:has-text("Not saved")');
   await picture(page, 'not-saved');
   const asked = page.waitForEvent('dialog').then((dialog) => dialog.dismiss());
