@@ -91,7 +91,7 @@ pub enum EventError {
 }
 
 /// What stands in front of an event, open to whoever stores it. Its fields are in the order of
-/// DAG-CBOR, so that nothing has to be sorted.
+/// DAG-CBOR, so that they need no sorting.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize, Deserialize)]
 pub struct Header {
     /// Kind.
