@@ -245,7 +245,7 @@ impl Replica {
             effects.push(Effect::Send(from, Message::Heads { heads }));
             return Ok(());
         }
-        debug_assert!(events.len() <= BATCH_EVENTS_MAX);
+        assert!(events.len() <= BATCH_EVENTS_MAX, "runs are bounded where they are read");
         self.note_log_source(from, log);
         for event in events.into_iter().filter(|event| event.header.seq > held_seq) {
             let payload = self.open_event(&event);

@@ -9,6 +9,7 @@
     reason = "test: reads the sources, and fails where it cannot"
 )]
 
+mod assertions;
 mod formats;
 mod imports;
 mod layout;

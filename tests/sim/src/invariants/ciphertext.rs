@@ -27,17 +27,7 @@ pub fn check(world: &World) {
 
 fn word_in<'a>(world: &'a World, bytes: &[u8]) -> Option<&'a str> {
     let names = world.names.iter().map(String::as_str);
-    names.chain([CANARY, APP]).find(|word| contains(bytes, word.as_bytes()))
-}
-
-fn contains(bytes: &[u8], word: &[u8]) -> bool {
-    let Some(first) = word.first() else { return false };
-    let mut rest = bytes;
-    while let Some(at) = rest.iter().position(|byte| byte == first) {
-        if rest[at..].starts_with(word) {
-            return true;
-        }
-        rest = &rest[at + 1..];
-    }
-    false
+    names
+        .chain([CANARY, APP])
+        .find(|word| !word.is_empty() && memchr::memmem::find(bytes, word.as_bytes()).is_some())
 }
