@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::{Bound, ControlFlow};
-use std::sync::{PoisonError, RwLock};
+use std::sync::{Arc, PoisonError, RwLock};
 
 /// Why the index could not answer.
 #[derive(Debug, thiserror::Error)]
@@ -81,7 +81,8 @@ pub trait Index: Send + Sync {
     /// The value of `key`.
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, IndexError>;
 
-    /// Visits the keys between the bounds, ascending, or descending if `reverse`.
+    /// Visits the keys between the bounds, ascending, or descending if `reverse`. A visit may read,
+    /// and holds up no write of another thread, where there are threads.
     fn scan(
         &self,
         from: Bound<&[u8]>,
@@ -119,12 +120,14 @@ pub fn scan_prefix(
 /// An [`Index`] in memory.
 #[derive(Debug, Default)]
 pub struct MemoryIndex {
-    map: RwLock<BTreeMap<Vec<u8>, Vec<u8>>>,
+    /// A scan holds no lock: a write that waited for it would block what the visit reads, for ever.
+    /// The first write during a scan copies the map instead.
+    map: RwLock<Arc<BTreeMap<Vec<u8>, Vec<u8>>>>,
 }
 
 impl FromIterator<(Vec<u8>, Vec<u8>)> for MemoryIndex {
     fn from_iter<I: IntoIterator<Item = (Vec<u8>, Vec<u8>)>>(rows: I) -> Self {
-        Self { map: RwLock::new(rows.into_iter().collect()) }
+        Self { map: RwLock::new(Arc::new(rows.into_iter().collect())) }
     }
 }
 
@@ -143,7 +146,7 @@ impl Index for MemoryIndex {
         if is_empty_range(from, to) {
             return Ok(());
         }
-        let map = self.map.read().unwrap_or_else(PoisonError::into_inner);
+        let map = Arc::clone(&self.map.read().unwrap_or_else(PoisonError::into_inner));
         let mut range = map.range::<[u8], _>((from, to));
         loop {
             let next = if reverse { range.next_back() } else { range.next() };
@@ -156,6 +159,7 @@ impl Index for MemoryIndex {
 
     fn write(&self, batch: WriteBatch) -> Result<(), IndexError> {
         let mut map = self.map.write().unwrap_or_else(PoisonError::into_inner);
+        let map = Arc::make_mut(&mut map);
         for (key, value) in batch.changes {
             match value {
                 Some(value) => map.insert(key, value),

@@ -4,6 +4,8 @@ use crate::segments::tests::Random;
 use rhizome_log::{Index, WriteBatch, scan_prefix};
 use std::collections::BTreeMap;
 use std::ops::{Bound, ControlFlow};
+use std::sync::mpsc;
+use std::time::Duration;
 
 type Model = BTreeMap<Vec<u8>, Vec<u8>>;
 type Pairs = Vec<(Vec<u8>, Vec<u8>)>;
@@ -13,6 +15,7 @@ pub(super) fn suite(make: impl Fn() -> Box<dyn Index>) {
     changes_apply_in_order(&*make());
     scans_keep_to_their_bounds(&*make());
     a_visit_may_read(&*make());
+    a_visit_holds_no_write_up(&*make());
     many_highest_bytes_are_read_backwards(&*make());
     it_agrees_with_the_model(&*make());
 }
@@ -100,6 +103,23 @@ fn a_visit_may_read(index: &dyn Index) {
     };
     index.scan(Bound::Unbounded, Bound::Unbounded, true, visit).unwrap();
     assert_eq!(seen, 2);
+}
+
+fn a_visit_holds_no_write_up(index: &dyn Index) {
+    put(index, &[(b"a", b"1")]);
+    std::thread::scope(|threads| {
+        let visit = &mut |_: &[u8], _: &[u8]| {
+            let (written, is_written) = mpsc::channel();
+            threads.spawn(move || {
+                put(index, &[(b"b", b"2")]);
+                written.send(())
+            });
+            is_written.recv_timeout(Duration::from_secs(10)).expect("the write waits");
+            assert_eq!(index.get(b"b").unwrap().unwrap(), b"2");
+            ControlFlow::Break(())
+        };
+        scan_prefix(index, b"a", false, visit).unwrap();
+    });
 }
 
 /// Numbers that fall are written so: many rows differ only behind such bytes.
