@@ -5,6 +5,7 @@
 //! segments hold beyond it, and shows it here; whoever reads meanwhile waits. While the disk has no
 //! room for an index, it lies in memory.
 
+use crate::blocking::block_in_place;
 use rhizome_log::{Index, IndexError, MemoryIndex, Visit, WriteBatch};
 use rhizome_replica::{outlasts_rewind, space};
 use rhizome_store::{
@@ -19,7 +20,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError, RwLock, Weak, mpsc};
 use std::time::Duration;
 use tokio::sync::Notify;
-use tokio::task::block_in_place;
 
 /// How long a reader waits for another index: to read a large identity's segments takes seconds.
 const WAIT_MAX: Duration = Duration::from_secs(30);

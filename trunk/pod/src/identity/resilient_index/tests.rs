@@ -75,6 +75,17 @@ fn scanned(index: &ResilientIndex, reverse: bool) -> Vec<u8> {
     seen
 }
 
+#[tokio::test(flavor = "current_thread")]
+async fn an_app_on_a_runtime_of_one_thread_waits_for_the_next_index_too() {
+    let resilient = Arc::new(ResilientIndex::new(Failing::filled(3, 0), true));
+    let shown = Arc::clone(&resilient);
+    std::thread::spawn(move || {
+        let actor = tokio::runtime::Builder::new_current_thread().build().unwrap();
+        actor.block_on(mend(&shown, Failing::filled(3, 9)));
+    });
+    assert_eq!(resilient.get(&[1, 1]).unwrap(), Some(vec![1]));
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whoever_reads_a_failing_index_is_answered_by_the_next() {
     let resilient = Arc::new(ResilientIndex::new(Failing::filled(3, 1), true));
