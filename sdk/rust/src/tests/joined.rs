@@ -151,6 +151,20 @@ async fn two_identities(dir: &TempDir) -> impl AsyncFn(&str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_write_is_waited_for_in_the_identity_in_which_it_was_made() {
+    let dir = folder();
+    let ((_here, one), (_there, other)) = (open(&dir).await, open(&dir).await);
+    let choose = two_identities(&dir).await;
+    for db in [one, other] {
+        choose("me").await;
+        let mine = db.collection::<Todo>("todos").unwrap().doc("mine").unwrap();
+        let written = mine.set(&todo("mine", 1)).await.unwrap();
+        choose("Work").await;
+        written.committed(TIMEOUT).await.unwrap();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_transaction_stays_in_the_identity_in_which_it_began() {
     let dir = folder();
     let ((_here, one), (_there, other)) = (open(&dir).await, open(&dir).await);

@@ -12,7 +12,7 @@ use crate::peers;
 use crate::pod::{Pod, PodError};
 use rhizome_api::ApiError;
 use rhizome_channel::server_name;
-use rhizome_identity::{DeviceKeys, DeviceKind, IdentityId, KeyFile, RecoveryKit};
+use rhizome_identity::{DeviceId, DeviceKeys, DeviceKind, IdentityId, KeyFile, RecoveryKit};
 use rhizome_replica::{Founding, found};
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -253,6 +253,13 @@ impl Pod {
         if *self.inner.choices.borrow() == before {
             *chosen = Arc::downgrade(identity);
         }
+    }
+
+    /// The open identity in which this pod is that device. Whoever speaks about one identity only
+    /// is shown no other.
+    pub(crate) fn identity_of(&self, device: &DeviceId) -> Option<Arc<Identity>> {
+        let is_it = |one: &Arc<Identity>| self.subject.is_none() && one.handle.device == *device;
+        self.identities().into_iter().find(is_it)
     }
 
     /// The same pod, speaking about this identity only.

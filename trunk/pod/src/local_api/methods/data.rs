@@ -277,9 +277,10 @@ pub async fn settle(pod: &Pod, request: SettleRequest) -> Result<SettleAnswer, A
 
 /// Waits until one write has travelled far enough.
 pub async fn wait(pod: &Pod, request: WaitRequest) -> Result<WaitAnswer, ApiError> {
-    let (identity, named) = (pod.current()?, request.app.is_some());
+    let named = request.app.is_some();
     let app = rhizome_request::app(request.app)?;
     let write = receipt::read(&request.receipt)?;
+    let identity = where_written(pod, write.0).await?;
     let (log, is_own) = (write.0, app.clone());
     let is_own = move |replica: &Replica, _: &Access<'_, '_>| {
         replica.status().logs.iter().any(|one| one.log == log && one.app.as_ref() == Some(&is_own))
@@ -295,6 +296,16 @@ pub async fn wait(pod: &Pod, request: WaitRequest) -> Result<WaitAnswer, ApiErro
         rhizome_request::check_verdict_known(identity.handle.index(), &write.0, write.1)?;
     }
     Ok(WaitAnswer { level: request.level })
+}
+
+/// The identity that holds a log of this device: another one may have been chosen since.
+async fn where_written(pod: &Pod, log: LogId) -> Result<Arc<Identity>, ApiError> {
+    let current = pod.current()?;
+    // The logs of a device that has joined another identity live on there.
+    if current.handle.look(move |replica, _| replica.held(&log) > 0).await? {
+        return Ok(current);
+    }
+    Ok(pod.identity_of(&log.author).unwrap_or(current))
 }
 
 /// Hashes of what this device holds.
