@@ -10,15 +10,24 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_schema::{BlobRef, json};
 use sha2::{Digest, Sha256};
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
+use tokio::sync::Semaphore;
 
 /// Bytes that are read at once.
 const PIECE_BYTES: usize = 256 << 10;
+
+/// Files that are stored at once. Each keeps a thread while it waits for the actor, which would
+/// wait for ever if they took the last one.
+static STORING: Semaphore = Semaphore::const_new(8);
 
 /// Stores the end of a file, if that is what it is said to be.
 pub async fn store(pod: &Pod, request: StoreRequest) -> Result<StoreAnswer, ApiError> {
     super::absolute(&request.from)?;
     let (identity, runtime) = (pod.current()?, tokio::runtime::Handle::current());
-    let seal = move || seal(&Sealer::new(identity, runtime)?, request);
+    let turn = identity.handle.while_open(STORING.acquire()).await?;
+    let seal = move || {
+        let _turn = turn;
+        seal(&Sealer::new(identity, runtime)?, request)
+    };
     let blob = tokio::task::spawn_blocking(seal).await;
     let blob = blob.map_err(|error| api_error::internal(&error))??;
     let reference = serde_json::from_str(&json::to_json(&blob.to_value()));
