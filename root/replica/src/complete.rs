@@ -2,9 +2,9 @@
 
 use crate::access::{Access, ReplicaError};
 use crate::input::Effect;
+use crate::knowledge::learn;
 use crate::peers::message::Part;
 use crate::removed::given_up::is_given_up;
-use crate::removed::quarantine::learn;
 use crate::replica::Replica;
 use crate::rows::{self, BlockRow, EntryRow, EventRow, OrderRow};
 use crate::stage::{Staged, StagedEvent};

@@ -5,6 +5,7 @@
 #![expect(clippy::disallowed_methods, reason = "test: reads and first writes committed fixtures")]
 
 use crate::keys::{AdoptedKeys, AdoptedKeysKind};
+use crate::order::seal_call::SealCall;
 use crate::{
     Base, BaseKind, BaseLog, ControlHead, Evidence, EvidenceKind, Fork, Hello, Lie, Manifest,
     ManifestError, Mend, Message, MessageError, Moved, Part, PinPurpose, Proof, Seal, SealError,
@@ -160,6 +161,20 @@ fn seals_of_both_versions_read_back_signed_and_no_changed_byte_does() {
         let mut bytes = good.clone();
         bytes[at] ^= 1;
         assert!(Seal::read(&bytes).is_err(), "byte {at}");
+    }
+}
+
+#[test]
+fn a_call_for_seals_reads_back_signed_and_is_a_newer_seal_to_who_knows_no_calls() {
+    let good = stored("seal-call-v3.cbor", &SealCall::sign(&keys(), SEEN));
+    let read = SealCall::read(&good).unwrap();
+    assert!(SealCall::is_one(&good));
+    assert_eq!((read.seen, read.author), (SEEN, keys().device_id()));
+    assert!(matches!(Seal::read(&good), Err(SealError::Version { version: 3 })));
+    for at in 0..good.len() {
+        let mut bytes = good.clone();
+        bytes[at] ^= 1;
+        assert!(SealCall::read(&bytes).is_err(), "byte {at}");
     }
 }
 

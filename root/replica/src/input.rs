@@ -96,8 +96,9 @@ pub enum Input {
     Repair(Ticket, Box<Repair>),
     /// End the repair under way with what it has: whoever is asked does not answer.
     EndRepair,
-    /// The state at the place that [`crate::Replica::seal_asked`] names, derived by the driver.
-    Seal(ChainPosition, [u8; 32]),
+    /// The state at a place that [`crate::Replica::begin_seal`] named, unless the driver could not
+    /// derive it.
+    Seal(ChainPosition, Option<[u8; 32]>),
     /// The layer above wants blocks that are not here.
     Want(Vec<Cid>),
     /// Ask a connected device for blocks that are here, to see whether it has them, too.

@@ -19,8 +19,8 @@
 //!
 //! The machine itself lies beside them: `replica` is the way in, `input` what goes in and comes
 //! out. `open` and `replay` start it. `write` takes local events, `stage` holds what is not durable
-//! yet, `complete` goes on once it is. `access` and `rows` are its index, `keys` what it can open.
-//! `status`, `queues` and `disk_usage` tell how it is.
+//! yet, `complete` goes on once it is. `access` and `rows` are its index, `keys` what it can open,
+//! `knowledge` what authors knew. `status`, `queues` and `disk_usage` tell how it is.
 
 mod access;
 mod checkpoints;
@@ -33,6 +33,7 @@ mod equivocation;
 mod fixture;
 mod input;
 mod keys;
+mod knowledge;
 mod open;
 mod order;
 mod peers;
@@ -65,6 +66,7 @@ pub use equivocation::forked_log::Fork;
 pub use equivocation::forked_order::{Proof, Story};
 pub use input::{Alarm, CloseReason, Effect, Input, OrderCommand, OrderNews, Tick, Ticket, Write};
 pub use keys::{ReplicaKeys, epoch_info};
+pub use knowledge::Known;
 pub use order::past_control;
 pub use order::reform::fences::Fences;
 pub use order::reform::{ReformPlan, outlasts_rewind};
@@ -73,10 +75,9 @@ pub use peers::message::{
     ControlHead, Hello, MESSAGE_BYTES_MAX, Message, MessageError, MessageKind, Part,
 };
 pub use pins::manifest::{Manifest, ManifestError, ManifestKind, PIN_BLOCKS_MAX, PinPurpose};
-pub use pins::{PinSet, WANT_MAX};
+pub use pins::{KnownSets, PinSet, WANT_MAX, known_sets};
 pub use queues::Queue;
 pub use removed::bring_back::{BringBack, QuarantinedRange, REWRITE_EVENTS_MAX};
-pub use removed::quarantine::Known;
 pub use replay::Replay;
 pub use replica::Replica;
 pub use rows::{RowError, order_rows, space};

@@ -3,11 +3,13 @@
 //! In this folder:
 //!
 //! - `seal`: what trusted devices say the state is at one place of the order
+//! - `seal_call`: how they agree on that place while it moves on
 //! - `reform`: how the order goes on when its voters are lost for good
 //! - `voters`: who votes, and which part this device takes
 
 pub(crate) mod reform;
 pub(crate) mod seal;
+pub(crate) mod seal_call;
 pub(crate) mod voters;
 
 use crate::access::{Access, ReplicaError};

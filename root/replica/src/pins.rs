@@ -26,7 +26,7 @@ use crate::rows::{self, BlockRow, space};
 use crate::stage::Staged;
 use rhizome_block::{BLOCK_BYTES_READ_MAX, Block, Cid, Codec, Gather};
 use rhizome_identity::{DeviceId, DeviceKind};
-use rhizome_log::ChainPosition;
+use rhizome_log::{ChainPosition, Overlay};
 use serde_bytes::ByteBuf;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -61,6 +61,16 @@ impl PinSet {
     pub const fn attachment(cids: Vec<Cid>, blocks: Vec<Block>) -> Self {
         Self { purpose: PinPurpose::Attachment, cut_at: None, root: Vec::new(), cids, blocks }
     }
+
+    /// Whether a manifest is sure to list it. One for which that is not sure may still fit.
+    #[must_use]
+    pub const fn surely_fits(&self) -> bool {
+        /// Bytes of a link in DAG-CBOR, and more than all else in a manifest but its root.
+        const LINK: usize = 41;
+        const REST: usize = 1024;
+        self.cids.len() <= PIN_BLOCKS_MAX
+            && self.cids.len() * LINK + self.root.len() + REST <= BLOCK_BYTES_READ_MAX
+    }
 }
 
 impl Replica {
@@ -72,7 +82,7 @@ impl Replica {
         set: PinSet,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
-        if set.purpose == PinPurpose::Attachment && !is_whole(access, &set)? {
+        if !is_whole(access, &set)? {
             effects.push(Effect::Rejected(ticket, crate::CommandError::BlocksDropped));
             return Ok(());
         }
@@ -92,7 +102,7 @@ impl Replica {
         Ok(())
     }
 
-    /// Keeps blocks of a checkpoint that somebody else made.
+    /// Keeps blocks whose manifest comes later, or is among them.
     pub(crate) fn keep(
         &mut self,
         access: &Access<'_, '_>,
@@ -398,34 +408,37 @@ impl Replica {
 
     /// Which peers acknowledged which sets, and what the sets are for: those kept here, and
     /// checkpoints that only cloud peers keep.
-    pub fn pins(
-        &self,
-        access: &Access<'_, '_>,
-    ) -> Result<BTreeMap<Cid, (Manifest, BTreeSet<DeviceId>)>, ReplicaError> {
-        let mut pins = BTreeMap::new();
-        let mut known = self.manifests(access)?;
-        access.index.scan_prefix(&[space::LISTED], &mut |key, bytes| {
-            known.extend(Cid::from_bytes(&key[1..]).ok().map(|cid| (cid, bytes.to_vec())));
-            ControlFlow::Continue(())
-        })?;
-        for (cid, bytes) in known {
-            if let Some(manifest) = Manifest::of_row(&bytes) {
-                pins.insert(cid, (manifest, BTreeSet::new()));
-            }
-        }
-        access.index.scan_prefix(&[space::KEPT], &mut |key, _| {
-            let parsed = key[1..]
-                .split_first_chunk::<32>()
-                .and_then(|(device, cid)| Some((DeviceId(*device), Cid::from_bytes(cid).ok()?)));
-            if let Some((device, cid)) = parsed
-                && let Some((_, holders)) = pins.get_mut(&cid)
-            {
-                holders.insert(device);
-            }
-            ControlFlow::Continue(())
-        })?;
-        Ok(pins)
+    pub fn pins(&self, access: &Access<'_, '_>) -> Result<KnownSets, ReplicaError> {
+        known_sets(access.index)
     }
+}
+
+/// Sets by the names of their manifests, each with the peers that acknowledged it.
+pub type KnownSets = BTreeMap<Cid, (Manifest, BTreeSet<DeviceId>)>;
+
+/// [`Replica::pins`] from the index alone: it reads a manifest for each attachment, which no write
+/// need wait for.
+pub fn known_sets(index: &Overlay<'_>) -> Result<KnownSets, ReplicaError> {
+    let mut sets = KnownSets::new();
+    for space in [space::PIN, space::LISTED] {
+        index.scan_prefix(&[space], &mut |key, bytes| {
+            let set = Cid::from_bytes(&key[1..]).ok().zip(Manifest::of_row(bytes));
+            sets.extend(set.map(|(cid, manifest)| (cid, (manifest, BTreeSet::new()))));
+            ControlFlow::Continue(())
+        })?;
+    }
+    index.scan_prefix(&[space::KEPT], &mut |key, _| {
+        let parsed = key[1..]
+            .split_first_chunk::<32>()
+            .and_then(|(device, cid)| Some((DeviceId(*device), Cid::from_bytes(cid).ok()?)));
+        if let Some((device, cid)) = parsed
+            && let Some((_, holders)) = sets.get_mut(&cid)
+        {
+            holders.insert(device);
+        }
+        ControlFlow::Continue(())
+    })?;
+    Ok(sets)
 }
 
 fn manifest_cid(bytes: &[u8]) -> Cid {

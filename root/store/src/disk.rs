@@ -13,7 +13,7 @@ mod watched;
 
 pub use fault::{FaultDisk, Faults, Flip};
 #[cfg(not(target_family = "wasm"))]
-pub use file::{FileDisk, is_short_of_room};
+pub use file::{FileDisk, has_room_for, is_short_of_room};
 pub use memory::{Crash, MemoryDisk};
 pub use watched::{Change, Watch, WatchedDisk};
 

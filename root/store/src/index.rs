@@ -18,7 +18,7 @@ mod value_log;
 pub use self::sled::{SledConfig, SledIndex};
 pub use buffered::{BufferedIndex, PENDING_BYTES_MAX};
 pub use earlier_version::Carry;
-pub use point_in_time::{PointInTime, Readers, UNDO_BYTES_MAX};
+pub use point_in_time::{Moment, PointInTime, Readers, UNDO_BYTES_MAX};
 pub use prefix::PrefixIndex;
 
 use rhizome_log::{Index, IndexError, MemoryIndex, WriteBatch};

@@ -30,12 +30,12 @@ pub use store::{QUEUE_BYTES_MAX, Store};
 pub use rhizome_log::BlockLocation;
 
 #[cfg(not(target_family = "wasm"))]
-pub use disk::{FileDisk, is_short_of_room};
+pub use disk::{FileDisk, has_room_for, is_short_of_room};
 #[cfg(not(target_family = "wasm"))]
 pub use format::{Arrival, FolderError, INDEX_FOLDER, STORE_VERSION, StoreFolder};
 #[cfg(not(target_family = "wasm"))]
 pub use index::{
-    BufferedIndex, Carry, FlushIndex, PENDING_BYTES_MAX, PointInTime, PrefixIndex, Readers,
+    BufferedIndex, Carry, FlushIndex, Moment, PENDING_BYTES_MAX, PointInTime, PrefixIndex, Readers,
     SledConfig, SledIndex, UNDO_BYTES_MAX,
 };
 #[cfg(not(target_family = "wasm"))]

@@ -9,7 +9,7 @@ use rhizome_schema::DocPath;
 /// Views: what reads and queries see. Committed records too, as long as nothing is pending on them.
 pub const VIEW: u8 = 0x10;
 /// Committed records of documents with something pending.
-pub(crate) const COMMITTED: u8 = 0x11;
+pub const COMMITTED: u8 = 0x11;
 /// Pending events, bodies included.
 pub(crate) const PENDING: u8 = 0x12;
 /// Which pending events touch a document, in folding order.

@@ -1,10 +1,10 @@
 //! Checkpoints: the committed documents of all apps as trees of sealed blocks.
 //!
 //! One is cut where all that has a place took effect ([`Cut::of`]), so that it is a function of the
-//! committed prefix, and sealed apart from the replica ([`Cut::seal`]), which may take a while. An
-//! index that is built anew reads its documents back from one ([`take_in`]). Manifests and bases
-//! are `root/replica`'s; when a checkpoint is cut, and who keeps it, is the driver's. Drawn in
-//! `docs/format/checkpoint.md`.
+//! committed prefix. What takes a while needs no replica: reading the documents ([`Outline::fill`])
+//! and sealing them ([`Cut::seal`]). An index that is built anew reads its documents back from one
+//! ([`take_in`]). Manifests and bases are `root/replica`'s; when a checkpoint is cut, and who keeps
+//! it, is the driver's. Drawn in `docs/format/checkpoint.md`.
 
 use crate::history::said;
 use rhizome_block::prolly::{self, Reader, Root};
@@ -178,28 +178,50 @@ pub struct Cut {
     apps: Vec<(String, Vec<prolly::Entry>)>,
 }
 
-impl Cut {
-    /// What a checkpoint cut now holds. `None` while something with a place has not taken effect,
-    /// or without keys.
+/// What only the replica knows of a [`Cut`]: all but the records of its documents.
+pub struct Outline(Cut);
+
+impl Outline {
+    /// Of a checkpoint cut now. `None` while something with a place has not taken effect, or
+    /// without keys.
     pub fn of(replica: &Replica, access: &Access<'_, '_>, index: &dyn Index) -> Option<Self> {
         let base = replica.base(access).ok()??;
         let secret = replica.keys().newest_secret()?.clone();
         let boundary = boundary_key(replica.keys().fixed_secret()?);
         let names: BTreeSet<String> = base.logs.iter().filter_map(|log| log.app.clone()).gather();
+        let read = |log: &LogId, seq| said(replica, access, log, seq);
         let mut apps = Vec::new();
         for app in names {
-            let mut entries = Vec::new();
-            let mut put = |key: &[u8], bytes: &[u8], newest| {
-                entries.push((key.to_vec(), bytes.to_vec(), newest));
-                ControlFlow::Continue(())
-            };
-            let documents = Documents::new(&app);
-            documents.export_committed(index, &mut put).ok()?;
-            let read = |log: &LogId, seq| said(replica, access, log, seq);
-            documents.export_refused(index, &read, &mut put).ok()?;
-            apps.push((app, entries));
+            let mut refused = Vec::new();
+            Documents::new(&app).export_refused(index, &read, &mut put(&mut refused)).ok()?;
+            apps.push((app, refused));
         }
-        Some(Self { base, secret, boundary, apps })
+        Some(Self(Cut { base, secret, boundary, apps }))
+    }
+
+    /// Reads the documents, which `index` must show as they were when this was made.
+    pub fn fill(mut self, index: &dyn Index) -> Result<Cut, DocumentError> {
+        for (app, entries) in &mut self.0.apps {
+            let refused = std::mem::take(entries);
+            Documents::new(app).export_committed(index, &mut put(entries))?;
+            entries.extend(refused);
+        }
+        Ok(self.0)
+    }
+}
+
+/// Adds what it visits to `entries`.
+fn put(entries: &mut Vec<prolly::Entry>) -> impl FnMut(&[u8], &[u8], u64) -> ControlFlow<()> {
+    |key, bytes, newest| {
+        entries.push((key.to_vec(), bytes.to_vec(), newest));
+        ControlFlow::Continue(())
+    }
+}
+
+impl Cut {
+    /// What a checkpoint cut now holds: an [`Outline`] that is filled at once.
+    pub fn of(replica: &Replica, access: &Access<'_, '_>, index: &dyn Index) -> Option<Self> {
+        Outline::of(replica, access, index)?.fill(index).ok()
     }
 
     /// Seals it into blocks. `name` is what the person calls the identity.

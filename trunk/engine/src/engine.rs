@@ -1,7 +1,7 @@
 //! The engine: one batch of work at a time, durable before anybody is told.
 
 use crate::journal::{Journal, JournalError};
-use crate::sealing::state_root;
+use crate::sealing::Sealing;
 use rhizome_block::Gather;
 use rhizome_block::planted::{Bug, planted};
 use rhizome_doc::{Change, DocumentError, Documents};
@@ -205,9 +205,27 @@ impl Engine {
         index.write(overlay.into_batch())
     }
 
-    /// Does `work` as one batch. `tick` gives each step its time and randomness. After an error
-    /// the engine must be dropped and opened again.
+    /// Does `work` as one batch, and seals the place that it comes to if that is asked for. `tick`
+    /// gives each step its time and randomness. After an error the engine must be dropped and
+    /// opened again.
     pub fn batch(
+        &mut self,
+        tick: &mut dyn FnMut() -> Tick,
+        index: &dyn Index,
+        journal: &dyn Journal,
+        work: Vec<Work>,
+    ) -> Result<Done, EngineError> {
+        let mut done = self.batch_without_seal(tick, index, journal, work)?;
+        match self.seal(tick, index, journal) {
+            Ok(sealed) => done.effects.extend(sealed),
+            Err(error) => return Err(error.after(done.effects)),
+        }
+        Ok(done)
+    }
+
+    /// The same for a driver that has another thread for seals, and calls [`Engine::begin_seal`]
+    /// after each batch.
+    pub fn batch_without_seal(
         &mut self,
         tick: &mut dyn FnMut() -> Tick,
         index: &dyn Index,
@@ -233,12 +251,13 @@ impl Engine {
             return Err(error.after(effects));
         }
         edited.into_iter().for_each(|tell| tell());
-        let mut done = Done { effects, changes };
-        match self.seal(tick, index, journal) {
-            Ok(sealed) => done.effects.extend(sealed),
-            Err(error) => return Err(error.after(done.effects)),
-        }
-        Ok(done)
+        Ok(Done { effects, changes })
+    }
+
+    /// What is to be sealed now, if anything. The driver owes [`Input::Seal`] for it.
+    pub fn begin_seal(&mut self) -> Option<Sealing> {
+        self.replica.begin_seal()?;
+        Sealing::of(&self.replica)
     }
 
     /// Derives the state and signs it, where the replica is asked to.
@@ -248,11 +267,11 @@ impl Engine {
         index: &dyn Index,
         journal: &dyn Journal,
     ) -> Result<Vec<Effect>, EngineError> {
-        let Some(seen) = self.replica.seal_asked() else { return Ok(Vec::new()) };
-        let Some(state) = state_root(&self.replica, index)? else { return Ok(Vec::new()) };
+        let Some(sealing) = self.begin_seal() else { return Ok(Vec::new()) };
+        let state = sealing.state(index)?;
         let mut overlay = Overlay::new(index);
         let mut turn = Turn { engine: self, tick, journal, effects: Vec::new() };
-        turn.step(&mut overlay, Input::Seal(seen, state))?;
+        turn.step(&mut overlay, Input::Seal(sealing.seen, Some(state)))?;
         let sealed = turn.finish(&mut overlay)?;
         match write(index, journal, overlay) {
             Ok(()) => Ok(sealed),

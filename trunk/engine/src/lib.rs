@@ -23,8 +23,8 @@ mod sealing;
 mod tests;
 
 pub use checkpoint::{
-    BLOCKS_AT_ONCE, Checkpoint, CheckpointError, Cut, DOCUMENTS_MAX, StateHash, record_at_start,
-    supply,
+    BLOCKS_AT_ONCE, Checkpoint, CheckpointError, Cut, DOCUMENTS_MAX, Outline, StateHash,
+    record_at_start, supply,
 };
 pub use device_name::{device_name, short_device_name};
 pub use engine::{Done, Edit, Edited, Engine, EngineError, Work};
@@ -32,4 +32,4 @@ pub use fold::Others;
 pub use history::{Opened, said, taken_in};
 pub use journal::{Journal, JournalError};
 pub use prune::{forget, wipe};
-pub use sealing::state_root;
+pub use sealing::Sealing;

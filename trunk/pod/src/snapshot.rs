@@ -7,12 +7,15 @@
 //! In this folder:
 //!
 //! - `backup`: a checkpoint in a file, from which the words bring everything back
+//! - `cutting`: reading, sealing and keeping one, of which no step holds writes up for long
 //! - `retention`: checkpoints that are cut by themselves, and history that is dropped below them
 
 pub mod backup;
+mod cutting;
 pub mod retention;
 
 use crate::api_error;
+use crate::blocking::block_in_place;
 use crate::clock;
 use crate::identity::Identity;
 use crate::identity::device;
@@ -27,22 +30,15 @@ use rhizome_block::Cid;
 use rhizome_block::prolly::{Reader, Root};
 use rhizome_cluster::History;
 use rhizome_engine::{
-    BLOCKS_AT_ONCE, Checkpoint, CheckpointError, Cut, DOCUMENTS_MAX, StateHash, supply,
+    BLOCKS_AT_ONCE, Checkpoint, CheckpointError, DOCUMENTS_MAX, StateHash, supply,
 };
 use rhizome_identity::DeviceId;
-use rhizome_log::ChainPosition;
+use rhizome_log::{ChainPosition, Overlay};
 use rhizome_replica::{
-    Access, Command, LogStatus, Manifest, Outcome, PinPurpose, PinSet, Replica, block_bytes,
+    Command, KnownSets, LogStatus, Manifest, PinPurpose, Replica, block_bytes, known_sets,
 };
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Duration;
-
-/// How long a checkpoint waits for the order before it says who is waited for.
-const SETTLE_WAIT: Duration = Duration::from_secs(10);
-
-/// How often it is tried to cut one, where a place arrives each time before its change.
-const CUT_TRIES: usize = 8;
 
 /// How long a checkpoint waits for connected devices to say that they come to the same documents.
 const SEAL_WAIT: Duration = Duration::from_secs(2);
@@ -64,20 +60,10 @@ pub async fn create(pod: &Pod) -> Result<CreateAnswer, ApiError> {
 /// Cuts a checkpoint of one identity.
 pub async fn cut(identity: &Identity) -> Result<CreateAnswer, ApiError> {
     refuse_half_restored(identity)?;
-    let held = identity.handle.look(|replica, _| replica.status().logs).await?;
-    let due = cut_above(identity, held.into()).await?;
-    let cut = due.ok_or_else(|| {
-        let message = "a change came in between, each time";
-        ApiError::new(Problem::ABORTED, message).hint("rhizome snapshot create")
-    })?;
-    let (set, checkpoint) = seal(identity, cut).await?;
-    let outcome = identity.handle.pin(set).await?;
-    let Outcome::Pinned { manifest } = outcome else {
-        return Err(ApiError::new(Problem::INTERNAL, "a checkpoint was not kept"));
-    };
+    let (manifest, checkpoint) = cutting::cut(identity).await?;
     tracing::info!(%manifest, documents = checkpoint.documents, "checkpoint");
     retention::count_from_here(identity);
-    let unsealed_by = seal_now(identity, checkpoint.base.seen).await?;
+    let unsealed_by = await_seals(identity, checkpoint.base.seen).await?;
     let snapshot = find(identity, Some(manifest.to_string())).await?.0;
     let waiting_for =
         if snapshot.pinned_by.is_empty() { cloud_peers(identity).await } else { Vec::new() };
@@ -91,31 +77,6 @@ fn refuse_half_restored(identity: &Identity) -> Result<(), ApiError> {
     }
     let half = ApiError::new(Problem::PRECONDITION, "the restore of this identity has not ended");
     Err(half.hint("rhizome recovery restore, as before"))
-}
-
-/// Cuts where these logs have taken effect.
-async fn cut_above(identity: &Identity, held: Arc<[LogStatus]>) -> Result<Option<Cut>, ApiError> {
-    for _ in 0..CUT_TRIES {
-        let held = Arc::clone(&held);
-        let is_due = identity.handle.until(move |replica| {
-            let has_all = || held.iter().all(|one| replica.is_committed(&one.log, one.held));
-            replica.is_settled() || replica.has_applied_all() && has_all()
-        });
-        if tokio::time::timeout(SETTLE_WAIT, is_due).await.is_err() {
-            let message = "order not confirmed: a checkpoint holds confirmed changes only";
-            let hint = "rhizome status; for a copy of all that is here now: rhizome export FOLDER";
-            return Err(ApiError::new(Problem::NOT_CONFIRMED, message).saved().hint(hint));
-        }
-        let index = Arc::clone(&identity.handle.index);
-        // Devices seal the place at which they stand, so they are asked before they move on.
-        let cut = move |replica: &Replica, access: &Access<'_, '_>| {
-            Cut::of(replica, access, &*index.as_it_is())
-        };
-        if let Some(cut) = identity.handle.seal_and_look(cut).await? {
-            return Ok(Some(cut));
-        }
-    }
-    Ok(None)
 }
 
 /// What there is to say of an identity's history, but for what lies on the disk.
@@ -137,51 +98,43 @@ pub async fn history(identity: &Identity) -> Result<History, ApiError> {
         log.effective - below.get(&log.log).map_or(0, |seq| *seq.min(&log.effective))
     };
     history.events = logs.iter().map(above).sum();
-    history.attached_bytes = attached_bytes(identity).await?;
+    history.attached_bytes = block_in_place(|| attached_bytes(identity))?;
     Ok(history)
 }
 
+/// All sets that are known, read without the actor: there is one for each attachment.
+fn sets(identity: &Identity) -> Result<KnownSets, ApiError> {
+    known_sets(&Overlay::new(identity.handle.index())).map_err(|error| api_error::replica(&error))
+}
+
 /// How many bytes of this disk attachments take.
-async fn attached_bytes(identity: &Identity) -> Result<u64, ApiError> {
-    let pins = identity.handle.look(Replica::pins).await?;
-    let pins = pins
-        .map_err(|error| api_error::internal(&error))?
-        .into_values()
-        .map(|(manifest, _)| manifest);
+fn attached_bytes(identity: &Identity) -> Result<u64, ApiError> {
+    let pins = sets(identity)?.into_values().map(|(manifest, _)| manifest);
     let attached = pins.filter(|manifest| manifest.purpose == PinPurpose::Attachment);
     let blocks = attached.flat_map(|manifest| manifest.blocks).collect();
     block_bytes(identity.handle.index(), &blocks).map_err(|error| api_error::internal(&error))
 }
 
-/// Says what the state is at a place, and waits a moment for others to say it. Returns who did not.
-async fn seal_now(identity: &Identity, seen: ChainPosition) -> Result<Vec<String>, ApiError> {
-    identity.handle.command(Command::Seal).await?;
+/// Waits until this device has said what the state is at a place, and a moment for others to say
+/// it. Returns who did not.
+async fn await_seals(identity: &Identity, seen: ChainPosition) -> Result<Vec<String>, ApiError> {
+    identity.handle.until(move |replica| !replica.is_sealing(&seen)).await?;
     let connected: BTreeSet<DeviceId> = identity.links().keys().copied().collect();
     let agreed = identity.handle.until(move |replica| {
         replica.sealed_at(&seen).is_some() && replica.silent_at(&seen).is_disjoint(&connected)
     });
     // Who does not answer is named.
     let _ = tokio::time::timeout(SEAL_WAIT, agreed).await;
-    let missing = identity.handle.look(move |replica, _| replica.silent_at(&seen)).await;
+    let missing = identity.handle.look(move |replica, _| replica.silent_at(&seen)).await?;
+    if !missing.is_empty() {
+        // A seal of a later place shows, too, that they need no history below this one.
+        identity.handle.command(Command::Seal).await?;
+    }
     let mut names = Vec::new();
-    for device in missing? {
+    for device in missing {
         names.push(device::describe(identity, device).await.name);
     }
     Ok(names)
-}
-
-/// Seals a cut into blocks, away from the actor.
-async fn seal(identity: &Identity, cut: Cut) -> Result<(PinSet, Checkpoint), ApiError> {
-    let name = identity.home.meta()?.name;
-    let sealed = tokio::task::spawn_blocking(move || cut.seal(name, clock::now_ms()));
-    let (blocks, checkpoint) = sealed
-        .await
-        .map_err(|error| api_error::internal(&error))?
-        .map_err(|error| api_error::internal(&error))?;
-    let (root, nonce) = (checkpoint.clone(), clock::random());
-    let set = identity.handle.look(move |replica, _| root.pin_set(blocks, replica.keys(), nonce));
-    let set = set.await?.ok_or_else(|| ApiError::new(Problem::NOT_PERMITTED, "no keys here"))?;
-    Ok((set, checkpoint))
 }
 
 /// What a person is told of a checkpoint that cannot be read.
@@ -197,19 +150,17 @@ pub fn unreadable(error: &CheckpointError) -> ApiError {
 type Kept = (Cid, Manifest, Result<Checkpoint, CheckpointError>, Vec<String>);
 
 async fn manifests(identity: &Identity) -> Result<Vec<Kept>, ApiError> {
-    let look = identity.handle.look(|replica, access| {
-        let pins = replica.pins(access)?;
-        let snapshots = pins.into_iter().filter(|(_, (manifest, _))| {
-            manifest.purpose == PinPurpose::Snapshot && !replica.is_fenced(&manifest.seen)
-        });
-        let described = snapshots.map(|(cid, (manifest, holders))| {
+    let mut snapshots = block_in_place(|| sets(identity))?;
+    snapshots.retain(|_, (manifest, _)| manifest.purpose == PinPurpose::Snapshot);
+    let look = identity.handle.look(move |replica, _| {
+        snapshots.retain(|_, (manifest, _)| !replica.is_fenced(&manifest.seen));
+        let described = snapshots.into_iter().map(|(cid, (manifest, holders))| {
             let checkpoint = Checkpoint::open(replica.keys(), &manifest);
             (cid, manifest, checkpoint, holders)
         });
-        Ok::<_, rhizome_replica::ReplicaError>(described.collect::<Vec<_>>())
+        described.collect::<Vec<_>>()
     });
     let found = look.await.map_err(|error: AskError| api_error::internal(&error))?;
-    let found = found.map_err(|error| api_error::internal(&error))?;
     let facts = Facts::of(identity).await?;
     let mut named = Vec::new();
     for (cid, manifest, checkpoint, holders) in found {

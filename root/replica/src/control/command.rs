@@ -171,8 +171,8 @@ pub enum CommandError {
     /// This replica holds something already.
     #[error("a replica that holds data cannot begin at a checkpoint")]
     NotEmpty,
-    /// The first blocks of an attachment went with the history, before its last ones came.
-    #[error("history was dropped while this file was being stored; store it again")]
+    /// The first blocks of a set went with the history, before its last ones came.
+    #[error("history was dropped while this was being stored; store it again")]
     BlocksDropped,
     /// More blocks than a manifest may list.
     #[error("{blocks} blocks, or the names of their apps, are more than one manifest lists")]

@@ -9,11 +9,12 @@
 
 use crate::access::{Access, ReplicaError};
 use crate::input::{Alarm, CloseReason, Effect};
+use crate::order::seal_call::SealCall;
 use crate::peers::message::Message;
 use crate::replica::Replica;
 use crate::rows::{self, space};
 use crate::stage::Staged;
-use rhizome_block::{Block, CborError, Gather, decode, encode, kind, peek_version};
+use rhizome_block::{Block, CborError, Cid, Codec, Gather, decode, encode, kind, peek_version};
 use rhizome_identity::{Device, DeviceId, Signature, SigningKeys, verify};
 use rhizome_log::ChainPosition;
 use serde::{Deserialize, Serialize};
@@ -26,6 +27,9 @@ const SEALS_OF_ONE_MAX: usize = 16;
 
 /// Most seals of one message: those of 64 devices, at some 250 bytes each.
 const SEALS_SENT_MAX: usize = 64 * SEALS_OF_ONE_MAX;
+
+/// Most places whose state is derived at once: each takes a thread that reads all documents.
+const DERIVING_MAX: usize = 4;
 
 /// The version says how the state was derived: in the first, texts counted as their saved bytes.
 /// Both are read; states of two versions may differ without anybody being wrong.
@@ -125,6 +129,12 @@ pub(crate) struct Seals {
     known: BTreeMap<DeviceId, BTreeMap<u64, (Seal, Vec<u8>)>>,
     /// This device is to seal the next place at which everything held has taken effect.
     wanted: bool,
+    /// The newest place at which each device called for seals.
+    pub(super) calls: BTreeMap<DeviceId, ChainPosition>,
+    /// Places whose state the driver is deriving.
+    deriving: Vec<ChainPosition>,
+    /// The last at which it began. Whatever came of it, only this device has it begin there again.
+    begun: Option<ChainPosition>,
     /// Places at which an alarm was raised.
     disputed: BTreeSet<u64>,
 }
@@ -176,6 +186,12 @@ impl Seals {
         }
     }
 
+    /// Whether somebody has sealed a place, or called for that.
+    pub(super) fn is_asked_for(&self, at: &ChainPosition) -> bool {
+        let mut seals = self.known.values().filter_map(|of| of.get(&at.i));
+        seals.any(|(seal, _)| seal.seen == *at) || self.calls.values().any(|seen| seen == at)
+    }
+
     /// Places that somebody signed, newest first.
     fn places(&self) -> BTreeSet<std::cmp::Reverse<u64>> {
         self.known.values().flat_map(|of| of.keys().map(|i| std::cmp::Reverse(*i))).collect()
@@ -191,32 +207,46 @@ impl Replica {
     /// Asks this device to seal the next place at which everything it holds has taken effect.
     pub(crate) fn want_seal(&mut self) {
         self.seals.wanted = true;
+        self.seals.begun.take_if(|begun| !self.seals.deriving.contains(begun));
     }
 
-    /// The place this device is to seal now: the driver derives the state there and brings it as
-    /// [`crate::Input::Seal`].
-    #[must_use]
-    pub fn seal_asked(&self) -> Option<ChainPosition> {
+    /// The place this device is to seal now, if there is one. The driver derives the state as it is
+    /// at this moment, and brings it as [`crate::Input::Seal`]; the replica may go on meanwhile.
+    pub fn begin_seal(&mut self) -> Option<ChainPosition> {
         let at = self.order.applied;
-        let asked = self.seals.wanted
-            || self.seals.known.values().any(|of| of.get(&at.i).is_some_and(|(s, _)| s.seen == at));
-        let me = self.device();
-        let may = || {
-            let counts = self.control.committed_state().device(&me).is_some_and(counts);
-            counts && !self.folds_otherwise()
-        };
-        let is_due = || self.seals.is_news(&me, &at) && self.has_applied_all();
-        (asked && at.i > 0 && may() && is_due()).then_some(at)
+        let asked = self.seals.wanted || self.seals.is_asked_for(&at);
+        let is_free = self.seals.begun != Some(at) && self.seals.deriving.len() < DERIVING_MAX;
+        if !(asked && at.i > 0 && is_free && self.may_seal(&at) && self.has_applied_all()) {
+            return None;
+        }
+        (self.seals.wanted, self.seals.begun) = (false, Some(at));
+        self.seals.deriving.push(at);
+        Some(at)
     }
 
-    /// The state at a place, derived by the driver.
-    pub(crate) fn seal_state(&mut self, seen: ChainPosition, state: [u8; 32]) {
-        if self.seal_asked() != Some(seen) {
-            return;
+    /// Whether the driver has yet to bring the state at a place.
+    #[must_use]
+    pub fn is_sealing(&self, seen: &ChainPosition) -> bool {
+        self.seals.deriving.contains(seen)
+    }
+
+    /// Whether a word of this device for a place would count, and be news.
+    fn may_seal(&self, seen: &ChainPosition) -> bool {
+        let me = self.device();
+        self.control.committed_state().device(&me).is_some_and(counts)
+            && self.keys.can_read()
+            && self.keys.fixed_secret().is_some()
+            && !self.folds_otherwise()
+            && self.seals.is_news(&me, seen)
+    }
+
+    /// The state at a place, unless the driver could not derive it.
+    pub(crate) fn seal_state(&mut self, seen: ChainPosition, state: Option<[u8; 32]>) {
+        let was_begun = self.is_sealing(&seen);
+        self.seals.deriving.retain(|other| *other != seen);
+        if let Some(state) = state.filter(|_| was_begun && self.may_seal(&seen)) {
+            self.stage_seal(Seal::sign(self.keys.signing(), seen, state));
         }
-        self.seals.wanted = false;
-        let block = Seal::sign(self.keys.signing(), seen, state);
-        self.stage_seal(block);
     }
 
     fn stage_seal(&mut self, block: Block) {
@@ -238,7 +268,7 @@ impl Replica {
         true
     }
 
-    /// Takes seals of a peer, which may be of anybody.
+    /// Takes seals and calls of a peer, which may be of anybody.
     pub(crate) fn take_seals(
         &mut self,
         from: DeviceId,
@@ -246,26 +276,35 @@ impl Replica {
         effects: &mut Vec<Effect>,
     ) {
         for bytes in seals.iter().take(SEALS_SENT_MAX) {
-            let seal = match Seal::read(bytes) {
-                Ok(seal) => seal,
+            let taken = match SealCall::is_one(bytes) {
+                true => self.take_call(from, bytes, effects),
+                false => self.take_seal(bytes),
+            };
+            match taken {
+                Ok(()) => {}
                 Err(SealError::Version { version }) => {
                     tracing::warn!(peer = %from.short(), version, "a seal is not understood");
-                    continue;
                 }
                 Err(error) => {
                     tracing::warn!(peer = %from.short(), %error, "refused a seal");
                     effects.push(Effect::Close(from, CloseReason::Misbehaved));
                     return;
                 }
-            };
-            let known = self.control.state().device(&seal.author).is_some_and(counts);
-            if known && self.seals.is_news(&seal.author, &seal.seen) {
-                self.stage_seal(Block {
-                    cid: rhizome_block::Cid::of(rhizome_block::Codec::DagCbor, bytes),
-                    bytes: bytes.to_vec(),
-                });
             }
         }
+    }
+
+    fn take_seal(&mut self, bytes: &[u8]) -> Result<(), SealError> {
+        let seal = Seal::read(bytes)?;
+        if self.has_voice(&seal.author) && self.seals.is_news(&seal.author, &seal.seen) {
+            self.stage_seal(Block { cid: Cid::of(Codec::DagCbor, bytes), bytes: bytes.to_vec() });
+        }
+        Ok(())
+    }
+
+    /// Whether the word of a device counts, by the newest control record here.
+    pub(super) fn has_voice(&self, device: &DeviceId) -> bool {
+        self.control.state().device(device).is_some_and(counts)
     }
 
     /// Shows a peer that just said hello what is sealed.

@@ -143,7 +143,7 @@ pub enum Message {
         /// Their blocks.
         blocks: Vec<(Cid, ByteBuf)>,
     },
-    /// What devices say the state is at places of the order.
+    /// What devices say the state is at places of the order, and where they are about to.
     Seals {
         /// Their blocks.
         seals: Vec<ByteBuf>,

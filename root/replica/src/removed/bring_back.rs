@@ -13,7 +13,7 @@ use crate::control::command::CommandError;
 use crate::damage::behind_gap::find_event;
 use crate::equivocation::copied::chance;
 use crate::input::{Effect, Tick, Ticket};
-use crate::removed::quarantine::learn;
+use crate::knowledge::learn;
 use crate::replica::Replica;
 use rhizome_block::Version;
 use rhizome_identity::DeviceId;

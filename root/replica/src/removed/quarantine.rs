@@ -11,14 +11,13 @@
 use super::given_up::is_given_up;
 use crate::access::{Access, ReplicaError};
 use crate::control::belongs;
+use crate::knowledge::learn;
 use crate::replica::Replica;
-use crate::rows::{self, EventRow, FloorRow};
-use rhizome_block::Gather;
+use crate::rows::{self, EventRow};
 use rhizome_block::planted::{Bug, planted};
 use rhizome_cluster::Ready;
 use rhizome_identity::{ControlState, DeviceId, Revoked};
-use rhizome_log::{Delivery, Dep, EventId, Head, Knowledge, LogId, LogTag, OpenEvent, Payload};
-use std::collections::BTreeMap;
+use rhizome_log::{Delivery, Dep, EventId, Head, LogId, LogTag, OpenEvent, Payload};
 use std::sync::Arc;
 
 /// What became of the dependencies of an event that waits.
@@ -333,54 +332,5 @@ impl Replica {
             self.fresh.push(OpenEvent { id, log, seq, app, hlc, clock, knows, schema, body });
         }
         Ok(())
-    }
-
-    /// What the author of a log knew of others at an event.
-    pub(crate) fn knew(
-        &self,
-        access: &Access<'_, '_>,
-        log: &LogId,
-        seq: u64,
-    ) -> Result<Knowledge, ReplicaError> {
-        Ok(self.knew_since(access, &mut Known::new(), log, seq)?.clone())
-    }
-
-    /// The same for several events: goes on from the event of the log that was asked for before,
-    /// unless this one is earlier.
-    pub fn knew_since<'k>(
-        &self,
-        access: &Access<'_, '_>,
-        known: &'k mut Known,
-        log: &LogId,
-        seq: u64,
-    ) -> Result<&'k Knowledge, ReplicaError> {
-        if known.get(log).is_none_or(|(at, _)| *at > seq) {
-            let floor: Option<FloorRow> = rows::get(access.index, &rows::floor_key(log))?;
-            let knows = floor.into_iter().flat_map(|floor| floor.knows).gather();
-            let begins = self.logs.get(log).map_or(0, |state| state.row.floor);
-            known.insert(*log, (begins, knows));
-        }
-        let (at, knows) = known.get_mut(log).expect("it was put there");
-        while *at < seq {
-            learn(knows, &self.deps(access, log, *at + 1)?);
-            *at += 1;
-        }
-        Ok(knows)
-    }
-}
-
-/// What the authors of logs knew of others, each at one of its events.
-pub type Known = BTreeMap<LogId, (u64, Knowledge)>;
-
-/// Most logs that one log knows of: its author may make them up, and each of its events keeps them.
-const KNOWN_LOGS_MAX: usize = 4096;
-
-/// Adds what an event depends on to what its log knows.
-pub(crate) fn learn(knows: &mut Knowledge, deps: &[Dep]) {
-    for dep in deps {
-        if knows.len() < KNOWN_LOGS_MAX || knows.contains_key(&dep.log) {
-            let known = knows.entry(dep.log).or_default();
-            *known = (*known).max(dep.seq);
-        }
     }
 }

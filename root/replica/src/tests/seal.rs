@@ -3,27 +3,32 @@
 use super::reform::{LAPTOP, meet, part, three};
 use super::world::World;
 use crate::control::command::Command;
+use crate::order::seal_call::SealCall;
 use crate::{Alarm, Effect, Input, SealStatus};
 use rhizome_identity::DeviceId;
+use rhizome_log::ChainPosition;
 use std::collections::BTreeSet;
 
 /// Derives what replicas ask for, as the engine does, until none asks.
 fn derive(world: &mut World, lies: Option<usize>) {
-    let asked = |world: &World| {
-        let asks = |at: &usize| world.nodes[*at].replica.seal_asked().is_some();
-        (0..world.nodes.len()).find(asks)
-    };
     for _ in 0..100 {
-        let Some(at) = asked(world) else { return };
-        let seen = world.nodes[at].replica.seal_asked().unwrap();
-        let told = world.effective(at).join(",");
-        let state = rhizome_seal::keyed_hash(&[0; 32], "state", told.as_bytes());
-        let state = if lies == Some(at) { [0xee; 32] } else { state };
-        world.step(at, Input::Seal(seen, state));
-        world.step(at, Input::Flush);
-        world.settle();
+        let nodes = world.nodes.len();
+        let begin = |at: usize| Some((at, world.nodes[at].replica.begin_seal()?));
+        let Some((at, seen)) = (0..nodes).find_map(begin) else { return };
+        let state = if lies == Some(at) { [0xee; 32] } else { state(world, at) };
+        bring(world, at, seen, Some(state));
     }
     panic!("a device is asked for its seal without end");
+}
+
+fn state(world: &World, at: usize) -> [u8; 32] {
+    rhizome_seal::keyed_hash(&[0; 32], "state", world.effective(at).join(",").as_bytes())
+}
+
+fn bring(world: &mut World, at: usize, seen: ChainPosition, state: Option<[u8; 32]>) {
+    world.step(at, Input::Seal(seen, state));
+    world.step(at, Input::Flush);
+    world.settle();
 }
 
 fn status(world: &World, at: usize) -> SealStatus {
@@ -161,6 +166,77 @@ fn only_the_newest_seals_of_a_device_are_kept() {
     assert_eq!(status(&world, cloud).sealed.unwrap().0, newest);
 }
 
+/// The laptop begins to seal where it stands, and calls the others to.
+fn call(world: &mut World) -> ChainPosition {
+    world.command(LAPTOP, Command::Seal);
+    let seen = world.nodes[LAPTOP].replica.begin_seal().unwrap();
+    for effect in world.nodes[LAPTOP].replica.call_for_seals(seen) {
+        let Effect::Send(to, message) = effect else { panic!("{effect:?}") };
+        let to = (0..world.nodes.len()).find(|at| id(world, *at) == to).unwrap();
+        world.step(to, Input::PeerSaid(id(world, LAPTOP), message));
+    }
+    world.settle();
+    seen
+}
+
+#[test]
+fn a_call_through_a_cloud_peer_has_a_place_sealed_that_all_have_left_by_then() {
+    let (mut world, phone, cloud) = three();
+    world.disconnect(LAPTOP, phone);
+    let (seen, state) = (call(&mut world), state(&world, LAPTOP));
+    assert_eq!(world.nodes[phone].replica.begin_seal(), Some(seen));
+    assert!(world.nodes[phone].replica.call_for_seals(seen).is_empty(), "one call is enough");
+    assert_eq!(world.nodes[cloud].replica.begin_seal(), None);
+    world.write(LAPTOP, "notes", b"meanwhile");
+    world.settle();
+    for at in [LAPTOP, phone] {
+        assert!(world.nodes[at].replica.applied() > seen);
+        assert!(world.nodes[at].replica.is_sealing(&seen));
+        bring(&mut world, at, seen, Some(state));
+        assert_eq!(world.nodes[at].replica.begin_seal(), None);
+    }
+    assert_eq!(status(&world, cloud).sealed, Some((seen, state)));
+}
+
+#[test]
+fn a_call_counts_only_of_who_has_a_say_and_is_passed_on_once() {
+    let (mut world, phone, cloud) = three();
+    let seen = world.nodes[phone].replica.applied();
+    let mut hear = |by: usize| {
+        let call = SealCall::sign(world.nodes[by].replica.keys().signing(), seen);
+        let (from, mut effects) = (id(&world, LAPTOP), Vec::new());
+        world.nodes[phone].replica.take_seals(from, &[call.into()], &mut effects);
+        (effects.len(), world.nodes[phone].replica.begin_seal())
+    };
+    assert_eq!(hear(cloud), (0, None));
+    assert_eq!(hear(LAPTOP), (1, Some(seen)));
+    assert_eq!(hear(LAPTOP), (0, None));
+}
+
+#[test]
+fn few_places_are_derived_at_once_and_one_that_failed_only_if_this_device_asks() {
+    let (mut world, phone, cloud) = three();
+    let mut begun = Vec::new();
+    for _ in 0..6 {
+        world.write(LAPTOP, "notes", b"more");
+        world.settle();
+        world.command(LAPTOP, Command::Seal);
+        begun.extend(world.nodes[LAPTOP].replica.begin_seal());
+    }
+    assert_eq!(begun.len(), 4);
+    bring(&mut world, LAPTOP, begun[0], None);
+    let last = world.nodes[LAPTOP].replica.begin_seal().expect("it is still wanted");
+    bring(&mut world, LAPTOP, last, None);
+    let call = SealCall::sign(world.nodes[phone].replica.keys().signing(), last);
+    let said = crate::Message::Seals { seals: vec![call.into()] };
+    world.step(LAPTOP, Input::PeerSaid(id(&world, cloud), said));
+    assert_eq!(world.nodes[LAPTOP].replica.begin_seal(), None, "it might fail without end");
+    bring(&mut world, LAPTOP, last, Some([1; 32]));
+    assert_eq!(status(&world, LAPTOP).newest, None, "nobody waits for that any more");
+    world.command(LAPTOP, Command::Seal);
+    assert_eq!(world.nodes[LAPTOP].replica.begin_seal(), Some(last));
+}
+
 #[test]
 fn a_state_that_an_earlier_version_derived_is_no_alarm() {
     let (mut world, phone, cloud) = three();
@@ -169,7 +245,8 @@ fn a_state_that_an_earlier_version_derived_is_no_alarm() {
     let seal = crate::Seal::read(&crate::Seal::sign(keys.signing(), at, [1; 32]).bytes).unwrap();
     let seals = vec![crate::Seal { v: 1, ..seal }.signed(keys.signing()).bytes.into()];
     world.step(LAPTOP, Input::PeerSaid(id(&world, cloud), crate::Message::Seals { seals }));
-    world.step(LAPTOP, Input::Seal(at, [2; 32]));
+    assert_eq!(world.nodes[LAPTOP].replica.begin_seal(), Some(at));
+    world.step(LAPTOP, Input::Seal(at, Some([2; 32])));
     assert!(status(&world, LAPTOP).missing.is_empty(), "both have said something");
     assert!(alarms(&world, LAPTOP).is_empty());
 }

@@ -72,7 +72,12 @@ impl Opened {
 /// Whether so little room is left on the disk of `folder` that a [`FileDisk`] there takes no
 /// appends.
 pub fn is_short_of_room(folder: &Path) -> io::Result<bool> {
-    Ok(platform::free_bytes(folder)? < reserve_bytes(folder)?)
+    Ok(!has_room_for(folder, 0)?)
+}
+
+/// Whether a [`FileDisk`] in `folder` would take so many bytes more.
+pub fn has_room_for(folder: &Path, bytes: u64) -> io::Result<bool> {
+    Ok(platform::free_bytes(folder)? >= reserve_bytes(folder)?.saturating_add(bytes))
 }
 
 fn reserve_bytes(folder: &Path) -> io::Result<u64> {

@@ -35,6 +35,9 @@ pub struct PointInTime<'a> {
     undo: Arc<Undo>,
 }
 
+/// The moment of a [`PointInTime`] without its index, so that another thread can read at it.
+pub struct Moment(Arc<Undo>);
+
 /// The rows that were replaced since one reader began.
 #[derive(Default)]
 struct Undo {
@@ -103,6 +106,19 @@ impl PointInTime<'_> {
     pub fn narrowed(self, prefixes: Vec<Vec<u8>>) -> Self {
         lock(&self.undo.rows).prefixes = Some(prefixes);
         self
+    }
+
+    /// Lets go of the index, and goes on keeping what is replaced.
+    #[must_use]
+    pub fn into_moment(self) -> Moment {
+        Moment(self.undo)
+    }
+}
+
+impl Moment {
+    /// `index` at this moment. It must be the one at which the moment began.
+    pub fn of(self, index: &dyn Index) -> PointInTime<'_> {
+        PointInTime { index, undo: self.0 }
     }
 }
 

@@ -5,9 +5,10 @@
 //! below the pod: `root/store/src/segments/tests/faults.rs`.
 
 use crate::support::{
-    Dice, Node, PATIENCE, SmallDisk, World, add_peer, is_long, link, skip, try_link, until,
+    Dice, Node, PATIENCE, SmallDisk, World, add_peer, is_long, link, random, skip, try_link, until,
 };
 use crate::voters::votes;
+use data_encoding::BASE64;
 use rhizome_api::data::{Direction, OrderBy, QueryRequest, SetRequest};
 use rhizome_api::select::Selection;
 use rhizome_api::{
@@ -290,5 +291,22 @@ async fn history_that_has_filled_the_disk_can_be_dropped() {
     assert!(laptop.prune(true).await > 1 << 20);
     write(&laptop, 3, 20_000).await.unwrap();
     all_there(&laptop, &[1, 3]).await;
+    laptop.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_checkpoint_that_does_not_fit_takes_none_of_the_room_that_is_left() {
+    let world = World::new();
+    let Some((disk, mut laptop)) = on_small_disk(&world, DISK_MIB).await else { return };
+    for n in 0..40 {
+        let text = BASE64.encode(&random::<100_000>());
+        laptop.set(&format!("notes/{n}"), json!({ "text": text })).await;
+    }
+    tokio::time::sleep(INDEX_WRITTEN_WITHIN).await;
+    // A sixteenth of the disk is kept for the index; then two of its four megabytes would fit.
+    disk.fill(((DISK_MIB as usize) << 20 >> 4) + 2_500_000);
+    let refused = laptop.client.ask::<SnapshotCreate>(&Empty {}).await.unwrap_err();
+    assert!(refused.message.contains("no room for a checkpoint"), "{refused:?}");
+    write(&laptop, 40, 100_000).await.unwrap();
     laptop.stop().await;
 }

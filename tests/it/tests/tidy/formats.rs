@@ -44,6 +44,7 @@ const FORMATS: &[(&str, &str, &str)] = &[
     ("recover", "conversations.md", "trunk/pod/fixtures/recover-v1.cbor"),
     ("run", "run.md", "root/log/fixtures/run-signature-v1.cbor"),
     ("seal", "seal.md", "root/replica/fixtures/seal-v1.cbor"),
+    ("seal-call", "seal.md", "root/replica/fixtures/seal-call-v3.cbor"),
     ("schema", "schema.md", "trunk/schema/fixtures/schema-v1.cbor"),
     ("tree", "tree.md", "root/block/fixtures/tree-node-v1.cbor"),
 ];

@@ -178,7 +178,7 @@ impl Device {
         let access = Access { index: &mut Overlay::new(&self.index), blocks: &self.shelf };
         let cut = Cut::of(self.engine.replica(), &access, &self.index).unwrap();
         let (_, checkpoint) = cut.seal("Ana".to_owned(), 5).unwrap();
-        let sealed = crate::sealing::state_root(self.engine.replica(), &self.index).unwrap();
+        let sealed = crate::Sealing::of(self.engine.replica()).unwrap().state(&self.index).unwrap();
         (checkpoint.base, checkpoint.state, checkpoint.apps, sealed)
     }
 }

@@ -10,7 +10,7 @@ use crate::identity::facts::Facts;
 use rhizome_api::conflict::{self, ResolveRequest};
 use rhizome_api::data::{HistoryAnswer, HistoryEntry, HistoryRequest, RestoreRequest, WriteAnswer};
 use rhizome_api::{ApiError, Durability, Problem};
-use rhizome_doc::{Batch, Mutation};
+use rhizome_doc::{Batch, HistoryEntry as Change, Mutation};
 use rhizome_engine::{Opened, record_at_start, said, taken_in};
 use rhizome_log::{LogId, OpenEvent};
 use rhizome_replica::{Access, Known, Replica};
@@ -59,19 +59,7 @@ impl Identity {
     ) -> Result<(Past, Vec<OpenEvent>), ApiError> {
         let app = rhizome_request::app(request.app.clone())?;
         let past = self.past(Some(app.clone()), &request.path)?;
-        let (mut changes, mut known) = (Vec::new(), Known::new());
-        for portion in past.until(request)?.chunks(LOOK_EVENTS) {
-            let (portion, app) = (portion.to_vec(), app.clone());
-            let look = move |replica: &Replica, access: &Access<'_, '_>| {
-                let taken = portion.iter();
-                let taken = taken.map(|one| taken_in(replica, access, &mut known, &app, one));
-                (taken.collect::<Option<Vec<_>>>(), known)
-            };
-            let gone = || ApiError::new(Problem::DAMAGED, "a change cannot be read");
-            let (taken, learned) = self.handle.look(look).await?;
-            changes.extend(taken.ok_or_else(|| gone().hint("rhizome doctor"))?);
-            known = learned;
-        }
+        let changes = self.taken_in(&app, past.until(request)?.to_vec()).await?;
         if past.earlier() == 0 {
             // Writers would wait for a look into the checkpoint, which has nothing of it.
             return Ok((past, changes));
@@ -81,6 +69,34 @@ impl Identity {
             record_at_start(replica, access, &app, key)
         };
         Ok((past.starting_with(self.handle.look(start).await?), changes))
+    }
+
+    /// Changes as the documents took them in, read in looks of which each is short.
+    async fn taken_in(&self, app: &str, changes: Vec<Change>) -> Result<Vec<OpenEvent>, ApiError> {
+        let (mut events, mut known) = (Vec::new(), Known::new());
+        while events.len() < changes.len() {
+            let portion: Vec<Change> =
+                changes[events.len()..].iter().take(LOOK_EVENTS).cloned().collect();
+            let app = app.to_owned();
+            let look = move |replica: &Replica, access: &Access<'_, '_>| {
+                let mut taken = Vec::new();
+                for one in &portion {
+                    // A change far into a log takes several looks.
+                    if !replica.learn_towards(access, &mut known, &one.log, one.seq).unwrap_or(true)
+                    {
+                        break;
+                    }
+                    taken.push(taken_in(replica, access, &mut known, &app, one)?);
+                }
+                Some((taken, known))
+            };
+            let gone = || ApiError::new(Problem::DAMAGED, "a change cannot be read");
+            let (taken, learned) =
+                self.handle.look(look).await?.ok_or_else(|| gone().hint("rhizome doctor"))?;
+            events.extend(taken);
+            known = learned;
+        }
+        Ok(events)
     }
 
     /// Lists documents with values that lost.

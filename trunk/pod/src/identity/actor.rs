@@ -9,6 +9,7 @@
 //! - `backlog`: bounding what waits for a tenant's devices
 //! - `reopen`: going on after the disk refused
 //! - `prune`: writing the segments anew, from a checkpoint on
+//! - `sealing`: deriving the state at a place, while writes go on
 //! - `compaction`: saving texts that are left alone
 //! - `waiters`: who waits until something holds of the replica
 //! - `block_on`: waiting on its own thread
@@ -19,6 +20,7 @@ mod block_on;
 mod compaction;
 mod prune;
 mod reopen;
+mod sealing;
 mod waiters;
 
 pub use ask::{Ask, Look};
@@ -43,9 +45,10 @@ use rhizome_log::{Index, Overlay};
 use rhizome_replica::{
     Access, CloseReason, Command, Effect, Input, JournalStart, Message, Outcome, Ticket, Write,
 };
+use sealing::Sealer;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tracing::{Instrument, Span};
@@ -120,6 +123,7 @@ struct Actor {
     listeners: Publisher,
     pulse: watch::Sender<Pulse>,
     notices: NoticeSender,
+    sealer: Sealer,
 }
 
 /// An actor with work to do. While there is any it keeps one thread, because handing each batch
@@ -153,7 +157,10 @@ impl ActiveActor {
             }
             // Looking changes nothing; whoever waits for a change must not be woken by looks.
             if moves {
-                self.actor.pulse.send_modify(|pulse| pulse.batches += 1);
+                self.actor.pulse.send_modify(|pulse| {
+                    pulse.batches += 1;
+                    pulse.written = writes.then(Instant::now).or(pulse.written);
+                });
                 self.actor.waiters.outdate();
             }
             self.actor.waiters.wake(self.actor.engine.replica());
@@ -179,7 +186,7 @@ fn at_once(asks: &[Ask]) -> usize {
     let mut events = 0;
     let fills = |ask: &Ask| {
         events += ask.events_of_peer();
-        events >= EVENTS_OF_PEERS_MAX
+        events >= EVENTS_OF_PEERS_MAX || ask.brings_seals()
     };
     asks.iter().position(fills).map_or(asks.len(), |last| last + 1)
 }
@@ -198,7 +205,7 @@ pub fn start(parts: Parts) -> (Handle, NoticeReceiver) {
     let (pulse, pulses) = watch::channel(Pulse::default());
     let (notices, heard) = notices();
     let shown = ResilientIndex::new(Arc::clone(&parts.index), parts.renewal.is_some());
-    let shown = Arc::new(shown);
+    let (shown, sealer) = (Arc::new(shown), Sealer::new(ask.downgrade()));
     let handle = Handle {
         identity: parts.identity,
         device: parts.engine.replica().device(),
@@ -233,6 +240,7 @@ pub fn start(parts: Parts) -> (Handle, NoticeReceiver) {
         listeners,
         pulse,
         notices,
+        sealer,
     };
     tokio::spawn(actor.run(asks).instrument(handle.span.clone()));
     (handle, heard)
@@ -289,6 +297,7 @@ impl Actor {
         let is_look = |ask: &mut Ask| matches!(ask, Ask::Look(_) | Ask::Seal(_));
         let looks: Vec<Ask> = asks.extract_if(.., is_look).collect();
         if looks.iter().any(|ask| matches!(ask, Ask::Seal(_))) {
+            self.sealer.is_paused = false;
             asks.push(Ask::Command(Command::Seal, oneshot::channel().0));
         }
         self.batch(asks, opened).or_else(|error| {
@@ -327,7 +336,7 @@ impl Actor {
 
     fn batch(&mut self, asks: Vec<Ask>, first: Option<Input>) -> Result<(), EngineError> {
         let mut work: Vec<Work> = first.into_iter().map(Work::Input).collect();
-        let mut prunes = Vec::new();
+        let (mut prunes, mut derived) = (Vec::new(), Vec::new());
         let failed = self.journal.store().failed();
         for ask in asks {
             match ask {
@@ -339,6 +348,7 @@ impl Actor {
                 }
                 Ask::Until(waiter) => self.waiters.add(waiter),
                 Ask::Prune(forget, reply) => prunes.push((forget, reply)),
+                Ask::Derived(one) => derived.push(one),
                 Ask::Edit(edit) => work.push(Work::Edit(edit)),
                 Ask::Close => {}
                 ask => work.extend(self.input(ask).map(Work::Input)),
@@ -349,7 +359,8 @@ impl Actor {
             let index = self.listeners.begin(Arc::clone(&self.index));
             let mut ticks = Ticks::default();
             let tick = &mut || ticks.next();
-            let done = self.engine.batch(tick, &index, &self.journal, work)?;
+            let done = self.engine.batch_without_seal(tick, &index, &self.journal, work)?;
+            self.sealer.is_paused &= done.changes.is_empty();
             self.perform(done);
             drop(index);
             if self.engine.rewinds() {
@@ -358,7 +369,9 @@ impl Actor {
             if let Some(journal_start) = self.journal_start.take() {
                 self.begin(&journal_start)?;
             }
+            self.begin_seal();
         }
+        derived.into_iter().try_for_each(|one| self.end_seal(one))?;
         for (forget, reply) in prunes {
             let outcome = self.prune(forget)?;
             let _ = reply.send(Ok(outcome));
@@ -414,7 +427,7 @@ impl Actor {
             }
             Ask::Order(news) => Some(Input::Order(news)),
             Ask::Graft(run) => Some(Input::Graft(run)),
-            Ask::Look(_) | Ask::Seal(_) | Ask::Until(_) => None,
+            Ask::Look(_) | Ask::Seal(_) | Ask::Derived(_) | Ask::Until(_) => None,
             Ask::Prune(..) | Ask::Edit(_) | Ask::Close => None,
         }
     }

@@ -17,7 +17,7 @@ use rhizome_replica::{
     Access, Base, BringBack, Command, CommandError, Message, OrderNews, Outcome, PinSet, Repair,
     Replica, Write,
 };
-use rhizome_store::{PointInTime, Store};
+use rhizome_store::{Moment, PointInTime, Store};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
@@ -80,6 +80,8 @@ pub struct Pulse {
     pub batches: u64,
     /// Whether all that was confirmed anywhere took effect here ([`Replica::is_current`]).
     pub current: bool,
+    /// When somebody last wrote on this device, since the identity was opened.
+    pub written: Option<Instant>,
     /// Why the actor ended, if it did.
     pub ended: Option<Arc<str>>,
 }
@@ -224,7 +226,7 @@ impl Handle {
         answer.await.map_err(|_| self.closed())?
     }
 
-    /// Keeps blocks of somebody else's checkpoint; resolves once they are durable.
+    /// Keeps blocks whose manifest comes later, or is among them; resolves once they are durable.
     pub async fn keep(&self, blocks: Vec<Block>) -> Result<Outcome, AskError> {
         let (reply, answer) = oneshot::channel();
         self.send(Ask::Keep(blocks, reply)).await?;
@@ -295,6 +297,13 @@ impl Handle {
         look: impl FnOnce(&Replica, &Access<'_, '_>) -> T + Send + 'static,
     ) -> Result<T, AskError> {
         self.look_by(Ask::Look, look).await
+    }
+
+    /// The committed documents as they are now, to be read later from [`Handle::index`]. During a
+    /// look they are those of the place at which the replica stands.
+    #[must_use]
+    pub fn committed_now(&self) -> Moment {
+        self.listeners.barrier.committed(&*self.index)
     }
 
     /// Has the replica seal a place, and looks at it there, whoever writes meanwhile.

@@ -6,9 +6,11 @@
 
 use super::lock;
 use crate::identity::pins::KeptPlaces;
-use rhizome_doc::{AnswerError, DocumentError, Documents, FOOTPRINT_MIN, Query, VIEW_SPACE};
+use rhizome_doc::{
+    AnswerError, COMMITTED_SPACE, DocumentError, Documents, FOOTPRINT_MIN, Query, VIEW_SPACE,
+};
 use rhizome_log::{Index, IndexError, Visit, WriteBatch};
-use rhizome_store::{PointInTime, Readers};
+use rhizome_store::{Moment, PointInTime, Readers};
 use std::ops::Bound;
 use std::sync::{Arc, Condvar, Mutex};
 
@@ -38,6 +40,13 @@ impl Barrier {
     /// The documents of all apps in `index`, as the last whole batch left them.
     pub(crate) fn all_documents<'a>(&self, index: &'a dyn Index) -> PointInTime<'a> {
         self.readers.begin(index).narrowed(vec![vec![VIEW_SPACE]])
+    }
+
+    /// The committed documents likewise, for whoever reads them as those of one place of the order:
+    /// an index that is built anew may stand at another.
+    pub(crate) fn committed(&self, index: &dyn Index) -> Moment {
+        let spaces = vec![vec![VIEW_SPACE], vec![COMMITTED_SPACE]];
+        self.readers.begin(index).perishable().narrowed(spaces).into_moment()
     }
 
     /// What `query` reads in `index`, likewise.

@@ -19,12 +19,18 @@ use rhizome_cluster::{History, HistoryPolicy};
 use rhizome_identity::DeviceId;
 use rhizome_replica::PruneObstacle;
 use std::collections::BTreeSet;
-use std::sync::{Arc, Weak};
+use std::sync::Weak;
 use std::time::Duration;
 use tokio::task::block_in_place;
 
 /// How often a pod looks: often enough for a disk that fills in an hour, and nothing to notice.
 const LOOK_EVERY: Duration = Duration::from_secs(10 * 60);
+
+/// To drop history holds writes and reads up, so it waits until nobody has written for so long.
+const QUIET: Duration = Duration::from_secs(60);
+
+/// For so many looks in a row at most: some devices are written to day and night.
+const PUT_OFF_MAX: u32 = 6;
 
 /// Drops the history below a checkpoint here, or says who still needs it.
 pub async fn prune(pod: &Pod, request: PruneRequest) -> Result<PruneAnswer, ApiError> {
@@ -95,7 +101,7 @@ fn segment_bytes(identity: &Identity) -> u64 {
 /// Looks after the history of an identity for as long as it is open. Where it `keeps_all`, only
 /// that it stays whole and that checkpoints stay possible.
 pub async fn keep(identity: Weak<Identity>, keeps_all: bool) {
-    let (policy, mut held_up) = (HistoryPolicy::default(), Vec::new());
+    let (mut tidier, mut held_up) = (Tidier::default(), Vec::new());
     loop {
         tokio::time::sleep(LOOK_EVERY).await;
         let Some(identity) = identity.upgrade() else { return };
@@ -107,38 +113,56 @@ pub async fn keep(identity: Weak<Identity>, keeps_all: bool) {
             repair::scrub(&identity);
         }
         held_up = give_up(&identity, &held_up).await;
-        if !keeps_all && let Err(error) = look_after(&identity, &policy).await {
+        if !keeps_all && let Err(error) = tidier.look_after(&identity).await {
             tracing::info!(%error, "no checkpoint now");
         }
     }
 }
 
-/// Tidies an identity whose history somebody else keeps.
-async fn look_after(identity: &Arc<Identity>, policy: &HistoryPolicy) -> Result<(), ApiError> {
-    // One whose documents go over to another identity may still be read from its beginning.
-    if identity.home.meta().is_ok_and(|meta| meta.adopted_by.is_some()) {
-        return Ok(());
-    }
-    let keeper = identity.handle.look(|replica, _| {
-        let mut devices = replica.control().state().devices();
-        devices.any(|(_, one)| one.is_live() && !one.holds_keys())
-    });
-    // Without a cloud peer nobody keeps a checkpoint, nor what lies below it.
-    if keeper.await? { tidy(identity, policy).await } else { Ok(()) }
+/// Cuts checkpoints and drops history by itself.
+#[derive(Default)]
+struct Tidier {
+    policy: HistoryPolicy,
+    /// At how many looks in a row history stayed because somebody was writing.
+    put_off: u32,
 }
 
-/// Cuts a checkpoint and drops history, where that pays.
-async fn tidy(identity: &Arc<Identity>, policy: &HistoryPolicy) -> Result<(), ApiError> {
-    let mut history = measure(identity).await?;
-    if policy.wants_checkpoint(&history) {
-        snapshot::cut(identity).await?;
-        history = measure(identity).await?;
+impl Tidier {
+    /// Tidies an identity whose history somebody else keeps.
+    async fn look_after(&mut self, identity: &Identity) -> Result<(), ApiError> {
+        // One whose documents go over to another identity may still be read from its beginning.
+        if identity.home.meta().is_ok_and(|meta| meta.adopted_by.is_some()) {
+            return Ok(());
+        }
+        let keeper = identity.handle.look(|replica, _| {
+            let mut devices = replica.control().state().devices();
+            devices.any(|(_, one)| one.is_live() && !one.holds_keys())
+        });
+        // Without a cloud peer nobody keeps a checkpoint, nor what lies below it.
+        if keeper.await? { self.tidy(identity).await } else { Ok(()) }
     }
-    if policy.wants_pruning(&history) {
-        let outcome = drop_history(identity, false).await?;
-        tracing::info!(?outcome, "history below a checkpoint");
+
+    /// Cuts a checkpoint and drops history, where that pays.
+    async fn tidy(&mut self, identity: &Identity) -> Result<(), ApiError> {
+        let mut history = measure(identity).await?;
+        if self.policy.wants_checkpoint(&history) {
+            snapshot::cut(identity).await?;
+            history = measure(identity).await?;
+        }
+        if self.policy.wants_pruning(&history) && !self.puts_off(identity) {
+            let outcome = drop_history(identity, false).await?;
+            tracing::info!(?outcome, "history below a checkpoint");
+        }
+        Ok(())
     }
-    Ok(())
+
+    /// Whether history stays until the next look.
+    fn puts_off(&mut self, identity: &Identity) -> bool {
+        let written = identity.handle.pulse.borrow().written;
+        let is_in_use = written.is_some_and(|written| written.elapsed() < QUIET);
+        self.put_off = if is_in_use && self.put_off < PUT_OFF_MAX { self.put_off + 1 } else { 0 };
+        self.put_off > 0
+    }
 }
 
 async fn measure(identity: &Identity) -> Result<History, ApiError> {
@@ -182,7 +206,7 @@ mod tests {
         let fields = Fields::from_iter([("noise".to_owned(), Value::Bytes(noise))]);
         let batch = Batch::new(vec![Mutation::set("notes/1".parse().unwrap(), fields)]);
         identity.handle.write(DEFAULT_APP, None, batch.to_body().unwrap()).await.unwrap();
-        tidy(&identity, &POLICY).await.unwrap();
+        Tidier { policy: POLICY, put_off: 0 }.tidy(&identity).await.unwrap();
         let checkpoints = snapshot::list(&pod).await.unwrap().snapshots.len();
         drop(identity);
         pod.stop().await;
@@ -197,5 +221,21 @@ mod tests {
             checkpoints.push(a_day(dir.path()).await);
         }
         assert!(matches!(checkpoints[..], [0, .., 2]), "{checkpoints:?}");
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn history_stays_while_somebody_writes_but_not_for_ever() {
+        let dir = tempfile::tempdir().unwrap();
+        let options = PodOptions { dir: dir.path().to_owned(), ..PodOptions::default() };
+        let pod = Pod::start(options).await.unwrap();
+        let identity = pod.create_identity("ana", "laptop", DeviceKind::Laptop).unwrap();
+        let mut tidier = Tidier::default();
+        assert!(!tidier.puts_off(&identity));
+        identity.handle.write("app", None, vec![0xa0]).await.unwrap();
+        identity.handle.look(|_, _| ()).await.unwrap();
+        let looks = (0..100).take_while(|_| tidier.puts_off(&identity));
+        assert_eq!(looks.count(), PUT_OFF_MAX as usize);
+        drop(identity);
+        pod.stop().await;
     }
 }

@@ -1,5 +1,6 @@
 //! What an actor can be asked, and where the answer goes.
 
+use crate::identity::actor::sealing::Derived;
 use crate::identity::actor::{PruneOutcome, Waiter};
 use crate::identity::handle::{AskError, WriteDone};
 use crate::listeners::echo::Echo;
@@ -36,6 +37,8 @@ pub enum Ask {
     Look(Look),
     /// Seal the place at which the replica stands after this batch, and look at it there.
     Seal(Look),
+    /// The state at a place that is to be sealed has been derived, or why it has not.
+    Derived(Derived),
     /// Say when something holds of the replica.
     Until(Waiter),
     /// A peer connected.
@@ -78,7 +81,7 @@ pub enum Ask {
     Order(OrderNews),
     /// Take events of an adopted log.
     Graft(Box<Run>),
-    /// Keep blocks of somebody else's checkpoint.
+    /// Keep blocks whose manifest comes later, or is among them.
     Keep(Vec<Block>, Reply<Outcome>),
     /// Begin at a checkpoint.
     Begin(Box<Base>, Option<Box<Certificate>>, Reply<Outcome>),
@@ -99,6 +102,12 @@ pub enum Ask {
 }
 
 impl Ask {
+    /// Whether it may ask for a seal of the place at which the replica stands. What comes behind it
+    /// may lead further.
+    pub(super) fn brings_seals(&self) -> bool {
+        matches!(self, Self::PeerSaid { message, .. } if matches!(**message, Message::Seals { .. }))
+    }
+
     /// How many events of a peer it brings.
     pub(super) fn events_of_peer(&self) -> usize {
         let Self::PeerSaid { message, .. } = self else { return 0 };

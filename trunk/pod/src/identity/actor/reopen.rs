@@ -24,7 +24,10 @@ impl Actor {
         }
         tracing::error!(error = &error as &dyn std::error::Error, "disk refuses to be written");
         if is_journal && !self.shown.is_broken() {
-            match (self.reopen)(&*self.index, &self.journal) {
+            // Whoever reads at a moment is not to see what is folded now.
+            let opened =
+                (self.reopen)(&self.listeners.begin(Arc::clone(&self.index)), &self.journal);
+            match opened {
                 Err(error) if error.is_of_index() && renews => self.renew_index()?,
                 opened => self.engine = opened?,
             }
@@ -103,6 +106,7 @@ impl Actor {
             self.notify(Notice::Close(device, line.connection, reason, line.sender));
         }
         self.notify(Notice::Repeat);
+        self.sealer.engine += 1;
         self.waiters.outdate();
         self.listeners.reset(&*self.index);
     }
