@@ -24,6 +24,7 @@ mod reconnect;
 mod socket;
 mod table;
 mod text;
+mod upkeep;
 mod world;
 mod write;
 
@@ -43,7 +44,8 @@ type Outcome<T> = Result<T, Box<dyn Error + Send + Sync>>;
 #[command(name = "cargo bench-all")]
 struct Arguments {
     /// Which benchmarks (all unless named):
-    /// budget, write, commit, catchup, reconnect, idle, open, read, text, history, import.
+    /// budget, write, commit, catchup, reconnect, idle, open, read, text, history, upkeep,
+    /// import.
     names: Vec<String>,
     /// Small sizes, to see that everything runs.
     #[arg(long)]
@@ -91,6 +93,7 @@ const NAMES: &[&str] = &[
     "read",
     "text",
     "history",
+    "upkeep",
     "import",
 ];
 
@@ -125,6 +128,7 @@ async fn main() -> Outcome<()> {
             "read" => read::run(&run).await?,
             "text" => text::run(&run).await?,
             "history" => history::run(&run).await?,
+            "upkeep" => upkeep::run(&run).await?,
             _ => import::run(&run).await?,
         }
     }
