@@ -182,7 +182,11 @@ impl Documents {
             return Err(wrong("record"));
         }
         let mut work = Work::new(&self.keys, overlay);
-        work.stale.insert(path, Some(record));
+        if work.view(&path)?.pending == 0 {
+            work.store(&path, record, None)?;
+        } else {
+            work.stale.insert(path, Some(record));
+        }
         work.finish()
     }
 

@@ -1,6 +1,7 @@
 //! The engine: one batch of work at a time, durable before anybody is told.
 
 use crate::journal::{Journal, JournalError};
+use crate::remove_rows::remove_rows;
 use crate::sealing::Sealing;
 use rhizome_block::Gather;
 use rhizome_block::planted::{Bug, planted};
@@ -12,14 +13,10 @@ use rhizome_replica::{
     order_rows, outlasts_rewind, space,
 };
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::{Bound, ControlFlow};
 use std::sync::Arc;
 
 /// While it is there, the index is being emptied.
 const REWINDING: &[u8] = &[space::ORDER, order_rows::REWINDING];
-
-/// Most rows removed in one write, so that a large index needs little memory to be emptied.
-const ROWS_REMOVED_MAX: usize = 4096;
 
 /// Changes rows that no event stands for (documents of a checkpoint, an index of fields), and
 /// returns what to do once they are written.
@@ -434,32 +431,6 @@ fn empty(index: &dyn Index) -> Result<(), IndexError> {
     let mut batch = WriteBatch::default();
     batch.remove(REWINDING.to_vec());
     index.write(batch)
-}
-
-/// Removes the rows for which `goes` says so, in writes that need little memory.
-pub(crate) fn remove_rows(
-    index: &dyn Index,
-    goes: &dyn Fn(&[u8]) -> bool,
-) -> Result<(), IndexError> {
-    loop {
-        let mut batch = WriteBatch::default();
-        let mut count = 0;
-        index.scan(Bound::Unbounded, Bound::Unbounded, false, &mut |key, _| {
-            if goes(key) {
-                batch.remove(key.to_vec());
-                count += 1;
-            }
-            if count < ROWS_REMOVED_MAX {
-                ControlFlow::Continue(())
-            } else {
-                ControlFlow::Break(())
-            }
-        })?;
-        if count == 0 {
-            return Ok(());
-        }
-        index.write(batch)?;
-    }
 }
 
 fn apps_in(deliveries: &[Delivery]) -> BTreeSet<Arc<str>> {

@@ -16,6 +16,7 @@ mod fold;
 mod history;
 mod journal;
 mod prune;
+mod remove_rows;
 mod rewind;
 mod sealing;
 

@@ -5,8 +5,9 @@
 //! empties the index with [`forget`], and opens the engine again by folding.
 
 use crate::checkpoint::Checkpoint;
-use crate::engine::{Engine, EngineError, remove_rows};
+use crate::engine::{Engine, EngineError};
 use crate::journal::Journal;
+use crate::remove_rows::remove_rows;
 use rhizome_log::{Gap, Index, IndexError, Overlay};
 use rhizome_replica::{
     Access, Base, JournalBase, JournalStart, Keep, PruneObstacle, Pruned, Repair, outlasts_prune,

@@ -161,12 +161,17 @@ proptest! {
     fn a_snapshot_carries_everything_later_events_need(
         deeds in deeds(),
         share in 0_usize..=14,
+        early in 0_usize..=3,
     ) {
         let events = events(&deeds);
         let committed = share.min(events.len());
         let mut old = Replica::default();
         events[..committed].iter().for_each(|event| old.commit(event));
         let mut young = Replica::default();
+        let rest = &events[committed..];
+        // Some of the later events may come before the snapshot does.
+        let (early, late) = rest.split_at(early.min(rest.len()));
+        early.iter().for_each(|event| { old.pend(event); young.pend(event); });
         let mut overlay = Overlay::new(&young.index);
         documents().export_committed(&old.index, &mut |key, bytes, _| {
             documents().import_committed(&mut overlay, key, bytes).unwrap();
@@ -177,8 +182,7 @@ proptest! {
         (0..committed).for_each(|_| { young.next(); });
         let hash = |replica: &Replica| documents().state_hash(&replica.index).unwrap();
         prop_assert_eq!(hash(&young), hash(&old));
-        let rest = &events[committed..];
-        rest.iter().for_each(|event| { old.pend(event); young.pend(event); });
+        late.iter().for_each(|event| { old.pend(event); young.pend(event); });
         prop_assert_eq!(hash(&young), hash(&old));
         rest.iter().for_each(|event| { old.settle(event); young.settle(event); });
         prop_assert_eq!(hash(&young), hash(&old));
