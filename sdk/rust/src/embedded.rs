@@ -3,6 +3,7 @@
 mod chosen;
 mod follow;
 mod shared;
+mod unattended;
 
 pub(crate) use chosen::Chosen;
 pub(crate) use follow::Following;

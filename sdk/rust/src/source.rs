@@ -27,6 +27,7 @@ pub(crate) enum Source {
 }
 
 /// Where a text or a list stands.
+#[derive(Clone)]
 pub(crate) struct Place {
     pub(crate) path: DocPath,
     pub(crate) field: FieldPath,
@@ -48,14 +49,13 @@ pub(crate) struct ListRead {
 }
 
 /// What becomes of a text.
-#[derive(Clone, Copy)]
-pub(crate) enum TextEdit<'a> {
+pub(crate) enum TextEdit {
     /// Letters come and go, each after the one before.
-    Splices(&'a [Splice]),
+    Splices(Vec<Splice>),
     /// It becomes this one.
-    Rewrite(&'a str),
+    Rewrite(String),
     /// Parts of it are marked.
-    Marks(&'a [Mark], MarkEnd),
+    Marks(Vec<Mark>, MarkEnd),
 }
 
 /// An edit that was written, and the version that was edited with it in it; nothing if nothing
@@ -172,7 +172,7 @@ impl Source {
         &self,
         place: &Place,
         version: &SharedVersion,
-        edit: TextEdit<'_>,
+        edit: TextEdit,
     ) -> Result<Edited, Error> {
         ask!(self, source => source.edit_text(place, version, edit).await)
     }

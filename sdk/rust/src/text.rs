@@ -80,7 +80,7 @@ impl Text {
     /// Does several such things as one event, each after the one before. An editor gathers what is
     /// typed within some 50 ms: a keystroke alone costs as much as a sentence.
     pub async fn edit(&mut self, splices: &[Splice]) -> Result<Option<Written>, Error> {
-        let written = self.write(TextEdit::Splices(splices)).await?;
+        let written = self.write(TextEdit::Splices(splices.to_vec())).await?;
         if written.is_some() {
             splices.iter().for_each(|splice| splice.apply(&mut self.shown));
         }
@@ -89,7 +89,7 @@ impl Text {
 
     /// Makes the text into another one: where it differs is edited.
     pub async fn rewrite(&mut self, new: &str) -> Result<Option<Written>, Error> {
-        let written = self.write(TextEdit::Rewrite(new)).await?;
+        let written = self.write(TextEdit::Rewrite(new.to_owned())).await?;
         if written.is_some() {
             new.clone_into(&mut self.shown);
         }
@@ -99,10 +99,10 @@ impl Text {
     /// Marks parts of the text, or with a value of null takes marks away. [`Text::marks`] tells it
     /// after the next [`Text::refresh`].
     pub async fn mark(&mut self, marks: &[Mark], end: MarkEnd) -> Result<Option<Written>, Error> {
-        self.write(TextEdit::Marks(marks, end)).await
+        self.write(TextEdit::Marks(marks.to_vec(), end)).await
     }
 
-    async fn write(&mut self, edit: TextEdit<'_>) -> Result<Option<Written>, Error> {
+    async fn write(&mut self, edit: TextEdit) -> Result<Option<Written>, Error> {
         self.db.check(&self.place.path.collection(), Verb::Write)?;
         let source = self.db.source();
         let edited = source.edit_text(&self.place, &self.version, edit).await?;

@@ -1,6 +1,7 @@
 //! Texts and lists of a replica in this process.
 
 use super::Embedded;
+use super::unattended::unattended;
 use crate::error::Error;
 use crate::source::{Edited, ListRead, Place, TextEdit, TextRead};
 use rhizome_doc::{FieldOp, ListSplice, Mutation, Record, SharedEdit, SharedVersion};
@@ -41,19 +42,20 @@ impl Embedded {
         self: &Arc<Self>,
         place: &Place,
         version: &SharedVersion,
-        edit: TextEdit<'_>,
+        edit: TextEdit,
     ) -> Result<Edited, Error> {
-        let edit = |record: &Record, actor| {
-            let (mut text, version) = (record.text(&place.field)?, Some(version));
-            let edit = match edit {
+        let (field, version) = (place.field.clone(), version.clone());
+        let edit = move |record: &Record, actor| {
+            let (mut text, version) = (record.text(&field)?, Some(&version));
+            let edit = match &edit {
                 TextEdit::Splices(splices) => text.edit(actor, version, splices),
                 TextEdit::Rewrite(new) => text.rewrite(actor, version, new),
-                TextEdit::Marks(marks, end) => text.mark(actor, version, marks, end),
+                TextEdit::Marks(marks, end) => text.mark(actor, version, marks, *end),
             }?;
             text.keep();
             Ok(edit)
         };
-        self.edit(place, edit).await
+        unattended(Arc::clone(self).edit(place.clone(), edit)).await
     }
 
     pub(crate) async fn edit_list(
@@ -62,27 +64,27 @@ impl Embedded {
         version: &SharedVersion,
         splices: &[ListSplice],
     ) -> Result<Edited, Error> {
-        let edit = |record: &Record, actor| {
-            let mut list = record.list(&place.field)?;
-            let edit = list.edit(actor, Some(version), splices)?;
+        let (field, version, splices) = (place.field.clone(), version.clone(), splices.to_vec());
+        let edit = move |record: &Record, actor| {
+            let mut list = record.list(&field)?;
+            let edit = list.edit(actor, Some(&version), &splices)?;
             list.keep();
             Ok(edit)
         };
-        self.edit(place, edit).await
+        unattended(Arc::clone(self).edit(place.clone(), edit)).await
     }
 
     /// Writes what an editor makes of a document. Each edit is made to what the one before left.
     async fn edit(
-        self: &Arc<Self>,
-        place: &Place,
+        self: Arc<Self>,
+        place: Place,
         edit: impl FnOnce(&Record, [u8; 16]) -> Result<Option<SharedEdit>, Error>,
     ) -> Result<Edited, Error> {
         let turn = self.handle.edit_shared().await?;
         let edit = block_in_place(|| edit(&self.record(&place.path)?, turn.actor()))?;
         let Some(edit) = edit else { return Ok(None) };
-        let op = vec![(place.field.clone(), FieldOp::Edit(edit.change))];
-        let written =
-            turn.write(self.write(vec![Mutation::update(place.path.clone(), op)])).await?;
+        let op = vec![(place.field, FieldOp::Edit(edit.change))];
+        let written = turn.write(self.write(vec![Mutation::update(place.path, op)])).await?;
         Ok(Some((written, edit.version)))
     }
 

@@ -36,7 +36,7 @@ impl Remote {
         self: &Arc<Self>,
         place: &Place,
         version: &SharedVersion,
-        edit: TextEdit<'_>,
+        edit: TextEdit,
     ) -> Result<Edited, Error> {
         let mut request = EditRequest {
             app: self.app(),
@@ -46,11 +46,12 @@ impl Remote {
             ..EditRequest::default()
         };
         match edit {
-            TextEdit::Splices([]) | TextEdit::Marks([], _) => return Ok(None),
+            TextEdit::Splices(splices) if splices.is_empty() => return Ok(None),
+            TextEdit::Marks(marks, _) if marks.is_empty() => return Ok(None),
             TextEdit::Splices(splices) => {
                 request.changes = splices.iter().map(splice_json).collect();
             }
-            TextEdit::Rewrite(new) => request.text = Some(new.to_owned()),
+            TextEdit::Rewrite(new) => request.text = Some(new),
             TextEdit::Marks(marks, end) => {
                 request.marks = marks.iter().map(mark_json).collect();
                 request.marks_stay = end == MarkEnd::Stays;

@@ -1,6 +1,7 @@
 //! Calls that are given up half way, and very many at once.
 
 use super::*;
+use futures_util::FutureExt;
 use futures_util::future::join_all;
 use serde_json::{Value, json};
 
@@ -52,6 +53,26 @@ async fn an_edit_that_was_given_up_takes_nothing_from_the_next() {
             let found = note.get().await.unwrap().unwrap().data;
             assert!(found["body"].as_str().unwrap().contains("BBB"), "{found}");
         }
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn edits_that_are_begun_and_not_looked_at_keep_no_other_waiting() {
+    here_and_there(async |rhizome| {
+        let note = note(&rhizome);
+        note.set(&json!({ "a": "", "b": "", "c": "" })).await.unwrap();
+        let text = async |field| note.text(field).await.unwrap();
+        let (mut a, mut b, mut c) = (text("a").await, text("b").await, text("c").await);
+        // One has its turn, and the other is next.
+        let mut begun = Box::pin(join_all([a.splice(0, 0, "1"), b.splice(0, 0, "2")]));
+        let early = (&mut begun).now_or_never();
+        tokio::time::timeout(TIMEOUT, c.splice(0, 0, "3")).await.unwrap().unwrap();
+        if early.is_none() {
+            begun.await;
+        }
+        let found = note.get().await.unwrap().unwrap().data;
+        assert_eq!(found, json!({ "a": "1", "b": "2", "c": "3" }));
     })
     .await;
 }
