@@ -459,3 +459,22 @@ fn is_whole(access: &Access<'_, '_>, set: &PinSet) -> Result<bool, ReplicaError>
 fn has_block(access: &Access<'_, '_>, cid: &Cid) -> Result<bool, ReplicaError> {
     Ok(access.index.get(&rows::block_key(cid))?.is_some())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rhizome_identity::SigningKeys;
+
+    #[test]
+    fn the_largest_set_that_surely_fits_has_a_manifest_that_is_read() {
+        let cids = vec![Cid::of(Codec::Raw, b"block"); PIN_BLOCKS_MAX];
+        let mut set = PinSet::attachment(cids, Vec::new());
+        while set.surely_fits() {
+            set.root.push(0);
+        }
+        set.root.pop().expect("most blocks leave room for a root");
+        let seen = ChainPosition { g: u64::MAX, i: u64::MAX, c: [0; 32] };
+        let manifest = Manifest::new(set.purpose, seen, set.cids, set.root);
+        Manifest::read(&manifest.sign(&SigningKeys::from_secret([1; 32])).bytes).unwrap();
+    }
+}

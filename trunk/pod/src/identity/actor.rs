@@ -588,8 +588,18 @@ fn refuse<T>(reply: Reply<T>, why: Option<&Arc<str>>) {
 
 #[cfg(test)]
 mod tests {
+    use super::*;
     use crate::{Pod, PodOptions};
     use rhizome_identity::DeviceKind;
+
+    #[test]
+    fn a_batch_ends_where_a_peer_may_call_for_seals() {
+        let device = DeviceId([1; 32]);
+        let said = |message| Ask::PeerSaid { device, connection: 1, message: Box::new(message) };
+        let heads = || said(Message::Heads { heads: Vec::new() });
+        assert_eq!(at_once(&[heads(), heads(), heads()]), 3);
+        assert_eq!(at_once(&[heads(), said(Message::Seals { seals: Vec::new() }), heads()]), 2);
+    }
 
     #[tokio::test(flavor = "multi_thread")]
     async fn looking_wakes_nobody_who_waits_for_news() {

@@ -95,6 +95,10 @@ async fn begin(granted: &GrantAnswer, body: &Json) -> TcpStream {
     stream
 }
 
+async fn call(who: &GrantAnswer, method: &str, request: &Json) -> Json {
+    json_of(send(who, question(who, method), request).await).await
+}
+
 async fn json_of(response: Response<Incoming>) -> Json {
     serde_json::from_slice(&response.into_body().collect().await.unwrap().to_bytes()).unwrap()
 }
@@ -110,6 +114,20 @@ async fn each_identity_lists_and_sends_away_its_own_apps() {
     assert_eq!(pod.call::<AppRevoke>(&which).await.unwrap().ended, [at_work]);
     choose(&pod, "ana").await;
     assert_eq!(pod.call::<AppList>(&Empty {}).await.unwrap().apps, [private]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_app_hears_nothing_of_a_write_in_another_identity() {
+    let pod = TestPod::new().await;
+    let private = grant(&pod, None).await;
+    let set = json!({ "path": "todos/1", "fields": {} });
+    let written = call(&private, "data.set", &set).await;
+    let wait = json!({ "receipt": written["data"]["receipt"], "level": "local" });
+    create_work(&pod).await;
+    let at_work = grant(&pod, None).await;
+    assert_eq!(call(&at_work, "data.wait", &wait).await["error"]["id"], "RZ-0104");
+    choose(&pod, "ana").await;
+    assert_eq!(call(&private, "data.wait", &wait).await["ok"], true);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -709,14 +727,11 @@ async fn an_app_hears_of_its_own_writes_alone() {
     let set = json!({ "path": "todos/1", "fields": {} });
     let written = json_of(send(&todo, question(&todo, "data.set"), &set).await).await;
     let wait = json!({ "receipt": written["data"]["receipt"], "level": "local" });
-    let ask = async |who: &GrantAnswer, method: &str, request: &Json| {
-        json_of(send(who, question(who, method), request).await).await
-    };
-    assert_eq!(ask(&todo, "data.wait", &wait).await["ok"], true);
-    assert_eq!(ask(&other, "data.wait", &wait).await["error"]["id"], "RZ-0104");
+    assert_eq!(call(&todo, "data.wait", &wait).await["ok"], true);
+    assert_eq!(call(&other, "data.wait", &wait).await["error"]["id"], "RZ-0104");
     let settle = json!({ "level": "local" });
-    assert_eq!(ask(&todo, "data.settle", &settle).await["data"]["events"], 1);
-    assert_eq!(ask(&other, "data.settle", &settle).await["data"]["events"], 0);
+    assert_eq!(call(&todo, "data.settle", &settle).await["data"]["events"], 1);
+    assert_eq!(call(&other, "data.settle", &settle).await["data"]["events"], 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
