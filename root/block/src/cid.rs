@@ -3,11 +3,11 @@
 //! The `cid` crate reads the public form; this type keeps only what varies, so that it
 //! is small, `Copy`, and cannot hold a codec or hash outside the allow-list.
 
+use crate::sha256;
 use cid::serde::CID_SERDE_PRIVATE_IDENTIFIER;
 use data_encoding::BASE32_NOPAD;
 use serde::de::Visitor;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use sha2::{Digest, Sha256};
 use std::fmt;
 use std::str::FromStr;
 
@@ -75,7 +75,7 @@ impl Cid {
     /// Names `bytes`.
     #[must_use]
     pub fn of(codec: Codec, bytes: &[u8]) -> Self {
-        Self { codec, digest: Sha256::digest(bytes).into() }
+        Self { codec, digest: sha256::digest(bytes) }
     }
 
     /// The name that has this digest.

@@ -15,6 +15,7 @@ mod gather;
 mod link;
 pub mod planted;
 pub mod prolly;
+mod sha256;
 mod sort;
 pub mod tree;
 
