@@ -57,12 +57,16 @@ export async function site(folder = PACKAGE) {
 
 /**
  * Half of the time of a start goes into the pop-ups of an address bar that nobody sees, and a tenth
- * into a renderer that is kept in reserve. Nor is the network asked for updates.
+ * into a renderer that is kept in reserve. Nor is the network asked for updates, and neither a
+ * graphics card nor extensions are set up.
  */
 const FRUGAL = [
   '--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,SpareRendererForSitePerProcess',
   '--disable-background-networking',
   '--disable-component-update',
+  '--disable-gpu',
+  '--disable-extensions',
+  '--disable-component-extensions-with-background-pages',
 ];
 
 /** A browser with a profile of its own, which outlives it. */

@@ -13,33 +13,37 @@ pub enum Piece {
 
 /// `source` with everything but `keep` turned into spaces; lines and columns stay.
 pub fn only(source: &str, keep: Piece) -> String {
-    let blank = |(letter, piece): (char, Piece)| {
-        if piece == keep || letter == '\n' { letter } else { ' ' }
-    };
-    pieces(source).into_iter().map(blank).collect()
-}
-
-/// Each character and what it belongs to.
-fn pieces(source: &str) -> Vec<(char, Piece)> {
     let letters: Vec<char> = source.chars().collect();
-    let mut out = Vec::with_capacity(letters.len());
-    while out.len() < letters.len() {
-        let at = out.len();
-        let rest = &letters[at..];
-        let (length, piece) = match rest {
-            ['/', '/', ..] => (line_end(rest), Piece::Comment),
-            ['/', '*', ..] => (comment_end(rest), Piece::Comment),
-            ['"', ..] => (string_end(rest), Piece::Text),
-            ['r', '"' | '#', ..] if !follows_word(&letters, at) && raw_end(rest).is_some() => {
-                (raw_end(rest).unwrap(), Piece::Text)
-            }
-            ['\'', '\\', ..] => (2 + position(&rest[3..], '\'') + 2, Piece::Text),
-            ['\'', _, '\'', ..] => (3, Piece::Text),
-            _ => (1, Piece::Code),
-        };
-        out.extend(rest.iter().take(length).map(|letter| (*letter, piece)));
+    let (mut out, mut at) = (String::with_capacity(source.len()), 0);
+    while at < letters.len() {
+        let (length, piece) = piece_at(&letters, at);
+        for &letter in &letters[at..letters.len().min(at + length)] {
+            out.push(if piece == keep || letter == '\n' { letter } else { ' ' });
+        }
+        at += length;
     }
     out
+}
+
+/// The piece that begins at a place, and how many characters it has.
+fn piece_at(letters: &[char], at: usize) -> (usize, Piece) {
+    let rest = &letters[at..];
+    match rest {
+        ['/', '/', ..] => (line_end(rest), Piece::Comment),
+        ['/', '*', ..] => (comment_end(rest), Piece::Comment),
+        ['"', ..] => (string_end(rest), Piece::Text),
+        ['r', '"' | '#', ..] if !follows_word(letters, at) && raw_end(rest).is_some() => {
+            (raw_end(rest).unwrap(), Piece::Text)
+        }
+        ['\'', '\\', ..] => (2 + position(&rest[3..], '\'') + 2, Piece::Text),
+        ['\'', _, '\'', ..] => (3, Piece::Text),
+        _ => (1 + code_end(&rest[1..]), Piece::Code),
+    }
+}
+
+/// Where something else than code may begin.
+fn code_end(rest: &[char]) -> usize {
+    rest.iter().position(|letter| matches!(letter, '/' | '"' | '\'' | 'r')).unwrap_or(rest.len())
 }
 
 fn follows_word(letters: &[char], at: usize) -> bool {
