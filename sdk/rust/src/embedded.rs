@@ -3,7 +3,6 @@
 mod chosen;
 mod follow;
 mod shared;
-mod unattended;
 
 pub(crate) use chosen::Chosen;
 pub(crate) use follow::Following;

@@ -7,6 +7,8 @@
 //! - `close`: closing one while the pod goes on
 //! - `actor`: does what is asked of the replica, batch by batch
 //! - `handle`: what the rest of the pod holds of it: a way to ask, and the index to read
+//! - `write_queue`: how writes get to the actor
+//! - `unattended`: calls that go on while nobody polls them
 //! - `notices`: what the actor tells the pod
 //! - `journal`: the segments, as the engine writes them
 //! - `resilient_index`: the index, which is opened again when it fails
@@ -35,6 +37,8 @@ pub mod repair;
 pub mod resilient_index;
 pub mod salvage;
 pub mod shared_index;
+mod unattended;
+mod write_queue;
 
 pub use open::{Handover, OpenIdentityError, open};
 

@@ -1,7 +1,6 @@
 //! Texts and lists of a replica in this process.
 
 use super::Embedded;
-use super::unattended::unattended;
 use crate::error::Error;
 use crate::source::{Edited, ListRead, Place, TextEdit, TextRead};
 use rhizome_doc::{FieldOp, ListSplice, Mutation, Record, SharedEdit, SharedVersion};
@@ -55,7 +54,7 @@ impl Embedded {
             text.keep();
             Ok(edit)
         };
-        unattended(Arc::clone(self).edit(place.clone(), edit)).await
+        self.handle.unattended(Arc::clone(self).edit(place.clone(), edit)).await?
     }
 
     pub(crate) async fn edit_list(
@@ -71,7 +70,7 @@ impl Embedded {
             list.keep();
             Ok(edit)
         };
-        unattended(Arc::clone(self).edit(place.clone(), edit)).await
+        self.handle.unattended(Arc::clone(self).edit(place.clone(), edit)).await?
     }
 
     /// Writes what an editor makes of a document. Each edit is made to what the one before left.

@@ -1,6 +1,7 @@
 //! Opening a folder, and using it on another runtime than the one that it was opened on.
 
 use super::*;
+use futures_util::FutureExt;
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::LocalSet;
 
@@ -44,6 +45,24 @@ fn a_folder_is_used_on_a_runtime_of_one_thread() {
     let (_dir, runtime, rhizome) = opened();
     let one = Builder::new_current_thread().enable_all().build().unwrap();
     one.block_on(read_and_write(rhizome.clone()));
+    runtime.block_on(rhizome.close());
+}
+
+#[test]
+fn an_edit_goes_on_while_the_runtime_that_began_it_stands_still() {
+    let (_dir, runtime, rhizome) = opened();
+    let one = Builder::new_current_thread().enable_all().build().unwrap();
+    let todos = rhizome.connect(app()).unwrap().collection::<Todo>("todos").unwrap();
+    let text = async |name| {
+        let doc = todos.doc(name).unwrap();
+        doc.set(&todo(name, 1)).await.unwrap();
+        doc.text("text").await.unwrap()
+    };
+    let (mut milk, mut tea) = (one.block_on(text("milk")), one.block_on(text("tea")));
+    let mut begun = Box::pin(milk.splice(0, 0, "oat "));
+    one.block_on(async { (&mut begun).now_or_never() });
+    let next = async { tokio::time::timeout(TIMEOUT, tea.splice(0, 0, "green ")).await };
+    runtime.block_on(next).unwrap().unwrap();
     runtime.block_on(rhizome.close());
 }
 

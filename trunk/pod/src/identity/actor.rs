@@ -30,7 +30,7 @@ pub use waiters::Waiter;
 
 use crate::clock::Ticks;
 use crate::error_chain::error_chain;
-use crate::identity::handle::{AskError, Handle, Pulse, WRITING_KIB_MAX, WriteDone};
+use crate::identity::handle::{AskError, Handle, Pulse, WriteDone};
 use crate::identity::journal::Segments;
 use crate::identity::notices::{Notice, NoticeReceiver, NoticeSender, notices};
 use crate::identity::resilient_index::{Renewal, ResilientIndex, let_go};
@@ -50,7 +50,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc::error::TrySendError;
-use tokio::sync::{Semaphore, mpsc, oneshot, watch};
+use tokio::sync::{mpsc, oneshot, watch};
 use tracing::{Instrument, Span};
 use waiters::Waiters;
 
@@ -216,7 +216,8 @@ pub fn start(parts: Parts) -> (Handle, NoticeReceiver) {
         pulse: pulses,
         indexing: crate::documents::field_indexes::UnderWay::default(),
         edit_lock: Arc::default(),
-        room: Arc::new(Semaphore::new(WRITING_KIB_MAX as usize)),
+        writes: Arc::default(),
+        runtime: tokio::runtime::Handle::current(),
         moved: Arc::default(),
         // At the level of errors, or a usual log would have those without it.
         span: tracing::error_span!(parent: None, "identity", id = %parts.identity),
@@ -336,15 +337,19 @@ impl Actor {
 
     fn batch(&mut self, asks: Vec<Ask>, first: Option<Input>) -> Result<(), EngineError> {
         let mut work: Vec<Work> = first.into_iter().map(Work::Input).collect();
-        let (mut prunes, mut derived) = (Vec::new(), Vec::new());
+        let (mut prunes, mut derived, mut rooms) = (Vec::new(), Vec::new(), Vec::new());
         let failed = self.journal.store().failed();
         for ask in asks {
             match ask {
-                Ask::Write(_, _, reply) | Ask::BringBack(_, reply) if failed.is_some() => {
+                Ask::Write(_, _, reply, _) | Ask::BringBack(_, reply) if failed.is_some() => {
                     refuse(reply, failed.as_ref());
                 }
                 Ask::Command(_, reply) | Ask::Pin(_, reply) if failed.is_some() => {
                     refuse(reply, failed.as_ref());
+                }
+                Ask::Write(write, echo, reply, room) => {
+                    work.push(Work::Input(self.write(write, echo, reply)));
+                    rooms.push(room);
                 }
                 Ask::Until(waiter) => self.waiters.add(waiter),
                 Ask::Prune(forget, reply) => prunes.push((forget, reply)),
@@ -362,7 +367,7 @@ impl Actor {
             let done = self.engine.batch_without_seal(tick, &index, &self.journal, work)?;
             self.sealer.is_paused &= done.changes.is_empty();
             self.perform(done);
-            drop(index);
+            drop((index, rooms));
             if self.engine.rewinds() {
                 self.rewind()?;
             }
@@ -382,7 +387,6 @@ impl Actor {
     /// Turns an ask into an input, and notes who waits for it.
     fn input(&mut self, ask: Ask) -> Option<Input> {
         match ask {
-            Ask::Write(write, echo, reply) => Some(self.write(write, echo, reply)),
             Ask::BringBack(mut wanted, reply) => {
                 wanted.ticket = self.ticket();
                 self.writes.insert(wanted.ticket, reply);
@@ -428,7 +432,7 @@ impl Actor {
             Ask::Order(news) => Some(Input::Order(news)),
             Ask::Graft(run) => Some(Input::Graft(run)),
             Ask::Look(_) | Ask::Seal(_) | Ask::Derived(_) | Ask::Until(_) => None,
-            Ask::Prune(..) | Ask::Edit(_) | Ask::Close => None,
+            Ask::Write(..) | Ask::Prune(..) | Ask::Edit(_) | Ask::Close => None,
         }
     }
 

@@ -4,6 +4,7 @@ use crate::documents::edit_lock::EditLock;
 use crate::documents::field_indexes::UnderWay;
 use crate::identity::actor::{Ask, Backlog, Brake, Look, PruneOutcome, Waiter};
 use crate::identity::resilient_index::ResilientIndex;
+use crate::identity::write_queue::WriteQueue;
 use crate::listeners::echo::Echo;
 use crate::listeners::registry::Registry;
 use rhizome_api::{ApiError, Problem};
@@ -21,10 +22,7 @@ use rhizome_store::{Moment, PointInTime, Store};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
-
-/// Most KiB of writes that wait for the actor and the disk: beyond, callers wait.
-pub const WRITING_KIB_MAX: u32 = 32 << 10;
+use tokio::sync::{mpsc, oneshot, watch};
 
 /// A write that is durable here.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -98,8 +96,9 @@ pub struct Handle {
     pub(crate) pulse: watch::Receiver<Pulse>,
     pub(crate) indexing: UnderWay,
     pub(crate) edit_lock: Arc<EditLock>,
-    /// Permits are KiB of writes that are under way.
-    pub(crate) room: Arc<Semaphore>,
+    pub(crate) writes: Arc<WriteQueue>,
+    /// Where the actor runs. The caller's own runtime may stand still, or there may be none.
+    pub(crate) runtime: tokio::runtime::Handle,
     /// The documents live on in another identity.
     pub(crate) moved: Arc<AtomicBool>,
     /// Says in the log whom a line is about: a host has thousands.
@@ -175,23 +174,14 @@ impl Handle {
     ) -> Result<WriteDone, AskError> {
         let (reply, answer) = oneshot::channel();
         let ticket = rhizome_replica::Ticket(0);
-        let kib = u32::try_from(body.len().div_ceil(1 << 10)).unwrap_or(u32::MAX);
         let write = Write { ticket, app: app.to_owned(), schema, body };
         let started = Instant::now();
-        let _room = self.room.acquire_many(kib.min(WRITING_KIB_MAX)).await;
-        if self.moved.load(Ordering::SeqCst) {
-            return Err(AskError::Moved);
-        }
-        self.send(Ask::Write(write, echo, reply)).await?;
+        self.queue_write(write.body.len(), move |room| Ask::Write(write, echo, reply, room))
+            .await?;
         crate::local_api::pipelining::queued();
         let done = answer.await.map_err(|_| self.closed())?;
         metrics::histogram!("rhizome_write_seconds").record(started.elapsed());
         done
-    }
-
-    /// Waits until nobody writes; whoever begins waits until this is dropped.
-    pub async fn pause_writes(&self) -> Option<OwnedSemaphorePermit> {
-        Arc::clone(&self.room).acquire_many_owned(WRITING_KIB_MAX).await.ok()
     }
 
     /// Whether writes are refused, also those that wait, because the documents live on elsewhere.
@@ -432,12 +422,12 @@ impl Handle {
         answer.await.map_err(|_| self.closed())
     }
 
-    async fn send(&self, ask: Ask) -> Result<(), AskError> {
+    pub(super) async fn send(&self, ask: Ask) -> Result<(), AskError> {
         self.ask.send(ask).await.map_err(|_| self.closed())
     }
 
     /// Why an answer did not come.
-    fn closed(&self) -> AskError {
+    pub(super) fn closed(&self) -> AskError {
         if !self.ask.is_closed() && self.store.is_full() {
             return AskError::Disk { what: "it has no room".into() };
         }

@@ -12,7 +12,7 @@ use rhizome_log::Run;
 use rhizome_replica::{
     Access, Base, BringBack, Command, Message, OrderNews, Outcome, PinSet, Repair, Replica, Write,
 };
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 
 pub(super) type Reply<T> = oneshot::Sender<Result<T, AskError>>;
 
@@ -21,8 +21,8 @@ pub type Look = Box<dyn FnOnce(&Replica, &Access<'_, '_>) + Send>;
 
 /// What an actor can be asked.
 pub enum Ask {
-    /// Write an event.
-    Write(Write, Option<Echo>, Reply<WriteDone>),
+    /// Write an event, and then give back the room that it takes.
+    Write(Write, Option<Echo>, Reply<WriteDone>, OwnedSemaphorePermit),
     /// Write events again that were set aside.
     BringBack(BringBack, Reply<WriteDone>),
     /// Change the identity.
