@@ -66,11 +66,6 @@ pub(crate) fn launch(dir: &Path, flags: &[String]) -> Result<Start, ApiError> {
         let hint = "make this folder writable, or copy it to a writable location";
         ApiError::new(Problem::POD_UNREACHABLE, message).caused_by(&source).hint(hint)
     };
-    if !cfg!(unix) {
-        // It would run on, and nobody could ask or stop it.
-        let message = "the command line cannot connect to a pod on this operating system";
-        return Err(ApiError::new(Problem::POD_UNREACHABLE, message));
-    }
     // Its owner could not use what a pod of somebody else, such as root, writes there.
     if platform::is_others(dir).unwrap_or(false) {
         let message = format!(

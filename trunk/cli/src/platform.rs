@@ -128,7 +128,24 @@ pub(crate) fn detach(command: &mut Command) {
         use std::os::windows::process::CommandExt;
         /// From the system's process creation flags: no console, no signals of this one.
         const DETACHED_PROCESS: u32 = 0x0000_0008;
+        static ONCE: std::sync::Once = std::sync::Once::new();
+        ONCE.call_once(disinherit_standard_streams);
         command.creation_flags(DETACHED_PROCESS);
+    }
+}
+
+/// Replaces the output handles with duplicates that cannot be inherited. A child inherits the
+/// originals even if its own output is redirected.
+#[cfg(windows)]
+fn disinherit_standard_streams() {
+    use filedescriptor::{FileDescriptor, StdioDescriptor};
+    use std::os::windows::io::AsRawHandle;
+    let is_shared = io::stdout().as_raw_handle() == io::stderr().as_raw_handle();
+    // Dropping these closes the originals.
+    let _output = FileDescriptor::redirect_stdio(&io::stdout().lock(), StdioDescriptor::Stdout);
+    let errors = FileDescriptor::redirect_stdio(&io::stderr().lock(), StdioDescriptor::Stderr);
+    if is_shared {
+        std::mem::forget(errors);
     }
 }
 

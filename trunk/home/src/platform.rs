@@ -1,8 +1,8 @@
 //! Everything of the local API that differs between systems: where it listens, who may connect,
 //! what the computer is called, whom files belong to.
 //!
-//! On Unix it is a socket in a folder of its owner alone. Elsewhere it is a port on loopback and a
-//! secret in a file of its owner alone. What is said there is `local_api`'s.
+//! On Unix it is a socket in a private folder. On Windows it is a named pipe that only the pod's
+//! user can open.
 
 use rhizome_api::socket_path;
 use std::fs::{File, OpenOptions, TryLockError};
@@ -31,8 +31,6 @@ pub type Listener = system::Listener;
 pub struct Door {
     /// What accepts connections.
     pub listener: Listener,
-    /// What callers must show, where the system does not check who they are.
-    pub token: Option<String>,
     /// What others knock at.
     pub sign: Sign,
 }
@@ -127,8 +125,8 @@ async fn lock_in_time(file: &File, goes_on: impl Fn() -> bool) -> io::Result<boo
 /// Listens. What an earlier pod left is removed.
 pub async fn open_door(dir: &Path) -> io::Result<Door> {
     let dir = real_folder(dir);
-    let (listener, token, sign) = system::listen(&dir, &socket_path(&dir)).await?;
-    Ok(Door { listener, token, sign: Sign::at(sign) })
+    let (listener, sign) = system::listen(&dir, &socket_path(&dir)).await?;
+    Ok(Door { listener, sign: Sign::at(sign) })
 }
 
 /// A connection to the local API of a pod.
@@ -238,10 +236,7 @@ mod system {
         Ok(())
     }
 
-    pub(super) async fn listen(
-        dir: &Path,
-        path: &Path,
-    ) -> io::Result<(Listener, Option<String>, PathBuf)> {
+    pub(super) async fn listen(dir: &Path, path: &Path) -> io::Result<(Listener, PathBuf)> {
         let folder = path.parent().unwrap_or(Path::new("/"));
         rhizome_store::create_private_folder(folder)?;
         if path.starts_with(dir) {
@@ -257,7 +252,7 @@ mod system {
         let listener = UnixListener::bind(&unnamed)?;
         std::fs::set_permissions(&unnamed, Permissions::from_mode(0o600))?;
         std::fs::rename(&unnamed, path)?;
-        Ok((listener, None, sign(path)))
+        Ok((listener, sign(path)))
     }
 
     pub(super) fn file_id(path: &Path) -> Option<super::FileId> {
@@ -278,19 +273,87 @@ mod system {
     }
 }
 
-#[cfg(not(unix))]
+#[cfg(windows)]
 mod system {
+    use interprocess::local_socket::tokio::prelude::*;
+    use interprocess::local_socket::{GenericNamespaced, ListenerOptions};
+    use interprocess::os::windows::local_socket::ListenerOptionsExt;
+    use interprocess::os::windows::security_descriptor::SecurityDescriptor;
     use std::io;
-    use std::net::Ipv4Addr;
     use std::path::{Path, PathBuf};
-    use tokio::net::TcpListener;
+    use std::time::Duration;
+    use widestring::U16CString;
+    use winsafe::{ConvertSidToStringSid, HPROCESS, TokenInfo, co};
 
-    pub(super) type Listener = TcpListener;
-    pub(super) type Connection = tokio::io::DuplexStream;
+    /// Keeps a persistent error, such as a lack of handles, from spinning.
+    const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 
-    /// Programs cannot ask a pod here yet.
-    pub(super) async fn connect(_path: &Path, _dir: &Path) -> io::Result<Connection> {
-        Err(io::Error::new(io::ErrorKind::Unsupported, "no Unix sockets on this system"))
+    /// The server end of the named pipe.
+    pub struct Listener(LocalSocketListener);
+
+    pub(super) type Connection = LocalSocketStream;
+
+    impl axum::serve::Listener for Listener {
+        type Io = Connection;
+        type Addr = ();
+
+        async fn accept(&mut self) -> (Connection, ()) {
+            loop {
+                match self.0.accept().await {
+                    Ok(connection) => return (connection, ()),
+                    Err(error) => tracing::warn!(%error, "cannot accept a pipe connection"),
+                }
+                tokio::time::sleep(ACCEPT_RETRY).await;
+            }
+        }
+
+        fn local_addr(&self) -> io::Result<()> {
+            Ok(())
+        }
+    }
+
+    /// Checks the server's user before anything is sent: after a crash, another user could create
+    /// a pipe with the recorded name.
+    pub(super) async fn connect(path: &Path, _dir: &Path) -> io::Result<Connection> {
+        let name = std::fs::read_to_string(sign(path))?;
+        let connection = Connection::connect(name.to_ns_name::<GenericNamespaced>()?).await?;
+        let server = connection.peer_creds()?.pid().map(user_of).transpose()?;
+        if server != Some(user_of(std::process::id())?) {
+            let message = "the pod's pipe belongs to another user";
+            return Err(io::Error::new(io::ErrorKind::PermissionDenied, message));
+        }
+        Ok(connection)
+    }
+
+    /// The name is random because all users share one namespace for pipes.
+    pub(super) async fn listen(_dir: &Path, path: &Path) -> io::Result<(Listener, PathBuf)> {
+        let suffix = data_encoding::HEXLOWER.encode(&crate::clock::random::<16>());
+        let name = format!("rhizome-{suffix}");
+        // SDDL: a protected access list whose only entry allows this user everything.
+        let access = format!("D:P(A;;GA;;;{})", user_of(std::process::id())?);
+        let access = SecurityDescriptor::deserialize(&U16CString::from_str_truncate(access))?;
+        let listener = ListenerOptions::new()
+            .name(name.as_str().to_ns_name::<GenericNamespaced>()?)
+            .security_descriptor(access)
+            .create_tokio()?;
+        rhizome_store::write_private(&sign(path), name.as_bytes())?;
+        Ok((Listener(listener), sign(path)))
+    }
+
+    /// The security identifier (SID) of the user who runs a process.
+    fn user_of(process_id: u32) -> io::Result<String> {
+        let lookup = || {
+            let access = co::PROCESS::QUERY_LIMITED_INFORMATION;
+            let process = HPROCESS::OpenProcess(access, false, process_id)?;
+            let token = process.OpenProcessToken(co::TOKEN::QUERY)?;
+            match token.GetTokenInformation(co::TOKEN_INFORMATION_CLASS::User)? {
+                TokenInfo::User(found) => {
+                    ConvertSidToStringSid(found.User.Sid().ok_or(co::ERROR::INVALID_SID)?)
+                }
+                _ => Err(co::ERROR::INVALID_SID),
+            }
+        };
+        lookup().map_err(io::Error::other)
     }
 
     /// A folder with open files cannot be moved here.
@@ -298,23 +361,9 @@ mod system {
         None
     }
 
-    /// The file beside where the socket would be.
+    /// The file that holds the pipe's name.
     pub(super) fn sign(path: &Path) -> PathBuf {
-        path.with_extension("port")
-    }
-
-    /// Writes port and secret into that file, a line each.
-    pub(super) async fn listen(
-        _dir: &Path,
-        path: &Path,
-    ) -> io::Result<(Listener, Option<String>, PathBuf)> {
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
-        let secret = crate::clock::random::<32>();
-        let token = data_encoding::HEXLOWER.encode(&secret);
-        let path = sign(path);
-        let text = format!("{}\n{token}\n", listener.local_addr()?.port());
-        rhizome_store::write_private(&path, text.as_bytes())?;
-        Ok((listener, Some(token), path))
+        path.with_extension("pipe")
     }
 
     pub(super) fn host_name() -> Option<String> {

@@ -1,8 +1,8 @@
 //! The owner's API: `POST /v1/<method>` with JSON, over the pod's private socket.
 
 use crate::wire::{
-    GRACE, METHOD_ROUTE, REQUEST_BYTES_MAX, check_kind, check_no_query, discard, is_equal,
-    method_name, no_route, read, refuse, response,
+    GRACE, METHOD_ROUTE, REQUEST_BYTES_MAX, check_kind, check_no_query, discard, method_name,
+    no_route, read, refuse, response,
 };
 use axum::Router;
 use axum::extract::{Request, State};
@@ -16,25 +16,17 @@ use rhizome_node::Caller;
 use rhizome_node::Node;
 use rhizome_service::methods;
 use std::io;
-use std::sync::Arc;
 use std::time::Duration;
 
 /// How long a pod that ends still answers those who had reached it before its sign was taken away:
 /// they cannot know whether what they asked was done.
 const LAST_CALLS: Duration = Duration::from_millis(20);
 
-#[derive(Clone)]
-struct Desk {
-    node: Node,
-    token: Option<Arc<str>>,
-}
-
 /// Serves the local API until the pod is asked to end.
 pub async fn serve(node: Node) -> io::Result<()> {
-    let platform::Door { listener, token, sign } = platform::open_door(node.dir()).await?;
-    let desk = Desk { node: node.clone(), token: token.map(Arc::from) };
+    let platform::Door { listener, sign } = platform::open_door(node.dir()).await?;
     let calls = post(answer).fallback(no_route);
-    let app = Router::new().route(METHOD_ROUTE, calls).fallback(no_route).with_state(desk);
+    let app = Router::new().route(METHOD_ROUTE, calls).fallback(no_route).with_state(node.clone());
     let stopping = node.clone();
     let served = axum::serve(listener, app).with_graceful_shutdown(async move {
         stopping.asked_to_stop().await;
@@ -55,16 +47,15 @@ pub async fn serve(node: Node) -> io::Result<()> {
     ended
 }
 
-async fn answer(State(desk): State<Desk>, request: Request) -> Response {
+async fn answer(State(node): State<Node>, request: Request) -> Response {
     let (parts, body) = request.into_parts();
     let name = method_name(&parts.uri);
-    if let Err(error) = check(&parts.headers, desk.token.as_deref()).and(check_no_query(&parts.uri))
-    {
+    if let Err(error) = check(&parts.headers).and(check_no_query(&parts.uri)) {
         discard(body).await;
         return refuse(name, &error);
     }
     match read(body, REQUEST_BYTES_MAX).await {
-        Some(body) => match caller_of(&desk.node, &parts.headers) {
+        Some(body) => match caller_of(&node, &parts.headers) {
             Ok(caller) => response(methods::answer(caller, name, body).await),
             Err(error) => refuse(name, &error),
         },
@@ -95,18 +86,11 @@ pub fn caller_of(node: &Node, headers: &HeaderMap) -> Result<Caller, ApiError> {
 }
 
 /// Web pages send an origin, and forms send no JSON: neither speaks to this socket.
-fn check(headers: &HeaderMap, token: Option<&str>) -> Result<(), ApiError> {
+fn check(headers: &HeaderMap) -> Result<(), ApiError> {
     check_kind(headers)?;
     if headers.contains_key(header::ORIGIN) {
         let message = "the pod's socket does not accept requests from web pages";
         return Err(ApiError::new(Problem::NOT_PERMITTED, message));
     }
-    let shown = headers.get(header::AUTHORIZATION).and_then(|shown| shown.to_str().ok());
-    let shown = shown.and_then(|shown| shown.strip_prefix("Bearer "));
-    match token {
-        Some(token) if !shown.is_some_and(|shown| is_equal(shown, token)) => {
-            Err(ApiError::new(Problem::NOT_PERMITTED, "the pod's secret is missing or wrong"))
-        }
-        _ => Ok(()),
-    }
+    Ok(())
 }
