@@ -3,8 +3,9 @@
 //! What a verb takes stands in the module of its noun, below `commands`.
 
 use crate::commands::{
-    admin, alarm, app, backup, cluster, conflict, data, dev, device, doctor, export, identity,
-    import, init, log, meta, open, peer, quarantine, recovery, run, snapshot,
+    admin, alarm, app, backup, cluster, config, conflict, data, dev, device, doctor, export,
+    identity, import, init, log, meta, open, peer, quarantine, recovery, run, service, snapshot,
+    uninstall,
 };
 use crate::demo;
 use clap::{
@@ -104,7 +105,7 @@ pub(crate) enum Command {
     /// Recover from a lost quorum of voters.
     #[command(subcommand, arg_required_else_help = true, before_help = cluster::EXAMPLES)]
     Cluster(cluster::ClusterCommand),
-    /// Add, list and test cloud peers.
+    /// Add, list, test and remove cloud peers.
     #[command(subcommand, arg_required_else_help = true, before_help = peer::EXAMPLES)]
     Peer(peer::PeerCommand),
     /// Manage a host's invitations, tenants and quotas.
@@ -151,6 +152,15 @@ pub(crate) enum Command {
     Demo(demo::DemoArgs),
     /// Check the pod's health, or rebuild its index.
     Doctor(doctor::DoctorArgs),
+    /// Show and change the pod's settings.
+    #[command(subcommand, arg_required_else_help = true, before_help = config::EXAMPLES)]
+    Config(config::ConfigCommand),
+    /// Start the pod automatically at login.
+    #[command(subcommand, arg_required_else_help = true, before_help = service::EXAMPLES)]
+    Service(service::ServiceCommand),
+    /// Remove the service and the program; your data is kept.
+    #[command(before_help = "Examples:\n  rhizome uninstall\n")]
+    Uninstall,
     /// Print a shell completion script.
     Completions(meta::CompletionsArgs),
     /// Print the man page, or write all man pages to a folder.
@@ -185,6 +195,9 @@ impl Command {
             Self::Dev(_) => dev::NAME,
             Self::Demo(_) => demo::NAME,
             Self::Doctor(_) => "doctor",
+            Self::Config(command) => command.method(),
+            Self::Service(command) => command.method(),
+            Self::Uninstall => uninstall::NAME,
             Self::Completions(_) => "completions",
             Self::Man(_) => "man",
         }

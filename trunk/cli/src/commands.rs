@@ -5,6 +5,7 @@ pub(crate) mod alarm;
 pub(crate) mod app;
 pub(crate) mod backup;
 pub(crate) mod cluster;
+pub(crate) mod config;
 pub(crate) mod conflict;
 pub(crate) mod data;
 pub(crate) mod dev;
@@ -21,8 +22,10 @@ pub(crate) mod peer;
 pub(crate) mod quarantine;
 pub(crate) mod recovery;
 pub(crate) mod run;
+pub(crate) mod service;
 pub(crate) mod snapshot;
 mod status;
+pub(crate) mod uninstall;
 
 use crate::arguments::Command;
 use crate::context::Context;
@@ -56,6 +59,9 @@ pub(crate) async fn perform(command: Command, context: &Context) -> Result<Exit,
         Command::Dev(args) => dev::perform(args, context).await,
         Command::Demo(args) => demo::perform(args, context).await,
         Command::Doctor(args) => doctor::perform(args, context).await,
+        Command::Config(command) => config::perform(command, context).await,
+        Command::Service(command) => service::perform(command, context).await,
+        Command::Uninstall => uninstall::perform(context).await,
         Command::Completions(args) => Ok(meta::completions(&args, context)),
         Command::Man(args) => meta::man(&args, context),
     }

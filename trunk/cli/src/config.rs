@@ -5,9 +5,11 @@
 //! (`/etc/rhizome/config.toml` on Unix). The folder one happens to stand in is not asked: it must
 //! not decide where a pod listens. Flags are `commands/run.rs`'s.
 
+pub(crate) mod edit;
+
 use directories::ProjectDirs;
 use rhizome_api::{ApiError, Problem};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use std::ffi::OsString;
 use std::fs;
 use std::io::ErrorKind;
@@ -25,7 +27,7 @@ struct ConfigFile {
 }
 
 /// How the pod behaves; what is not set is left to the next layer.
-#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq)]
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct PodConfig {
     /// Where other devices reach this pod. On loopback (the default) only this machine does; on

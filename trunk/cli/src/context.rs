@@ -242,6 +242,29 @@ impl Context {
         self.print(&render(answer, &self.data));
     }
 
+    /// Prints the result of a command that is not a method of the pod.
+    pub(crate) fn show_local(
+        &self,
+        name: &str,
+        data: &impl serde::Serialize,
+        warnings: &[String],
+        text: &str,
+    ) {
+        if self.json {
+            let (schema, warnings) = (rhizome_api::schema_name(name), warnings.to_vec());
+            self.print_json(&Envelope {
+                schema,
+                ok: true,
+                data: Some(data),
+                error: None,
+                warnings,
+            });
+            return;
+        }
+        warnings.iter().for_each(|warning| self.warn(warning));
+        self.print(text);
+    }
+
     /// Takes the next of a stream and, where programs read along, prints it as a line.
     pub(crate) async fn next<M: Method>(&self, events: &mut Events<M>) -> Result<Next<M>, ApiError>
     where

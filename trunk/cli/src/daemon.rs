@@ -12,10 +12,10 @@ use tokio::time::Instant;
 
 /// How long a pod may take to answer after it was started. Opening is quick, but the disk may be
 /// slow, and the pod before it is given some seconds to close.
-const START_LIMIT: Duration = Duration::from_secs(30);
+pub(crate) const START_LIMIT: Duration = Duration::from_secs(30);
 
 /// How often a pod that is starting is asked.
-const START_POLL: Duration = Duration::from_millis(20);
+pub(crate) const START_POLL: Duration = Duration::from_millis(20);
 
 /// How long to go on after our own child ended: another command may have started one, too.
 const RACE_LIMIT: Duration = Duration::from_secs(1);

@@ -20,6 +20,7 @@ mod progress;
 mod prompt;
 mod qr;
 mod render;
+mod service;
 mod table;
 mod verdict;
 

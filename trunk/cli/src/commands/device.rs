@@ -132,16 +132,16 @@ pub(crate) struct AwayArgs {
 ")]
 pub(crate) struct LostArgs {
     /// Device name, id or id prefix.
-    device: String,
+    pub(super) device: String,
     /// Confirm with the device name instead of being prompted.
     #[arg(long, value_name = "NAME")]
-    confirm: Option<String>,
+    pub(super) confirm: Option<String>,
     /// Read the recovery words from a file, or - for standard input [default: prompt if needed].
     #[arg(long, value_name = "FILE")]
-    words_file: Option<PathBuf>,
+    pub(super) words_file: Option<PathBuf>,
     /// Show what would happen without changing anything.
     #[arg(long)]
-    dry_run: bool,
+    pub(super) dry_run: bool,
 }
 
 impl DeviceCommand {
@@ -373,7 +373,7 @@ async fn join(args: JoinArgs, context: &Context) -> Result<(), ApiError> {
 }
 
 /// Says what will happen, has the name typed, and the words where they are needed; then does it.
-async fn lost(args: LostArgs, context: &Context) -> Result<(), ApiError> {
+pub(super) async fn lost(args: LostArgs, context: &Context) -> Result<(), ApiError> {
     let device = args.device;
     let plan = LostRequest { device: device.clone(), dry_run: true, ..LostRequest::default() };
     if args.dry_run {

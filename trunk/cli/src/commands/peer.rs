@@ -1,17 +1,23 @@
 //! `rhizome peer`: cloud peers, which hold an encrypted copy.
 
+use crate::commands::device::{self, LostArgs};
 use crate::commands::recovery::next_steps_and_kit;
 use crate::context::Context;
-use crate::render;
+use crate::{prompt, render};
 use clap::{Args, Subcommand};
+use rhizome_api::device::LostRequest;
 use rhizome_api::peer::{AddRequest, TestRequest};
-use rhizome_api::{ApiError, Empty, Exit, Method, PeerAdd, PeerList, PeerTest};
+use rhizome_api::{
+    ApiError, DeviceLost, Empty, Exit, Method, PeerAdd, PeerList, PeerTest, Problem, word,
+};
+use std::path::PathBuf;
 
 /// Shown before the verbs.
 pub(crate) const EXAMPLES: &str = "Examples:
   rhizome peer add 'rhizome-peer://pods.example.org:7733#KEY.CODE'
   rhizome peer list
   rhizome peer test cloud
+  rhizome peer remove cloud
 ";
 
 /// The verbs of `peer`.
@@ -23,6 +29,8 @@ pub(crate) enum PeerCommand {
     List,
     /// Test the connection to a peer.
     Test(TestArgs),
+    /// Remove a cloud peer and stop syncing with it.
+    Remove(RemoveArgs),
 }
 
 /// Flags of `peer add`.
@@ -39,6 +47,19 @@ pub(crate) struct TestArgs {
     peer: String,
 }
 
+/// Flags of `peer remove`.
+#[derive(Args, Debug)]
+pub(crate) struct RemoveArgs {
+    /// Peer name, id or id prefix.
+    peer: String,
+    /// Read the recovery words from a file, or - for standard input [default: prompt if needed].
+    #[arg(long, value_name = "FILE")]
+    words_file: Option<PathBuf>,
+    /// Show what would happen without changing anything.
+    #[arg(long)]
+    dry_run: bool,
+}
+
 impl PeerCommand {
     /// The method it asks for.
     pub(crate) const fn method(&self) -> &'static str {
@@ -46,6 +67,7 @@ impl PeerCommand {
             Self::Add(_) => PeerAdd::NAME,
             Self::List => PeerList::NAME,
             Self::Test(_) => PeerTest::NAME,
+            Self::Remove(_) => DeviceLost::NAME,
         }
     }
 }
@@ -59,6 +81,7 @@ pub(super) async fn perform(command: PeerCommand, context: &Context) -> Result<E
             let status = ("rhizome status", "check sync progress");
             next_steps_and_kit(context, status, "write down your recovery kit").await;
         }
+        PeerCommand::Remove(args) => remove(args, context).await?,
         PeerCommand::List => {
             context.answer::<PeerList>(&Empty {}, render::peer::list).await?;
         }
@@ -71,4 +94,23 @@ pub(super) async fn perform(command: PeerCommand, context: &Context) -> Result<E
         }
     }
     Ok(Exit::Ok)
+}
+
+/// Like `device lost`, but only for cloud peers. They can be added again, so a yes is enough.
+async fn remove(args: RemoveArgs, context: &Context) -> Result<(), ApiError> {
+    let RemoveArgs { peer, words_file, dry_run } = args;
+    let context = &context.staying().await?;
+    let request = LostRequest { device: peer, dry_run: true, ..LostRequest::default() };
+    let (plan, _) = context.client().await?.call::<DeviceLost>(&request).await?;
+    if plan.device.trusted {
+        let message = format!("`{}` is one of your devices, not a cloud peer", plan.device.name);
+        let hint = format!("rhizome device lost {}", word(&plan.device.name));
+        return Err(ApiError::new(Problem::USAGE, message).hint(hint));
+    }
+    if !dry_run && !context.yes {
+        context.say(&render::device::lost(&plan, &context.errors));
+        prompt::confirm(context, "Remove this cloud peer?").await?;
+    }
+    let (device, confirm) = (plan.device.id, Some(plan.device.name));
+    device::lost(LostArgs { device, confirm, words_file, dry_run }, context).await
 }
