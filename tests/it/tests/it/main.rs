@@ -22,7 +22,11 @@ mod editing_traces;
 mod export;
 mod full;
 mod heard;
+#[cfg(target_os = "linux")]
+mod import_limits;
 mod index_lost;
+#[cfg(target_os = "linux")]
+mod install;
 mod journeys;
 mod keys;
 mod kill9;
