@@ -36,6 +36,7 @@ export type Methods = {
   'console.markdown': { request: { text: string }; answer: MarkdownNode[]; event: never };
   'console.diff': { request: { before: string; after: string }; answer: DiffPart[]; event: never };
   'console.qr': { request: { text: string }; answer: { svg: string }; event: never };
+  'console.storage': { request: object; answer: { attachment_bytes: number }; event: never };
   'console.export': { request: { to: string }; answer: { complete: boolean }; event: never };
 };
 

@@ -1,7 +1,8 @@
 //! The methods that the owner token may call.
 //!
 //! They are listed one by one: a new local API method may take a file path, and a page must not
-//! reach any file outside its transfers.
+//! reach any file outside its transfers. The exception is `backup.schedule`, which takes a folder:
+//! it only adds encrypted files there, under names of its own.
 
 use crate::{Site, diff, export, markdown};
 use axum::body::Bytes;
@@ -10,6 +11,7 @@ use qrcode::QrCode;
 use qrcode::render::svg;
 use rhizome_api::{ApiError, Envelope, Problem, schema_name};
 use rhizome_node::Caller;
+use rhizome_node::identity::usage;
 use rhizome_service::methods::answer;
 use rhizome_service::reply::Reply;
 use rhizome_service::request::read_json;
@@ -60,6 +62,9 @@ const FORWARDED: &[&str] = &[
     "quarantine.accept",
     "quarantine.discard",
     "snapshot.create",
+    "backup.list",
+    "backup.schedule",
+    "backup.unschedule",
     "recovery.kit",
     "recovery.confirm",
     "recovery.test",
@@ -67,23 +72,28 @@ const FORWARDED: &[&str] = &[
     "import.list",
 ];
 
-/// Local API methods with the field that names a file. The page passes `TRANSFER/NAME` there.
+/// Local API methods with a JSON pointer to the field that names a file. The page passes
+/// `TRANSFER/NAME` there.
 const WITH_FILE: &[(&str, &str)] = &[
-    ("import.plan", "path"),
-    ("import.apply", "path"),
-    ("file.save", "to"),
-    ("file.store", "from"),
-    ("snapshot.export", "to"),
-    ("recovery.restore", "file"),
+    ("import.plan", "/path"),
+    ("import.apply", "/path"),
+    ("import.preview", "/source/path"),
+    ("import.run", "/source/path"),
+    ("file.save", "/to"),
+    ("file.store", "/from"),
+    ("snapshot.export", "/to"),
+    ("backup.create", "/to"),
+    ("recovery.restore", "/file"),
 ];
 
 const MARKDOWN: &str = "console.markdown";
 const DIFF: &str = "console.diff";
 const QR: &str = "console.qr";
+const STORAGE: &str = "console.storage";
 const EXPORT: &str = "console.export";
 
 pub(crate) fn names(site: &Site) -> Vec<&'static str> {
-    let mut names = [FORWARDED, &[MARKDOWN, DIFF, QR]].concat();
+    let mut names = [FORWARDED, &[MARKDOWN, DIFF, QR, STORAGE]].concat();
     names.extend(WITH_FILE.iter().map(|(name, _)| *name));
     names.extend(site.console().export_program.get().map(|_| EXPORT));
     names
@@ -114,6 +124,11 @@ pub(crate) async fn call(
             let code = code.map_err(|error| ApiError::from_error(Problem::TOO_LARGE, &error))?;
             json!({ "svg": code.render::<svg::Color<'_>>().build() })
         }
+        (STORAGE, _) => {
+            let identity = caller.identity()?;
+            let bytes = block_in_place(|| usage::attachment_bytes(identity.handle.index()))?;
+            json!({ "attachment_bytes": bytes })
+        }
         (EXPORT, Some(program)) => {
             let file = site.transfers.resolve(text(&request, "to")?)?;
             json!({ "complete": export::run(program, site.node.dir(), &file.path).await? })
@@ -129,14 +144,18 @@ pub(crate) async fn call(
 async fn call_with_file(
     site: &Site,
     caller: Caller,
-    (name, field): (&str, &str),
+    (name, pointer): (&str, &str),
     mut request: Value,
 ) -> Result<Reply, ApiError> {
-    if request[field].is_null() {
+    let (outer, field) = pointer.rsplit_once('/').unwrap_or(("", pointer));
+    let parent = request.pointer_mut(outer).filter(|parent| parent.is_object());
+    let parent = parent
+        .ok_or_else(|| ApiError::new(Problem::USAGE, format!("`{outer}` must be an object")))?;
+    if parent[field].is_null() {
         return Ok(answer(caller, name, request.to_string().into()).await);
     }
-    let file = site.transfers.resolve(text(&request, field)?)?;
-    request[field] = file.path.to_string_lossy().into();
+    let file = site.transfers.resolve(text(parent, field)?)?;
+    parent[field] = file.path.to_string_lossy().into();
     Ok(match answer(caller, name, request.to_string().into()).await {
         // The stream keeps the folder until the method ends.
         Reply::Lines(lines) => Reply::Lines(Box::pin(lines.inspect(move |_| {

@@ -102,6 +102,11 @@ test('a page reaches no file outside its transfers, and none outlives a crash', 
   const outside = await folderWith('outside', { 'note.md': 'text', 'index.html': '' });
   for (const path of [outside, `${id}/${outside}`, `${id}/..`]) {
     assert.equal(await status('/v1/import.plan', { kind: 'markdown', path }), 400);
+    for (const source of [{ kind: 'markdown', path }, ['markdown', path, null, null]]) {
+      assert.equal(await status('/v1/import.preview', { source }), 400);
+      assert.equal(await status('/v1/import.run', { source }), 400);
+    }
+    assert.equal(await status('/v1/backup.create', { to: path }), 400);
     assert.equal(await status('/v1/snapshot.export', { to: `${path}/backup.car` }), 400);
     assert.equal(await status('/v1/console.export', { to: `${path}/export.zip` }), 400);
   }

@@ -40,6 +40,7 @@ pub mod resilient_index;
 pub mod salvage;
 pub mod shared_index;
 mod unattended;
+pub mod usage;
 mod write_queue;
 
 pub use open::{Handover, OpenIdentityError, open};

@@ -43,7 +43,8 @@ export async function removeDevice({ backend, monitor }, device) {
     field(`Type “${device.name}” to confirm`, name),
     plan.needs_kit && words.element,
   ];
-  formDialog(`Remove ${device.name}?`, { submit: 'Remove device', kind: 'danger' }, fields, async () => {
+  const submit = device.trusted ? 'Remove device' : 'Remove cloud peer';
+  formDialog(`Remove ${device.name}?`, { submit, kind: 'danger' }, fields, async () => {
     const { committed } = await backend.call('device.lost', {
       device: device.id,
       confirm: name.value,

@@ -12,6 +12,7 @@ import { dialog } from '../ui/dialog.js';
 import { fill, h } from '../ui/dom.js';
 import { deferred } from '../ui/live.js';
 import { href } from '../ui/route.js';
+import { importOptions } from './import-options.js';
 
 /** Leaves some of the browser's six connections for the rest of the page. */
 const PARALLEL_UPLOADS = 4;
@@ -44,30 +45,43 @@ export async function importFiles(context, picked) {
   modal.signal.addEventListener('abort', transfer.discard);
   try {
     await upload(modal, transfer, files);
-    const [kinds, path] = [backend.importKinds, `${transfer.id}/${root}`];
-    const extension = root.toLowerCase().split('.').at(-1);
-    const guess = ['auto', extension].find((name) => kinds.some((kind) => kind === name));
-    const format = select(
-      kinds.map((kind) => [kind, kindName(kind)]),
-      guess,
-    );
-    const plan = async () => {
-      format.disabled = true;
-      const planning = backend.call(
-        'import.plan',
-        { kind: kinds[format.selectedIndex], path },
-        { signal: modal.signal },
-      );
-      const planned = await planning.finally(() => (format.disabled = false));
-      format.value = planned.kind;
-      return preview(context, modal, path, planned);
-    };
-    const body = h('div', { onsubmit: () => (format.disabled = true) }, deferred(plan));
-    format.onchange = () => fill(body, deferred(plan));
-    modal.show(field('Format', format), body);
+    configure(context, modal, `${transfer.id}/${root}`);
   } catch (error) {
     modal.finish(errorNotice(error));
   }
+}
+
+/**
+ * Shows the format and options, and a preview that follows them.
+ * @type {(context: Context, modal: Dialog, path: string) => void}
+ */
+function configure(context, modal, path) {
+  const kinds = context.backend.importKinds;
+  const format = select(
+    kinds.map((kind) => [kind, kindName(kind)]),
+    'auto',
+  );
+  const options = importOptions();
+  const settings = h('div.stack', field('Format', format), options.element);
+  const body = h('div');
+  let running = new AbortController();
+  const plan = async () => {
+    running.abort();
+    running = new AbortController();
+    const signal = AbortSignal.any([modal.signal, running.signal]);
+    options.showFor(kinds[format.selectedIndex]);
+    const request = options.request(kinds[format.selectedIndex], path);
+    const planned = await context.backend.call('import.preview', request, { signal });
+    format.value = request.source.kind = planned.kind;
+    options.showFor(planned.kind, planned.sample);
+    return preview(context, modal, request, planned);
+  };
+  const refresh = () => fill(body, deferred(plan));
+  settings.onchange = refresh;
+  body.onsubmit = () => (settings.inert = true);
+  modal.show(settings, body);
+  format.focus();
+  refresh();
 }
 
 /** @type {(modal: Dialog, transfer: Transfer, files: Picked[]) => Promise<void>} */
@@ -84,8 +98,8 @@ async function upload(modal, transfer, files) {
   await Promise.all(Array.from({ length: PARALLEL_UPLOADS }, work)).finally(() => queue.splice(0));
 }
 
-/** @type {(context: Context, modal: Dialog, path: string, plan: Api['ImportPlanAnswer']) => Node} */
-function preview({ backend, monitor }, modal, path, plan) {
+/** @type {(context: Context, modal: Dialog, request: Api['ImportRunRequest'], plan: Api['ImportPlanAnswer']) => Node} */
+function preview({ backend, monitor }, modal, request, plan) {
   const total = plan.new + plan.updated;
   const summary = [
     stats({
@@ -116,8 +130,8 @@ function preview({ backend, monitor }, modal, path, plan) {
   const extra = button('Cancel', modal.close, { kind: 'quiet' });
   return form({ submit: `Import ${count(total, 'document')}`, extra }, summary, async (report) => {
     const result = await backend.call(
-      'import.apply',
-      { kind: plan.kind, path },
+      'import.run',
+      request,
       {
         signal: modal.signal,
         onEvent: (event) =>

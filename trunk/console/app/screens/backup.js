@@ -2,6 +2,7 @@
 
 /** @import { Context, Status } from '../types.js' */
 import { saveKit, testRecovery } from '../flows/kit.js';
+import { scheduleCard } from '../flows/schedule.js';
 import { count } from '../model/format.js';
 import { badge, card, errorNotice, notice, page, progress, row } from '../ui/blocks.js';
 import { button } from '../ui/controls.js';
@@ -41,6 +42,7 @@ export function backup(context) {
       'Recovery',
       withStatus(context, (status) => recovery(context, status)),
     ),
+    backend.methods.has('backup.schedule') && scheduleCard(context),
     card('Downloads', [
       row(
         'backup',

@@ -42,7 +42,7 @@ export function home(context) {
         live(context, () => listCollections(context.backend), largest),
         h('a', { href: href('data') }, 'Browse'),
       ),
-      card('Storage on this device', withStatus(context, storage)),
+      card('Storage on this device', storage(context)),
     ),
   );
 }
@@ -110,7 +110,11 @@ function faults(context, { state, storage, devices, troubled = [], warnings = []
     // Conflicts have a row of their own, with a button.
     ...warnings
       .filter(({ what }) => what !== 'conflicts')
-      .map(({ what, detail, action }) => row('warn', capitalize(detail ?? what), action && `Try: ${action}`)),
+      .map(({ what, detail, action }) =>
+        what === 'backup'
+          ? row('backup', 'Check your backups', capitalize(detail ?? ''), linkButton('Review backups', href('backup')))
+          : row('warn', capitalize(detail ?? what), action && `Try: ${action}`),
+      ),
     ...troubled.map((other) =>
       row('person', `Identity ${other.name}`, other.reason, linkButton('Switch identity', href('settings'))),
     ),
@@ -239,15 +243,36 @@ function largest(collections) {
   );
 }
 
-/** @param {Status} status */
-function storage({ storage: used }) {
+/** @param {Context} context */
+function storage(context) {
+  const { backend, monitor } = context;
+  let [measuredAt, attached] = [-1, 0];
+  const load = async () => {
+    const used = monitor.status.storage;
+    if (used.segment_bytes !== measuredAt && backend.methods.has('console.storage'))
+      attached = (await backend.call('console.storage', {})).attachment_bytes;
+    measuredAt = used.segment_bytes;
+    return { ...used, attached };
+  };
+  return live(context, load, storageByKind, 'status');
+}
+
+/** @param {Status['storage'] & { attached: number }} used */
+function storageByKind(used) {
+  const total = used.segment_bytes + used.index_bytes;
+  const kinds = Object.entries({
+    'Documents and history': used.segment_bytes - used.attached,
+    'Attached files': used.attached,
+    Index: used.index_bytes,
+  });
+  /** @param {[string, number]} kind */
+  const share = ([name, value]) =>
+    value > 0 &&
+    h('div.share', h('span.grow', name), size(value), h('progress', { value, max: total, 'aria-hidden': 'true' }));
   return h(
     'div.padded.stack',
     stats({ Documents: used.documents, Attachments: used.attachments ?? 0, Changes: used.events }),
-    facts({
-      'Data and history': size(used.segment_bytes),
-      Index: size(used.index_bytes),
-      'Free on disk': typeof used.free_bytes === 'number' && size(used.free_bytes),
-    }),
+    kinds.map(share),
+    facts({ 'Free on disk': typeof used.free_bytes === 'number' && size(used.free_bytes) }),
   );
 }

@@ -1,0 +1,91 @@
+// Import options, storage by kind, scheduled backups and removing a cloud peer.
+
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { readdir, rename } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { Tab, launch, skip } from './browser.js';
+import { Pod, folderWith, until } from './pod.js';
+
+test('import options, storage, scheduled backups and peer removal', { skip }, async (t) => {
+  const pod = await Pod.withIdentity(t);
+  const tab = await Tab.open(await launch(t), pod);
+  for (const step of [importOptions, storage, schedule, removePeer]) await step(tab, pod, t);
+});
+
+async function importOptions(tab, pod) {
+  const folder = await folderWith('tables', { 'sales.csv': 'day;zip\n01/02/2024;10115\n03/04/2024;20095\n' });
+  await tab.go('Import');
+  await tab.choose('Choose files', join(folder, 'sales.csv'));
+  await tab.top.getByText('Options').click();
+  const enter = async (label, value) => {
+    await tab.field(label).fill(value);
+    await tab.field(label).blur();
+  };
+  await enter('Header line', '0');
+  await tab.sees('Import 3 documents');
+  await enter('Header line', '');
+  await enter('Text encoding', 'no such encoding');
+  await tab.seesError();
+  await enter('Text encoding', '');
+  await enter('Collection', 'orders');
+  await tab.field('Date order').selectOption('Day first');
+  await tab.field('Type of “zip”').selectOption('Text');
+  await tab.audit('import-options');
+  await tab.click('Import 2 documents', 'Done');
+  const stored = await pod.output(['data', 'query', 'orders']);
+  assert.match(stored, /2024-02-01/);
+  assert.match(stored, /"zip":"10115"/);
+}
+
+async function storage(tab, pod) {
+  const files = { 'note.md': '![](noise.png)', 'noise.png': randomBytes(1_000_000) };
+  await pod.run('import', 'markdown', await folderWith('vault', files));
+  await tab.go('Home');
+  await tab.sees(/^Attached files\s*1(\.1)? MB$/);
+  await tab.top.getByText('Free on disk').scrollIntoViewIfNeeded();
+  await tab.audit('home-storage');
+}
+
+async function schedule(tab, pod) {
+  const folder = await folderWith('backups');
+  await tab.go('Backup');
+  await tab.click('Set up backups');
+  await tab.fill({ Folder: 'relative', 'Backups to keep': '2' });
+  await tab.field('How often').selectOption('Every hour');
+  await tab.click('Save and back up');
+  await tab.seesError();
+  await tab.audit('schedule-form');
+  await tab.fill({ Folder: folder });
+  await tab.click('Save and back up');
+  await tab.sees('Every hour, keeping 2 backups');
+
+  await rename(folder, `${folder}-unplugged`);
+  await tab.click('Back up now', 'Done');
+  await tab.go('Home');
+  await tab.click('Review backups');
+  await tab.sees(/^Failed$/);
+  await tab.audit('schedule');
+  await rename(`${folder}-unplugged`, folder);
+  await tab.click('Back up now');
+  await tab.sees('Backup saved');
+  await tab.click('Turn off');
+  await tab.sees('No automatic backups');
+  const files = await readdir(folder);
+  assert.equal(files.length, 2);
+  assert.equal((await pod.run('backup', 'verify', join(folder, files[0]))).attachments, 1);
+}
+
+async function removePeer(tab, pod, t) {
+  const host = await Pod.empty(t, '--host');
+  const { peer } = await pod.run('peer', 'add', (await host.run('admin', 'invite', 'create')).url);
+  const { name } = peer.device;
+  await tab.go('Devices');
+  await tab.click(`Remove ${name}`);
+  await tab.fill({ [`Type “${name}” to confirm`]: name });
+  await tab.audit('peer-remove');
+  await tab.click('Remove cloud peer');
+  await until('the peer is gone', async () => (await pod.run('peer', 'list')).peers.length === 0);
+  await tab.sees('No cloud peer');
+}
