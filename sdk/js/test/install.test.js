@@ -35,3 +35,14 @@ test('an unbuilt package fails to install and names the build command', (t) => {
     assert.match(stderr, /is not built.*cargo verify js/s);
   }
 });
+
+test('preparing a fresh clone without Rust names the missing tools', (t) => {
+  const clone = emptyFolder(t);
+  for (const part of ['js/package.json', 'js/scripts', 'wasm/Cargo.toml']) {
+    cpSync(join(PACKAGE, '..', part), join(clone, 'sdk', part), { recursive: true });
+  }
+  const options = { cwd: join(clone, 'sdk/js'), env: { PATH: clone }, encoding: 'utf8' };
+  const { status, stderr } = spawnSync(process.execPath, ['scripts/prepare.js'], options);
+  assert.equal(status, 1);
+  assert.match(stderr, /is not built: cannot run cargo.*rustup target add/);
+});

@@ -1,4 +1,4 @@
-// npm's `prepare` script: refuses to pack or install the package without its WebAssembly build.
+// npm's `prepare` script: builds the WebAssembly if it is missing, or fails with the cause.
 
 import { existsSync } from 'node:fs';
 import process from 'node:process';
@@ -9,9 +9,4 @@ const BUILT = ['wasm/rhizome_wasm.js', 'wasm/rhizome_wasm_bg.wasm'];
 const { npm_command: command = '', npm_config_local_prefix: project } = process.env;
 const isDevelopmentInstall = ['ci', 'install'].includes(command) && project === process.cwd();
 
-const missing = BUILT.find((file) => !existsSync(file));
-if (missing && !isDevelopmentInstall) {
-  console.error(`@rhizome/sdk is not built: ${missing} is missing.`);
-  console.error('Run `cargo verify js` in the Rhizome clone (needs the wasm32-unknown-unknown target), then try again.');
-  process.exitCode = 1;
-}
+if (!isDevelopmentInstall && !BUILT.every(existsSync)) await import('./build.js');
