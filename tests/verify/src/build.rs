@@ -23,7 +23,11 @@ const CLIPPY: &str = "clippy-driver";
 
 /// A cargo command such as `build` or `test` on the whole workspace.
 pub fn workspace(command: &str) -> Step {
-    let step = Step::cargo(&[command, "--locked", "--quiet", "--workspace"]);
+    with_settings(Step::cargo(&[command, "--locked", "--quiet", "--workspace"]))
+}
+
+/// Applies the build settings, so that cargo reuses the dependencies that other checks compiled.
+pub fn with_settings(step: Step) -> Step {
     let clippy = compiles_with_clippy().then_some((WRAPPER, CLIPPY));
     let settings = SETTINGS.iter().copied().chain(clippy);
     settings.fold(step, |step, (name, value)| step.set_default(name, value))

@@ -140,6 +140,13 @@ pub const CHECKS: &[Check] = &[
         run: js::engines,
     },
     Check {
+        name: "install",
+        about: "the .deb, the tarball, and cargo and npm installs from Git",
+        daily: false,
+        needs: &[WasmTarget, Node, SDK, CONSOLE],
+        run: js::install,
+    },
+    Check {
         name: "planted",
         about: "the simulator finds every planted bug",
         daily: false,

@@ -45,6 +45,12 @@ pub fn engines(root: &Path, options: Options) -> Outcome {
     with_package(&[script("test:engines", root)], root, options)
 }
 
+/// Installs Rhizome in each documented way. These tests compile, so they have no timeout.
+pub fn install(root: &Path, options: Options) -> Outcome {
+    let tests = test_runner("node", root).with(&["--test", "trunk/cli/package/install.test.js"]);
+    with_package(&[build::with_settings(tests)], root, options)
+}
+
 /// Measures the package's download size.
 pub fn size(root: &Path, options: Options) -> Outcome {
     with_package(&[script("size", root).measuring()], root, options)

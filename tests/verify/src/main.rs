@@ -224,7 +224,7 @@ mod tests {
         assert_eq!(daily, every_day);
         assert_eq!(options, Options::default());
         let (nightly, options) = names(ask(&["nightly"]).unwrap());
-        assert_eq!(nightly, [&every_day[..], &["engines", "planted", "fuzz"]].concat());
+        assert_eq!(nightly, [&every_day[..], &["engines", "install", "planted", "fuzz"]].concat());
         assert!(options.long);
     }
 

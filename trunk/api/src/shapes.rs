@@ -132,6 +132,7 @@ can open. The protocol is HTTP/1.1: `POST /v1/<method>` with a JSON object as th
 The socket is `<folder>/run/rhizome.sock`, where `<folder>` is the absolute path of the data folder
 with symbolic links resolved. If that exceeds 100 bytes, the socket is
 `/tmp/rhizome-<16 hex digits of SHA-256 of the folder>/rhizome.sock`, in a folder with mode 0700.
+On Windows the pod listens on a named pipe, whose name is in `<folder>/run/rhizome.pipe`.
 
 The response is an envelope (`application/json`):
 

@@ -1,0 +1,111 @@
+#!/usr/bin/env bash
+# Builds the Linux tarball and the Debian package. See docs/guide/install.md.
+set -euo pipefail
+umask 022
+
+readonly USAGE="Usage: $0 [--out FOLDER] [--binary FILE] [--prebuilt-wasm]
+
+  --out FOLDER     where to write the packages [default: target/dist]
+  --binary FILE    package this binary instead of making a release build
+  --prebuilt-wasm  use sdk/js/wasm as it is"
+
+have() { command -v "$1" >/dev/null; }
+fail() {
+  echo "$1" >&2
+  exit 2
+}
+
+root=$(realpath "$(dirname "$0")/../../..")
+target=$(realpath -m "${CARGO_TARGET_DIR:-$root/target}")
+out=$target/dist binary='' prebuilt_wasm=''
+while (($#)); do
+  case $1 in
+    --out) out=$(realpath -m "${2:?--out needs a folder}"); shift ;;
+    --binary) binary=$(realpath -e "${2:?--binary needs a file}"); shift ;;
+    --prebuilt-wasm) prebuilt_wasm=yes ;;
+    -h | --help) echo "$USAGE"; exit ;;
+    *) fail "unknown option $1"$'\n'"$USAGE" ;;
+  esac
+  shift
+done
+have npm || fail 'cannot build the phone app: Node.js with npm is not installed'
+
+cd "$root"
+export CARGO_TARGET_DIR=$target
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+compile() {
+  [ -n "$prebuilt_wasm" ] || node sdk/js/scripts/build.js
+  [ trunk/console/node_modules/.package-lock.json -nt trunk/console/package-lock.json ] ||
+    npm ci --prefix trunk/console --include=dev --ignore-scripts --no-audit
+  if [ -z "$binary" ]; then
+    cargo build --locked --release -p rhizome-cli
+    binary=$target/release/rhizome
+  fi
+}
+
+# Fills an installation prefix.
+stage() {
+  local share=$1/share
+  install -D --strip "$binary" "$1/bin/rhizome"
+  node trunk/console/phone/build.js "$share/rhizome/app"
+  "$binary" man --quiet --to "$share/man/man1"
+  gzip -9n "$share"/man/man1/*.1
+  mkdir -p "$share"/{bash-completion/completions,zsh/site-functions,fish/vendor_completions.d}
+  "$binary" completions bash >"$share/bash-completion/completions/rhizome"
+  "$binary" completions zsh >"$share/zsh/site-functions/_rhizome"
+  "$binary" completions fish >"$share/fish/vendor_completions.d/rhizome.fish"
+  install -Dm644 -t "$share/applications" trunk/cli/package/rhizome.desktop
+  install -Dm644 trunk/console/app/logo.svg "$share/icons/hicolor/scalable/apps/rhizome.svg"
+  install -Dm644 -t "$share/doc/rhizome" README.md LICENSE-APACHE LICENSE-MIT
+  cp -r docs "$share/doc/rhizome"
+  chmod -R u=rwX,go=rX "$1"
+}
+
+# Only the tarball has a file list: `rhizome uninstall` deletes what it names.
+tarball() (
+  cd "$work/$name"
+  touch share/rhizome/files.txt
+  find bin share -type f | LC_ALL=C sort >share/rhizome/files.txt
+  tar -C "$work" --sort=name --owner=0 --group=0 -czf "$out/$name.tar.gz" "$name"
+  rm share/rhizome/files.txt
+  echo "$out/$name.tar.gz"
+)
+
+deb() (
+  cd "$work"
+  mkdir -p debian deb/DEBIAN
+  mv "$name" deb/usr
+  mv deb/usr/share/zsh/{site-functions,vendor-completions}
+  cat "$root"/LICENSE-{MIT,APACHE} >deb/usr/share/doc/rhizome/copyright
+  # dpkg-shlibdeps insists on this file.
+  touch debian/control
+  depends=$(dpkg-shlibdeps -O deb/usr/bin/rhizome)
+  architecture=$(dpkg --print-architecture)
+  cat >deb/DEBIAN/control <<END
+Package: rhizome
+Version: $version
+Architecture: $architecture
+Maintainer: ${DEBFULLNAME:-Rhizome contributors}${DEBEMAIL:+ <$DEBEMAIL>}
+Installed-Size: $(du -sk deb/usr | cut -f1)
+Depends: ${depends#shlibs:Depends=}
+Recommends: xdg-utils
+Section: utils
+Priority: optional
+Description: local-first, end-to-end encrypted personal data store
+ Keeps your documents on your own devices and syncs them, with a web console,
+ a phone app and an optional server that stores only encrypted copies.
+END
+  file=$out/rhizome_${version}_$architecture.deb
+  dpkg-deb --root-owner-group -Zgzip -z6 --build deb "$file" >/dev/null
+  echo "$file"
+)
+
+compile >&2
+version=$("$binary" --version | cut -d' ' -f2)
+name=rhizome-$version-$(uname -m)-linux
+stage "$work/$name" >&2
+mkdir -p "$out"
+tarball
+if have dpkg-shlibdeps; then deb; else echo 'Skipped the .deb: dpkg-dev is not installed.' >&2; fi
