@@ -35,8 +35,18 @@ pub(crate) struct PodConfig {
     pub(crate) listen: Option<SocketAddr>,
     /// Where browsers that are devices reach this pod over TCP; only those on this computer do by
     /// default. What travels there is sealed, but pages from `https:` open nothing but `wss:`, so
-    /// a proxy with a certificate stands in front.
+    /// it needs `tls_cert` or a reverse proxy.
     pub(crate) browsers: Option<SocketAddr>,
+    /// A PEM certificate chain, with which `browsers` serves HTTPS.
+    pub(crate) tls_cert: Option<PathBuf>,
+    /// The PEM private key of `tls_cert`.
+    pub(crate) tls_key: Option<PathBuf>,
+    /// Addresses or CIDR ranges of the proxies whose `X-Forwarded-For` is trusted.
+    pub(crate) trusted_proxies: Option<Vec<String>>,
+    /// The folder of the phone app; `../share/rhizome/app` beside the binary by default.
+    pub(crate) app_dir: Option<PathBuf>,
+    /// The HTTPS address from which phones load the app, instead of from a cloud peer.
+    pub(crate) console_url: Option<String>,
     /// Addresses to tell other devices. Without any they are told `listen`, which helps nobody
     /// behind a router.
     pub(crate) advertise: Option<Vec<String>>,
@@ -59,6 +69,11 @@ impl PodConfig {
         Self {
             listen: self.listen.or(next.listen),
             browsers: self.browsers.or(next.browsers),
+            tls_cert: self.tls_cert.or(next.tls_cert),
+            tls_key: self.tls_key.or(next.tls_key),
+            trusted_proxies: self.trusted_proxies.or(next.trusted_proxies),
+            app_dir: self.app_dir.or(next.app_dir),
+            console_url: self.console_url.or(next.console_url),
             advertise: self.advertise.or(next.advertise),
             host: self.host.or(next.host),
             lan: self.lan.or(next.lan),
@@ -95,6 +110,12 @@ impl PodConfig {
         Ok(Self {
             listen: parsed(text("RHIZOME_LISTEN")?, "RHIZOME_LISTEN", "an address")?,
             browsers: parsed(text("RHIZOME_BROWSERS")?, "RHIZOME_BROWSERS", "an address")?,
+            tls_cert: text("RHIZOME_TLS_CERT")?.map(PathBuf::from),
+            tls_key: text("RHIZOME_TLS_KEY")?.map(PathBuf::from),
+            trusted_proxies: text("RHIZOME_TRUSTED_PROXIES")?
+                .map(|all| all.split(',').map(|one| one.trim().into()).collect()),
+            app_dir: text("RHIZOME_APP_DIR")?.map(PathBuf::from),
+            console_url: text("RHIZOME_CONSOLE_URL")?,
             advertise,
             host: parsed(text("RHIZOME_HOST")?, "RHIZOME_HOST", "true or false")?,
             lan: parsed(text("RHIZOME_LAN")?, "RHIZOME_LAN", "true or false")?,

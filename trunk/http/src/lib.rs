@@ -4,7 +4,7 @@
 //! | --- | --- | --- |
 //! | private socket | the owner: CLI and SDKs | [`owner`] |
 //! | loopback port | apps, the consent page, local browser devices | `ports` |
-//! | `--browsers` | browser devices on other computers | `ports` |
+//! | `--browsers` | the internet: browser devices, the phone app | [`public`] |
 //! | `--metrics` | Prometheus | `prometheus` |
 //!
 //! A feature with a listener of its own passes an axum `Router` to [`server::serve`].
@@ -18,6 +18,7 @@ pub mod owner;
 mod pages;
 mod ports;
 mod prometheus;
+pub mod public;
 pub mod server;
 mod socket;
 pub mod wire;
@@ -29,13 +30,13 @@ use rhizome_node::{Node, PodError};
 /// # Errors
 ///
 /// Fails if the metrics or browser address cannot be bound.
-pub async fn start(node: &Node) -> Result<(), PodError> {
+pub async fn start(node: &Node, site: public::PublicSite) -> Result<(), PodError> {
     if let Some(address) = node.options().metrics {
         let started = prometheus::start(node, address).await;
         started.map_err(|source| PodError::Metrics { address, source })?;
     }
     if let Some(address) = node.options().browsers {
-        let started = ports::serve_devices(node, address).await;
+        let started = site.serve(node, address).await;
         started.map_err(|source| PodError::Browsers { address, source })?;
     }
     node.tasks().spawn_graceful(ports::keep(node.clone()));

@@ -10,7 +10,7 @@ use crate::server::Callers;
 use crate::wire::{discard, forbidden};
 use crate::{app_api, consent, device, pages, server, socket};
 use axum::Router;
-use axum::extract::{ConnectInfo, Request, State};
+use axum::extract::{Request, State};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, Method as Verb, header};
 use axum::middleware::{Next, from_fn_with_state};
@@ -20,7 +20,7 @@ use rhizome_node::Node;
 use rhizome_node::peers::handshakes::Handshakes;
 use rhizome_service::apps::{Apps, installed};
 use std::io::{self, ErrorKind};
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::Ipv4Addr;
 use std::time::Duration;
 use tokio::net::TcpListener;
 
@@ -34,15 +34,13 @@ const SOCKET_PATH: &str = "/v1/socket";
 const CONSENT_PATH: &str = "/v1/consent";
 
 /// Where a browser that is a device, or is to become one, opens a WebSocket.
-const DEVICE_PATH: &str = "/v1/device";
+pub(crate) const DEVICE_PATH: &str = "/v1/device";
 
 /// For a person who looks what is at this address. It tells nothing about this pod.
 const WELCOME: &str = include_str!("welcome.html");
 
-/// Handshakes of devices under way at once, from this computer and from others: strangers who begin
-/// many keep nobody out who sits here.
+/// Device handshakes from this computer. The public listener has a budget of its own.
 static GREETED_HERE: Handshakes = Handshakes::new();
-static GREETED_ELSEWHERE: Handshakes = Handshakes::new();
 
 /// How long requests under way are waited for when nobody is expected any more.
 const GRACE: Duration = Duration::from_millis(500);
@@ -119,28 +117,6 @@ async fn serve(node: &Node) -> io::Result<()> {
     Ok(())
 }
 
-/// Serves browsers that are devices, and nobody else, where other computers reach this one. Returns
-/// where it listens.
-pub async fn serve_devices(node: &Node, address: SocketAddr) -> io::Result<SocketAddr> {
-    let listener = TcpListener::bind(address).await?;
-    let listening = listener.local_addr()?;
-    let stopping = node.clone();
-    let app = Router::new().route(DEVICE_PATH, get(answer_device)).with_state(node.clone());
-    let stopped = async move { stopping.asked_to_stop().await };
-    node.tasks().spawn(server::serve(listener, Callers::Anybody, app, stopped));
-    node.set_browser_address(listening);
-    tracing::info!(%listening, "listening for browsers");
-    Ok(listening)
-}
-
-async fn answer_device(
-    State(node): State<Node>,
-    ConnectInfo(from): ConnectInfo<SocketAddr>,
-    request: Request,
-) -> Response {
-    device::open(node, from.ip(), &GREETED_ELSEWHERE, &mut request.into_parts().0).await
-}
-
 /// The routes of the local port.
 fn router(node: &Node, port: u16) -> Router {
     let api = app_api::router(node);
@@ -204,7 +180,8 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let options = PodOptions { dir: dir.path().to_owned(), ..PodOptions::default() };
         let node = Node::start(options, |_, _| ()).await.unwrap();
-        serve_devices(&node, (Ipv4Addr::LOCALHOST, 0).into()).await.unwrap();
+        let site = crate::public::PublicSite::new(node.options(), node.settings()).unwrap();
+        site.serve(&node, (Ipv4Addr::LOCALHOST, 0).into()).await.unwrap();
         let [told] = &node.browser_addresses()[..] else { panic!("it says where it is") };
         let address = told.strip_prefix("ws://").unwrap();
         for (line, status) in [

@@ -11,9 +11,11 @@ use rhizome_node::peers::handshakes::Handshakes;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
+use tokio_rustls::TlsAcceptor;
 
 /// How long the head of a request may take, and a connection between two requests stay idle.
 const ASKED_WITHIN: Duration = Duration::from_secs(30);
@@ -30,7 +32,18 @@ pub enum Callers {
 
 /// Answers with `app`, which may ask for [`ConnectInfo`], until `end`; then whatever is under way.
 pub async fn serve(
+    listener: TcpListener,
+    callers: Callers,
+    app: Router,
+    end: impl Future<Output = ()>,
+) {
+    serve_with_tls(listener, None, callers, app, end).await;
+}
+
+/// Like [`serve`], optionally over TLS. The TLS handshake counts against the connection limit.
+pub(crate) async fn serve_with_tls(
     mut listener: TcpListener,
+    tls: Option<TlsAcceptor>,
     callers: Callers,
     app: Router,
     end: impl Future<Output = ()>,
@@ -43,7 +56,8 @@ pub async fn serve(
             () = &mut end => break,
         };
         while open.try_join_next().is_some() {}
-        let answering = answer(stream, app.clone().layer(Extension(ConnectInfo(from))), &ending);
+        let app = app.clone().layer(Extension(ConnectInfo(from)));
+        let answering = accept(stream, tls.clone(), app, ending.subscribe());
         let handshakes = Arc::clone(&handshakes);
         open.spawn(async move {
             match callers {
@@ -57,23 +71,38 @@ pub async fn serve(
     while open.join_next().await.is_some() {}
 }
 
-/// Answers over one connection until either side ends it.
-fn answer(
+/// A plain or encrypted connection. Boxed, so that the HTTP server is compiled once.
+trait Transport: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Transport for T {}
+
+async fn accept(
     stream: TcpStream,
+    tls: Option<TlsAcceptor>,
     app: Router,
-    ending: &watch::Sender<bool>,
-) -> impl Future<Output = ()> + use<> {
-    let mut ending = ending.subscribe();
-    async move {
-        let mut builder = Builder::new();
-        builder.timer(TokioTimer::new()).header_read_timeout(ASKED_WITHIN);
-        let (stream, app) = (TokioIo::new(stream), TowerToHyperService::new(app));
-        let mut connection = pin!(builder.serve_connection(stream, app).with_upgrades());
-        // Whoever goes in the middle of something has no answer to miss.
-        tokio::select! {
-            _ = &mut connection => return,
-            _ = ending.wait_for(|ending| *ending) => connection.as_mut().graceful_shutdown(),
-        }
-        let _ = connection.await;
+    ending: watch::Receiver<bool>,
+) {
+    let stream: Box<dyn Transport> = match tls {
+        None => Box::new(stream),
+        Some(tls) => match tokio::time::timeout(ASKED_WITHIN, tls.accept(stream)).await {
+            Ok(Ok(stream)) => Box::new(stream),
+            Ok(Err(error)) => return tracing::debug!(%error, "TLS handshake failed"),
+            Err(_) => return,
+        },
+    };
+    answer(stream, app, ending).await;
+}
+
+/// Answers over one connection until either side ends it.
+async fn answer(stream: Box<dyn Transport>, app: Router, mut ending: watch::Receiver<bool>) {
+    let mut builder = Builder::new();
+    builder.timer(TokioTimer::new()).header_read_timeout(ASKED_WITHIN);
+    let (stream, app) = (TokioIo::new(stream), TowerToHyperService::new(app));
+    let mut connection = pin!(builder.serve_connection(stream, app).with_upgrades());
+    // Whoever goes in the middle of something has no answer to miss.
+    tokio::select! {
+        _ = &mut connection => return,
+        _ = ending.wait_for(|ending| *ending) => connection.as_mut().graceful_shutdown(),
     }
+    let _ = connection.await;
 }

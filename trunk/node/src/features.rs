@@ -1,11 +1,11 @@
 //! How crates above the node plug into it: state, protocols and identity hooks.
 
-use crate::{Identity, Node};
+use crate::{Identity, Node, PodSettings};
 use async_trait::async_trait;
 use futures_util::future::BoxFuture;
 use rhizome_api::ApiError;
-use rhizome_identity::IdentityId;
-use rhizome_net::Incoming;
+use rhizome_identity::{DeviceId, IdentityId};
+use rhizome_net::{FrameReceiver, FrameSender, Incoming};
 use std::any::{Any, type_name};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,6 +25,20 @@ where
         Box::pin(self(node, incoming))
     }
 }
+
+/// A stream that a live device opened on its connection.
+pub struct PeerStream {
+    /// The identity of the connection.
+    pub identity: Arc<Identity>,
+    /// The authenticated device.
+    pub device: DeviceId,
+    /// Frames to the device.
+    pub sender: FrameSender,
+    /// Frames from the device.
+    pub receiver: FrameReceiver,
+}
+
+type StreamHandler = fn(Node, PeerStream) -> BoxFuture<'static, ()>;
 
 /// Callbacks for the life cycle of identities. Hooks run in registration order.
 #[async_trait]
@@ -62,6 +76,9 @@ pub struct Features {
     states: Vec<Box<dyn Any + Send + Sync>>,
     protocols: BTreeMap<&'static str, Box<dyn Protocol>>,
     hooks: Vec<Box<dyn IdentityHook>>,
+    streams: BTreeMap<u8, StreamHandler>,
+    /// The settings that [`Node::settings`] returns.
+    pub settings: PodSettings,
 }
 
 impl Features {
@@ -77,6 +94,16 @@ impl Features {
     pub fn add_protocol(&mut self, server_name: &'static str, protocol: impl Protocol + 'static) {
         let replaced = self.protocols.insert(server_name, Box::new(protocol));
         assert!(replaced.is_none(), "{server_name} is registered twice");
+    }
+
+    /// Serves a stream kind. A connection has one such stream at a time: the handler is cancelled
+    /// when the device opens the next one or disconnects.
+    pub fn add_stream(&mut self, kind: u8, handler: StreamHandler) {
+        assert!(self.streams.insert(kind, handler).is_none(), "stream {kind} is registered twice");
+    }
+
+    pub(crate) fn stream_handler(&self, kind: u8) -> Option<StreamHandler> {
+        self.streams.get(&kind).copied()
     }
 
     /// Adds a hook after the existing ones.

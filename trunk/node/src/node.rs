@@ -91,7 +91,7 @@ struct Inner {
     shared: SharedIndex,
     stop: watch::Sender<bool>,
     /// Where browsers are served that are on other computers, if they are.
-    browsers: OnceLock<SocketAddr>,
+    browsers: OnceLock<String>,
 }
 
 impl Node {
@@ -213,6 +213,12 @@ impl Node {
     #[must_use]
     pub fn options(&self) -> &PodOptions {
         &self.inner.options
+    }
+
+    /// The settings it was started with.
+    #[must_use]
+    pub fn settings(&self) -> &crate::PodSettings {
+        &self.inner.features.settings
     }
 
     /// The QUIC endpoint.

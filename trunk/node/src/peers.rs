@@ -21,6 +21,7 @@ pub mod addresses;
 pub mod connection;
 pub mod conversation;
 pub mod dial;
+mod feature_streams;
 pub mod handshakes;
 pub mod hosts;
 pub mod inflow;

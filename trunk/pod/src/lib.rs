@@ -15,8 +15,8 @@ pub use rhizome_home::clock::now_ms;
 pub use rhizome_home::platform::{Claim, is_let_go, real_folder, usual_folder};
 pub use rhizome_home::{Home, HomeError, IdentityHome, IdentityMeta, check_folder, is_host};
 pub use rhizome_node::{
-    AskError, Delta, Echo, EditError, Entry, Handle, Identity, PodError, PodOptions, ResultSet,
-    Subscription, WriteDone,
+    AskError, Delta, Echo, EditError, Entry, Handle, Identity, PodError, PodOptions, PodSettings,
+    ResultSet, Subscription, WriteDone,
 };
 pub use rhizome_request::DEFAULT_APP;
-pub use server::{PodServer, run};
+pub use server::{PodServer, run, run_with};

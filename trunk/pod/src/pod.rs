@@ -2,7 +2,7 @@
 
 use rhizome_api::ApiError;
 use rhizome_identity::DeviceKind;
-use rhizome_node::{Caller, Features, Handle, Identity, Node, PodError, PodOptions};
+use rhizome_node::{Caller, Features, Handle, Identity, Node, PodError, PodOptions, PodSettings};
 use std::net::SocketAddr;
 use std::path::Path;
 use std::pin::Pin;
@@ -33,16 +33,30 @@ impl Pod {
     ///
     /// Fails if the folder or a listen address cannot be used, or if none of its identities opens.
     pub async fn start(options: PodOptions) -> Result<Self, PodError> {
-        Self::start_boxed(options).await
+        Self::start_with(options, PodSettings::default()).await
     }
 
-    fn start_boxed(options: PodOptions) -> Boxed<Self> {
-        Box::pin(Self::start_features(options))
+    /// Like [`Pod::start`], with further settings.
+    ///
+    /// # Errors
+    ///
+    /// Also fails if a setting is invalid.
+    pub async fn start_with(options: PodOptions, settings: PodSettings) -> Result<Self, PodError> {
+        Self::start_boxed(options, settings).await
     }
 
-    async fn start_features(options: PodOptions) -> Result<Self, PodError> {
-        let node = Node::start(options, register).await?;
-        if let Err(error) = rhizome_http::start(&node).await {
+    fn start_boxed(options: PodOptions, settings: PodSettings) -> Boxed<Self> {
+        Box::pin(Self::start_features(options, settings))
+    }
+
+    async fn start_features(options: PodOptions, settings: PodSettings) -> Result<Self, PodError> {
+        let site = rhizome_http::public::PublicSite::new(&options, &settings)?;
+        let configure = |features: &mut Features, options: &PodOptions| {
+            features.settings = settings;
+            register(features, options);
+        };
+        let node = Node::start(options, configure).await?;
+        if let Err(error) = rhizome_http::start(&node, site).await {
             // Otherwise the open identities would stay locked until the process exits.
             node.stop().await;
             return Err(error);

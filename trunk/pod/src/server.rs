@@ -1,7 +1,7 @@
 //! A pod that serves its folder: to be run until somebody asks it to end.
 
 use crate::pod::Boxed;
-use crate::{Pod, PodError, PodOptions};
+use crate::{Pod, PodError, PodOptions, PodSettings};
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::platform::{self, Claim};
 
@@ -9,11 +9,24 @@ use rhizome_home::platform::{self, Claim};
 /// It is for a process that ends then, and keeps its claim to the folder until it does: its ports
 /// are open for as long, and whoever waits for the folder needs them.
 pub async fn run(options: PodOptions, started: impl FnOnce(&Pod)) -> Result<Claim, ApiError> {
+    run_with(options, PodSettings::default(), started).await
+}
+
+/// Like [`run`], with further settings.
+///
+/// # Errors
+///
+/// Fails if the pod cannot start, or cannot serve its local API.
+pub async fn run_with(
+    options: PodOptions,
+    settings: PodSettings,
+    started: impl FnOnce(&Pod),
+) -> Result<Claim, ApiError> {
     if rhizome_seal::UNSEALED {
         let message = "this is a test build without encryption; it must not store real data";
         return Err(ApiError::new(Problem::INTERNAL, message));
     }
-    let server = PodServer::start(options).await.map_err(|error| error.told())?;
+    let server = PodServer::start_with(options, settings).await.map_err(|error| error.told())?;
     started(server.pod());
     let served = server.answer().await;
     // What is written at the end would go into the folder that has its name now. The process ends
@@ -34,9 +47,13 @@ impl PodServer {
     /// Starts the pod. [`PodError::Claim`] of the kind [`std::io::ErrorKind::AddrInUse`] says that
     /// another process serves the folder: a [`crate::Client`] asks that one.
     pub async fn start(options: PodOptions) -> Result<Self, PodError> {
+        Self::start_with(options, PodSettings::default()).await
+    }
+
+    async fn start_with(options: PodOptions, settings: PodSettings) -> Result<Self, PodError> {
         crate::check_folder(&options.dir)?;
         let claim = platform::claim(&options.dir).await.map_err(PodError::Claim)?;
-        Ok(Self { pod: Pod::start(options).await?, claim })
+        Ok(Self { pod: Pod::start_with(options, settings).await?, claim })
     }
 
     /// The pod.

@@ -32,6 +32,20 @@ const TYPED_MAX: usize = 2048;
 /// How the text of a QR code begins.
 const PREFIX: &str = "RZ1:";
 
+/// The separators of a web link, `<app>#link=<code>&at=<address>,<address>`.
+const LINK_CODE: &str = "#link=";
+const LINK_ADDRESSES: &str = "&at=";
+
+/// Whether `url` can be the phone app's address: HTTPS, without credentials, query or fragment.
+#[must_use]
+pub fn is_app_url(url: &str) -> bool {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~:/[]%".contains(&byte);
+    let rest = url.strip_prefix("https://").filter(|_| url.len() <= ADDRESS_CHARACTERS_MAX);
+    rest.is_some_and(|rest| {
+        !rest.is_empty() && !rest.starts_with('/') && rest.bytes().all(is_plain)
+    })
+}
+
 /// Why typed or scanned text is no code.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[non_exhaustive]
@@ -149,6 +163,12 @@ impl Invitation {
         &self.addresses
     }
 
+    /// A link that opens the phone app. Browsers do not send its fragment to the server.
+    #[must_use]
+    pub fn web_link(&self, app_url: &str) -> String {
+        format!("{app_url}{LINK_CODE}{}{LINK_ADDRESSES}{}", self.code, self.addresses.join(","))
+    }
+
     /// The code.
     #[must_use]
     pub const fn code(&self) -> &Code {
@@ -169,8 +189,11 @@ impl FromStr for Invitation {
         if text.len() > TYPED_MAX {
             return Err(CodeError::Form);
         }
-        let rest = text.trim().strip_prefix(PREFIX).ok_or(CodeError::Prefix)?;
-        let (addresses, code) = rest.split_once('#').ok_or(CodeError::Prefix)?;
+        let parts = match text.trim().split_once(LINK_CODE) {
+            Some((_, rest)) => rest.split_once(LINK_ADDRESSES).map(|(code, at)| (at, code)),
+            None => text.trim().strip_prefix(PREFIX).and_then(|rest| rest.split_once('#')),
+        };
+        let (addresses, code) = parts.ok_or(CodeError::Prefix)?;
         let addresses = match addresses {
             "" => Vec::new(),
             some => some.split(',').map(str::to_owned).collect(),
@@ -204,6 +227,22 @@ mod tests {
         assert_eq!(rendezvous("7-ability-able-zoo-zoo-zoo"), (7 * 2048 + 1) * 2048 + 2);
         assert_eq!(rendezvous("7-ability-able-able-able-able"), (7 * 2048 + 1) * 2048 + 2);
         assert_eq!(rendezvous("99-zoo-zoo-able-able-able"), 100 * 2048 * 2048 - 1);
+    }
+
+    #[test]
+    fn a_web_link_carries_the_code_in_its_fragment() {
+        let at = vec!["wss://h.example".to_owned(), "[::1]:7".to_owned()];
+        let invitation = Invitation::new(at, Code::from_random(*b"for example!")).unwrap();
+        let link = invitation.web_link("https://a.example/");
+        expect![
+            "https://a.example/#link=7-atom-arrow-promote-mix-coach&at=wss://h.example,[::1]:7"
+        ]
+        .assert_eq(&link);
+        assert_eq!(link.parse(), Ok(invitation));
+        assert!(is_app_url("https://a.example:8443/app/"));
+        for url in ["http://a/", "https://", "https:///a", "https://a@b/", "https://a/#b"] {
+            assert!(!is_app_url(url), "{url}");
+        }
     }
 
     #[test]

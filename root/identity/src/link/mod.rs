@@ -27,7 +27,7 @@ pub use admitter::{
     ADMISSION_KEPT_MS, ANSWER_MS, Admitter, AdmitterEffect, AdmitterInput, AdmitterOutcome,
     CODE_LIFETIME_MS, Invite,
 };
-pub use code::{ADDRESS_CHARACTERS_MAX, ADDRESSES_MAX, Code, CodeError, Invitation};
+pub use code::{ADDRESS_CHARACTERS_MAX, ADDRESSES_MAX, Code, CodeError, Invitation, is_app_url};
 pub use message::{
     ADMISSION_BYTES_MAX, Introduction, LINK_MESSAGE_BYTES_MAX, NAME_CHARACTERS_MAX, Refusal, Route,
     name_is_fit, refusal, route,

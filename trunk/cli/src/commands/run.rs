@@ -7,8 +7,9 @@ use crate::format::counted;
 use crate::{platform, pod_log};
 use clap::Args;
 use rhizome_api::{ApiError, Empty, Exit, PodStop, Problem};
-use rhizome_pod::{Pod, PodOptions};
+use rhizome_pod::{Pod, PodOptions, PodSettings};
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use tokio::sync::oneshot;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::Directive;
@@ -30,6 +31,12 @@ pub(crate) struct RunArgs {
     /// TCP address for linked browsers on other computers.
     #[arg(long, value_name = "ADDRESS")]
     browsers: Option<SocketAddr>,
+    /// PEM certificate chain, to serve HTTPS on the --browsers address.
+    #[arg(long, value_name = "FILE")]
+    tls_cert: Option<PathBuf>,
+    /// PEM private key of --tls-cert.
+    #[arg(long, value_name = "FILE")]
+    tls_key: Option<PathBuf>,
     /// Host encrypted copies for other identities.
     #[arg(long)]
     host: bool,
@@ -54,11 +61,14 @@ impl RunArgs {
         PodConfig {
             listen: self.listen,
             browsers: self.browsers,
+            tls_cert: self.tls_cert,
+            tls_key: self.tls_key,
             advertise: Some(self.advertise).filter(|all| !all.is_empty()),
             host: self.host.then_some(true),
             lan: self.no_lan.then_some(false),
             metrics: self.metrics,
             keep_history: self.keep_history.then_some(true),
+            ..PodConfig::default()
         }
     }
 }
@@ -77,6 +87,7 @@ pub(super) async fn perform(args: RunArgs, context: &Context) -> Result<Exit, Ap
     }
     platform::open_many_files();
     let config = args.config().or(PodConfig::of_surroundings(&context.dir)?);
+    let settings = settings(&config, context);
     let options = PodOptions {
         dir: context.dir.clone(),
         listen: config.listen,
@@ -103,8 +114,31 @@ pub(super) async fn perform(args: RunArgs, context: &Context) -> Result<Exit, Ap
         let _ = has_started.send(pod.clone());
         tokio::spawn(pod_log::keep_short(pod_log::path(pod.dir())));
     };
-    std::mem::forget(rhizome_pod::run(options, started).await?);
+    std::mem::forget(rhizome_pod::run_with(options, settings, started).await?);
     Ok(Exit::Ok)
+}
+
+/// The settings beyond [`PodOptions`]. Warns if phones could connect but not load their app.
+fn settings(config: &PodConfig, context: &Context) -> PodSettings {
+    let packaged = || {
+        let program = std::env::current_exe().and_then(std::fs::canonicalize).ok()?;
+        Some(program.parent()?.parent()?.join("share/rhizome/app"))
+    };
+    let mut settings = PodSettings::default();
+    settings.tls_cert = config.tls_cert.clone();
+    settings.tls_key = config.tls_key.clone();
+    settings.trusted_proxies = config.trusted_proxies.clone().unwrap_or_default();
+    settings.app_dir = config.app_dir.clone().or_else(packaged);
+    settings.console_url = config.console_url.clone();
+    let has_app = settings.installed_app().is_some() || settings.console_url.is_some();
+    if let Some(dir) = settings.app_dir.as_ref().filter(|_| config.browsers.is_some() && !has_app) {
+        context.warn(&format!(
+            "the phone app is not installed: copy share/rhizome/app from a Rhizome package to {}, \
+             or build it as described in docs/guide/phone.md",
+            dir.display()
+        ));
+    }
+    settings
 }
 
 /// Ends the pod as `rhizome stop` does: others hear of it at once, and do not have to miss it.

@@ -39,14 +39,22 @@ impl Node {
     /// Addresses that browsers should try, if they are devices: `wss://…`.
     #[must_use]
     pub fn browser_addresses(&self) -> Vec<String> {
-        self.advertised(true).unwrap_or_else(|| {
-            let local = self.inner.browsers.get().filter(|local| !local.ip().is_unspecified());
-            local.map(|local| format!("ws://{local}")).into_iter().collect()
-        })
+        let derived = || self.inner.browsers.get().cloned().into_iter().collect();
+        self.advertised(true).unwrap_or_else(derived)
     }
 
-    /// Records where the listener for browsers on other computers is bound.
-    pub fn set_browser_address(&self, address: SocketAddr) {
+    /// Records where the public listener is bound. With TLS, browsers dial the advertised host
+    /// name, which the certificate is expected to cover.
+    pub fn set_browser_address(&self, bound: SocketAddr, tls: bool) {
+        let advertised = self.advertised(false).unwrap_or_default();
+        let name = advertised.first().and_then(|address| address.rsplit_once(':'));
+        let address = match (name, tls) {
+            (Some((name, _)), true) if bound.port() == 443 => format!("wss://{name}"),
+            (Some((name, _)), true) => format!("wss://{name}:{}", bound.port()),
+            _ if bound.ip().is_unspecified() => return,
+            (_, true) => format!("wss://{bound}"),
+            (_, false) => format!("ws://{bound}"),
+        };
         let _ = self.inner.browsers.set(address);
     }
 

@@ -36,6 +36,14 @@ pub enum PodError {
         /// Which.
         address: String,
     },
+    /// A setting is invalid, or names a file that cannot be used.
+    #[error("invalid setting `{name}`: {reason}")]
+    Setting {
+        /// The setting's key.
+        name: &'static str,
+        /// What is wrong with its value.
+        reason: String,
+    },
     /// The address for browsers.
     #[error("cannot listen for browsers at {address}")]
     Browsers {
@@ -117,7 +125,7 @@ impl PodError {
             }
             Self::Claim(_) | Self::Crowded => Problem::DISK,
             Self::NoIdentity => Problem::NO_IDENTITY,
-            Self::Advertise { .. } => Problem::INVALID,
+            Self::Advertise { .. } | Self::Setting { .. } => Problem::INVALID,
             Self::UnknownIdentity { .. } => Problem::UNKNOWN_NAME,
             Self::Bind(BindError::Socket { .. }) | Self::Metrics { .. } | Self::Browsers { .. } => {
                 Problem::ADDRESS

@@ -10,6 +10,7 @@ use crate::identity::repair;
 use crate::order::voters;
 use crate::peers::addresses::{hear_addresses, tell_addresses, tell_all};
 use crate::peers::connection::Connection;
+use crate::peers::feature_streams::FeatureStreams;
 use crate::peers::inflow::Inflow;
 use crate::peers::last_seen::{self, Missed};
 use crate::peers::side_streams::{self, SideStreams};
@@ -185,7 +186,7 @@ pub async fn serve(node: Node, identity: Arc<Identity>, link: Link, dialled: boo
     let mut standing = Standing { connection, live: false };
     let [mut hearing, mut blocks, mut reach] = [(); 3].map(|()| tasks.spawn(async {}));
     let [calls, hosts] = [(); 2].map(|()| Arc::new(Semaphore::new(READ_AT_ONCE_MAX)));
-    let mut has_begun = dialled;
+    let (mut has_begun, mut features) = (dialled, FeatureStreams::default());
     let mut why = if session { None } else { link.ended() };
     while session {
         match link.accept_stream().await {
@@ -222,8 +223,8 @@ pub async fn serve(node: Node, identity: Arc<Identity>, link: Link, dialled: boo
                     tasks.spawn(other_hosts::hear(identity, device, told, Arc::clone(&hosts)));
                 }
             }
-            // A device with a later version may try streams that are not known here.
-            Ok(_) => session = standing.holds_or_parts(&identity, device).await,
+            Ok(_) if !standing.holds_or_parts(&identity, device).await => session = false,
+            Ok(stream) => features.serve(&node, &identity, device, stream),
             Err(error) => {
                 tracing::debug!(%error, "connection ended");
                 why = Some(error);

@@ -1,0 +1,110 @@
+//! The listener that faces the internet, with its own TLS or behind a reverse proxy.
+//!
+//! It serves the device channel and the phone app, never the local API. Before the listener starts,
+//! features can change the public fields of [`PublicSite`].
+
+mod certificate_files;
+mod forwarded;
+mod phone_app;
+
+use crate::ports::DEVICE_PATH;
+use crate::server::{Callers, serve_with_tls};
+use axum::Router;
+use axum::extract::{ConnectInfo, State};
+use axum::http::request::Parts;
+use axum::middleware::map_request_with_state;
+use axum::response::Response;
+use axum::routing::get;
+use certificate_files::CertificateFiles;
+use forwarded::TrustedProxies;
+use rhizome_identity::link::is_app_url;
+use rhizome_node::peers::handshakes::Handshakes;
+use rhizome_node::{Node, PodError, PodOptions, PodSettings};
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use tokio::net::TcpListener;
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::rustls::ServerConfig;
+use tokio_rustls::rustls::crypto::ring::default_provider;
+use tokio_rustls::rustls::server::ResolvesServerCert;
+
+/// Device handshakes from other computers.
+static HANDSHAKES: Handshakes = Handshakes::new();
+
+/// The configuration of the public listener.
+pub struct PublicSite {
+    /// Handlers get the client's address, not a trusted proxy's, from `ConnectInfo<SocketAddr>`.
+    ///
+    /// Any script on the phone app's origin can read the data of its users. Serve tenants' content
+    /// and other pages under other host names, with a layer that dispatches on `Host`.
+    pub routes: Router<Node>,
+    /// Chooses a certificate by SNI. Without it, the listener speaks plain HTTP.
+    pub certificates: Option<Arc<dyn ResolvesServerCert>>,
+    proxies: TrustedProxies,
+}
+
+impl PublicSite {
+    /// The built-in routes, with the configured certificate.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a setting is invalid or the certificate files cannot be used.
+    pub fn new(options: &PodOptions, settings: &PodSettings) -> Result<Self, PodError> {
+        if let Some(url) = settings.console_url.as_ref().filter(|url| !is_app_url(url)) {
+            let reason = format!("expected an address like https://example.org/app/, got `{url}`");
+            return Err(invalid("console_url", reason));
+        }
+        let certificates: Option<Arc<dyn ResolvesServerCert>> =
+            match (&settings.tls_cert, &settings.tls_key) {
+                (None, None) => None,
+                (Some(_), None) => return Err(invalid("tls_cert", "it requires `tls_key`")),
+                (None, Some(_)) => return Err(invalid("tls_key", "it requires `tls_cert`")),
+                _ if options.browsers.is_none() => {
+                    return Err(invalid("tls_cert", "it requires `browsers`, the HTTPS address"));
+                }
+                (Some(chain), Some(key)) => Some(Arc::new(CertificateFiles::open(chain, key)?)),
+            };
+        Ok(Self {
+            routes: phone_app::routes().route(DEVICE_PATH, get(open_device_channel)),
+            certificates,
+            proxies: TrustedProxies::parse(&settings.trusted_proxies)?,
+        })
+    }
+
+    /// Listens until the node stops.
+    pub(crate) async fn serve(self, node: &Node, address: SocketAddr) -> io::Result<()> {
+        let listener = TcpListener::bind(address).await?;
+        let (listening, tls) = (listener.local_addr()?, self.certificates.map(acceptor));
+        node.set_browser_address(listening, tls.is_some());
+        tracing::info!(%listening, tls = tls.is_some(), "listening for browsers");
+        let client_address = map_request_with_state(self.proxies, forwarded::set_client_address);
+        let app = self.routes.layer(client_address).with_state(node.clone());
+        let stopping = node.clone();
+        let stopped = async move { stopping.asked_to_stop().await };
+        node.tasks().spawn(serve_with_tls(listener, tls, Callers::Anybody, app, stopped));
+        Ok(())
+    }
+}
+
+fn acceptor(certificates: Arc<dyn ResolvesServerCert>) -> TlsAcceptor {
+    let mut config = ServerConfig::builder_with_provider(Arc::new(default_provider()))
+        .with_safe_default_protocol_versions()
+        .expect("ring supports the default TLS versions")
+        .with_no_client_auth()
+        .with_cert_resolver(certificates);
+    config.alpn_protocols = vec![b"http/1.1".to_vec()];
+    Arc::new(config).into()
+}
+
+async fn open_device_channel(
+    State(node): State<Node>,
+    ConnectInfo(from): ConnectInfo<SocketAddr>,
+    mut parts: Parts,
+) -> Response {
+    crate::device::open(node, from.ip(), &HANDSHAKES, &mut parts).await
+}
+
+fn invalid(name: &'static str, reason: impl Into<String>) -> PodError {
+    PodError::Setting { name, reason: reason.into() }
+}

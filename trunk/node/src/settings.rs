@@ -1,0 +1,27 @@
+//! Start-up settings beyond [`crate::PodOptions`], whose set of fields is frozen.
+
+use std::path::PathBuf;
+
+/// Optional settings of a pod. Start from the default and assign the fields that you need.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct PodSettings {
+    /// A PEM certificate chain. With it, the `browsers` address serves HTTPS instead of HTTP.
+    pub tls_cert: Option<PathBuf>,
+    /// The PEM private key of `tls_cert`.
+    pub tls_key: Option<PathBuf>,
+    /// Addresses or CIDR ranges of the reverse proxies whose `X-Forwarded-For` is trusted.
+    pub trusted_proxies: Vec<String>,
+    /// The folder of the phone app, which the `browsers` address serves at `/app/`.
+    pub app_dir: Option<PathBuf>,
+    /// Where phones load the app instead. That site can read the data of the phones that use it.
+    pub console_url: Option<String>,
+}
+
+impl PodSettings {
+    /// The folder of the phone app, if its files are installed.
+    #[must_use]
+    pub fn installed_app(&self) -> Option<&PathBuf> {
+        self.app_dir.as_ref().filter(|dir| dir.join("index.html").is_file())
+    }
+}
