@@ -113,6 +113,12 @@ pub enum LinkEvent {
         /// The address for a web page on this computer. Absent if no port could be opened.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         page: Option<String>,
+        /// Cloud peers that relay this code. They also work for `--at`.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        relays: Vec<String>,
+        /// How a phone can use this code.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        phone: Option<PhoneLink>,
     },
     /// A device presented the code and is now showing six digits.
     Asking {
@@ -130,6 +136,23 @@ pub enum LinkEvent {
         /// The new device.
         device: Device,
     },
+}
+
+/// Whether a phone can be linked.
+#[derive(Clone, Debug, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[serde(tag = "state", rename_all = "kebab-case")]
+pub enum PhoneLink {
+    /// Show `url` as the QR code, instead of `qr_text`.
+    Ready {
+        /// A web link that opens the phone app with the code. `device.join` accepts it too.
+        url: Secret,
+        /// The app's address. Tell the user that its server must be trusted with the data.
+        app: String,
+    },
+    /// Neither this pod nor a connected cloud peer has an HTTPS address that relays linking.
+    NoHttps,
+    /// The phone app's files are not installed there, and `console_url` is not set.
+    NoApp,
 }
 
 /// Linking is finished.

@@ -6,7 +6,7 @@ pub mod backup;
 pub mod linking;
 pub mod recovery;
 
-use linking::{Linking, earlier_data, relink};
+use linking::{Linking, earlier_data, relay, relink};
 use rhizome_channel::LINK_NAME;
 use rhizome_net::Incoming;
 use rhizome_node::peers::handshakes::unproven;
@@ -16,6 +16,8 @@ use std::sync::Arc;
 /// Registers the linking protocol, the hook that finishes interrupted enrollments, and backups.
 pub fn register(features: &mut Features, options: &PodOptions) {
     features.add_state(Linking::default());
+    features.add_state(relay::server::Relay::default());
+    features.add_stream(relay::RELAY_STREAM, relay::server::serve);
     features.add_protocol(LINK_NAME, accept_newcomer);
     features.add_hook(ResumeEnrollment);
     backup::schedule::register(features, options);

@@ -9,16 +9,22 @@
 //! - `joining`: the other side, a device that is let in
 //! - `long_control`: it fetches the control records that its admission does not hold
 //! - `earlier_data`: what such a device had before comes along
+//! - `relay`: linking through a cloud peer
+//! - `invitation`: the addresses and links shown with a code
 //! - `relink`: a device that was removed is linked again
 
 pub mod earlier_data;
+mod invitation;
 mod joining;
 mod long_control;
+pub(crate) mod relay;
 pub mod relink;
 
 pub use joining::{first_sync, join};
 
 use data_encoding::HEXLOWER;
+use invitation::Offer;
+use relay::client::Registrations;
 use rhizome_api::device::{LinkAnswer, LinkConfirmRequest, LinkEvent};
 use rhizome_api::{ApiError, Empty, Problem, Secret};
 use rhizome_block::{CborError, encode};
@@ -26,7 +32,7 @@ use rhizome_channel::LINK_STREAM;
 use rhizome_home::clock::{self, Moment};
 use rhizome_identity::link::{
     ADMISSION_BYTES_MAX, Admission, Admitter, AdmitterEffect, AdmitterInput, AdmitterOutcome, Code,
-    Introduction, Invitation, Invite, Refusal, Route, route,
+    Introduction, Invite, Refusal, Route, route,
 };
 use rhizome_identity::{Acceptance, DeviceId};
 use rhizome_net::Incoming;
@@ -114,7 +120,8 @@ pub fn resume(node: &Node) {
                 let (events, _) = mpsc::channel(INPUTS_MAX);
                 let (node, _door, begun) =
                     (node.clone(), node.local_port().hold_open(), Moment::now());
-                let admitting = Admitting { node, identity, machine, events, _door, begun };
+                let relays = Registrations::default();
+                let admitting = Admitting { node, identity, machine, events, _door, begun, relays };
                 admitting.node.tasks().spawn_graceful(admitting.run_until_stopped(inputs));
             }
             (Err(error), _) => tracing::error!(%error, "cannot resume linking"),
@@ -152,6 +159,7 @@ pub async fn start_link(
         events,
         _door,
         begun: Moment::now(),
+        relays: Registrations::default(),
     };
     // On its own: whoever shows the code may go away while a device is being let in.
     let running = admitting.node.tasks().spawn_graceful(admitting.run_until_stopped(inputs));
@@ -206,7 +214,13 @@ pub struct Dialer {
 
 /// A newcomer said something. `false`: no code is shown, as it is told.
 pub async fn said(node: &Node, dialer: &Dialer, bytes: Vec<u8>) -> bool {
+    if relay::server::forward(node, dialer, &bytes) {
+        return true;
+    }
     let Some(session) = node.state::<Linking>().session() else {
+        if relay::server::may_resume(node, &bytes) {
+            return true;
+        }
         let no = rhizome_identity::link::refusal(Refusal::NoSuchCode);
         let _ = dialer.answers.send(no).await;
         return false;
@@ -249,6 +263,7 @@ struct Admitting {
     /// The newcomer may be a page of this computer's browser.
     _door: PortGuard,
     begun: Moment,
+    relays: Registrations,
 }
 
 impl Admitting {
@@ -267,6 +282,7 @@ impl Admitting {
     }
 
     async fn run(mut self, mut inputs: mpsc::Receiver<DeskInput>) -> Option<AdmitterOutcome> {
+        self.relays = Registrations::start(&self.node, &self.identity, &self.machine).await;
         // Who spoke last in the exchange that took the code, and whose message is being answered.
         let (mut newcomer, mut speaker): (Option<Dialer>, Option<Dialer>) = (None, None);
         let mut todo = self.machine.step(self.now_ms(), AdmitterInput::Opened);
@@ -331,6 +347,7 @@ impl Admitting {
         todo: Vec<AdmitterEffect>,
         peer: Option<&Dialer>,
     ) -> Option<AdmitterOutcome> {
+        self.relays.update(&self.machine);
         let mut todo = VecDeque::from(todo);
         while let Some(effect) = todo.pop_front() {
             match effect {
@@ -367,7 +384,7 @@ impl Admitting {
         }
     }
 
-    async fn perform(&self, effect: AdmitterEffect, peer: Option<&Dialer>) {
+    async fn perform(&mut self, effect: AdmitterEffect, peer: Option<&Dialer>) {
         match effect {
             AdmitterEffect::Persist(bytes) => {
                 if let Err(error) = self.identity.home.write_note(ADMITTER_NOTE, &bytes) {
@@ -392,17 +409,16 @@ impl Admitting {
         }
     }
 
-    async fn show(&self, code: &Code, expires_ms: u64) {
+    async fn show(&mut self, code: &Code, expires_ms: u64) {
         let addresses = self.node.addresses();
-        let qr_text = Invitation::new(addresses.clone(), *code)
-            .map_or_else(|_| code.to_string(), |invitation| invitation.to_string());
-        let words = Secret(code.to_string());
-        let qr_text = Secret(qr_text);
+        let hosts = self.relays.ready().await;
+        let Offer { qr_text, relays, phone } = Offer::new(&self.node, &self.identity, code, hosts);
+        let (words, phone) = (Secret(code.to_string()), Some(phone));
         let mut web = self.node.local_port().watch_address();
         let opened = tokio::time::timeout(DOOR, web.wait_for(Option::is_some)).await;
         let page = opened.ok().and_then(Result::ok).and_then(|address| *address);
         let page = page.map(|address| format!("ws://{address}"));
-        let shown = LinkEvent::Code { words, qr_text, expires_ms, addresses, page };
+        let shown = LinkEvent::Code { words, qr_text, expires_ms, addresses, page, relays, phone };
         let _ = self.events.send(shown).await;
     }
 

@@ -258,6 +258,12 @@ impl Admitter {
         self.stage == Stage::Showing && self.code().rendezvous() == rendezvous
     }
 
+    /// The public part of the code, under which a relay finds this machine.
+    #[must_use]
+    pub fn rendezvous(&self) -> u32 {
+        self.code().rendezvous()
+    }
+
     fn open(&mut self) -> Vec<AdmitterEffect> {
         match &self.stage {
             Stage::Showing => vec![

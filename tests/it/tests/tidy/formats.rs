@@ -29,6 +29,7 @@ const FORMATS: &[(&str, &str, &str)] = &[
     ("link", "linking.md", "root/identity/fixtures/link-02-hello.v1.cbor"),
     ("link-admitter", "linking.md", "root/identity/fixtures/link-00-admitter.v1.cbor"),
     ("link-newcomer", "linking.md", "root/identity/fixtures/link-01-newcomer.v1.cbor"),
+    ("link-relay", "linking.md", "trunk/enroll/fixtures/link-relay-v1.cbor"),
     ("log-tail", "base.md", "root/replica/fixtures/log-tail-v1.cbor"),
     ("manifest", "manifest.md", "root/replica/fixtures/manifest-snapshot-v1.cbor"),
     ("mend", "mend.md", "root/replica/fixtures/mend-v1.cbor"),

@@ -7,8 +7,8 @@ use crate::render::{done, short};
 use crate::table::Table;
 use rhizome_api::DeviceKind;
 use rhizome_api::device::{
-    AwayAnswer, Device, JoinAnswer, KeepAnswer, LinkEvent, ListAnswer, LostAnswer, RenameAnswer,
-    Role,
+    AwayAnswer, Device, JoinAnswer, KeepAnswer, LinkEvent, ListAnswer, LostAnswer, PhoneLink,
+    RenameAnswer, Role,
 };
 use rhizome_api::identity::Identity;
 
@@ -84,11 +84,13 @@ pub(crate) fn list(answer: &ListAnswer, look: &Look) -> String {
 
 /// The code to scan or to type.
 pub(crate) fn code(event: &LinkEvent, look: &Look) -> String {
-    let LinkEvent::Code { words, qr_text, expires_ms, addresses, page } = event else {
+    let LinkEvent::Code { words, qr_text, expires_ms, addresses, page, relays, phone } = event
+    else {
         return String::new();
     };
     let left = expires_ms.saturating_sub(look.now_ms) / 1_000;
-    let mut out = String::new();
+    let mut out = phone.as_ref().map(phone_notice).unwrap_or_default();
+    let qr_text = if let Some(PhoneLink::Ready { url, .. }) = phone { url } else { qr_text };
     if let Some(drawn) = qr::half_blocks(qr_text.expose()) {
         out += &format!(
             "Scan with the new device (single use, expires in {}:{:02}):\n",
@@ -103,11 +105,28 @@ pub(crate) fn code(event: &LinkEvent, look: &Look) -> String {
         out += &format!("Address for a web page on this computer:  {}\n", clean_line(page));
     }
     if !addresses.is_empty() {
-        let places: Vec<String> =
-            addresses.iter().map(|address| format!("--at {}", clean_line(address))).collect();
+        let places: Vec<String> = addresses
+            .iter()
+            .chain(relays)
+            .map(|address| format!("--at {}", clean_line(address)))
+            .collect();
         out += &format!("On another network add:  {}\n", places.join(" "));
     }
     out + "Waiting…"
+}
+
+fn phone_notice(phone: &PhoneLink) -> String {
+    match phone {
+        PhoneLink::Ready { app, .. } => format!(
+            "Phones load the app from {}\nThat server could read your data by changing the app. \
+             Link a phone only if you trust it.\n",
+            clean_line(app)
+        ),
+        PhoneLink::NoHttps => "To link a phone, connect to a cloud peer with HTTPS first.\n".into(),
+        PhoneLink::NoApp => {
+            "To link a phone, install the phone app on the cloud peer, or set console_url.\n".into()
+        }
+    }
 }
 
 /// Somebody wants to join. The name is what the newcomer says of itself.

@@ -300,6 +300,8 @@ fn linking_shows_a_code_then_who_asks() {
         expires_ms: NOW + 120_000,
         addresses: vec!["192.0.2.7:7733".into()],
         page: Some("ws://127.0.0.1:7717".into()),
+        relays: Vec::new(),
+        phone: None,
     };
     let code = render::device::code(&event, &LOOK);
     let texts: Vec<&str> =

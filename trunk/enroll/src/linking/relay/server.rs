@@ -1,0 +1,142 @@
+//! The host's side of the linking relay.
+
+use super::misses::Misses;
+use super::{Filter, REQUEST_BYTES_MAX, RelayMessage, WebAccess, messages};
+use crate::linking::Dialer;
+use futures_util::StreamExt;
+use futures_util::future::BoxFuture;
+use rhizome_home::clock;
+use rhizome_identity::link::{Route, route};
+use rhizome_identity::{DeviceId, IdentityId};
+use rhizome_node::peers::conversation::say;
+use rhizome_node::{Node, PeerStream};
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use tokio::sync::mpsc;
+
+/// Requests that wait for one admitter, and requests that it can still respond to. Newcomers
+/// repeat a message that was dropped.
+const REQUESTS_MAX: usize = 8;
+
+/// Responses that wait for one newcomer. An admission can have 4 MiB.
+const RESPONSES_MAX: usize = 2;
+
+/// For this long after a registration, or after the host started, a missing admitter is expected
+/// to reconnect. Its newcomer then gets no refusal, which would make it give up.
+const RECONNECT_MS: u64 = 5 * 60_000;
+
+type Requests = mpsc::Sender<(Dialer, Vec<u8>)>;
+
+/// The admitters that wait at this host.
+#[derive(Default)]
+pub(crate) struct Relay(Mutex<State>);
+
+#[derive(Default)]
+struct State {
+    /// Oldest first, so a later registration cannot take over a rendezvous.
+    registrations: Vec<Registration>,
+    misses: Misses,
+}
+
+struct Registration {
+    owner: (IdentityId, DeviceId),
+    filter: Filter,
+    updated_ms: u64,
+    requests: Requests,
+}
+
+impl Relay {
+    fn state(&self) -> MutexGuard<'_, State> {
+        let (mut state, now_ms) =
+            (self.0.lock().unwrap_or_else(PoisonError::into_inner), clock::now_ms());
+        state.registrations.retain(|one| {
+            !one.requests.is_closed() || now_ms.abs_diff(one.updated_ms) < RECONNECT_MS
+        });
+        state
+    }
+
+    fn register(&self, owner: (IdentityId, DeviceId), filter: Filter, requests: Requests) {
+        let mut state = self.state();
+        let new = Registration { owner, filter, updated_ms: clock::now_ms(), requests };
+        state
+            .registrations
+            .retain(|old| old.owner != owner || old.filter.rendezvous == filter.rendezvous);
+        match state.registrations.iter_mut().find(|old| old.owner == owner) {
+            Some(old) => *old = new,
+            None => state.registrations.push(new),
+        }
+    }
+}
+
+/// Forwards a newcomer's message. Returns `false` if no admitter is registered for it.
+pub(in crate::linking) fn forward(node: &Node, dialer: &Dialer, message: &[u8]) -> bool {
+    let Some(route) = route_of(message) else { return false };
+    let mut state = node.state::<Relay>().state();
+    let found = state.registrations.iter().find(|one| match route {
+        Route::Rendezvous(named) => one.filter.rendezvous == named,
+        Route::Session(named) => one.filter.session == Some(named.into()),
+    });
+    let found = found.map(|one| one.requests.clone());
+    if matches!(route, Route::Rendezvous(_))
+        && !state.misses.admit(clock::now_ms(), dialer.address, found.is_some())
+    {
+        return false;
+    }
+    found.map(|requests| requests.try_send((dialer.clone(), message.to_vec()))).is_some()
+}
+
+/// Whether `message` may continue an exchange that this host relayed before it restarted.
+pub(in crate::linking) fn may_resume(node: &Node, message: &[u8]) -> bool {
+    node.options().host
+        && clock::now_ms().abs_diff(node.started_ms()) < RECONNECT_MS
+        && matches!(route_of(message), Some(Route::Session(_)))
+}
+
+fn route_of(message: &[u8]) -> Option<Route> {
+    (message.len() <= REQUEST_BYTES_MAX).then(|| route(message))?
+}
+
+/// Serves one admitter's registration.
+pub(crate) fn serve(node: Node, stream: PeerStream) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        if stream.identity.hosted {
+            relay(&node, stream).await;
+        }
+    })
+}
+
+async fn relay(node: &Node, stream: PeerStream) -> Option<()> {
+    let PeerStream { identity, device, mut sender, receiver } = stream;
+    let (relay, owner) = (node.state::<Relay>(), (identity.id(), device));
+    let (mut messages, (requests, mut queue)) = (messages(receiver), mpsc::channel(REQUESTS_MAX));
+    let mut newcomers = BTreeMap::<u64, mpsc::WeakSender<Vec<u8>>>::new();
+    loop {
+        tokio::select! {
+            message = messages.next() => match message? {
+                RelayMessage::Listen(filter) => {
+                    relay.register(owner, filter, requests.clone());
+                    say(&mut sender, &RelayMessage::Ready(WebAccess::of(node))).await.ok()?;
+                }
+                RelayMessage::Response { id, message } => {
+                    if let Some(newcomer) = newcomers.get(&id).and_then(mpsc::WeakSender::upgrade)
+                        && newcomer.max_capacity() - newcomer.capacity() < RESPONSES_MAX
+                    {
+                        let _ = newcomer.try_send(message.into_vec());
+                    }
+                }
+                RelayMessage::Done | RelayMessage::Ready(_) | RelayMessage::Request { .. } => break,
+            },
+            Some((dialer, message)) = queue.recv() => {
+                let id = newcomers.last_key_value().map_or(0, |(last, _)| last + 1);
+                newcomers.insert(id, dialer.answers.downgrade());
+                if newcomers.len() > REQUESTS_MAX {
+                    newcomers.pop_first();
+                }
+                let (address, message) = (dialer.address.to_string(), message.into());
+                say(&mut sender, &RelayMessage::Request { id, address, message }).await.ok()?;
+            }
+        }
+    }
+    relay.state().registrations.retain(|one| !one.requests.same_channel(&requests));
+    Some(())
+}
