@@ -47,6 +47,10 @@ export type Comparison =
 
 /** How a device becomes one of an identity that exists. */
 export interface Invitation {
+  /** Called with the identity's name once this device is approved, before its documents arrive. */
+  onApproved?: (identityName: string) => void;
+  /** Cancels linking, unless the other device has approved it already. */
+  signal?: AbortSignal;
   /** The words that `rhizome device link` shows on another device. */
   code: string;
   /** What this device is called. */
@@ -93,9 +97,32 @@ export class Rhizome {
    * hears that a browser has lost the pod.
    */
   watchStatus(listener: (status: Status) => void, fail?: (error: RhizomeError) => void): () => void;
+  /** Stores a file of up to 100 MB on this device, and resolves with a reference to put in a document. */
+  uploadAttachment(data: Blob | ArrayBuffer | ArrayBufferView, options?: UploadOptions): Promise<Attachment>;
+  /** Reads a file from this device or a connected one. Rejects with `unavailable` if none has it. */
+  downloadAttachment(attachment: Attachment, options?: TransferOptions): Promise<Blob>;
+  /** The number of uploads that no other device has acknowledged yet. */
+  pendingAttachments(): Promise<number>;
   /** Drops all earlier versions, on a device that is not linked; resolves with how many bytes that gave back. */
   forgetHistory(): Promise<number>;
   close(): Promise<void>;
+}
+
+/** A reference to a file. It is an ordinary field value, and contains the file's key. */
+export type Attachment = {
+  __blob__: { bytes: number; media_type: string; name?: string; link: Uint8Array; key: Uint8Array; depth: number };
+};
+
+export interface TransferOptions {
+  signal?: AbortSignal;
+  /** Called after each chunk of about 1 MB. The transfer pauses until a returned promise resolves. */
+  onProgress?: (bytes: number, total: number) => unknown;
+}
+
+/** Both default to the properties of the `File` or `Blob`. */
+export interface UploadOptions extends TransferOptions {
+  name?: string;
+  type?: string;
 }
 
 /** Asks the browser not to evict this site's storage. Resolves with whether it agreed; always `true` in Node. */

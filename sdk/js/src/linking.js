@@ -3,6 +3,7 @@
 
 import { OPEN, drop, openSocket } from './connection.js';
 import { RhizomeError, told } from './error.js';
+import { soon } from './isolated.js';
 import { devServer } from './neighbours.js';
 import { localNetworkCheck } from './platform/local-network.js';
 import { loadReplica } from './wasm.js';
@@ -23,7 +24,7 @@ const SILENCE_MS = 20_000;
 const REACH_AGAIN_MS = 120_000;
 
 /** Makes an empty disk that of a device of the identity; resolves once that is stored. */
-export async function become(disk, { code, as = 'Browser', address = HERE, showDigits }) {
+export async function become(disk, { code, as = 'Browser', address = addressIn(code) ?? HERE, showDigits, onApproved, signal }) {
   const wasm = await loadReplica();
   let joining;
   try {
@@ -31,12 +32,21 @@ export async function become(disk, { code, as = 'Browser', address = HERE, showD
   } catch (error) {
     throw told(error);
   }
-  const linking = new Linking(disk, joining, { address, showDigits });
+  const linking = new Linking(disk, joining, { address, showDigits, onApproved });
+  const cancel = () => linking.cancel();
+  signal?.addEventListener('abort', cancel);
+  if (signal?.aborted) cancel();
   try {
     await linking.done;
   } finally {
+    signal?.removeEventListener('abort', cancel);
     linking.end();
   }
+}
+
+/** The WebSocket address in a web link (`docs/format/linking.md`), if the code is one. */
+function addressIn(code) {
+  return /&at=(wss?:[^,\s]+)/.exec(code)?.[1];
 }
 
 /** While an app is developed, its pages are devices of the dev server's identity. */
@@ -54,7 +64,9 @@ async function settle(disk, { genesis, keys, records, device, address, others = 
   await disk.kept();
   replica.free();
   const peers = JSON.parse(others).map(([device, address]) => ({ address, device }));
-  await disk.keepNote('peers', JSON.stringify([{ address, device }, ...peers]));
+  // An address of another device was a relay, and does not lead to the admitter.
+  if (!peers.some((peer) => peer.address === address)) peers.unshift({ address, device });
+  await disk.keepNote('peers', JSON.stringify(peers));
   await disk.keepIdentity(genesis, keys);
 }
 
@@ -72,8 +84,8 @@ class Linking {
   /** Explains a failed connection, until one has opened. */
   #checkPermission;
 
-  constructor(disk, joining, { address, showDigits }) {
-    Object.assign(this, { disk, joining, address, showDigits });
+  constructor(disk, joining, { address, showDigits, onApproved }) {
+    Object.assign(this, { disk, joining, address, showDigits, onApproved });
     this.#checkPermission = localNetworkCheck('Rhizome.join', address);
     this.done = new Promise((resolve, reject) => (this.#finish = { resolve, reject }));
     this.#open();
@@ -137,10 +149,15 @@ class Linking {
       const { keys, records, device, others } = step;
       await settle(this.disk, { genesis, keys, records, device, others, address: this.address });
       this.joining.stored();
+      soon(() => this.onApproved?.(step.name));
     }
     if (ended === undefined) return;
     if (ended) this.#finish.reject(told(ended));
     else this.#finish.resolve();
+  }
+
+  cancel() {
+    this.#go(() => this.joining.cancel());
   }
 
   end() {

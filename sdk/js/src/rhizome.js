@@ -1,6 +1,7 @@
 // An open pod, as apps hold it: the way to their documents.
 
 import { nameOf } from './arguments.js';
+import { downloadAttachment, uploadAttachment } from './attachments.js';
 import { Database } from './database.js';
 import { RhizomeError } from './error.js';
 import { OpenPod } from './open-pod.js';
@@ -24,14 +25,29 @@ export class Rhizome extends OpenPod {
    * this device is called, `address` where the other pod is reached, if not on this computer. What
    * the pod held before is there as well when this resolves.
    */
-  static async join(name, { code, as, address, showDigits }) {
+  static async join(name, { code, as, address, showDigits, onApproved, signal }) {
     const { openSeat } = await platform();
-    return new Rhizome(await openSeat(name, { code, as, address, showDigits }));
+    return new Rhizome(await openSeat(name, { code, as, address, showDigits, onApproved, signal }));
   }
 
   /** The documents of an app, named like a domain: `org.example.todo`. */
   connect(app) {
     return new Database(this, nameOf('connect(): app', app));
+  }
+
+  /** Stores a file on this device, and resolves with a reference to put in a document. */
+  uploadAttachment(data, options) {
+    return uploadAttachment(this, data, options);
+  }
+
+  /** Resolves with an attachment's contents, from this device or a connected one. */
+  downloadAttachment(attachment, options) {
+    return downloadAttachment(this, attachment, options);
+  }
+
+  /** The number of uploads that no other device has acknowledged yet. */
+  pendingAttachments() {
+    return this.ask('attachment.pending', '{}');
   }
 
   /**

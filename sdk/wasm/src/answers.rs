@@ -6,7 +6,7 @@ use crate::watches::WatchId;
 use crate::writing::Field;
 use rhizome_api::data::{
     AggregateAnswer, AggregateRequest, Document, Explain, GetAnswer, GetRequest, HashAnswer,
-    QueryAnswer, QueryRequest, WatchEvent, WatchRequest,
+    QueryAnswer, QueryRequest, SearchAnswer, SearchRequest, WatchEvent, WatchRequest,
 };
 use rhizome_api::{self as api, ApiError, Envelope, Method, Problem, ReadLevel};
 use rhizome_block::Gather;
@@ -41,6 +41,13 @@ impl Replica {
             api::DataHistory::NAME => {
                 tell::<api::DataHistory>(request, |asked| self.history(asked))
             }
+            api::DataVersion::NAME => {
+                tell::<api::DataVersion>(request, |asked| self.version(asked))
+            }
+            api::DataDeleted::NAME => {
+                tell::<api::DataDeleted>(request, |asked| self.deleted(&asked))
+            }
+            api::DataSearch::NAME => tell::<api::DataSearch>(request, |asked| self.search(&asked)),
             api::ConflictList::NAME => {
                 tell::<api::ConflictList>(request, |asked| self.conflicts(asked))
             }
@@ -92,11 +99,37 @@ impl Replica {
                 let edit = ListEdit::of(&asked)?;
                 self.edit(clock, field, |record, field, actor| edit.edit(record, field, actor))
             }),
+            method => self.answer_private(clock, method, request),
+        }
+    }
+
+    /// Methods outside the local API, which only `sdk/js` and the phone app call.
+    fn answer_private(
+        &mut self,
+        clock: &mut Clock<'_>,
+        method: &str,
+        request: &str,
+    ) -> Result<String, ApiError> {
+        let data = match method {
+            "attachment.read" => self.read_attachment(&parsed(request)?)?,
+            "attachment.write" => self.write_attachment(clock, &parsed(request)?)?,
+            "attachment.pending" => self.pending_attachments()?.into(),
+            "replica.overview" => self.overview(),
+            "replica.timeline" => self.timeline(&parsed(request)?),
             method => {
                 let message = format!("the WebAssembly replica does not support `{method}`");
-                Err(ApiError::new(Problem::INVALID, message))
+                return Err(ApiError::new(Problem::INVALID, message));
             }
-        }
+        };
+        Ok(format!(r#"{{"ok":true,"data":{data}}}"#))
+    }
+
+    fn search(&self, asked: &SearchRequest) -> Result<SearchAnswer, ApiError> {
+        let apps = match asked.app {
+            Some(_) => vec![rhizome_request::app(asked.app.clone())?],
+            None => rhizome_request::walk::apps(&self.index)?,
+        };
+        rhizome_request::search(&self.index, &apps, asked)
     }
 
     fn get(&self, asked: GetRequest) -> Result<GetAnswer, ApiError> {

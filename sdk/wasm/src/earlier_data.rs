@@ -4,6 +4,7 @@
 //! one as `trunk/request` says. (A pod that administers carries whole logs over instead:
 //! `trunk/enroll/src/linking/earlier_data.rs`.)
 
+use crate::attachments::Stored;
 use crate::group_commit::GROUP_BYTES_MAX;
 use crate::replica::{Clock, Replica};
 use crate::writing::Checked;
@@ -20,13 +21,15 @@ const AT_ONCE: usize = 100;
 pub struct EarlierData {
     earlier: Replica,
     rest: Vec<(String, DocPath)>,
+    attachments: Vec<Stored>,
 }
 
 impl EarlierData {
     /// Takes all documents of an identity.
     pub fn of(earlier: Replica) -> Result<Self, ApiError> {
         let rest = every(&earlier.index, true)?;
-        Ok(Self { earlier, rest })
+        let attachments = earlier.stored_attachments()?;
+        Ok(Self { earlier, rest, attachments })
     }
 
     /// Whether changes are missing among them.
@@ -42,6 +45,9 @@ impl Replica {
         clock: &mut Clock<'_>,
         data: &mut EarlierData,
     ) -> Result<bool, ApiError> {
+        if let Some(attachment) = data.attachments.pop() {
+            return self.copy_attachment(clock, &data.earlier, attachment).map(|()| true);
+        }
         let (mut writes, mut bytes) = (Vec::new(), 0);
         for _ in 0..AT_ONCE {
             let Some((app, path)) = data.rest.pop_if(|_| bytes < GROUP_BYTES_MAX) else { break };

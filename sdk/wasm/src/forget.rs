@@ -77,7 +77,7 @@ impl Replica {
         self.work(clock, Work::Input(Input::Command(NOBODY, Command::Seal))).map(drop)
     }
 
-    fn stored_bytes(&self) -> u64 {
+    pub(crate) fn stored_bytes(&self) -> u64 {
         let names = self.disk.list().unwrap_or_default();
         names.iter().filter_map(|name| self.disk.len(name).ok()).sum()
     }

@@ -3,14 +3,15 @@
 use crate::replica::{Clock, Replica};
 use rhizome_api::conflict::{self, ResolveRequest};
 use rhizome_api::data::{
-    HistoryAnswer, HistoryEntry, HistoryRequest, LsAnswer, LsRequest, RestoreRequest, WriteAnswer,
+    CHECKPOINT, DeletedAnswer, DeletedRequest, HistoryAnswer, HistoryEntry, HistoryRequest,
+    LsAnswer, LsRequest, RestoreRequest, VersionAnswer, VersionRequest, WriteAnswer,
 };
 use rhizome_api::{ApiError, Durability, Problem};
-use rhizome_doc::{Doc, Documents, HistoryEntry as Change, Mutation};
+use rhizome_doc::{Doc, Documents, HistoryEntry as Change, Mutation, Summary};
 use rhizome_engine::{Opened, device_name, record_at_start, said, taken_in};
 use rhizome_log::{LogId, OpenEvent};
 use rhizome_replica::Known;
-use rhizome_request::{Left, Past};
+use rhizome_request::{Left, Past, fields_json};
 
 impl Replica {
     /// Lists collections, or the documents of one.
@@ -40,6 +41,37 @@ impl Replica {
             changes.into_iter().map(tell).collect()
         });
         Ok(HistoryAnswer { path: asked.path, entries, earlier: past.earlier() })
+    }
+
+    /// Reads a document as it was after one of its changes.
+    pub(crate) fn version(&self, asked: VersionRequest) -> Result<VersionAnswer, ApiError> {
+        let VersionRequest { app, path, event } = asked;
+        let (past, changes) =
+            self.until(&RestoreRequest { app, path, event, ..RestoreRequest::default() })?;
+        Ok(VersionAnswer { fields: past.version(&changes)?.as_deref().map(fields_json).into() })
+    }
+
+    /// Lists deleted documents, with their last contents if the history here has them.
+    pub(crate) fn deleted(&self, asked: &DeletedRequest) -> Result<DeletedAnswer, ApiError> {
+        let mut answer = rhizome_request::deleted(&self.index, asked)?;
+        for deleted in &mut answer.documents {
+            let past = Past::of(&self.index, asked.app.clone(), &deleted.path)?;
+            let newest = past.asked(&HistoryRequest::default())?.into_iter();
+            let mut changes = newest.skip_while(|change| change.summary != Summary::Delete);
+            let Some(deletion) = changes.next() else { continue };
+            deleted.by = self.writer(&deletion.log);
+            let checkpoint = (past.earlier() > 0).then(|| CHECKPOINT.to_owned());
+            for event in changes.map(|change| change.id.to_string()).chain(checkpoint) {
+                let (app, path) = (asked.app.clone(), deleted.path.clone());
+                let request = VersionRequest { app, path, event: event.clone() };
+                let Ok(VersionAnswer { fields }) = self.version(request) else { break };
+                if !fields.is_null() {
+                    (deleted.change, deleted.fields) = (Some(event), fields);
+                    break;
+                }
+            }
+        }
+        Ok(answer)
     }
 
     /// Writes a document as it was after one of its changes.

@@ -6,7 +6,7 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_channel::{Channel, Dialling, LINK_NAME, LINK_STREAM, is_websocket};
 use rhizome_engine::Work;
 use rhizome_identity::link::{
-    Admission, Code, Newcomer, NewcomerEffect, NewcomerInput, NewcomerOutcome,
+    Admission, Code, Invitation, Newcomer, NewcomerEffect, NewcomerInput, NewcomerOutcome,
 };
 use rhizome_identity::{ControlRecord, DeviceId, DeviceKeys, DeviceKind, KeyFile, SigningKeys};
 use rhizome_replica::{Command, Input, Ticket};
@@ -63,7 +63,8 @@ impl Joining {
         let wrong = |error: &(dyn std::error::Error + 'static)| {
             ApiError::from_error(Problem::INVALID, error)
         };
-        let code: Code = code.parse().map_err(|error| wrong(&error))?;
+        let scanned = code.parse().map(|invitation: Invitation| *invitation.code());
+        let code: Code = scanned.or_else(|_| code.parse()).map_err(|error| wrong(&error))?;
         let keys = DeviceKeys::from_bytes(&random(clock));
         let (now_ms, transport) = (clock().now_ms, SigningKeys::from_secret(clock().entropy));
         let kind = DeviceKind::Browser;

@@ -7,6 +7,7 @@
 //! and where the files lie are left to the package in `sdk/js`.
 
 mod answers;
+mod attachments;
 mod damage;
 mod durability;
 mod earlier_data;
@@ -21,6 +22,7 @@ mod joining;
 mod journal;
 mod links;
 mod opening;
+mod overview;
 mod rehearsal;
 mod reopen;
 mod replica;

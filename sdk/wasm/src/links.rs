@@ -85,7 +85,8 @@ impl Links {
         }
     }
 
-    fn say(&mut self, device: &DeviceId, message: &Message) {
+    /// Sends a message to a device, if it is connected.
+    pub fn say(&mut self, device: &DeviceId, message: &Message) {
         let Some(link) = self.to(device) else { return };
         let Some(Stage::Open(channel)) = self.stages.get_mut(&link) else { return };
         // One that is too long is never made; without it the other side only asks again.
@@ -159,6 +160,7 @@ impl Replica {
             Some(Stage::Open(mut channel)) => {
                 let (device, opened) = (channel.peer(), channel.open(bytes));
                 self.links.stages.insert(link, Stage::Open(channel));
+                self.transfers.downloads.note_packet(bytes.len());
                 let message = match opened {
                     Ok(None) => return Ok(()),
                     Ok(Some((SESSION_STREAM | REACH_STREAM, frame))) => {
@@ -173,6 +175,7 @@ impl Replica {
                 };
                 match message {
                     Some(message) => {
+                        self.transfers.downloads.receive(&message);
                         self.work(clock, Work::Input(Input::PeerSaid(device, message))).map(drop)
                     }
                     None => {

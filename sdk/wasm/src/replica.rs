@@ -1,5 +1,6 @@
 //! One device: its keys, its log, its documents, and who listens to them.
 
+use crate::attachments::Transfers;
 use crate::damage::Damage;
 use crate::durability::Here;
 use crate::index::SavedIndex;
@@ -77,6 +78,7 @@ pub struct Replica {
     pub(crate) watches: Watches,
     pub(crate) indexing: Indexing,
     pub(crate) links: Links,
+    pub(crate) transfers: Transfers,
     /// How often somebody of this identity was caught lying.
     alarms: u64,
     pub(crate) tickets: u64,
@@ -144,6 +146,7 @@ impl Replica {
             watches,
             indexing,
             links: Links::default(),
+            transfers: Transfers::default(),
             alarms: 0,
             tickets,
             awaited: Vec::new(),

@@ -187,6 +187,7 @@ pub const TABLE: &[Row] = &[
         "sdk/wasm",
         &[
             "root/block",
+            "root/seal",
             "root/channel",
             "root/identity",
             "root/log",

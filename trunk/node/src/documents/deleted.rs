@@ -2,44 +2,21 @@
 
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
+use rhizome_api::ApiError;
 use rhizome_api::data::{
     CHECKPOINT, Deleted, DeletedAnswer, DeletedRequest, HistoryRequest, RestoreRequest,
 };
-use rhizome_api::{ApiError, Problem};
 use rhizome_doc::{Mutation, Op, Summary};
 use rhizome_home::blocking::block_in_place;
-use rhizome_request::walk::Walk;
-use rhizome_request::{fields_json, is_note};
-
-/// Documents shown, if nobody says how many: each is put together from its changes.
-const SHOWN_DEFAULT: u64 = 20;
-
-/// Documents shown at most.
-const SHOWN_MAX: u64 = 200;
+use rhizome_request::fields_json;
 
 impl Identity {
     /// Lists documents that were deleted, the newest first.
     pub async fn deleted(&self, request: DeletedRequest) -> Result<DeletedAnswer, ApiError> {
-        if request.limit == Some(0) {
-            return Err(ApiError::new(Problem::INVALID, "the limit must be at least 1"));
-        }
+        let mut answer =
+            block_in_place(|| rhizome_request::deleted(self.handle.index(), &request))?;
         let app = rhizome_request::app(request.app)?;
-        let collection = request.collection.as_deref();
-        let collection = collection.map(rhizome_request::collection).transpose()?;
-        let mut found = Vec::new();
-        block_in_place(|| {
-            let walk = Walk::new(self.handle.index(), &app, collection.as_ref(), None);
-            walk.each_record(|path, record| {
-                if record.value.is_none() && !is_note(&app, &path) {
-                    found.push((record.changed_ms(), path.as_str().to_owned()));
-                }
-                true
-            })
-        })?;
-        found.sort_by(|a, b| b.cmp(a));
-        let limit = request.limit.unwrap_or(SHOWN_DEFAULT).min(SHOWN_MAX);
-        let mut answer = DeletedAnswer { found: found.len() as u64, ..DeletedAnswer::default() };
-        for (deleted_ms, path) in found.into_iter().take(usize::try_from(limit).unwrap_or(0)) {
+        for Deleted { path, deleted_ms, .. } in std::mem::take(&mut answer.documents) {
             answer.documents.push(self.before_deletion(&app, path, deleted_ms).await?);
         }
         Ok(answer)

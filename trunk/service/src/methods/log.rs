@@ -7,7 +7,6 @@ mod each_identity;
 use rhizome_api::log::{Entry, SalvageAnswer, TailEvent, TailRequest, VerifyAnswer};
 use rhizome_api::{ApiError, Durability, Empty, Problem};
 use rhizome_block::{Codec, peek_kind};
-use rhizome_doc::{Merge, Mutation, Op};
 use rhizome_engine::Opened;
 use rhizome_identity::{Author, ControlBody, ControlRecord};
 use rhizome_log::Event;
@@ -30,9 +29,6 @@ use tokio::task::block_in_place;
 /// Most events told at once, and how many without being asked.
 const TAIL_MAX: u64 = 1_000;
 const TAIL_DEFAULT: u64 = 20;
-
-/// Most documents named in the summary of an event.
-const NAMED_MAX: usize = 2;
 
 /// Streams the newest events, and those that follow.
 pub async fn tail(
@@ -239,27 +235,11 @@ fn summary(event: &Opened) -> String {
         return "padding of a forked log".to_owned();
     }
     let Some(batch) = &event.batch else { return "not a batch of mutations".to_owned() };
-    let ops: Vec<_> =
-        batch.ops.iter().filter(|op| !rhizome_request::quarantine::is_note(op)).collect();
-    let named: Vec<String> = ops.iter().copied().take(NAMED_MAX).map(one).collect();
-    let all = match ops.len().saturating_sub(NAMED_MAX) {
-        0 => named.join(", "),
-        more => format!("{} and {more} more", named.join(", ")),
-    };
+    let all = rhizome_request::batch_summary(batch);
     match quarantine::first_by(batch) {
         Some(_) => format!("{all}, restored from quarantine"),
         None => all,
     }
-}
-
-fn one(mutation: &Mutation) -> String {
-    let verb = match &mutation.op {
-        Op::Set { merge: Merge::None, .. } => "set",
-        Op::Set { .. } => "merge",
-        Op::Update(_) => "update",
-        Op::Delete => "delete",
-    };
-    format!("{verb} {}", mutation.path.as_str())
 }
 
 /// The first document that an event touches.

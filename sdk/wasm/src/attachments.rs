@@ -1,0 +1,91 @@
+//! Attachments, one chunk per request. Chunks travel as Base64, so every tab can make requests.
+//!
+//! Uploads go into the journal and replicate like a pod's. Downloads stay out of it, because a
+//! browser holds its whole journal in memory.
+
+mod download;
+mod upload;
+
+use crate::replica::{Clock, Replica, refused};
+use rhizome_api::{ApiError, Problem};
+use rhizome_block::{Block, Cid};
+use rhizome_engine::{EngineError, Work};
+use rhizome_replica::{Effect, Input, PinPurpose, PinSet, ReplicaError, Ticket};
+use rhizome_request::api_error;
+
+/// The uploads and downloads in progress.
+#[derive(Default)]
+pub(crate) struct Transfers {
+    pub(crate) downloads: download::Downloads,
+    uploads: Vec<upload::Upload>,
+}
+
+/// An attachment in the journal.
+pub(crate) struct Stored {
+    blocks: Vec<Cid>,
+    is_acknowledged: bool,
+}
+
+impl Replica {
+    /// The number of attachments that no other device has acknowledged.
+    pub(crate) fn pending_attachments(&self) -> Result<usize, ApiError> {
+        Ok(self.stored_attachments()?.iter().filter(|one| !one.is_acknowledged).count())
+    }
+
+    pub(crate) fn stored_attachments(&self) -> Result<Vec<Stored>, ApiError> {
+        let sets = self.look(rhizome_replica::Replica::pins).map_err(unreadable)?.into_values();
+        let sets = sets.filter(|(manifest, _)| manifest.purpose == PinPurpose::Attachment);
+        Ok(sets
+            .map(|(set, holders)| Stored {
+                blocks: set.blocks,
+                is_acknowledged: !holders.is_empty(),
+            })
+            .collect())
+    }
+
+    /// Copies an attachment from before linking. References carry their keys, so they stay valid.
+    pub(crate) fn copy_attachment(
+        &mut self,
+        clock: &mut Clock<'_>,
+        from: &Self,
+        stored: Stored,
+    ) -> Result<(), ApiError> {
+        for cid in &stored.blocks {
+            // A corrupt attachment must not hold up the documents.
+            let Some(bytes) = from.stored_block(cid)? else { return Ok(()) };
+            self.submit(clock, |ticket| Input::Keep(ticket, vec![Block { cid: *cid, bytes }]))?;
+        }
+        self.submit(clock, |ticket| {
+            Input::Pin(ticket, PinSet::attachment(stored.blocks, Vec::new()))
+        })
+    }
+
+    fn stored_block(&self, cid: &Cid) -> Result<Option<Vec<u8>>, ApiError> {
+        self.look(|replica, access| replica.block(access, cid)).map_err(unreadable)
+    }
+
+    fn submit(
+        &mut self,
+        clock: &mut Clock<'_>,
+        input: impl FnOnce(Ticket) -> Input,
+    ) -> Result<(), ApiError> {
+        self.tickets += 1;
+        let ticket = Ticket(self.tickets);
+        self.work(clock, Work::Input(input(ticket)))?.effects.iter().try_for_each(|effect| {
+            match effect {
+                Effect::Rejected(other, error) if *other == ticket => {
+                    Err(api_error::command(error))
+                }
+                _ => Ok(()),
+            }
+        })
+    }
+}
+
+fn unreadable(error: ReplicaError) -> ApiError {
+    refused(&EngineError::from(error).into())
+}
+
+fn invalid(field: &str) -> ApiError {
+    ApiError::new(Problem::INVALID, format!("attachment request has an invalid `{field}`"))
+}
