@@ -1,6 +1,7 @@
 // Entry point of the desktop console.
 
 import { connect } from './http-backend.js';
+import { layout } from './layout.js';
 import { hasCode } from './model/error.js';
 import { Monitor } from './monitor.js';
 import { startShell } from './shell.js';
@@ -14,7 +15,7 @@ addEventListener('hashchange', () => location.hash.startsWith('#key=') && locati
 
 try {
   const backend = await connect();
-  startShell(root, backend, new Monitor(backend, await backend.call('status', {})));
+  startShell(root, backend, new Monitor(backend, await backend.call('status', {})), layout);
 } catch (error) {
   const signIn = ['A console link works once. For a new one, run ', h('code', 'rhizome open'), '.'];
   fill(

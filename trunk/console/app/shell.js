@@ -1,20 +1,8 @@
 // The frame around the screens: navigation, sync indicator and routing.
 
-/** @import { Backend, Context } from './types.js' */
+/** @import { Backend, Context, Layout, Screen } from './types.js' */
 /** @import { Monitor } from './monitor.js' */
 import { thisDevice } from './model/devices.js';
-import { assess } from './model/safety.js';
-import { apps } from './screens/apps.js';
-import { backup } from './screens/backup.js';
-import { conflicts } from './screens/conflicts.js';
-import { data } from './screens/data.js';
-import { devices } from './screens/devices.js';
-import { home } from './screens/home.js';
-import { imports } from './screens/import.js';
-import { notes } from './screens/notes.js';
-import { settings } from './screens/settings.js';
-import { timeline } from './screens/timeline.js';
-import { welcome } from './screens/welcome.js';
 import { badge, errorNotice, refreshTimes } from './ui/blocks.js';
 import { dialog } from './ui/dialog.js';
 import { fill, h } from './ui/dom.js';
@@ -22,27 +10,9 @@ import { icon } from './ui/icons.js';
 import { withStatus } from './ui/live.js';
 import { currentRoute, href } from './ui/route.js';
 
-const SCREENS = /** @type {const} */ ([
-  { id: 'home', title: 'Home', render: home, needs: 'status' },
-  { id: 'notes', title: 'Notes', render: notes, needs: 'text.edit' },
-  { id: 'data', title: 'Data', render: data, needs: 'data.query' },
-  { id: 'timeline', title: 'Timeline', render: timeline, needs: 'log.tail' },
-  { id: 'conflicts', title: 'Conflicts', render: conflicts, needs: 'conflict.list' },
-  { id: 'devices', title: 'Devices', render: devices, needs: 'device.link' },
-  { id: 'apps', title: 'Apps', render: apps, needs: 'app.list' },
-  { id: 'import', title: 'Import', render: imports, needs: 'import.apply' },
-  { id: 'backup', title: 'Backup', render: backup, needs: 'snapshot.export' },
-  { id: 'settings', title: 'Settings', render: settings, needs: 'identity.list' },
-]);
-
-/** The screens in a phone's tab bar. The rest are under "More". */
-const TABS = ['home', 'notes', 'data', 'devices'];
-
-/** @typedef {(typeof SCREENS)[number]} Screen */
-
-/** @type {(root: Element, backend: Backend, monitor: Monitor) => void} */
-export function startShell(root, backend, monitor) {
-  const screens = SCREENS.filter(({ needs }) => backend.methods.has(needs));
+/** @type {(root: Element, backend: Backend, monitor: Monitor, layout: Layout) => void} */
+export function startShell(root, backend, monitor, layout) {
+  const screens = layout.screens.filter(({ needs }) => backend.methods.has(needs));
   let [visit, shown] = [new AbortController(), ''];
   const show = () => {
     visit.abort();
@@ -55,7 +25,7 @@ export function startShell(root, backend, monitor) {
     shown = id;
     monitor.on('status', signal, () => monitor.status.identity?.id !== identity && show());
     document.title = `${identity ? screen.title : 'Welcome'} · Rhizome`;
-    fill(root, identity ? frame(context, screens, screen) : welcome(context));
+    fill(root, identity ? frame(context, { ...layout, screens }, screen) : layout.welcome?.(context));
     scrollTo(0, 0);
     root.querySelector('main')?.focus({ preventScroll: true });
   };
@@ -65,8 +35,8 @@ export function startShell(root, backend, monitor) {
   show();
 }
 
-/** @type {(context: Context, screens: Screen[], current: Screen) => Node} */
-function frame(context, screens, current) {
+/** @type {(context: Context, layout: Layout, current: Screen) => Node} */
+function frame(context, { screens, tabs: inTabBar, assess }, current) {
   const { monitor } = context;
   /** @param {Screen} screen */
   const link = ({ id, title }) =>
@@ -80,7 +50,7 @@ function frame(context, screens, current) {
     );
   const more = () => {
     const menu = dialog('More');
-    const rest = screens.filter(({ id }) => !TABS.includes(id));
+    const rest = screens.filter(({ id }) => !inTabBar.includes(id));
     menu.show(h('nav.menu', { 'aria-label': 'More', onclick: menu.close }, rest.map(link)));
   };
   const account = withStatus(context, (status) => {
@@ -103,10 +73,10 @@ function frame(context, screens, current) {
   const tabs = h(
     'nav.tabbar',
     { 'aria-label': 'Main' },
-    screens.filter(({ id }) => TABS.includes(id)).map(link),
+    screens.filter(({ id }) => inTabBar.includes(id)).map(link),
     h(
       'button',
-      { onclick: more, 'aria-current': !TABS.includes(current.id) && 'true' },
+      { onclick: more, 'aria-current': !inTabBar.includes(current.id) && 'true' },
       icon('more'),
       'More',
     ),

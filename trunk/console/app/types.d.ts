@@ -61,6 +61,11 @@ export interface Backend {
   ): Promise<Methods[M]['answer']>;
   /** Creates a transfer. It replaces any earlier one with the same label. */
   transfer(label?: string): Promise<Transfer>;
+  /** Replaces transfers for attachments. `read` gives `undefined` if no connected device has the file. */
+  attachments?: {
+    read(reference: unknown): Promise<Blob | undefined>;
+    store(file: File): Promise<{ reference: unknown }>;
+  };
   /** The same backend, whose calls fail once the pod has switched to another identity. */
   forIdentity(id: string | undefined): Backend;
 }
@@ -70,4 +75,22 @@ export interface Context {
   backend: Backend;
   monitor: import('./monitor.js').Monitor;
   signal: AbortSignal;
+}
+
+export interface Screen {
+  id: import('./ui/icons.js').IconName;
+  title: string;
+  render(context: Context): Node;
+  /** The method without which the screen is omitted. */
+  needs: keyof Methods;
+}
+
+/** What differs between the desktop console and the phone app. */
+export interface Layout {
+  screens: Screen[];
+  /** The screens in the tab bar of a narrow window. The rest are under "More". */
+  tabs: string[];
+  /** Shown while the pod has no identity. */
+  welcome?(context: Context): Node;
+  assess(status: Status): import('./model/safety.js').Assessment;
 }

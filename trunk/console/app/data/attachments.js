@@ -1,6 +1,6 @@
 // Reading, listing and adding a document's attachments.
 
-/** @import { Backend, Ref } from '../types.js' */
+/** @import { Backend, Ref, Transfer } from '../types.js' */
 /** @import { Attachment } from '../model/values.js' */
 import { size } from '../model/format.js';
 import { row } from '../ui/blocks.js';
@@ -15,7 +15,14 @@ const ATTACH_BYTES_MAX = 250e6;
  * Returns the content of each wanted attachment, or `undefined` if no connected device has it.
  * @type {(backend: Backend, ref: Ref, all: Attachment[], wanted: Attachment[]) => Promise<(Blob | undefined)[]>}
  */
-export const readAttachments = (backend, ref, all, wanted) =>
+export function readAttachments(backend, ref, all, wanted) {
+  const direct = backend.attachments;
+  if (!direct) return readByTransfer(backend, ref, all, wanted);
+  return Promise.all(wanted.map((file) => direct.read(file.reference)));
+}
+
+/** @type {typeof readAttachments} */
+const readByTransfer = (backend, ref, all, wanted) =>
   withTransfer(backend, async (transfer) => {
     // The pod writes a file once even if several fields refer to it.
     const names = new Map();
@@ -68,7 +75,8 @@ export async function attach(backend, ref, file) {
   const digest = new Uint8Array(await crypto.subtle.digest('SHA-256', await file.arrayBuffer()));
   const sha256 = Array.from(digest, (byte) => byte.toString(16).padStart(2, '0')).join('');
   const mediaType = file.type || 'application/octet-stream';
-  const { reference: content } = await withTransfer(backend, async (transfer) => {
+  /** @param {Transfer} transfer */
+  const store = async (transfer) => {
     await transfer.upload('file', file);
     return backend.call('file.store', {
       from: `${transfer.id}/file`,
@@ -77,7 +85,8 @@ export async function attach(backend, ref, file) {
       media_type: mediaType,
       name,
     });
-  });
+  };
+  const { reference: content } = await (backend.attachments?.store(file) ?? withTransfer(backend, store));
   const target = `attachments/${sha256.slice(0, 8)}-${name.replace(/[^\p{L}\p{N}.]+/gu, '-')}`;
   const entry = { name, path: target, target, mediaType, bytes, content };
   await backend.call('data.update', { ...ref, fields: { attachments: { $arrayUnion: [entry] } } });

@@ -57,14 +57,39 @@ function codeStep(context, code) {
     context,
     () => `Works once. Expires in ${Math.max(0, Math.round((code.expires_ms - Date.now()) / 1000))} s.`,
   );
+  const { phone, addresses = [], relays = [] } = code;
+  const text = phone?.state === 'ready' ? phone.url : code.qr_text;
   return [
-    h('p.muted', 'Open Rhizome on the new device, choose “Link to my other device” and enter this code.'),
+    phone && phoneNotice(phone),
+    deferred(() => qrCode(context.backend, text, 'The linking code as a QR code')),
+    h('p.muted', 'On a computer, open Rhizome, choose “Link to my other device” and enter this code.'),
     h('output.code', code.words),
-    deferred(() => qrCode(context.backend, code.qr_text, 'The linking code as a QR code')),
-    facts({ Address: code.addresses?.join(', '), 'For web apps': code.page }),
-    h('div.actions', h('div.muted.grow', countdown), copyButton('Copy code', code.qr_text)),
+    facts({ Address: [...addresses, ...relays].join(', '), 'For web apps': code.page }),
+    h('div.actions', h('div.muted.grow', countdown), copyButton('Copy code', text)),
   ];
 }
+
+/** @param {Api['PhoneLink']} phone */
+function phoneNotice(phone) {
+  if (phone.state === 'ready') {
+    return [trustNotice(new URL(phone.app).host), h('p.muted', 'On a phone, scan this with the camera.')];
+  }
+  return notice(
+    'plain',
+    phone.state === 'no-app'
+      ? 'Phones cannot link yet: ask your cloud peer’s operator to install the phone app.'
+      : 'To link a phone, first connect to a cloud peer that has a secure (HTTPS) address.',
+  );
+}
+
+/** @param {string} server */
+export const trustNotice = (server) =>
+  notice(
+    'warn',
+    'The phone app comes from ',
+    h('strong', server),
+    '. That server could read your data by changing the app, so use it only if you trust its operator.',
+  );
 
 /** @param {Context} context */
 export function addPeer({ backend, monitor }) {

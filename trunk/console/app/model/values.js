@@ -3,7 +3,7 @@
 /** @import { Fields } from '../types.js' */
 import { count, dateTime } from './format.js';
 
-/** @typedef {{ link: string, name: string, type: string, bytes: number, field: string, target?: unknown }} Attachment */
+/** @typedef {{ link: string, name: string, type: string, bytes: number, field: string, target?: unknown, reference: unknown }} Attachment */
 
 const RAW = /** @type {{ rawJSON?(text: string): unknown, isRawJSON?(value: unknown): boolean }} */ (JSON);
 
@@ -98,6 +98,7 @@ export function attachmentsOf(value, path = [], parent = {}) {
       bytes: Number(bytes),
       field,
       target: parent.target,
+      reference: value,
     },
   ];
 }

@@ -52,6 +52,8 @@ export async function noteEditor(context, ref) {
     }
   };
   addEventListener('beforeunload', (event) => draft.hasEdits() && event.preventDefault(), { signal });
+  // Phones end a hidden app without any further event.
+  document.addEventListener('visibilitychange', () => draft.hasEdits() && save(), { signal });
   signal.addEventListener('abort', () => {
     clearTimeout(timer);
     draft.save().catch((error) => rescue(draft, error));

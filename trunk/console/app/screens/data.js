@@ -23,7 +23,7 @@ export function data(context) {
           'folder',
           'No collections',
           'Import files or connect an app.',
-          linkButton('Import files', href('import')),
+          context.backend.methods.has('import.apply') && linkButton('Import files', href('import')),
         );
       return all.map(({ app, path, documents }, index) => [
         app !== all[index - 1]?.app && h('h2.group.clip', appName(app)),

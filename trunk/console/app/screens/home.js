@@ -1,6 +1,7 @@
 // Home: is the data safe, where is it, and what needs attention.
 
 /** @import { Context, Device, Status } from '../types.js' */
+/** @import { Assessment } from '../model/safety.js' */
 import { testConnection } from '../flows/device.js';
 import { checkHealth, repair } from '../flows/health.js';
 import { joinIdentity } from '../flows/identity.js';
@@ -28,7 +29,7 @@ export function home(context) {
   });
   return h(
     'div.page.stack',
-    withStatus(context, (status) => verdict(status, Boolean(context.monitor.error))),
+    withStatus(context, (status) => verdict(assess(status), Boolean(context.monitor.error))),
     attention,
     card(
       'Where your data is',
@@ -47,14 +48,14 @@ export function home(context) {
   );
 }
 
-/** @type {(status: Status, stale: boolean) => Node} */
-function verdict(status, stale) {
+/** @type {(assessment: Assessment, stale: boolean) => Node} */
+export function verdict(assessment, stale) {
   const unknown = /** @type {const} */ ({
     tone: 'plain',
     title: 'Status unknown',
     detail: 'The details below may be out of date.',
   });
-  const { tone, title, detail } = stale ? unknown : assess(status);
+  const { tone, title, detail } = stale ? unknown : assessment;
   return h(
     'div.verdict',
     h(`span.tile.${tone}`, icon(tone === 'good' ? 'backup' : tone)),

@@ -40,7 +40,7 @@ export function notes(context) {
       'notes',
       'No notes yet',
       'Write one, or bring in the notes you have.',
-      linkButton('Import notes', href('import')),
+      backend.methods.has('import.apply') && linkButton('Import notes', href('import')),
     );
   });
   const search = searchBox('Search notes', (words) => {

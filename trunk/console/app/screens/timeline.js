@@ -90,7 +90,7 @@ function entryRow(context, entry, text) {
         Device: entry.device,
         App: entry.app,
         Time: at > 0 && dateTime(at),
-        Size: size(entry.bytes),
+        Size: entry.bytes > 0 && size(entry.bytes),
         Position: position && `Generation ${position.g}, index ${position.i}`,
         Event: entry.id,
       }),

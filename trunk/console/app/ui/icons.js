@@ -23,6 +23,7 @@ const PATHS = {
   browser: 'M3.5 5h17v14h-17zM3.5 9h17',
   'home-server': 'M4 5h16v14H4zM4 12h16M7.5 8.5h1m-1 7h1',
   'cloud-peer': 'M7 18.5a4.2 4.2 0 0 1-.6-8.4 5.7 5.7 0 0 1 11.2 0 4.2 4.2 0 0 1-.6 8.4z',
+  scan: 'M4 9V4h5M15 4h5v5M20 15v5h-5M9 20H4v-5M7 12h10',
   key: 'M7 8a4 4 0 1 0 .01 0zM11 12h10v4m-4-4v3',
   person: 'M12 4a4 4 0 1 0 .01 0zM4.5 20.5c1-7 14-7 15 0',
   folder: 'M3.5 5.5h6l2 2.5h9v11h-17z',

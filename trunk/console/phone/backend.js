@@ -1,0 +1,54 @@
+// The console's backend over the replica in this browser.
+
+/** @import { Backend } from '../app/types.js' */
+/** @import { Replica } from './replica.js' */
+import { diffWordsWithSpace } from 'diff';
+import { parseMarkdown } from './markdown.js';
+import { statusReader } from './status.js';
+
+/** Methods that the replica answers as a pod does. */
+const FORWARDED = `data.ls data.deleted data.get data.set data.update data.delete data.batch data.query
+  data.search data.history data.version data.restore text.read text.edit conflict.list conflict.resolve`;
+
+/** After this time, two texts are shown as entirely different. */
+const DIFF_TIMEOUT_MS = 2000;
+
+/** @type {(replica: Replica) => Backend} */
+export function replicaBackend(replica) {
+  const readStatus = statusReader(replica);
+  /** @type {Record<string, (request: never, onEvent?: (event: never) => void) => unknown>} */
+  const own = {
+    status: () => readStatus(backend),
+    'console.markdown': ({ text }) => parseMarkdown(text),
+    'console.diff': ({ before, after }) => diff(before, after),
+    async 'log.tail'(request, onEvent) {
+      (await replica.ask('replica.timeline', JSON.stringify(request))).reverse().forEach(onEvent);
+      return {};
+    },
+  };
+  /** @type {Backend} */
+  const backend = {
+    methods: new Set([...FORWARDED.split(/\s+/), ...Object.keys(own)]),
+    importKinds: [],
+    attachments: replica,
+    async call(method, request, { onEvent } = {}) {
+      if (!(method in own)) return replica.ask(method, JSON.stringify(request));
+      return own[method](/** @type {never} */ (request), onEvent);
+    },
+    transfer: () => Promise.reject(new Error('Use the console on your computer for this.')),
+    forIdentity: () => backend,
+  };
+  return backend;
+}
+
+/** @type {(before: string, after: string) => { change: string, text: string }[]} */
+function diff(before, after) {
+  const parts = diffWordsWithSpace(before, after, { timeout: DIFF_TIMEOUT_MS }) ?? [
+    { value: before, added: false, removed: true },
+    { value: after, added: true, removed: false },
+  ];
+  return parts.map(({ value, added, removed }) => ({
+    change: added ? 'insert' : removed ? 'delete' : 'equal',
+    text: value,
+  }));
+}

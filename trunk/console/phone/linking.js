@@ -1,0 +1,72 @@
+// Linking this browser: scan or type the code, then show the digits.
+
+/** @import { Child } from '../app/ui/dom.js' */
+import { notice, progress } from '../app/ui/blocks.js';
+import { button, field, form, input } from '../app/ui/controls.js';
+import { dialog } from '../app/ui/dialog.js';
+import { fill, h } from '../app/ui/dom.js';
+import { Replica } from './replica.js';
+import { scan } from './scanner.js';
+
+/** @param {string} text */
+const isWebLink = (text) => /#link=.*&at=wss:/.test(text);
+
+/** @param {Child} [caution] Shown before the user confirms. */
+export async function scanCode(caution) {
+  const modal = dialog('Scan the code');
+  const video = h('video.viewfinder', { playsinline: true, 'aria-hidden': 'true' });
+  const hint = h('div', { role: 'status' }, 'On your computer, open Devices and choose “Link a device”.');
+  /** @param {string} [link] */
+  const next = (link) => {
+    modal.close();
+    enterCode(link, caution);
+  };
+  modal.show(video, hint, button('Type the code instead', () => next()));
+  try {
+    for await (const text of scan(video, modal.signal)) {
+      if (isWebLink(text)) return next(text);
+      const advice = text.startsWith('RZ1:')
+        ? 'This code is for computers. The message above it says what a phone needs.'
+        : 'This is not a Rhizome linking code.';
+      if (hint.textContent !== advice) fill(hint, notice('warn', advice));
+    }
+  } catch {
+    video.remove();
+    fill(hint, notice('warn', 'The camera is not available. Allow it in your browser’s settings, or type the code.'));
+  }
+}
+
+/** @type {(link?: string, caution?: Child) => void} */
+export function enterCode(link, caution) {
+  const modal = dialog('Link this device');
+  const name = input({ value: /iPhone|iPad|Android/.exec(navigator.userAgent)?.[0] ?? 'Phone', maxlength: 64 });
+  const [code, server] = [input({ value: link }), input({ value: location.host, inputmode: 'url' })];
+  const typed = h('div.stack', { hidden: Boolean(link) }, field('Linking code', code), field('Cloud peer', server));
+  const fields = h('div.stack', caution, typed, field('Device name', name));
+  const element = form({ submit: 'Link' }, fields, async (report) => {
+    /** @param {boolean} hidden */
+    const hideControls = (hidden) => {
+      for (const part of [fields, element.lastElementChild]) part?.toggleAttribute('hidden', hidden);
+    };
+    hideControls(true);
+    report(progress('Looking for your computer…'));
+    try {
+      await Replica.link({
+        code: code.value.trim(),
+        as: name.value.trim(),
+        address: isWebLink(code.value) ? undefined : `wss://${server.value.trim().replace(/^\w+:\/\//, '')}`,
+        signal: modal.signal,
+        showDigits: (digits) => report([h('p', 'Type these digits on your computer:'), h('output.digits', digits)]),
+        onApproved: (identity) => report(progress(`Linked to ${identity}. Copying your data…`)),
+      });
+    } catch (error) {
+      hideControls(false);
+      // A scanned code works once, so make room for another.
+      if (typed.hidden) [typed.hidden, code.value] = [false, ''];
+      throw error;
+    }
+    // WebAssembly never returns the memory that the first sync needed.
+    location.reload();
+  });
+  modal.show(element);
+}

@@ -1,0 +1,39 @@
+// Entry point of the phone app: the console's screens over a replica in this browser.
+
+import { Monitor } from '../app/monitor.js';
+import { startShell } from '../app/shell.js';
+import { errorNotice, splash } from '../app/ui/blocks.js';
+import { button } from '../app/ui/controls.js';
+import { toast } from '../app/ui/dialog.js';
+import { fill } from '../app/ui/dom.js';
+import { replicaBackend } from './backend.js';
+import { cacheApp } from './install.js';
+import { layoutFor } from './layout.js';
+import { Replica } from './replica.js';
+import { welcome } from './screens/welcome.js';
+
+const root = document.getElementById('app') ?? document.body;
+const hasLink = () => location.hash.startsWith('#link=');
+
+// A link that is opened in this tab differs only in its fragment, which loads no page.
+addEventListener('hashchange', () => hasLink() && location.reload());
+
+start().catch((error) => {
+  const retry = button('Try again', () => location.reload());
+  fill(root, splash('Rhizome could not start', '', errorNotice(error), retry));
+});
+
+async function start() {
+  // A static site may not send `frame-ancestors`.
+  if (top !== self) throw new Error('The app cannot run inside another page.');
+  if (!isSecureContext) throw new Error('Open the app at its secure (HTTPS) address.');
+  const link = hasLink() ? location.href : undefined;
+  if (link) history.replaceState(null, '', '#/');
+  cacheApp();
+  const replica = await Replica.openLinked();
+  if (!replica) return fill(root, welcome(link));
+  const backend = replicaBackend(replica);
+  startShell(root, backend, new Monitor(backend, await backend.call('status', {})), layoutFor(replica));
+  // Any site can open a link, and linking would copy this device's documents to its identity.
+  if (link) toast('Code ignored: this device is already set up');
+}

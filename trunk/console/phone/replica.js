@@ -1,0 +1,97 @@
+// The app's replica, which all its tabs share. This is the only module that uses the SDK.
+
+/** @import { Invitation, Status as SyncState } from '../../../sdk/js/src/index.js' */
+import { downloadAttachment, uploadAttachment } from '../../../sdk/js/src/attachments.js';
+import { RhizomeError } from '../../../sdk/js/src/error.js';
+import { erase, openSeat } from '../../../sdk/js/src/platform/browser.js';
+import { TAGS, decode, encode } from '../../../sdk/js/src/values.js';
+import { init } from '../../../sdk/js/src/wasm.js';
+import { PodError } from '../app/model/error.js';
+import { parseExact } from '../app/model/values.js';
+
+export { requestPersistentStorage } from '../../../sdk/js/src/platform/persistence.js';
+
+const POD = 'console';
+
+/** The key in `localStorage` of the identity's name, which the replica does not store. */
+const IDENTITY_NAME = 'rhizome-identity-name';
+
+/** @param {Invitation} [invitation] */
+async function open(invitation) {
+  await init(new URL('rhizome_wasm_bg.wasm', document.baseURI));
+  return openSeat(POD, invitation);
+}
+
+export class Replica {
+  #seat;
+
+  /** @param {Awaited<ReturnType<typeof open>>} seat */
+  constructor(seat) {
+    this.#seat = seat;
+  }
+
+  /** Resolves with `undefined` if this browser was never linked. */
+  static async openLinked() {
+    if (!(await indexedDB.databases()).some(({ name }) => name === `rhizome/${POD}`)) return undefined;
+    const replica = new Replica(await open());
+    // After a failed attempt to link, opening creates an empty identity without other devices.
+    const { devices, events } = await replica.ask('replica.overview');
+    if (events > 0 || devices.length > 1 || (await replica.status()).removed) return replica;
+    await replica.#seat.close();
+    return undefined;
+  }
+
+  /** @param {Invitation} invitation */
+  static async link(invitation) {
+    /** @param {string} name */
+    const onApproved = (name) => {
+      localStorage.setItem(IDENTITY_NAME, name);
+      invitation.onApproved?.(name);
+    };
+    await (await open({ ...invitation, onApproved })).close();
+  }
+
+  get identityName() {
+    return localStorage.getItem(IDENTITY_NAME) ?? 'Rhizome';
+  }
+
+  /**
+   * Unlike the SDK's own parser, this keeps `1.0` a double, so that edits preserve number types.
+   * @param {string} method
+   */
+  async ask(method, request = '{}') {
+    const { data, error } = parseExact(await this.#seat.ask(method, request));
+    if (error) throw new PodError(error);
+    return data;
+  }
+
+  /** @returns {Promise<SyncState>} */
+  async status() {
+    return JSON.parse(await this.#seat.standing());
+  }
+
+  /** @param {unknown} reference */
+  read(reference) {
+    return downloadAttachment(this, decode(reference, TAGS)).catch((error) => {
+      if (error instanceof RhizomeError && error.code === 'unavailable') return undefined;
+      throw error;
+    });
+  }
+
+  /** @param {File} file */
+  async store(file) {
+    return { reference: JSON.parse(encode(await uploadAttachment(this, file))) };
+  }
+
+  /** Deletes the keys and documents. If another tab prevents that, the replica stays usable. */
+  async erase() {
+    await this.#seat.close();
+    try {
+      await erase(POD);
+    } catch (error) {
+      this.#seat = await open();
+      throw error;
+    }
+    localStorage.removeItem(IDENTITY_NAME);
+  }
+}

@@ -1,0 +1,54 @@
+// Home: whether this device is in sync, and what needs attention.
+
+/** @import { Context, Device, Status } from '../../app/types.js' */
+import { count } from '../../app/model/format.js';
+import { verdict } from '../../app/screens/home.js';
+import { card, notice, row } from '../../app/ui/blocks.js';
+import { button, linkButton } from '../../app/ui/controls.js';
+import { h } from '../../app/ui/dom.js';
+import { withStatus } from '../../app/ui/live.js';
+import { href } from '../../app/ui/route.js';
+import { installRow } from '../install.js';
+import { scanCode } from '../linking.js';
+import { assess, syncOf } from '../status.js';
+
+/** @param {Context} context */
+export const home = (context) =>
+  h(
+    'div.page.stack',
+    withStatus(context, (status) => [
+      verdict(assess(status), Boolean(context.monitor.error)),
+      attention(status),
+      !syncOf(status).removed &&
+        card('Where your data is', status.devices.toSorted((a, b) => rank(a) - rank(b)).map(deviceRow)),
+    ]),
+  );
+
+/** @param {Status} status */
+function attention(status) {
+  const [{ removed, overruled }, { conflicts = 0 }] = [syncOf(status), status];
+  const relink = () =>
+    void scanCode(notice('warn', 'Use only a code from your own computer: the documents here are copied to it.'));
+  const items = [
+    removed || overruled
+      ? row('devices', 'This device is not linked', 'It keeps its data until you erase it in Settings.', button('Link again', relink))
+      : installRow(),
+    conflicts > 0 &&
+      row(
+        'conflicts',
+        `${count(conflicts, 'document')} with conflicting edits`,
+        'Both versions are kept until you choose.',
+        linkButton('Resolve', href('conflicts')),
+      ),
+  ];
+  return items.some(Boolean) && card('Needs your attention', items);
+}
+
+/** @param {Device} device */
+const rank = (device) => (device.this ? 0 : device.trusted ? 1 : 2);
+
+/** @param {Device} device */
+function deviceRow(device) {
+  if (device.this) return row('phone', device.name, 'This device');
+  return row(device.kind, device.name, [device.connected ? 'Online' : 'Not connected', !device.trusted && ' · encrypted']);
+}

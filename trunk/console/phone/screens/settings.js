@@ -1,0 +1,63 @@
+// Settings: storage, offline use, the app's origin, and erasing this device.
+
+/** @import { Context } from '../../app/types.js' */
+/** @import { Replica } from '../replica.js' */
+import { trustNotice } from '../../app/flows/link.js';
+import { size } from '../../app/model/format.js';
+import { card, notice, page, row } from '../../app/ui/blocks.js';
+import { button, formDialog } from '../../app/ui/controls.js';
+import { h } from '../../app/ui/dom.js';
+import { live } from '../../app/ui/live.js';
+import { isCached } from '../install.js';
+import { requestPersistentStorage } from '../replica.js';
+import { syncOf, unsentText } from '../status.js';
+
+/** @type {(context: Context, replica: Replica) => Node} */
+export function settings(context, replica) {
+  const load = async () => ({
+    persistent: await navigator.storage.persisted(),
+    cached: await isCached(),
+    bytes: context.monitor.status.storage.segment_bytes,
+  });
+  return page(
+    'Settings',
+    'Manage devices, imports and backups on your computer.',
+    card('This device', live(context, load, storageRows, 'status')),
+    trustNotice(location.host),
+    button('Erase this device', () => confirmErase(context, replica), { icon: 'trash' }),
+  );
+}
+
+/** @param {{ persistent: boolean, cached: boolean, bytes: number }} state */
+const storageRows = ({ persistent, cached, bytes }) => [
+  row('data', `${size(bytes)} of documents and history`, 'Attachments download when you open them.'),
+  cached
+    ? row('good', 'Ready for offline use', 'The app starts without a network.')
+    : row('warn', 'The app is not saved yet', 'It needs a network to start.'),
+  persistent
+    ? row('good', 'Storage is protected', 'The browser keeps your data when space runs low.')
+    : row('warn', 'Storage is not protected', 'The browser may delete it when space runs low.', button('Protect', protect)),
+];
+
+async function protect() {
+  if (await requestPersistentStorage()) return;
+  throw new Error('The browser declined. Add Rhizome to your home screen, then try again.');
+}
+
+/** @type {(context: Context, replica: Replica) => Promise<void>} */
+async function confirmErase({ monitor }, replica) {
+  await monitor.refresh();
+  const unsent = unsentText(monitor.status);
+  const text = [
+    h('p', 'This deletes the keys and documents in this browser. Your other devices keep theirs.'),
+    unsent && notice('warn', `You will lose ${unsent} saved only here.`),
+    syncOf(monitor.status).removed
+      ? notice('warn', 'Changes that did not sync before this device was removed will be lost.')
+      : h('p', 'Afterwards, remove this device under Devices on your computer.'),
+  ];
+  formDialog('Erase this device?', { submit: 'Erase', kind: 'danger' }, text, async () => {
+    await replica.erase();
+    history.replaceState(null, '', '#/');
+    location.reload();
+  });
+}
