@@ -7,6 +7,7 @@
 use crate::checkpoints::log_tail::{LogTail, LogTailKind};
 use crate::keys::{AdoptedKeys, AdoptedKeysKind};
 use crate::order::seal_call::SealCall;
+use crate::peers::support::Statement;
 use crate::{
     Base, BaseKind, BaseLog, ControlHead, Evidence, EvidenceKind, Fork, Hello, Lie, Manifest,
     ManifestError, Mend, Message, MessageError, Moved, Part, PinPurpose, Proof, Seal, SealError,
@@ -109,6 +110,15 @@ fn messages() -> Vec<(&'static str, Message)> {
         ("kept", Message::Kept { pins }),
         ("reach", Message::Reach { devices: vec![keys().device_id()], order: 7 }),
     ]
+}
+
+#[test]
+fn a_support_statement_reads_back() {
+    let bytes = stored("support-v4.cbor", &Statement::sign(&keys(), 1).to_bytes());
+    let read: Statement = decode(&bytes).unwrap();
+    assert!(read.is_authentic());
+    assert_eq!((read.author, read.level), (keys().device_id(), 1));
+    assert!(matches!(Seal::read(&bytes), Err(SealError::Version { version: 4 })));
 }
 
 #[test]

@@ -74,6 +74,7 @@ pub use order::seal::{Seal, SealError, SealKind, SealStatus};
 pub use peers::message::{
     ControlHead, Hello, MESSAGE_BYTES_MAX, Message, MessageError, MessageKind, Part,
 };
+pub use peers::support::{Feature, SUPPORT_LEVEL};
 pub use pins::manifest::{Manifest, ManifestError, ManifestKind, PIN_BLOCKS_MAX, PinPurpose};
 pub use pins::{KnownSets, PinSet, WANT_MAX, known_sets};
 pub use queues::Queue;

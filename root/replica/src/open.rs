@@ -60,6 +60,7 @@ impl Replica {
             tags: BTreeMap::new(),
             cursors: EffectCursors::default(),
             peers: BTreeMap::new(),
+            support: crate::peers::support::Support::open(access)?,
             parted: BTreeMap::new(),
             parted_behind: BTreeMap::new(),
             blocks: Vec::new(),

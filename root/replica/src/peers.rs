@@ -10,11 +10,13 @@
 //! - `transfer`: events and entries, read for a peer and taken from one
 //! - `log_sources`: which peer brings which log, so that news is sent once
 //! - `reach`: which devices are reached through which peer
+//! - `support`: which optional formats each device can read
 
 pub(crate) mod hello;
 pub(crate) mod log_sources;
 pub(crate) mod message;
 pub(crate) mod reach;
+pub(crate) mod support;
 pub(crate) mod transfer;
 
 use crate::access::{Access, ReplicaError};
@@ -211,6 +213,7 @@ impl Replica {
             Message::Damaged { parts } => self.send_copies(access, device, &parts, effects),
             Message::Copies { blocks } => self.take_copies(access, device, blocks, effects),
             Message::Seals { seals } => {
+                let seals = self.take_support(access, device, seals, effects)?;
                 self.take_seals(device, &seals, effects);
                 Ok(())
             }

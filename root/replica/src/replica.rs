@@ -92,6 +92,8 @@ pub struct Replica {
     pub(crate) order: OrderState,
     pub(crate) cursors: EffectCursors,
     pub(crate) peers: BTreeMap<DeviceId, Peer>,
+    /// Which optional formats the devices can read.
+    pub(crate) support: crate::peers::support::Support,
     /// Who last brought something new of each log.
     pub(crate) log_sources: BTreeMap<LogId, DeviceId>,
     /// What waits for the next append, and what it means.

@@ -38,6 +38,8 @@ pub mod space {
     pub const PIN: u8 = 0x0a;
     /// A set that a peer holds.
     pub const KEPT: u8 = 0x0b;
+    /// The support statement of another device.
+    pub const SUPPORT: u8 = 0x1f;
     /// Raft log and votes (kept by the driver).
     pub const RAFT: u8 = 0x0c;
     /// The last event of each log that a checkpoint stands for.

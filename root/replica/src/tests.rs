@@ -19,6 +19,7 @@ mod reissue;
 mod removed;
 mod repair;
 mod seal;
+mod support;
 mod thief;
 pub(crate) mod world;
 
@@ -128,7 +129,8 @@ fn a_replica_opened_again_from_rows_or_from_blocks_alone_is_the_same() {
     world.settle();
     for keep_rows in [true, false] {
         let before = world.nodes[phone].replica.status();
-        let rows = world.rows(phone);
+        let mut rows = world.rows(phone);
+        rows.retain(|(key, _)| keep_rows || key[0] != crate::space::SUPPORT);
         world.reopen(phone, keep_rows);
         let after = world.nodes[phone].replica.status();
         assert_eq!((after.applied, after.end), (before.applied, before.end), "rows: {keep_rows}");

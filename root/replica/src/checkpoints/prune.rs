@@ -164,7 +164,7 @@ impl Keep {
 /// names no place in the journal.
 #[must_use]
 pub fn outlasts_prune(key: &[u8]) -> bool {
-    key == rows::overtaken_key() || key.first() == Some(&rows::space::MISSING_TAIL)
+    key == rows::overtaken_key() || matches!(key, [space::MISSING_TAIL | space::SUPPORT, ..])
 }
 
 impl Replica {

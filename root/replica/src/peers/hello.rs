@@ -170,6 +170,7 @@ impl Replica {
             self.compare_end(access, device, order, effects)?;
         }
         self.send_control(device, effects);
+        self.send_support(device, effects);
         self.show_all_newer_records(device, effects);
         self.ship_order(access, device, effects)?;
         self.heads_moved(access, device, heads, effects)?;
