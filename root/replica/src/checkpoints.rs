@@ -3,6 +3,7 @@
 //! In this folder:
 //!
 //! - `base`: how far the order and each log had taken effect there
+//! - `base_parts`: a base that exceeds one block
 //! - `bootstrap`: beginning at somebody else's, for a device that is new or was away for long
 //! - `follow`: dropping history because a peer has
 //! - `log_tail`: fingerprints of the last events of each log
@@ -12,6 +13,7 @@
 //! Cutting a checkpoint is the engine's, which knows the documents; keeping its blocks is `pins`'.
 
 pub(crate) mod base;
+pub(crate) mod base_parts;
 pub(crate) mod bootstrap;
 pub(crate) mod follow;
 pub(crate) mod log_tail;

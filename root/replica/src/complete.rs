@@ -6,7 +6,7 @@ use crate::knowledge::learn;
 use crate::peers::message::Part;
 use crate::removed::given_up::is_given_up;
 use crate::replica::Replica;
-use crate::rows::{self, BlockRow, EntryRow, EventRow, OrderRow};
+use crate::rows::{self, EntryRow, EventRow, OrderRow};
 use crate::stage::{Staged, StagedEvent};
 use rhizome_block::planted::{Bug, planted};
 use rhizome_block::{Cid, Gather};
@@ -128,8 +128,9 @@ impl Replica {
                 rows::put(access, rows::certificate_key(certificate.seen.i), &certificate);
             }
             Staged::Base(base) => self.note_base(access, *base, &mut news.done)?,
+            Staged::BasePart(bytes) => self.note_base_part(access, bytes, &mut news.done)?,
             Staged::Block(cid) => {
-                rows::put(access, rows::block_key(&cid), &BlockRow { location });
+                crate::pins::tree::index_block(access, &cid, location)?;
                 if self.wanted.remove(&cid) {
                     news.arrived.push(cid);
                 }

@@ -4,14 +4,15 @@
 //! then on the test compares with what is stored and never writes.
 #![expect(clippy::disallowed_methods, reason = "test: reads and first writes committed fixtures")]
 
+use crate::checkpoints::base_parts::BasePart;
 use crate::checkpoints::log_tail::{LogTail, LogTailKind};
 use crate::keys::{AdoptedKeys, AdoptedKeysKind};
 use crate::order::seal_call::SealCall;
 use crate::peers::support::Statement;
 use crate::{
     Base, BaseKind, BaseLog, ControlHead, Evidence, EvidenceKind, Fork, Hello, Lie, Manifest,
-    ManifestError, Mend, Message, MessageError, Moved, Part, PinPurpose, Proof, Seal, SealError,
-    Story,
+    ManifestError, ManifestNode, Mend, Message, MessageError, Moved, Part, PinPurpose, Proof, Seal,
+    SealError, Story,
 };
 use rhizome_block::{CborError, Cid, Codec, Version, decode, encode, peek_kind};
 use rhizome_cluster::{Certificate, EntryBody, Sequencer};
@@ -140,21 +141,25 @@ fn other_versions_are_refused_by_their_number() {
     let base = Base::read(&version_2(&base().block().bytes, 1)).unwrap_err();
     assert!(matches!(base, CborError::Version { version: 2 }), "{base}");
     let manifest = Manifest::new(PinPurpose::Snapshot, SEEN, Vec::new(), Vec::new()).sign(&keys());
-    let outer = Manifest::read(&version_2(&manifest.bytes, 1)).unwrap_err();
-    assert!(matches!(outer, ManifestError::Version { version: 2 }), "{outer}");
-    let inner = Manifest::read(&version_2(&manifest.bytes, 2)).unwrap_err();
+    let outer = Manifest::read(&with_version(&manifest.bytes, 1, 3)).unwrap_err();
+    assert!(matches!(outer, ManifestError::Version { version: 3 }), "{outer}");
+    let inner = Manifest::read(&with_version(&manifest.bytes, 2, 3)).unwrap_err();
     assert!(
-        inner.source().unwrap().to_string().contains("unsupported format version 2"),
+        inner.source().unwrap().to_string().contains("unsupported format version 3"),
         "{inner:?}"
     );
 }
 
 /// `bytes` with the version of its `nth` format made 2.
 fn version_2(bytes: &[u8], nth: usize) -> Vec<u8> {
+    with_version(bytes, nth, 2)
+}
+
+fn with_version(bytes: &[u8], nth: usize, version: u8) -> Vec<u8> {
     let places = bytes.windows(3).enumerate().filter(|(_, three)| three == b"\x61v\x01");
     let (at, _) = places.into_iter().nth(nth - 1).unwrap();
     let mut bytes = bytes.to_vec();
-    bytes[at + 2] = 2;
+    bytes[at + 2] = version;
     bytes
 }
 
@@ -249,6 +254,26 @@ fn a_host_is_shown_of_a_base_neither_apps_nor_clocks_nor_who_knew_what() {
         &logs[0];
     assert!(knows_whole.is_empty());
     assert_eq!((*clock, knows.len(), app, manifest), (Clock::default(), 0, &None, None));
+}
+
+#[test]
+fn a_manifest_tree_reads_back() {
+    let blocks = (0..100_u8).map(|n| Cid::of(Codec::Raw, &[n])).collect();
+    let mut manifest = Manifest::new(PinPurpose::Snapshot, SEEN, blocks, vec![7; 600_000]);
+    let node = manifest.split_if_large().pop().unwrap();
+    let read = Manifest::read(&stored("manifest-snapshot-v2.cbor", &manifest.sign(&keys()).bytes));
+    let read = read.unwrap();
+    assert_eq!((read.is_tree(), read.root_chunks.len()), (true, 2));
+    assert_eq!(read.blocks.last(), Some(&node.cid));
+    let node = ManifestNode::read(&stored("manifest-node-v1.cbor", &node.bytes)).unwrap();
+    assert!(node.blocks.iter().all(|cid| cid.digest()[0] >> 4 == 0xf));
+}
+
+#[test]
+fn a_base_part_reads_back() {
+    let bytes = stored("base-part-v1.cbor", &BasePart::split(&base().block(), 100)[1].bytes);
+    assert_eq!(encode(&decode::<BasePart>(&bytes).unwrap()).unwrap(), bytes);
+    assert!(decode::<BasePart>(&version_2(&bytes, 1)).is_err());
 }
 
 #[test]

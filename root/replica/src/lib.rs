@@ -76,6 +76,7 @@ pub use peers::message::{
 };
 pub use peers::support::{Feature, SUPPORT_LEVEL};
 pub use pins::manifest::{Manifest, ManifestError, ManifestKind, PIN_BLOCKS_MAX, PinPurpose};
+pub use pins::tree::{Listing, ManifestNode};
 pub use pins::{KnownSets, PinSet, WANT_MAX, known_sets};
 pub use queues::Queue;
 pub use removed::bring_back::{BringBack, QuarantinedRange, REWRITE_EVENTS_MAX};

@@ -9,18 +9,22 @@
 //! - `manifest`: the signed list of a set
 //! - `offers`: which sets a peer is offered, and when
 //! - `remote`: sets that cloud peers keep and this device does not
+//! - `tree`: the block list of a large manifest
 
 pub(crate) mod fetch;
 pub(crate) mod manifest;
 pub(crate) mod offers;
 pub(crate) mod remote;
+pub(crate) mod tree;
 
 use crate::access::{Access, ReplicaError};
 use crate::input::{CloseReason, Effect, Ticket};
 use crate::peers::message::Message;
+use crate::peers::support::Feature;
 use crate::peers::transfer::{BYTES_SHIPPED, read_or_report};
 use crate::pins::fetch::Fetch;
 use crate::pins::manifest::{Manifest, ManifestError, PIN_BLOCKS_MAX, PinPurpose};
+use crate::pins::tree::ManifestNode;
 use crate::replica::Replica;
 use crate::rows::{self, BlockRow, space};
 use crate::stage::Staged;
@@ -62,7 +66,7 @@ impl PinSet {
         Self { purpose: PinPurpose::Attachment, cut_at: None, root: Vec::new(), cids, blocks }
     }
 
-    /// Whether a manifest is sure to list it. One for which that is not sure may still fit.
+    /// Whether a flat manifest is sure to list it. One for which that is not sure may still fit.
     #[must_use]
     pub const fn surely_fits(&self) -> bool {
         /// Bytes of a link in DAG-CBOR, and more than all else in a manifest but its root.
@@ -88,14 +92,16 @@ impl Replica {
         }
         let blocks = set.cids.len();
         let seen = set.cut_at.unwrap_or(self.order.applied);
-        let manifest =
-            Manifest::new(set.purpose, seen, set.cids, set.root).sign(self.keys.signing());
-        if blocks > PIN_BLOCKS_MAX || manifest.bytes.len() > BLOCK_BYTES_READ_MAX {
+        let mut manifest = Manifest::new(set.purpose, seen, set.cids, set.root);
+        let may_split = self.all_support(Feature::ManifestTree);
+        let added = if may_split { manifest.split_if_large() } else { Vec::new() };
+        let (links, manifest) = (manifest.blocks.len(), manifest.sign(self.keys.signing()));
+        if links > PIN_BLOCKS_MAX || manifest.bytes.len() > BLOCK_BYTES_READ_MAX {
             let refused = crate::CommandError::TooManyBlocks { blocks };
             effects.push(Effect::Rejected(ticket, refused));
             return Ok(());
         }
-        for block in set.blocks {
+        for block in set.blocks.into_iter().chain(added) {
             self.store_block(access, block)?;
         }
         self.stage_manifest(manifest, Some(ticket));
@@ -111,7 +117,7 @@ impl Replica {
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
         for block in blocks.into_iter().filter(Block::holds) {
-            if block.cid.codec() == Codec::Raw {
+            if block.cid.codec() == Codec::Raw || ManifestNode::read(&block.bytes).is_some() {
                 self.store_block(access, block)?;
             } else if Manifest::read(&block.bytes).is_ok()
                 && access.index.get(&rows::pin_key(&block.cid))?.is_none()
@@ -239,17 +245,13 @@ impl Replica {
     ) -> Result<(), ReplicaError> {
         let set = block.cid;
         if !self.fetching.contains_key(&set) {
-            let mut missing = BTreeSet::new();
-            for cid in &manifest.blocks {
-                if !has_block(access, cid)? {
-                    missing.insert(*cid);
-                }
-            }
-            if missing.is_empty() {
+            let mut fetch = Fetch::new(block.bytes.clone(), manifest.is_tree());
+            fetch.add(access, &manifest.links())?;
+            if fetch.awaited() == 0 {
                 self.stage_manifest(block, None);
                 return Ok(());
             }
-            self.fetching.insert(set, Fetch::new(block.bytes, missing));
+            self.fetching.insert(set, fetch);
         }
         self.add_holder(&set, device, effects);
         Ok(())
@@ -347,6 +349,25 @@ impl Replica {
         }
     }
 
+    /// Completes a checkpoint's manifest from the blocks here; see [`Manifest::with_root`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index or the disk is unreadable.
+    pub fn with_root(
+        &self,
+        access: &Access<'_, '_>,
+        manifest: Manifest,
+    ) -> Result<Manifest, ReplicaError> {
+        manifest.with_root(&mut |cid| self.block(access, cid))
+    }
+
+    /// Whether `device` is known to support the version of `manifest`.
+    #[must_use]
+    pub fn can_send_manifest(&self, device: &DeviceId, manifest: &Manifest) -> bool {
+        !manifest.is_tree() || self.supports(device, Feature::ManifestTree)
+    }
+
     pub(crate) fn take_blocks(
         &mut self,
         access: &mut Access<'_, '_>,
@@ -367,6 +388,9 @@ impl Replica {
             }
             if self.peers.get_mut(&device).is_some_and(|peer| peer.audited.remove(&cid)) {
                 had.push(cid);
+            }
+            if cid.codec() == Codec::DagCbor {
+                self.take_node(access, &block)?;
             }
             let mut expected = self.wanted.contains(&cid);
             for fetch in self.fetching.values_mut() {

@@ -116,6 +116,7 @@ impl Replica {
                     self.note(access, staged, location, location, &mut news)?;
                 }
             }
+            Some("base-part") => self.note_base_part(access, bytes.to_vec(), &mut news.done)?,
             Some("mend") => {
                 let staged = Staged::Mend(Block { cid, bytes: bytes.to_vec() });
                 self.note(access, staged, location, location, &mut news)?;
@@ -129,6 +130,7 @@ impl Replica {
                 let staged = Staged::Seal { bytes: bytes.to_vec() };
                 self.note(access, staged, location, location, &mut news)?;
             }
+            Some("manifest-node") => crate::pins::tree::index_block(access, &cid, location)?,
             Some("manifest") if Manifest::read(bytes).is_ok() => {
                 let staged = Staged::Pin { manifest: cid, bytes: bytes.to_vec(), ticket: None };
                 self.note(access, staged, location, location, &mut news)?;

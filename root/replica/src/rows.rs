@@ -36,6 +36,8 @@ pub mod space {
     pub const BLOCK: u8 = 0x09;
     /// A set of blocks kept together.
     pub const PIN: u8 = 0x0a;
+    /// An inner node of a manifest.
+    pub const MANIFEST_NODE: u8 = 0x1e;
     /// A set that a peer holds.
     pub const KEPT: u8 = 0x0b;
     /// The support statement of another device.
@@ -307,6 +309,10 @@ pub(crate) fn control_key(height: u64, cid: &Cid) -> Vec<u8> {
 
 pub(crate) fn block_key(cid: &Cid) -> Vec<u8> {
     key(space::BLOCK, &cid.to_bytes(), None)
+}
+
+pub(crate) fn node_key(cid: &Cid) -> Vec<u8> {
+    key(space::MANIFEST_NODE, &cid.to_bytes(), None)
 }
 
 pub(crate) fn pin_key(root: &Cid) -> Vec<u8> {

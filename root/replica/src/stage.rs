@@ -59,7 +59,9 @@ pub(crate) enum Staged {
     Certificate(Certificate),
     /// Where this replica begins.
     Base(Box<crate::checkpoints::base::Base>),
-    /// A sealed block.
+    /// One part of a large base.
+    BasePart(Vec<u8>),
+    /// A sealed block, or a manifest node.
     Block(Cid),
     /// A set of blocks that is whole with this block, its manifest.
     Pin {

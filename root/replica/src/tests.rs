@@ -7,6 +7,7 @@ mod equivocation;
 mod follow;
 mod fork_point;
 mod host_backup;
+mod large_sets;
 mod log_sources;
 mod newcomers;
 mod newer_version;

@@ -33,7 +33,7 @@ pub const DOCUMENTS_MAX: u64 = 100_000_000;
 /// Most blocks asked for at once while a checkpoint is read.
 pub const BLOCKS_AT_ONCE: usize = 64;
 
-/// Beyond so many blocks the trees are dense, so that a manifest can list them.
+/// Beyond so many blocks the trees are dense, so that a flat manifest can list them.
 const SPARSE_BLOCKS_MAX: usize = PIN_BLOCKS_MAX / 10 * 9;
 
 /// So they are with a longer key, which programs that know version 1 only do not read.
@@ -129,7 +129,7 @@ pub enum CheckpointError {
 }
 
 impl Checkpoint {
-    /// Opens where a checkpoint starts.
+    /// Opens where a checkpoint starts. The manifest must be [complete](Manifest::with_root).
     pub fn open(keys: &ReplicaKeys, manifest: &Manifest) -> Result<Self, CheckpointError> {
         let read = Self::read(&keys.open_root(&manifest.root).ok_or(CheckpointError::Sealed)?)?;
         let of_logs = read.base.logs.iter().filter_map(|log| log.app.as_deref());
@@ -332,6 +332,7 @@ pub(crate) fn take_in(
     let missing = |cid| TakeInError::Missing { cid };
     let bytes = replica.block(access, &manifest)?.ok_or_else(|| missing(manifest))?;
     let list = Manifest::read(&bytes).map_err(|_| CheckpointError::Sealed)?;
+    let list = replica.with_root(access, list)?;
     let mut outcome = Ok(());
     for (app, root) in Checkpoint::open(replica.keys(), &list)?.apps {
         let documents = Documents::new(&app);
@@ -367,6 +368,7 @@ pub fn record_at_start(
 ) -> Option<Record> {
     let block = |cid: &Cid| replica.block(access, cid).ok().flatten();
     let manifest = Manifest::read(&block(&replica.standing(access).ok()??.manifest?)?).ok()?;
+    let manifest = replica.with_root(access, manifest).ok()?;
     let apps = Checkpoint::open(replica.keys(), &manifest).ok()?.apps;
     let (_, root) = apps.into_iter().find(|(name, _)| name == app)?;
     let mut reader = Reader::of_key(root, path_key).ok()?;

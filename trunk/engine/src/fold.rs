@@ -80,7 +80,9 @@ impl Engine {
             if cid.codec() == Codec::Raw {
                 continue;
             }
-            if peek_kind(bytes) == Some("base") && self.replica.keys().can_read() {
+            if matches!(peek_kind(bytes), Some("base" | "base-part"))
+                && self.replica.keys().can_read()
+            {
                 take_base(&mut self.replica, &mut access, bytes)?;
             }
             others(&self.replica, &mut access, *place, bytes);
@@ -98,7 +100,12 @@ fn take_base(
     access: &mut Access<'_, '_>,
     bytes: &[u8],
 ) -> Result<(), EngineError> {
-    let base = Base::read(bytes).ok().filter(|base| base.seen == replica.applied());
+    let base = match peek_kind(bytes) {
+        // There is none until its last part was replayed.
+        Some("base-part") => replica.standing(access)?,
+        _ => Base::read(bytes).ok(),
+    };
+    let base = base.filter(|base| base.seen == replica.applied());
     let Some(manifest) = base.and_then(|base| base.manifest) else { return Ok(()) };
     match checkpoint::take_in(replica, access, manifest) {
         Ok(()) => {}

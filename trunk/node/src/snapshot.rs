@@ -20,6 +20,7 @@ use crate::identity::Identity;
 use crate::identity::device;
 use crate::identity::facts::Facts;
 use crate::identity::handle::AskError;
+use crate::identity::pins::{blocks_of, manifest_bytes};
 use rhizome_api::snapshot::{
     Audit, CreateAnswer, ListAnswer, Snapshot, VerifyAnswer, VerifyRequest,
 };
@@ -33,9 +34,9 @@ use rhizome_engine::{
 use rhizome_home::blocking::block_in_place;
 use rhizome_home::clock;
 use rhizome_identity::DeviceId;
-use rhizome_log::{ChainPosition, Overlay};
+use rhizome_log::{ChainPosition, Index, Overlay};
 use rhizome_replica::{
-    Command, KnownSets, LogStatus, Manifest, PinPurpose, Replica, block_bytes, known_sets,
+    Command, Feature, KnownSets, LogStatus, Manifest, PinPurpose, Replica, block_bytes, known_sets,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -166,15 +167,17 @@ type Kept = (Cid, Manifest, Result<Checkpoint, CheckpointError>, Vec<String>);
 async fn manifests(identity: &Identity) -> Result<Vec<Kept>, ApiError> {
     let mut snapshots = block_in_place(|| sets(identity))?;
     snapshots.retain(|_, (manifest, _)| manifest.purpose == PinPurpose::Snapshot);
-    let look = identity.handle.look(move |replica, _| {
+    let look = identity.handle.look(move |replica, access| {
         snapshots.retain(|_, (manifest, _)| !replica.is_fenced(&manifest.seen));
         let described = snapshots.into_iter().map(|(cid, (manifest, holders))| {
+            let manifest = replica.with_root(access, manifest)?;
             let checkpoint = Checkpoint::open(replica.keys(), &manifest);
-            (cid, manifest, checkpoint, holders)
+            Ok((cid, manifest, checkpoint, holders))
         });
-        described.collect::<Vec<_>>()
+        described.collect::<Result<Vec<_>, _>>()
     });
     let found = look.await.map_err(|error: AskError| api_error::internal(&error))?;
+    let found = found.map_err(|error| api_error::replica(&error))?;
     let facts = Facts::of(identity).await?;
     let mut named = Vec::new();
     for (cid, manifest, checkpoint, holders) in found {
@@ -191,14 +194,8 @@ async fn describe(
     (cid, manifest, checkpoint, pinned_by): &Kept,
     earlier: &[Kept],
 ) -> Result<Snapshot, ApiError> {
-    let size = |blocks: &BTreeSet<Cid>| {
-        block_bytes(identity.handle.index(), blocks).map_err(|error| api_error::internal(&error))
-    };
-    let mut blocks: BTreeSet<Cid> = manifest.blocks.iter().copied().collect();
-    let bytes = size(&blocks)?;
-    for shared in earlier.last().into_iter().flat_map(|(_, before, ..)| &before.blocks) {
-        blocks.remove(shared);
-    }
+    let (bytes, new_bytes) =
+        block_in_place(|| sizes(identity.handle.index(), cid, manifest, earlier))?;
     let at = checkpoint.as_ref().map_or(manifest.seen, |checkpoint| checkpoint.base.seen);
     let sealed = identity.handle.look(move |replica, _| replica.sealed_at(&at).is_some()).await;
     Ok(Snapshot {
@@ -208,10 +205,40 @@ async fn describe(
         created_ms: checkpoint.as_ref().map_or(0, |checkpoint| checkpoint.made_ms),
         documents: checkpoint.as_ref().map_or(0, |checkpoint| checkpoint.documents),
         bytes,
-        new_bytes: size(&blocks)?,
+        new_bytes,
         sealed: sealed?,
         pinned_by: pinned_by.clone(),
     })
+}
+
+/// The local size of a checkpoint with its manifest, and how much of that the previous local
+/// checkpoint does not share.
+fn sizes(
+    index: &dyn Index,
+    cid: &Cid,
+    manifest: &Manifest,
+    earlier: &[Kept],
+) -> Result<(u64, u64), ApiError> {
+    let own = manifest_bytes(index, cid).unwrap_or(0);
+    let size = |blocks: &_| block_bytes(index, blocks).map_err(|error| api_error::replica(&error));
+    let mut blocks = BTreeSet::from_iter(blocks_of(index, manifest)?);
+    let bytes = own + size(&blocks)?;
+    let is_here = |(cid, ..): &&Kept| manifest_bytes(index, cid).is_some();
+    let Some((_, before, ..)) = earlier.iter().rfind(is_here) else { return Ok((bytes, bytes)) };
+    for shared in blocks_of(index, before)? {
+        blocks.remove(&shared);
+    }
+    Ok((bytes, own + size(&blocks)?))
+}
+
+/// Whether every cloud peer can store a checkpoint with a manifest tree.
+async fn hosts_read_trees(identity: &Identity) -> Result<bool, ApiError> {
+    let look = identity.handle.look(|replica, _| {
+        let state = replica.control().state();
+        let lacking = replica.lacking(Feature::ManifestTree);
+        lacking.iter().filter_map(|id| state.device(id)).all(rhizome_identity::Device::holds_keys)
+    });
+    Ok(look.await?)
 }
 
 /// The checkpoints that are known.
@@ -257,7 +284,8 @@ pub async fn verify(caller: &Caller, request: VerifyRequest) -> Result<VerifyAns
     let (mut missing, mut elsewhere) = (Vec::new(), 0);
     let is_own = manifest.author == identity.handle.device;
     let belongs_here = is_own && !is_outlived(&identity, &manifest).await?;
-    for cid in &manifest.blocks {
+    let blocks = block_in_place(|| blocks_of(identity.handle.index(), &manifest))?;
+    for cid in &blocks {
         if identity.handle.block(*cid).await?.is_some() {
             continue;
         }
@@ -279,10 +307,10 @@ pub async fn verify(caller: &Caller, request: VerifyRequest) -> Result<VerifyAns
             }
         }
     }
-    let holders = audit(&identity, &manifest, &snapshot.pinned_by).await?;
+    let holders = audit(&identity, &blocks, &snapshot.pinned_by).await?;
     Ok(VerifyAnswer {
         root_matches: is_here && state.0 == checkpoint.state,
-        blocks: manifest.blocks.len() as u64,
+        blocks: blocks.len() as u64,
         missing,
         elsewhere,
         holders,
@@ -300,20 +328,19 @@ pub async fn is_outlived(identity: &Identity, manifest: &Manifest) -> Result<boo
 /// Asks the connected holders of a checkpoint for some of its blocks, each time for others.
 async fn audit(
     identity: &Identity,
-    manifest: &Manifest,
+    all: &[Cid],
     holders: &[String],
 ) -> Result<Vec<Audit>, ApiError> {
     let connected: Vec<DeviceId> = identity.links().keys().copied().collect();
     let mut audits = Vec::new();
     for device in connected {
         let holder = device::describe(identity, device).await.name;
-        if !holders.contains(&holder) || manifest.blocks.is_empty() {
+        if !holders.contains(&holder) || all.is_empty() {
             continue;
         }
-        let from = usize::from(u16::from_le_bytes(clock::random())) % manifest.blocks.len();
-        let blocks = manifest.blocks.iter().cycle().skip(from);
-        let blocks: Vec<Cid> =
-            blocks.take(AUDITED_MAX.min(manifest.blocks.len())).copied().collect();
+        let from = usize::from_le_bytes(clock::random()) % all.len();
+        let blocks = all.iter().cycle().skip(from);
+        let blocks: Vec<Cid> = blocks.take(AUDITED_MAX.min(all.len())).copied().collect();
         let asked = blocks.len() as u64;
         let too_late = async {
             identity.inflow.silent_for(AUDIT_WAIT).await;
@@ -347,10 +374,12 @@ async fn read_all(identity: &Identity, root: Root) -> Result<Vec<(Vec<u8>, Vec<u
 pub async fn current(identity: &Identity) -> Result<Option<String>, ApiError> {
     let look =
         identity.handle.look(|replica, _| replica.has_applied_all().then(|| replica.applied()));
-    let now = look.await?;
+    let (now, trees_count) = (look.await?, hosts_read_trees(identity).await?);
     let known = manifests(identity).await?.into_iter().filter(|(_, manifest, checkpoint, _)| {
         let holds = |one: &Checkpoint| Some(one.base.seen) == now;
-        manifest.author == identity.handle.device && checkpoint.as_ref().is_ok_and(holds)
+        manifest.author == identity.handle.device
+            && checkpoint.as_ref().is_ok_and(holds)
+            && (trees_count || !manifest.is_tree())
     });
     Ok(known.map(|(cid, ..)| cid.to_string()).last())
 }

@@ -225,8 +225,12 @@ impl Replica {
             return;
         }
         let proof = proof.filter(|proof| proof.seen == base.seen);
-        self.blocks.push(base.block());
-        self.staged.push(Staged::Base(Box::new(base)));
+        let blocks = base.journal_blocks();
+        match blocks.len() {
+            1 => self.staged.push(Staged::Base(Box::new(base))),
+            _ => self.staged.extend(blocks.iter().map(|part| Staged::BasePart(part.bytes.clone()))),
+        }
+        self.blocks.extend(blocks);
         if let Some(proof) = proof {
             self.stage_certificate(*proof);
         }

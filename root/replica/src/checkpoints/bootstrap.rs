@@ -59,6 +59,10 @@ impl Replica {
         let (Some(certificate), Some(manifest)) = (row, manifest.transpose()?.flatten()) else {
             return Ok(());
         };
+        if Manifest::of_row(&manifest).is_some_and(|list| !self.can_send_manifest(&device, &list)) {
+            self.support.awaiting_base.insert(device);
+            return Ok(());
+        }
         if let Some(peer) = self.peers.get_mut(&device) {
             peer.shown_base = true;
         }
@@ -194,7 +198,7 @@ impl Replica {
         let Ok(list) = Manifest::read(&bytes) else { return Ok(false) };
         // It may have come as a copy: now the rest of the set can be asked for.
         access.index.put(rows::pin_key(&manifest), bytes);
-        for cid in &list.blocks {
+        for cid in &list.all_blocks(access)?.blocks {
             if self.block(access, cid)?.is_none() {
                 return Ok(false);
             }

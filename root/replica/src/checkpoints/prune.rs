@@ -152,8 +152,8 @@ impl Keep {
                 Certificate::read(bytes).is_ok_and(|one| self.is_placed(one.seen.i))
             }
             // Copies lie where they belong from now on.
-            Some("base" | "mend") => false,
-            Some("manifest" | "seal") => self.kept.contains(cid),
+            Some("base" | "base-part" | "mend") => false,
+            Some("manifest" | "manifest-node" | "seal") => self.kept.contains(cid),
             // What the driver keeps here, and what came since.
             _ => true,
         }
@@ -185,7 +185,7 @@ impl Replica {
             |one: &Manifest| one.purpose == PinPurpose::Snapshot && !self.is_fenced(&one.seen);
         let mut found: Vec<_> = all.filter(|(_, manifest)| counts(manifest)).collect();
         found.shared_sort_by_key(|(_, manifest)| manifest.seen.i);
-        Ok(found)
+        found.into_iter().map(|(cid, list)| Ok((cid, self.with_root(access, list)?))).collect()
     }
 
     /// The proof of the order that ends at `i`, if one is kept that ends there.
@@ -266,7 +266,7 @@ impl Replica {
         {
             return Ok(None);
         }
-        first.push(base.block());
+        first.extend(base.journal_blocks());
         first.extend(certificate.map(Certificate::block));
         let behind = self.order.end.i < base.seen.i && !self.behind_gap.has_entries();
         let floors = base.logs.iter().filter_map(|one| Some((one.log, one.head?.seq)));
@@ -338,7 +338,7 @@ impl Replica {
     ) -> Result<bool, ReplicaError> {
         let Some(bytes) = access.index.get(&rows::pin_key(&manifest))? else { return Ok(false) };
         let Ok(list) = Manifest::read(&bytes) else { return Ok(false) };
-        for cid in list.blocks {
+        for cid in list.all_blocks(access)?.blocks {
             let Some(bytes) = self.block(access, &cid)? else { return Ok(false) };
             first.push(Block { cid, bytes });
         }
@@ -358,7 +358,7 @@ impl Replica {
             let later = manifest.seen.i > base.seen.i;
             if manifest.purpose == PinPurpose::Attachment || later || !self.keys.can_read() {
                 kept.insert(cid);
-                kept.extend(manifest.blocks);
+                kept.extend(manifest.all_blocks(access)?.blocks);
             }
         }
         access.index.scan_prefix(&[space::SEAL], &mut |_, bytes| {

@@ -7,6 +7,7 @@
 
 use crate::access::ReplicaError;
 use crate::checkpoints::base::Base;
+use crate::checkpoints::base_parts::stored_as;
 use crate::damage::mend::Mend;
 use crate::peers::message::Part;
 use crate::pins::manifest::Manifest;
@@ -74,8 +75,10 @@ enum Stood {
     At(Spot),
     BehindEvent(LogId, u64),
     BehindEntry(u64),
-    /// A control record, or a base without documents: it says so itself.
+    /// A control record, which names its parent.
     BehindRecord,
+    /// A base without documents: its control record.
+    BehindControl(Cid),
     /// The list of a set: its last block.
     BehindBlock(Cid),
     /// The list of a set without blocks.
@@ -120,7 +123,7 @@ impl Inventory {
         each(index, &mut |row| {
             match row {
                 Row::Part(Part::Block { cid }, [Some(location), _])
-                    if is_body_size(location.bytes as usize) =>
+                    if cid.codec() == Codec::Raw && is_body_size(location.bytes as usize) =>
                 {
                     bodies.insert(cid, placed(&location));
                 }
@@ -229,7 +232,7 @@ fn listed(
         if bodies.is_empty() {
             return ControlFlow::Break(());
         }
-        let blocks = Manifest::of_row(bytes).map(|list| list.blocks).unwrap_or_default();
+        let blocks = Manifest::of_row(bytes).map(|list| list.links()).unwrap_or_default();
         found.extend(blocks.iter().filter_map(|cid| bodies.remove(cid)));
         ControlFlow::Continue(())
     })?;
@@ -249,6 +252,7 @@ fn unread(index: &dyn Index) -> Result<Vec<Lost>, ReplicaError> {
     let manifest: Cid = rows::parse(&manifest)?;
     let list = index.get(&rows::pin_key(&manifest))?;
     let list = list.and_then(|list| Manifest::read(&list).ok());
+    let list = list.map(|list| list.all_blocks_in(index)).transpose()?;
     let mut lost = Vec::new();
     for cid in list.map_or_else(|| vec![manifest], |list| list.blocks) {
         if index.get(&rows::block_key(&cid))?.is_none() {
@@ -277,11 +281,9 @@ impl Spots<'_> {
             Stood::Empty if self.is_ground(&block.cid)? => self.behind_front(),
             Stood::Empty => None,
             Stood::BehindSet(list) => self.named(list),
+            Stood::BehindControl(record) => Some(self.named(record).unwrap_or_default()),
             Stood::BehindRecord => {
-                let parent = match Base::read(&block.bytes) {
-                    Ok(base) => Some(base.control),
-                    Err(_) => ControlRecord::from_bytes(&block.bytes).ok().map(|one| one.prev()),
-                };
+                let parent = ControlRecord::from_bytes(&block.bytes).ok().map(|one| one.prev());
                 // The first one stands in front of everything, behind the genesis.
                 Some(parent.and_then(|parent| self.named(&parent)).unwrap_or_default())
             }
@@ -302,7 +304,9 @@ impl Spots<'_> {
                 let Some(row) = self.index.get(&rows::entry_key(*i))? else {
                     // Behind the base stands the proof of its place.
                     let base = self.index.get(&rows::base_key())?;
-                    return Ok(base.and_then(|base| self.named(&Cid::of(Codec::DagCbor, &base))));
+                    let stored = base.map(|base| stored_as(self.index, base)).transpose()?;
+                    let spot = |bytes: Vec<u8>| self.named(&named(bytes).cid);
+                    return Ok(stored.into_iter().flatten().filter_map(spot).max());
                 };
                 let row: EntryRow = rows::parse(&row)?;
                 let moved = self.moved.get(&row.cid).map(|(entry, _)| *entry);
@@ -396,8 +400,9 @@ fn each(
     index: &dyn Index,
     visit: &mut dyn FnMut(Row) -> ControlFlow<()>,
 ) -> Result<(), ReplicaError> {
-    let base = index.get(&rows::base_key())?.map(base);
-    if each_of(index, &GROUND, visit)?.is_break() || base.is_some_and(|base| visit(base).is_break())
+    let base = index.get(&rows::base_key())?.map(|bytes| base(index, bytes)).transpose()?;
+    if each_of(index, &GROUND, visit)?.is_break()
+        || base.into_iter().flatten().any(|row| visit(row).is_break())
     {
         return Ok(());
     }
@@ -436,9 +441,13 @@ fn each_of(
 }
 
 /// The base at which the journal begins.
-fn base(bytes: Vec<u8>) -> Row {
-    let list = Base::read(&bytes).ok().and_then(|base| base.manifest);
-    Row::Known(named(bytes), list.map_or(Stood::BehindRecord, Stood::BehindSet))
+fn base(index: &dyn Index, bytes: Vec<u8>) -> Result<Vec<Row>, ReplicaError> {
+    let base = Base::read(&bytes).ok();
+    let stood = || match &base {
+        Some(base) => base.manifest.map_or(Stood::BehindControl(base.control), Stood::BehindSet),
+        None => Stood::BehindRecord,
+    };
+    Ok(stored_as(index, bytes)?.into_iter().map(|one| Row::Known(named(one), stood())).collect())
 }
 
 /// Reads one row; `key` is what follows its space.
@@ -472,7 +481,7 @@ fn row(space: u8, key: &[u8], value: &[u8]) -> Result<Option<Row>, RowError> {
             Some(Row::Known(named(value.to_vec()), stood))
         }
         space::PIN => {
-            let last = Manifest::of_row(value).and_then(|list| list.blocks.last().copied());
+            let last = Manifest::of_row(value).and_then(|list| list.links().pop());
             let stood = last.map_or(Stood::Empty, Stood::BehindBlock);
             Some(Row::Known(named(value.to_vec()), stood))
         }

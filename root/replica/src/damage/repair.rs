@@ -472,7 +472,7 @@ pub(crate) fn note_copy(
                 rows::put(access, key, &EntryRow { location, ..row });
             }
         }
-        Part::Block { cid } => rows::put(access, rows::block_key(&cid), &BlockRow { location }),
+        Part::Block { cid } => crate::pins::tree::index_block(access, &cid, location)?,
     }
     Ok(None)
 }

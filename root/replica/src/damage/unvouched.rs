@@ -160,7 +160,8 @@ impl Replica {
     ) -> Result<Vec<Lost>, ReplicaError> {
         let mut lost = Vec::new();
         for (_, list) in self.manifests(access)? {
-            for cid in Manifest::of_row(&list).map(|list| list.blocks).unwrap_or_default() {
+            let Some(list) = Manifest::of_row(&list) else { continue };
+            for cid in list.all_blocks(access)?.blocks {
                 if lost.len() < LOST_MAX && access.index.get(&rows::block_key(&cid))?.is_none() {
                     lost.push(Lost::Part { part: Part::Block { cid }, spot });
                 }

@@ -6,11 +6,14 @@
 //! on with the next for as long as it wins by far. Where our own line is the narrow one it
 //! does not.
 
+use crate::access::{Access, ReplicaError};
 use crate::input::Effect;
 use crate::peers::message::Message;
-use crate::pins::WANT_MAX;
+use crate::pins::tree::{Listing, ManifestNode};
+use crate::pins::{WANT_MAX, has_block};
 use crate::replica::Replica;
-use rhizome_block::{Block, Cid, Gather};
+use crate::rows;
+use rhizome_block::{Block, Cid, Codec, Gather};
 use rhizome_identity::DeviceId;
 use serde_bytes::ByteBuf;
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,10 +40,16 @@ const QUIET_MS_MAX: u64 = 15 * 60 * 1000;
 /// Most bytes of manifests whose sets are on their way to a host; each counts a kibibyte more.
 const MANIFEST_BYTES_MAX: usize = 32 << 20;
 
+/// What a manifest tree counts towards that limit; its size is not known in advance.
+const TREE_BYTES: usize = 1 << 20;
+
 /// A set on its way here.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Fetch {
     manifest: Vec<u8>,
+    is_tree: bool,
+    /// The nodes reached so far, so that a repeated one is expanded once.
+    visited: BTreeSet<Cid>,
     /// Blocks that nobody was asked for yet.
     missing: BTreeSet<Cid>,
     /// Who has the set, and the blocks that each was asked for and that are not here.
@@ -54,10 +63,28 @@ pub(crate) struct Fetch {
 }
 
 impl Fetch {
-    /// Of the `missing` blocks of a manifest, which nobody is known to hold yet.
-    pub(super) const fn new(manifest: Vec<u8>, missing: BTreeSet<Cid>) -> Self {
-        let asked = BTreeMap::new();
-        Self { manifest, missing, asked, quiet_since_ms: None, is_doubtful: false, passed: 0 }
+    /// A fetch without holders or missing blocks.
+    pub(super) fn new(manifest: Vec<u8>, is_tree: bool) -> Self {
+        Self { manifest, is_tree, ..Self::default() }
+    }
+
+    /// Adds the blocks at and below `links` that are not stored here.
+    pub(super) fn add(
+        &mut self,
+        access: &Access<'_, '_>,
+        links: &[Cid],
+    ) -> Result<(), ReplicaError> {
+        let read_node = &mut |cid: &Cid| access.index.get(&rows::node_key(cid));
+        let Listing { blocks, unread } = Listing::below(links, &mut self.visited, read_node)?;
+        self.missing.extend(unread);
+        for cid in blocks.into_iter().filter(|cid| cid.codec() == Codec::Raw) {
+            // Only nodes can multiply the work.
+            self.visited.remove(&cid);
+            if !has_block(access, &cid)? {
+                self.missing.insert(cid);
+            }
+        }
+        Ok(())
     }
 
     /// Takes a block off the lists; says whether it stood there.
@@ -149,7 +176,7 @@ impl Replica {
         loop {
             let (mut bytes, mut oldest) = (0, (0, None));
             for (cid, fetch) in &mut self.fetching {
-                bytes += fetch.manifest.len() + 1024;
+                bytes += fetch.manifest.len() + if fetch.is_tree { TREE_BYTES } else { 1024 };
                 fetch.passed += 1;
                 if fetch.passed > oldest.0 {
                     oldest = (fetch.passed, Some(*cid));
@@ -165,6 +192,27 @@ impl Replica {
     #[must_use]
     pub fn blocks_awaited(&self) -> usize {
         self.fetching.values().map(Fetch::awaited).sum()
+    }
+
+    /// Stores a manifest node that a fetch awaits, and adds its links to that fetch. A set that
+    /// links any other DAG-CBOR block is abandoned: a replay would mistake it for a record.
+    pub(super) fn take_node(
+        &mut self,
+        access: &Access<'_, '_>,
+        block: &Block,
+    ) -> Result<(), ReplicaError> {
+        let Some(node) = ManifestNode::read(&block.bytes) else {
+            self.fetching.retain(|_, fetch| !fetch.came(&block.cid));
+            return Ok(());
+        };
+        let mut is_awaited = false;
+        for fetch in self.fetching.values_mut() {
+            if fetch.came(&block.cid) {
+                is_awaited = true;
+                fetch.add(access, &node.blocks)?;
+            }
+        }
+        if is_awaited { self.store_block(access, block.clone()) } else { Ok(()) }
     }
 
     /// A peer has a set that is on its way.

@@ -3,15 +3,17 @@
 //! The blocks are plain links, so that whoever keeps them needs no keys. Drawn in
 //! `docs/format/manifest.md`.
 
+use crate::pins::tree;
 use rhizome_block::{
     BLOCK_BYTES_READ_MAX, Block, CborError, Cid, Codec, Version, decode, encode, kind,
 };
 use rhizome_identity::{DeviceId, Signature, SigningKeys, verify};
 use rhizome_log::ChainPosition;
-use serde::{Deserialize, Serialize};
+use serde::de::IntoDeserializer;
+use serde::{Deserialize, Deserializer, Serialize};
 use serde_bytes::ByteBuf;
 
-/// Most blocks of one manifest, so that a block of the greatest size that is read holds it.
+/// Most blocks of a flat manifest, so that a block of the greatest size that is read holds it.
 pub const PIN_BLOCKS_MAX: usize = 50_000;
 
 /// Most bytes of a link in a manifest: tag, length and CID.
@@ -19,7 +21,15 @@ const LINK_BYTES_MAX: usize = Cid::BYTES + 5;
 
 const _: () = assert!(PIN_BLOCKS_MAX * LINK_BYTES_MAX + (40 << 10) < BLOCK_BYTES_READ_MAX);
 
-const VERSION: u8 = 1;
+/// A checkpoint with more blocks gets a tree, if all peers support it. These links take 21 kB.
+const FLAT_BLOCKS_MAX: usize = 512;
+
+/// A longer root is moved out of the manifest, into chunks of this size.
+const ROOT_CHUNK_BYTES: usize = 512 << 10;
+
+/// Bounds the memory that a root can claim: 128 MiB.
+const ROOT_CHUNKS_MAX: usize = 256;
+
 const SIGN_DOMAIN: &str = "manifest";
 
 kind! {
@@ -36,23 +46,48 @@ pub enum PinPurpose {
     Snapshot,
 }
 
+/// The format version of a manifest.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
+#[serde(into = "u8")]
+enum Layout {
+    Flat = 1,
+    Tree = 2,
+}
+
+impl From<Layout> for u8 {
+    fn from(layout: Layout) -> Self {
+        layout as Self
+    }
+}
+
+impl<'de> Deserialize<'de> for Layout {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        match u64::deserialize(deserializer)? {
+            2 => Ok(Self::Tree),
+            other => Version::<1>::deserialize(other.into_deserializer()).map(|_| Self::Flat),
+        }
+    }
+}
+
 /// The public list of a set, without its signature.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize, Deserialize)]
 pub struct Manifest {
     /// Kind.
     pub k: ManifestKind,
-    /// Version.
-    pub v: Version<VERSION>,
+    v: Layout,
     /// What the set is for.
     pub purpose: PinPurpose,
     /// The order its maker had applied.
     pub seen: ChainPosition,
     /// The manifest before it in a chain.
     pub prev: Option<Cid>,
-    /// The blocks.
+    /// All blocks of an attachment. For a checkpoint, use [`Self::all_blocks`].
     pub blocks: Vec<Cid>,
     /// Where reading starts, sealed for devices.
     pub root: ByteBuf,
+    /// The chunks of a long `root`, which is empty until [`Self::with_root`] has read them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub root_chunks: Vec<Cid>,
     /// Who made it.
     pub author: DeviceId,
 }
@@ -60,7 +95,7 @@ pub struct Manifest {
 #[derive(Serialize, Deserialize)]
 struct SignedManifest {
     k: ManifestKind,
-    v: Version<VERSION>,
+    v: Layout,
     manifest: Manifest,
     sig: Signature,
 }
@@ -71,14 +106,63 @@ impl Manifest {
     pub fn new(purpose: PinPurpose, seen: ChainPosition, blocks: Vec<Cid>, root: Vec<u8>) -> Self {
         Self {
             k: ManifestKind,
-            v: Version,
+            v: Layout::Flat,
             purpose,
             seen,
             prev: None,
             blocks,
             root: ByteBuf::from(root),
+            root_chunks: Vec::new(),
             author: DeviceId([0; 32]),
         }
+    }
+
+    /// Whether it has version 2, which requires [`crate::Feature::ManifestTree`].
+    #[must_use]
+    pub fn is_tree(&self) -> bool {
+        self.v == Layout::Tree
+    }
+
+    /// The blocks that it links directly.
+    #[must_use]
+    pub fn links(&self) -> Vec<Cid> {
+        [&self.root_chunks[..], &self.blocks].concat()
+    }
+
+    /// Converts a large checkpoint's manifest to version 2, and returns the blocks that this adds.
+    pub(crate) fn split_if_large(&mut self) -> Vec<Block> {
+        let (mut added, is_root_long) = (Vec::new(), self.root.len() > ROOT_CHUNK_BYTES);
+        let is_large = is_root_long || self.blocks.len() > FLAT_BLOCKS_MAX;
+        let is_readable = self.root.len() <= ROOT_CHUNKS_MAX * ROOT_CHUNK_BYTES;
+        if self.purpose != PinPurpose::Snapshot || !is_large || !is_readable {
+            return added;
+        }
+        if is_root_long {
+            let root = std::mem::take(&mut self.root);
+            added.extend(root.chunks(ROOT_CHUNK_BYTES).map(|chunk| Block::raw(chunk.to_vec())));
+            self.root_chunks = added.iter().map(|chunk| chunk.cid).collect();
+        }
+        self.v = Layout::Tree;
+        self.blocks = tree::build(std::mem::take(&mut self.blocks), &mut added);
+        added
+    }
+
+    /// Fills `root` from its chunks, if it has any. A missing chunk leaves it empty, and the
+    /// checkpoint then fails to open.
+    ///
+    /// # Errors
+    ///
+    /// Returns the first error of `read`.
+    pub fn with_root<E>(
+        mut self,
+        read: &mut dyn FnMut(&Cid) -> Result<Option<Vec<u8>>, E>,
+    ) -> Result<Self, E> {
+        if self.root.is_empty() {
+            let chunks: Option<Vec<_>> =
+                self.root_chunks.iter().map(read).collect::<Result<_, E>>()?;
+            self.root = chunks.unwrap_or_default().concat().into();
+        }
+        Ok(self)
     }
 
     /// Signs it and names it.
@@ -87,7 +171,7 @@ impl Manifest {
         self.author = keys.device_id();
         let bytes = encode(&self).expect("a manifest has a DAG-CBOR form");
         let sig = keys.sign(SIGN_DOMAIN, &bytes);
-        let signed = SignedManifest { k: ManifestKind, v: Version, manifest: self, sig };
+        let signed = SignedManifest { k: ManifestKind, v: self.v, manifest: self, sig };
         Block::encode(&signed).expect("a manifest has a DAG-CBOR form")
     }
 
@@ -98,10 +182,20 @@ impl Manifest {
             source => ManifestError::Malformed { source },
         })?;
         let manifest = signed.manifest;
-        if manifest.blocks.len() > PIN_BLOCKS_MAX || bytes.len() > BLOCK_BYTES_READ_MAX {
+        if signed.v != manifest.v {
+            // Only the inner version is signed.
+            return Err(ManifestError::Signature);
+        }
+        let chunks_max = if manifest.is_tree() { ROOT_CHUNKS_MAX } else { 0 };
+        if manifest.blocks.len() > PIN_BLOCKS_MAX
+            || manifest.root_chunks.len() > chunks_max
+            || bytes.len() > BLOCK_BYTES_READ_MAX
+        {
             return Err(ManifestError::TooMany { blocks: manifest.blocks.len() });
         }
-        if let Some(cid) = manifest.blocks.iter().find(|cid| cid.codec() != Codec::Raw) {
+        let has_nodes = manifest.is_tree() && manifest.purpose == PinPurpose::Snapshot;
+        let mut raw = manifest.blocks.iter().filter(|_| !has_nodes).chain(&manifest.root_chunks);
+        if let Some(cid) = raw.find(|cid| cid.codec() != Codec::Raw) {
             return Err(ManifestError::Unsealed { cid: *cid });
         }
         let bytes = encode(&manifest).map_err(|source| ManifestError::Malformed { source })?;

@@ -6,6 +6,7 @@
 use crate::access::{Access, ReplicaError};
 use crate::input::Effect;
 use crate::peers::message::Message;
+use crate::peers::support::Feature;
 use crate::pins::manifest::{Manifest, PinPurpose};
 use crate::replica::Replica;
 use crate::rows;
@@ -67,6 +68,7 @@ impl Replica {
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
         let kind = self.control.state().device(&device).map(|one| one.certificate.body().kind);
+        let reads_trees = self.supports(&device, Feature::ManifestTree);
         // A page has all that it keeps in memory, and reads no attachments.
         let peer = self.peers.get_mut(&device).filter(|_| kind != Some(DeviceKind::Browser));
         let Some(peer) = peer.filter(|peer| peer.greeted) else { return Ok(()) };
@@ -81,7 +83,10 @@ impl Replica {
             let Some(bytes) = access.index.get(&rows::pin_key(&cid))? else { continue };
             let is_wanted = |list: &Manifest| wants_all || list.purpose == PinPurpose::Attachment;
             let Some(list) = Manifest::of_row(&bytes).filter(is_wanted) else { continue };
-            let blocks = list.blocks.len().max(1);
+            if list.is_tree() && !reads_trees {
+                continue;
+            }
+            let blocks = if list.is_tree() { BLOCKS_AT_ONCE } else { list.blocks.len().max(1) };
             if !offers.has_room_for(blocks) {
                 offers.waiting.push(cid);
                 break;
@@ -106,6 +111,7 @@ impl Replica {
         for (cid, blocks) in std::mem::take(&mut peer.offers.open) {
             let row = access.index.get(&rows::pin_key(&cid))?;
             let list = row.and_then(|bytes| Manifest::of_row(&bytes));
+            let list = list.map(|list| list.all_blocks(access)).transpose()?;
             if list.is_some_and(|list| !list.blocks.iter().any(|block| lacking.contains(block))) {
                 peer.offers.open.push((cid, blocks));
             }

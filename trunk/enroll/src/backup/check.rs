@@ -31,6 +31,11 @@ pub(super) async fn verify(
         manifests.into_iter().partition(|one| one.purpose == PinPurpose::Attachment);
     let manifest = checkpoints.pop().filter(|one| !fences.make_void(&one.seen));
     let manifest = manifest.ok_or_else(|| damaged("the backup has no usable checkpoint"))?;
+    let read = &mut |cid: &Cid| backup.require(*cid).map(|block| Some(block.bytes));
+    if !block_in_place(|| manifest.list_with(read))?.unread.is_empty() {
+        return Err(damaged("the checkpoint's manifest is malformed"));
+    }
+    let manifest = block_in_place(|| manifest.with_root(read))?;
     let opened =
         identity.handle.look(move |replica, _| Checkpoint::open(replica.keys(), &manifest));
     let checkpoint = opened.await?.map_err(|error| snapshot::unreadable(&error))?;

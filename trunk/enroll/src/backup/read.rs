@@ -146,15 +146,26 @@ impl Backup {
         let attachments = BTreeSet::from_iter(contents.attachments);
         let mut manifests = vec![self.require(contents.checkpoint)?];
         manifests.extend(attachments.iter().filter_map(|cid| self.require(*cid).ok()));
-        let is_present = |block: &Block| {
-            let manifest = Manifest::of_row(&block.bytes);
-            manifest.is_some_and(|it| it.blocks.iter().all(|cid| self.places.contains_key(cid)))
-        };
-        let is_complete = manifests.len() > attachments.len() && manifests.iter().all(is_present);
+        let is_complete =
+            manifests.len() > attachments.len() && manifests.iter().all(|one| self.has_set(one));
         let record = |bytes: Vec<u8>| Block { cid: Cid::of(Codec::DagCbor, &bytes), bytes };
         self.records = contents.records.into_iter().map(record).chain(manifests).collect();
         self.unconfirmed = contents.unconfirmed;
         Ok(is_complete)
+    }
+
+    /// Whether the file has a section for every block below a manifest.
+    fn has_set(&mut self, manifest: &Block) -> bool {
+        let listing = Manifest::of_row(&manifest.bytes)
+            .and_then(|manifest| manifest.list_with(&mut |cid| self.bytes(cid)).ok());
+        listing.is_some_and(|it| {
+            it.unread.is_empty() && it.blocks.iter().all(|cid| self.places.contains_key(cid))
+        })
+    }
+
+    /// The contents of [`Self::block`].
+    pub(crate) fn bytes(&mut self, cid: &Cid) -> Result<Option<Vec<u8>>, ApiError> {
+        Ok(self.block(*cid)?.map(|block| block.bytes))
     }
 
     /// All that has a name, from whichever half is whole; the checkpoint, `root`, ends the first.

@@ -8,6 +8,7 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, Cid, car};
 use rhizome_home::atomic_file::Draft;
 use rhizome_node::Identity;
+use rhizome_node::identity::pins::blocks_of;
 use rhizome_replica::Manifest;
 use std::collections::BTreeSet;
 use std::io::{self, BufWriter, ErrorKind, Write};
@@ -106,7 +107,7 @@ impl<'a> Writer<'a> {
     async fn put_set(&mut self, manifest: Cid) -> Result<(), ApiError> {
         let manifest = Manifest::read(&self.copy(manifest).await?)
             .map_err(|error| ApiError::from_error(Problem::DAMAGED, &error))?;
-        for cid in manifest.blocks {
+        for cid in block_in_place(|| blocks_of(self.identity.handle.index(), &manifest))? {
             self.copy(cid).await?;
         }
         Ok(())

@@ -19,8 +19,10 @@ pub(super) async fn check_backup(
     progress: &mut (dyn FnMut(RestoreProgress) + Send),
 ) -> Result<(RestoreAnswer, Found), ApiError> {
     let (mut source, found) = block_in_place(|| Source::in_file(path, kit, incomplete))?;
-    let (_, checkpoint) = found.newest(&kit_keys(kit, &found.control)).ok_or_else(no_checkpoint)?;
-    let came = read_checkpoint(&mut source, &checkpoint, None, progress).await?;
+    let (manifest, checkpoint) =
+        found.newest(&kit_keys(kit, &found.control)).ok_or_else(no_checkpoint)?;
+    let came =
+        read_checkpoint(&mut source, &found, (manifest, &checkpoint), None, progress).await?;
     let whole = source.read_attachments(None).await?;
     block_in_place(|| source.read_spares());
     let answer = RestoreAnswer {

@@ -1,15 +1,17 @@
 //! Reading a checkpoint out of an encrypted copy, newest documents first.
 
+use super::copies::Found;
 use super::source::Source;
 use rhizome_api::recovery::RestoreProgress;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::prolly::Reader;
-use rhizome_block::{Block, Cid};
+use rhizome_block::{Block, Cid, Codec};
 use rhizome_doc::{Documents, Record};
 use rhizome_engine::{BLOCKS_AT_ONCE, Checkpoint, DOCUMENTS_MAX, supply};
 use rhizome_log::Overlay;
 use rhizome_node::api_error;
 use rhizome_node::identity::Identity;
+use rhizome_replica::{Manifest, ManifestNode};
 use rhizome_request::is_note;
 use rhizome_schema::{BlobRef, DocPath};
 use std::cmp::Reverse;
@@ -42,7 +44,8 @@ impl Came {
 /// Reads a checkpoint from the host: the app first that wrote last, and its newest documents first.
 pub(super) async fn read_checkpoint(
     source: &mut Source,
-    checkpoint: &Checkpoint,
+    found: &Found,
+    (manifest, checkpoint): (Cid, &Checkpoint),
     target: Option<&Identity>,
     progress: &mut (dyn FnMut(RestoreProgress) + Send),
 ) -> Result<Came, ApiError> {
@@ -84,7 +87,43 @@ pub(super) async fn read_checkpoint(
             });
         }
     }
+    let manifest = found.manifests.iter().find(|(cid, _)| *cid == manifest);
+    if let Some(manifest) = manifest.and_then(|(_, bytes)| Manifest::of_row(bytes)) {
+        read_manifest_tree(source, &manifest, target).await?;
+    }
     Ok(came)
+}
+
+/// Reads the nodes and root chunks of a manifest. The target stores children before parents, as
+/// the device that created them did.
+async fn read_manifest_tree(
+    source: &mut Source,
+    manifest: &Manifest,
+    target: Option<&Identity>,
+) -> Result<(), ApiError> {
+    for chunk in &manifest.root_chunks {
+        fetch(source, target, vec![*chunk]).await?;
+    }
+    let (mut links, mut visited, mut nodes) =
+        (manifest.blocks.clone(), BTreeSet::new(), Vec::new());
+    while !links.is_empty() {
+        links.retain(|cid| cid.codec() == Codec::DagCbor && visited.insert(*cid));
+        links.reverse();
+        for cids in std::mem::take(&mut links).chunks(BLOCKS_AT_ONCE) {
+            for block in fetch(source, None, cids.to_vec()).await? {
+                let node = ManifestNode::read(&block.bytes).ok_or_else(|| {
+                    ApiError::new(Problem::DAMAGED, "the checkpoint's manifest is malformed")
+                })?;
+                links.extend(node.blocks);
+                nodes.push(block);
+            }
+        }
+    }
+    if let Some(identity) = target.filter(|_| !nodes.is_empty()) {
+        nodes.reverse();
+        identity.handle.keep(nodes).await?;
+    }
+    Ok(())
 }
 
 /// Blocks from this disk where an interrupted restore left them, else from the host.

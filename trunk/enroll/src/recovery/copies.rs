@@ -17,6 +17,8 @@ use rhizome_node::identity::control::was_lost;
 use rhizome_node::peers::hosts::Hosts;
 use rhizome_replica::{Base, Fences, Manifest, PinPurpose, ReplicaKeys};
 use serde_bytes::ByteBuf;
+use std::collections::BTreeMap;
+use std::convert::Infallible;
 
 /// What a copy says of the kit's identity.
 pub struct Found {
@@ -26,6 +28,8 @@ pub struct Found {
     pub records: Vec<ByteBuf>,
     /// The lists of what it keeps.
     pub manifests: Vec<(Cid, ByteBuf)>,
+    /// The chunks of their long roots.
+    pub root_chunks: BTreeMap<Cid, Vec<u8>>,
     /// What proves the order up to where checkpoints were made.
     pub proofs: Vec<Certificate>,
     /// Who keeps it, and where; nobody keeps a file.
@@ -94,9 +98,29 @@ impl Found {
             return Err(ApiError::new(Problem::KIT_OTHER, "this copy belongs to another identity"));
         }
         let control = replay_control(genesis, &records, problem)?;
-        let unconfirmed = Vec::new();
+        let (unconfirmed, root_chunks) = Default::default();
         let (proofs, host, hosts) = (Vec::new(), None, Hosts::new());
-        Ok(Self { control, records, manifests, proofs, host, hosts, of_backup: None, unconfirmed })
+        Ok(Self {
+            control,
+            records,
+            manifests,
+            root_chunks,
+            proofs,
+            host,
+            hosts,
+            of_backup: None,
+            unconfirmed,
+        })
+    }
+
+    /// The blocks that [`Self::newest`] needs in `root_chunks`.
+    pub fn wanted_root_chunks(&self) -> Vec<Cid> {
+        let manifests = self.manifests.iter().filter_map(|(_, bytes)| {
+            Manifest::of_row(bytes).filter(|manifest| !manifest.root_chunks.is_empty())?;
+            let manifest = Manifest::read(bytes).ok()?;
+            self.control.state().device(&manifest.author)?.holds_keys().then_some(manifest)
+        });
+        manifests.flat_map(|manifest| manifest.root_chunks).collect()
     }
 
     /// The newest checkpoint that opens with these keys and lies in the order that counts.
@@ -104,6 +128,8 @@ impl Found {
         let opened = self.manifests.iter().filter_map(|(cid, bytes)| {
             let list = Manifest::read(bytes).ok()?;
             self.control.state().device(&list.author).filter(|one| one.holds_keys())?;
+            let chunk = &mut |cid: &Cid| Ok::<_, Infallible>(self.root_chunks.get(cid).cloned());
+            let Ok(list) = list.with_root(chunk);
             let is_snapshot = list.purpose == PinPurpose::Snapshot;
             Some((*cid, Checkpoint::open(keys, &list).ok().filter(|_| is_snapshot)?))
         });
@@ -160,6 +186,7 @@ impl Found {
         self.control = both;
         self.records.extend(later.records);
         self.manifests.extend(later.manifests);
+        self.root_chunks.extend(later.root_chunks);
         self.proofs.extend(later.proofs);
         self.host = later.host;
         true

@@ -215,13 +215,14 @@ async fn rehearse(
     events: &mpsc::Sender<TestEvent>,
 ) -> Result<TestAnswer, ApiError> {
     check_follows(&Facts::of(identity).await?, &found)?;
-    let Some((_, checkpoint)) = found.newest(&kit_keys(kit, &found.control)) else {
+    let Some((manifest, checkpoint)) = found.newest(&kit_keys(kit, &found.control)) else {
         return Err(no_checkpoint(&Facts::of(identity).await?, &found));
     };
     let mut tell = |progress| {
         let _ = events.try_send(TestEvent::Progress(progress));
     };
-    let came = read_checkpoint(&mut source, &checkpoint, None, &mut tell).await?;
+    let came =
+        read_checkpoint(&mut source, &found, (manifest, &checkpoint), None, &mut tell).await?;
     let facts = heard_from_host(identity, &found).await?;
     let here = block_in_place(|| Totals::of(identity, &facts))?;
     let attachments = read_attachments(identity, &mut source, &found, &here).await?;

@@ -216,7 +216,9 @@ async fn read_newest_whole(
     };
     while let Some((manifest, checkpoint)) = found.newest(keys) {
         identity = without_others(node, identity, manifest.to_string())?;
-        match read_checkpoint(source, &checkpoint, Some(&identity), &mut tell).await {
+        match read_checkpoint(source, found, (manifest, &checkpoint), Some(&identity), &mut tell)
+            .await
+        {
             Ok(came) => {
                 let base = base_of(&identity, found, manifest, &checkpoint).await?;
                 return Ok((identity, came.bytes, Some(base)));

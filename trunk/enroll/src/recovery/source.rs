@@ -72,6 +72,9 @@ impl Source {
         }
         let genesis = records.remove(0);
         let mut found = Found::of(kit, &genesis, records, manifests, Problem::DAMAGED)?;
+        for cid in found.wanted_root_chunks() {
+            found.root_chunks.extend(backup.bytes(&cid).ok().flatten().map(|bytes| (cid, bytes)));
+        }
         found.settle(kit);
         found.unconfirmed = std::mem::take(&mut backup.unconfirmed);
         let keys = kit_keys(kit, &found.control);
@@ -283,7 +286,9 @@ impl Conversation {
         let manifests = manifests.into_iter().map(named).collect();
         let found = Found::of(kit, &genesis, records, manifests, Problem::PEER_REFUSED)?;
         let host = Some((device, one.address.to_string()));
-        Ok((one, Found { host, proofs, ..found }))
+        let chunks = one.blocks(found.wanted_root_chunks()).await?.into_iter();
+        let root_chunks = chunks.map(|block| (block.cid, block.bytes)).collect();
+        Ok((one, Found { host, proofs, root_chunks, ..found }))
     }
 
     fn odd(&self) -> ApiError {

@@ -189,12 +189,27 @@ fn set_bytes(
     let mut blocks = BTreeSet::new();
     for set in &sets {
         if let Some(manifest) = index.get(set)?.and_then(|bytes| Manifest::of_row(&bytes)) {
-            blocks.extend(manifest.blocks);
+            blocks.extend(manifest.all_blocks_in(index)?.blocks);
         }
     }
     let bytes = block_bytes(index, &blocks)?;
     added_up().insert(*device, (sets, bytes));
     Ok(bytes)
+}
+
+/// The size of a manifest's own block, if its set is stored here.
+pub fn manifest_bytes(index: &dyn Index, manifest: &Cid) -> Option<u64> {
+    let row = index.get(&[&[space::PIN], manifest.to_bytes().as_slice()].concat());
+    row.ok().flatten().map(|bytes| bytes.len() as u64)
+}
+
+/// The blocks of a set, as far as its manifest's nodes are stored here.
+///
+/// # Errors
+///
+/// Fails if the index is unreadable.
+pub fn blocks_of(index: &dyn Index, manifest: &Manifest) -> Result<Vec<Cid>, ApiError> {
+    Ok(manifest.all_blocks_in(index).map_err(|error| api_error::replica(&error))?.blocks)
 }
 
 /// The attachments that are kept here.

@@ -10,7 +10,7 @@ use rhizome_block::{Block, Cid};
 use rhizome_doc::DocumentError;
 use rhizome_engine::{Checkpoint, Cut, Outline};
 use rhizome_home::clock;
-use rhizome_replica::{Access, LogStatus, Outcome, PinSet, Replica, block_bytes};
+use rhizome_replica::{Access, Feature, LogStatus, Outcome, PinSet, Replica, block_bytes};
 use rhizome_store::has_room_for;
 use std::sync::Arc;
 use std::time::Duration;
@@ -95,7 +95,8 @@ async fn seal(identity: &Identity, cut: Cut) -> Result<(PinSet, Checkpoint), Api
 /// Keeps a set, its manifest last. Pieces without one take room until history is dropped, so none
 /// is kept of a set that may be refused.
 async fn keep(identity: &Identity, mut set: PinSet) -> Result<Cid, ApiError> {
-    if set.surely_fits() {
+    let has_trees = identity.handle.look(|replica, _| replica.all_support(Feature::ManifestTree));
+    if set.surely_fits() || has_trees.await? {
         block_in_place(|| check_room(identity, &set))?;
         let mut pieces = pieces(std::mem::take(&mut set.blocks));
         set.blocks = pieces.pop().unwrap_or_default();

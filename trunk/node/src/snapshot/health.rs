@@ -8,12 +8,20 @@ use rhizome_api::ApiError;
 use rhizome_api::status::Finding;
 use rhizome_block::peek_version;
 use rhizome_home::blocking::block_in_place;
-use rhizome_replica::PIN_BLOCKS_MAX;
+use rhizome_identity::DeviceId;
+use rhizome_replica::{Feature, PIN_BLOCKS_MAX};
 use std::sync::{Mutex, PoisonError};
 
-/// Approximate capacities of one manifest; see `docs/limits.md`.
+/// Approximate capacities of a flat manifest; see `docs/limits.md`.
 const RECORDS_MAX: u64 = 700_000;
 const LOGS_MAX: u64 = 2_000;
+
+/// Fewer records than this would need gigabytes to approach the block limit.
+const RECORDS_FEW: u64 = 4_000;
+
+/// Approximate limits that apply with every manifest version.
+const SHARED_LOGS_MAX: u64 = 15_000;
+const CONTROL_RECORDS_MAX: u64 = 60_000;
 
 /// Share of a limit at which the warning starts.
 const WARN_PERCENT: u64 = 80;
@@ -41,15 +49,50 @@ impl CheckpointFailure {
 ///
 /// Fails if the identity is closed or its index is unreadable.
 pub async fn warnings(identity: &Identity, facts: &Facts) -> Result<Vec<Finding>, ApiError> {
+    let look = identity.handle.look(|replica, _| {
+        let height = replica.control().state().height();
+        (height, replica.lacking(Feature::ManifestTree), replica.blocked_until_updated())
+    });
+    let (height, older, blocked) = look.await?;
+    let mut warnings = Vec::from_iter(identity.checkpoint_failure.warning());
+    warnings.extend(identity_limits(facts.status.logs.len() as u64, height));
+    if !older.is_empty() {
+        warnings.extend(flat_limit(identity, facts, &older).await?);
+    }
+    warnings.extend(blocked.iter().map(|device| {
+        let name = facts.name(device);
+        let detail = format!("{name} runs an older version that cannot read the pruned history");
+        Finding::warning("version", detail, format!("update Rhizome on {name}"))
+    }));
+    Ok(warnings)
+}
+
+fn identity_limits(logs: u64, control_records: u64) -> Vec<Finding> {
+    let limits = [
+        (logs, SHARED_LOGS_MAX, "logs; new devices then need unpruned history or a backup"),
+        (control_records, CONTROL_RECORDS_MAX, "control records; no host can be added after that"),
+    ];
+    let action = "keep a copy with rhizome export FOLDER, and put new data in another identity";
+    let near = limits.into_iter().filter(|(used, max, _)| used * 100 >= max * WARN_PERCENT);
+    let details = near.map(|(used, max, what)| format!("{used} of about {max} {what}"));
+    details.map(|detail| Finding::warning("identity size", detail, action)).collect()
+}
+
+/// The warning for the limits of flat manifests, which the `older` devices require.
+async fn flat_limit(
+    identity: &Identity,
+    facts: &Facts,
+    older: &[DeviceId],
+) -> Result<Option<Finding>, ApiError> {
     let records = block_in_place(|| Totals::of(identity, facts))?.records;
-    let blocks = match super::manifests(identity).await?.pop() {
-        Some((_, manifest, Ok(checkpoint), _)) => {
-            dense_blocks(peek_version(&checkpoint.to_bytes()), manifest.blocks.len())
-        }
-        _ => 0,
-    };
-    let limit = nearest_limit(records, blocks, facts.status.logs.len() as u64);
-    Ok(identity.checkpoint_failure.warning().into_iter().chain(limit).collect())
+    let mut blocks = 0;
+    if records >= RECORDS_FEW
+        && let Some((_, manifest, Ok(checkpoint), _)) = super::manifests(identity).await?.pop()
+    {
+        blocks = dense_blocks(peek_version(&checkpoint.to_bytes()), manifest.blocks.len());
+    }
+    let names: Vec<String> = older.iter().map(|device| facts.name(device)).collect();
+    Ok(nearest_limit(records, blocks, facts.status.logs.len() as u64, &names.join(", ")))
 }
 
 /// The blocks that count towards the limit. Sparse trees (version 1, and possibly 3) do not: they
@@ -62,7 +105,7 @@ const fn dense_blocks(version: Option<u64>, blocks: usize) -> u64 {
     }
 }
 
-fn nearest_limit(records: u64, blocks: u64, logs: u64) -> Option<Finding> {
+fn nearest_limit(records: u64, blocks: u64, logs: u64, older: &str) -> Option<Finding> {
     let limits = [
         (records, RECORDS_MAX, "documents, including deleted ones"),
         (blocks, PIN_BLOCKS_MAX as u64, "blocks"),
@@ -71,7 +114,7 @@ fn nearest_limit(records: u64, blocks: u64, logs: u64) -> Option<Finding> {
     let near = limits.into_iter().filter(|(used, max, _)| used * 100 >= max * WARN_PERCENT);
     let (used, max, unit) = near.max_by_key(|(used, max, _)| used * 100 / max)?;
     let detail = format!("{used} of about {max} {unit}; backups and pruning stop at the limit");
-    let action = "keep a copy with rhizome export FOLDER, and put new data in another identity";
+    let action = format!("update Rhizome on {older} and connect, which lifts the limit");
     Some(Finding::warning("checkpoint size", detail, action))
 }
 
@@ -81,11 +124,20 @@ mod tests {
 
     #[test]
     fn the_nearest_limit_warns_from_eighty_percent() {
-        assert_eq!(nearest_limit(559_999, 39_999, 1_599), None);
-        let detail = |records, blocks, logs| nearest_limit(records, blocks, logs).unwrap().detail;
+        assert_eq!(nearest_limit(559_999, 39_999, 1_599, "phone"), None);
+        let detail =
+            |records, blocks, logs| nearest_limit(records, blocks, logs, "phone").unwrap().detail;
         assert!(detail(560_000, 0, 1).starts_with("560000 of about 700000 documents"));
         assert!(detail(560_000, 49_000, 1).starts_with("49000 of about 50000 blocks"));
         assert!(detail(1, 1, 1_600).starts_with("1600 of about 2000 logs"));
+    }
+
+    #[test]
+    fn logs_and_control_records_warn_from_eighty_percent() {
+        assert_eq!(identity_limits(11_999, 47_999), []);
+        let warnings = identity_limits(12_000, 48_000);
+        assert!(warnings[0].detail.starts_with("12000 of about 15000 logs"));
+        assert!(warnings[1].detail.starts_with("48000 of about 60000 control records"));
     }
 
     #[test]

@@ -189,12 +189,11 @@ impl Tidier {
 /// Whether data has changed since the newest checkpoint, and that is a day old. Checkpoints that
 /// other devices pinned count, so that a host does not receive one per device.
 async fn is_daily_due(identity: &Identity, now_ms: u64) -> Result<bool, ApiError> {
-    /// Hosts keep every manifest, so a large one waits a day longer for each 100 kB of links.
-    const BLOCKS_PER_DAY: u64 = 2_500;
-    let mut all = snapshot::manifests(identity).await?.into_iter().rev();
-    let (blocks, newest) = all.find_map(|one| Some((one.1.blocks.len(), one.2.ok()?))).unzip();
-    let age_ms_max = CHECKPOINT_AGE_MS_MAX * (1 + blocks.unwrap_or(0) as u64 / BLOCKS_PER_DAY);
-    if newest.as_ref().is_some_and(|one| now_ms.abs_diff(one.made_ms) < age_ms_max) {
+    // An older host that was added later needs a checkpoint with a flat manifest.
+    let trees_count = snapshot::hosts_read_trees(identity).await?;
+    let all = snapshot::manifests(identity).await?.into_iter().rev();
+    let newest = all.filter(|one| trees_count || !one.1.is_tree()).find_map(|one| one.2.ok());
+    if newest.as_ref().is_some_and(|one| now_ms.abs_diff(one.made_ms) < CHECKPOINT_AGE_MS_MAX) {
         return Ok(false);
     }
     let covered = newest.map(|one| one.base.logs).unwrap_or_default();
@@ -293,7 +292,13 @@ mod tests {
         assert_eq!(checkpoints_and_warnings(48).await, (1, 0), "unchanged");
         write().await;
         assert_eq!(checkpoints_and_warnings(23).await, (1, 0));
-        // The manifest holds the name, so this one exceeds its size limit.
+        // A device without a support level forces a flat manifest, which this name exceeds.
+        let keys = rhizome_identity::DeviceKeys::from_bytes(&[7; 64]);
+        let root = identity.home.genesis().unwrap().root();
+        let acceptance = rhizome_identity::Acceptance::of(&keys, root, DeviceKind::Phone);
+        let (signature, name) = (acceptance.sign(&keys.signing), "old".to_owned());
+        let admit = rhizome_replica::Command::Admit { acceptance, signature, name };
+        identity.handle.command(admit).await.unwrap();
         identity.home.change_meta(|meta| meta.name = "n".repeat(2 << 20)).unwrap();
         assert_eq!(checkpoints_and_warnings(24).await, (1, 1));
         identity.home.change_meta(|meta| meta.name = "ana".to_owned()).unwrap();
