@@ -24,5 +24,5 @@ pub use entry::{
 };
 pub use history::{History, HistoryPolicy};
 pub use sequencer::Sequencer;
-pub use voter_planner::{Candidate, VOTERS_MAX, VoterPolicy, plan_voters};
+pub use voter_planner::{Candidate, VOTERS_MAX, VoterPolicy, plan_stable_voters, plan_voters};
 pub use voter_set::VoterSet;

@@ -106,6 +106,31 @@ pub fn plan_voters(
     group(3, &trusted).unwrap_or_else(alone)
 }
 
+/// [`plan_voters`], except that an `intermittent` laptop or desktop does not join a group while
+/// another steady device can order.
+#[must_use]
+pub fn plan_stable_voters(
+    candidates: &[Candidate],
+    current: &BTreeSet<DeviceId>,
+    intermittent: &BTreeSet<DeviceId>,
+    policy: VoterPolicy,
+) -> BTreeSet<DeviceId> {
+    let best = plan_voters(candidates, current, policy);
+    let is_excluded = |one: &Candidate| {
+        matches!(one.kind, DeviceKind::Laptop | DeviceKind::Desktop)
+            && intermittent.contains(&one.device)
+            && !current.contains(&one.device)
+    };
+    let stable: Vec<_> = candidates.iter().copied().filter(|one| !is_excluded(one)).collect();
+    if best.len() == 1
+        || policy.private
+        || !stable.iter().any(|one| one.is_able() && is_steady(one))
+    {
+        return best;
+    }
+    plan_voters(&stable, current, policy)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -151,7 +151,12 @@ impl Replica {
     /// Sends records from a height on, and the tentative ones beside the chain, oldest first.
     pub(crate) fn send_records(&self, device: DeviceId, height: u64, effects: &mut Vec<Effect>) {
         let chain = self.control.chain_from(height);
-        let beside = self.control.tentative();
+        // A new device holds the whole chain as tentative, and must not resend it with each batch.
+        let tentative = self.control.state().height() - self.control.committed_state().height();
+        let beside = match tentative > CONTROL_RECORDS_MAX as u64 {
+            true => self.control.side_records(),
+            false => self.control.tentative(),
+        };
         let mut sent = BTreeSet::new();
         let records = chain
             .into_iter()
@@ -170,12 +175,8 @@ impl Replica {
             return;
         }
         peer.control = Some(ours);
-        let on_our_chain = theirs.height == 0
-            || self
-                .control
-                .chain_from(theirs.height)
-                .first()
-                .is_some_and(|record| record.cid() == theirs.record);
+        let on_our_chain =
+            theirs.height == 0 || self.control.cid_at(theirs.height) == Some(theirs.record);
         let from = if on_our_chain { theirs.height + 1 } else { 1 };
         self.send_records(device, from, effects);
     }
@@ -183,10 +184,9 @@ impl Replica {
     /// Draws the consequences of a new control state.
     pub(crate) fn control_changed(&mut self, effects: &mut Vec<Effect>) {
         self.keys.learn(self.control.state());
-        // These walk the whole chain, and a newcomer comes here for each record that it commits.
         let revision = Some(self.control.revision());
         if std::mem::replace(&mut self.reforms.read_at, revision) != revision {
-            self.order.voters = self.voter_history();
+            self.update_voter_history();
             self.learn_reforms();
         }
         self.close_removed(effects);
@@ -218,11 +218,9 @@ impl Replica {
         let Some(by) = known.and_then(|one| one.revoked.as_ref()).map(|one| one.record) else {
             return;
         };
-        let chain = self.control.chain_from(1);
-        let Some(at) = chain.iter().position(|record| record.cid() == by) else { return };
-        let from = (at + 1).saturating_sub(CONTROL_RECORDS_MAX);
-        let bytes = |record: &&ControlRecord| ByteBuf::from(record.to_bytes());
-        let records = chain[from..=at].iter().map(bytes);
+        let Some(to) = self.height_of(&by) else { return };
+        let chain = self.control.iter_from(to.saturating_sub(CONTROL_RECORDS_MAX as u64) + 1);
+        let records = chain.take_while(|one| one.height() <= to).map(|one| one.to_bytes().into());
         effects.extend(in_messages(records).map(|message| Effect::Send(device, message)));
     }
 

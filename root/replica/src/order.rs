@@ -4,9 +4,11 @@
 //!
 //! - `seal`: what trusted devices say the state is at one place of the order
 //! - `seal_call`: how they agree on that place while it moves on
+//! - `intermittent`: devices that lose their vote too often to get it back
 //! - `reform`: how the order goes on when its voters are lost for good
 //! - `voters`: who votes, and which part this device takes
 
+mod intermittent;
 pub(crate) mod reform;
 pub(crate) mod seal;
 pub(crate) mod seal_call;
@@ -187,7 +189,7 @@ impl Replica {
         // What leads to a reform is placed in one go: whoever begins that generation at that place
         // gives these records the same places, and no filler comes between them.
         let governs = self.governing().and(self.newest_reform()).map_or(0, ControlRecord::height);
-        for record in self.control.chain_from(committed + 1) {
+        for record in self.control.iter_from(committed + 1) {
             bodies.push(EntryBody::Control { record: record.cid() });
             self.order.proposed_control = Some(record.cid());
             if changes_voters(record) && record.height() >= governs {

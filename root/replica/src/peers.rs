@@ -487,6 +487,11 @@ impl Replica {
                 return self.show_base(access, device, effects);
             };
             let to = certificate.seen.i;
+            // Each voter change ends a message, and thousands would overflow the send queue.
+            let is_short = entries.len() < 4 && to < self.order.end.i;
+            if is_short && from - peer.order_at >= ENTRIES_UNDER_WAY_MAX / 4 {
+                return Ok(());
+            }
             if let Some(peer) = self.peers.get_mut(&device) {
                 (peer.order_sent, peer.order_told) = (to, to);
             }

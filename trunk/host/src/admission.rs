@@ -18,11 +18,12 @@ use rhizome_net::{FrameReceiver, FrameSender, Incoming};
 use rhizome_node::api_error;
 use rhizome_node::identity::Identity;
 use rhizome_node::identity::close::close_and_wait;
+use rhizome_node::identity::control::take_records;
 use rhizome_node::identity::handle::AskError;
 use rhizome_node::peers::conversation::HOST_STREAM;
 use rhizome_node::peers::conversation::{HostMessage, hear, hear_large, say};
 use rhizome_node::{Node, PodError};
-use rhizome_replica::{Command, Replica};
+use rhizome_replica::Replica;
 use serde_bytes::ByteBuf;
 use std::time::Duration;
 
@@ -202,21 +203,11 @@ pub fn check_room_for_records(identity: &Identity) -> Result<(), ApiError> {
 
 /// Takes control records. One may lose to what this host has, and a later one win over that.
 async fn take(identity: &Identity, records: &[ByteBuf]) -> Result<(), ApiError> {
-    for bytes in records {
-        let record = ControlRecord::from_bytes(bytes)
-            .map_err(|error| api_error::record(&error, Problem::PEER_REFUSED))?;
-        match identity.handle.command(Command::Take(Box::new(record))).await {
-            Ok(_) => {}
-            Err(error @ AskError::Disk { .. }) => return Err(error.into()),
-            Err(error) => {
-                tracing::debug!(
-                    error = &error as &dyn std::error::Error,
-                    "control record rejected"
-                );
-            }
-        }
-    }
-    Ok(())
+    take_records(identity, records, Problem::PEER_REFUSED, |error| {
+        tracing::debug!(error = &error as &dyn std::error::Error, "control record rejected");
+        if matches!(error, AskError::Disk { .. }) { Err(error.into()) } else { Ok(()) }
+    })
+    .await
 }
 
 /// Takes the records that let a device in, and waits until they are what counts here.

@@ -9,6 +9,7 @@
 //! the order places.
 
 mod eviction;
+mod lookup;
 
 pub use eviction::LONG_CHAIN_MAX;
 
@@ -106,6 +107,8 @@ pub struct ControlLog {
     states: BTreeMap<Cid, ControlState>,
     /// Tentative records whose state is recomputed on demand. Each has a child.
     evicted: BTreeSet<Cid>,
+    /// Height and CID of every reform in `records`.
+    reforms: BTreeSet<(u64, Cid)>,
     /// Tentative children.
     children: BTreeMap<Cid, BTreeSet<Cid>>,
     /// Waiting records by name, so that what is full does not depend on who waits for whom.
@@ -137,6 +140,7 @@ impl ControlLog {
             records: BTreeMap::new(),
             states: [(root, state)].gather(),
             evicted: BTreeSet::new(),
+            reforms: BTreeSet::new(),
             children: BTreeMap::new(),
             waiting: BTreeMap::new(),
             waiting_bytes: 0,
@@ -304,8 +308,7 @@ impl ControlLog {
     /// The records that count, from a height on: what a peer at the height before is missing.
     #[must_use]
     pub fn chain_from(&self, height: u64) -> Vec<&ControlRecord> {
-        let skipped = usize::try_from(height.saturating_sub(1)).unwrap_or(usize::MAX);
-        self.chain.iter().skip(skipped).map(|cid| &self.records[cid].record).collect()
+        self.iter_from(height).collect()
     }
 
     /// Every tentative record, whether it counts or not, parents first: what a peer may be missing
@@ -431,6 +434,9 @@ impl ControlLog {
         state.apply(&placed.record, cid, adopted);
         self.states.insert(cid, state);
         self.children.entry(prev).or_default().insert(cid);
+        if matches!(placed.record.body(), ControlBody::Reform(_)) {
+            self.reforms.insert((placed.record.height(), cid));
+        }
         self.records.insert(cid, placed);
         self.evict_state(prev);
         self.revision += 1;
@@ -535,6 +541,7 @@ impl ControlLog {
         let mut lost: Vec<ControlRecord> = lost.map(|placed| placed.record).collect();
         lost.shared_sort_by_key(ControlRecord::height);
         self.revision += lost.len() as u64;
+        self.reforms.retain(|(_, cid)| self.records.contains_key(cid));
         self.states.retain(|cid, _| kept.contains(cid));
         self.evicted.retain(|cid| kept.contains(cid));
         self.children.retain(|cid, _| kept.contains(cid));

@@ -238,7 +238,7 @@ impl Replica {
             }
             Command::PlanVoters { present, full, unheard, policy } => {
                 match self.may_decide(access) {
-                    Ok(()) => self.change_of_voters(&present, full, &unheard, policy),
+                    Ok(()) => self.change_of_voters(&present, full, &unheard, policy, tick.now_ms),
                     // The pod asks every device now and then: one that can answer does.
                     Err(CommandError::NoAdmin | CommandError::Outdated | CommandError::Gaps) => {
                         None

@@ -62,8 +62,7 @@ impl Replica {
         if !self.votes_with(&device) {
             return;
         }
-        let is_outrun = |record: &&ControlRecord| self.height_of(&record.cid()).is_none();
-        let outrun = self.control.tentative().into_iter().filter(is_outrun);
+        let outrun = self.control.side_records().into_iter();
         let records = outrun.map(|record| ByteBuf::from(record.to_bytes()));
         effects.extend(in_messages(records).map(|message| Effect::Send(device, message)));
     }

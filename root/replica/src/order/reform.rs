@@ -75,6 +75,8 @@ pub(crate) struct Reforms {
     pub bases: BTreeMap<u64, ChainPosition>,
     /// The revision of the control log from which those and the voters were read last.
     pub read_at: Option<u64>,
+    /// The control head up to which the voters were read.
+    pub voters_read_to: Option<Cid>,
     /// Generations that two branches began: voters of both may sign other places honestly.
     contested: BTreeSet<u64>,
     /// Records that lost to what is committed here, or wait for such.
@@ -262,8 +264,7 @@ impl Replica {
     /// The newest reform that counts and has no place in the order yet: it says who orders.
     pub(crate) fn governing(&self) -> Option<&Reform> {
         let committed = self.control.committed_state().height();
-        let newest = self.control.chain_from(committed + 1).into_iter().rev();
-        newest.filter_map(as_reform).next()
+        self.newest_reform().filter(|record| record.height() > committed).and_then(as_reform)
     }
 
     /// Whether this replica stands where the reform goes on from, or has gone on from there.
@@ -283,11 +284,8 @@ impl Replica {
 
     /// Notes which reforms count.
     pub(crate) fn learn_reforms(&mut self) {
-        self.reforms.bases = reforms_of(self.control.chain_from(1));
-        let tentative = self.control.tentative().into_iter();
-        let reforms = tentative.filter_map(|record| Some((record, as_reform(record)?.generation)));
-        let rivals = reforms.filter(|(record, _)| self.height_of(&record.cid()).is_none());
-        let rivals = rivals.map(|(_, generation)| generation);
+        self.reforms.bases = reforms_of(self.control.reforms().collect());
+        let rivals = self.control.side_reforms().filter_map(as_reform).map(|one| one.generation);
         let contested = rivals.filter(|generation| self.reforms.bases.contains_key(generation));
         self.reforms.contested.extend(contested.collect::<Vec<_>>());
     }
@@ -309,8 +307,7 @@ impl Replica {
 
     /// The newest reform that counts.
     pub(crate) fn newest_reform(&self) -> Option<&ControlRecord> {
-        let chain = self.control.chain_from(1).into_iter().rev();
-        chain.into_iter().find(|record| as_reform(record).is_some())
+        self.control.reforms().next_back()
     }
 
     /// Whether two orders may differ at one place without anybody having lied: a reform lies
@@ -378,8 +375,7 @@ impl Replica {
             return Some(0);
         }
         let height = self.control.record(cid)?.height();
-        let chain = self.control.chain_from(height);
-        chain.first().filter(|record| record.cid() == *cid).map(|record| record.height())
+        (self.control.cid_at(height) == Some(*cid)).then_some(height)
     }
 
     /// Draws the consequence of what is durable now: whether this replica must rewind.
@@ -435,10 +431,12 @@ impl Replica {
 
     /// The record that begins a generation: placed once more it changes nothing.
     pub(crate) fn filler(&self, generation: u64) -> Option<EntryBody> {
-        let chain = self.control.chain_from(1);
         let begins =
             |one: &&ControlRecord| as_reform(one).is_some_and(|r| r.generation == generation);
-        chain.into_iter().find(begins).map(|record| EntryBody::Control { record: record.cid() })
+        self.control
+            .reforms()
+            .find(begins)
+            .map(|record| EntryBody::Control { record: record.cid() })
     }
 
     /// The place from which a reform by this replica goes on: the newest certified one of which

@@ -5,20 +5,29 @@
 //! to the driver.
 
 use crate::input::{Effect, OrderCommand};
+use crate::order::intermittent::intermittent;
 use crate::replica::{Replica, Role};
 use rhizome_block::{Cid, Gather};
-use rhizome_cluster::{Candidate, VoterPolicy, VoterSet, plan_voters};
+use rhizome_cluster::{Candidate, VoterPolicy, VoterSet, plan_stable_voters};
 use rhizome_identity::{Capability, ChangeVoters, ControlBody, ControlRecord, Device, DeviceId};
 use rhizome_log::ChainPosition;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+
+/// How many past generations keep their starting position. Only the current one is needed, and the
+/// list is written with every batch and every checkpoint.
+const PAST_GENERATIONS_MAX: u64 = 16;
 
 impl Replica {
-    /// Voters of every generation, from the records that count.
-    pub(crate) fn voter_history(&self) -> BTreeMap<u64, Vec<BTreeSet<DeviceId>>> {
-        let first: BTreeSet<_> = [self.control.genesis().device().device()].gather();
-        let mut history: BTreeMap<_, _> =
-            [(rhizome_identity::GENERATION_FIRST, vec![first])].gather();
-        for record in self.control.chain_from(1) {
+    /// Updates the voters of every generation. It rereads the chain only if another branch won.
+    pub(crate) fn update_voter_history(&mut self) {
+        let read_to = self.reforms.voters_read_to.replace(self.control.head());
+        let height = read_to.and_then(|record| self.height_of(&record));
+        let history = &mut self.order.voters;
+        if height.is_none() {
+            let first: BTreeSet<_> = [self.control.genesis().device().device()].gather();
+            *history = [(rhizome_identity::GENERATION_FIRST, vec![first])].gather();
+        }
+        for record in self.control.iter_from(height.unwrap_or(0) + 1) {
             let (generation, voters) = match record.body() {
                 ControlBody::ChangeVoters(change) => (change.generation, &change.voters),
                 ControlBody::Reform(reform) => (reform.generation, &reform.voters),
@@ -26,7 +35,6 @@ impl Replica {
             };
             history.entry(generation).or_default().push(voters.iter().copied().gather());
         }
-        history
     }
 
     /// Takes the part in ordering that the committed voters give this device.
@@ -134,6 +142,9 @@ impl Replica {
                 self.order.base_of.entry(generation).or_insert(at);
             }
         }
+        self.order
+            .base_of
+            .retain(|past, _| past.saturating_add(PAST_GENERATIONS_MAX) >= generation);
     }
 
     pub(crate) fn trusted_of(&self, voters: &BTreeSet<DeviceId>) -> BTreeSet<DeviceId> {
@@ -150,6 +161,7 @@ impl Replica {
         mut full: BTreeSet<DeviceId>,
         unheard: &BTreeSet<DeviceId>,
         policy: VoterPolicy,
+        now_ms: u64,
     ) -> Option<ControlBody> {
         let state = self.control.state();
         full.extend(unheard.iter().filter(|host| !state.voters().contains(host)));
@@ -168,7 +180,8 @@ impl Replica {
             .map(candidate)
             .collect();
         let current: BTreeSet<DeviceId> = state.voters().iter().copied().gather();
-        let voters = plan_voters(&candidates, &current, policy);
+        let voters =
+            plan_stable_voters(&candidates, &current, &intermittent(&self.control, now_ms), policy);
         if voters == current || voters.is_empty() || !self.may_change_voters(&current, present) {
             return None;
         }

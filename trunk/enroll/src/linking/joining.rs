@@ -16,15 +16,15 @@ use rhizome_identity::link::{
     Admission, Code, Invitation, Joining, Newcomer, NewcomerEffect, NewcomerInput, NewcomerOutcome,
     Refusal,
 };
-use rhizome_identity::{ControlRecord, DeviceKeys, Genesis, IdentityId, KeyFile};
+use rhizome_identity::{DeviceKeys, Genesis, IdentityId, KeyFile};
 use rhizome_net::{Expect, FrameSender, Link, PeerAddress};
 use rhizome_node::Caller;
 use rhizome_node::Node;
-use rhizome_node::api_error;
 use rhizome_node::device_kind;
 use rhizome_node::documents::quarantine::review;
 use rhizome_node::documents::totals::Totals;
 use rhizome_node::identity::Identity;
+use rhizome_node::identity::control::take_records;
 use rhizome_node::identity::device::describe;
 use rhizome_node::identity::facts::Facts;
 use rhizome_node::identity::handle::AskError;
@@ -33,7 +33,7 @@ use rhizome_node::order::voters::plan_voters;
 use rhizome_node::peers::conversation::SavedJoining;
 use rhizome_node::peers::dial::first_to_answer;
 use rhizome_node::peers::dial::is_removed;
-use rhizome_replica::{Command, Replica};
+use rhizome_replica::Replica;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -522,21 +522,12 @@ impl JoiningTask<'_> {
 /// Takes the control records of an admission in and chooses the identity.
 async fn take_admission(identity: &Arc<Identity>, bytes: &[u8]) -> Result<(), ApiError> {
     let admission: Admission = decode(bytes).map_err(|error| unreadable(&error))?;
-    for bytes in &admission.records {
-        let record = ControlRecord::from_bytes(bytes)
-            .map_err(|error| api_error::record(&error, Problem::DAMAGED))?;
-        match identity.handle.command(Command::Take(Box::new(record))).await {
-            Ok(_) => {}
-            Err(error @ AskError::Refused(_)) => {
-                tracing::debug!(
-                    error = &error as &dyn std::error::Error,
-                    "control record rejected"
-                );
-            }
-            // The note stays: without the records this device may know nobody to ask.
-            Err(error) => return Err(error.into()),
-        }
-    }
+    take_records(identity, &admission.records, Problem::DAMAGED, |error| {
+        tracing::debug!(error = &error as &dyn std::error::Error, "control record rejected");
+        // On other errors the note stays: without the records this device may know no peer.
+        if matches!(error, AskError::Refused(_)) { Ok(()) } else { Err(error.into()) }
+    })
+    .await?;
     identity.home.remove_note(ADMISSION_NOTE);
     identity.wake.notify_one();
     Ok(())

@@ -31,6 +31,7 @@ use rhizome_node::device_kind;
 use rhizome_node::documents::quarantine::review;
 use rhizome_node::documents::totals::Totals;
 use rhizome_node::identity::Identity;
+use rhizome_node::identity::control::take_records;
 use rhizome_node::identity::device::checked_name;
 use rhizome_node::identity::device::describe;
 use rhizome_node::identity::facts::Facts;
@@ -342,16 +343,13 @@ fn newest_of(checkpoint: &Checkpoint) -> Option<u64> {
 
 /// Takes the control records that a copy has.
 pub async fn take(identity: &Identity, records: &[ByteBuf]) -> Result<(), ApiError> {
-    for bytes in records {
-        let record = ControlRecord::from_bytes(bytes)
-            .map_err(|error| api_error::record(&error, Problem::DAMAGED))?;
-        let taken = identity.handle.command(Command::Take(Box::new(record))).await;
-        or_aside(taken).map_err(|error| match error {
+    take_records(identity, records, Problem::DAMAGED, |error| {
+        or_aside(Err(error)).map_err(|error| match error {
             AskError::Refused(_) => ApiError::from_error(Problem::DAMAGED, &error),
             error => error.into(),
-        })?;
-    }
-    Ok(())
+        })
+    })
+    .await
 }
 
 /// A record that lost to what is final here was set aside, and may win yet by a reform: that is no

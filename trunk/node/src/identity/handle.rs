@@ -235,6 +235,27 @@ impl Handle {
         answer.await.map_err(|_| self.closed())?
     }
 
+    /// Queues all `commands` in order before awaiting any, so that they share group commits.
+    ///
+    /// # Errors
+    ///
+    /// The outer error means that the identity is closed.
+    pub(crate) async fn commands(
+        &self,
+        commands: Vec<Command>,
+    ) -> Result<Vec<Result<Outcome, AskError>>, AskError> {
+        let (mut pending, mut outcomes) = (Vec::new(), Vec::new());
+        for command in commands {
+            let (reply, answer) = oneshot::channel();
+            self.send(Ask::Command(command, reply)).await?;
+            pending.push(answer);
+        }
+        for answer in pending {
+            outcomes.push(answer.await.unwrap_or_else(|_| Err(self.closed())));
+        }
+        Ok(outcomes)
+    }
+
     /// Keeps a set of blocks; resolves with its manifest once all of it is durable here.
     pub async fn pin(&self, set: PinSet) -> Result<Outcome, AskError> {
         let (reply, answer) = oneshot::channel();

@@ -15,7 +15,7 @@ impl Fences {
     /// Those of the records that count in a control log.
     #[must_use]
     pub fn of(control: &ControlLog) -> Self {
-        Self(reforms_of(control.chain_from(1)))
+        Self(reforms_of(control.reforms().collect()))
     }
 
     /// Whether a place lies behind the base of a reform, in a generation before it.
