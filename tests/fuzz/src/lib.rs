@@ -7,6 +7,7 @@
 //! bytes, measuring memory and time is left to libFuzzer; the targets in `fuzz_targets` only call
 //! `run`.
 
+pub mod backup;
 pub mod car;
 pub mod control;
 pub mod document;

@@ -10,7 +10,7 @@ use rhizome_block::prolly::{Reader, Root, build, node_links};
 use rhizome_block::tree::{CHUNK_BYTES, TreeRef, Walk};
 use rhizome_block::{Block, Cid, Codec, Link, decode, encode};
 use rhizome_identity::SigningKeys;
-use rhizome_replica::{Base, Manifest};
+use rhizome_replica::{Base, Manifest, ManifestNode};
 use rhizome_seal::{EpochSecret, open_block, seal_block, sealed_block_bytes};
 use serde_bytes::ByteBuf;
 
@@ -50,7 +50,7 @@ fn base(bytes: &[u8]) -> u32 {
 }
 
 fn manifest(bytes: &[u8]) -> u32 {
-    let passed = u32::from(Manifest::read(bytes).is_ok());
+    let passed = u32::from(Manifest::read(bytes).is_ok() || ManifestNode::read(bytes).is_some());
     let Ok(manifest) = decode::<Manifest>(bytes) else { return passed };
     assert_eq!(encode(&manifest).expect("it was read"), bytes, "a manifest has one form");
     let signed = manifest.sign(&SigningKeys::from_secret([1; 32]));

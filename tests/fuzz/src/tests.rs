@@ -15,6 +15,7 @@ const TARGETS: &[(&str, Run)] = &[
     ("raft", raft::run),
     ("snapshot", snapshot::run),
     ("car", car::run),
+    ("backup", crate::backup::run),
     ("document", document::run),
     ("link", link::run),
 ];
@@ -50,6 +51,7 @@ const STORED: &[(&str, &str, u32)] = &[
     ("snapshot", "root/replica/fixtures/manifest-snapshot-v1.cbor", 1),
     ("car", "root/block/fixtures/car-v1.car", 4),
     ("car", "root/store/fixtures/segment-1.car", 5),
+    ("backup", "trunk/enroll/fixtures/backup-v2.car", 4),
     ("document", "trunk/doc/fixtures/batch-v1.cbor", 1),
     ("document", "trunk/doc/fixtures/document-v1.bin", 1),
     ("document", "trunk/doc/fixtures/document-v3.bin", 1),

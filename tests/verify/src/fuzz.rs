@@ -19,6 +19,7 @@ const TARGETS: &[(&str, &[&str])] = &[
     ("raft", &["root/raft", "root/cluster"]),
     ("snapshot", &["root/block", "root/replica", "root/seal"]),
     ("car", &["root/block", "root/store"]),
+    ("backup", &["trunk/enroll"]),
     ("document", &["trunk/doc"]),
     ("link", &["root/identity"]),
     ("import", &["trunk/import"]),

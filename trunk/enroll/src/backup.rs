@@ -15,9 +15,9 @@ pub mod schedule;
 pub(crate) mod unconfirmed;
 mod write;
 
+pub use dag::Contents;
 pub use read::Backup;
 
-use dag::Contents;
 use rhizome_api::backup::{BackupEvent, CreateRequest, VerifyAnswer, VerifyRequest};
 use rhizome_api::snapshot::{ExportAnswer, ExportRequest};
 use rhizome_api::{ApiError, Problem, word};

@@ -23,7 +23,11 @@ use serde_json::json;
 use std::sync::Arc;
 
 /// Has the first device of an identity decide things until its control log is so high.
-async fn decide(node: &mut Node, height: fn(u64) -> u64, body: fn(&ControlState) -> ControlBody) {
+pub async fn decide(
+    node: &mut Node,
+    height: fn(u64) -> u64,
+    body: fn(&ControlState) -> ControlBody,
+) {
     node.stop().await;
     let home = store(&node.dir).parent().unwrap().to_owned();
     let read = |name: &str| std::fs::read(home.join(name)).unwrap();
@@ -55,7 +59,7 @@ async fn decide(node: &mut Node, height: fn(u64) -> u64, body: fn(&ControlState)
 }
 
 /// A small record: the phone is away, or back.
-fn comes_and_goes(state: &ControlState) -> ControlBody {
+pub fn comes_and_goes(state: &ControlState) -> ControlBody {
     let is_phone =
         |one: &Device| one.certificate.body().kind == rhizome_identity::DeviceKind::Phone;
     let (device, phone) = state.devices().find(|(_, one)| is_phone(one)).unwrap();

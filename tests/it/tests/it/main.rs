@@ -35,6 +35,7 @@ mod lan;
 mod left_behind;
 mod link_kill;
 mod long_control;
+mod long_life;
 mod meanwhile;
 mod pinned;
 mod pruned;

@@ -35,7 +35,7 @@ struct Root {
 
 /// Everything that a backup's root links, down to the manifests.
 #[derive(Debug, Eq, PartialEq)]
-pub(super) struct Contents {
+pub struct Contents {
     /// The genesis, the control records in order, cloud peer addresses and the certificate.
     pub records: Vec<Vec<u8>>,
     /// The checkpoint's manifest.
@@ -69,6 +69,10 @@ impl Contents {
     }
 
     /// Decodes the DAG below `root`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a block is missing, malformed, linked twice, or has a newer version.
     pub fn read(root: Cid, fetch: &mut Fetch<'_>) -> Result<Self, ApiError> {
         // Repeated links would let a small file expand without bound.
         let mut seen = BTreeSet::new();
