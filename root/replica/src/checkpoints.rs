@@ -7,6 +7,7 @@
 //! - `bootstrap`: beginning at somebody else's, for a device that is new or was away for long
 //! - `follow`: dropping history because a peer has
 //! - `log_tail`: fingerprints of the last events of each log
+//! - `older_peers`: a flat manifest for a peer that cannot read trees
 //! - `overruled`: a reform that goes on from before one
 //! - `prune`: dropping the history below one
 //!
@@ -17,5 +18,6 @@ pub(crate) mod base_parts;
 pub(crate) mod bootstrap;
 pub(crate) mod follow;
 pub(crate) mod log_tail;
+pub(crate) mod older_peers;
 pub(crate) mod overruled;
 pub(crate) mod prune;

@@ -20,6 +20,7 @@ pub(crate) mod support;
 pub(crate) mod transfer;
 
 use crate::access::{Access, ReplicaError};
+use crate::checkpoints::older_peers::Probe;
 use crate::input::{CloseReason, Effect};
 use crate::order::ENTRIES_MAX;
 use crate::peers::message::{ControlHead, Hello, Message};
@@ -116,6 +117,8 @@ pub(crate) struct Peer {
     pub shown_base: bool,
     /// How blocks of sets come from it.
     pub pace: Pace,
+    /// Whether it needs a flat manifest to start from a checkpoint.
+    pub probe: Probe,
     /// Blocks it was asked for, to see whether it has them.
     pub audited: BTreeSet<Cid>,
     /// Whom it said that it reaches.
@@ -150,6 +153,7 @@ impl Peer {
             shown_losing_records: false,
             shown_base: false,
             pace: Pace::FIRST,
+            probe: Probe::Unused,
             audited: BTreeSet::new(),
             reaches: BTreeSet::new(),
             reached_order: 0,
@@ -211,6 +215,9 @@ impl Replica {
             Message::WantBlocks { cids } => self.send_blocks(access, device, &cids, effects),
             Message::Blocks { blocks } => self.take_blocks(access, device, blocks, effects),
             Message::Damaged { parts } => self.send_copies(access, device, &parts, effects),
+            Message::Copies { blocks } if blocks.is_empty() && self.ends_probe(&device) => {
+                self.show_base(access, device, effects)
+            }
             Message::Copies { blocks } => self.take_copies(access, device, blocks, effects),
             Message::Seals { seals } => {
                 let seals = self.take_support(access, device, seals, effects)?;

@@ -37,7 +37,7 @@ pub mod space {
     /// A set of blocks kept together.
     pub const PIN: u8 = 0x0a;
     /// An inner node of a manifest.
-    pub const MANIFEST_NODE: u8 = 0x1e;
+    pub const MANIFEST_NODE: u8 = 0x1c;
     /// A set that a peer holds.
     pub const KEPT: u8 = 0x0b;
     /// The support statement of another device.

@@ -87,7 +87,7 @@ impl Replica {
         let peers = self.peers.iter().map(|(device, peer)| PeerStatus {
             device: *device,
             greeted: peer.greeted,
-            lacking: self.lacking(|log| peer.session.theirs(log)),
+            lacking: self.events_lacking(|log| peer.session.theirs(log)),
             ahead: peer
                 .session
                 .announced()
@@ -111,7 +111,7 @@ impl Replica {
                 .away()
                 .map(|(device, held)| {
                     let theirs = |log: &LogId| held.get(log).copied().unwrap_or(0);
-                    (*device, self.lacking(theirs))
+                    (*device, self.events_lacking(theirs))
                 })
                 .gather(),
             left_behind: devices.filter(|one| self.is_left_behind(one)).collect(),
@@ -143,7 +143,7 @@ impl Replica {
     }
 
     /// How many events are here that somebody does not hold, as far as they count.
-    fn lacking(&self, theirs: impl Fn(&LogId) -> u64) -> u64 {
+    fn events_lacking(&self, theirs: impl Fn(&LogId) -> u64) -> u64 {
         self.logs.keys().map(|log| self.counting(log).saturating_sub(theirs(log))).sum()
     }
 

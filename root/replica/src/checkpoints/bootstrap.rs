@@ -59,10 +59,9 @@ impl Replica {
         let (Some(certificate), Some(manifest)) = (row, manifest.transpose()?.flatten()) else {
             return Ok(());
         };
-        if Manifest::of_row(&manifest).is_some_and(|list| !self.can_send_manifest(&device, &list)) {
-            self.support.awaiting_base.insert(device);
+        let Some(manifest) = self.manifest_for(access, device, manifest, effects)? else {
             return Ok(());
-        }
+        };
         if let Some(peer) = self.peers.get_mut(&device) {
             peer.shown_base = true;
         }

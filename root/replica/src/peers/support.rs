@@ -13,7 +13,7 @@ use rhizome_block::{Version, decode, encode, kind, peek_kind, peek_version};
 use rhizome_identity::{DeviceId, Signature, SigningKeys, verify};
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 /// The support level of this build. A device without a statement has level 0.
@@ -87,8 +87,6 @@ impl Statement {
 pub(crate) struct Support {
     own_level: u32,
     statements: BTreeMap<DeviceId, Statement>,
-    /// Peers that need the checkpoint at which this journal begins, but cannot read its manifest.
-    pub(crate) awaiting_base: BTreeSet<DeviceId>,
 }
 
 impl Support {
@@ -99,7 +97,7 @@ impl Support {
             statements.extend(decode::<Statement>(bytes).ok().map(|one| (one.author, one)));
             ControlFlow::Continue(())
         })?;
-        Ok(Self { own_level: SUPPORT_LEVEL, statements, awaiting_base: BTreeSet::new() })
+        Ok(Self { own_level: SUPPORT_LEVEL, statements })
     }
 }
 
@@ -122,14 +120,6 @@ impl Replica {
     pub fn lacking(&self, feature: Feature) -> Vec<DeviceId> {
         let live = self.control.state().devices().filter(|(_, device)| device.is_live());
         live.map(|(id, _)| id).filter(|id| !self.supports(id, feature)).collect()
-    }
-
-    /// The live devices that asked for pruned history since this replica was opened, and must be
-    /// updated to read the checkpoint that replaces it.
-    #[must_use]
-    pub fn blocked_until_updated(&self) -> Vec<DeviceId> {
-        let lacking = self.lacking(Feature::ManifestTree).into_iter();
-        lacking.filter(|device| self.support.awaiting_base.contains(device)).collect()
     }
 
     /// Announces `level` until the replica is reopened, to test mixed versions. At level 0 it
@@ -221,9 +211,6 @@ impl Replica {
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
         self.send_support(device, effects);
-        if self.support.awaiting_base.remove(&device) {
-            self.show_base(access, device, effects)?;
-        }
         self.offer(access, device, &self.pins_held(access)?, effects)
     }
 }

@@ -3,7 +3,7 @@
 //! The blocks are plain links, so that whoever keeps them needs no keys. Drawn in
 //! `docs/format/manifest.md`.
 
-use crate::pins::tree;
+use crate::pins::tree::{self, ReadBlock};
 use rhizome_block::{
     BLOCK_BYTES_READ_MAX, Block, CborError, Cid, Codec, Version, decode, encode, kind,
 };
@@ -153,10 +153,7 @@ impl Manifest {
     /// # Errors
     ///
     /// Returns the first error of `read`.
-    pub fn with_root<E>(
-        mut self,
-        read: &mut dyn FnMut(&Cid) -> Result<Option<Vec<u8>>, E>,
-    ) -> Result<Self, E> {
+    pub fn with_root<E>(mut self, read: &mut ReadBlock<'_, E>) -> Result<Self, E> {
         if self.root.is_empty() {
             let chunks: Option<Vec<_>> =
                 self.root_chunks.iter().map(read).collect::<Result<_, E>>()?;

@@ -16,6 +16,9 @@ use std::collections::BTreeSet;
 /// Maximum number of links in a node: 2.6 kB, so that a changed block costs few bytes.
 const LINKS_MAX: usize = 64;
 
+/// Returns the bytes of a block, or `None` if it is missing.
+pub(super) type ReadBlock<'a, E> = dyn FnMut(&Cid) -> Result<Option<Vec<u8>>, E> + 'a;
+
 kind! {
     /// Kind of an inner node of a manifest.
     pub ManifestNodeKind = "manifest-node"
@@ -52,7 +55,7 @@ impl Listing {
     pub(super) fn below<E>(
         links: &[Cid],
         visited: &mut BTreeSet<Cid>,
-        read_node: &mut dyn FnMut(&Cid) -> Result<Option<Vec<u8>>, E>,
+        read_node: &mut ReadBlock<'_, E>,
     ) -> Result<Self, E> {
         let (mut listing, mut stack) = (Self::default(), links.to_vec());
         while let Some(cid) = stack.pop() {
@@ -78,10 +81,7 @@ impl Manifest {
     /// # Errors
     ///
     /// Returns the first error of `read_node`.
-    pub fn list_with<E>(
-        &self,
-        read_node: &mut dyn FnMut(&Cid) -> Result<Option<Vec<u8>>, E>,
-    ) -> Result<Listing, E> {
+    pub fn list_with<E>(&self, read_node: &mut ReadBlock<'_, E>) -> Result<Listing, E> {
         Listing::below(&self.links(), &mut BTreeSet::new(), read_node)
     }
 

@@ -112,3 +112,31 @@ fn a_base_of_many_logs_is_stored_in_parts_and_replayed() {
         assert_eq!(world.nodes[phone].replica.status().logs.len(), LOGS as usize);
     }
 }
+
+/// The manifest with which a new phone of `level` is told to start, and whether it is blocked.
+fn start_from_tree(level: u32, root_bytes: usize) -> (Option<Manifest>, bool) {
+    let mut world = World::new(Laptop);
+    world.write(0, "notes", b"pruned");
+    let pruned = world.link(0, Laptop);
+    let (mut base, proof) = (world.base(0), world.certificates(0).pop().map(Box::new));
+    let PinSet { purpose, cids, mut blocks, root, .. } = checkpoint(0..600, vec![1; root_bytes]);
+    let mut manifest = Manifest::new(purpose, base.seen, cids, root);
+    blocks.extend(manifest.split_if_large());
+    blocks.push(manifest.sign(&world.nodes[0].keys.signing));
+    base.manifest = blocks.last().map(|block| block.cid);
+    world.step(pruned, Input::Keep(crate::Ticket(0), blocks));
+    world.step(pruned, Input::Begin(crate::Ticket(0), Box::new(base), proof));
+    let phone = world.link(0, Phone);
+    world.nodes[phone].replica.set_support_level(level);
+    world.connect(pruned, phone);
+    let fetched = world.pins(phone).pop_first().map(|(_, (manifest, _))| manifest);
+    (fetched, !world.nodes[pruned].replica.blocked_until_updated().is_empty())
+}
+
+#[test]
+fn an_older_device_starts_from_a_flat_manifest_or_is_reported() {
+    assert!(start_from_tree(SUPPORT_LEVEL, 10).0.unwrap().is_tree());
+    let flat = start_from_tree(0, 600_000).0.unwrap();
+    assert_eq!((flat.is_tree(), flat.blocks.len(), flat.root.len()), (false, 600, 600_000));
+    assert!(start_from_tree(0, 3 << 20) == (None, true));
+}
