@@ -3,8 +3,13 @@
 //! The id of an identity is the [`Cid`] of this record, so nobody can bend any of it afterwards.
 //! All that comes later is in the control log.
 
+mod space;
+
+pub use space::NewSpace;
+
+use self::space::{GenesisVersion, SpaceFields};
 use crate::certificate::{Acceptance, CertificateBody};
-use crate::format::{Alg1, V1};
+use crate::format::Alg1;
 use crate::keys::{Signature, SignatureError, verify};
 use crate::{
     Author, Capability, CertificateError, DeviceCertificate, DeviceKeys, DeviceKind, EpochId,
@@ -71,7 +76,7 @@ rhizome_block::kind!(
 #[derive(Clone, Debug, Eq, PartialEq, Serialize, Deserialize)]
 pub struct Genesis {
     k: GenesisKind,
-    v: V1,
+    v: GenesisVersion,
     alg: Alg1,
     root: SigningPublic,
     recovery_sign: SigningPublic,
@@ -81,6 +86,8 @@ pub struct Genesis {
     epoch_wraps: Vec<Wrap>,
     #[serde(with = "serde_bytes")]
     salt: [u8; 32],
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    space: Option<Box<SpaceFields>>,
     signature: Signature,
 }
 
@@ -88,7 +95,7 @@ pub struct Genesis {
 #[derive(Serialize)]
 struct Signed<'a> {
     k: GenesisKind,
-    v: V1,
+    v: GenesisVersion,
     alg: Alg1,
     root: &'a SigningPublic,
     recovery_sign: &'a SigningPublic,
@@ -98,6 +105,8 @@ struct Signed<'a> {
     epoch_wraps: &'a [Wrap],
     #[serde(with = "serde_bytes")]
     salt: &'a [u8; 32],
+    #[serde(skip_serializing_if = "Option::is_none")]
+    space: Option<&'a SpaceFields>,
 }
 
 /// What a new identity is made of.
@@ -147,7 +156,7 @@ impl Genesis {
             .map_err(|source| GenesisError::Certificate { source })?;
         let mut genesis = Self {
             k: GenesisKind,
-            v: V1,
+            v: GenesisVersion::Identity,
             alg: Alg1,
             root: root.public(),
             recovery_sign: new.kit.recovery().public(),
@@ -156,6 +165,7 @@ impl Genesis {
             fold: new.fold,
             epoch_wraps: new.epoch_wraps,
             salt: new.salt,
+            space: None,
             signature: Signature([0; 64]),
         };
         genesis.signature = root.sign(GENESIS_DOMAIN, &genesis.signed_bytes());
@@ -194,6 +204,10 @@ impl Genesis {
 
     /// Checks everything that can be checked of a genesis alone.
     pub fn verify(&self) -> Result<(), GenesisError> {
+        if self.is_space() != (self.v == GenesisVersion::Space) {
+            let source = CborError::Version { version: self.v.into() };
+            return Err(GenesisError::Malformed { source });
+        }
         verify(&self.root.0, GENESIS_DOMAIN, &self.signed_bytes(), &self.signature)
             .map_err(|source| GenesisError::Signature { source })?;
         if self.device.by() != Author::Root {
@@ -203,7 +217,7 @@ impl Genesis {
             .verify(&self.root, &self.root.0)
             .map_err(|source| GenesisError::Certificate { source })?;
         let needed = [Capability::Admin, Capability::Reader, Capability::Writer];
-        if !needed.iter().all(|one| self.device.may(*one)) {
+        if !self.is_space() && !needed.iter().all(|one| self.device.may(*one)) {
             return Err(GenesisError::FirstDevice);
         }
         let sealing = self.device.body().sealing.ok_or(GenesisError::FirstDevice)?;
@@ -213,8 +227,11 @@ impl Genesis {
         }
         let recipients: BTreeSet<_> = self.epoch_wraps.iter().map(|wrap| wrap.recipient).gather();
         let bounded = self.epoch_wraps.iter().all(|wrap| wrap.bytes.len() <= Wrap::BYTES_MAX);
-        if self.epoch_wraps.len() != 2
-            || recipients != [sealing, self.recovery_seal].gather()
+        let mut expected = vec![sealing, self.recovery_seal];
+        expected.extend(self.space.as_ref().map(|space| space.owner_sealing));
+        if self.epoch_wraps.len() != expected.len()
+            || recipients.len() != expected.len()
+            || recipients != expected.gather()
             || !bounded
         {
             return Err(GenesisError::Wraps);
@@ -270,6 +287,7 @@ impl Genesis {
             fold: self.fold,
             epoch_wraps: &self.epoch_wraps,
             salt: &self.salt,
+            space: self.space.as_deref(),
         };
         rhizome_block::encode(&signed).expect("a genesis has a DAG-CBOR form")
     }

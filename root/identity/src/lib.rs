@@ -20,6 +20,11 @@ pub use certificate::{
     Acceptance, Capability, CertificateBody, CertificateError, CertificateRule, DeviceCertificate,
     DeviceKind, NAME_SEALED_BYTES_MAX,
 };
+pub use control::space::{
+    INVITES_MAX, Invite, MEMBER_DEVICES_MAX, MEMBERS_MAX, Member, MemberId, PublicKeys,
+    REQUESTS_MAX, RequestBody, Role, SPACE_DEVICES_MAX, SPACE_REQUEST_BYTES_MAX, SpaceChange,
+    SpaceRequest, SpaceRule, SpaceState,
+};
 pub use control::{
     ADMIN_SIGNATURES, ADMINS_GUARDED, ADOPT_DEPTH_MAX, ADOPT_KEYS_BYTES_MAX, AddDevice, Admission,
     Adopt, Adopted, CHAIN_MAX, ChangeVoters, CommitError, Committed, ControlBody, ControlError,
@@ -29,7 +34,7 @@ pub use control::{
     RecordError, Reform, Removal, RevokeDevice, RevokeReason, Revoked, SignedBy, TENTATIVE_MAX,
     VoterRule, WAITING_BYTES_MAX, WAITING_MAX,
 };
-pub use genesis::{GENESIS_BYTES_MAX, Genesis, GenesisError, NewIdentity};
+pub use genesis::{GENESIS_BYTES_MAX, Genesis, GenesisError, NewIdentity, NewSpace};
 pub use ids::{
     Author, ChainPosition, DeviceId, DeviceIdError, EpochId, IdentityId, SealingPublic,
     SigningPublic, Wrap,

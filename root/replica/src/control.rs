@@ -59,7 +59,9 @@ impl Replica {
                 // this device comes there if its disk had lost it.
                 let beside = placed.iter().filter(|cid| !change.entered.contains(cid));
                 let owed = beside.filter_map(record).filter(|record| {
-                    lost_epoch(record).is_some() || record.author() == Author::Device(self.device())
+                    lost_epoch(record).is_some()
+                        || self.control.state().is_space()
+                        || record.author() == Author::Device(self.device())
                 });
                 self.note_reissues(left.chain(owed).collect::<Vec<_>>());
                 self.note_passing_reform(&change.left);
@@ -291,12 +293,13 @@ fn is_full(error: &CommandError) -> bool {
 /// a device that it lets in, perhaps again, because it was first let in on a branch that lost.
 pub(crate) fn brings_secrets(record: &ControlRecord) -> bool {
     let body = record.body();
-    body.epoch().is_some() || matches!(body, ControlBody::AddDevice(_) | ControlBody::Adopt(_))
+    body.epoch().is_some()
+        || matches!(body, ControlBody::AddDevice(_) | ControlBody::Adopt(_) | ControlBody::Space(_))
 }
 
-/// Whether a log up to `seq` is of whoever is or was a device with keys, or was adopted.
+/// Whether a log up to `seq` is of a device that may or could write, or was adopted.
 pub(crate) fn belongs(state: &ControlState, log: &LogId, seq: u64) -> bool {
-    state.device(&log.author).is_some_and(rhizome_identity::Device::holds_keys)
+    state.is_author(&log.author)
         || state.adopted().any(|(_, adopted)| within(&adopted.heads, log, seq))
 }
 

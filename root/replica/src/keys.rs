@@ -10,7 +10,7 @@ use rhizome_block::planted::{Bug, planted};
 use rhizome_block::{Cid, Version, decode, encode, kind};
 use rhizome_identity::{
     ControlState, DeviceId, DeviceKeys, Epoch, EpochId, IdentityId, RecoveryKit, SealingPublic,
-    SigningKeys, SigningPublic, Wrap,
+    SigningKeys, SigningPublic, SpaceState, Wrap,
 };
 use rhizome_log::LogTag;
 use rhizome_seal::{EpochSecret, EventKey, Secret};
@@ -44,6 +44,9 @@ const NAME_TAG: [u8; 16] = *b"device name     ";
 
 /// Under this tag the keys of an adopted identity are sealed.
 const ADOPTED_TAG: [u8; 16] = *b"adopted keys    ";
+
+/// Key derivation tag for the secrets that a space carries over from losing branches.
+const CARRIED_TAG: [u8; 16] = *b"carried epoch   ";
 
 /// Keys of one device in one identity.
 #[cfg_attr(feature = "fuzz", derive(Clone))]
@@ -181,10 +184,37 @@ impl ReplicaKeys {
     /// Learns the epochs of a control state that counts.
     pub fn learn(&mut self, state: &ControlState) {
         self.hold(state);
+        self.learn_carried(state);
         self.newest = state.epochs().rev().map(|epoch| epoch.id).find(|id| self.is_proven(id));
         if planted(Bug::OldKeysUsed) {
             self.newest = state.epochs().map(|epoch| epoch.id).find(|id| self.has_epoch(id));
         }
+    }
+
+    fn learn_carried(&mut self, state: &ControlState) {
+        for (epoch, sealed) in state.space().into_iter().flat_map(SpaceState::carried) {
+            if self.has_epoch(epoch) {
+                continue;
+            }
+            let opened = self.open_with_any(&CARRIED_TAG, epoch.record.digest(), sealed);
+            if let Some(secret) =
+                opened.map(Zeroizing::new).as_ref().and_then(|it| it.first_chunk())
+            {
+                self.take_secret(*epoch, EpochSecret::from_bytes(*secret));
+            }
+        }
+    }
+
+    /// Encrypts the secret of a losing branch's epoch under the `current` one.
+    pub(crate) fn seal_carried(
+        &self,
+        current: &EpochSecret,
+        epoch: &EpochId,
+        entropy: &[u8; 32],
+    ) -> Option<Vec<u8>> {
+        let nonce = nonce_of(entropy, "rhizome carried nonce v1");
+        let key = EventKey::derive(current, &CARRIED_TAG);
+        Some(key.seal(epoch.record.digest(), nonce, self.secret_of(epoch)?.as_bytes()))
     }
 
     /// Takes the secrets of a control state, also of one that does not count: what was written

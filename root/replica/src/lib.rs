@@ -15,6 +15,7 @@
 //! - `checkpoints/`: beginning at a checkpoint, and dropping the history below it
 //! - `removed/`: what becomes of the events of removed devices
 //! - `equivocation/`: devices that signed two things for one place, and the proof
+//! - `sharing/`: spaces, whose devices belong to several people
 //! - `damage/`: what a disk lost, and how it is made whole
 //!
 //! The machine itself lies beside them: `replica` is the way in, `input` what goes in and comes
@@ -43,6 +44,7 @@ mod removed;
 mod replay;
 mod replica;
 mod rows;
+mod sharing;
 mod stage;
 mod status;
 mod write;
@@ -83,6 +85,12 @@ pub use removed::bring_back::{BringBack, QuarantinedRange, REWRITE_EVENTS_MAX};
 pub use replay::Replay;
 pub use replica::Replica;
 pub use rows::{RowError, order_rows, space};
+pub use sharing::command::SpaceCommand;
+pub use sharing::guard::{MEMBER_LOGS_MAX, MEMBER_LOGS_TOTAL_MAX};
+pub use sharing::requests::{
+    NewDevice, NewMember, enroll_request, found_space, join_request, leave_request, rekey_request,
+    self_signed_record,
+};
 pub use status::{LogStatus, PeerStatus, Status};
 
 #[cfg(test)]

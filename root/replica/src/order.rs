@@ -90,7 +90,9 @@ impl Replica {
     fn is_host_told_of_more(&self) -> bool {
         let has_more = |(device, peer): (&DeviceId, &Peer)| {
             let end = peer.hello.as_ref().map_or(&peer.order_end, |hello| &hello.order);
-            end.i > self.order.end.i && !self.is_fenced(end) && self.is_trusted(device)
+            end.i > self.order.end.i
+                && !self.is_fenced(end)
+                && self.control.state().is_custodian(device)
         };
         // Of another order, nothing more would come.
         let is_disputed = || self.has_two_orders() || self.reforms.is_disputed();

@@ -289,7 +289,9 @@ impl Replica {
         heads: Vec<(LogId, u64)>,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
-        self.note_forgotten(&heads, None);
+        if !self.is_untrusted_member(&device) {
+            self.note_forgotten(&heads, None);
+        }
         self.want_if_nobody_brings(device, &heads, effects);
         self.session_step(access, device, SessionInput::TheirsMoved(heads), effects)
     }
@@ -305,7 +307,11 @@ impl Replica {
     ) -> Result<(), ReplicaError> {
         let (log, head) = (run.log, run.signature.head);
         let heads = vec![(log, head.seq)];
-        if !self.forks.is_known(&log) {
+        // An unproven claim by another member could use up this member's log quota.
+        let is_forged = log.author == self.device()
+            && self.is_untrusted_member(&device)
+            && (run.signature.log != log || run.signature.verify().is_err());
+        if !self.forks.is_known(&log) && !is_forged {
             self.note_forgotten(&heads, Some(&run.signature));
         }
         if !self.has_already(access, device, log, head, effects)? {

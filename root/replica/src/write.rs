@@ -8,7 +8,7 @@ use crate::rows::{self, EventRow, FloorRow};
 use crate::stage::{Staged, StagedEvent};
 use rhizome_block::Version;
 use rhizome_block::planted::{Bug, planted};
-use rhizome_identity::EpochId;
+use rhizome_identity::{EpochId, Role, SpaceRule};
 use rhizome_log::{
     Clock, DEPS_MAX, Dep, Event, EventError, EventId, Head, LogId, LogTag, Payload, PayloadKind,
     RUN_BYTES_MAX, RunSignature, Slot,
@@ -38,6 +38,12 @@ impl Replica {
         }
         let tag = self.keys.log_tag(&write.app);
         let log = self.own_log(&tick.entropy, tag);
+        if self.exceeds_log_quota(&log) {
+            // `own_log` consumed the note that earlier incarnations must not be continued.
+            self.next_incarnations.insert(tag, log.incarnation);
+            effects.push(Effect::Rejected(write.ticket, SpaceRule::TooManyLogs.into()));
+            return Ok(());
+        }
         let first = self.held(&log) == 0;
         let hlc = self.next_clock(tick.now_ms);
         self.clock = self.clock.max(hlc);
@@ -75,6 +81,9 @@ impl Replica {
     pub(crate) fn may_write(&self) -> Result<(), CommandError> {
         if !self.keys.can_read() {
             return Err(CommandError::NoKeys);
+        }
+        if self.control.state().role_of(&self.device()) == Some(Role::Reader) {
+            return Err(CommandError::ReadOnly);
         }
         match self.control.state().device(&self.device()) {
             Some(one) if one.is_live() => Ok(()),
@@ -245,8 +254,12 @@ impl Replica {
     ) -> Result<(), ReplicaError> {
         self.save_branch(tick, access)?;
         self.pad_forked_logs(tick, access)?;
-        self.reissue(tick, effects);
-        self.settle_unauthorized_newcomers(tick, effects);
+        if self.control.state().is_space() {
+            self.maintain_space(tick, access, effects);
+        } else {
+            self.reissue(tick, effects);
+            self.settle_unauthorized_newcomers(tick, effects);
+        }
         let unsigned: Vec<LogId> = self.unsigned.keys().copied().collect();
         unsigned.into_iter().for_each(|log| self.sign(log));
         self.place_staged(access, effects)?;

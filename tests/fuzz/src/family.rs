@@ -184,7 +184,7 @@ fn mend_body(body: &mut ControlBody, log: &ControlLog, author: &Author) -> Optio
             let leaving: Vec<DeviceId> = reform.revoked.iter().map(|one| one.device).collect();
             wraps(&mut reform.epoch, &leaving);
         }
-        ControlBody::SetPolicy(_) | ControlBody::Adopt(_) => {}
+        ControlBody::SetPolicy(_) | ControlBody::Adopt(_) | ControlBody::Space(_) => {}
     }
     Some(())
 }

@@ -4,13 +4,13 @@
 //! which the replica stores and forwards without applying. Grants and a change of recovery keys
 //! will be bodies of their own.
 
-use crate::{ChainPosition, DeviceCertificate, DeviceId, Wrap};
+use crate::{ChainPosition, DeviceCertificate, DeviceId, SpaceChange, Wrap};
 use rhizome_block::Cid;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
 /// The bodies of version 1 by the name under which they are encoded.
-pub(super) const KNOWN_BODIES: [&str; 8] = [
+pub(super) const KNOWN_BODIES: [&str; 9] = [
     "add-device",
     "revoke-device",
     "rotate-epoch",
@@ -19,6 +19,7 @@ pub(super) const KNOWN_BODIES: [&str; 8] = [
     "adopt",
     "dormant",
     "reform",
+    "space",
 ];
 
 /// What a control record says.
@@ -41,6 +42,8 @@ pub enum ControlBody {
     Dormant(Dormant),
     /// The voters are lost for good; others take over.
     Reform(Reform),
+    /// The members, invites or epochs of a space change.
+    Space(SpaceChange),
 }
 
 impl ControlBody {
@@ -48,7 +51,7 @@ impl ControlBody {
     #[must_use]
     pub fn revocations(&self) -> usize {
         match self {
-            Self::RevokeDevice(_) => 1,
+            Self::RevokeDevice(_) | Self::Space(SpaceChange::Remove { .. }) => 1,
             Self::Reform(reform) => reform.revoked.len(),
             _ => 0,
         }
@@ -60,6 +63,7 @@ impl ControlBody {
         match self {
             Self::RevokeDevice(RevokeDevice { epoch, .. })
             | Self::Reform(Reform { epoch, .. })
+            | Self::Space(SpaceChange::Remove { epoch, .. })
             | Self::RotateEpoch(epoch) => Some(epoch),
             _ => None,
         }

@@ -1,6 +1,6 @@
 //! Why a well-formed control record does not count.
 
-use crate::{CertificateError, DeviceId, GenesisError, RecordError, SignatureError};
+use crate::{CertificateError, DeviceId, GenesisError, RecordError, SignatureError, SpaceRule};
 use rhizome_block::Cid;
 
 /// A rule about sets of voters that one of them breaks.
@@ -198,6 +198,13 @@ pub enum ControlError {
     /// The adopted identity is this one, is adopted already, or nests too deep.
     #[error("identity cannot be adopted here")]
     Adopt,
+    /// It violates a rule of spaces.
+    #[error(transparent)]
+    Space {
+        /// The rule.
+        #[from]
+        source: SpaceRule,
+    },
 }
 
 /// Why a record could not be committed.

@@ -495,7 +495,7 @@ impl ControlLog {
             // Who holds a stolen device can sign a reform, too, but not with the kit. Any of them
             // may be the kit's: what builds on a branch never makes it weaker.
             let weight = reforms.iter().map(|reform| reform.1).max().unwrap_or(0).max(here.1);
-            (weight >= KIT_WEIGHT, reforms.into_iter().max(), here)
+            (weight / KIT_WEIGHT, reforms.into_iter().max(), here)
         })
     }
 

@@ -8,6 +8,7 @@ mod error;
 mod log;
 mod record;
 mod rules;
+pub(crate) mod space;
 mod state;
 #[cfg(test)]
 mod tests;

@@ -7,7 +7,7 @@ use super::body::ControlBody;
 use super::unknown::unknown;
 use crate::format::{Alg1, V1};
 use crate::keys::{Signature, SignatureError, SigningKeys, verify};
-use crate::{Author, ChainPosition, DeviceId, IdentityId};
+use crate::{Author, ChainPosition, DeviceId, IdentityId, SpaceChange};
 use rhizome_block::{BLOCK_BYTES_MAX, CborError, Cid, Codec};
 use serde::{Deserialize, Serialize};
 
@@ -211,7 +211,12 @@ impl ControlRecord {
     /// Whether it lets this device in.
     #[must_use]
     pub fn admits(&self, device: &DeviceId) -> bool {
-        matches!(self.body(), ControlBody::AddDevice(add) if add.certificate.device() == *device)
+        let certificate = match self.body() {
+            ControlBody::AddDevice(add) => Some(&add.certificate),
+            ControlBody::Space(SpaceChange::Request(request)) => request.device(),
+            _ => None,
+        };
+        certificate.is_some_and(|certificate| certificate.device() == *device)
     }
 
     /// Its signatures, the author's first.

@@ -10,6 +10,7 @@ use super::body::{
 use super::error::{ControlError, VoterRule};
 use super::log::ControlLog;
 use super::record::{ControlRecord, RECORD_SIGNATURES_MAX};
+use super::space::{self, SpaceRule};
 use super::state::ControlState;
 use crate::{Author, Capability, DeviceId, DeviceKind, Genesis, SealingPublic, Wrap};
 use rhizome_block::Gather;
@@ -42,7 +43,10 @@ pub(super) fn check(
     if record.height() != state.height + 1 {
         return Err(ControlError::Height { found: record.height(), parent: state.height });
     }
-    check_signatures(state, record)?;
+    match state.space() {
+        Some(members) => space::rules::check(state, members, record)?,
+        None => check_signatures(state, record)?,
+    }
     match record.body() {
         ControlBody::AddDevice(add) => check_add(state, record, add)?,
         ControlBody::RevokeDevice(revoke) => check_revoke(state, record, revoke)?,
@@ -56,6 +60,8 @@ pub(super) fn check(
         ControlBody::Adopt(adopt) => return check_adopt(state, adopt, depth).map(Some),
         ControlBody::Dormant(dormant) => check_dormant(state, dormant)?,
         ControlBody::Reform(reform) => check_reform(state, record, reform)?,
+        ControlBody::Space(_) if state.is_space() => {}
+        ControlBody::Space(_) => return Err(SpaceRule::NotASpace.into()),
     }
     Ok(None)
 }
@@ -186,7 +192,10 @@ fn check_removal(
     check_heads(last, |author| *author == device)
 }
 
-fn check_heads(heads: &[LogHead], belongs: impl Fn(&DeviceId) -> bool) -> Result<(), ControlError> {
+pub(super) fn check_heads(
+    heads: &[LogHead],
+    belongs: impl Fn(&DeviceId) -> bool,
+) -> Result<(), ControlError> {
     let log = |head: &LogHead| (head.author, head.tag, head.incarnation);
     let sorted = heads.windows(2).all(|pair| log(&pair[0]) < log(&pair[1]));
     let theirs = heads.iter().all(|head| belongs(&head.author));
@@ -212,6 +221,14 @@ fn check_epoch(
     epoch: &EpochChange,
     leaving: &[DeviceId],
 ) -> Result<(), ControlError> {
+    check_epoch_for(state, epoch, &state.recipients(leaving))
+}
+
+pub(super) fn check_epoch_for(
+    state: &ControlState,
+    epoch: &EpochChange,
+    recipients: &BTreeSet<SealingPublic>,
+) -> Result<(), ControlError> {
     let current = state.epoch().id.n;
     if Some(epoch.n) != current.checked_add(1) {
         return Err(ControlError::Epoch { found: epoch.n, current });
@@ -219,10 +236,13 @@ fn check_epoch(
     if epoch.previous.len() > PREVIOUS_BYTES_MAX {
         return Err(ControlError::Wraps);
     }
-    check_wraps(&epoch.wraps, &state.recipients(leaving))
+    check_wraps(&epoch.wraps, recipients)
 }
 
-fn check_wraps(wraps: &[Wrap], expected: &BTreeSet<SealingPublic>) -> Result<(), ControlError> {
+pub(super) fn check_wraps(
+    wraps: &[Wrap],
+    expected: &BTreeSet<SealingPublic>,
+) -> Result<(), ControlError> {
     let recipients: BTreeSet<_> = wraps.iter().map(|wrap| wrap.recipient).gather();
     let bounded = wraps.iter().all(|wrap| wrap.bytes.len() <= Wrap::BYTES_MAX);
     if recipients == *expected && recipients.len() == wraps.len() && bounded {
@@ -267,7 +287,7 @@ fn voter_rule(
         let known = state.device(&device).filter(|one| one.is_live() && !one.dormant);
         let known = known.filter(|_| !leaving.contains(&device));
         let certificate = &known.ok_or(VoterRule::NotLive { device })?.certificate;
-        if !certificate.may(Capability::Sequencer) {
+        if !state.may(&device, Capability::Sequencer) {
             return Err(VoterRule::NotSequencer { device });
         }
         let kind = certificate.body().kind;

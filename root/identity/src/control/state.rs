@@ -2,6 +2,7 @@
 
 use super::body::{AddDevice, Adopt, ControlBody, EpochChange, LogHead, RevokeReason};
 use super::record::ControlRecord;
+use super::space::SpaceState;
 use crate::{
     Author, Capability, ChainPosition, DeviceCertificate, DeviceId, EpochId, Genesis, IdentityId,
     SealingPublic, SigningPublic, Wrap,
@@ -119,6 +120,7 @@ pub struct ControlState {
     pub(super) devices: BTreeMap<DeviceId, Device>,
     pub(super) epochs: Vec<Arc<Epoch>>,
     pub(super) adopted: BTreeMap<IdentityId, Arc<Adopted>>,
+    pub(super) space: Option<Arc<SpaceState>>,
 }
 
 impl ControlState {
@@ -151,6 +153,7 @@ impl ControlState {
             devices: [(genesis.device().device(), first)].gather(),
             epochs: vec![Arc::new(epoch)],
             adopted: BTreeMap::new(),
+            space: SpaceState::founded(genesis).map(Arc::new),
         }
     }
 
@@ -228,6 +231,9 @@ impl ControlState {
     /// Whether the device is live and may do this.
     #[must_use]
     pub fn may(&self, id: &DeviceId, capability: Capability) -> bool {
+        if let Some(role) = self.role_of(id) {
+            return role.grants(capability);
+        }
         self.device(id).is_some_and(|one| one.is_live() && one.certificate.may(capability))
     }
 
@@ -258,7 +264,7 @@ impl ControlState {
     }
 
     /// To whom the next epoch must be wrapped when `without` leave: to every live sealing key and
-    /// the recovery key.
+    /// the recovery key, or in a space the member, rescue and invite keys.
     #[must_use]
     pub fn recipients(&self, without: &[DeviceId]) -> BTreeSet<SealingPublic> {
         self.devices
@@ -266,7 +272,8 @@ impl ControlState {
             .filter(|(_, device)| device.is_live())
             .filter(|(id, _)| !without.contains(id) || planted(Bug::RemovedGetsKeys))
             .filter_map(|(_, device)| device.certificate.body().sealing)
-            .chain([self.recovery_seal])
+            .chain((!self.is_space()).then_some(self.recovery_seal))
+            .chain(self.space().into_iter().flat_map(SpaceState::recipients))
             .gather()
     }
 
@@ -275,6 +282,7 @@ impl ControlState {
     pub fn signatures_needed(&self, body: &ControlBody) -> usize {
         let is_admin = |id: &DeviceId| self.may(id, Capability::Admin);
         let guarded = match body {
+            _ if self.is_space() => false,
             ControlBody::AddDevice(AddDevice { certificate, .. }) => {
                 let id = certificate.device();
                 is_admin(&id) != certificate.may(Capability::Admin)
@@ -289,6 +297,9 @@ impl ControlState {
     /// What the signatures of a record count here: admin devices one each, the kit above them all.
     #[must_use]
     pub fn weight(&self, record: &ControlRecord) -> u32 {
+        if let Some(weight) = self.space_weight(record) {
+            return weight;
+        }
         record.signatures().iter().fold(0, |sum, signed| match &signed.by {
             Author::Device(id) => sum + u32::from(self.may(id, Capability::Admin)),
             Author::Recovery | Author::Root => sum + KIT_WEIGHT,
@@ -314,6 +325,7 @@ impl ControlState {
                 self.revoke(revoke.device, &revoke.last, revoke.reason, cid);
             }
             ControlBody::RotateEpoch(_) => {}
+            ControlBody::Space(change) => self.apply_space(change, record),
             ControlBody::ChangeVoters(change) => {
                 self.generation = change.generation;
                 self.voters.clone_from(&change.voters);
@@ -341,9 +353,10 @@ impl ControlState {
         if let Some(epoch) = record.body().epoch() {
             self.begin(epoch, cid);
         }
+        self.refresh_space(record.body());
     }
 
-    fn add(&mut self, add: &AddDevice, record: &ControlRecord, cid: Cid) {
+    pub(super) fn add(&mut self, add: &AddDevice, record: &ControlRecord, cid: Cid) {
         let certificate = Arc::new(add.certificate.clone());
         let admitted = Admission {
             record: cid,
@@ -360,7 +373,13 @@ impl ControlState {
         }
     }
 
-    fn revoke(&mut self, id: DeviceId, last: &[LogHead], reason: RevokeReason, record: Cid) {
+    pub(super) fn revoke(
+        &mut self,
+        id: DeviceId,
+        last: &[LogHead],
+        reason: RevokeReason,
+        record: Cid,
+    ) {
         if let Some(device) = self.devices.get_mut(&id) {
             device.dormant = false;
             device.revoked = Some(Arc::new(Revoked { record, last: last.to_vec(), reason }));

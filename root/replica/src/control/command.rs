@@ -7,13 +7,14 @@ use crate::input::{Effect, Tick, Ticket};
 use crate::keys::ReplicaKeys;
 use crate::order::reform::ReformPlan;
 use crate::replica::Replica;
+use crate::sharing::command::SpaceCommand;
 use crate::stage::Staged;
 use rhizome_block::{Cid, Gather};
 use rhizome_cluster::VoterPolicy;
 use rhizome_identity::{
     Acceptance, AddDevice, Adopt, Author, Capability, CertificateBody, ControlBody, ControlError,
     ControlRecord, DeviceCertificate, DeviceId, DeviceKind, Dormant, EpochChange, EpochId,
-    RecoveryKit, RevokeDevice, Signature,
+    RecoveryKit, RevokeDevice, SealingPublic, Signature,
 };
 use rhizome_log::EventError;
 use rhizome_seal::EpochSecret;
@@ -70,6 +71,8 @@ pub enum Command {
     Reform(ReformPlan),
     /// Graft another identity of this person onto this one, with all its logs.
     Adopt(Box<Adopt>),
+    /// Change the members, invites or voter of a space.
+    Space(SpaceCommand),
     /// Count a device as absent for long, or as back: it does not vote, and nobody waits for what
     /// it has not seen or sealed. A removed device is given up that way
     /// ([`Replica::holding_up`]).
@@ -114,6 +117,9 @@ pub enum CommandError {
     /// This device holds no keys.
     #[error("cannot write: this device only stores encrypted data and has no keys")]
     NoKeys,
+    /// This device belongs to a reader of a space.
+    #[error("cannot write: this member has the reader role in the space")]
+    ReadOnly,
     /// The keys that count are of a change that this device was not there for.
     #[error(
         "this device does not have the current keys yet; connect another device or use the \
@@ -272,6 +278,10 @@ impl Replica {
                 self.may_decide(access)?;
                 self.renamed(tick, device, &name)?
             }
+            Command::Space(command) => {
+                self.check_log_complete(access)?;
+                self.space_body(tick, command)?
+            }
             Command::Rotate => {
                 self.may_decide(access)?;
                 Some(ControlBody::RotateEpoch(self.epoch_change(tick, &[])?))
@@ -286,10 +296,15 @@ impl Replica {
 
     /// Whether this device may say something new of the identity: it administers, and knows all
     /// that was decided before.
-    fn may_decide(&self, access: &Access<'_, '_>) -> Result<(), CommandError> {
+    pub(crate) fn may_decide(&self, access: &Access<'_, '_>) -> Result<(), CommandError> {
         if !self.control.state().may(&self.device(), Capability::Admin) {
             return Err(CommandError::NoAdmin);
         }
+        self.check_log_complete(access)
+    }
+
+    /// Checks that this device holds and understands every committed control record.
+    fn check_log_complete(&self, access: &Access<'_, '_>) -> Result<(), CommandError> {
         if self.is_overtaken(access).map_err(|error| unreadable(&error))? {
             return Err(CommandError::Outdated);
         }
@@ -444,8 +459,18 @@ impl Replica {
         without: &[DeviceId],
         along: &[(EpochId, EpochSecret)],
     ) -> Result<EpochChange, CommandError> {
+        self.epoch_change_for(kit, tick, self.control.state().recipients(without), along)
+    }
+
+    /// A key rotation for explicit recipients.
+    pub(crate) fn epoch_change_for(
+        &self,
+        kit: Option<&RecoveryKit>,
+        tick: Tick,
+        recipients: BTreeSet<SealingPublic>,
+        along: &[(EpochId, EpochSecret)],
+    ) -> Result<EpochChange, CommandError> {
         let state = self.control.state();
-        let recipients = state.recipients(without);
         let (current, along) = match (self.current(kit), self.before_a_lie(kit)) {
             // What was before it would be found nowhere else: no chain leads there.
             (Err(CommandError::NewerKeys), Some(known)) => (known.1.clone(), vec![known]),

@@ -107,7 +107,7 @@ impl Replica {
 }
 
 /// The devices that a record removes.
-pub(super) fn removed_by(record: &ControlRecord) -> Vec<DeviceId> {
+pub(crate) fn removed_by(record: &ControlRecord) -> Vec<DeviceId> {
     match record.body() {
         ControlBody::RevokeDevice(revoke) => vec![revoke.device],
         ControlBody::Reform(reform) => reform.revoked.iter().map(|one| one.device).gather(),

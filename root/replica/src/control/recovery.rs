@@ -117,6 +117,7 @@ impl Replica {
     /// Whether the secret of an epoch that lost is not known here, nor found by who belongs.
     pub(crate) fn is_closed(&self, epoch: &EpochId) -> bool {
         self.keys.can_read()
+            && !self.control.state().is_space()
             && !self.keys.has_epoch(epoch)
             && !self.keys.finds(self.control.state(), epoch)
     }

@@ -16,6 +16,7 @@ use crate::control::lost_removal::removed_by;
 use crate::input::{Effect, Tick};
 use crate::replica::Replica;
 use crate::rows::{self, space};
+use crate::sharing::reissue::is_unsettled;
 use rhizome_block::{Cid, Gather, SharedSort};
 use rhizome_identity::{
     AddDevice, Author, Capability, CertificateBody, ControlBody, ControlRecord, DeviceId, EpochId,
@@ -48,6 +49,11 @@ impl Reissues {
         self.records.values()
     }
 
+    /// Stops tracking a record.
+    pub(crate) fn forget(&mut self, record: &ControlRecord) {
+        self.records.remove(&(record.height(), record.cid()));
+    }
+
     /// How many records wait.
     pub(crate) fn len(&self) -> usize {
         self.records.len()
@@ -59,7 +65,11 @@ impl Replica {
     /// the quorum.
     pub(crate) fn note_reissues(&mut self, records: impl IntoIterator<Item = ControlRecord>) {
         let me = Author::Device(self.device());
-        for record in records {
+        // Settled records must not crowd out new ones in a long-lived space.
+        let state = self.control.state();
+        let matters = |record: &ControlRecord| !state.is_space() || is_unsettled(state, record);
+        self.reissues.records.retain(|_, record| matters(record));
+        for record in records.into_iter().filter(matters) {
             let room = if record.author() == me { REISSUES_MAX } else { REISSUES_MAX / 2 };
             if self.reissues.records.len() < room {
                 self.reissues.records.insert((record.height(), record.cid()), record);
@@ -329,7 +339,7 @@ impl Replica {
         state.device(&newcomer).is_none() && !is_removed && state.may(&author, Capability::Admin)
     }
 
-    fn removed_again(
+    pub(crate) fn removed_again(
         &self,
         tick: Tick,
         Removal { device, last }: &Removal,
@@ -340,7 +350,7 @@ impl Replica {
         Some(ControlBody::RevokeDevice(RevokeDevice { device, last, epoch, reason }))
     }
 
-    fn admitted_again(&self, tick: Tick, add: &AddDevice) -> Option<ControlBody> {
+    pub(crate) fn admitted_again(&self, tick: Tick, add: &AddDevice) -> Option<ControlBody> {
         let state = self.control.state();
         let (device, said) = (add.certificate.device(), add.certificate.body());
         let name = self.keys.open_name(&said.name_sealed).unwrap_or_default();
@@ -370,6 +380,10 @@ impl Replica {
 
     /// Epochs of branches that lost, whose secrets the next epoch takes along.
     pub(crate) fn lost_epochs(&self) -> Vec<EpochId> {
+        if self.control.state().is_space() {
+            // A space carries them in separate records, which its host can check.
+            return Vec::new();
+        }
         let lost = self.reissues.records.values().filter_map(lost_epoch);
         lost.filter(|epoch| self.is_lost(epoch)).take(EPOCHS_ALONG_MAX).collect()
     }

@@ -165,6 +165,9 @@ impl Replica {
     ) -> Option<ControlBody> {
         let state = self.control.state();
         full.extend(unheard.iter().filter(|host| !state.voters().contains(host)));
+        if state.is_space() {
+            return self.plan_space_voter(present, &full);
+        }
         let candidate = |(device, one): (DeviceId, &Device)| Candidate {
             device,
             kind: one.certificate.body().kind,
@@ -205,7 +208,7 @@ impl Replica {
     }
 
     /// Only the present voters can commit a change of voters, and one change at a time is enough.
-    fn may_change_voters(
+    pub(crate) fn may_change_voters(
         &self,
         current: &BTreeSet<DeviceId>,
         present: &BTreeSet<DeviceId>,

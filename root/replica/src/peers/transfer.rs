@@ -200,7 +200,7 @@ impl Replica {
     ) -> Result<(), ReplicaError> {
         let (log, first) = (run.log, run.first);
         let held = self.held(&log);
-        if !self.may_keep(&log, run.signature.head.seq) {
+        if !self.may_keep(&log, run.signature.head.seq) || self.space_refuses(&from, &run) {
             self.retry_after_control.insert(from);
             effects.push(Effect::Send(from, Message::Refused { log, held }));
             return Ok(());

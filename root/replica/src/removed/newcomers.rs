@@ -13,6 +13,7 @@
 
 use crate::input::{Effect, Tick};
 use crate::replica::Replica;
+use crate::sharing::reissue::is_unsettled;
 use rhizome_block::{Cid, Gather};
 use rhizome_identity::{
     AddDevice, Author, Capability, CertificateBody, ControlBody, ControlRecord, ControlState,
@@ -34,7 +35,7 @@ pub(crate) struct UnauthorizedNewcomers {
 fn let_in<'a>(state: &ControlState, record: &'a ControlRecord) -> Option<&'a AddDevice> {
     let Author::Device(author) = record.author() else { return None };
     let is_powerless = state.device(&author).is_some() && !state.may(&author, Capability::Admin);
-    newcomer(state, record).filter(|_| is_powerless)
+    newcomer(state, record).filter(|_| is_powerless && !state.is_space())
 }
 
 /// The device that a record would let in, if it is unknown where the record does not count.
@@ -53,7 +54,7 @@ fn is_let_in_to_remove(state: &ControlState, device: &Device) -> bool {
 impl Replica {
     /// A record that lost holds where it stands: others may need it to settle who it let in.
     pub(crate) fn note_lost(&mut self, record: &ControlRecord) {
-        if newcomer(self.control.state(), record).is_some() {
+        if self.knows_newcomers([record]) {
             self.tell_of_lost();
         }
     }
@@ -144,11 +145,14 @@ impl Replica {
     }
 
     /// Whether one of these records let somebody in who is unknown now: its author says it again,
-    /// or, where that is lost or removed, another admin, who may never have seen it.
+    /// or, where that is lost or removed, another admin, who may never have seen it. In a space,
+    /// the same applies to every unsettled record.
     pub(crate) fn knows_newcomers<'a>(
         &self,
         lost: impl IntoIterator<Item = &'a ControlRecord>,
     ) -> bool {
-        lost.into_iter().any(|record| newcomer(self.control.state(), record).is_some())
+        let state = self.control.state();
+        lost.into_iter()
+            .any(|record| newcomer(state, record).is_some() || is_unsettled(state, record))
     }
 }

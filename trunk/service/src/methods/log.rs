@@ -283,6 +283,7 @@ fn control_summary(facts: &Facts, body: &ControlBody) -> String {
             format!("voters changed to {}", names.join(", "))
         }
         ControlBody::SetPolicy(_) => "policy changed".to_owned(),
+        ControlBody::Space(_) => "members, invites or keys of the space changed".to_owned(),
         ControlBody::Adopt(_) => "an identity was merged in".to_owned(),
         ControlBody::Dormant(_) => "a device was marked as away or back".to_owned(),
         ControlBody::Reform(_) => "the cluster was reformed".to_owned(),

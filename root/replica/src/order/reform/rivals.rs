@@ -15,9 +15,7 @@ use crate::stage::Staged;
 use rhizome_block::planted::{Bug, planted};
 use rhizome_block::{Block, Cid, SharedSort};
 use rhizome_cluster::EntryBody;
-use rhizome_identity::{
-    Author, ControlBody, ControlLog, ControlRecord, DeviceId, WAITING_BYTES_MAX,
-};
+use rhizome_identity::{Author, ControlLog, ControlRecord, DeviceId, WAITING_BYTES_MAX};
 use serde_bytes::ByteBuf;
 use std::collections::BTreeMap;
 
@@ -96,10 +94,8 @@ impl Reforms {
 
 /// The author, or who let it in on this path: a thief can make up as many admins as it likes there.
 fn sponsor(author: Author, path: &[ControlRecord]) -> Author {
-    path.iter().rev().fold(author, |author, record| match record.body() {
-        ControlBody::AddDevice(add) if Author::Device(add.certificate.device()) == author => {
-            record.author()
-        }
+    path.iter().rev().fold(author, |author, record| match author {
+        Author::Device(device) if record.admits(&device) => record.author(),
         _ => author,
     })
 }
@@ -179,7 +175,10 @@ impl Replica {
             }
             self.note_reissues([record.clone()]);
             self.note_lost(&record);
-            if as_reform(&record).is_none() || !self.may_overrule(access, fork, &path)? {
+            if as_reform(&record).is_none()
+                || !self.is_reform_by_owner(state, &path)
+                || !self.may_overrule(access, fork, &path)?
+            {
                 continue;
             }
             let entered = log.chain_from(fork + 1).first().map(|record| record.cid());
@@ -284,7 +283,7 @@ impl Replica {
         let by_kit = record.signatures().iter().any(|signed| signed.by == Author::Recovery);
         let judged = if by_kit { std::slice::from_ref(record) } else { path };
         let mut signatures = judged.iter().flat_map(ControlRecord::signatures);
-        if signatures.any(|signed| removed(&signed.by)) {
+        if !state.is_space() && signatures.any(|signed| removed(&signed.by)) {
             tracing::warn!(reform = %record.cid(), "refused a reform from a removed device");
             return Ok(false);
         }

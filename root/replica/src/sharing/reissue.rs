@@ -1,0 +1,156 @@
+//! Restores the effect of a space's records that lost a fork.
+//!
+//! An owner's device reissues its own records at once. The device on duty also reissues requests
+//! and other owners' records, because their authors may be offline or gone.
+
+use crate::control::lost_removal::removed_by;
+use crate::control::reissue::lost_epoch;
+use crate::{CommandError, Replica, RevokeReason, SpaceCommand, Tick};
+use rhizome_identity::{
+    Author, ControlBody, ControlRecord, ControlState, DeviceId, EpochId, Invite, Removal,
+    SpaceChange, SpaceRule,
+};
+
+/// How many more epochs than it has begun a space carries for removed devices. A former owner can
+/// sign any number of losing rotations.
+const CARRIED_SURPLUS_MAX: usize = 64;
+
+/// Whether a space still has to reissue a losing record or carry its epoch.
+pub(crate) fn is_unsettled(state: &ControlState, record: &ControlRecord) -> bool {
+    is_owed(state, record) || uncarried_epoch(state, record).is_some()
+}
+
+fn uncarried_epoch(state: &ControlState, record: &ControlRecord) -> Option<EpochId> {
+    let has_quota = state.space()?.carried().len() < state.epochs().len() + CARRIED_SURPLUS_MAX;
+    let is_live = matches!(record.author(), Author::Device(author) if state.is_live(&author));
+    let epoch = match record.body() {
+        ControlBody::Space(SpaceChange::Carry { epoch, .. }) => Some(*epoch),
+        _ => lost_epoch(record),
+    };
+    epoch.filter(|epoch| (is_live || has_quota) && !state.publishes(epoch))
+}
+
+/// Whether a record's change is not in effect, and its signer is still entitled to make it.
+fn is_owed(state: &ControlState, record: &ControlRecord) -> bool {
+    matches!(record.author(), Author::Device(author) if may_reissue(state, record, &author))
+}
+
+/// Whether a record's change is not in effect, and `device` is entitled to make it. Members and
+/// invites that are unknown here may be restored by an earlier record of the same branch.
+fn may_reissue(state: &ControlState, record: &ControlRecord, device: &DeviceId) -> bool {
+    let Some(space) = state.space() else { return false };
+    match record.body() {
+        ControlBody::Space(SpaceChange::Request(request)) => {
+            let key = space.check_key(&request.key(), 0);
+            !space.has_applied(request) && matches!(key, Ok(()) | Err(SpaceRule::UnknownKey))
+        }
+        _ if !state.is_custodian(device) => false,
+        ControlBody::Space(SpaceChange::Invite { key, .. }) => space.invite(&key.signing).is_none(),
+        ControlBody::Space(SpaceChange::CloseInvite { key }) => {
+            space.invite(key).is_none_or(Invite::is_open)
+        }
+        ControlBody::Space(SpaceChange::SetRole { member, serial, .. }) => {
+            state.outranks(device, member)
+                && space.member(member).is_none_or(|it| !it.removed && it.role_serial < *serial)
+        }
+        ControlBody::Space(SpaceChange::Remove { member, .. }) => {
+            state.outranks(device, member) && space.member(member).is_none_or(|it| !it.removed)
+        }
+        ControlBody::AddDevice(add) => state.device(&add.certificate.device()).is_none(),
+        _ => {
+            let mut live = removed_by(record);
+            live.retain(|target| state.device(target).is_none_or(|known| known.revoked.is_none()));
+            !live.is_empty() && live.iter().all(|id| id != device && state.may_revoke(device, id))
+        }
+    }
+}
+
+impl Replica {
+    pub(super) fn reissue_space_records(&mut self, tick: Tick, is_on_duty: bool) {
+        for record in self.losing_records_to_handle(is_on_duty) {
+            // A reform's removals take one record each.
+            while is_owed(self.control.state(), &record)
+                && may_reissue(self.control.state(), &record, &self.device())
+            {
+                if !self.append_record(tick, &|this, tick| this.reissued_body(tick, &record)) {
+                    if uncarried_epoch(self.control.state(), &record).is_none() {
+                        self.reissues.forget(&record);
+                    }
+                    break;
+                }
+            }
+            if !is_unsettled(self.control.state(), &record) {
+                self.reissues.forget(&record);
+            }
+        }
+    }
+
+    /// Publishes the epochs of losing branches, once no key that they excluded can decrypt them.
+    pub(super) fn carry_lost_epochs(&mut self, tick: Tick, is_on_duty: bool) {
+        let state = self.control.state();
+        let awaits_removal = |record: &ControlRecord| {
+            let is_back = match record.body() {
+                ControlBody::Space(SpaceChange::Remove { member, .. }) => {
+                    state.member_of(&member.0).is_some()
+                }
+                ControlBody::Space(SpaceChange::Request(request)) => request.device().is_none(),
+                _ => removed_by(record).iter().any(|device| state.role_of(device).is_some()),
+            };
+            is_back && is_owed(state, record)
+        };
+        if self.is_rotation_due() || self.reissues.records().any(awaits_removal) {
+            return;
+        }
+        for record in self.losing_records_to_handle(is_on_duty) {
+            let epoch = uncarried_epoch(self.control.state(), &record);
+            if let Some(epoch) = epoch.filter(|epoch| self.keys.has_epoch(epoch)) {
+                self.append_record(tick, &|this, tick| this.carry(tick, epoch));
+            }
+        }
+    }
+
+    fn carry(&self, tick: Tick, epoch: EpochId) -> Result<ControlBody, CommandError> {
+        let secret = self.keys.seal_carried(&self.current(None)?, &epoch, &tick.entropy);
+        let secret = secret.ok_or(CommandError::NoKeys)?;
+        Ok(ControlBody::Space(SpaceChange::Carry { epoch, secret }))
+    }
+
+    fn losing_records_to_handle(&self, is_on_duty: bool) -> Vec<ControlRecord> {
+        self.reissues
+            .records()
+            .filter(|record| is_on_duty || self.is_own(record))
+            .cloned()
+            .collect()
+    }
+
+    fn reissued_body(&self, tick: Tick, lost: &ControlRecord) -> Result<ControlBody, CommandError> {
+        let state = self.control.state();
+        let mut body = lost.body().clone();
+        if let ControlBody::Space(
+            SpaceChange::Remove { member, last, .. } | SpaceChange::SetRole { member, last, .. },
+        ) = &mut body
+        {
+            // A device's enrollment may have lost too.
+            last.retain(|head| state.member_of(&head.author) == Some(*member));
+        }
+        let body = match body {
+            ControlBody::Space(SpaceChange::Invite { key, role, uses, expires_ms, .. }) => {
+                self.space_body(tick, SpaceCommand::Invite { key, role, uses, expires_ms })?
+            }
+            ControlBody::Space(SpaceChange::Remove { member, last, .. }) => {
+                Some(ControlBody::Space(self.member_removal(tick, member, last)?))
+            }
+            ControlBody::AddDevice(add) => self.admitted_again(tick, &add),
+            ControlBody::RevokeDevice(revoke) => {
+                let removal = Removal { device: revoke.device, last: revoke.last };
+                self.removed_again(tick, &removal, revoke.reason)
+            }
+            ControlBody::Reform(reform) => {
+                let next = reform.revoked.iter().find(|removal| state.is_live(&removal.device));
+                next.and_then(|removal| self.removed_again(tick, removal, RevokeReason::Lost))
+            }
+            body => Some(body),
+        };
+        Ok(body.ok_or(SpaceRule::Unchanged)?)
+    }
+}
