@@ -121,6 +121,7 @@ impl Replica {
         let mut am_removed = false;
         for bytes in records.into_iter().take(CONTROL_RECORDS_MAX) {
             match self.hear_record(&bytes) {
+                Heard::Record(record) if self.is_retired_fork(&from, &record) => {}
                 Heard::Record(record) => {
                     am_removed |= removes(&record, &self.device());
                     let Err(error) = self.stage_control(*record, Some(from)) else { continue };

@@ -86,6 +86,14 @@ impl Replica {
         set: PinSet,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
+        if !self.may_author_set(&self.device(), set.purpose) {
+            let refused = match set.purpose {
+                PinPurpose::Attachment => crate::CommandError::ReadOnly,
+                _ => rhizome_identity::SpaceRule::NotOwner.into(),
+            };
+            effects.push(Effect::Rejected(ticket, refused));
+            return Ok(());
+        }
         if !is_whole(access, &set)? {
             effects.push(Effect::Rejected(ticket, crate::CommandError::BlocksDropped));
             return Ok(());
@@ -204,6 +212,10 @@ impl Replica {
         let manifest = match Manifest::read(bytes) {
             // A cloud peer makes no sets.
             Ok(manifest) if self.is_keyless(&manifest.author) => return Ok(()),
+            Ok(manifest) if self.space_refuses_set(&device, &manifest) => {
+                self.retry_after_control.insert(device);
+                return Ok(());
+            }
             Ok(manifest) if state.device(&manifest.author).is_some() => manifest,
             Ok(manifest) if holds_keys(&device) => manifest,
             Ok(_) => {

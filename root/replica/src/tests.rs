@@ -20,6 +20,7 @@ mod reissue;
 mod removed;
 mod repair;
 mod seal;
+mod sharing;
 mod support;
 mod thief;
 pub(crate) mod world;

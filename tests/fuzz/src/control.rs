@@ -18,7 +18,7 @@ pub fn run(bytes: &[u8]) -> u32 {
     let records = decode::<Vec<ByteBuf>>(bytes).unwrap_or_else(|_| vec![bytes.to_vec().into()]);
     let read: Vec<ControlRecord> =
         records.iter().take(RECORDS_MAX).filter_map(|bytes| record(bytes)).collect();
-    genesis(bytes) + certificate(bytes) + kit(bytes) + placed(&read)
+    genesis(bytes) + certificate(bytes) + kit(bytes) + placed(&read) + crate::membership::run(bytes)
 }
 
 fn record(bytes: &[u8]) -> Option<ControlRecord> {

@@ -15,6 +15,7 @@ pub mod event;
 mod family;
 pub mod import;
 pub mod link;
+mod membership;
 pub mod raft;
 pub mod seeds;
 pub mod session;

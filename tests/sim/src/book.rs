@@ -83,9 +83,9 @@ impl Book {
     ///
     /// If it refused a write although it belongs and has keys.
     pub fn refuse(&mut self, ticket: Ticket, why: &CommandError) {
-        use CommandError::{NoKeys, NotAdmitted, Removed};
+        use CommandError::{NoKeys, NotAdmitted, ReadOnly, Removed};
         if let Some(promise) = self.promises.get_mut(&ticket.0) {
-            let may = matches!(why, NoKeys | NotAdmitted | Removed);
+            let may = matches!(why, NoKeys | NotAdmitted | ReadOnly | Removed);
             assert!(may, "write {} was refused: {why:?}", ticket.0);
             promise.fate = Fate::Refused;
         }

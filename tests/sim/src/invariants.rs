@@ -30,6 +30,7 @@ use rhizome_identity::DeviceId;
 use rhizome_replica::{Message, OrderCommand};
 use std::collections::BTreeSet;
 
+pub(crate) use agreement::check as agreed;
 pub use links::check as links_suffice;
 pub use order::check as one_order;
 pub use revoked::newest as newest_keys;

@@ -23,6 +23,7 @@ pub mod put_back;
 pub mod registers;
 pub mod report;
 pub mod rot;
+mod spaces;
 pub mod story;
 pub mod sweep;
 pub mod unsteady;
@@ -45,6 +46,9 @@ pub const ACTS: u64 = 260;
 /// The same, where histories of operations are to become long.
 const REGISTER_ACTS: u64 = 1_000;
 
+/// The same for spaces, whose runs also contain scripted membership changes.
+const SPACE_ACTS: u64 = 100;
+
 /// Runs the world of one seed to its end and returns what was done, and a hash over it.
 ///
 /// # Panics
@@ -58,7 +62,11 @@ pub fn run(seed: u64, kind: Kind) -> (Counts, blake3::Hash) {
 /// How many acts a world of that kind has unless somebody says otherwise.
 #[must_use]
 pub const fn acts(kind: Kind) -> u64 {
-    if matches!(kind, Kind::Registers) { REGISTER_ACTS } else { ACTS }
+    match kind {
+        Kind::Registers => REGISTER_ACTS,
+        Kind::Spaces => SPACE_ACTS,
+        _ => ACTS,
+    }
 }
 
 /// The same with so many acts.
@@ -72,8 +80,12 @@ pub fn run_acts(seed: u64, kind: Kind, acts: u64) -> (Counts, blake3::Hash) {
     let first = kinds[usize::try_from(seed % 3).unwrap_or(0)];
     let mut world = World::new(seed, first);
     world.kind = kind;
-    story::suffer(&mut world, acts);
-    story::heal(&mut world);
+    if kind == Kind::Spaces {
+        spaces::run(&mut world, acts);
+    } else {
+        story::suffer(&mut world, acts);
+        story::heal(&mut world);
+    }
     story::seal(&mut world);
     invariants::check(&world);
     registers::check(&world);

@@ -82,6 +82,9 @@ struct Worlds {
     /// Check that transactions on registers are linearizable.
     #[arg(long)]
     registers: bool,
+    /// Members join and are removed from a space, which a thief and a former owner attack.
+    #[arg(long)]
+    spaces: bool,
     /// Run each attack script for each seed and print the results.
     #[arg(long)]
     hostile: bool,
@@ -100,6 +103,7 @@ impl Worlds {
             (self.overtaken, Kind::Overtaken),
             (self.copied, Kind::Copied),
             (self.registers, Kind::Registers),
+            (self.spaces, Kind::Spaces),
         ];
         kinds.into_iter().find(|(is, _)| *is).map_or(Kind::Plain, |(_, kind)| kind)
     }

@@ -53,11 +53,13 @@ pub enum Kind {
     Copied,
     /// As [`Kind::Plain`], and devices read and write registers through the order.
     Registers,
+    /// Several people share a space.
+    Spaces,
 }
 
 impl Kind {
     /// All of them.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::Plain,
         Self::Contested,
         Self::Lost,
@@ -69,6 +71,7 @@ impl Kind {
         Self::Overtaken,
         Self::Copied,
         Self::Registers,
+        Self::Spaces,
     ];
 
     /// What it is called on the command line and in `seeds.txt`.
@@ -86,6 +89,7 @@ impl Kind {
             Self::Overtaken => "overtaken",
             Self::Copied => "copied",
             Self::Registers => "registers",
+            Self::Spaces => "spaces",
         }
     }
 
@@ -174,6 +178,7 @@ fn draw(world: &mut World) -> Act {
     let possible = |act: &Act| match act {
         Act::Remove => kind == Kind::Contested,
         Act::Lose | Act::Find | Act::Reform => kind == Kind::Lost,
+        Act::Link | Act::PlanVoters => kind != Kind::Spaces,
         Act::Join => kind == Kind::Joined,
         Act::Checkpoint | Act::Prune | Act::Season | Act::Away => kind.prunes(),
         Act::Rot | Act::Check => kind.rots(),
@@ -196,6 +201,11 @@ fn draw(world: &mut World) -> Act {
 /// The phase of faults: `acts` things happen, and in between whatever is on its way arrives.
 pub fn suffer(world: &mut World, acts: u64) {
     found(world);
+    perform_random(world, acts);
+}
+
+/// Performs random actions, and checks the invariants after each.
+pub(crate) fn perform_random(world: &mut World, acts: u64) {
     for done in 1..=acts {
         if world.counts.operations >= registers::OPERATIONS {
             break;
@@ -422,7 +432,7 @@ fn break_disk(world: &mut World) {
 }
 
 /// Somebody looks after a device: it is on, its disk has room, and nothing fails any more.
-fn tend(world: &mut World, at: usize) {
+pub(crate) fn tend(world: &mut World, at: usize) {
     if world.gone.contains(&world.devices[at].id()) {
         return;
     }
@@ -514,7 +524,7 @@ pub fn heal(world: &mut World) {
     while world.now_ms < until {
         if world.kind == Kind::Lost {
             lost::mend(world, round);
-        } else {
+        } else if world.kind != Kind::Spaces {
             lost::replace_removed_voters(world, round);
         }
         put_back::mend(world, round);
@@ -573,7 +583,7 @@ pub fn seal(world: &mut World) {
     pass(world, world.now_ms + HEALING_MS);
 }
 
-fn give_up_all(world: &mut World) {
+pub(crate) fn give_up_all(world: &mut World) {
     for (a, b) in world.network.silent_pairs() {
         world.network.cut(world.now_ms, &mut world.dice, a, b);
     }

@@ -95,7 +95,7 @@ pub struct World {
     trace: blake3::Hasher,
     /// Whether to tell what happens on standard error.
     tell: bool,
-    genesis: Genesis,
+    pub(crate) genesis: Genesis,
     kit: RecoveryKit,
     commands: u64,
     rejected: Option<String>,
@@ -152,7 +152,7 @@ impl World {
         world
     }
 
-    fn add(&mut self, keys: DeviceKeys, kind: DeviceKind) -> usize {
+    pub(crate) fn add(&mut self, keys: DeviceKeys, kind: DeviceKind) -> usize {
         let day = 24 * 60 * 60 * 1000;
         let skew =
             i64::try_from(self.dice.below(2 * day)).unwrap_or(0) - i64::try_from(day).unwrap_or(0);

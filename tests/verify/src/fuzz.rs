@@ -14,7 +14,7 @@ use std::process::Command;
 /// Each target with the folders of stored formats that it begins from, besides its corpus.
 const TARGETS: &[(&str, &[&str])] = &[
     ("event", &["root/log"]),
-    ("control", &["root/identity"]),
+    ("control", &["root/identity", "root/replica"]),
     ("session", &["root/replica", "root/net"]),
     ("raft", &["root/raft", "root/cluster"]),
     ("snapshot", &["root/block", "root/replica", "root/seal"]),

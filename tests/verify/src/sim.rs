@@ -35,6 +35,7 @@ const WORLDS: &[Worlds] = &[
     Worlds { flag: Some("--restored"), daily: 1, long: 1_000, harder: 1 },
     Worlds { flag: Some("--overtaken"), daily: 1, long: 1_000, harder: 0 },
     Worlds { flag: Some("--copied"), daily: 1, long: 1_000, harder: 0 },
+    Worlds { flag: Some("--spaces"), daily: 6, long: 1_000, harder: 0 },
     Worlds { flag: Some("--registers"), daily: 1, long: 1_000, harder: 0 },
     Worlds { flag: Some("--hostile"), daily: 1, long: 60, harder: 0 },
     Worlds { flag: Some("--voters"), daily: 1, long: 5_000, harder: 0 },

@@ -86,11 +86,17 @@ impl Replica {
         certificate: Certificate,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
-        let holds_keys =
-            self.control.state().device(&from).is_some_and(|one| one.is_live() && one.holds_keys());
+        if self.is_untrusted_member(&from) {
+            // Only owners vouch for a space's checkpoints.
+            return Ok(());
+        }
+        let is_custodian = self.control.state().is_custodian(&from);
         let read = Base::read(base).ok().zip(Manifest::read(manifest).ok());
         let Some((base, list)) = read.filter(|(base, list)| {
-            holds_keys && base.seen == certificate.seen && list.purpose == PinPurpose::Snapshot
+            is_custodian
+                && self.may_author_set(&list.author, list.purpose)
+                && base.seen == certificate.seen
+                && list.purpose == PinPurpose::Snapshot
         }) else {
             effects.push(Effect::Close(from, CloseReason::Misbehaved));
             return Ok(());

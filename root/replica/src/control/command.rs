@@ -159,7 +159,7 @@ pub enum CommandError {
         source: Arc<EventError>,
     },
     /// The rules of the control log forbid it.
-    #[error("cannot change the identity")]
+    #[error("{}", control_message(source))]
     Control {
         /// Which rule.
         source: Arc<ControlError>,
@@ -498,6 +498,13 @@ enum Change {
     Record(Box<ControlBody>),
     Signed(Box<ControlRecord>),
     Nothing,
+}
+
+fn control_message(source: &ControlError) -> &'static str {
+    match source {
+        ControlError::Space { .. } => "the space refused the change",
+        _ => "cannot change the identity",
+    }
 }
 
 fn unreadable(error: &ReplicaError) -> CommandError {

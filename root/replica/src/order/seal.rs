@@ -15,7 +15,7 @@ use crate::replica::Replica;
 use crate::rows::{self, space};
 use crate::stage::Staged;
 use rhizome_block::{Block, CborError, Cid, Codec, Gather, decode, encode, kind, peek_version};
-use rhizome_identity::{Device, DeviceId, Signature, SigningKeys, verify};
+use rhizome_identity::{DeviceId, Signature, SigningKeys, verify};
 use rhizome_log::ChainPosition;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
@@ -198,11 +198,6 @@ impl Seals {
     }
 }
 
-/// Whether a device's word counts: it holds keys, belongs, and is not away for long.
-fn counts(device: &Device) -> bool {
-    device.is_live() && !device.dormant && device.holds_keys()
-}
-
 impl Replica {
     /// Asks this device to seal the next place at which everything it holds has taken effect.
     pub(crate) fn want_seal(&mut self) {
@@ -233,7 +228,7 @@ impl Replica {
     /// Whether a word of this device for a place would count, and be news.
     fn may_seal(&self, seen: &ChainPosition) -> bool {
         let me = self.device();
-        self.control.committed_state().device(&me).is_some_and(counts)
+        self.control.committed_state().attests(&me)
             && self.keys.can_read()
             && self.keys.fixed_secret().is_some()
             && !self.folds_otherwise()
@@ -305,7 +300,7 @@ impl Replica {
 
     /// Whether the word of a device counts, by the newest control record here.
     pub(super) fn has_voice(&self, device: &DeviceId) -> bool {
-        self.control.state().device(device).is_some_and(counts)
+        self.control.state().attests(device)
     }
 
     /// Shows a peer that just said hello what is sealed.
@@ -403,7 +398,7 @@ impl Replica {
     /// Whose word counts.
     fn voices(&self) -> BTreeSet<DeviceId> {
         let devices = self.control.committed_state().devices();
-        devices.filter(|(_, one)| counts(one)).map(|(id, _)| id).gather()
+        devices.map(|(id, _)| id).filter(|id| self.control.committed_state().attests(id)).gather()
     }
 
     /// What most of those who count said of a place.

@@ -1,7 +1,7 @@
 //! Checks that protect a space from its own members. They always pass in an identity.
 
-use crate::Replica;
 use crate::replica::Role;
+use crate::{Manifest, PinPurpose, Replica};
 use rhizome_identity::{
     Author, ControlBody, ControlRecord, ControlState, DeviceId, Member, RequestBody, SpaceChange,
 };
@@ -38,6 +38,21 @@ impl Replica {
             || run.stretches.iter().any(|stretch| !state.publishes(&stretch.epoch))
     }
 
+    /// Whether the role of a device allows it to create sets with this purpose.
+    pub(crate) fn may_author_set(&self, author: &DeviceId, purpose: PinPurpose) -> bool {
+        let state = self.control.state();
+        !state.is_space()
+            || state.was_custodian(author)
+            || purpose == PinPurpose::Attachment && state.is_author(author)
+    }
+
+    /// Whether to ignore an offered set. A removed device can still sign manifests, so only a host
+    /// or an owner may relay those.
+    pub(crate) fn space_refuses_set(&self, from: &DeviceId, manifest: &Manifest) -> bool {
+        !self.may_author_set(&manifest.author, manifest.purpose)
+            || self.is_untrusted_member(from) && !self.control.state().is_live(&manifest.author)
+    }
+
     /// Whether `log` is new and its member may start no more logs. Owners have no quota.
     pub(crate) fn exceeds_log_quota(&self, log: &LogId) -> bool {
         let state = self.control.state();
@@ -48,6 +63,24 @@ impl Replica {
         let logs = self.logs.keys().filter(|log| state.member_of(&log.author) == member);
         logs.clone().count() >= MEMBER_LOGS_TOTAL_MAX
             || logs.filter(|log| state.is_live(&log.author)).count() >= MEMBER_LOGS_MAX
+    }
+
+    /// Whether to ignore a peer's record because the tentative chain retires its author.
+    ///
+    /// A new device holds the whole log as tentative at first, and a former owner's reform would win
+    /// there. If the voter did commit such a record, a host or an owner delivers it.
+    pub(crate) fn is_retired_fork(&self, from: &DeviceId, record: &ControlRecord) -> bool {
+        let state = self.control.state();
+        let Author::Device(author) = record.author() else { return false };
+        let is_retired = |state: &ControlState| {
+            state.space().is_some_and(|space| {
+                let member = state.member_of(&author).and_then(|id| space.member(&id));
+                space.is_retired(&author)
+                    || member.is_some_and(|it| it.role_serial > 0 && !it.is_owner())
+            })
+        };
+        let is_trusted = state.is_live(from) && !self.is_untrusted_member(from);
+        !is_trusted && is_retired(state) && !is_retired(self.control.committed_state())
     }
 
     /// Whether the reform that ends `path` comes from a current owner, without the help of a key

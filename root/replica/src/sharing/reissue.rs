@@ -67,7 +67,10 @@ fn may_reissue(state: &ControlState, record: &ControlRecord, device: &DeviceId) 
 
 impl Replica {
     pub(super) fn reissue_space_records(&mut self, tick: Tick, is_on_duty: bool) {
-        for record in self.losing_records_to_handle(is_on_duty) {
+        // Its own records may build on others' records of the same branch.
+        let is_due = |record| self.is_own(record) && is_owed(self.control.state(), record);
+        let handles_all = is_on_duty || self.reissues.records().any(is_due);
+        for record in self.losing_records_to_handle(handles_all) {
             // A reform's removals take one record each.
             while is_owed(self.control.state(), &record)
                 && may_reissue(self.control.state(), &record, &self.device())
@@ -115,12 +118,8 @@ impl Replica {
         Ok(ControlBody::Space(SpaceChange::Carry { epoch, secret }))
     }
 
-    fn losing_records_to_handle(&self, is_on_duty: bool) -> Vec<ControlRecord> {
-        self.reissues
-            .records()
-            .filter(|record| is_on_duty || self.is_own(record))
-            .cloned()
-            .collect()
+    fn losing_records_to_handle(&self, all: bool) -> Vec<ControlRecord> {
+        self.reissues.records().filter(|record| all || self.is_own(record)).cloned().collect()
     }
 
     fn reissued_body(&self, tick: Tick, lost: &ControlRecord) -> Result<ControlBody, CommandError> {

@@ -132,7 +132,7 @@ fn device_keys(n: u8) -> DeviceKeys {
     DeviceKeys::from_bytes(&bytes)
 }
 
-fn node(genesis: &Genesis, keys: DeviceKeys, kind: DeviceKind) -> Node {
+pub fn node(genesis: &Genesis, keys: DeviceKeys, kind: DeviceKind) -> Node {
     let (index, shelf) = (MemoryIndex::default(), Shelf::default());
     let replica = open(genesis, &keys, kind, &index, &shelf);
     let (delivered, log) = (Vec::new(), Vec::new());

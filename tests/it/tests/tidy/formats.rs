@@ -53,6 +53,7 @@ const FORMATS: &[(&str, &str, &str)] = &[
     ("seal-call", "seal.md", "root/replica/fixtures/seal-call-v3.cbor"),
     ("schema", "schema.md", "trunk/schema/fixtures/schema-v1.cbor"),
     ("support", "support.md", "root/replica/fixtures/support-v4.cbor"),
+    ("space-request", "space.md", "root/replica/fixtures/space-request-v1.cbor"),
     ("tree", "tree.md", "root/block/fixtures/tree-node-v1.cbor"),
 ];
 

@@ -4,7 +4,7 @@
 
 use super::agreement;
 use crate::world::World;
-use rhizome_identity::DeviceId;
+use rhizome_identity::{DeviceId, Role};
 use std::collections::BTreeSet;
 
 pub fn check(world: &World) {
@@ -17,7 +17,9 @@ pub fn check(world: &World) {
             "who is here did not seal: {status:?}\n{}",
             agreement::describe(world)
         );
-        let voices = replica.control().committed_state().devices();
+        let state = replica.control().committed_state();
+        let voices =
+            state.devices().filter(|(id, _)| state.role_of(id).is_none_or(|it| it == Role::Owner));
         let counts = voices.filter(|(_, one)| one.is_live() && !one.dormant && one.holds_keys());
         let majority = status.missing.len() * 2 < counts.count();
         let sealed = status.sealed.is_some_and(|(seen, _)| seen == at);

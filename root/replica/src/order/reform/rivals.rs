@@ -166,6 +166,15 @@ impl Replica {
                 self.reforms.losing.remove(&record.cid());
                 continue;
             };
+            let (entered, kept) = (log.cid_at(fork + 1), self.control.cid_at(fork + 1));
+            let overrules = as_reform(&record).is_some()
+                && self.is_reform_by_owner(state, &path)
+                && self.may_overrule(access, fork, &path)?;
+            if state.is_space() && as_reform(&record).is_some() && entered != kept && !overrules {
+                // If it were stored and relayed, it would win on devices that are catching up.
+                self.reforms.losing.remove(&record.cid());
+                continue;
+            }
             if brings_secrets(&record) {
                 self.keys.hold(state);
             }
@@ -175,14 +184,9 @@ impl Replica {
             }
             self.note_reissues([record.clone()]);
             self.note_lost(&record);
-            if as_reform(&record).is_none()
-                || !self.is_reform_by_owner(state, &path)
-                || !self.may_overrule(access, fork, &path)?
-            {
+            if !overrules {
                 continue;
             }
-            let entered = log.chain_from(fork + 1).first().map(|record| record.cid());
-            let kept = self.control.chain_from(fork + 1).first().map(|record| record.cid());
             if entered != kept && !self.can_follow(&log) {
                 self.note_overruled(&record);
             } else if entered != kept {
