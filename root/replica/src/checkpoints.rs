@@ -6,6 +6,7 @@
 //! - `base_parts`: a base that exceeds one block
 //! - `bootstrap`: beginning at somebody else's, for a device that is new or was away for long
 //! - `follow`: dropping history because a peer has
+//! - `hand_out`: starting from one that a host serves
 //! - `log_tail`: fingerprints of the last events of each log
 //! - `older_peers`: a flat manifest for a peer that cannot read trees
 //! - `overruled`: a reform that goes on from before one
@@ -17,6 +18,7 @@ pub(crate) mod base;
 pub(crate) mod base_parts;
 pub(crate) mod bootstrap;
 pub(crate) mod follow;
+pub(crate) mod hand_out;
 pub(crate) mod log_tail;
 pub(crate) mod older_peers;
 pub(crate) mod overruled;

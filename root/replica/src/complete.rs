@@ -53,7 +53,7 @@ impl Replica {
         self.write_rows(access);
         effects.append(&mut news.done);
         if !news.arrived.is_empty() {
-            effects.push(Effect::Arrived(news.arrived));
+            effects.push(Effect::Arrived(std::mem::take(&mut news.arrived)));
         }
         if news.control || self.may_begin() {
             self.control_changed(effects);
@@ -66,6 +66,7 @@ impl Replica {
         }
         self.tell_peers(access, &news.moved, before, control, effects)?;
         self.tell_kept(access, &news.kept, effects)?;
+        self.sync_releases(access, &news, effects)?;
         if news.mended || news.control {
             self.begin_again(access, effects)?;
         }
@@ -142,6 +143,7 @@ impl Replica {
                 let outcome = crate::control::command::Outcome::Pinned { manifest };
                 news.done.extend(ticket.map(|ticket| Effect::Done(ticket, outcome)));
             }
+            Staged::Release(block) => news.released |= self.note_release(access, block),
             Staged::Fork(log, bytes) => access.index.put(rows::forked_key(&log), bytes),
             Staged::Seal { bytes } => {
                 if self.note_seal(access, bytes.clone()) {
@@ -393,6 +395,8 @@ pub(crate) struct News {
     pub seals: Vec<Vec<u8>>,
     /// Control records of a later version.
     pub newer_records: Vec<Vec<u8>>,
+    /// Whether a new release was stored.
+    pub released: bool,
     /// Something is repaired.
     pub mended: bool,
     /// Logs with events that were damaged.

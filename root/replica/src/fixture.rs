@@ -72,6 +72,11 @@ fn messages() -> Vec<(&'static str, Message)> {
     let control = ControlHead { height: 2, record: cid(b"record") };
     let pins = vec![cid(b"manifest")];
     let (base, manifest) = (bytes(&base().block().bytes), bytes(b"manifest"));
+    let checkpoint = Message::Checkpoint {
+        manifest: bytes(b"manifest"),
+        certificate: certificate.clone(),
+        required: true,
+    };
     let begin = Message::Begin { base, manifest, certificate: certificate.clone() };
     vec![
         (
@@ -108,6 +113,10 @@ fn messages() -> Vec<(&'static str, Message)> {
         ("copies", Message::Copies { blocks: vec![(cid(b"block"), bytes(b"block"))] }),
         ("seals", Message::Seals { seals: vec![bytes(b"seal")] }),
         ("begin", begin),
+        ("checkpoint", checkpoint),
+        ("releases", Message::Releases { ids: vec![cid(b"release")] }),
+        ("want-releases", Message::WantReleases { ids: vec![cid(b"release")] }),
+        ("release", Message::Release { block: bytes(b"release") }),
         ("kept", Message::Kept { pins }),
         ("reach", Message::Reach { devices: vec![keys().device_id()], order: 7 }),
     ]
@@ -222,6 +231,26 @@ fn a_manifest_of_version_1_reads_back_signed() {
         let read = Manifest::read(&bytes).unwrap();
         assert_eq!((read.purpose, read.blocks, read.seen), (purpose, blocks, SEEN));
         assert_eq!(read.author, keys().device_id());
+    }
+}
+
+#[test]
+fn a_release_of_version_1_reads_back_and_no_byte_of_it_can_be_changed() {
+    let certificate = rhizome_cluster::Sequencer::new(SEEN, SEEN.g).certify(&keys());
+    let release = crate::Release {
+        checkpoint: cid(b"checkpoint"),
+        seen: SEEN,
+        sets: vec![cid(b"attachment")],
+        forgets: true,
+        base: Some((base().blinded(), certificate)),
+    };
+    let good = stored("release-v1.cbor", &release.clone().sign(&keys()).bytes);
+    assert_eq!(peek_kind(&good), Some("release"));
+    assert_eq!(crate::Release::read(&good).unwrap(), (release, keys().device_id()));
+    for at in 0..good.len() {
+        let mut bytes = good.clone();
+        bytes[at] ^= 1;
+        assert!(crate::Release::read(&bytes).is_err(), "byte {at}");
     }
 }
 

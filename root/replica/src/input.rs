@@ -99,6 +99,8 @@ pub enum Input {
     /// The state at a place that [`crate::Replica::begin_seal`] named, unless the driver could not
     /// derive it.
     Seal(ChainPosition, Option<[u8; 32]>),
+    /// Ends a [pause](crate::Replica::is_paused_for_seal) of the order.
+    Resume,
     /// The layer above wants blocks that are not here.
     Want(Vec<Cid>),
     /// Ask a connected device for blocks that are here, to see whether it has them, too.

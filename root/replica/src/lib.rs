@@ -13,6 +13,7 @@
 //! - `peers/`: what is said to other devices, and what is sent to which
 //! - `pins/`: sets of blocks that are kept together: attachments, snapshots
 //! - `checkpoints/`: beginning at a checkpoint, and dropping the history below it
+//! - `collection/`: releasing and deleting attachments, checkpoints and hosted history
 //! - `removed/`: what becomes of the events of removed devices
 //! - `equivocation/`: devices that signed two things for one place, and the proof
 //! - `sharing/`: spaces, whose devices belong to several people
@@ -25,6 +26,7 @@
 
 mod access;
 mod checkpoints;
+mod collection;
 mod complete;
 mod control;
 mod damage;
@@ -53,6 +55,9 @@ pub use access::{Access, ReplicaError};
 pub use checkpoints::base::{Base, BaseKind, BaseLog};
 pub use checkpoints::bootstrap::{JournalBase, JournalStart};
 pub use checkpoints::prune::{Keep, PruneObstacle, Pruned, is_pruned, outlasts_prune};
+pub use collection::exchange::released_sets;
+pub use collection::garbage::{Garbage, ReleaseObstacle, ReleaseStatus};
+pub use collection::release::{RELEASE_BASE_BYTES_MAX, RELEASE_SETS_MAX, Release, ReleaseError};
 pub use complete::{APP_BYTES_MAX, is_app_name};
 pub use control::command::{Command, CommandError, Outcome, RevokeReason};
 pub use control::genesis::{FOLD_VERSION, Founding, found};

@@ -80,6 +80,7 @@ impl Replica {
             wanted: BTreeSet::new(),
             fetching: BTreeMap::new(),
             journal_start: None,
+            releases: crate::collection::exchange::Releases::open(access.index)?,
             prunes_with_peers: false,
             recent: BTreeMap::new(),
             reissues: crate::control::reissue::Reissues::default(),

@@ -5,10 +5,12 @@
 //! - `seal`: what trusted devices say the state is at one place of the order
 //! - `seal_call`: how they agree on that place while it moves on
 //! - `intermittent`: devices that lose their vote too often to get it back
+//! - `late_seal`: how a device that was offline attests that place
 //! - `reform`: how the order goes on when its voters are lost for good
 //! - `voters`: who votes, and which part this device takes
 
 mod intermittent;
+mod late_seal;
 pub(crate) mod reform;
 pub(crate) mod seal;
 pub(crate) mod seal_call;
@@ -442,7 +444,7 @@ impl Replica {
             else {
                 break;
             };
-            if self.folds_otherwise() {
+            if self.folds_otherwise() || self.pauses_for_seal() {
                 break;
             }
             if !self.may_apply(access, &row.body, effects)? {

@@ -227,6 +227,15 @@ impl Replica {
             Message::Begin { base, manifest, certificate } => {
                 self.begin_said(access, device, &base, &manifest, certificate, effects)
             }
+            Message::Checkpoint { manifest, certificate, required } => {
+                self.take_checkpoint(access, device, (&manifest, certificate), required, effects)
+            }
+            Message::Releases { ids } => self.request_releases(access, device, &ids, effects),
+            Message::WantReleases { ids } => self.send_releases(access, device, &ids, effects),
+            Message::Release { block } => {
+                self.take_release(device, &block, effects);
+                Ok(())
+            }
             Message::Kept { pins } => self.peer_kept(access, device, pins, effects),
             Message::Reach { devices, order } => {
                 self.reach_said(device, devices, order, effects);
@@ -529,6 +538,9 @@ impl Replica {
         for device in live.collect::<Vec<DeviceId>>() {
             effects.push(Effect::Send(device, Message::Kept { pins: kept.to_vec() }));
             self.offer(access, device, kept, effects)?;
+            if self.is_stranded(&device) {
+                self.hand_out(access, device, effects)?;
+            }
         }
         Ok(())
     }

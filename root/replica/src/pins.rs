@@ -237,6 +237,10 @@ impl Replica {
             effects.push(Effect::Send(device, Message::Kept { pins: vec![block.cid] }));
             return Ok(());
         }
+        // An older build would wait for an acknowledgement forever.
+        if self.is_released(&block.cid) && self.supports(&device, crate::Feature::Release) {
+            return Ok(());
+        }
         if self.keys.can_read() && manifest.purpose == PinPurpose::Snapshot {
             return Ok(());
         }

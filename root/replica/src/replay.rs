@@ -126,6 +126,9 @@ impl Replica {
                     self.note(access, staged, location, location, &mut news)?;
                 }
             }
+            Some("release") => {
+                self.note_release(access, Block { cid, bytes: bytes.to_vec() });
+            }
             Some("seal") => {
                 let staged = Staged::Seal { bytes: bytes.to_vec() };
                 self.note(access, staged, location, location, &mut news)?;

@@ -138,6 +138,8 @@ pub struct Replica {
     pub(crate) recent: BTreeMap<(LogId, u64), Event>,
     /// Where this replica is to begin, until it does.
     pub(crate) journal_start: Option<crate::checkpoints::bootstrap::JournalStart>,
+    /// The data that admins have released for deletion.
+    pub(crate) releases: crate::collection::exchange::Releases,
     /// Whether it drops the history that a peer has dropped.
     pub(crate) prunes_with_peers: bool,
     /// What this device decided on a branch that lost, and may have to say again.
@@ -243,6 +245,7 @@ impl Replica {
             Input::NoRoom => self.note_no_room(&mut effects),
             Input::EndRepair => self.end_repair(access, &mut effects)?,
             Input::Seal(seen, state) => self.seal_state(seen, state),
+            Input::Resume => self.resume_order(access, &mut effects)?,
             Input::Want(cids) => self.want(access, cids, &mut effects)?,
             Input::Audit(device, cids) => self.audit(device, cids, &mut effects),
             Input::Flush => self.flush(tick, access, &mut effects)?,

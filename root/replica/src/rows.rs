@@ -58,6 +58,8 @@ pub mod space {
     pub const NEWER_RECORD: u8 = 0x1a;
     /// Where something signed lies that nothing leads to, because of damage before it.
     pub const BEHIND_GAP: u8 = 0x1b;
+    /// A signed release.
+    pub const RELEASE: u8 = 0x1e;
 }
 
 /// Second bytes of keys in [`space::ORDER`]. The state of the order itself has none.

@@ -77,6 +77,8 @@ pub(crate) enum Staged {
         /// Its bytes.
         bytes: Vec<u8>,
     },
+    /// A signed release.
+    Release(Block),
     /// What proves that a log was forked, and its bytes.
     Fork(LogId, Vec<u8>),
     /// A good copy of something whose row is here; the last block of it.

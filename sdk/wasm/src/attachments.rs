@@ -9,7 +9,7 @@ mod upload;
 use crate::replica::{Clock, Replica, refused};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, Cid};
-use rhizome_engine::{EngineError, Work};
+use rhizome_engine::{EngineError, Rescuer, Work};
 use rhizome_replica::{Effect, Input, PinPurpose, PinSet, ReplicaError, Ticket};
 use rhizome_request::api_error;
 
@@ -18,6 +18,7 @@ use rhizome_request::api_error;
 pub(crate) struct Transfers {
     pub(crate) downloads: download::Downloads,
     uploads: Vec<upload::Upload>,
+    rescuer: Rescuer,
 }
 
 /// An attachment in the journal.
@@ -33,8 +34,10 @@ impl Replica {
     }
 
     pub(crate) fn stored_attachments(&self) -> Result<Vec<Stored>, ApiError> {
-        let sets = self.look(rhizome_replica::Replica::pins).map_err(unreadable)?.into_values();
-        let sets = sets.filter(|(manifest, _)| manifest.purpose == PinPurpose::Attachment);
+        let mut sets = self.look(rhizome_replica::Replica::pins).map_err(unreadable)?;
+        sets.retain(|cid, _| !self.engine.replica().is_released(cid));
+        let sets =
+            sets.into_values().filter(|(manifest, _)| manifest.purpose == PinPurpose::Attachment);
         Ok(sets
             .map(|(set, holders)| Stored {
                 blocks: set.blocks,
@@ -58,6 +61,19 @@ impl Replica {
         self.submit(clock, |ticket| {
             Input::Pin(ticket, PinSet::attachment(stored.blocks, Vec::new()))
         })
+    }
+
+    /// Pins the released uploads that this device still refers to, so that they replicate again.
+    pub(crate) fn rescue_attachments(&mut self, clock: &mut Clock<'_>) -> Result<(), ApiError> {
+        let mut rescuer = std::mem::take(&mut self.transfers.rescuer);
+        let sets =
+            self.look(|replica, access| rescuer.scan(replica, access)).map_err(unreadable)?;
+        // Pinning scans again, and must not find the same sets.
+        self.transfers.rescuer = rescuer;
+        let pin = |set| self.submit(clock, |ticket| Input::Pin(ticket, set));
+        sets.into_iter()
+            .try_for_each(pin)
+            .inspect_err(|_| self.transfers.rescuer = Rescuer::default())
     }
 
     fn stored_block(&self, cid: &Cid) -> Result<Option<Vec<u8>>, ApiError> {

@@ -36,7 +36,7 @@ impl Replica {
         };
         let (needed, bytes) = (needed.map(|why| why.to_string()), self.stored_bytes());
         let freed_bytes = before.saturating_sub(bytes);
-        Ok(PruneAnswer { freed_bytes, bytes, needed, waiting_for: Vec::new() })
+        Ok(PruneAnswer { freed_bytes, bytes, needed, ..PruneAnswer::default() })
     }
 
     /// Has the journal begin where the order stands now, or says why not.

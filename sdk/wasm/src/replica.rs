@@ -236,6 +236,9 @@ impl Replica {
                 self.watches.tell(here, &done.changes)?;
                 // What was asked for is done; if this fails, the next piece of work tries again.
                 self.is_doubtful = self.settle_history(clock, &done.effects).is_err();
+                if !self.is_doubtful {
+                    let _ = self.rescue_attachments(clock);
+                }
                 Ok(done)
             }
             Err(error) => {

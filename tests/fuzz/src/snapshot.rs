@@ -35,7 +35,14 @@ const VALUE_BYTES_MAX: u64 = 64 << 20;
 /// How many doors the bytes pass.
 pub fn run(bytes: &[u8]) -> u32 {
     let blocks = decode::<Vec<ByteBuf>>(bytes).unwrap_or_else(|_| vec![bytes.to_vec().into()]);
-    node(bytes) + base(bytes) + manifest(bytes) + sealed(bytes) + tree(&blocks) + prolly(&blocks)
+    let release = u32::from(rhizome_replica::Release::read(bytes).is_ok());
+    release
+        + node(bytes)
+        + base(bytes)
+        + manifest(bytes)
+        + sealed(bytes)
+        + tree(&blocks)
+        + prolly(&blocks)
 }
 
 fn node(bytes: &[u8]) -> u32 {

@@ -7,7 +7,7 @@ use crate::dice::Dice;
 use rhizome_block::{Block, Cid};
 use rhizome_engine::{
     BlockFilter, BlockVisitor, Done, Engine, EngineError, Journal, JournalError, PruneHooks,
-    Rewrite, Work, forget,
+    Rewrite, Sweep, Work, forget,
 };
 use rhizome_identity::{DeviceId, DeviceKeys, DeviceKind, Genesis};
 use rhizome_log::{
@@ -243,9 +243,18 @@ impl Device {
         let store = self.store.clone().expect("a device that is on has a store");
         let (journal, hooks) = (SimJournal(&store), PruneHooks::default());
         let pruned = engine.prune(&self.index, &journal, journal_start, hooks);
-        if pruned.expect("memory answers").is_err() {
-            return false;
-        }
+        pruned.expect("memory answers").map(|_| self.rebuild(&store)).is_ok()
+    }
+
+    /// Deletes released data. Returns whether the journal was rewritten.
+    pub fn collect(&mut self, sweep: &Sweep) -> bool {
+        let engine = self.engine.as_ref().expect("only a device that is on collects");
+        let store = self.store.clone().expect("a device that is on has a store");
+        let swept = engine.collect(&self.index, &SimJournal(&store), sweep, PruneHooks::default());
+        swept.expect("memory answers").and_then(Result::ok).map(|_| self.rebuild(&store)).is_some()
+    }
+
+    fn rebuild(&mut self, store: &Store) {
         forget(&self.index).expect("memory takes rows");
         let store = store.renewed();
         let engine = folded(&self.genesis, &self.keys, self.kind, &store, &self.index);
@@ -253,7 +262,6 @@ impl Device {
             Some(rewound(engine, &self.genesis, &self.keys, self.kind, &store, &self.index));
         self.store = Some(store);
         self.peers.clear();
-        true
     }
 
     /// Looks at the replica and its rows.

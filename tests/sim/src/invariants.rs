@@ -5,6 +5,7 @@
 //! the story ([`acted`]). What is promised of a healed world is asked at its end ([`check`]).
 
 mod agreement;
+pub(crate) mod attachments;
 mod bounds;
 mod causes;
 mod ciphertext;
@@ -101,6 +102,7 @@ pub fn check(world: &World) {
     generation::check(world);
     effect::check(world);
     promises::check(world);
+    attachments::check(world);
     once::check(world);
     edits::check(world);
     revoked::check(world);

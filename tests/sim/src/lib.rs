@@ -8,6 +8,7 @@
 
 pub mod book;
 pub mod busy;
+pub mod collect;
 pub mod device;
 pub mod dice;
 pub mod group;
@@ -85,6 +86,9 @@ pub fn run_acts(seed: u64, kind: Kind, acts: u64) -> (Counts, blake3::Hash) {
     } else {
         story::suffer(&mut world, acts);
         story::heal(&mut world);
+    }
+    if kind == Kind::Collected {
+        collect::finish(&mut world);
     }
     story::seal(&mut world);
     invariants::check(&world);

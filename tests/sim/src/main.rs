@@ -64,6 +64,9 @@ struct Worlds {
     /// Devices prune history, and others start from a checkpoint.
     #[arg(long)]
     pruned: bool,
+    /// Like --pruned, with attachments and garbage collection.
+    #[arg(long)]
+    collected: bool,
     /// Disks corrupt data, and devices repair it.
     #[arg(long)]
     damaged: bool,
@@ -97,6 +100,7 @@ impl Worlds {
             (self.lost, Kind::Lost),
             (self.joined, Kind::Joined),
             (self.pruned, Kind::Pruned),
+            (self.collected, Kind::Collected),
             (self.damaged, Kind::Damaged),
             (self.worn, Kind::Worn),
             (self.restored, Kind::Restored),

@@ -33,7 +33,7 @@ pub fn checkpoint(world: &mut World) {
     }
 }
 
-fn checkpoint_of(world: &mut World, at: usize) {
+pub(crate) fn checkpoint_of(world: &mut World, at: usize) {
     let device = &world.devices[at];
     let cut = device.look(|replica, access| Cut::of(replica, access, device.index())).flatten();
     let Some(cut) = cut else { return };

@@ -50,6 +50,12 @@ pub struct Counts {
     pub prunes: u64,
     /// Times a device began at a checkpoint of somebody else.
     pub returns: u64,
+    /// Releases signed.
+    pub releases: u64,
+    /// Copies of attachments deleted.
+    pub collected: u64,
+    /// Released attachments that were pinned again.
+    pub rescues: u64,
     /// Entries in the order.
     pub entries: u64,
     /// Operations on registers that came to an end.
@@ -92,6 +98,9 @@ impl AddAssign for Counts {
         self.checkpoints += other.checkpoints;
         self.prunes += other.prunes;
         self.returns += other.returns;
+        self.releases += other.releases;
+        self.collected += other.collected;
+        self.rescues += other.rescues;
         self.entries += other.entries;
         self.operations += other.operations;
         self.refused_operations += other.refused_operations;
@@ -125,6 +134,9 @@ impl fmt::Display for Counts {
             "checkpoints     {:>10}  {prunes} prunes, {returns} bootstraps",
             self.checkpoints
         )?;
+        if let Self { releases: releases @ 1.., collected, rescues, .. } = self {
+            writeln!(f, "releases        {releases:>10}  {collected} deleted, {rescues} rescued")?;
+        }
         writeln!(f, "network faults  {:>10}", self.cuts)?;
         writeln!(f, "crashes         {:>10}  {} with index loss", self.crashes, self.index_losses)?;
         writeln!(

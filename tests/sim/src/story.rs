@@ -1,5 +1,6 @@
 //! What happens in a run: first everything that can go wrong, then healing.
 
+use crate::collect;
 use crate::device::{Device, IndexLoss};
 use crate::invariants;
 use crate::join;
@@ -41,6 +42,8 @@ pub enum Kind {
     Joined,
     /// As [`Kind::Plain`], and devices drop the history that a checkpoint stands for.
     Pruned,
+    /// As [`Kind::Pruned`], with attachments, releases and garbage collection.
+    Collected,
     /// As [`Kind::Plain`], and what disks keep goes bad.
     Damaged,
     /// As [`Kind::Pruned`] and [`Kind::Damaged`] at once.
@@ -59,7 +62,7 @@ pub enum Kind {
 
 impl Kind {
     /// All of them.
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 13] = [
         Self::Plain,
         Self::Contested,
         Self::Lost,
@@ -70,6 +73,7 @@ impl Kind {
         Self::Restored,
         Self::Overtaken,
         Self::Copied,
+        Self::Collected,
         Self::Registers,
         Self::Spaces,
     ];
@@ -83,6 +87,7 @@ impl Kind {
             Self::Lost => "lost",
             Self::Joined => "joined",
             Self::Pruned => "pruned",
+            Self::Collected => "collected",
             Self::Damaged => "damaged",
             Self::Worn => "worn",
             Self::Restored => "restored",
@@ -96,7 +101,7 @@ impl Kind {
     /// Whether devices drop history.
     #[must_use]
     pub const fn prunes(self) -> bool {
-        matches!(self, Self::Pruned | Self::Worn | Self::Overtaken | Self::Copied)
+        matches!(self, Self::Pruned | Self::Collected | Self::Worn | Self::Overtaken | Self::Copied)
     }
 
     /// Whether disks go bad.
@@ -136,6 +141,9 @@ enum Act {
     Prune,
     Season,
     Away,
+    Attach,
+    Release,
+    Sweep,
     Rot,
     Check,
     Tend,
@@ -166,6 +174,9 @@ const ACTS: &[(u64, Act)] = &[
     (20, Act::Prune),
     (25, Act::Season),
     (10, Act::Away),
+    (300, Act::Attach),
+    (40, Act::Release),
+    (100, Act::Sweep),
     (30, Act::Rot),
     (20, Act::Check),
     (20, Act::Tend),
@@ -181,6 +192,7 @@ fn draw(world: &mut World) -> Act {
         Act::Link | Act::PlanVoters => kind != Kind::Spaces,
         Act::Join => kind == Kind::Joined,
         Act::Checkpoint | Act::Prune | Act::Season | Act::Away => kind.prunes(),
+        Act::Attach | Act::Release | Act::Sweep => kind == Kind::Collected,
         Act::Rot | Act::Check => kind.rots(),
         Act::Tend => kind == Kind::Registers,
         Act::Copy | Act::PutBack => matches!(kind, Kind::Restored | Kind::Overtaken | Kind::Copied),
@@ -306,6 +318,9 @@ fn perform(world: &mut World, act: Act) {
         Act::Prune => prune::prune(world),
         Act::Season => prune::season(world),
         Act::Away => prune::away(world),
+        Act::Attach => collect::attach(world),
+        Act::Release => collect::release(world),
+        Act::Sweep => collect::sweep(world),
         Act::Rot => rot::rot(world),
         Act::Check => {
             if let Some(at) = any(world) {

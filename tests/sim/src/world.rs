@@ -73,6 +73,8 @@ pub struct World {
     pub network: Network,
     /// The voters.
     pub groups: Groups,
+    /// The attachments that devices have stored.
+    pub attachments: crate::collect::Attachments,
     /// Every promise.
     pub book: Book,
     /// How many steps there were when the last act began.
@@ -132,6 +134,7 @@ impl World {
             admitters: BTreeMap::new(),
             network: Network::default(),
             groups: Groups::default(),
+            attachments: crate::collect::Attachments::default(),
             book: Book::default(),
             steps_before: 0,
             registers: Registers::default(),
@@ -358,12 +361,17 @@ impl World {
         let begun = self.devices[at].begin(journal_start);
         self.note("begins", format!("{at} at {}: {begun}", journal_start.seen.i).as_bytes());
         if begun {
-            let id = self.devices[at].id();
-            self.network.forget(self.now_ms, &mut self.dice, id);
-            self.groups.leave(id);
-            self.step(at, vec![Input::Opened]);
+            self.reconnect(at);
         }
         begun
+    }
+
+    /// Ends the connections of a device whose journal was rewritten, and starts its new engine.
+    pub fn reconnect(&mut self, at: usize) {
+        let id = self.devices[at].id();
+        self.network.forget(self.now_ms, &mut self.dice, id);
+        self.groups.leave(id);
+        self.step(at, vec![Input::Opened]);
     }
 
     fn say(&mut self, at: usize, to: DeviceId, message: Message) {

@@ -30,6 +30,7 @@ const WORLDS: &[Worlds] = &[
     Worlds { flag: Some("--lost"), daily: 1, long: 1_000, harder: 1 },
     Worlds { flag: Some("--joined"), daily: 1, long: 1_000, harder: 1 },
     Worlds { flag: Some("--pruned"), daily: 1, long: 1_000, harder: 1 },
+    Worlds { flag: Some("--collected"), daily: 2, long: 1_000, harder: 1 },
     Worlds { flag: Some("--damaged"), daily: 1, long: 1_000, harder: 1 },
     Worlds { flag: Some("--worn"), daily: 1, long: 1_000, harder: 1 },
     Worlds { flag: Some("--restored"), daily: 1, long: 1_000, harder: 1 },

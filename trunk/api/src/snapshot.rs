@@ -125,8 +125,8 @@ pub struct ExportAnswer {
 /// Deletes this device's history older than a checkpoint.
 #[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
 pub struct PruneRequest {
-    /// Prune even if no other copy of the history exists. Earlier document versions are then lost
-    /// permanently.
+    /// Permanently deletes earlier document versions and the attachments that only they refer to,
+    /// also on cloud peers.
     #[serde(default)]
     pub forget: bool,
 }
@@ -144,4 +144,10 @@ pub struct PruneAnswer {
     /// Devices that must sync first.
     #[serde(default)]
     pub waiting_for: Vec<String>,
+    /// Whether cloud peers and other devices were allowed to delete the forgotten data, too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub released: bool,
+    /// The reason, if `forget` was set but attachments and the cloud peers' history were kept.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unreleased: Option<String>,
 }

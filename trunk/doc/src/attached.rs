@@ -57,7 +57,7 @@ impl Documents {
 }
 
 /// The references in what a mutation writes.
-fn referred_to(mutation: &Mutation) -> Vec<BlobRef> {
+pub(crate) fn referred_to(mutation: &Mutation) -> Vec<BlobRef> {
     let mut found = Vec::new();
     let mut look = |value: &Value| BlobRef::gather(value, &mut found);
     let ops = match &mutation.op {

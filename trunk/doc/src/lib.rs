@@ -42,6 +42,7 @@ mod mutation;
 mod plan;
 mod query;
 mod record;
+mod references;
 mod refold;
 mod refused;
 mod resolve_conflict;
@@ -76,6 +77,7 @@ pub use mutation::{
 pub use plan::{Plan, Step};
 pub use query::{Cursor, Direction, Query, QueryError};
 pub use record::{CONFLICTS_MAX, Conflict, Record, Why};
+pub use references::References;
 pub use refused::REFUSED_KEY;
 pub use run_query::{AnswerError, FOOTPRINT_MIN};
 pub use scope::Scope;

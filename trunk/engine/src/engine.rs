@@ -213,15 +213,20 @@ impl Engine {
         work: Vec<Work>,
     ) -> Result<Done, EngineError> {
         let mut done = self.batch_without_seal(tick, index, journal, work)?;
-        match self.seal(tick, index, journal) {
-            Ok(sealed) => done.effects.extend(sealed),
-            Err(error) => return Err(error.after(done.effects)),
+        loop {
+            match self.seal(tick, index, journal) {
+                Ok(Some(next)) => {
+                    done.effects.extend(next.effects);
+                    done.changes.extend(next.changes);
+                }
+                Ok(None) => return Ok(done),
+                Err(error) => return Err(error.after(done.effects)),
+            }
         }
-        Ok(done)
     }
 
     /// The same for a driver that has another thread for seals, and calls [`Engine::begin_seal`]
-    /// after each batch.
+    /// after each batch. It must also [resume](Replica::is_paused_for_seal) the order.
     pub fn batch_without_seal(
         &mut self,
         tick: &mut dyn FnMut() -> Tick,
@@ -257,23 +262,21 @@ impl Engine {
         Sealing::of(&self.replica)
     }
 
-    /// Derives the state and signs it, where the replica is asked to.
+    /// Derives the state and signs it if requested, and resumes an order that paused for that.
     fn seal(
         &mut self,
         tick: &mut dyn FnMut() -> Tick,
         index: &dyn Index,
         journal: &dyn Journal,
-    ) -> Result<Vec<Effect>, EngineError> {
-        let Some(sealing) = self.begin_seal() else { return Ok(Vec::new()) };
-        let state = sealing.state(index)?;
-        let mut overlay = Overlay::new(index);
-        let mut turn = Turn { engine: self, tick, journal, effects: Vec::new() };
-        turn.step(&mut overlay, Input::Seal(sealing.seen, Some(state)))?;
-        let sealed = turn.finish(&mut overlay)?;
-        match write(index, journal, overlay) {
-            Ok(()) => Ok(sealed),
-            Err(error) => Err(error.after(sealed)),
+    ) -> Result<Option<Done>, EngineError> {
+        let mut work = Vec::new();
+        if let Some(sealing) = self.begin_seal() {
+            work.push(Work::Input(Input::Seal(sealing.seen, Some(sealing.state(index)?))));
         }
+        if self.replica.is_paused_for_seal() && !self.rewinds() {
+            work.push(Work::Input(Input::Resume));
+        }
+        (!work.is_empty()).then(|| self.batch_without_seal(tick, index, journal, work)).transpose()
     }
 
     /// Hands deliveries to the documents of their apps.

@@ -10,6 +10,7 @@
 //! waits for an answer are the driver's: it performs the effects that come back.
 
 mod checkpoint;
+mod collect;
 mod device_name;
 mod engine;
 mod fold;
@@ -27,6 +28,7 @@ pub use checkpoint::{
     BLOCKS_AT_ONCE, Checkpoint, CheckpointError, Cut, DOCUMENTS_MAX, Outline, StateHash,
     record_at_start, supply,
 };
+pub use collect::{Rescuer, Sweep, Swept, release_checkpoints, release_history};
 pub use device_name::{device_name, short_device_name};
 pub use engine::{Done, Edit, Edited, Engine, EngineError, Work};
 pub use fold::Others;

@@ -73,7 +73,7 @@ impl Engine {
     }
 
     /// Unrepaired corruption prevents the rewrite only if it affects a block that must be kept.
-    fn rewrite<J: Rewrite>(
+    pub(crate) fn rewrite<J: Rewrite>(
         &self,
         index: &dyn Index,
         journal: &J,
@@ -140,7 +140,7 @@ impl Engine {
     }
 
     /// The journal as it is when it begins there. `None`: not all that it takes is here.
-    fn pruned(
+    pub(crate) fn pruned(
         &self,
         index: &dyn Index,
         journal: &dyn Journal,

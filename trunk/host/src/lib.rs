@@ -6,6 +6,7 @@
 
 pub mod admission;
 mod arrivals;
+pub mod collection;
 mod idle;
 pub mod invitations;
 mod recovery;
@@ -30,11 +31,12 @@ pub fn register(features: &mut Features, options: &PodOptions) {
     }
 }
 
-/// On a host, starts the loops that close idle tenants and delete removed ones.
+/// On a host, starts the loops that close idle tenants, delete removed ones and collect garbage.
 pub fn start(node: &Node) {
     if node.options().host {
         node.tasks().spawn(tenants::keep(node.clone()));
         node.tasks().spawn(idle::keep(node.clone()));
+        node.tasks().spawn(collection::run(node.clone()));
     }
 }
 

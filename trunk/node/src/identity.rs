@@ -117,6 +117,7 @@ pub struct Identity {
     pub patience: Patience,
     /// Whether a long message is arriving.
     pub inflow: Inflow,
+    pub(crate) collector: crate::collection::Collector,
     pub(crate) checkpoint_failure: crate::snapshot::health::CheckpointFailure,
     /// Locks the folder for as long as the identity is open.
     pub folder: StoreFolder,

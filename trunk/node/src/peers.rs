@@ -84,12 +84,14 @@ async fn run_control_hooks(node: &Node, identity: &Arc<Identity>) {
 pub fn attend(node: Node, identity: Arc<Identity>, notices: NoticeReceiver) {
     let _within = identity.handle.span.clone().entered();
     node.tasks().spawn(hear(node.clone(), Arc::clone(&identity), notices).in_current_span());
+    let keeps_all = node.options().keep_history && !identity.hosted;
+    let collection = crate::collection::run(Arc::downgrade(&identity), keeps_all);
+    node.tasks().spawn(collection.in_current_span());
     if !identity.hosted {
         if identity.is_damaged() {
             // A power cut may leave half a write that nobody waits for. No person need hear of it.
             repair::heal(&identity, repair::LINK_PAUSE);
         }
-        let keeps_all = node.options().keep_history;
         let retention = crate::snapshot::retention::keep(Arc::downgrade(&identity), keeps_all);
         node.tasks().spawn(retention.in_current_span());
         node.tasks().spawn(dial::keep_connected(node, identity).in_current_span());

@@ -9,11 +9,13 @@
 //! in a log needs what was before it. The last of the room is kept for events: pictures that fill a
 //! quota are not to keep the notes out.
 
+use rhizome_block::{Cid, Codec};
 use rhizome_home::disk_space::folder_bytes;
 use rhizome_home::{IdentityHome, IdentityMeta};
 use rhizome_replica::Message;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Mutex, PoisonError};
 use tokio::task::block_in_place;
 
 /// How much more who belongs and who orders may take: far more than people ever decide.
@@ -50,11 +52,16 @@ pub struct Quota {
     closed_for_blocks: AtomicBool,
     /// Bytes of the voters' calls since the folder was found to have room for them.
     called: AtomicU64,
+    /// The compaction generation of the store at the last recount.
+    generation: AtomicU64,
+    /// The checkpoint that may exceed the quota, because it lets the host delete history.
+    overdraft: Mutex<Option<Cid>>,
 }
 
 /// What a message brings that is stored.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 enum Load {
+    Overdraft,
     Blocks,
     Events,
     Order,
@@ -89,6 +96,8 @@ impl Quota {
             closed: AtomicBool::default(),
             closed_for_blocks: AtomicBool::default(),
             called: AtomicU64::default(),
+            generation: AtomicU64::default(),
+            overdraft: Mutex::default(),
         };
         quota.full.store(used > quota.ample(), Ordering::Relaxed);
         quota
@@ -102,6 +111,29 @@ impl Quota {
     /// Whether hardly anything fits any more.
     pub fn is_full(&self) -> bool {
         self.full.load(Ordering::Relaxed)
+    }
+
+    /// Whether the tenant needs its released space now: more than half of the quota is used.
+    pub(crate) fn is_tight(&self) -> bool {
+        self.is_full() || self.used.load(Ordering::Relaxed) > self.bytes / 2
+    }
+
+    /// Measures the store again if it was compacted. Returns whether the quota had been full.
+    pub(crate) fn recount(&self, generation: u64) -> bool {
+        if self.generation.swap(generation, Ordering::Relaxed) == generation {
+            return false;
+        }
+        let used = block_in_place(|| folder_bytes(&self.store));
+        self.used.store(used, Ordering::Relaxed);
+        self.closed.store(false, Ordering::Relaxed);
+        self.closed_for_blocks.store(false, Ordering::Relaxed);
+        self.full.swap(used > self.ample(), Ordering::Relaxed)
+    }
+
+    /// Accepts only this set, up to twice the quota. Returns whether that is a new permission.
+    pub(crate) fn set_overdraft(&self, checkpoint: Option<Cid>) -> bool {
+        let mut overdraft = self.overdraft.lock().unwrap_or_else(PoisonError::into_inner);
+        std::mem::replace(&mut *overdraft, checkpoint) != checkpoint && checkpoint.is_some()
     }
 
     /// Up to how much nobody need care.
@@ -132,11 +164,17 @@ impl Quota {
 
     /// Whether a message of so many bytes is heard.
     pub fn fit(&self, message: &Message, bytes: usize) -> Fit {
+        let overdraft = *self.overdraft.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_awaited = |bytes| overdraft.is_some_and(|cid| cid == Cid::of(Codec::DagCbor, bytes));
         let load = match message {
+            Message::Offer { manifest } if is_awaited(manifest) => Load::Overdraft,
+            Message::Blocks { .. } if overdraft.is_some() => Load::Overdraft,
             Message::Blocks { .. } | Message::Offer { .. } => Load::Blocks,
             Message::Run { .. } => Load::Events,
             Message::Order { .. } => Load::Order,
-            Message::Control { .. } | Message::Seals { .. } => Load::Control,
+            Message::Control { .. } | Message::Seals { .. } | Message::Release { .. } => {
+                Load::Control
+            }
             _ => return Fit { is_heard: true, is_news: false },
         };
         self.take(load, bytes)
@@ -145,6 +183,7 @@ impl Quota {
     fn take(&self, load: Load, bytes: usize) -> Fit {
         let beyond = |more: u64| self.bytes.max(self.held).saturating_add(more);
         let (is_data, limit, closed) = match load {
+            Load::Overdraft => (false, beyond(self.bytes), &self.closed_for_blocks),
             Load::Blocks => (true, self.ample(), &self.closed_for_blocks),
             Load::Events => (true, self.bytes, &self.closed),
             Load::Order => (false, beyond(ORDER_BYTES), &self.closed),

@@ -164,11 +164,15 @@ impl Replica {
     /// order, whatever waits for a place above it.
     #[must_use]
     pub fn has_applied_all(&self) -> bool {
+        self.order.applied == self.order.end && self.has_applied_prefix() || self.is_settled()
+    }
+
+    /// Whether every event that the applied entries name has taken effect.
+    pub(crate) fn has_applied_prefix(&self) -> bool {
         let applied =
             |(log, state): (&LogId, &LogState)| state.row.effective == self.countable(log);
         let is_whole = self.unread.is_none() && !self.lacks_base_record();
-        is_whole && self.order.applied == self.order.end && self.logs.iter().all(applied)
-            || self.is_settled()
+        is_whole && self.logs.iter().all(applied)
     }
 
     /// Where a checkpoint cut now would begin, if [`Self::has_applied_all`].

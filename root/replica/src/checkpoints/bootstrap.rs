@@ -101,21 +101,8 @@ impl Replica {
             effects.push(Effect::Close(from, CloseReason::Misbehaved));
             return Ok(());
         };
-        if self.is_rewinding() {
-            return Ok(());
-        }
-        if !self.wants_base(access, &base.seen)? {
-            // Of another order this may be all that the peer can still show.
-            return self.compare_base(access, from, &certificate, effects);
-        }
-        if self.is_fenced(&base.seen) {
-            self.retry_after_control.insert(from);
-            self.show_reform(from, effects);
-            return Ok(());
-        }
-        if self.height_of(&base.control).is_none() || !self.accepts(from, &certificate, effects) {
-            // The control log may say more soon.
-            self.retry_after_control.insert(from);
+        let has_control = self.height_of(&base.control).is_some();
+        if !self.may_start_at(access, from, &certificate, has_control, effects)? {
             return Ok(());
         }
         self.forks.checkpointed.clone_from(&base.logs);
@@ -135,6 +122,32 @@ impl Replica {
         self.journal_start =
             Some(JournalStart { journal_base, seen: base.seen, certificate: Some(certificate) });
         self.begin_if_whole(access, effects)
+    }
+
+    /// Whether the journal should start at a peer's checkpoint with this certificate.
+    pub(super) fn may_start_at(
+        &mut self,
+        access: &Access<'_, '_>,
+        from: DeviceId,
+        certificate: &Certificate,
+        has_control: bool,
+        effects: &mut Vec<Effect>,
+    ) -> Result<bool, ReplicaError> {
+        if self.is_rewinding() {
+            return Ok(false);
+        }
+        if !self.wants_base(access, &certificate.seen)? {
+            // Of another order this may be all that the peer can still show.
+            return self.compare_base(access, from, certificate, effects).map(|()| false);
+        }
+        if self.is_fenced(&certificate.seen) {
+            self.show_reform(from, effects);
+        } else if has_control && self.accepts(from, certificate, effects) {
+            return Ok(true);
+        }
+        // The control log may say more soon.
+        self.retry_after_control.insert(from);
+        Ok(false)
     }
 
     /// How many blocks are still to come of the checkpoint at which the journal is to begin.
@@ -218,14 +231,17 @@ impl Replica {
         access: &mut Access<'_, '_>,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
-        let Some(journal_start) = &self.journal_start else { return Ok(()) };
+        let Some(journal_start) = self.journal_start.clone() else { return Ok(()) };
         if !self.wants_base(access, &journal_start.seen)? || self.is_fenced(&journal_start.seen) {
             self.journal_start = None;
             return Ok(());
         }
         let is_whole = match &journal_start.journal_base {
             JournalBase::Blind(_) => true,
-            JournalBase::Checkpoint(cid) => access.index.get(&rows::pin_key(cid))?.is_some(),
+            JournalBase::Checkpoint(cid) => {
+                access.index.get(&rows::pin_key(cid))?.is_some()
+                    && self.load_checkpoint_heads(access, cid)?
+            }
         };
         if is_whole {
             effects.push(Effect::Begin(Box::new(journal_start.clone())));

@@ -86,6 +86,10 @@ pub struct Keep {
     front: BTreeSet<Cid>,
     /// Sealed blocks, manifests and seals that are kept.
     kept: BTreeSet<Cid>,
+    /// Released manifests and their exclusive blocks.
+    discarded: BTreeSet<Cid>,
+    /// Whether everything else is kept, because no history is pruned.
+    is_unpruned: bool,
     /// Events of branches of logs that do not stand.
     dropped: BTreeSet<EventId>,
     /// Body of the event whose header came last, and whether that is kept.
@@ -93,6 +97,11 @@ pub struct Keep {
 }
 
 impl Keep {
+    /// Also drops these manifests and blocks.
+    pub fn discard(&mut self, blocks: BTreeSet<Cid>) {
+        self.discarded = blocks;
+    }
+
     /// Whether something that is needed above the checkpoint is known to the index alone. Segments
     /// that were cut between two sections look whole.
     #[must_use]
@@ -110,8 +119,12 @@ impl Keep {
         match part {
             Part::Event { log, seq } => self.is_above(log, *seq),
             Part::Entry { i } => self.is_placed(*i),
-            Part::Block { cid } => self.kept.contains(cid),
+            Part::Block { cid } => self.keeps_block(cid),
         }
+    }
+
+    fn keeps_block(&self, cid: &Cid) -> bool {
+        (self.is_unpruned || self.kept.contains(cid)) && !self.discarded.contains(cid)
     }
 
     fn is_above(&self, log: &LogId, seq: u64) -> bool {
@@ -129,7 +142,7 @@ impl Keep {
         }
         if cid.codec() == Codec::Raw {
             let body = self.body.take().filter(|(hash, _)| hash == cid.digest());
-            return body.map_or_else(|| self.kept.contains(cid), |(_, kept)| kept);
+            return body.map_or_else(|| self.keeps_block(cid), |(_, kept)| kept);
         }
         match peek_kind(bytes) {
             Some("event") => {
@@ -151,9 +164,10 @@ impl Keep {
             Some("certificate") => {
                 Certificate::read(bytes).is_ok_and(|one| self.is_placed(one.seen.i))
             }
+            Some("base" | "base-part") if self.is_unpruned => true,
             // Copies lie where they belong from now on.
             Some("base" | "base-part" | "mend") => false,
-            Some("manifest" | "manifest-node" | "seal") => self.kept.contains(cid),
+            Some("manifest" | "manifest-node" | "seal" | "release") => self.keeps_block(cid),
             // What the driver keeps here, and what came since.
             _ => true,
         }
@@ -276,9 +290,20 @@ impl Replica {
             front: first.iter().map(|block| block.cid).gather(),
             kept: self.kept_above(access, base)?,
             dropped: self.forks.dropped().clone(),
-            body: None,
+            ..Keep::default()
         };
         Ok(Some(Pruned { first, keep, is_mended: is_mended(access)? }))
+    }
+
+    /// The journal with all of its history, for a rewrite that only [discards](Keep::discard) sets.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index cannot be read.
+    pub fn unpruned(&self, access: &Access<'_, '_>) -> Result<Pruned, ReplicaError> {
+        let dropped = self.forks.dropped().clone();
+        let keep = Keep { placed: Some(0), is_unpruned: true, dropped, ..Keep::default() };
+        Ok(Pruned { first: Vec::new(), keep, is_mended: is_mended(access)? })
     }
 
     /// The gaps that held nothing but what the checkpoint stands for: a journal that begins there
@@ -352,7 +377,7 @@ impl Replica {
         access: &Access<'_, '_>,
         base: &Base,
     ) -> Result<BTreeSet<Cid>, ReplicaError> {
-        let mut kept = BTreeSet::new();
+        let mut kept: BTreeSet<Cid> = self.releases.ids().gather();
         for (cid, bytes) in self.manifests(access)? {
             let Some(manifest) = Manifest::of_row(&bytes) else { continue };
             let later = manifest.seen.i > base.seen.i;

@@ -84,6 +84,8 @@ pub enum Command {
     },
     /// Say what the state is, at the next place at which everything held has taken effect.
     Seal,
+    /// Sign a release. The engine has checked that nothing refers to its sets.
+    Release(Box<crate::Release>),
     /// Take a control record that somebody else signed (the recovery kit, say).
     Take(Box<ControlRecord>),
 }
@@ -238,6 +240,7 @@ impl Replica {
     ) -> Result<Change, CommandError> {
         let body = match command {
             Command::Take(record) => return Ok(Change::Signed(record)),
+            Command::Release(release) => self.sign_release(*release).map(|()| None)?,
             Command::Seal => {
                 self.want_seal();
                 None

@@ -384,12 +384,13 @@ fn start_of(cid: &Cid) -> u64 {
 const GROUND: [u8; 3] = [space::CONTROL, space::BLOCK, space::PIN];
 
 /// The others.
-const SPACES: [u8; 8] = [
+const SPACES: [u8; 9] = [
     space::EVENT,
     space::SIGNATURE,
     space::ENTRY,
     space::CERTIFICATE,
     space::SEAL,
+    space::RELEASE,
     space::MEND,
     space::NEWER_RECORD,
     space::RAFT,

@@ -131,6 +131,7 @@ pub(crate) struct Seals {
     wanted: bool,
     /// The newest place at which each device called for seals.
     pub(super) calls: BTreeMap<DeviceId, ChainPosition>,
+    pub(super) late: super::late_seal::LateSeals,
     /// Places whose state the driver is deriving.
     deriving: Vec<ChainPosition>,
     /// The last at which it began. Whatever came of it, only this device has it begin there again.
@@ -211,7 +212,9 @@ impl Replica {
         let at = self.order.applied;
         let asked = self.seals.wanted || self.seals.is_asked_for(&at);
         let is_free = self.seals.begun != Some(at) && self.seals.deriving.len() < DERIVING_MAX;
-        if !(asked && at.i > 0 && is_free && self.may_seal(&at) && self.has_applied_all()) {
+        let is_complete =
+            || self.has_applied_all() || self.is_paused_for_seal() && self.has_applied_prefix();
+        if !(asked && at.i > 0 && is_free && self.may_seal(&at) && is_complete()) {
             return None;
         }
         (self.seals.wanted, self.seals.begun) = (false, Some(at));
@@ -226,7 +229,7 @@ impl Replica {
     }
 
     /// Whether a word of this device for a place would count, and be news.
-    fn may_seal(&self, seen: &ChainPosition) -> bool {
+    pub(super) fn may_seal(&self, seen: &ChainPosition) -> bool {
         let me = self.device();
         self.control.committed_state().attests(&me)
             && self.keys.can_read()
@@ -292,6 +295,9 @@ impl Replica {
 
     fn take_seal(&mut self, bytes: &[u8]) -> Result<(), SealError> {
         let seal = Seal::read(bytes)?;
+        if self.has_voice(&seal.author) {
+            self.expect_seal_at(seal.seen);
+        }
         if self.has_voice(&seal.author) && self.seals.is_news(&seal.author, &seal.seen) {
             self.stage_seal(Block { cid: Cid::of(Codec::DagCbor, bytes), bytes: bytes.to_vec() });
         }
@@ -387,6 +393,12 @@ impl Replica {
             }
         }
         Ok(missing)
+    }
+
+    /// The highest order index that `device` has attested, or 0.
+    #[must_use]
+    pub fn last_sealed_by(&self, device: &DeviceId) -> u64 {
+        self.seals.known.get(device).and_then(|of| of.keys().next_back().copied()).unwrap_or(0)
     }
 
     /// What a device said of the place `i`, unless a reform made that void.

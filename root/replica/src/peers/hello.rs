@@ -172,6 +172,9 @@ impl Replica {
         self.send_control(device, effects);
         self.send_support(device, effects);
         self.show_all_newer_records(device, effects);
+        // Before the order, so that a peer that catches up can pause at the sealed positions.
+        self.show_seals(device, effects);
+        self.announce_releases(device, effects);
         self.ship_order(access, device, effects)?;
         self.heads_moved(access, device, heads, effects)?;
         // Again what the hello said: heads may have moved since, and acknowledge some of its own.
@@ -189,7 +192,7 @@ impl Replica {
             self.show_losing_records(device, effects);
         }
         self.offer_all(access, device, effects)?;
-        self.show_seals(device, effects);
+        self.hand_out(access, device, effects)?;
         self.show_base_to_page(access, device, effects)?;
         self.tell_reach(effects);
         self.settle_missing_tail(access);

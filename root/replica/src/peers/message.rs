@@ -157,6 +157,30 @@ pub enum Message {
         /// Proves the order up to the base.
         certificate: Certificate,
     },
+    /// A host's checkpoint. This and the next three require [`crate::Feature::Release`].
+    Checkpoint {
+        /// The manifest, signed by a device.
+        manifest: ByteBuf,
+        /// Proves the order up to the checkpoint.
+        certificate: Certificate,
+        /// Whether the receiver lacks pruned history, or is a new browser.
+        required: bool,
+    },
+    /// The sender has these releases.
+    Releases {
+        /// Their CIDs.
+        ids: Vec<Cid>,
+    },
+    /// The sender lacks these releases.
+    WantReleases {
+        /// Their CIDs.
+        ids: Vec<Cid>,
+    },
+    /// A requested release.
+    Release {
+        /// Its block.
+        block: ByteBuf,
+    },
     /// The sender holds these sets whole, durably.
     Kept {
         /// Their manifests.

@@ -211,6 +211,8 @@ impl Replica {
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
         self.send_support(device, effects);
+        self.announce_releases(device, effects);
+        self.hand_out(access, device, effects)?;
         self.offer(access, device, &self.pins_held(access)?, effects)
     }
 }

@@ -48,7 +48,7 @@ impl Replica {
         device: DeviceId,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
-        let held = self.pins_held(access)?;
+        let mut held = self.pins_held(access)?;
         // For these our own hello had no room.
         for pins in held.chunks(NAMES_MAX).skip(1) {
             effects.push(Effect::Send(device, Message::Kept { pins: pins.to_vec() }));
@@ -56,6 +56,8 @@ impl Replica {
         if let Some(peer) = self.peers.get_mut(&device) {
             peer.offers = Offers::default();
         }
+        // Offered first, because a full host accepts no other set.
+        held.extend(self.retained_checkpoint());
         self.offer(access, device, &held, effects)
     }
 
@@ -67,6 +69,7 @@ impl Replica {
         sets: &[Cid],
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
+        let valid = self.release_ids();
         let kind = self.control.state().device(&device).map(|one| one.certificate.body().kind);
         let reads_trees = self.supports(&device, Feature::ManifestTree);
         // A page has all that it keeps in memory, and reads no attachments.
@@ -74,10 +77,11 @@ impl Replica {
         let Some(peer) = peer.filter(|peer| peer.greeted) else { return Ok(()) };
         let wants_all = kind == Some(DeviceKind::CloudPeer);
         let (offers, kept) = (&mut peer.offers, &peer.kept);
-        offers.open.retain(|(cid, _)| !kept.contains(cid));
+        let is_done = |cid: &Cid| kept.contains(cid) || self.releases.any_names(&valid, cid);
+        offers.open.retain(|(cid, _)| !is_done(cid));
         offers.waiting.extend(sets.iter().filter(|cid| !kept.contains(cid)));
         while let Some(cid) = offers.waiting.pop() {
-            if kept.contains(&cid) || offers.open.iter().any(|(open, _)| *open == cid) {
+            if is_done(&cid) || offers.open.iter().any(|(open, _)| *open == cid) {
                 continue;
             }
             let Some(bytes) = access.index.get(&rows::pin_key(&cid))? else { continue };

@@ -31,7 +31,7 @@ impl Replica {
         }
         let lists = self.is_cloud_peer(&device);
         let mut unknown = Vec::new();
-        for cid in sets {
+        for cid in sets.iter().filter(|cid| !self.is_released(cid)) {
             let kept = rows::kept_key(&device, cid);
             if access.index.get(&kept)?.is_none() {
                 access.index.put(kept, Vec::new());

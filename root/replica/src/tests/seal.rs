@@ -17,6 +17,8 @@ fn derive(world: &mut World, lies: Option<usize>) {
         let Some((at, seen)) = (0..nodes).find_map(begin) else { return };
         let state = if lies == Some(at) { [0xee; 32] } else { state(world, at) };
         bring(world, at, seen, Some(state));
+        world.step(at, Input::Resume);
+        world.settle();
     }
     panic!("a device is asked for its seal without end");
 }
@@ -62,6 +64,23 @@ fn a_place_is_sealed_once_most_trusted_devices_came_to_one_state() {
         assert_eq!(sealed.missing, BTreeSet::new());
         assert!(alarms(&world, device).is_empty());
     }
+}
+
+#[test]
+fn a_device_that_catches_up_attests_the_position_that_it_missed() {
+    let (mut world, phone, cloud) = three();
+    world.disconnect(phone, cloud);
+    world.write(LAPTOP, "notes", b"before");
+    world.settle();
+    world.command(LAPTOP, Command::Seal);
+    derive(&mut world, None);
+    let at = world.nodes[LAPTOP].replica.applied();
+    world.write(LAPTOP, "notes", b"after");
+    world.settle();
+    world.connect(phone, cloud);
+    derive(&mut world, None);
+    assert!(world.nodes[LAPTOP].replica.sealed_at(&at).is_some());
+    assert_eq!(world.effective(phone), world.effective(LAPTOP));
 }
 
 #[test]

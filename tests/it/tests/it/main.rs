@@ -11,6 +11,7 @@ mod alone;
 mod attack;
 mod beside;
 mod canary;
+mod collection;
 mod compat;
 mod converge;
 mod counter;

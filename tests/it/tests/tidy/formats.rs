@@ -48,6 +48,7 @@ const FORMATS: &[(&str, &str, &str)] = &[
     ("raft-vote", "raft.md", "root/raft/fixtures/raft-vote.1.cbor"),
     ("part", "conversations.md", "trunk/node/fixtures/part-v1.cbor"),
     ("recover", "conversations.md", "trunk/node/fixtures/recover-v1.cbor"),
+    ("release", "release.md", "root/replica/fixtures/release-v1.cbor"),
     ("run", "run.md", "root/log/fixtures/run-signature-v1.cbor"),
     ("seal", "seal.md", "root/replica/fixtures/seal-v1.cbor"),
     ("seal-call", "seal.md", "root/replica/fixtures/seal-call-v3.cbor"),

@@ -37,7 +37,7 @@ pub(crate) enum SnapshotCommand {
 /// Flags of `snapshot prune`.
 #[derive(Args, Debug)]
 pub(crate) struct PruneArgs {
-    /// Prune even if no cloud peer stores the history; earlier versions are lost permanently.
+    /// Permanently delete earlier versions and deleted attachments, also on cloud peers.
     #[arg(long)]
     forget_history: bool,
 }
@@ -120,7 +120,8 @@ pub(super) async fn perform(command: SnapshotCommand, context: &Context) -> Resu
         SnapshotCommand::Prune(PruneArgs { forget_history: forget }) => {
             let context = &context.staying().await?;
             if forget {
-                let question = "Earlier versions of documents may be lost permanently. Continue?";
+                let question = "Earlier versions of documents and deleted attachments will be lost \
+                                permanently, also on cloud peers. Continue?";
                 prompt::confirm(context, question).await?;
             }
             let request = PruneRequest { forget };

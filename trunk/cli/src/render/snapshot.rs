@@ -99,6 +99,18 @@ pub(crate) fn exported(answer: &ExportAnswer, look: &Look) -> String {
 
 /// The answer to `snapshot prune`.
 pub(crate) fn pruned(answer: &PruneAnswer, look: &Look) -> String {
+    let mut out = pruned_here(answer, look);
+    if answer.released {
+        out += "  Cloud peers and other devices free their copies after 14 days.\n";
+        out += "  A cloud peer does so now if more than half of your quota is used.\n";
+    }
+    if let Some(why) = &answer.unreleased {
+        out += &format!("  Attachments and hosted history were kept: {}.\n", clean_line(why));
+    }
+    out
+}
+
+fn pruned_here(answer: &PruneAnswer, look: &Look) -> String {
     let Some(why) = &answer.needed else {
         let (freed, left) = (bytes(answer.freed_bytes), bytes(answer.bytes));
         return done(&format!("Freed {freed}; history and documents now use {left}."), look);

@@ -9,6 +9,7 @@
 //! - `backlog`: bounding what waits for a tenant's devices
 //! - `reopen`: going on after the disk refused
 //! - `prune`: writing the segments anew, from a checkpoint on
+//! - `collect`: deleting released data
 //! - `sealing`: deriving the state at a place, while writes go on
 //! - `compaction`: saving texts that are left alone
 //! - `waiters`: who waits until something holds of the replica
@@ -17,6 +18,7 @@
 mod ask;
 mod backlog;
 mod block_on;
+mod collect;
 mod compaction;
 mod prune;
 mod reopen;
@@ -342,6 +344,7 @@ impl Actor {
     fn batch(&mut self, asks: Vec<Ask>, first: Option<Input>) -> Result<(), EngineError> {
         let mut work: Vec<Work> = first.into_iter().map(Work::Input).collect();
         let (mut prunes, mut derived, mut rooms) = (Vec::new(), Vec::new(), Vec::new());
+        let mut collections = Vec::new();
         let failed = self.journal.store().failed();
         for ask in asks {
             match ask {
@@ -357,6 +360,7 @@ impl Actor {
                 }
                 Ask::Until(waiter) => self.waiters.add(waiter),
                 Ask::Prune(forget, reply) => prunes.push((forget, reply)),
+                Ask::Collect(request) => collections.push(request),
                 Ask::Derived(one) => derived.push(one),
                 Ask::Edit(edit) => work.push(Work::Edit(edit)),
                 Ask::Close => {}
@@ -379,13 +383,16 @@ impl Actor {
                 self.begin(&journal_start)?;
             }
             self.begin_seal();
+            if self.engine.replica().is_paused_for_seal() {
+                self.batch(Vec::new(), Some(Input::Resume))?;
+            }
         }
         derived.into_iter().try_for_each(|one| self.end_seal(one))?;
         for (forget, reply) in prunes {
             let outcome = self.prune(forget)?;
             let _ = reply.send(Ok(outcome));
         }
-        Ok(())
+        collections.into_iter().try_for_each(|request| self.collect(request))
     }
 
     /// Turns an ask into an input, and notes who waits for it.
@@ -436,7 +443,7 @@ impl Actor {
             Ask::Order(news) => Some(Input::Order(news)),
             Ask::Graft(run) => Some(Input::Graft(run)),
             Ask::Look(_) | Ask::Seal(_) | Ask::Derived(_) | Ask::Until(_) => None,
-            Ask::Write(..) | Ask::Prune(..) | Ask::Edit(_) | Ask::Close => None,
+            Ask::Write(..) | Ask::Prune(..) | Ask::Collect(_) | Ask::Edit(_) | Ask::Close => None,
         }
     }
 

@@ -203,7 +203,10 @@ impl Facts {
 
     /// Counts which attachments other devices lack. Most questions are not about that.
     pub fn count_attachments(&mut self, index: &dyn Index) -> Result<(), ApiError> {
-        let here = pins::attachments(index)?;
+        let is_live = |device: &DeviceId| self.members.get(device).is_some_and(|one| one.live);
+        let released = rhizome_replica::released_sets(&rhizome_log::Overlay::new(index), is_live);
+        let released = released.map_err(|error| crate::api_error::replica(&error))?;
+        let here = &pins::attachments(index)? - &released;
         let mut elsewhere = BTreeSet::new();
         let others: Vec<DeviceId> = self.others().map(|one| one.id).collect();
         for device in others.into_iter().filter(|_| !here.is_empty()) {

@@ -149,9 +149,8 @@ fn open_over(
     handover: Option<&Handover>,
     tasks: &crate::Tasks,
 ) -> Result<(Arc<Identity>, NoticeReceiver), OpenIdentityError> {
-    let genesis = home.genesis()?;
-    let (identity, hosted) = (genesis.identity_id(), rows.is_some());
-    let (keys, meta) = (keys_of(&home, &genesis, hosted)?, home.meta()?);
+    let (genesis, hosted, meta) = (home.genesis()?, rows.is_some(), home.meta()?);
+    let (identity, keys) = (genesis.identity_id(), keys_of(&home, &genesis, hosted)?);
     let folder = open_folder(&home, &meta, hosted)?;
     // Before a torn tail is cut. A cloud peer writes no log.
     let arrival = if hosted { Arrival::default() } else { folder.arrival() };
@@ -181,6 +180,7 @@ fn open_over(
     let (handle, notices) = actor::start(parts, tasks);
     handle.refuse_writes(meta.adopted_by.is_some());
     let open = Arc::new(Identity {
+        collector: crate::collection::Collector::open(&home),
         quota: Quota::of(&home, &meta),
         home,
         handle,

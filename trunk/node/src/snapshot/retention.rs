@@ -7,6 +7,7 @@
 //! Changed data also gets a checkpoint every day, with or without a cloud peer.
 
 use crate::Caller;
+use crate::collection;
 use crate::identity::Identity;
 use crate::identity::actor::PruneOutcome;
 use crate::identity::device::describe;
@@ -20,7 +21,7 @@ use rhizome_cluster::{History, HistoryPolicy};
 use rhizome_home::clock;
 use rhizome_home::disk_space::folder_bytes;
 use rhizome_identity::DeviceId;
-use rhizome_replica::{LogStatus, PruneObstacle};
+use rhizome_replica::{LogStatus, PruneObstacle, ReleaseObstacle};
 use std::collections::BTreeSet;
 use std::sync::Weak;
 use std::time::Duration;
@@ -41,7 +42,38 @@ const PUT_OFF_MAX: u32 = 6;
 /// Drops the history below a checkpoint here, or says who still needs it.
 pub async fn prune(caller: &Caller, request: PruneRequest) -> Result<PruneAnswer, ApiError> {
     let identity = caller.identity()?;
-    match drop_history(&identity, request.forget).await? {
+    let (outcome, released) = if !request.forget {
+        (drop_history(&identity, false).await?, Ok(false))
+    } else if identity.collector.is_importing() {
+        (drop_history(&identity, true).await?, Err(ReleaseObstacle::Importing))
+    } else {
+        snapshot::refuse_half_restored(&identity)?;
+        collection::rescue(&identity).await?;
+        let forgotten = identity.handle.forget_history().await?;
+        count_if_pruned(&identity, &forgotten.0);
+        forgotten
+    };
+    let mut answer = describe_outcome(caller, outcome).await?;
+    match released {
+        Ok(true) => (answer.released, answer.needed) = (true, None),
+        Ok(false) => {}
+        Err(obstacle) => answer.unreleased = Some(explain(&identity, &obstacle).await),
+    }
+    Ok(answer)
+}
+
+async fn explain(identity: &Identity, obstacle: &ReleaseObstacle) -> String {
+    let ReleaseObstacle::Unsupported(devices) = obstacle else { return obstacle.to_string() };
+    let mut names = Vec::new();
+    for device in devices {
+        names.push(describe(identity, *device).await.name);
+    }
+    format!("{obstacle} ({})", names.join(", "))
+}
+
+async fn describe_outcome(caller: &Caller, outcome: PruneOutcome) -> Result<PruneAnswer, ApiError> {
+    let identity = caller.identity()?;
+    match outcome {
         PruneOutcome::Pruned(compacted) => Ok(PruneAnswer {
             freed_bytes: compacted.bytes_before.saturating_sub(compacted.bytes_after),
             bytes: segment_bytes(&identity),
@@ -76,10 +108,14 @@ pub async fn prune(caller: &Caller, request: PruneRequest) -> Result<PruneAnswer
 
 async fn drop_history(identity: &Identity, forget: bool) -> Result<PruneOutcome, ApiError> {
     let outcome = identity.handle.prune(forget).await?;
+    count_if_pruned(identity, &outcome);
+    Ok(outcome)
+}
+
+fn count_if_pruned(identity: &Identity, outcome: &PruneOutcome) {
     if matches!(outcome, PruneOutcome::Pruned(_)) {
         count_from_here(identity);
     }
-    Ok(outcome)
 }
 
 /// Notes the size from which growth makes the next checkpoint due. It outlasts the process: a
@@ -154,6 +190,12 @@ impl Tidier {
         {
             tracing::warn!(%error, "daily checkpoint failed");
             report(identity, &error);
+        }
+        if let Err(error) = collection::dormancy::check(identity, now_ms).await {
+            tracing::warn!(%error, "cannot check for absent devices");
+        }
+        if !keeps_all && let Err(error) = collection::release_checkpoints(identity).await {
+            tracing::warn!(%error, "cannot release old checkpoints");
         }
         let keeper = identity.handle.look(|replica, _| {
             let mut devices = replica.control().state().devices();

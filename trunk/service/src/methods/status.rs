@@ -424,7 +424,13 @@ fn full(facts: &Facts) -> Option<State> {
             format!("{reason}, so changes cannot be confirmed while {away} is offline"),
             &format!("bring \"{away}\" online, or {action}"),
         ),
-        None if is_host => attention(reason, &format!("{action}, or add another cloud peer")),
+        None if is_host => attention(
+            reason,
+            &format!(
+                "{action}, or add another cloud peer; to free the space of deleted data: rhizome \
+                 snapshot create, then rhizome snapshot prune --forget-history"
+            ),
+        ),
         None => attention(reason, &action),
     })
 }

@@ -20,6 +20,7 @@ pub struct Sealer {
     identity: Arc<Identity>,
     runtime: runtime::Handle,
     secret: EpochSecret,
+    _import: Arc<()>,
 }
 
 impl Sealer {
@@ -37,7 +38,7 @@ impl Sealer {
         runtime: runtime::Handle,
         secret: EpochSecret,
     ) -> Self {
-        Self { identity, runtime, secret }
+        Self { _import: identity.collector.import_guard(), identity, runtime, secret }
     }
 
     /// Begins one tree.

@@ -99,8 +99,13 @@ fn step(
         return Ok(Step::Remove);
     }
     let before = item.before.as_deref().and_then(|before| json::fields_from_json(before).ok());
-    Ok(match before {
-        Some(before) => Step::Restore(Box::new(Mutation::set(item.document.clone(), before))),
+    let has_files = |restore: &Mutation| {
+        let documents = identity.handle.documents(DEFAULT_APP);
+        identity.handle.admit(&documents, &Batch::new(vec![restore.clone()])).is_ok()
+    };
+    Ok(match before.map(|before| Mutation::set(item.document.clone(), before)) {
+        Some(restore) if has_files(&restore) => Step::Restore(Box::new(restore)),
+        Some(_) => Step::Keep("an attachment of the previous version is not stored here".into()),
         None => Step::Keep("previous version is too large; see rhizome data history".into()),
     })
 }

@@ -87,6 +87,8 @@ pub enum Ask {
     Begin(Box<Base>, Option<Box<Certificate>>, Reply<Outcome>),
     /// Drop the history below a checkpoint; whether it may be gone for good.
     Prune(bool, Reply<PruneOutcome>),
+    /// Delete released data.
+    Collect(super::collect::Collect),
     /// Get good copies of what is not whole.
     Repair(Box<Repair>, Reply<Outcome>),
     /// End the repair under way with what it has.

@@ -95,7 +95,8 @@ fn weight(message: &Message) -> usize {
         Message::Control { records: all }
         | Message::Order { entries: all, .. }
         | Message::Seals { seals: all } => sum(all),
-        Message::Offer { manifest } => manifest.len(),
+        Message::Offer { manifest } | Message::Checkpoint { manifest, .. } => manifest.len(),
+        Message::Release { block } => block.len(),
         Message::Begin { base, manifest, .. } => base.len() + manifest.len(),
         Message::Kept { pins: cids } | Message::WantBlocks { cids } => NAME_BYTES * cids.len(),
         Message::Heads { heads } => NAME_BYTES * heads.len(),

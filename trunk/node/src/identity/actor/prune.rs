@@ -41,12 +41,20 @@ impl Actor {
         let generation = self.engine.replica().control().committed_state().generation();
         let is_obsolete = &order::needless(&*self.index, generation)?;
         let hooks = PruneHooks { is_obsolete, ..PruneHooks::default() };
-        let compacted =
-            match self.engine.prune(&*self.index, &self.journal, journal_start, hooks)? {
-                Ok(compacted) => compacted,
-                Err(refusal) => return Ok(refused(&refusal)),
-            };
-        tracing::info!(at = journal_start.seen.i, ?compacted, "pruned history");
+        tracing::info!(at = journal_start.seen.i, "pruning history");
+        self.reopen_after(self.engine.prune(&*self.index, &self.journal, journal_start, hooks)?)
+    }
+
+    /// Rebuilds the index and the engine if the segments were rewritten.
+    pub(super) fn reopen_after(
+        &mut self,
+        rewritten: Result<Compacted, PruneRefusal<CompactError>>,
+    ) -> Result<PruneOutcome, EngineError> {
+        let compacted = match rewritten {
+            Ok(compacted) => compacted,
+            Err(refusal) => return Ok(refused(&refusal)),
+        };
+        tracing::info!(?compacted, "compacted the journal");
         self.journal = self.journal.renewed();
         self.shown.hide();
         let index = Arc::clone(&self.index);

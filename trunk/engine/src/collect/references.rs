@@ -1,0 +1,92 @@
+//! Scans the data that a device retains for references to attachments.
+
+use crate::checkpoint::{BLOCKS_AT_ONCE, Checkpoint, DOCUMENTS_MAX, supply};
+use rhizome_block::Cid;
+use rhizome_block::prolly::Reader;
+use rhizome_doc::References;
+use rhizome_log::LogId;
+use rhizome_replica::{Access, Manifest, PinPurpose, Replica, ReplicaError, known_sets};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The references of the current documents and conflicts, of the versions since order index `i`,
+/// and of pending and quarantined changes.
+pub(super) fn since(
+    replica: &Replica,
+    access: &Access<'_, '_>,
+    i: u64,
+) -> Result<References, ReplicaError> {
+    let mut found = in_events(replica, access, &replica.heads_at(access, i)?)?;
+    found.add_documents(access.index)?;
+    // Later checkpoints contain nothing that is not in this one or in the events.
+    let first = replica.checkpoints(access)?.into_iter().find(|(_, one)| one.seen.i >= i);
+    if let Some((_, manifest)) = first {
+        found.is_incomplete |= add_checkpoint(replica, access, &manifest, &mut found).is_none();
+    }
+    Ok(found)
+}
+
+/// The references of the events after `heads`.
+pub(super) fn in_events(
+    replica: &Replica,
+    access: &Access<'_, '_>,
+    heads: &BTreeMap<LogId, u64>,
+) -> Result<References, ReplicaError> {
+    let mut found = References::default();
+    for (log, held) in replica.held_heads() {
+        for seq in heads.get(&log).map_or(1, |seq| seq + 1)..=held {
+            if let Some(payload) = replica.payload(access, &log, seq)? {
+                found.add_event(&payload.body);
+                continue;
+            }
+            // An intact event that its own key does not decrypt has no effect on any device.
+            let event = replica.event(access, &log, seq)?;
+            let secret = event.and_then(|event| replica.keys().secret_of(&event.header.epoch));
+            found.is_incomplete |= secret.is_none();
+        }
+    }
+    Ok(found)
+}
+
+/// Returns `None` if a part of the checkpoint is unreadable.
+fn add_checkpoint(
+    replica: &Replica,
+    access: &Access<'_, '_>,
+    manifest: &Manifest,
+    found: &mut References,
+) -> Option<()> {
+    for (_, root) in Checkpoint::open(replica.keys(), manifest).ok()?.apps {
+        let mut reader = Reader::new(root, DOCUMENTS_MAX).ok()?;
+        while !reader.is_done() {
+            for cid in reader.wanted(BLOCKS_AT_ONCE) {
+                let bytes = replica.block(access, &cid).ok()??;
+                for entry in supply(&mut reader, &cid, &bytes).ok()? {
+                    found.add_checkpoint_entry(&entry.value);
+                }
+            }
+        }
+    }
+    Some(())
+}
+
+/// The stored attachments.
+pub(super) fn attachments(
+    access: &Access<'_, '_>,
+) -> Result<impl Iterator<Item = (Cid, Manifest)> + use<>, ReplicaError> {
+    let sets = known_sets(access.index)?.into_iter().map(|(cid, (manifest, _))| (cid, manifest));
+    Ok(sets.filter(|(_, manifest)| manifest.purpose == PinPurpose::Attachment))
+}
+
+/// The candidate attachments that contain one of `links` that no other attachment contains.
+pub(super) fn only_in(
+    access: &Access<'_, '_>,
+    mut links: BTreeSet<Cid>,
+    is_candidate: impl Fn(&Cid) -> bool,
+) -> Result<BTreeMap<Cid, Manifest>, ReplicaError> {
+    let (mut candidates, others): (BTreeMap<_, _>, _) =
+        attachments(access)?.partition(|(cid, _)| is_candidate(cid));
+    for block in others.values().flat_map(|manifest| &manifest.blocks) {
+        links.remove(block);
+    }
+    candidates.retain(|_, manifest| manifest.blocks.iter().any(|block| links.contains(block)));
+    Ok(candidates)
+}

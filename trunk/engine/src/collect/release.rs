@@ -1,0 +1,85 @@
+//! Chooses what to release. The driver signs the result with `Command::Release`.
+
+use super::references;
+use crate::checkpoint::Checkpoint;
+use rhizome_block::{Cid, SharedSort};
+use rhizome_log::ChainPosition;
+use rhizome_replica::{
+    Access, PinPurpose, RELEASE_BASE_BYTES_MAX, RELEASE_SETS_MAX, Release, ReleaseObstacle,
+    Replica, ReplicaError, known_sets,
+};
+
+/// Releases the history before a local checkpoint, older checkpoints, and the attachments that only
+/// that history refers to. The result is empty if all of that is released already.
+///
+/// # Errors
+///
+/// The outer error means that the index or the journal cannot be read.
+pub fn release_history(
+    replica: &Replica,
+    access: &Access<'_, '_>,
+    checkpoint: Cid,
+) -> Result<Result<Vec<Release>, ReleaseObstacle>, ReplicaError> {
+    let local = replica.checkpoints(access)?.into_iter().find(|(cid, _)| *cid == checkpoint);
+    let opened = local.and_then(|(_, manifest)| Checkpoint::open(replica.keys(), &manifest).ok());
+    let Some(base) = opened.map(|opened| opened.base.blinded()) else {
+        return Ok(Err(ReleaseObstacle::Unreadable));
+    };
+    let seen = base.seen;
+    let found = references::since(replica, access, seen.i)?;
+    if found.is_incomplete {
+        return Ok(Err(ReleaseObstacle::Unreadable));
+    }
+    let mut known = known_sets(access.index)?;
+    // An attachment is stored before its document, so a newer one may still get a reference.
+    known.retain(|cid, (manifest, _)| {
+        let is_referenced = manifest.blocks.iter().any(|block| found.links.contains(block));
+        manifest.seen.i < seen.i && !is_referenced && !replica.is_released(cid)
+    });
+    let sets: Vec<Cid> = known.into_keys().collect();
+    if sets.is_empty() && replica.forgotten_before() >= Some(seen) {
+        return Ok(Ok(Vec::new()));
+    }
+    let base = Some(base).filter(|base| base.block().bytes.len() <= RELEASE_BASE_BYTES_MAX);
+    let mut base = base.zip(replica.certificate_at(access, seen.i)?);
+    let parts = sets.chunks(RELEASE_SETS_MAX).chain(sets.is_empty().then_some(&[][..]));
+    let release = |sets: &[Cid]| Release {
+        checkpoint,
+        seen,
+        sets: sets.to_vec(),
+        forgets: true,
+        base: base.take(),
+    };
+    Ok(replica.may_release(access, &seen)?.map(|()| parts.map(release).collect()))
+}
+
+/// Releases the checkpoints before the newest two, once there are `count_min` of them. With a host,
+/// the retained ones must be pinned. History and attachments stay.
+///
+/// # Errors
+///
+/// Fails if the index cannot be read.
+pub fn release_checkpoints(
+    replica: &Replica,
+    access: &Access<'_, '_>,
+    count_min: usize,
+) -> Result<Option<Release>, ReplicaError> {
+    let state = replica.control().state();
+    let hosts = state.devices().filter(|(_, one)| one.is_live() && !one.holds_keys());
+    let hosts: Vec<_> = hosts.map(|(id, _)| id).collect();
+    let mut known = known_sets(access.index)?;
+    known.retain(|cid, (one, _)| one.purpose == PinPurpose::Snapshot && !replica.is_released(cid));
+    let reliable = known.iter().filter(|(_, (manifest, holders))| {
+        state.is_live(&manifest.author)
+            && !replica.is_fenced(&manifest.seen)
+            && (hosts.is_empty() || hosts.iter().any(|host| holders.contains(host)))
+    });
+    let mut reliable: Vec<(ChainPosition, Cid)> =
+        reliable.map(|(cid, (manifest, _))| (manifest.seen, *cid)).collect();
+    reliable.shared_sort();
+    let Some((seen, checkpoint)) = reliable.into_iter().nth_back(1) else { return Ok(None) };
+    known.retain(|_, (manifest, _)| manifest.seen.i < seen.i);
+    let sets: Vec<Cid> = known.into_keys().take(RELEASE_SETS_MAX).collect();
+    let is_due = sets.len() >= count_min.max(1) && replica.may_release(access, &seen)?.is_ok();
+    Ok(is_due.then_some(Release { checkpoint, seen, sets, forgets: false, base: None }))
+}

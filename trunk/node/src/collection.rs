@@ -1,0 +1,197 @@
+//! Schedules garbage collection, on devices and for the tenants of a host.
+//!
+//! Another device's release takes effect after a grace period, during which the user can remove a
+//! stolen admin. A tenant that is short of quota does not wait.
+//!
+//! In this folder:
+//!
+//! - `timers`: the stored start of each grace period and absence
+//! - `dormancy`: marking absent devices as away, so that they do not block collection
+
+pub(crate) mod dormancy;
+mod timers;
+
+pub use timers::is_grace_over;
+
+use crate::api_error;
+use crate::identity::Identity;
+use crate::identity::actor::PruneOutcome;
+use crate::peers::session;
+use crate::quota::Quota;
+use rhizome_api::{ApiError, Problem};
+use rhizome_engine::{Rescuer, Sweep};
+use rhizome_home::disk_space::folder_bytes;
+use rhizome_home::json_file::JsonFile;
+use rhizome_home::{IdentityHome, clock};
+use rhizome_replica::{CloseReason, Command, ReleaseStatus, Replica};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+use timers::Timers;
+use tokio::sync::{Mutex, Semaphore};
+use tokio::task::block_in_place;
+
+/// The minimum time between two checks of a busy identity.
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+
+/// The time between two checks of an idle identity. A refused message does not wake the loop.
+const IDLE_INTERVAL: Duration = Duration::from_secs(30);
+
+/// A failed collection is repeated after this time.
+const RETRY_MS: u64 = 60 * 60 * 1000;
+
+/// Old checkpoints are released in groups of this size, which keeps releases rare.
+const CHECKPOINTS_MIN: usize = 4;
+
+/// One rewrite at a time, since each needs disk space for a copy of the live data.
+static REWRITES: Semaphore = Semaphore::const_new(1);
+
+/// The collection state of an open identity.
+pub(crate) struct Collector {
+    timers: JsonFile<Timers>,
+    rescuer: Mutex<Rescuer>,
+    /// The inputs of the last sweep: due releases, whether the quota was full, and the hour.
+    swept: Mutex<(Vec<ReleaseStatus>, bool, u64)>,
+    imports: Arc<()>,
+}
+
+impl Collector {
+    pub(crate) fn open(home: &IdentityHome) -> Self {
+        Self {
+            timers: JsonFile::open(home.dir()),
+            rescuer: Mutex::default(),
+            swept: Mutex::default(),
+            imports: Arc::default(),
+        }
+    }
+
+    /// No attachment is released or deleted while the result exists.
+    pub(crate) fn import_guard(&self) -> Arc<()> {
+        Arc::clone(&self.imports)
+    }
+
+    pub(crate) fn is_importing(&self) -> bool {
+        Arc::strong_count(&self.imports) > 1
+    }
+}
+
+/// Deletes the released data that is due at `now_ms`, and returns the number of bytes freed.
+///
+/// It is idempotent, and extra or overlapping calls never shorten a grace period.
+///
+/// # Errors
+///
+/// Fails without deleting anything if the store is damaged or the disk has no space for the copy.
+pub async fn collect(identity: &Identity, now_ms: u64) -> Result<u64, ApiError> {
+    let (collector, quota) = (&identity.collector, identity.quota.as_ref());
+    let mut swept = collector.swept.lock().await;
+    update_quota(identity).await?;
+    let releases = identity.handle.look(Replica::releases).await?;
+    let mut releases = releases.map_err(|error| api_error::replica(&error))?;
+    if releases.is_empty() || identity.is_half_restored() || collector.is_importing() {
+        return Ok(0);
+    }
+    let expired = block_in_place(|| timers::track(&collector.timers, &releases, now_ms));
+    let (is_tight, is_full) =
+        (quota.is_some_and(Quota::is_tight), quota.is_some_and(Quota::is_full));
+    releases.retain(|one| one.is_settled && (one.is_own || is_tight || expired.contains(&one.id)));
+    let inputs = (releases, is_full, now_ms / RETRY_MS);
+    let mut freed = 0;
+    if *swept != inputs {
+        *swept = inputs;
+        freed = sweep(identity, &swept.0, is_full).await?;
+        update_quota(identity).await?;
+        block_in_place(|| timers::finish(&collector.timers, &expired));
+    }
+    Ok(freed)
+}
+
+async fn sweep(identity: &Identity, due: &[ReleaseStatus], is_full: bool) -> Result<u64, ApiError> {
+    if due.is_empty() {
+        return Ok(0);
+    }
+    let stored = block_in_place(|| folder_bytes(&identity.home.store_dir().join("segments")));
+    let checkpoint_bytes_min = if is_full { 0 } else { stored / 4 };
+    let due = due.iter().map(|one| one.id).collect();
+    let _permit = identity.handle.while_open(REWRITES.acquire()).await?;
+    let failed = |why| ApiError::new(Problem::DISK, format!("cannot delete released data: {why}"));
+    match identity.handle.collect(Sweep { due, start: None, checkpoint_bytes_min }).await? {
+        PruneOutcome::Pruned(done) => Ok(done.bytes_before.saturating_sub(done.bytes_after)),
+        PruneOutcome::Needed(_) => Ok(0),
+        PruneOutcome::NoRoom => Err(failed("not enough disk space to copy the live data".into())),
+        PruneOutcome::Refused(why) => Err(failed(why)),
+    }
+}
+
+/// Recounts the quota after a rewrite, and lets a full tenant upload the checkpoint that replaces
+/// its history. Devices resend refused data only in a new session.
+async fn update_quota(identity: &Identity) -> Result<(), ApiError> {
+    let Some(quota) = &identity.quota else { return Ok(()) };
+    let mut reconnects = quota.recount(identity.handle.store.renewed().start().generation.into());
+    let awaited = match quota.is_full() {
+        true => identity.handle.look(Replica::awaited_checkpoint).await?,
+        false => Ok(None),
+    };
+    reconnects |= quota.set_overdraft(awaited.map_err(|error| api_error::replica(&error))?);
+    if reconnects {
+        let links: Vec<_> = identity.links().iter().map(|(id, link)| (*id, link.0)).collect();
+        for (device, connection) in links {
+            session::close(identity, &device, connection, CloseReason::Anew);
+        }
+    }
+    Ok(())
+}
+
+/// Pins the released attachments that this device still refers to, so that they replicate again.
+pub(crate) async fn rescue(identity: &Identity) -> Result<(), ApiError> {
+    let mut guard = identity.collector.rescuer.lock().await;
+    let mut rescuer = std::mem::take(&mut *guard);
+    let scan =
+        identity.handle.look(move |replica, access| (rescuer.scan(replica, access), rescuer));
+    let (sets, rescuer) = scan.await?;
+    for set in sets.map_err(|error| api_error::replica(&error))? {
+        tracing::info!(blocks = set.cids.len(), "keeping a released attachment that is in use");
+        match identity.handle.pin(set).await {
+            // An incomplete attachment must not hold up the others.
+            Ok(_) | Err(crate::identity::handle::AskError::Refused(_)) => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    *guard = rescuer;
+    Ok(())
+}
+
+/// On an admin device, releases the checkpoints before the newest two.
+pub(crate) async fn release_checkpoints(identity: &Identity) -> Result<(), ApiError> {
+    let is_urgent = identity.full_hosts().values().any(|is_full| *is_full);
+    let count_min = if is_urgent { 1 } else { CHECKPOINTS_MIN };
+    let plan = identity.handle.look(move |replica, access| {
+        rhizome_engine::release_checkpoints(replica, access, count_min)
+    });
+    if let Some(release) = plan.await?.map_err(|error| api_error::replica(&error))? {
+        identity.handle.command(Command::Release(Box::new(release))).await?;
+    }
+    Ok(())
+}
+
+/// Rescues and collects until the identity closes. With `keeps_all` it only rescues.
+pub(crate) async fn run(weak: Weak<Identity>, keeps_all: bool) {
+    let Some(mut changes) = weak.upgrade().map(|identity| identity.handle.pulse()) else { return };
+    loop {
+        tokio::time::sleep(CHECK_INTERVAL).await;
+        let Some(identity) = weak.upgrade().filter(|it| !it.handle.ask.is_closed()) else { return };
+        changes.mark_unchanged();
+        let mut result = rescue(&identity).await;
+        if result.is_ok() && !keeps_all {
+            result = collect(&identity, clock::now_ms()).await.map(drop);
+        }
+        let error = result.err().filter(|_| !identity.handle.ask.is_closed());
+        drop(identity);
+        match error {
+            Some(error) => {
+                tracing::warn!(%error, "garbage collection failed");
+                tokio::time::sleep(IDLE_INTERVAL).await;
+            }
+            None => drop(tokio::time::timeout(IDLE_INTERVAL, changes.changed()).await),
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! Marks a device as away after 30 days without any sign of it. It unmarks itself when it returns.
+//!
+//! Only days on which this admin was running count, so neither its own absence nor a clock jump
+//! makes other devices dormant.
+
+use super::timers::{self, DAY_MS};
+use crate::identity::Identity;
+use rhizome_api::ApiError;
+use rhizome_identity::{Capability, DeviceId};
+use rhizome_replica::{Command, Replica};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use tokio::task::block_in_place;
+
+const ABSENT_DAYS_MAX: u32 = 30;
+
+#[derive(Clone, Copy, Debug, Deserialize, PartialEq, Serialize)]
+pub(super) struct Absence {
+    /// When the device was last seen, its number of events, and its last attested order index.
+    activity: [u64; 3],
+    /// The days on which `activity` was found unchanged.
+    days: u32,
+    /// The last such day, counted from 1970.
+    last_day: u64,
+}
+
+/// Updates the absences, and marks the devices that have reached the limit.
+pub(crate) async fn check(identity: &Identity, now_ms: u64) -> Result<(), ApiError> {
+    let (file, meta) = (&identity.collector.timers, identity.home.meta()?);
+    let (known, today, mut absences) = (file.now(), now_ms / DAY_MS, BTreeMap::new());
+    for (device, events, attested) in identity.handle.look(|replica, _| candidates(replica)).await?
+    {
+        let id = device.to_string();
+        let relayed_ms = meta.heard_of.get(&id).map(|it| it.at_ms);
+        let seen_ms = meta.heard_ms.get(&id).copied().max(relayed_ms).unwrap_or(0);
+        let activity = [seen_ms, events, attested];
+        let unchanged = known.absences.get(&id).filter(|before| before.activity == activity);
+        let days = unchanged.map_or(0, |before| before.days + u32::from(before.last_day != today));
+        if days < ABSENT_DAYS_MAX {
+            absences.insert(id, Absence { activity, days, last_day: today });
+        } else {
+            tracing::info!(device = %device.short(), days, "marking an absent device as away");
+            identity.handle.command(Command::Dormant { device, dormant: true }).await?;
+        }
+    }
+    block_in_place(|| timers::update(file, |timers| timers.absences.clone_from(&absences)));
+    Ok(())
+}
+
+/// The trusted devices that have not attested the newest attested position, with their number of
+/// events and their last attested index. An absent voter needs a new voter plan or a reform.
+fn candidates(replica: &Replica) -> Vec<(DeviceId, u64, u64)> {
+    let (me, state, logs) = (replica.device(), replica.control().state(), replica.status().logs);
+    let is_candidate = |id: &DeviceId| {
+        *id != me
+            && !state.is_space()
+            && state.may(&me, Capability::Admin)
+            && !state.voters().contains(id)
+            && state.device(id).is_some_and(|one| one.is_live() && !one.dormant)
+    };
+    let events = |id| logs.iter().filter(|one| one.log.author == id).map(|one| one.held).sum();
+    let missing = replica.seal_status().missing.into_iter().filter(is_candidate);
+    missing.map(|id| (id, events(id), replica.last_sealed_by(&id))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Node, PodOptions};
+    use rhizome_identity::{Acceptance, DeviceKeys, DeviceKind};
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_device_is_marked_away_after_thirty_observed_days_without_activity() {
+        let dir = tempfile::tempdir().unwrap();
+        let options = PodOptions { dir: dir.path().to_owned(), ..PodOptions::default() };
+        let node = Node::start(options, |_, _| ()).await.unwrap();
+        let identity = node.create_identity("ana", "laptop", DeviceKind::Laptop).unwrap();
+        let (handle, keys) = (&identity.handle, DeviceKeys::from_bytes(&[9; DeviceKeys::BYTES]));
+        let root = handle.look(|replica, _| replica.control().state().root()).await.unwrap();
+        let acceptance = Acceptance::of(&keys, root, DeviceKind::Phone);
+        let (signature, name) = (acceptance.sign(&keys.signing), "phone".into());
+        handle.command(Command::Admit { acceptance, signature, name }).await.unwrap();
+        crate::snapshot::cut(&identity).await.unwrap();
+        let away_after = async |days: Vec<u64>| {
+            for day in days {
+                check(&identity, day * DAY_MS).await.unwrap();
+            }
+            handle.look(|replica, _| replica.control().state().dormant().count()).await.unwrap()
+        };
+        assert_eq!(away_after([vec![1; 40], vec![400]].concat()).await, 0, "only two days");
+        assert_eq!(away_after((401..420).collect()).await, 0);
+        crate::peers::last_seen::write(&identity, &[keys.signing.device_id()]);
+        assert_eq!(away_after((420..450).collect()).await, 0, "the count restarted");
+        assert_eq!(away_after(vec![450]).await, 1);
+        drop(identity);
+        node.stop().await;
+    }
+}
