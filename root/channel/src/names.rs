@@ -21,6 +21,21 @@ pub const KEEPALIVE_STREAM: u8 = 7;
 /// does not know, but ends a session in which it does not know a message.
 pub const REACH_STREAM: u8 = 9;
 
+/// The stream that carries presence values in a space.
+pub const PRESENCE_STREAM: u8 = 11;
+
+/// The stream for joining, enrolling in and hosting spaces.
+pub const SPACE_STREAM: u8 = 12;
+
+/// Prefix of a [`space_name`]. The rest is a [`server_name`], whose device key answers.
+pub const SPACE_PREFIX: &str = "space.";
+
+/// The name to dial for [`SPACE_STREAM`].
+#[must_use]
+pub fn space_name(id: &IdentityId) -> String {
+    format!("{SPACE_PREFIX}{}", server_name(id))
+}
+
 /// The name under which an identity's devices dial each other.
 #[must_use]
 pub fn server_name(identity: &IdentityId) -> String {

@@ -22,6 +22,7 @@ pub const PURE: &[&str] = &[
     "rhizome-import",
     "rhizome-api",
     "rhizome-request",
+    "rhizome-space",
 ];
 
 /// The replica for JavaScript, which is made of them.

@@ -49,6 +49,10 @@ pub struct GrantRequest {
     /// The granted access. Its fields are flattened into this object.
     #[serde(flatten)]
     pub access: Access,
+    /// Spaces in which the app has the same access, by id. `own` also lets it create, join and
+    /// manage spaces of its own.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub spaces: Vec<String>,
     /// Days until it expires. Never expires by default.
     #[serde(default)]
     pub days: Option<u32>,
@@ -108,6 +112,10 @@ pub struct Grant {
     /// The granted access. Its fields are flattened into this object.
     #[serde(flatten)]
     pub access: Access,
+    /// Spaces in which the app has the same access, by id. `own` also lets it create, join and
+    /// manage spaces of its own.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub spaces: Vec<String>,
     /// Creation time, in Unix milliseconds.
     pub created_ms: u64,
     /// Expiry time in Unix milliseconds, if any.

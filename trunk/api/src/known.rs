@@ -46,7 +46,13 @@ impl fmt::Display for UnknownField {
 pub fn unknown_field<M: Method>(request: &Value) -> Option<UnknownField> {
     let schema = {
         let mut schemas = SCHEMAS.lock().unwrap_or_else(PoisonError::into_inner);
-        let make = || Arc::new(schemars::schema_for!(M::Request).to_value());
+        let make = || {
+            let mut schema = schemars::schema_for!(M::Request).to_value();
+            if crate::space::is_routed(M::NAME) {
+                schema["properties"]["space"] = Value::Bool(true);
+            }
+            Arc::new(schema)
+        };
         Arc::clone(schemas.entry(M::NAME).or_insert_with(make))
     };
     unknown(request, &schema, &schema["$defs"])

@@ -5,6 +5,7 @@ use crate::{
     admin, alarm, app, backup, cluster, conflict, console, data, device, file, identity, import,
     list, log, peer, pod, quarantine, recovery, snapshot, status, text,
 };
+use crate::{presence, space};
 
 /// Declares marker types, binds their shapes, and collects them for [`visit_methods`].
 macro_rules! methods {
@@ -85,6 +86,35 @@ methods! {
 
     /// Recovers from a permanently lost quorum by replacing the voters. Supports a dry run.
     ClusterReform = "cluster.reform": cluster::ReformRequest => cluster::ReformAnswer;
+
+    /// Creates a space, hosted by the identity's cloud peer if it has one.
+    SpaceCreate = "space.create": space::CreateRequest => space::SpaceInfo;
+    /// Lists the spaces of the identity.
+    SpaceList = "space.list": Empty => space::ListAnswer;
+    /// Returns the members, invites and state of a space.
+    SpaceShow = "space.show": space::SpaceRequest => space::SpaceInfo;
+    /// Creates an invite link.
+    SpaceInvite = "space.invite": space::InviteRequest => space::InviteAnswer;
+    /// Revokes an invite.
+    SpaceUninvite = "space.uninvite": space::UninviteRequest => space::SpaceInfo;
+    /// Joins a space with an invite link.
+    SpaceJoin = "space.join": space::JoinRequest => space::SpaceInfo;
+    /// Changes a member's role.
+    SpaceRole = "space.role": space::RoleRequest => space::SpaceInfo;
+    /// Removes a member, revokes all invites and rotates the keys.
+    SpaceRemove = "space.remove": space::RemoveRequest => space::SpaceInfo;
+    /// Leaves a space and deletes it from this member's devices.
+    SpaceLeave = "space.leave": space::LeaveRequest => Empty;
+    /// Renames a space for this member.
+    SpaceRename = "space.rename": space::RenameRequest => space::SpaceInfo;
+    /// Moves a space to the identity's cloud peer.
+    SpaceHost = "space.host": space::SpaceRequest => space::SpaceInfo;
+    /// Replaces the member key using the recovery kit, and cuts off all other devices.
+    SpaceRescue = "space.rescue": space::RescueRequest => space::SpaceInfo;
+    /// Publishes a short-lived value to the connected members of a space.
+    PresenceSet = "presence.set": presence::SetRequest => Empty;
+    /// Streams the presence values of a topic.
+    PresenceWatch = "presence.watch": presence::WatchRequest => Empty, presence::WatchEvent;
 
     /// Adds a cloud peer, which will hold an encrypted copy.
     PeerAdd = "peer.add": peer::AddRequest => peer::AddAnswer;

@@ -101,6 +101,9 @@ problems! {
         "The pod cannot listen on the address: it is in use or does not belong to this computer.";
     IMPORT_SOURCE = "RZ-0401", InvalidArgument, NotFound,
         "The import source does not exist or has a different format.";
+    INVITE_ENDED = "RZ-0501", PermissionDenied, NotPermitted,
+        "The invite has expired, was used up or was revoked.";
+    SPACE_NOT_READY = "RZ-0502", Unavailable, Error, "The space is not available on this device.";
 }
 
 impl Problem {

@@ -2,6 +2,7 @@
 //!
 //! What a verb takes stands in the module of its noun, below `commands`.
 
+use crate::commands::space;
 use crate::commands::{
     admin, alarm, app, backup, cluster, config, conflict, data, dev, device, doctor, export,
     identity, import, init, log, meta, open, peer, quarantine, recovery, run, service, snapshot,
@@ -58,6 +59,9 @@ pub(crate) struct Global {
     /// Data folder of the pod [env: RHIZOME_DIR].
     #[arg(long, global = true, value_name = "FOLDER")]
     pub(crate) dir: Option<PathBuf>,
+    /// Use the documents of a shared space instead of your own.
+    #[arg(long, global = true, value_name = "SPACE")]
+    pub(crate) space: Option<String>,
     /// Print JSON; streams print one object per line.
     #[arg(long, global = true)]
     pub(crate) json: bool,
@@ -117,6 +121,9 @@ pub(crate) enum Command {
     /// Read, write, query and watch documents.
     #[command(subcommand, arg_required_else_help = true, before_help = data::EXAMPLES)]
     Data(data::DataCommand),
+    /// Share documents with other people.
+    #[command(subcommand, arg_required_else_help = true, before_help = space::EXAMPLES)]
+    Space(space::SpaceCommand),
     /// Authorize, install and revoke apps.
     #[command(subcommand, arg_required_else_help = true, before_help = app::EXAMPLES)]
     App(app::AppCommand),
@@ -182,6 +189,7 @@ impl Command {
             Self::Identity(command) => command.method(),
             Self::Data(command) => command.method(),
             Self::Conflict(command) => command.method(),
+            Self::Space(command) => command.method(),
             Self::App(command) => command.method(),
             Self::Admin(command) => command.method(),
             Self::Alarm(command) => command.method(),

@@ -24,6 +24,7 @@ pub(crate) mod recovery;
 pub(crate) mod run;
 pub(crate) mod service;
 pub(crate) mod snapshot;
+pub(crate) mod space;
 mod status;
 pub(crate) mod uninstall;
 
@@ -34,6 +35,7 @@ use rhizome_api::{ApiError, Exit};
 
 /// Does what was asked for.
 pub(crate) async fn perform(command: Command, context: &Context) -> Result<Exit, ApiError> {
+    space::check_flag(command.method(), context)?;
     match command {
         Command::Open(args) => open::perform(args, context).await,
         Command::Init(args) => init::perform(args, context).await,
@@ -45,6 +47,7 @@ pub(crate) async fn perform(command: Command, context: &Context) -> Result<Exit,
         Command::Peer(command) => peer::perform(command, context).await,
         Command::Identity(command) => identity::perform(command, context).await,
         Command::Data(command) => data::perform(command, context).await,
+        Command::Space(command) => space::perform(command, context).await,
         Command::App(command) => app::perform(command, context).await,
         Command::Admin(command) => admin::perform(command, context).await,
         Command::Alarm(command) => alarm::perform(command, context).await,

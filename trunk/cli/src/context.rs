@@ -25,6 +25,8 @@ pub(crate) struct Context {
     pub(crate) dir: PathBuf,
     /// The folder, if a flag named it.
     pub(crate) named_dir: Option<PathBuf>,
+    /// The space that `--space` named.
+    pub(crate) space: Option<String>,
     /// Whether programs read along.
     pub(crate) json: bool,
     /// Whether to assume yes.
@@ -88,6 +90,7 @@ impl Context {
         Ok(Self {
             dir: pod_dir(global.dir.clone())?,
             named_dir: global.dir.clone(),
+            space: global.space.clone(),
             json: global.json,
             yes: global.yes,
             data: look(out),
@@ -109,6 +112,7 @@ impl Context {
         Self {
             dir: PathBuf::from("/pod"),
             named_dir: None,
+            space: None,
             json: false,
             yes: false,
             data: Look::bare(),
@@ -168,7 +172,11 @@ impl Context {
         if self.staying.is_none() {
             self.warn_if_outdated(&ping);
         }
-        Ok(self.staying.clone().unwrap_or(client))
+        let client = self.staying.clone().unwrap_or(client);
+        Ok(match &self.space {
+            Some(space) => client.in_space(space),
+            None => client,
+        })
     }
 
     /// Says so if the pod runs another program than this one.

@@ -16,6 +16,7 @@ pub(crate) mod peer;
 pub(crate) mod quarantine;
 pub(crate) mod recovery;
 pub(crate) mod snapshot;
+pub(crate) mod space;
 pub(crate) mod status;
 
 use crate::look::{Look, Tone, clean_json, clean_line};

@@ -29,7 +29,7 @@ pub use checkpoint::{
     record_at_start, supply,
 };
 pub use collect::{Rescuer, Sweep, Swept, release_checkpoints, release_history};
-pub use device_name::{device_name, short_device_name};
+pub use device_name::{device_name, member_name, short_device_name};
 pub use engine::{Done, Edit, Edited, Engine, EngineError, Work};
 pub use fold::Others;
 pub use history::{Opened, said, taken_in};

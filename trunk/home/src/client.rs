@@ -41,6 +41,7 @@ pub struct Client {
     opener: Option<Opener>,
     /// The only one that it speaks about, if there is one.
     identity: Option<HeaderValue>,
+    space: Option<String>,
 }
 
 impl fmt::Debug for Client {
@@ -83,7 +84,7 @@ impl Client {
     /// A client of the pod whose folder is `dir`. Nothing is connected yet.
     pub fn new(dir: &Path) -> Self {
         let dir = platform::real_folder(dir);
-        Self { socket: socket_path(&dir), dir, opener: None, identity: None }
+        Self { socket: socket_path(&dir), dir, opener: None, identity: None, space: None }
     }
 
     /// The same, which opens the pod again when nobody listens any more. What surely reached nobody
@@ -91,6 +92,12 @@ impl Client {
     #[must_use]
     pub fn reopening(self, opener: Opener) -> Self {
         Self { opener: Some(opener), ..self }
+    }
+
+    /// A client whose document requests act on the space with this name or id.
+    #[must_use]
+    pub fn in_space(self, space: &str) -> Self {
+        Self { space: Some(space.to_owned()), ..self }
     }
 
     /// The same, for questions that belong together: they are answered by the identity that is in
@@ -136,7 +143,8 @@ impl Client {
     }
 
     async fn post<M: Method>(&self, request: &M::Request) -> Result<Response<Incoming>, ApiError> {
-        let text = serde_json::to_vec(request)
+        let space = self.space.as_deref().filter(|_| rhizome_api::space::is_routed(M::NAME));
+        let text = serde_json::to_vec(&Routed { space, request })
             .map_err(|error| ApiError::from_error(Problem::USAGE, &error))?;
         let text = Bytes::from(text);
         for _ in 1..SENDINGS_MAX {
@@ -177,6 +185,14 @@ impl Client {
             Unsent { error: broken(error.into_error()), reached }
         })
     }
+}
+
+#[derive(serde::Serialize)]
+struct Routed<'a, R> {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    space: Option<&'a str>,
+    #[serde(flatten)]
+    request: &'a R,
 }
 
 /// Why a request has no answer, and whether somebody may have read it.

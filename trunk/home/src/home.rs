@@ -12,6 +12,7 @@
 //! DIR/identities/NAME/hosts      where other hosts of somebody who is hosted are, sealed
 //! DIR/identities/NAME/evidence/  what proves that a device lied
 //! DIR/identities/NAME/store/     segments and index
+//! DIR/spaces/NAME/               a space in which this pod is a member, laid out like an identity
 //! DIR/removed/NAME-MOMENT/       the same of somebody who is not hosted any more, for two weeks
 //! DIR/run/                       socket and log of the running pod
 //! DIR/.gitignore                 all of it: the folder may lie within a project
@@ -32,6 +33,8 @@ mod identity_home;
 pub mod json_file;
 mod meta;
 mod settle;
+mod spaces;
+mod sponsor;
 
 pub use error::HomeError;
 pub use identity_home::{IdentityHome, addresses_of};
@@ -175,7 +178,15 @@ impl Home {
         keys: &KeyFile,
         meta: &IdentityMeta,
     ) -> Result<IdentityHome, HomeError> {
-        let home = self.identity(&genesis.identity_id());
+        Self::create_at(self.identity(&genesis.identity_id()), genesis, keys, meta)
+    }
+
+    fn create_at(
+        home: IdentityHome,
+        genesis: &Genesis,
+        keys: &KeyFile,
+        meta: &IdentityMeta,
+    ) -> Result<IdentityHome, HomeError> {
         // Whoever asks twice at the same moment must not put other keys in the place of these.
         let _changing = CHANGING.lock().unwrap_or_else(PoisonError::into_inner);
         let was_hosted = || meta.hosted && home.meta().is_ok_and(|before| before.hosted);

@@ -42,7 +42,7 @@ const NOT_INVITED: &str = "an invitation is required, and yours is missing, inva
                            create";
 
 /// What a host says then.
-const DISK_FULL: &str = "its disk is full; ask the operator to free up space";
+pub(crate) const DISK_FULL: &str = "its disk is full; ask the operator to free up space";
 
 /// What a host says to whom it could not serve.
 pub fn refusal(node: &Node, error: &ApiError) -> String {
@@ -119,7 +119,7 @@ async fn converse(
     say(sender, &HostMessage::Hosted).await
 }
 
-fn refused(why: &str) -> ApiError {
+pub(crate) fn refused(why: &str) -> ApiError {
     ApiError::new(Problem::PEER_REFUSED, why)
 }
 
@@ -156,7 +156,7 @@ async fn begin(
 }
 
 /// Makes the folder of an identity that is hosted from now on, one after the other.
-async fn settle_in(
+pub(crate) async fn settle_in(
     node: &Node,
     genesis: &Genesis,
     keys: &KeyFile,
@@ -167,6 +167,9 @@ async fn settle_in(
     let id = genesis.identity_id();
     if node.home().identity(&id).genesis().is_ok() {
         return Err(refused("another device is already adding this host"));
+    }
+    if node.home().space(&id).dir().exists() {
+        return Err(refused("this pod is a member's device in that space"));
     }
     // Rows of an earlier time here, of somebody who was removed, are of another store.
     crate::tenants::empty_index(node, &id)?;
@@ -211,7 +214,7 @@ async fn take(identity: &Identity, records: &[ByteBuf]) -> Result<(), ApiError> 
 }
 
 /// Takes the records that let a device in, and waits until they are what counts here.
-async fn follow(
+pub(crate) async fn follow(
     identity: &Identity,
     records: &[ByteBuf],
     device: DeviceId,
@@ -260,7 +263,7 @@ async fn change_keys(
 }
 
 /// Whether control records make a device one of the identity.
-fn lets_in(genesis: &Genesis, records: &[ByteBuf], device: &DeviceId) -> bool {
+pub(crate) fn lets_in(genesis: &Genesis, records: &[ByteBuf], device: &DeviceId) -> bool {
     let mut control = ControlLog::new(genesis.clone());
     for record in records.iter().filter_map(|bytes| ControlRecord::from_bytes(bytes).ok()) {
         // One that does not hold lets nobody in.

@@ -10,6 +10,7 @@ pub mod collection;
 mod idle;
 pub mod invitations;
 mod recovery;
+pub mod sponsoring;
 pub mod tenants;
 
 use invitations::Invitations;

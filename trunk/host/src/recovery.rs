@@ -133,7 +133,9 @@ fn hosted_by(
 ) -> Result<IdentityId, ApiError> {
     let among = |homes: Vec<IdentityHome>| {
         homes.iter().filter_map(|home| home.genesis().ok()).find(|genesis| {
-            genesis.recovery_sign() == *recovery && root.is_none_or(|root| genesis.root() == root)
+            !genesis.is_space()
+                && genesis.recovery_sign() == *recovery
+                && root.is_none_or(|root| genesis.root() == root)
         })
     };
     match among(node.home().identities()?) {

@@ -12,6 +12,7 @@ use rhizome_home::{IdentityHome, Tenancy};
 use rhizome_identity::IdentityId;
 use rhizome_node::identity::Identity;
 use rhizome_node::identity::repair::NEVER_WHOLE_MS;
+use rhizome_node::quota::charged_bytes;
 use rhizome_node::{Node, PodError, Unserved};
 use rhizome_store::INDEX_FOLDER;
 use std::collections::BTreeMap;
@@ -122,10 +123,11 @@ pub fn check_quota(quota_bytes: Option<u64>) -> Result<(), ApiError> {
 pub fn limit(node: &Node, who: &str, quota_bytes: Option<u64>) -> Result<Tenant, ApiError> {
     check_quota(quota_bytes)?;
     let home = find(hosted(node)?, who)?;
-    let held_bytes = quota_bytes.map(|_| block_in_place(|| folder_bytes(&home.store_dir())));
+    let held_bytes = quota_bytes.map(|_| block_in_place(|| charged_bytes(&home)));
     change(&home, |tenancy| (tenancy.quota_bytes, tenancy.held_bytes) = (quota_bytes, held_bytes))?;
     // Their devices come back, and hear of it.
     close(node, &home)?;
+    home.sponsored().iter().try_for_each(|space| close(node, space))?;
     Ok(describe(node, &home))
 }
 
@@ -149,6 +151,7 @@ pub fn remove(node: &Node, who: &str, now: bool) -> Result<Tenant, ApiError> {
         let message = format!("cannot remove `{who}`: it is this pod's own identity, not a tenant");
         return Err(ApiError::new(Problem::PRECONDITION, message).hint("rhizome admin tenant list"));
     }
+    let spaces = home.sponsored();
     node.expel(&home);
     let aside = match expel(node, &home) {
         Ok(aside) => aside,
@@ -157,6 +160,7 @@ pub fn remove(node: &Node, who: &str, now: bool) -> Result<Tenant, ApiError> {
             return Err(error);
         }
     };
+    spaces.iter().try_for_each(|space| remove(node, &space.folder_name(), now).map(drop))?;
     if now { delete(node, &aside) } else { Ok(describe(node, &aside)) }
 }
 
@@ -218,6 +222,12 @@ pub fn restore(node: &Node, who: &str) -> Result<Tenant, ApiError> {
     change(&aside, |tenancy| (tenancy.indexed_anew, tenancy.removed_looks) = (false, None))?;
     let home = node.home().bring_back(&aside).map_err(PodError::from)?;
     node.admit(&home).inspect_err(|error| node.note_unserved(&home, error))?;
+    let went_along = |space: &&IdentityHome| {
+        space.is_sponsored_by(&home) && space.removed_ms() >= aside.removed_ms()
+    };
+    for space in removed(node)?.iter().filter(went_along) {
+        restore(node, &space.folder_name())?;
+    }
     Ok(describe(node, &home))
 }
 

@@ -71,6 +71,12 @@ if (asked) {
     ...write.map((name) => line(name, [WRITE, READ, NOTHING])),
     ...read.map((name) => line(name, [READ, NOTHING])),
   );
+  for (const space of asked.spaces ?? []) {
+    const note = $('#wanted').appendChild(document.createElement('p'));
+    note.textContent = space === 'own'
+      ? 'It can also create and join shared spaces, and invite people to them.'
+      : `It gets the same access in your shared space “${space}”.`;
+  }
   followParents();
   $('form').addEventListener('change', followParents);
   $('main').hidden = false;

@@ -4,6 +4,7 @@
 //! Inside it the session is the one that pods have over QUIC, and so is linking. `wire` carries
 //! their frames.
 
+mod space;
 mod wire;
 
 use crate::wire::{forbidden, upgrade_tracked, websocket};
@@ -15,6 +16,7 @@ use rhizome_channel::{
     ADDRESS_STREAM, Called, Channel, LINK_NAME, LINK_STREAM, MESSAGE_BYTES_MAX, REACH_STREAM,
     SESSION_STREAM,
 };
+use rhizome_channel::{PRESENCE_STREAM, SPACE_PREFIX};
 use rhizome_enroll::linking::{self, Dialer};
 use rhizome_home::clock;
 use rhizome_identity::{DeviceId, SigningKeys};
@@ -24,7 +26,7 @@ use rhizome_node::identity::actor::Backlog;
 use rhizome_node::peers::connection::{Connection, SocketConnection};
 use rhizome_node::peers::handshakes::Handshakes;
 use rhizome_node::peers::session::{self, FRAMES_AT_ONCE, OUTBOX_MAX};
-use rhizome_node::peers::{addresses, last_seen};
+use rhizome_node::peers::{addresses, last_seen, presence};
 use rhizome_replica::Message;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -102,6 +104,10 @@ async fn receive(
         let linking = timeout(LINKED_WITHIN, link_newcomer(node, from, wire));
         return Err(greeted.run(from, linking).await.ok_or(CROWDED)?.ok().flatten());
     }
+    if name.starts_with(SPACE_PREFIX) {
+        greeted.run(from, space::converse(node, &name, socket, channel)).await.ok_or(CROWDED)?;
+        return Err(None);
+    }
     let home = node.by_name(&name).ok_or(None)?;
     Ok((node.open(&home).map_err(|_| "identity is not available")?, channel))
 }
@@ -114,7 +120,13 @@ async fn greet(node: &Node, socket: &mut WebSocket) -> Option<(String, Channel)>
         // Any page may call so, and would know this computer again by a key that stays. A newcomer
         // expects none: the code proves who answers.
         LINK_NAME => SigningKeys::from_secret(clock::random()),
-        name => node.by_name(name)?.keys().ok()?.device.signing,
+        name => {
+            node.by_name(name.strip_prefix(SPACE_PREFIX).unwrap_or(name))?
+                .keys()
+                .ok()?
+                .device
+                .signing
+        }
     };
     let (answered, answer) = called.answer(&keys);
     socket.send(Packet::Binary(answer.into())).await.ok()?;
@@ -174,6 +186,7 @@ async fn carry(
     let (mut told, mut telling) = (None, interval(TOLD));
     let (mut batch, mut keepalive) = (Vec::new(), interval(ASKED));
     keepalive.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut present = presence::Outbox::new(identity, device);
     loop {
         tokio::select! {
             biased;
@@ -201,13 +214,22 @@ async fn carry(
                 }
                 told = now;
             }
-            news = wire.next() => {
-                if let News::Frame(SESSION_STREAM | REACH_STREAM, frame) = news?
-                    && let Err(why) = pass_on(node, identity, (device, connection), &frame).await
-                {
-                    return why;
+            () = present.ready(), if wire.is_idle() => {
+                for frame in present.take(identity).await {
+                    wire.say(PRESENCE_STREAM, &frame)?;
                 }
             }
+            news = wire.next() => match news? {
+                News::Frame(SESSION_STREAM | REACH_STREAM, frame) => {
+                    if let Err(why) = pass_on(node, identity, (device, connection), &frame).await {
+                        return why;
+                    }
+                }
+                News::Frame(PRESENCE_STREAM, frame) => {
+                    presence::receive(identity, device, frame).await;
+                }
+                _ => {}
+            },
             // Last: who is called silent has said nothing that is still unread.
             _ = keepalive.tick() => wire.keep_alive()?,
         }

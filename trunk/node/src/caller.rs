@@ -14,6 +14,7 @@ pub struct Caller {
     node: Node,
     principal: Principal,
     target: Target,
+    space: Option<Arc<Identity>>,
 }
 
 #[derive(Clone)]
@@ -34,20 +35,31 @@ impl Caller {
     /// The pod's owner, acting on the selected identity.
     #[must_use]
     pub fn owner(node: &Node) -> Self {
-        Self { node: node.clone(), principal: Principal::Owner, target: Target::Selected }
+        Self {
+            node: node.clone(),
+            principal: Principal::Owner,
+            target: Target::Selected,
+            space: None,
+        }
     }
 
     /// An app, limited to its grant and to the identity that issued it.
     #[must_use]
     pub fn app(node: &Node, grant: Grant, identity: Arc<Identity>) -> Self {
         let principal = Principal::App(Arc::new(grant));
-        Self { node: node.clone(), principal, target: Target::Bound(identity) }
+        Self { node: node.clone(), principal, target: Target::Bound(identity), space: None }
     }
 
     /// The same principal, acting on `identity` whatever the owner selects later.
     #[must_use]
     pub fn bound_to(self, identity: Arc<Identity>) -> Self {
-        Self { target: Target::Bound(identity), ..self }
+        Self { target: Target::Bound(identity), space: None, ..self }
+    }
+
+    /// The same principal, acting on a space. This does not check an app's grant.
+    #[must_use]
+    pub fn in_space(self, space: Arc<Identity>) -> Self {
+        Self { space: Some(space), ..self }
     }
 
     /// The node that serves the request.
@@ -56,12 +68,21 @@ impl Caller {
         &self.node
     }
 
-    /// The target identity.
+    /// The replica that the request acts on: a space, or else [`Caller::person`].
+    ///
+    /// # Errors
+    ///
+    /// As for [`Caller::person`].
+    pub fn identity(&self) -> Result<Arc<Identity>, PodError> {
+        self.space.clone().map_or_else(|| self.person(), Ok)
+    }
+
+    /// The caller's own identity, also in a request for a space.
     ///
     /// # Errors
     ///
     /// Fails for an unbound owner if the pod has no identity or the selected one does not open.
-    pub fn identity(&self) -> Result<Arc<Identity>, PodError> {
+    pub fn person(&self) -> Result<Arc<Identity>, PodError> {
         match &self.target {
             Target::Selected => self.node.selected(),
             Target::Bound(identity) => Ok(Arc::clone(identity)),
@@ -93,6 +114,9 @@ impl Caller {
     /// Resolves once the caller's documents are no longer in `identity`: they moved to an identity
     /// that this device joined, or an unbound owner selected another one.
     pub async fn leaves(&self, identity: &Handle) {
+        if self.space.is_some() {
+            return std::future::pending().await;
+        }
         let may_leave = || matches!(self.target, Target::Selected) || identity.has_moved();
         let mut changes = self.node.selection_changes();
         while !(may_leave() && self.node.has_selected_other(identity)) {

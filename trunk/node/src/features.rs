@@ -4,6 +4,7 @@ use crate::{Identity, Node, PodSettings};
 use async_trait::async_trait;
 use futures_util::future::BoxFuture;
 use rhizome_api::ApiError;
+use rhizome_channel::SPACE_PREFIX;
 use rhizome_identity::{DeviceId, IdentityId};
 use rhizome_net::{FrameReceiver, FrameSender, Incoming};
 use std::any::{Any, type_name};
@@ -49,6 +50,9 @@ pub trait IdentityHook: Send + Sync {
     /// The control log changed. Also runs once after opening.
     async fn control_changed(&self, _node: &Node, _identity: &Arc<Identity>) {}
 
+    /// A space was opened or its control log changed. The other hooks do not run for spaces.
+    fn space_changed(&self, _node: &Node, _space: &Arc<Identity>) {}
+
     /// This device was removed from the identity. May run more than once.
     fn device_removed(&self, _node: &Node, _identity: &Identity) {}
 
@@ -90,7 +94,8 @@ impl Features {
         self.states.push(Box::new(state));
     }
 
-    /// Serves `server_name` with the pod's transport key.
+    /// Serves `server_name` with the pod's transport key. [`SPACE_PREFIX`] stands for all names
+    /// with that prefix, which are served with device keys.
     pub fn add_protocol(&mut self, server_name: &'static str, protocol: impl Protocol + 'static) {
         let replaced = self.protocols.insert(server_name, Box::new(protocol));
         assert!(replaced.is_none(), "{server_name} is registered twice");
@@ -117,11 +122,12 @@ impl Features {
     }
 
     pub(crate) fn protocol_names(&self) -> impl Iterator<Item = &'static str> {
-        self.protocols.keys().copied()
+        self.protocols.keys().copied().filter(|name| *name != SPACE_PREFIX)
     }
 
     pub(crate) fn protocol_named(&self, server_name: &str) -> Option<&dyn Protocol> {
-        self.protocols.get(server_name).map(Box::as_ref)
+        let is_space = server_name.starts_with(SPACE_PREFIX);
+        self.protocols.get(if is_space { SPACE_PREFIX } else { server_name }).map(Box::as_ref)
     }
 
     pub(crate) fn hooks(&self) -> &[Box<dyn IdentityHook>] {

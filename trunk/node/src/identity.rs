@@ -118,6 +118,7 @@ pub struct Identity {
     /// Whether a long message is arriving.
     pub inflow: Inflow,
     pub(crate) collector: crate::collection::Collector,
+    pub(crate) presence: tokio::sync::watch::Sender<rhizome_space::Presence>,
     pub(crate) checkpoint_failure: crate::snapshot::health::CheckpointFailure,
     /// Locks the folder for as long as the identity is open.
     pub folder: StoreFolder,

@@ -3,6 +3,7 @@
 //! In this folder:
 //!
 //! - `identities`: opening and closing them, and the one that commands speak about
+//! - `spaces`: the open spaces
 //! - `names`: which of them are the person's own, and what they are called
 //! - `addresses`: where the pod is reached
 //! - `key_ring`: the keys with which it answers
@@ -16,6 +17,7 @@ mod identities;
 mod key_ring;
 pub mod names;
 mod program;
+mod spaces;
 mod unserved;
 
 pub use error::PodError;
@@ -89,6 +91,7 @@ struct Inner {
     unserved: Mutex<BTreeMap<PathBuf, Unserved>>,
     /// The index of all who are hosted here.
     shared: SharedIndex,
+    spaces_index: SharedIndex,
     stop: watch::Sender<bool>,
     /// Where browsers are served that are on other computers, if they are.
     browsers: OnceLock<String>,
@@ -135,6 +138,7 @@ impl Node {
             tasks: Tasks::default(),
             local_port: LocalPort::default(),
             shared: SharedIndex::new(&home.hosting_index()),
+            spaces_index: SharedIndex::new(&home.spaces_index()),
             home,
             program: Program::of_this_process().filter(|_| !options.embedded),
             lock_id: platform::lock_id(&options.dir),
@@ -303,7 +307,7 @@ impl Node {
         self.ask_to_stop();
         self.inner.endpoint.close().await;
         self.let_openings_end();
-        let identities = self.identities();
+        let identities = [self.identities(), self.spaces()].concat();
         for identity in &identities {
             identity.order.stop().await;
             identity.handle.close().await;
@@ -313,8 +317,10 @@ impl Node {
         self.opened().clear();
         self.forget_chosen();
         // It ends with the last task that holds the pod, for which a process does not wait.
-        if let Err(error) = block_in_place(|| self.inner.shared.flush()) {
-            tracing::warn!(%error, "cannot flush the tenant index");
+        for index in [&self.inner.shared, &self.inner.spaces_index] {
+            if let Err(error) = block_in_place(|| index.flush()) {
+                tracing::warn!(%error, "cannot flush a shared index");
+            }
         }
         // Tasks that use an identity end by themselves once it is closed.
         let dropped: Vec<_> = identities.into_iter().map(|identity| identity.dropped()).collect();

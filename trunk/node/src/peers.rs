@@ -12,6 +12,7 @@
 //! - `connection`: a connection, over QUIC or a WebSocket
 //! - `session`: reading and writing its frames
 //! - `side_streams`: those that travel on streams of their own
+//! - `presence`: short-lived values in a space
 //! - `inflow`: whether a long one is arriving
 //! - `conversation`: what pods say beside the session, to host, link and recover
 //! - `handshakes`: how many who have proven nothing are heard at once
@@ -28,6 +29,7 @@ pub mod inflow;
 pub mod lan;
 pub mod last_seen;
 mod other_hosts;
+pub mod presence;
 pub mod session;
 mod side_streams;
 
@@ -76,7 +78,10 @@ async fn answer(node: Node, incoming: Incoming) {
 
 async fn run_control_hooks(node: &Node, identity: &Arc<Identity>) {
     for hook in node.hooks() {
-        hook.control_changed(node, identity).await;
+        match identity.is_space() {
+            true => hook.space_changed(node, identity),
+            false => hook.control_changed(node, identity).await,
+        }
     }
 }
 
@@ -142,12 +147,10 @@ async fn expect_browsers(node: &Node, identity: &Identity) {
     }
 }
 
-/// Whether a device holds keys.
+/// Whether a device holds keys and, in a space, belongs to an owner.
 pub async fn is_trusted(identity: &Identity, device: DeviceId) -> bool {
-    let look = identity.handle.look(move |replica, _| {
-        let known = replica.control().state().device(&device);
-        known.is_some_and(rhizome_identity::Device::holds_keys)
-    });
+    let look =
+        identity.handle.look(move |replica, _| replica.control().state().was_custodian(&device));
     look.await.unwrap_or(false)
 }
 

@@ -9,11 +9,16 @@
 //! in a log needs what was before it. The last of the room is kept for events: pictures that fill a
 //! quota are not to keep the notes out.
 
+mod account;
+
+pub use account::charged_bytes;
+
 use rhizome_block::{Cid, Codec};
 use rhizome_home::disk_space::folder_bytes;
 use rhizome_home::{IdentityHome, IdentityMeta};
 use rhizome_replica::Message;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use tokio::task::block_in_place;
@@ -43,7 +48,9 @@ pub struct Quota {
     held: u64,
     /// About how much is: what was heard twice, or made smaller since, is found out before anybody
     /// is refused.
-    used: AtomicU64,
+    used: Arc<AtomicU64>,
+    /// The tenant whose store and sponsored spaces share the limit.
+    payer: Option<IdentityHome>,
     /// Hardly anything fits any more.
     full: AtomicBool,
     /// Something did not fit.
@@ -80,9 +87,25 @@ pub struct Fit {
 impl Quota {
     /// That of an identity which is being opened, if there is one.
     pub fn of(home: &IdentityHome, meta: &IdentityMeta) -> Option<Self> {
-        let tenancy = meta.tenancy.as_ref()?;
+        let (payer, tenancy) = account::payer(home, meta)?;
         let held = tenancy.held_bytes.unwrap_or_default();
-        Some(Self::new(tenancy.quota_bytes?, held, &home.store_dir()))
+        let own = Self::new(tenancy.quota_bytes?, held, &home.store_dir());
+        let quota = Self { used: account::counter(&payer), payer: Some(payer), ..own };
+        quota.full.store(quota.is_used_up(), Ordering::Relaxed);
+        Some(quota)
+    }
+
+    /// Measures the usage again, and returns whether the quota is full.
+    pub fn is_used_up(&self) -> bool {
+        let used = self.measure();
+        self.used.store(used, Ordering::Relaxed);
+        used > self.ample()
+    }
+
+    fn measure(&self) -> u64 {
+        block_in_place(|| {
+            self.payer.as_ref().map_or_else(|| folder_bytes(&self.store), charged_bytes)
+        })
     }
 
     fn new(bytes: u64, held: u64, store: &Path) -> Self {
@@ -91,7 +114,8 @@ impl Quota {
             bytes,
             store: store.to_owned(),
             held,
-            used: AtomicU64::new(used),
+            used: Arc::new(AtomicU64::new(used)),
+            payer: None,
             full: AtomicBool::default(),
             closed: AtomicBool::default(),
             closed_for_blocks: AtomicBool::default(),
@@ -145,7 +169,7 @@ impl Quota {
     /// nothing: most of that is not stored.
     pub fn takes_records(&self) -> bool {
         let limit = self.bytes.max(self.held).saturating_add(CONTROL_BYTES);
-        block_in_place(|| folder_bytes(&self.store)) <= limit
+        self.measure() <= limit
     }
 
     /// Whether a voter's call of so many bytes is heard: a tenant that has the other votes can fill
@@ -193,7 +217,7 @@ impl Quota {
         let is_closed = closed.load(Ordering::Relaxed);
         let mut used = with(self.used.load(Ordering::Relaxed));
         if !is_closed && (used > limit || used > self.ample() && !self.is_full()) {
-            used = with(block_in_place(|| folder_bytes(&self.store)));
+            used = with(self.measure());
         }
         let is_heard = used <= limit && !(is_data && is_closed);
         if is_heard {

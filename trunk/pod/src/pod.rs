@@ -21,6 +21,7 @@ pub struct Pod {
 fn register(features: &mut Features, options: &PodOptions) {
     rhizome_enroll::register(features, options);
     rhizome_host::register(features, options);
+    rhizome_sharing::register(features);
     rhizome_service::register(features, options);
     #[cfg(feature = "console")]
     rhizome_console::register(features);

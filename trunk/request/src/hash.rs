@@ -1,7 +1,7 @@
 //! Hashes of what a device holds: two devices that hold the same have the same.
 
-use crate::api_error;
 use crate::walk::Walk;
+use crate::{KEYRING_APP, api_error};
 use data_encoding::HEXLOWER;
 use rhizome_api::ApiError;
 use rhizome_api::data::{ExportAnswer, ExportDocument, HashAnswer};
@@ -20,9 +20,9 @@ pub struct ExportHash {
 }
 
 impl ExportHash {
-    /// Adds a document, if it exists.
+    /// Adds a document, if it exists and is not part of the keyring.
     pub fn add(&mut self, app: &str, path: &DocPath, record: &Record) -> Option<ExportDocument> {
-        let fields = crate::fields_json(record.value.as_deref()?);
+        let fields = crate::fields_json(record.value.as_deref().filter(|_| app != KEYRING_APP)?);
         let path = path.as_str().to_owned();
         let document = ExportDocument { app: app.to_owned(), fields, path };
         self.hash.update(document.line().as_bytes());

@@ -34,7 +34,7 @@ pub use deleted::deleted;
 pub use history::{Past, assigned};
 pub use list::{ListEdit, list_splice, list_splice_json, read_list};
 pub use ls::ls;
-pub use name::{DEFAULT_APP, app, collection, document, field, is_note, value};
+pub use name::{DEFAULT_APP, KEYRING_APP, app, collection, document, field, is_note, value};
 pub use outcome::{OutcomeError, check_outcome, write_conflict};
 pub use refused::{Left, Refused, refused};
 pub use search::search;

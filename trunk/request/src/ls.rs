@@ -26,7 +26,7 @@ pub fn ls(
     let Some(collection) = request.collection else {
         let found = collections(index, &app, request.after.as_ref(), limit)?;
         let mut apps = if is_named { Vec::new() } else { walk::apps(index)? };
-        apps.retain(|other| *other != app);
+        apps.retain(|other| *other != app && other != crate::KEYRING_APP);
         return Ok(LsAnswer { apps, ..found });
     };
     let collection = crate::collection(&collection)?;

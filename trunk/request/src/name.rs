@@ -9,6 +9,9 @@ use serde_json::Value as Json;
 /// The app that a request means which names none: the command line's own.
 pub const DEFAULT_APP: &str = "org.rhizome.pod";
 
+/// The reserved app that stores the identity's keys for spaces. Requests cannot name it.
+pub const KEYRING_APP: &str = "org.rhizome.keyring";
+
 /// The app a request is about.
 pub fn app(name: Option<String>) -> Result<String, ApiError> {
     let name = name.unwrap_or_else(|| DEFAULT_APP.to_owned());
@@ -17,6 +20,9 @@ pub fn app(name: Option<String>) -> Result<String, ApiError> {
             format!("an app name must have 1 to {APP_BYTES_MAX} bytes and no control characters");
         return Err(ApiError::new(Problem::INVALID, message));
     }
+    if name == KEYRING_APP {
+        return Err(ApiError::new(Problem::NOT_PERMITTED, format!("app `{name}` is reserved")));
+    }
     Ok(name)
 }
 
@@ -24,10 +30,11 @@ pub fn app(name: Option<String>) -> Result<String, ApiError> {
 /// quarantined. They travel like all documents, and no person wrote them.
 const NOTES: [&str; 2] = ["imports", "quarantine"];
 
-/// Whether a document is such a note.
+/// Whether a document is such a note, or part of the keyring.
 #[must_use]
 pub fn is_note(app: &str, path: &DocPath) -> bool {
-    app == DEFAULT_APP && path.segments().next().is_some_and(|first| NOTES.contains(&first))
+    app == KEYRING_APP
+        || app == DEFAULT_APP && path.segments().next().is_some_and(|first| NOTES.contains(&first))
 }
 
 /// The path of a document.

@@ -128,6 +128,7 @@ impl Apps {
             app: request.app,
             origin: request.origin,
             access: request.access,
+            spaces: request.spaces,
             created_ms,
             expires_ms: request.days.map(|days| created_ms + u64::from(days) * DAY_MS),
         };

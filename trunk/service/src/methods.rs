@@ -20,7 +20,9 @@ mod identity;
 mod list;
 mod log;
 mod peer;
+mod presence;
 mod process;
+mod route;
 mod status;
 mod text;
 mod text_or_list;
@@ -109,6 +111,20 @@ table! {
     plain DeviceKeep => device::keep;
     plain DeviceLost => device::lost;
     plain ClusterReform => cluster::reform;
+    plain SpaceCreate => rhizome_sharing::create;
+    bare SpaceList => rhizome_sharing::list;
+    plain SpaceShow => rhizome_sharing::show;
+    plain SpaceInvite => rhizome_sharing::invite;
+    plain SpaceUninvite => rhizome_sharing::uninvite;
+    plain SpaceJoin => rhizome_sharing::join;
+    plain SpaceRole => rhizome_sharing::role;
+    plain SpaceRemove => rhizome_sharing::remove;
+    plain SpaceLeave => rhizome_sharing::leave;
+    plain SpaceRename => rhizome_sharing::rename;
+    plain SpaceHost => rhizome_sharing::host;
+    plain SpaceRescue => rhizome_sharing::rescue;
+    plain PresenceSet => presence::set;
+    stream PresenceWatch => presence::watch;
     plain PeerAdd => peer::add;
     bare PeerList => peer::list;
     plain PeerTest => peer::test;
@@ -194,6 +210,10 @@ pub fn answer(caller: Caller, name: &str, body: Bytes) -> BoxFuture<'_, Reply> {
 }
 
 async fn authorize_and_perform(caller: Caller, name: &str, body: Bytes) -> Reply {
+    let caller = match route::route(caller, name, &body).await {
+        Ok(routed) => routed,
+        Err(error) => return Reply::refusal(name, &error),
+    };
     let body = match caller.grant().map(|grant| confine(grant, name, &body)) {
         Some(Ok(confined)) => confined,
         Some(Err(error)) => return Reply::refusal(name, &error),

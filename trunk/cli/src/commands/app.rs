@@ -79,6 +79,9 @@ pub(crate) struct GrantArgs {
     /// Allow reading and writing a collection (repeatable).
     #[arg(long, value_name = "COLLECTION", value_delimiter = ',')]
     write: Vec<String>,
+    /// Allow the same access in these spaces; `own` lets the app create and join spaces.
+    #[arg(long, value_name = "SPACE", value_delimiter = ',')]
+    spaces: Vec<String>,
     /// Web origin that can use the token; omit for a program on this computer.
     #[arg(long, value_name = "URL")]
     origin: Option<String>,
@@ -121,11 +124,12 @@ pub(super) async fn perform(command: AppCommand, context: &Context) -> Result<Ex
             context.answer::<AppConnect>(&request, render::app::asking).await?;
         }
         AppCommand::Grant(args) => {
-            let GrantArgs { name, read, write, origin, days } = args;
+            let GrantArgs { name, read, write, mut spaces, origin, days } = args;
+            spaces.extend(context.space.clone());
             let access = Access { read, write };
             // A page that ends in a slash is what people copy.
             let origin = origin.map(|origin| origin.trim_end_matches('/').to_owned());
-            let request = GrantRequest { app: name, origin, access, days };
+            let request = GrantRequest { app: name, origin, access, spaces, days };
             let answer = context.answer::<AppGrant>(&request, render::app::granted).await?;
             let revoke = format!("rhizome app revoke {}", word(&answer.grant.id));
             context.say(

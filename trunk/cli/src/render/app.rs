@@ -19,6 +19,13 @@ fn may(access: &Access) -> String {
     both.into_iter().flatten().collect::<Vec<_>>().join("; ")
 }
 
+fn granted_access(grant: &Grant) -> String {
+    match grant.spaces.is_empty() {
+        true => may(&grant.access),
+        false => format!("{}, also in spaces: {}", may(&grant.access), grant.spaces.join(", ")),
+    }
+}
+
 fn from(grant: &Grant) -> &str {
     grant.origin.as_deref().unwrap_or("a program")
 }
@@ -41,7 +48,7 @@ pub(crate) fn asking(answer: &ConnectAnswer, _look: &Look) -> String {
 /// The answer to `app grant`.
 pub(crate) fn granted(answer: &GrantAnswer, _look: &Look) -> String {
     let grant = &answer.grant;
-    let (app, may, from) = (clean(&grant.app), clean(&may(&grant.access)), clean(from(grant)));
+    let (app, may, from) = (clean(&grant.app), clean(&granted_access(grant)), clean(from(grant)));
     format!(
         "Authorized {app} ({from}) to {may}.\n\naddress  {}\ntoken    {}\n",
         answer.address,
@@ -58,7 +65,7 @@ pub(crate) fn list(answer: &ListAnswer, look: &Look) -> String {
             |ms| if ms > look.now_ms { moment(ms) } else { format!("{} ({expired})", moment(ms)) };
         let until = grant.expires_ms.map_or_else(String::new, end);
         let since = look.when(grant.created_ms);
-        table.row(&[&grant.id, &grant.app, from(grant), &may(&grant.access), &since, &until]);
+        table.row(&[&grant.id, &grant.app, from(grant), &granted_access(grant), &since, &until]);
     }
     if answer.installed.is_empty() {
         return table.text(look);

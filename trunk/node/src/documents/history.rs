@@ -132,7 +132,7 @@ impl Identity {
     pub async fn conflict_counts(&self, facts: &Facts) -> Result<Vec<(String, u64)>, ApiError> {
         let totals = block_in_place(|| Totals::of(self, facts))?;
         let mut counts = Vec::new();
-        for app in facts.apps() {
+        for app in facts.apps().into_iter().filter(|app| app != rhizome_request::KEYRING_APP) {
             let mut paths = totals.conflicted.get(&app).cloned().unwrap_or_default();
             let refused = self.left(facts, Some(app.clone()), None).await?;
             paths.extend(refused.iter().map(|change| change.path().clone()));

@@ -149,7 +149,8 @@ fn open_over(
     handover: Option<&Handover>,
     tasks: &crate::Tasks,
 ) -> Result<(Arc<Identity>, NoticeReceiver), OpenIdentityError> {
-    let (genesis, hosted, meta) = (home.genesis()?, rows.is_some(), home.meta()?);
+    let (genesis, meta) = (home.genesis()?, home.meta()?);
+    let hosted = rows.is_some() && !home.is_space();
     let (identity, keys) = (genesis.identity_id(), keys_of(&home, &genesis, hosted)?);
     let folder = open_folder(&home, &meta, hosted)?;
     // Before a torn tail is cut. A cloud peer writes no log.
@@ -206,6 +207,7 @@ fn open_over(
         latest: Latest::default(),
         patience: Patience::default(),
         inflow: Inflow::default(),
+        presence: Default::default(),
         checkpoint_failure: Default::default(),
         folder,
     });

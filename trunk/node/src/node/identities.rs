@@ -88,6 +88,7 @@ impl Node {
         match &opened {
             Ok(_) => self.forget_unserved(home),
             Err(PodError::Closing) => {}
+            Err(_) if home.is_space() => {}
             Err(error) => self.note_unserved(home, error),
         }
         opened
@@ -119,6 +120,7 @@ impl Node {
         // One that stopped (its disk refused, say) gives its folder free before it opens again.
         self.opened().remove(&id);
         let shared = home.meta()?.hosted.then_some(&self.inner.shared);
+        let shared = shared.or(home.is_space().then_some(&self.inner.spaces_index));
         let kept = if shared.is_some() { DESCRIPTORS_KEPT } else { DESCRIPTORS_LEAST };
         if self.has_no_more_than(kept) {
             return Err(PodError::Crowded);
@@ -128,7 +130,9 @@ impl Node {
         identity.order.may_be_far.store(self.is_reached_from_afar(), Ordering::Relaxed);
         self.opened().insert(id, Arc::clone(&identity));
         peers::attend(self.clone(), Arc::clone(&identity), notices);
-        self.hooks().for_each(|hook| hook.opened(self, &identity));
+        if !identity.is_space() {
+            self.hooks().for_each(|hook| hook.opened(self, &identity));
+        }
         self.inner.identities_moved.notify_one();
         Ok(identity)
     }
@@ -212,7 +216,7 @@ impl Node {
     /// The open identities.
     #[must_use]
     pub fn identities(&self) -> Vec<Arc<Identity>> {
-        self.opened().values().cloned().collect()
+        self.opened().values().filter(|one| !one.is_space()).cloned().collect()
     }
 
     /// Chooses the identity that commands speak about.

@@ -65,6 +65,7 @@ impl Ring {
 
 impl KeyRing for Ring {
     fn server_key(&self, name: &str) -> Option<[u8; 32]> {
+        let name = name.strip_prefix(rhizome_channel::SPACE_PREFIX).unwrap_or(name);
         self.seeds.read().unwrap_or_else(PoisonError::into_inner).get(name).copied()
     }
 }

@@ -191,7 +191,7 @@ async fn rests(node: &Node, identity: &Arc<Identity>, asked: &mut Option<Instant
     if removed && asked.is_some_and(|at| at.elapsed() < REMOVED_PAUSE) {
         return true;
     }
-    if removed {
+    if removed && !identity.is_space() {
         node.hooks().for_each(|hook| hook.device_removed(node, identity));
     }
     *asked = removed.then(Instant::now);

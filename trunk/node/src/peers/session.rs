@@ -14,8 +14,10 @@ use crate::peers::feature_streams::FeatureStreams;
 use crate::peers::inflow::Inflow;
 use crate::peers::last_seen::{self, Missed};
 use crate::peers::side_streams::{self, SideStreams};
-use crate::peers::{BLOCKS_STREAM, HOSTS_STREAM, ORDER_STREAM, dial, is_live, other_hosts};
-use rhizome_channel::{ADDRESS_STREAM, REACH_STREAM, SESSION_STREAM};
+use crate::peers::{
+    BLOCKS_STREAM, HOSTS_STREAM, ORDER_STREAM, dial, is_live, other_hosts, presence,
+};
+use rhizome_channel::{ADDRESS_STREAM, PRESENCE_STREAM, REACH_STREAM, SESSION_STREAM};
 use rhizome_home::clock::Moment;
 use rhizome_identity::DeviceId;
 use rhizome_net::{FrameReceiver, FrameSender, Link, LinkError};
@@ -184,7 +186,8 @@ pub async fn serve(node: Node, identity: Arc<Identity>, link: Link, dialled: boo
     let stranger = tasks.spawn(part_from_stranger(Arc::clone(&identity), device, connection));
     let watch = tasks.spawn(dial::watch(Arc::downgrade(&identity), link.clone()));
     let mut standing = Standing { connection, live: false };
-    let [mut hearing, mut blocks, mut reach] = [(); 3].map(|()| tasks.spawn(async {}));
+    let [mut hearing, mut blocks, mut reach, mut present] = [(); 4].map(|()| tasks.spawn(async {}));
+    let relay = tasks.spawn(presence::write(Arc::clone(&identity), link.clone()));
     let [calls, hosts] = [(); 2].map(|()| Arc::new(Semaphore::new(READ_AT_ONCE_MAX)));
     let (mut has_begun, mut features) = (dialled, FeatureStreams::default());
     let mut why = if session { None } else { link.ended() };
@@ -210,6 +213,10 @@ pub async fn serve(node: Node, identity: Arc<Identity>, link: Link, dialled: boo
                     std::mem::replace(reading, tasks.spawn(read.in_current_span())).abort();
                 }
             }
+            Ok((PRESENCE_STREAM, _, receiver)) if standing.holds(&identity, device).await => {
+                let read = presence::read(Arc::clone(&identity), device, receiver);
+                std::mem::replace(&mut present, tasks.spawn(read)).abort();
+            }
             Ok((ADDRESS_STREAM, _, receiver)) if !identity.hosted => {
                 // What was told before counts no more; one at a time bounds what a stranger costs.
                 hearing.abort();
@@ -232,7 +239,7 @@ pub async fn serve(node: Node, identity: Arc<Identity>, link: Link, dialled: boo
             }
         }
     }
-    [hearing, blocks, reach, stranger, watch].iter().for_each(JoinHandle::abort);
+    [hearing, blocks, reach, present, relay, stranger, watch].iter().for_each(JoinHandle::abort);
     part(&identity, (device, connection), why, (dialled, begun)).await;
 }
 

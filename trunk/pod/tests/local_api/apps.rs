@@ -49,7 +49,7 @@ async fn pod_with_a_port_of_its_own() -> TestPod {
 async fn grant(pod: &TestPod, origin: Option<&str>) -> GrantAnswer {
     let access = Access { read: vec![], write: vec!["todos".into()] };
     let (app, origin) = ("org.example.todo".into(), origin.map(str::to_owned));
-    let request = GrantRequest { app, origin, access, days: None };
+    let request = GrantRequest { app, origin, access, ..GrantRequest::default() };
     pod.call::<AppGrant>(&request).await.unwrap()
 }
 

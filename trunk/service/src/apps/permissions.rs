@@ -13,7 +13,22 @@ use rhizome_api::{
     DataHistory, DataLs, DataQuery, DataRestore, DataSet, DataSettle, DataUpdate, DataWait,
     DataWatch, ListEdit, ListRead, METHOD_NAMES, Method, Problem, TextEdit, TextRead,
 };
+use rhizome_api::{PresenceSet, PresenceWatch};
 use rhizome_schema::{CollectionPath, DocPath};
+
+/// Methods whose handlers check the grant, because it depends on which app created the space.
+const SPACE_METHODS: &[&str] = &[
+    "space.create",
+    "space.invite",
+    "space.join",
+    "space.leave",
+    "space.list",
+    "space.remove",
+    "space.rename",
+    "space.role",
+    "space.show",
+    "space.uninvite",
+];
 
 /// What a request touches.
 enum Touch {
@@ -90,6 +105,9 @@ pub fn confine(grant: &Grant, name: &str, body: &Bytes) -> Result<Bytes, ApiErro
         ListEdit::NAME => within!(grant, body, ListEdit, |request| vec![changes(&request.path)]),
         DataWait::NAME => within!(grant, body, DataWait, |request| Vec::new()),
         DataSettle::NAME => within!(grant, body, DataSettle, |request| Vec::new()),
+        PresenceSet::NAME => within!(grant, body, PresenceSet, |request| topic(&request.path)),
+        PresenceWatch::NAME => within!(grant, body, PresenceWatch, |request| topic(&request.path)),
+        name if SPACE_METHODS.contains(&name) && !grant.spaces.is_empty() => Ok(body.clone()),
         name if METHOD_NAMES.contains(&name) => Err(refused(grant, &format!("call `{name}`"))),
         name => Err(unknown(name)),
     }
@@ -131,6 +149,11 @@ fn reads_at(path: &str, group: bool) -> Result<Touch, ApiError> {
         Ok(path) => Ok(Touch::Read(path.collection())),
         Err(_) => selects(path, group),
     }
+}
+
+/// Presence needs read access, so that readers can show their cursors.
+fn topic(path: &str) -> Vec<Result<Touch, ApiError>> {
+    vec![reads_at(path, false).or(Ok(Touch::Everything))]
 }
 
 /// A group lies anywhere.
@@ -215,7 +238,7 @@ mod tests {
             .copied()
             .filter(|name| ask(name, "{}") != Err("RZ-0102".to_owned()))
             .collect();
-        let nouns = ["data.", "text.", "list.", "conflict."];
+        let nouns = ["data.", "text.", "list.", "conflict.", "presence."];
         assert!(open.iter().all(|name| nouns.iter().any(|noun| name.starts_with(noun))));
         assert!(!open.contains(&"data.export") && !open.contains(&"data.hash"), "{open:?}");
     }

@@ -20,9 +20,12 @@ use tokio::task::block_in_place;
 const OPENING: Duration = Duration::from_secs(5);
 
 /// Lets an app in.
-pub async fn grant(caller: &Caller, request: GrantRequest) -> Result<GrantAnswer, ApiError> {
+pub async fn grant(caller: &Caller, mut request: GrantRequest) -> Result<GrantAnswer, ApiError> {
     let node = caller.node();
     check(&request)?;
+    for space in request.spaces.iter_mut().filter(|one| *one != rhizome_api::space::OWN_SPACES) {
+        *space = rhizome_sharing::id_of(caller, space)?.to_string();
+    }
     let (grant, token) = node.state::<Apps>().admit(request, &caller.identity()?.id())?;
     node.local_port().keep_open();
     let address = address(node).await?;

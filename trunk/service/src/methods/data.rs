@@ -236,7 +236,10 @@ pub async fn search(caller: &Caller, request: SearchRequest) -> Result<SearchAns
 async fn apps(identity: &Identity, named: Option<String>) -> Result<Vec<String>, ApiError> {
     match named {
         Some(app) => Ok(vec![rhizome_request::app(Some(app))?]),
-        None => Ok(Facts::of(identity).await?.apps().into_iter().collect()),
+        None => {
+            let apps = Facts::of(identity).await?.apps().into_iter();
+            Ok(apps.filter(|app| app != rhizome_request::KEYRING_APP).collect())
+        }
     }
 }
 

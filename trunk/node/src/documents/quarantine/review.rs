@@ -298,6 +298,9 @@ fn prepared(
     payload: Option<Payload>,
     bringing: &mut Bringing,
 ) -> Result<(Batch, Vec<u8>), String> {
+    if entry.removed.is_some() && entry.range.app.as_deref() == Some(rhizome_request::KEYRING_APP) {
+        return Err("keys for spaces from a removed device are never restored".to_owned());
+    }
     let payload = payload.ok_or("this device cannot decrypt it")?;
     let batch = Batch::from_body(&payload.body);
     let batch = batch.map_err(|error| format!("not a document change: {error}"))?;

@@ -1,0 +1,164 @@
+//! Creates, opens and deletes this device's replica of a space.
+
+use crate::membership::{Membership, command};
+use rhizome_api::{ApiError, Problem};
+use rhizome_home::blocking::block_in_place;
+use rhizome_home::earlier_keys::EARLIER_NOTE;
+use rhizome_home::{IdentityHome, IdentityMeta};
+use rhizome_identity::{ControlLog, DeviceKeys, Genesis, KeyFile};
+use rhizome_node::Identity;
+use rhizome_replica::Command;
+use rhizome_space::keyring::Entry;
+use serde_json::{Value, json};
+use std::sync::{Arc, MutexGuard, PoisonError, Weak};
+
+const CLAIM_NOTE: &str = "membership";
+
+/// The identity that uses a folder, with a copy of its keyring entry. A stolen device can
+/// overwrite the keyring, but not this copy of the rescue key.
+pub(crate) struct Claim {
+    pub(crate) identity: String,
+    pub(crate) entry: Entry,
+}
+
+impl Claim {
+    pub(crate) fn read(home: &IdentityHome) -> Option<Self> {
+        let note: Value = serde_json::from_slice(&home.note(CLAIM_NOTE)?).ok()?;
+        let entry = Entry::from_json(note["entry"].clone())?;
+        Some(Self { identity: note["identity"].as_str()?.to_owned(), entry })
+    }
+}
+
+impl Membership {
+    pub(crate) fn home(&self) -> IdentityHome {
+        self.node.home().space(&self.space)
+    }
+
+    /// Opens the replica. Returns `None` if this device has none yet.
+    pub(crate) fn replica(&self) -> Result<Option<Arc<Identity>>, ApiError> {
+        let is_open = |space: &Arc<Identity>| !space.handle.is_closed();
+        let known = self.slot.replica.try_lock().ok().and_then(|known| known.upgrade());
+        if let Some(space) = known.filter(is_open) {
+            return Ok(Some(space));
+        }
+        block_in_place(|| {
+            let (mut known, home) = (self.lock_folder(), self.home());
+            self.check_folder()?;
+            if home.genesis().is_err() && !home.store_dir().exists() {
+                return Ok(None);
+            }
+            self.node.admit(&home)?;
+            let space = self.node.open(&home)?;
+            *known = Arc::downgrade(&space);
+            Ok(Some(space))
+        })
+    }
+
+    /// Refuses a space that this pod already serves in another role: it has one key per space.
+    pub(crate) fn check_folder(&self) -> Result<(), ApiError> {
+        let member = self.find_entry()?.map(|entry| entry.member());
+        let is_foreign = |claim: Claim| {
+            claim.identity != self.identity.id().to_string() && Some(claim.entry.member()) != member
+        };
+        let message = if self.node.home().identity(&self.space).dir().exists() {
+            "this pod hosts the space, so it cannot also be a member's device"
+        } else if Claim::read(&self.home()).is_some_and(is_foreign) {
+            "another identity on this pod is already in the space"
+        } else {
+            return Ok(());
+        };
+        Err(ApiError::new(Problem::EXISTS, message).hint("use another pod: rhizome --dir FOLDER"))
+    }
+
+    /// Makes this device the one with `keys`, which `log` admits. Existing data is kept.
+    pub(crate) async fn install(
+        &self,
+        entry: &Entry,
+        log: &ControlLog,
+        keys: &DeviceKeys,
+    ) -> Result<Arc<Identity>, ApiError> {
+        block_in_place(|| self.write_folder(entry, log.genesis(), keys))?;
+        let space = self.ready()?;
+        take(&space, log).await?;
+        // Only now, because a device that dials without its own enrollment record is turned away.
+        self.add_addresses(&space, entry)?;
+        Ok(space)
+    }
+
+    /// Tells the replica where the keyring says that voters are.
+    pub(crate) fn add_addresses(&self, space: &Identity, entry: &Entry) -> Result<(), ApiError> {
+        let mut voters = entry.voters();
+        voters.retain(|voter, _| *voter != space.handle.device() && space.link(voter).is_none());
+        space.home.change_meta(|meta| {
+            for (voter, mut addresses) in voters {
+                let known = meta.addresses.entry(voter.to_string()).or_default();
+                addresses.retain(|address| !known.contains(address));
+                known.extend(addresses);
+            }
+        })?;
+        space.wake.notify_one();
+        Ok(())
+    }
+
+    fn write_folder(
+        &self,
+        entry: &Entry,
+        genesis: &Genesis,
+        keys: &DeviceKeys,
+    ) -> Result<(), ApiError> {
+        let (_locked, home) = (self.lock_folder(), self.home());
+        self.check_folder()?;
+        let file = KeyFile { device: keys.clone(), kit: None };
+        if home.genesis().is_err() {
+            self.node.clear_space_index(&self.space)?;
+            self.node.home().create_space(genesis, &file, &IdentityMeta::default())?;
+        }
+        let earlier = home.keys()?.device;
+        if earlier.device_id() != keys.device_id() {
+            self.node.close_space(self.space)?;
+            self.node.clear_space_index(&self.space)?;
+            // With the earlier keys, the user can restore unsent changes from quarantine.
+            home.write_note(EARLIER_NOTE, &*earlier.to_bytes())?;
+            home.write_keys(&file)?;
+        }
+        match Claim::read(&home) {
+            Some(claim) if claim.entry.member() == entry.member() => Ok(()),
+            _ => self.claim(entry),
+        }
+    }
+
+    pub(crate) fn claim(&self, entry: &Entry) -> Result<(), ApiError> {
+        let note = json!({ "identity": self.identity.id().to_string(), "entry": entry });
+        Ok(self.home().write_note(CLAIM_NOTE, note.to_string().as_bytes())?)
+    }
+
+    /// Closes the replica, and deletes it if `delete` is set. Another identity's is left alone.
+    pub(crate) fn close(&self, delete: bool) -> Result<(), ApiError> {
+        block_in_place(|| {
+            let _locked = self.lock_folder();
+            if self.check_folder().is_err() || !self.home().dir().exists() {
+                return Ok(());
+            }
+            self.node.close_space(self.space)?;
+            if delete {
+                self.node.clear_space_index(&self.space)?;
+                self.home().delete()?;
+            }
+            Ok(())
+        })
+    }
+
+    fn lock_folder(&self) -> MutexGuard<'_, Weak<Identity>> {
+        self.slot.replica.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Gives a replica the records of `log` that it lacks.
+pub(crate) async fn take(space: &Identity, log: &ControlLog) -> Result<(), ApiError> {
+    let known = space.handle.look(|it, _| it.control().committed_state().height()).await?;
+    let records: Vec<_> = log.chain_from(known + 1).into_iter().cloned().collect();
+    for record in records {
+        command(space, Command::Take(Box::new(record))).await?;
+    }
+    Ok(())
+}

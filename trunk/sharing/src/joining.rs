@@ -1,0 +1,158 @@
+//! Creating and joining spaces.
+
+use crate::access::{creator, usable};
+use crate::client::Connection;
+use crate::keyring;
+use crate::membership::{Membership, person, soon};
+use rhizome_api::space::{CreateRequest, JoinRequest, SpaceInfo, SpaceState};
+use rhizome_api::{ApiError, Problem};
+use rhizome_home::clock;
+use rhizome_identity::{ControlLog, DeviceKeys, PublicKeys};
+use rhizome_node::{Caller, api_error};
+use rhizome_replica::{NewMember, Replica, found_space};
+use rhizome_space::error::{checked_name, unexpected};
+use rhizome_space::keyring::{Entry, Secrets, free_name};
+use rhizome_space::{Device, Intent, InviteLink, Person, Petition, Request};
+
+/// The keys and name of a member who is about to create or join a space.
+struct Newcomer {
+    person: Person,
+    app: Option<String>,
+    name: String,
+    secrets: Secrets,
+    device: Device,
+}
+
+impl Newcomer {
+    async fn new(caller: &Caller, name: Option<String>) -> Result<Self, ApiError> {
+        let (app, identity) = (creator(caller)?, caller.person()?);
+        let name = checked_name(&name.unwrap_or(identity.home.meta()?.name))?;
+        let person = person(&identity).await?;
+        let device = Device { keys: DeviceKeys::from_bytes(&clock::random()), kind: person.kind };
+        Ok(Self { person, app, name, secrets: Secrets::new(&clock::random()), device })
+    }
+
+    fn entry(&self, membership: &Membership, name: String) -> Entry {
+        let mut entry =
+            Entry::new(&self.person, membership.space, name, &self.secrets, clock::tick());
+        entry.app.clone_from(&self.app);
+        entry
+    }
+}
+
+/// Creates a space. If the cloud peer is unreachable, hosting is retried in the background.
+///
+/// # Errors
+///
+/// Fails if a name is invalid or taken, or the identity has too many spaces.
+pub async fn create(caller: &Caller, request: CreateRequest) -> Result<SpaceInfo, ApiError> {
+    let (node, identity) = (caller.node(), caller.person()?);
+    let new = Newcomer::new(caller, request.member_name).await?;
+    let wanted = checked_name(&request.name)?;
+    let name = free_name(&keyring::read(node, &identity)?, &wanted)?;
+    if name != wanted && usable(caller, &wanted).is_ok() {
+        let error = ApiError::new(Problem::EXISTS, format!("space `{wanted}` already exists"));
+        return Err(error.hint("rhizome space list"));
+    }
+    let rescue = PublicKeys::of(&new.secrets.rescue);
+    let owner = NewMember { keys: &new.secrets.member, rescue, name: &new.name };
+    let genesis = found_space(&wanted, &owner, &new.device.as_new(), clock::tick());
+    let genesis = genesis.map_err(|error| api_error::invalid(&error))?;
+    let membership = Membership::new(node, &identity, genesis.identity_id());
+    let mut turn = membership.slot.turn.lock().await;
+    let mut entry = new.entry(&membership, name);
+    entry.sponsor = !request.local;
+    entry.register(&new.person, new.device.keys.device_id());
+    membership.install(&entry, &ControlLog::new(genesis), &new.device.keys).await?;
+    membership.save(&entry, None).await?;
+    // The space exists; a failure to host it becomes a warning.
+    let _ = membership.reconcile(&mut turn).await;
+    membership.describe().await
+}
+
+/// Joins a space, and waits briefly for its documents. An interrupted join is resumed.
+///
+/// # Errors
+///
+/// Fails if the link is malformed, expired, used or revoked, the space is full, or its voter is
+/// unreachable.
+pub async fn join(caller: &Caller, request: JoinRequest) -> Result<SpaceInfo, ApiError> {
+    let (node, identity) = (caller.node(), caller.person()?);
+    let link: InviteLink = request.link.expose().parse()?;
+    let new = Newcomer::new(caller, request.member_name).await?;
+    let name = checked_name(request.name.as_ref().unwrap_or(&link.name))?;
+    let membership = Membership::new(node, &identity, link.space);
+    let mut turn = membership.slot.turn.lock().await;
+    let mut others = keyring::read(node, &identity)?.to_vec();
+    others.retain(|entry| entry.space() != link.space);
+    membership.check_folder()?;
+    let earlier = membership.find_entry()?;
+    if let Some(earlier) = earlier.as_ref().filter(|entry| !entry.left) {
+        if earlier.is_listed() || earlier.app != new.app && new.app.is_some() {
+            usable(caller, earlier.id())?;
+        }
+        if let Some(info) = resume(&membership, &link, &mut turn).await? {
+            return Ok(info);
+        }
+    }
+    let mut entry = new.entry(&membership, free_name(&others, &name)?);
+    // The newest entry counts, whatever the clocks say.
+    entry.created_ms =
+        entry.created_ms.max(earlier.map_or(0, |it| it.created_ms.saturating_add(1)));
+    entry.note_voter(link.voter, &link.addresses);
+    *turn = Some(new.device.keys.clone());
+    let log = redeem(&membership, &link, &new, &entry).await?;
+    let space = membership.install(&entry, &log, &new.device.keys).await?;
+    *turn = None;
+    soon(&space, Replica::is_current).await;
+    drop(space);
+    membership.reconcile(&mut turn).await?;
+    membership.describe().await
+}
+
+/// Returns the space if the identity is still a member. The link may have a newer address.
+async fn resume(
+    membership: &Membership,
+    link: &InviteLink,
+    turn: &mut Option<DeviceKeys>,
+) -> Result<Option<SpaceInfo>, ApiError> {
+    let before = membership.describe().await?;
+    if before.state == SpaceState::Connecting {
+        membership.update(|entry| entry.note_voter(link.voter, &link.addresses)).await?;
+    }
+    match membership.reconcile(turn).await {
+        Err(error) if error.id == Problem::NOT_PERMITTED.id => return Ok(None),
+        outcome => outcome?,
+    }
+    Ok(membership.describe().await.ok().filter(|info| info.state != SpaceState::Removed))
+}
+
+async fn redeem(
+    membership: &Membership,
+    link: &InviteLink,
+    new: &Newcomer,
+    entry: &Entry,
+) -> Result<ControlLog, ApiError> {
+    let (node, invite) = (&membership.node, link.keys());
+    let mut voter = Connection::open(node, &link.space, &invite.signing, &entry.voters()).await?;
+    let intent = Intent::Join {
+        member: Box::new(new.secrets.member.clone()),
+        rescue: PublicKeys::of(&new.secrets.rescue),
+        name: new.name.clone(),
+        device: new.device.clone(),
+    };
+    let mut petition = Petition::new(link.space, invite, intent);
+    let mut request = petition.fetch();
+    while matches!(request, Request::Fetch { .. }) {
+        request =
+            petition.step(clock::tick(), voter.call(&request).await?)?.ok_or_else(unexpected)?;
+    }
+    // The keys are durable before the invite is used up.
+    membership.save(entry, None).await?;
+    let outcome = voter.finish(petition, request).await;
+    let refusals = [Problem::INVITE_ENDED.id, Problem::TOO_LARGE.id];
+    if outcome.as_ref().is_err_and(|error| refusals.contains(&&*error.id)) {
+        keyring::write(node, &membership.identity, entry.delete()?).await?;
+    }
+    outcome
+}

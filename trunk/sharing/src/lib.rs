@@ -1,0 +1,57 @@
+//! Shared spaces in a pod. `trunk/space` makes the decisions; this crate performs them.
+//!
+//! Each identity has a task that follows its keyring, and each membership has a task that keeps
+//! this device enrolled. A failure is recorded for that space only, and retried.
+#![expect(clippy::disallowed_methods, reason = "IO shell: owns connections, files and timers")]
+
+mod access;
+mod client;
+mod folder;
+mod hosting;
+mod joining;
+mod keyring;
+mod leaving;
+mod manage;
+mod membership;
+mod reconcile;
+mod responder;
+
+pub use access::{enter, id_of, open, open_now};
+pub use hosting::host;
+pub use joining::{create, join};
+pub use leaving::{leave, rescue};
+pub use manage::{invite, list, remove, rename, role, show, uninvite};
+pub use responder::Responder;
+
+use keyring::Keyrings;
+use membership::Slots;
+use rhizome_channel::SPACE_PREFIX;
+use rhizome_node::{Features, Identity, IdentityHook, Node};
+use std::sync::Arc;
+
+/// Registers the space conversation and the tasks that open spaces.
+pub fn register(features: &mut Features) {
+    features.add_state(Keyrings::default());
+    features.add_state(Slots::default());
+    features.add_protocol(SPACE_PREFIX, responder::accept);
+    features.add_hook(Hook);
+}
+
+struct Hook;
+
+#[async_trait::async_trait]
+impl IdentityHook for Hook {
+    fn opened(&self, node: &Node, identity: &Arc<Identity>) {
+        if !identity.hosted {
+            node.tasks().spawn(reconcile::follow_keyring(node.clone(), Arc::clone(identity)));
+        }
+    }
+
+    async fn control_changed(&self, node: &Node, identity: &Arc<Identity>) {
+        node.state::<Slots>().wake(identity.id());
+    }
+
+    fn space_changed(&self, node: &Node, space: &Arc<Identity>) {
+        node.state::<Slots>().wake(space.id());
+    }
+}
