@@ -64,6 +64,7 @@ impl App {
             );
             return Err(Error::new(Code::InvalidArgument, message));
         }
+        rhizome_request::app(Some(name.clone()))?;
         for scope in &self.scopes {
             CollectionPath::parse(&scope.collection)?;
         }

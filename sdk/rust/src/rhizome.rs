@@ -1,5 +1,7 @@
 //! Where an application begins: a folder, with a replica in this process or a pod that has it open.
 
+mod calls;
+
 use crate::app::App;
 use crate::database::Database;
 use crate::embedded::Chosen;
@@ -29,6 +31,8 @@ const FIRST_DEVICE: &str = "this device";
 pub struct Rhizome {
     root: Root,
     turns: Arc<Turns>,
+    /// Set in the copy that a [`crate::Space`] holds.
+    space: Option<String>,
 }
 
 #[derive(Clone)]
@@ -105,7 +109,11 @@ impl Rhizome {
         let Found::Embedded(server) = find(&own).await? else {
             let (client, successor) = Successor::client(options);
             identify(&client).await?;
-            return Ok(Self { root: Root::Remote(client, successor), turns: Arc::default() });
+            return Ok(Self {
+                root: Root::Remote(client, successor),
+                turns: Arc::default(),
+                space: None,
+            });
         };
         let opened = Self::over(server.pod().clone())?;
         if let Root::Embedded(opened) = &opened.root {
@@ -134,16 +142,18 @@ impl Rhizome {
             known => drop(known?),
         }
         let root = Root::Embedded(Arc::new(Opened { pod, serving: Mutex::default() }));
-        Ok(Self { root, turns: Arc::default() })
+        Ok(Self { root, turns: Arc::default(), space: None })
     }
 
     /// The documents of an app.
     pub fn connect(&self, app: App) -> Result<Database, Error> {
         app.validate()?;
         let source = match &self.root {
-            Root::Embedded(opened) => {
-                Source::Embedded(Arc::new(Chosen::new(Arc::clone(opened), app.name())?))
-            }
+            Root::Embedded(opened) => Source::Embedded(Arc::new(Chosen::new(
+                Arc::clone(opened),
+                app.name(),
+                self.space.clone(),
+            )?)),
             Root::Remote(client, successor) => {
                 let (client, successor) = (client.clone(), Arc::clone(successor));
                 Source::Remote(Arc::new(Remote::new(client, successor, app.name())))

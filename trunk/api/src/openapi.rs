@@ -50,7 +50,11 @@ fn title(name: &str) -> String {
 impl Visitor for Paths {
     fn visit<M: Method>(&mut self) {
         let (request, answer, event) = M::TYPES;
-        let request = self.schema::<M::Request>(request);
+        let mut request = self.schema::<M::Request>(request);
+        if crate::space::is_routed(M::NAME) {
+            let space = json!({ "type": "string", "description": "The shared space to act on." });
+            request["properties"] = json!({ "space": space });
+        }
         let data = self.schema::<M::Answer>(answer);
         let (kind, answered) = if M::STREAMS {
             let event = self.schema::<M::Event>(event);

@@ -25,6 +25,8 @@ const SOURCES: [(&str, &str); 25] = [
     ("device", include_str!("device.rs")),
     ("cluster", include_str!("cluster.rs")),
     ("peer", include_str!("peer.rs")),
+    ("space", include_str!("space.rs")),
+    ("presence", include_str!("presence.rs")),
     ("alarm", include_str!("alarm.rs")),
     ("app", include_str!("app.rs")),
     ("conflict", include_str!("conflict.rs")),
@@ -133,6 +135,9 @@ The socket is `<folder>/run/rhizome.sock`, where `<folder>` is the absolute path
 with symbolic links resolved. If that exceeds 100 bytes, the socket is
 `/tmp/rhizome-<16 hex digits of SHA-256 of the folder>/rhizome.sock`, in a folder with mode 0700.
 On Windows the pod listens on a named pipe, whose name is in `<folder>/run/rhizome.pipe`.
+
+Methods for documents, imports, files, conflicts, quarantine and presence also take a top-level
+`space`, the name or id of a [shared space](../guide/spaces.md) to act on.
 
 The response is an envelope (`application/json`):
 

@@ -3,7 +3,7 @@
 //! Each is a process of this very binary with a folder of its own. They talk over loopback through
 //! cables that this process holds, cuts below QUIC, and counts the bytes of. Everything shown is
 //! asked over their local API, as any other command would ask it; nothing is decided here. When
-//! this process ends or is asked to, the three end with it.
+//! this process ends or is asked to, the pods end with it.
 
 mod figures;
 mod floor;
@@ -14,6 +14,7 @@ mod people;
 mod places;
 mod recovery;
 mod sample;
+mod sharing;
 mod source;
 mod story;
 
@@ -57,13 +58,15 @@ struct Stage<'a> {
     laptop: Place,
     phone: Place,
     cloud: Place,
+    /// A second person's laptop, which runs only while sharing is shown.
+    ben: Place,
     /// What `peer add` and `recovery restore` are given, through the cable.
     cloud_invite: String,
     kit: KitAnswer,
     figures: Figures,
 }
 
-/// Shows it all, prints what was measured, and leaves three stopped pods.
+/// Shows it all, prints what was measured, and leaves stopped pods.
 pub(crate) async fn perform(args: DemoArgs, context: &Context) -> Result<Exit, ApiError> {
     tokio::select! {
         shown = Box::pin(show(args, context)) => shown,
@@ -88,6 +91,7 @@ async fn show(args: DemoArgs, context: &Context) -> Result<Exit, ApiError> {
     network::show(&mut stage).await?;
     outage::show(&mut stage).await?;
     recovery::show(&mut stage).await?;
+    sharing::show(&mut stage).await?;
     stage.figures.wire = [&stage.laptop, &stage.phone, &stage.cloud]
         .into_iter()
         .map(Place::carried)
@@ -136,7 +140,7 @@ async fn set_up(context: &Context, root: PathBuf) -> Result<Stage<'_>, ApiError>
     let mut story = Story::new(context);
     story.title(&format!("Three devices on this computer, in {}", root.display()));
     story.chapter("Start");
-    let [mut laptop, mut phone, mut cloud] = Place::lay_all(&root).await?;
+    let [mut laptop, mut phone, mut cloud, ben] = Place::lay_all(&root).await?;
     tokio::try_join!(laptop.start(), phone.start(), cloud.start())?;
     Ok(Stage {
         story,
@@ -147,6 +151,7 @@ async fn set_up(context: &Context, root: PathBuf) -> Result<Stage<'_>, ApiError>
         laptop,
         phone,
         cloud,
+        ben,
     })
 }
 
@@ -173,10 +178,10 @@ fn leave(args: &DemoArgs, root: &Path, context: &Context) -> Result<(), ApiError
         // Of a link, only that would go.
         let removed = root.canonicalize().and_then(std::fs::remove_dir_all);
         removed.map_err(|error| unusable(root, &error))?;
-        context.say("Stopped all three pods and deleted their data.");
+        context.say("Stopped all pods and deleted their data.");
         return Ok(());
     }
-    context.say(&format!("Stopped all three pods. Their data is in {}.", root.display()));
+    context.say(&format!("Stopped all pods. Their data is in {}.", root.display()));
     let on = |place: &str, ask: &str| {
         format!("rhizome --dir {} {ask}", word(&root.join(place).to_string_lossy()))
     };

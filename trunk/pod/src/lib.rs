@@ -7,6 +7,7 @@
 
 mod pod;
 mod server;
+mod spaces;
 
 pub use pod::Pod;
 pub use rhizome_home::blocking::block_in_place;

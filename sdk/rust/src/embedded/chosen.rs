@@ -6,7 +6,7 @@ use crate::error::Error;
 use crate::rhizome::Opened;
 use crate::written::Written;
 use rhizome_doc::{Batch, Mutation};
-use rhizome_pod::{AskError, Handle};
+use rhizome_pod::{AskError, Handle, Identity};
 use rhizome_schema::Code;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -15,26 +15,38 @@ pub(crate) struct Chosen {
     /// Keeps the pod running.
     opened: Arc<Opened>,
     app: String,
+    /// The id of the space that holds them, if any.
+    space: Option<String>,
     last: Mutex<Arc<Embedded>>,
     /// Whether it is an error once they are elsewhere.
     stays: bool,
 }
 
 impl Chosen {
-    pub(crate) fn new(opened: Arc<Opened>, app: &str) -> Result<Self, Error> {
-        let last = Arc::new(Embedded::new(&opened, &opened.pod.current()?, app));
-        Ok(Self { opened, app: app.to_owned(), last: Mutex::new(last), stays: false })
+    pub(crate) fn new(
+        opened: Arc<Opened>,
+        app: &str,
+        space: Option<String>,
+    ) -> Result<Self, Error> {
+        let last = Arc::new(Embedded::new(&opened, &replica(&opened, space.as_deref())?, app));
+        Ok(Self { opened, app: app.to_owned(), space, last: Mutex::new(last), stays: false })
     }
 
     /// Them where they are now, for what must not begin in one identity and end in another.
     pub(crate) fn staying(&self) -> Result<Self, Error> {
         let last = Mutex::new(self.embedded()?);
-        Ok(Self { opened: Arc::clone(&self.opened), app: self.app.clone(), last, stays: true })
+        Ok(Self {
+            opened: Arc::clone(&self.opened),
+            app: self.app.clone(),
+            space: self.space.clone(),
+            last,
+            stays: true,
+        })
     }
 
     /// Them where they are now.
     pub(crate) fn embedded(&self) -> Result<Arc<Embedded>, Error> {
-        let now = self.opened.pod.current()?;
+        let now = replica(&self.opened, self.space.as_deref())?;
         let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
         if self.stays && last.handle.identity() != now.id() {
             let message = "the current identity changed during the operation";
@@ -48,7 +60,10 @@ impl Chosen {
 
     /// Resolves once they are elsewhere.
     pub(crate) async fn leave(&self, handle: &Handle) {
-        self.opened.pod.leaves(handle).await;
+        match self.space {
+            Some(_) => std::future::pending().await,
+            None => self.opened.pod.leaves(handle).await,
+        }
     }
 
     /// Writes one event. One that waited while the documents went over is written where they are.
@@ -65,4 +80,11 @@ impl Chosen {
             }
         }
     }
+}
+
+fn replica(opened: &Opened, space: Option<&str>) -> Result<Arc<Identity>, Error> {
+    Ok(match space {
+        Some(space) => opened.pod.space(space)?,
+        None => opened.pod.current()?,
+    })
 }

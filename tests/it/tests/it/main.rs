@@ -53,6 +53,7 @@ mod sealed;
 #[cfg(unix)]
 mod shell;
 mod slow_line;
+mod spaces;
 mod stolen;
 mod support;
 mod transact;

@@ -11,6 +11,7 @@ mod notes;
 mod origins;
 mod readme;
 mod records;
+mod spaces;
 mod tables;
 mod target;
 
@@ -78,6 +79,8 @@ pub(crate) struct Exported {
     pub(crate) files: u64,
     /// The user's documents, each a line of JSON. Import records are not counted.
     pub(crate) documents: u64,
+    /// Shared spaces, each exported to a folder in `spaces`.
+    pub(crate) spaces: Vec<Exported>,
     /// What could not have the name it had.
     pub(crate) renamed: Vec<Renamed>,
     /// Documents whose files are not here, and why.
@@ -100,11 +103,27 @@ async fn export(args: ExportArgs, context: &Context) -> Result<Exit, ApiError> {
         context.warn(&format!("{left} contains an unfinished or running export"));
     }
     let client = context.client().await?.staying().await?;
+    let mut warnings = warn_if_partial(&client, context).await;
+    let request = ExportRequest { app: args.app, collection: args.collection };
+    let is_everything = request == ExportRequest::default() && context.space.is_none();
+    let mut done = write(&mut target, client.clone(), request, context).await?;
+    if is_everything {
+        done.spaces = spaces::write(&target, &client, context, &mut warnings).await?;
+    }
+    target.finish().await?;
+    Ok(tell(&done, warnings, context))
+}
+
+/// Writes the documents of one identity or space.
+async fn write(
+    target: &mut Target,
+    client: Client,
+    request: ExportRequest,
+    context: &Context,
+) -> Result<Exported, ApiError> {
     let origins = Origins::read(&client).await?;
-    let warnings = warn_if_partial(&client, context).await;
     let mut tables = Tables::default();
     let mut done = Exported { to: target.shown(), ..Exported::default() };
-    let request = ExportRequest { app: args.app, collection: args.collection };
     let mut events = client.stream::<DataExport>(&request).await?;
     let progress = Progress::new(context, "documents");
     let (file, _) = target.create(DOCUMENTS)?;
@@ -136,10 +155,10 @@ async fn export(args: ExportArgs, context: &Context) -> Result<Exit, ApiError> {
         let document = read_line(&mut lines, offset, length).map_err(failed)?;
         let (app, path) = (&document.app, &document.path);
         let may_be_row = !notes.origins.is_note(app, path) && !notes.origins.is_record(path);
-        if !(may_be_row && tables.write(&mut target, &document)?) {
-            notes.write(&mut target, &document, &mut done).await?;
+        if !(may_be_row && tables.write(target, &document)?) {
+            notes.write(target, &document, &mut done).await?;
             if let Some(format) = notes.origins.format(app, path) {
-                records.add(format, &document, (&target, &notes.attachments), &mut done)?;
+                records.add(format, &document, (target, &notes.attachments), &mut done)?;
             }
         }
         progress.set(at, Some(done.documents), 0);
@@ -148,13 +167,12 @@ async fn export(args: ExportArgs, context: &Context) -> Result<Exit, ApiError> {
     }
     tables.warn_of_unfit(context);
     done.tables = tables.finish()?;
-    records.write(&mut target)?;
-    notes.attachments.write(&mut target)?;
-    readme::write(&mut target, &done)?;
-    target.finish().await?;
+    records.write(target)?;
+    notes.attachments.write(target)?;
+    readme::write(target, &done)?;
     progress.finish();
     done.renamed = std::mem::take(&mut target.renamed);
-    Ok(tell(&done, warnings, context))
+    Ok(done)
 }
 
 fn read_line(file: &mut File, offset: u64, length: usize) -> std::io::Result<ExportDocument> {

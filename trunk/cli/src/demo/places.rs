@@ -43,19 +43,19 @@ pub(super) struct Place {
 
 impl Place {
     /// Chooses a port for each, and lays a cable to it.
-    pub(super) async fn lay_all(root: &Path) -> Result<[Self; 3], ApiError> {
+    pub(super) async fn lay_all(root: &Path) -> Result<[Self; 4], ApiError> {
         let no_port = |source: io::Error| {
             ApiError::new(Problem::INTERNAL, "no free port on loopback").caused_by(&source)
         };
         // All are held until all are chosen, so that they differ.
-        let held = [free_port(), free_port(), free_port()];
+        let held = [free_port(), free_port(), free_port(), free_port()];
         let mut ports = Vec::new();
         for socket in held {
             let socket = socket.map_err(no_port)?;
             ports.push((socket.local_addr().map_err(no_port)?, socket));
         }
         let mut places = Vec::new();
-        for (name, (listen, socket)) in ["laptop", "phone", "cloud"].into_iter().zip(ports) {
+        for (name, (listen, socket)) in ["laptop", "phone", "cloud", "ben"].into_iter().zip(ports) {
             let near = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
             let cable = Cable::lay(near, listen).await;
             let cable = cable.map_err(|error| ApiError::from_error(Problem::INTERNAL, &error))?;
@@ -64,7 +64,7 @@ impl Place {
             places.push(Self { name, dir, listen, cable, client, process: None });
             drop(socket);
         }
-        Ok(<[Self; 3]>::try_from(places).unwrap_or_else(|_| unreachable!("three were laid")))
+        Ok(<[Self; 4]>::try_from(places).unwrap_or_else(|_| unreachable!("four were laid")))
     }
 
     /// Starts its process and waits until it answers.

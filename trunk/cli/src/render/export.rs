@@ -32,6 +32,10 @@ pub(crate) fn exported(exported: &Exported, look: &Look) -> String {
             .map(|(count, one, many)| counted(count, one, many)),
     );
     out += &done(&format!("{} written to {}", parts.join(", "), exported.to), look);
+    for space in &exported.spaces {
+        let documents = counted(space.documents, "document", "documents");
+        out += &done(&format!("{documents} written to {}", space.to), look);
+    }
     out
 }
 
