@@ -23,6 +23,7 @@ mod open;
 mod read;
 mod reconnect;
 mod socket;
+mod spaces;
 mod table;
 mod text;
 mod upkeep;
@@ -46,7 +47,7 @@ type Outcome<T> = Result<T, Box<dyn Error + Send + Sync>>;
 struct Arguments {
     /// Benchmarks to run (default: all):
     /// budget, write, commit, catchup, reconnect, idle, open, read, text, history, upkeep,
-    /// import, cbor.
+    /// spaces, import, cbor.
     names: Vec<String>,
     /// Use small sizes, as a smoke test.
     #[arg(long)]
@@ -90,6 +91,7 @@ const NAMES: &[&str] = &[
     "catchup",
     "reconnect",
     "idle",
+    "spaces",
     "open",
     "read",
     "text",
@@ -126,6 +128,7 @@ async fn main() -> Outcome<()> {
             "catchup" => catchup::run(&run).await?,
             "reconnect" => reconnect::run(&run).await?,
             "idle" => idle::run(&run).await?,
+            "spaces" => spaces::run(&run).await?,
             "open" => open::run(&run).await?,
             "read" => read::run(&run).await?,
             "text" => text::run(&run).await?,

@@ -19,6 +19,7 @@ mod membership;
 pub mod raft;
 pub mod seeds;
 pub mod session;
+pub mod sharing;
 pub mod snapshot;
 
 #[cfg(test)]

@@ -16,6 +16,7 @@ const TARGETS: &[(&str, &[&str])] = &[
     ("event", &["root/log"]),
     ("control", &["root/identity", "root/replica"]),
     ("session", &["root/replica", "root/net"]),
+    ("sharing", &["trunk/space"]),
     ("raft", &["root/raft", "root/cluster"]),
     ("snapshot", &["root/block", "root/replica", "root/seal"]),
     ("car", &["root/block", "root/store"]),

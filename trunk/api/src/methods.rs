@@ -111,6 +111,10 @@ methods! {
     SpaceHost = "space.host": space::SpaceRequest => space::SpaceInfo;
     /// Replaces the member key using the recovery kit, and cuts off all other devices.
     SpaceRescue = "space.rescue": space::RescueRequest => space::SpaceInfo;
+    /// Makes this device the voter of a space whose voter is lost.
+    SpaceReform = "space.reform": space::SpaceRequest => space::SpaceInfo;
+    /// Restores a space from its backup file, with this device as the voter.
+    SpaceRestore = "space.restore": space::RestoreRequest => space::SpaceInfo;
     /// Publishes a short-lived value to the connected members of a space.
     PresenceSet = "presence.set": presence::SetRequest => Empty;
     /// Streams the presence values of a topic.

@@ -69,7 +69,7 @@ pub struct SpaceInfo {
     pub members: Vec<Member>,
     /// Open invites.
     pub invites: Vec<Invite>,
-    /// Whether a cloud peer stores changes for absent members.
+    /// Whether a cloud peer orders the changes and stores them for absent members.
     #[serde(default)]
     pub hosted: bool,
     /// Whether this device is connected to another device of the space.
@@ -236,4 +236,11 @@ pub struct LeaveRequest {
     /// Drop the space without telling the other members, who keep listing this member.
     #[serde(default)]
     pub force: bool,
+}
+
+/// Restores an owned space whose voter is lost.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct RestoreRequest {
+    /// The absolute path of the space's backup file.
+    pub file: String,
 }

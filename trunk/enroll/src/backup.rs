@@ -6,12 +6,14 @@
 //! - `unconfirmed`: the events after the checkpoint
 //! - `write`, `read`: the CAR file
 //! - `check`: verification without the recovery kit
+//! - `spaces`: the backups of owned spaces, in a folder next to the file
 //! - `schedule`: periodic backups and their retention
 
 mod check;
 mod dag;
 mod read;
 pub mod schedule;
+mod spaces;
 pub(crate) mod unconfirmed;
 mod write;
 
@@ -68,8 +70,11 @@ pub async fn create(
     };
     let path = absolute(&to)?;
     match to.ends_with(std::path::is_separator) || path.is_dir() {
-        true => back_up(&identity, &new_file_in(path, &identity), &events).await,
-        false => back_up(&identity, path, &events).await,
+        true => {
+            spaces::back_up_all(caller.node(), &identity, &new_file_in(path, &identity), &events)
+                .await
+        }
+        false => spaces::back_up_all(caller.node(), &identity, path, &events).await,
     }
 }
 
@@ -80,7 +85,9 @@ pub async fn create(
 /// Fails as [`create`] does, and if the checkpoint is not on this device.
 pub async fn export(caller: &Caller, request: ExportRequest) -> Result<ExportAnswer, ApiError> {
     let (identity, path) = (caller.identity()?, Path::new(&request.to));
-    let Some(id) = request.id else { return back_up(&identity, path, &no_events()).await };
+    let Some(id) = request.id else {
+        return spaces::back_up_all(caller.node(), &identity, path, &no_events()).await;
+    };
     check_preconditions(&identity, path)?;
     write_checkpoint(&identity, id, Vec::new(), path, &no_events()).await
 }

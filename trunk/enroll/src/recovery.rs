@@ -30,11 +30,13 @@ mod lost_devices;
 mod rehearsal;
 mod restore;
 mod source;
+mod space;
 
 pub(crate) use checkpoint::Came;
 pub(crate) use copies::replay_control;
 pub use rehearsal::test;
 pub use restore::{restore, take};
+pub use space::SpaceBackup;
 
 use rhizome_api::recovery::{ConfirmAnswer, ConfirmRequest, KitAnswer};
 use rhizome_api::{ApiError, Problem, Secret};

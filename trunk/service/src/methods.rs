@@ -123,6 +123,8 @@ table! {
     plain SpaceRename => rhizome_sharing::rename;
     plain SpaceHost => rhizome_sharing::host;
     plain SpaceRescue => rhizome_sharing::rescue;
+    plain SpaceReform => rhizome_sharing::reform;
+    plain SpaceRestore => rhizome_sharing::restore;
     plain PresenceSet => presence::set;
     stream PresenceWatch => presence::watch;
     plain PeerAdd => peer::add;

@@ -100,7 +100,7 @@ impl Membership {
         Ok(())
     }
 
-    fn write_folder(
+    pub(crate) fn write_folder(
         &self,
         entry: &Entry,
         genesis: &Genesis,

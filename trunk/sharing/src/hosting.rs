@@ -7,6 +7,7 @@ use rhizome_api::space::{Role, SpaceInfo, SpaceRequest};
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::addresses_of;
 use rhizome_identity::{Acceptance, DeviceKind, SpaceRule};
+use rhizome_node::peers::addresses::tell_all;
 use rhizome_node::peers::is_live;
 use rhizome_node::{Caller, Identity};
 use rhizome_replica::{Command, Replica, SpaceCommand};
@@ -60,6 +61,7 @@ impl Membership {
         }
         self.update(|entry| entry.note_voter(device, &hosts[&host.peer()])).await?;
         self.add_addresses(space, &self.entry()?)?;
+        tell_all(&self.node, &self.ready()?);
         let has_vote = move |it: &Replica| it.control().state().voters() == [device];
         let moved = command(space, Command::Space(SpaceCommand::SetVoter { device })).await;
         if !soon(space, move |it| has_vote(it) && is_confirmed(it) && it.is_current()).await {

@@ -110,21 +110,45 @@ pub async fn join(caller: &Caller, request: JoinRequest) -> Result<SpaceInfo, Ap
     membership.describe().await
 }
 
-/// Returns the space if the identity is still a member. The link may have a newer address.
+/// Returns the space if the identity is still a member.
 async fn resume(
     membership: &Membership,
     link: &InviteLink,
     turn: &mut Option<DeviceKeys>,
 ) -> Result<Option<SpaceInfo>, ApiError> {
     let before = membership.describe().await?;
-    if before.state == SpaceState::Connecting {
-        membership.update(|entry| entry.note_voter(link.voter, &link.addresses)).await?;
+    if !before.connected
+        && before.state != SpaceState::Removed
+        && let Err(error) = follow_link(membership, link).await
+    {
+        tracing::debug!(%error, "the link gives no newer address for the space");
     }
     match membership.reconcile(turn).await {
         Err(error) if error.id == Problem::NOT_PERMITTED.id => return Ok(None),
         outcome => outcome?,
     }
     Ok(membership.describe().await.ok().filter(|info| info.state != SpaceState::Removed))
+}
+
+/// Adopts the link's voter, if the control log that it serves confirms it. This reconnects a member
+/// after the space has moved. The invite is not used up.
+async fn follow_link(membership: &Membership, link: &InviteLink) -> Result<(), ApiError> {
+    let (invite, peers) = (link.keys(), [(link.voter, link.addresses.clone())].into());
+    let mut voter =
+        Connection::open(&membership.node, &link.space, &invite.signing, &peers).await?;
+    let petition = Petition::new(link.space, invite, Intent::Read);
+    let first = petition.fetch();
+    let log = voter.finish(petition, first).await?;
+    if !log.state().voters().contains(&link.voter) {
+        return Err(unexpected());
+    }
+    membership.update(|entry| entry.note_voter(link.voter, &link.addresses)).await?;
+    if let Some(space) = membership.replica()? {
+        // From the start: after a reform, the log may branch off below the committed head.
+        let records: Vec<_> = log.chain_from(1).iter().map(|it| it.to_bytes().into()).collect();
+        rhizome_enroll::recovery::take(&space, &records).await?;
+    }
+    Ok(())
 }
 
 async fn redeem(

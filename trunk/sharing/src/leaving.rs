@@ -81,8 +81,10 @@ impl Membership {
         let info = self.describe().await?;
         match (info.state, info.members.len()) {
             (SpaceState::Removed, _) => return Ok(()),
-            (SpaceState::Active, 1) if info.hosted => return self.release().await,
-            (SpaceState::Active, 1) => return Ok(()),
+            (SpaceState::Active, 1) => {
+                let hosts = rhizome_node::peers::hosts::known(&*self.ready()?).await?;
+                return if hosts.is_empty() { Ok(()) } else { self.release().await };
+            }
             _ => {}
         }
         let entry = self.entry()?;

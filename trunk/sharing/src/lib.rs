@@ -15,6 +15,7 @@ mod manage;
 mod membership;
 mod reconcile;
 mod responder;
+mod takeover;
 
 pub use access::{enter, id_of, open, open_now};
 pub use hosting::host;
@@ -22,6 +23,7 @@ pub use joining::{create, join};
 pub use leaving::{leave, rescue};
 pub use manage::{invite, list, remove, rename, role, show, uninvite};
 pub use responder::Responder;
+pub use takeover::{reform, restore};
 
 use keyring::Keyrings;
 use membership::Slots;

@@ -104,6 +104,7 @@ impl Membership {
     }
 
     async fn run_steps(&self, candidate: &mut Option<DeviceKeys>) -> Result<(), ApiError> {
+        self.discard_unfinished_restore()?;
         for _ in 0..STEPS_MAX {
             let entry = self.find_entry()?.filter(|_| !self.identity.handle.has_moved());
             let Some(entry) = entry else { return Ok(()) };

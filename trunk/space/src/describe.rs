@@ -25,7 +25,7 @@ pub fn describe(entry: &Entry, replica: Option<&Replica>, now_ms: u64) -> SpaceI
     let state = replica.control().state();
     let Some(space) = state.space() else { return info };
     let Some(own) = space.member(&entry.member()) else { return info };
-    info.hosted = state.devices().any(|(_, one)| one.is_live() && !one.holds_keys());
+    info.hosted = state.voters().iter().any(|id| state.is_live(id) && state.role_of(id).is_none());
     info.members = members(replica, entry.member());
     if own.removed {
         return SpaceInfo { state: SpaceState::Removed, ..info };

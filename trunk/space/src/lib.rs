@@ -13,6 +13,8 @@ pub mod owner;
 mod petition;
 mod presence;
 mod reconcile;
+#[cfg(test)]
+mod tests;
 
 pub use describe::describe;
 pub use link::InviteLink;

@@ -63,6 +63,8 @@ pub enum Intent {
     },
     /// Removes the member. The credential is the member or rescue key.
     Leave,
+    /// Only reads the control log, with any valid credential.
+    Read,
 }
 
 impl Intent {
@@ -88,6 +90,7 @@ impl Intent {
                 rekey_request(state, credential, *new, keep, tick)
             }
             Self::Leave => leave_request(state, credential),
+            Self::Read => return Err(error::rule(SpaceRule::Unsupported)),
         };
         signed.map_err(|refusal| error::command(&refusal))
     }
@@ -184,7 +187,9 @@ impl Petition {
             let is_applied = state.space().is_some_and(|space| space.has_applied(request));
             return if is_applied { Ok(None) } else { Err(unexpected()) };
         }
-        if matches!(&self.intent, Intent::Enroll(own) if state.is_live(&own.keys.device_id())) {
+        if matches!(self.intent, Intent::Read)
+            || matches!(&self.intent, Intent::Enroll(own) if state.is_live(&own.keys.device_id()))
+        {
             return Ok(None);
         }
         let request = self.intent.sign(state, &self.credential, tick)?;

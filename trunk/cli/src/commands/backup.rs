@@ -121,7 +121,7 @@ async fn create(to: Option<PathBuf>, context: &Context) -> Result<Exit, ApiError
     let restore = format!("rhizome backup restore {}", word(&answer.path));
     let step = (restore.as_str(), "restore it on any computer");
     recovery::next_steps_and_kit(context, step, WRITE_DOWN_KIT).await;
-    Ok(exit(false, answer.left_out))
+    Ok(exit(false, answer.left_out + answer.spaces_failed.len() as u64))
 }
 
 async fn schedule(args: ScheduleArgs, context: &Context) -> Result<Exit, ApiError> {

@@ -113,7 +113,7 @@ pub(super) async fn perform(command: SnapshotCommand, context: &Context) -> Resu
                 ("rhizome recovery kit", "write down the kit; only it can decrypt this backup");
             let steps = answer.kit_unwritten.then_some(kit).into_iter().chain([(&*restore, what)]);
             context.next_steps(&Vec::from_iter(steps));
-            if answer.left_out > 0 {
+            if answer.left_out > 0 || !answer.spaces_failed.is_empty() {
                 return Ok(Exit::Partial);
             }
         }

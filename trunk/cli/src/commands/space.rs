@@ -7,7 +7,8 @@ use crate::{prompt, render};
 use clap::{Args, Subcommand, ValueEnum};
 use rhizome_api::space::{
     CreateRequest, InviteRequest, JoinRequest, LeaveRequest, RemoveRequest, RenameRequest,
-    RescueRequest, Role, RoleRequest, SpaceInfo, SpaceRequest, UninviteRequest, is_routed,
+    RescueRequest, RestoreRequest, Role, RoleRequest, SpaceInfo, SpaceRequest, UninviteRequest,
+    is_routed,
 };
 use rhizome_api::{self as api, ApiError, Empty, Exit, Method, Problem, Secret, word};
 use std::path::{Path, PathBuf};
@@ -20,6 +21,9 @@ pub(crate) const EXAMPLES: &str = "Examples:
   rhizome space join 'LINK' --as Ben
   rhizome data set notes/plan title=Rome --space Trip
 ";
+
+const TAKEOVER_QUESTION: &str =
+    "Changes that only the lost cloud peer or device has will be lost. Continue?";
 
 /// The verbs of `space`.
 #[derive(Debug, Subcommand)]
@@ -95,6 +99,13 @@ pub(crate) enum SpaceCommand {
     },
     /// Host a space on your cloud peer.
     Host(Target),
+    /// Continue a space from this device after losing its cloud peer or founding device.
+    Reform(Target),
+    /// Restore a space from a backup, after restoring your identity.
+    Restore {
+        /// A file in the backup's `.spaces` folder.
+        file: PathBuf,
+    },
     /// Take your membership back from a stolen device, using the recovery kit.
     Rescue {
         #[command(flatten)]
@@ -165,6 +176,8 @@ impl SpaceCommand {
             Self::Leave { .. } => api::SpaceLeave::NAME,
             Self::Rename { .. } => api::SpaceRename::NAME,
             Self::Host(_) => api::SpaceHost::NAME,
+            Self::Reform(_) => api::SpaceReform::NAME,
+            Self::Restore { .. } => api::SpaceRestore::NAME,
             Self::Rescue { .. } => api::SpaceRescue::NAME,
         }
     }
@@ -222,6 +235,16 @@ pub(super) async fn perform(command: SpaceCommand, context: &Context) -> Result<
         C::Host(Target { space }) => {
             let request = SpaceRequest { space };
             change::<api::SpaceHost>(context, &request, "Your cloud peer now hosts").await?;
+        }
+        C::Reform(Target { space }) => {
+            prompt::confirm(context, TAKEOVER_QUESTION).await?;
+            let request = SpaceRequest { space };
+            change::<api::SpaceReform>(context, &request, "This device now orders").await?;
+        }
+        C::Restore { file } => {
+            prompt::confirm(context, TAKEOVER_QUESTION).await?;
+            let request = RestoreRequest { file: super::snapshot::absolute(&file)? };
+            change::<api::SpaceRestore>(context, &request, "Restored").await?;
         }
         C::Rescue { target: Target { space }, words_file } => {
             let request = RescueRequest { space, words: words(context, words_file).await? };

@@ -19,6 +19,11 @@ fn written(path: &str, size: u64, look: &Look) -> String {
 /// What a new backup includes beyond its checkpoint, and what it omits.
 pub(super) fn notes(answer: &ExportAnswer, look: &Look) -> String {
     let mut out = unconfirmed(answer.unconfirmed, look) + &left_out(answer.left_out);
+    if !answer.spaces.is_empty() && !look.quiet {
+        let spaces = counted(answer.spaces.len() as u64, "space is", "spaces are");
+        out += &format!("  {spaces} in {}.spaces; keep both.\n", clean_line(&answer.path));
+    }
+    out.extend(answer.spaces_failed.iter().map(|failure| clean_line(failure) + "\n"));
     if answer.set_aside > 0 {
         let set_aside = counted(answer.set_aside, "change is", "changes are");
         out += &format!("{set_aside} quarantined and not in the backup: rhizome quarantine list\n");

@@ -3,7 +3,7 @@
 mod policy;
 
 use super::write::write_error;
-use super::{Events, absolute, back_up, new_file_in, no_events};
+use super::{Events, absolute, new_file_in, no_events, spaces};
 use rhizome_api::backup::{BackupFailure, BackupFile, Schedule, ScheduleAnswer, ScheduleRequest};
 use rhizome_api::snapshot::ExportAnswer;
 use rhizome_api::status::Finding;
@@ -139,7 +139,7 @@ async fn run_locked(
     mut schedule: Schedule,
     events: &Events,
 ) -> Result<ExportAnswer, ApiError> {
-    let written = write_and_rotate(identity, &mut schedule, events).await;
+    let written = write_and_rotate(node, identity, &mut schedule, events).await;
     // An interrupted backup stays due.
     if let (Err(error), false) = (&written, identity.handle.is_closed()) {
         let message = api_error::with_causes(error);
@@ -151,19 +151,22 @@ async fn run_locked(
 
 /// Deletes expired backups only after the new one is verified.
 async fn write_and_rotate(
+    node: &Node,
     identity: &Identity,
     schedule: &mut Schedule,
     events: &Events,
 ) -> Result<ExportAnswer, ApiError> {
     let created_ms = clock::now_ms();
     let path = block_in_place(|| new_file_in(Path::new(&schedule.folder), identity));
-    let written = back_up(identity, &path, events).await?;
+    let written = spaces::back_up_all(node, identity, &path, events).await?;
     let ExportAnswer { path, bytes, left_out, .. } = written.clone();
-    schedule.failure = None;
+    let message = written.spaces_failed.first().cloned();
+    schedule.failure = message.map(|message| BackupFailure { at_ms: created_ms, message });
     block_in_place(|| {
         schedule.files.retain(|file| file.path != path && Path::new(&file.path).is_file());
         schedule.files.push(BackupFile { path, created_ms, bytes, left_out });
         for path in policy::expired(schedule) {
+            spaces::expire(Path::new(&path), &written);
             match std::fs::remove_file(&path) {
                 Ok(()) => schedule.files.retain(|file| file.path != path),
                 Err(error) => tracing::warn!(%error, path, "cannot delete an expired backup"),

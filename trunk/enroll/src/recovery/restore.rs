@@ -369,7 +369,7 @@ fn or_aside(taken: Result<Outcome, AskError>) -> Result<(), AskError> {
 ///
 /// Both in one go. What others send from then on is newer than the checkpoint. And whoever reads
 /// the segments again finds the admission first, and with it the keys that open the checkpoint.
-async fn enter(
+pub(super) async fn enter(
     identity: &Identity,
     record: Option<ControlRecord>,
     ground: Option<(Base, Option<Certificate>)>,

@@ -89,6 +89,11 @@ impl Source {
         Ok((source, Found { proofs, hosts, ..found }))
     }
 
+    /// Reads the blocks of a backup whose records the caller has parsed.
+    pub const fn of_file(file: Backup, attachments: Vec<(Block, Manifest)>) -> Self {
+        Self { host: None, file: Some(file), attachments }
+    }
+
     /// Asks the hosts that a backup names: one that still runs has what came after it. The one that
     /// knows most takes part.
     pub async fn and_later(

@@ -58,14 +58,20 @@ pub async fn told_addresses(node: &Node, identity: &Identity, device: DeviceId) 
     if !is_live(identity, device).await {
         return None;
     }
-    let others = if identity.hosted || !is_trusted(identity, device).await {
+    let others = if identity.hosted || !identity.is_space() && !is_trusted(identity, device).await {
         BTreeMap::new()
     } else {
         let known = identity.home.meta().map(|meta| meta.addresses).unwrap_or_default();
         let look = move |replica: &Replica, _: &Access<'_, '_>| {
             let state = replica.control().state();
-            let is_live = |device: &String| device.parse().is_ok_and(|id| state.is_live(&id));
-            known.into_iter().filter(|(device, _)| is_live(device)).collect()
+            // Members of a space learn where its hosts are, but not where other members are.
+            let may_know = |id: DeviceId| {
+                state.is_custodian(&device)
+                    || state.role_of(&device).is_some() && state.role_of(&id).is_none()
+            };
+            let is_told =
+                |id: &String| id.parse().is_ok_and(|id| state.is_live(&id) && may_know(id));
+            known.into_iter().filter(|(id, _)| is_told(id)).collect()
         };
         identity.handle.look(look).await.unwrap_or_default()
     };

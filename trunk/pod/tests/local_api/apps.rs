@@ -1,5 +1,7 @@
 //! Apps that are let in ask over loopback; pages and programs that are not get nothing.
 
+mod spaces;
+
 use crate::client::{LIMIT, TestPod};
 use crate::household::{ana, create, link, status, until};
 use crate::identities::{choose, create_work};

@@ -71,3 +71,32 @@ async fn a_space_follows_its_device_into_another_identity_whose_kit_rescues_it()
     phone.start().await;
     reads(&phone, "by", "train").await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_owner_continues_after_losing_the_host_and_then_every_device() {
+    let world = World::new();
+    let (mut ana, mut ben, mut cloud) = trip(&world).await;
+    admit(&ana, &ben);
+    refused(&ana, "space reform Trip", 6, "reachable");
+    cloud.stop().await;
+    run(&ana, "space reform Trip");
+    admit(&ana, &ben);
+    write(&ben, "by", "train");
+    reads(&ana, "by", "train").await;
+
+    let (file, words) = (world.dir().join("backup.car"), words_file(&world, &ana).await);
+    let backup = run(&ana, &format!("backup create {}", file.display()));
+    write(&ben, "day", "Monday");
+    ana.stop().await;
+    ben.stop().await;
+    let new = empty(&world, "new").await;
+    run(&new, &format!("backup restore {} {words} --offline --retire Ana", file.display()));
+    refused(&new, &format!("space restore {}", file.display()), 2, "not a backup of a space");
+    run(&new, &format!("space restore {}", backup["spaces"][0].as_str().unwrap()));
+    reads(&new, "by", "train").await;
+    write(&new, "plan", "Naples");
+    ben.start().await;
+    admit(&new, &ben);
+    reads(&ben, "plan", "Naples").await;
+    reads(&new, "day", "Monday").await;
+}
