@@ -98,6 +98,10 @@ pub fn now() -> Timestamp {
     Timestamp { micros: ms.saturating_mul(1_000) }
 }
 
+#[cfg(doctest)]
+#[doc = include_str!("../../../docs/guide/spaces.md")]
+mod spaces_guide {}
+
 /// The examples of the guide.
 #[cfg(doctest)]
 #[doc = include_str!("../../../docs/guide/write-an-app.md")]

@@ -18,9 +18,8 @@ use rhizome_home::disk_space::folder_bytes;
 use rhizome_home::{IdentityHome, IdentityMeta};
 use rhizome_replica::Message;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use tokio::task::block_in_place;
 
 /// How much more who belongs and who orders may take: far more than people ever decide.
@@ -147,7 +146,7 @@ impl Quota {
         if self.generation.swap(generation, Ordering::Relaxed) == generation {
             return false;
         }
-        let used = block_in_place(|| folder_bytes(&self.store));
+        let used = self.measure();
         self.used.store(used, Ordering::Relaxed);
         self.closed.store(false, Ordering::Relaxed);
         self.closed_for_blocks.store(false, Ordering::Relaxed);

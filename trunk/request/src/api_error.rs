@@ -98,9 +98,10 @@ pub fn shared(error: &SharedError) -> ApiError {
 /// A write or command that the replica refused.
 pub fn command(error: &CommandError) -> ApiError {
     let problem = match error {
-        CommandError::NoKeys | CommandError::Removed | CommandError::NoAdmin => {
-            Problem::NOT_PERMITTED
-        }
+        CommandError::NoKeys
+        | CommandError::ReadOnly
+        | CommandError::Removed
+        | CommandError::NoAdmin => Problem::NOT_PERMITTED,
         CommandError::NotAdmitted => Problem::NOT_ADMITTED,
         CommandError::OtherKit => Problem::KIT_OTHER,
         CommandError::Outdated => Problem::PEER_VERSION,

@@ -1,13 +1,12 @@
 //! Creates, opens and deletes this device's replica of a space.
 
-use crate::membership::{Membership, command};
+use crate::membership::Membership;
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::blocking::block_in_place;
 use rhizome_home::earlier_keys::EARLIER_NOTE;
 use rhizome_home::{IdentityHome, IdentityMeta};
 use rhizome_identity::{ControlLog, DeviceKeys, Genesis, KeyFile};
 use rhizome_node::Identity;
-use rhizome_replica::Command;
 use rhizome_space::keyring::Entry;
 use serde_json::{Value, json};
 use std::sync::{Arc, MutexGuard, PoisonError, Weak};
@@ -153,12 +152,8 @@ impl Membership {
     }
 }
 
-/// Gives a replica the records of `log` that it lacks.
+/// Gives a replica all records of `log`, which after a reform may branch off anywhere.
 pub(crate) async fn take(space: &Identity, log: &ControlLog) -> Result<(), ApiError> {
-    let known = space.handle.look(|it, _| it.control().committed_state().height()).await?;
-    let records: Vec<_> = log.chain_from(known + 1).into_iter().cloned().collect();
-    for record in records {
-        command(space, Command::Take(Box::new(record))).await?;
-    }
-    Ok(())
+    let records: Vec<_> = log.chain_from(1).iter().map(|it| it.to_bytes().into()).collect();
+    rhizome_enroll::recovery::take(space, &records).await
 }

@@ -2,6 +2,7 @@
 
 use crate::access::{creator, usable};
 use crate::client::Connection;
+use crate::folder::take;
 use crate::keyring;
 use crate::membership::{Membership, person, soon};
 use rhizome_api::space::{CreateRequest, JoinRequest, SpaceInfo, SpaceState};
@@ -144,9 +145,7 @@ async fn follow_link(membership: &Membership, link: &InviteLink) -> Result<(), A
     }
     membership.update(|entry| entry.note_voter(link.voter, &link.addresses)).await?;
     if let Some(space) = membership.replica()? {
-        // From the start: after a reform, the log may branch off below the committed head.
-        let records: Vec<_> = log.chain_from(1).iter().map(|it| it.to_bytes().into()).collect();
-        rhizome_enroll::recovery::take(&space, &records).await?;
+        take(&space, &log).await?;
     }
     Ok(())
 }

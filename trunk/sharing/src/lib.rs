@@ -2,7 +2,8 @@
 //!
 //! Each identity has a task that follows its keyring, and each membership has a task that keeps
 //! this device enrolled. A failure is recorded for that space only, and retried.
-#![expect(clippy::disallowed_methods, reason = "IO shell: owns connections, files and timers")]
+//!
+//! IO shell: owns connections, folders and timers.
 
 mod access;
 mod client;

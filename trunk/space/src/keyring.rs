@@ -115,7 +115,7 @@ impl Entry {
     pub fn from_json(fields: Value) -> Option<Self> {
         serde_json::from_value(fields).ok().filter(|entry: &Self| {
             entry.version == VERSION
-                && entry.space.parse::<IdentityId>().is_ok()
+                && entry.space.parse().map(IdentityId).is_ok()
                 && entry.member.parse::<DeviceId>().is_ok()
         })
     }
@@ -123,7 +123,7 @@ impl Entry {
     /// The space.
     #[must_use]
     pub fn space(&self) -> IdentityId {
-        self.space.parse().expect("the id is checked when an entry is read")
+        self.space.parse().map(IdentityId).expect("the id is checked when an entry is read")
     }
 
     /// The space's id as text.

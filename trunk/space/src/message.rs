@@ -163,7 +163,7 @@ fn to_frame(body: &impl Serialize) -> Vec<u8> {
     encode(&Envelope { k: MessageKind, v: Version, body }).expect("a message has a DAG-CBOR form")
 }
 
-fn from_frame<B: DeserializeOwned>(bytes: &[u8]) -> Result<B, ApiError> {
+fn from_frame<B: DeserializeOwned + Serialize>(bytes: &[u8]) -> Result<B, ApiError> {
     decode(bytes).map(|envelope: Envelope<B>| envelope.body).map_err(|error| match error {
         CborError::Version { .. } => ApiError::from_error(Problem::PEER_VERSION, &error),
         _ => ApiError::from_error(Problem::PEER_REFUSED, &error),

@@ -49,7 +49,7 @@ pub(super) async fn verify(
 
 fn check_control(identity: &Identity, path: &Path, records: &[Block]) -> Result<Fences, ApiError> {
     let path = path.display().to_string();
-    let genesis = of_kind(records, "genesis").chain(of_kind(records, "space")).next();
+    let genesis = of_kind(records, "genesis").next();
     let genesis = genesis.ok_or_else(|| damaged(format!("{path} is not a backup")))?;
     let genesis = Genesis::from_bytes(genesis).map_err(invalid)?;
     if genesis.identity_id() != identity.id() {

@@ -72,7 +72,7 @@ pub async fn set(
     let _running = node.state::<Scheduler>().running.lock().await;
     let mut schedule = policy::configure(of(node, &identity)?, request)?;
     block_in_place(|| prepare_folder(node, absolute(&schedule.folder)?))?;
-    write_and_rotate(&identity, &mut schedule, &events).await?;
+    write_and_rotate(node, &identity, &mut schedule, &events).await?;
     store(node, &identity, Some(schedule.clone()))?;
     Ok(ScheduleAnswer { schedule: Some(schedule) })
 }

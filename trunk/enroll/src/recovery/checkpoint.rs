@@ -49,6 +49,21 @@ pub(super) async fn read_checkpoint(
     target: Option<&Identity>,
     progress: &mut (dyn FnMut(RestoreProgress) + Send),
 ) -> Result<Came, ApiError> {
+    let came = read_documents(source, checkpoint, target, progress).await?;
+    let manifest = found.manifests.iter().find(|(cid, _)| *cid == manifest);
+    if let Some(manifest) = manifest.and_then(|(_, bytes)| Manifest::of_row(bytes)) {
+        read_manifest_tree(source, &manifest, target).await?;
+    }
+    Ok(came)
+}
+
+/// Reads the documents of a checkpoint into `target`, or only checks them.
+pub(super) async fn read_documents(
+    source: &mut Source,
+    checkpoint: &Checkpoint,
+    target: Option<&Identity>,
+    progress: &mut (dyn FnMut(RestoreProgress) + Send),
+) -> Result<Came, ApiError> {
     let mut came = Came::default();
     let mut apps: Vec<_> = checkpoint.apps.iter().collect();
     apps.sort_by_key(|(_, root)| Reverse(root.newest));
@@ -87,16 +102,12 @@ pub(super) async fn read_checkpoint(
             });
         }
     }
-    let manifest = found.manifests.iter().find(|(cid, _)| *cid == manifest);
-    if let Some(manifest) = manifest.and_then(|(_, bytes)| Manifest::of_row(bytes)) {
-        read_manifest_tree(source, &manifest, target).await?;
-    }
     Ok(came)
 }
 
 /// Reads the nodes and root chunks of a manifest. The target stores children before parents, as
 /// the device that created them did.
-async fn read_manifest_tree(
+pub(super) async fn read_manifest_tree(
     source: &mut Source,
     manifest: &Manifest,
     target: Option<&Identity>,

@@ -1,6 +1,6 @@
 //! Loads the backup of a space into a new replica. A member key decrypts it, instead of a kit.
 
-use super::checkpoint::read_checkpoint;
+use super::checkpoint::{read_documents, read_manifest_tree};
 use super::replay_control;
 use super::restore::{enter, take};
 use super::source::Source;
@@ -31,13 +31,14 @@ impl SpaceBackup {
     /// Fails if the file is unreadable, damaged, or not the backup of a space.
     pub fn open(path: &Path) -> Result<Self, ApiError> {
         let file = Backup::open(path, false)?;
-        let genesis = of_kind(&file, "space").find_map(|it| Genesis::from_bytes(&it.bytes).ok());
-        let genesis = genesis.filter(|genesis| genesis.verify().is_ok()).ok_or_else(|| {
-            ApiError::new(
-                Problem::INVALID,
-                format!("{} is not a backup of a space", path.display()),
-            )
-        })?;
+        let genesis = of_kind(&file, "genesis").find_map(|it| Genesis::from_bytes(&it.bytes).ok());
+        let genesis =
+            genesis.filter(|it| it.is_space() && it.verify().is_ok()).ok_or_else(|| {
+                ApiError::new(
+                    Problem::INVALID,
+                    format!("{} is not a backup of a space", path.display()),
+                )
+            })?;
         let records: Vec<_> = of_kind(&file, "control").map(|it| it.bytes.clone().into()).collect();
         Ok(Self { control: replay_control(genesis, &records, Problem::DAMAGED)?, records, file })
     }
@@ -59,15 +60,16 @@ impl SpaceBackup {
             .filter_map(|block| Some((block.clone(), Manifest::read(&block.bytes).ok()?)))
             .partition(|(_, manifest)| manifest.purpose == PinPurpose::Attachment);
         let (block, manifest) = checkpoints.pop().ok_or_else(super::backup_check::no_checkpoint)?;
-        let checkpoint =
-            Checkpoint::open(&keys, &manifest).map_err(|it| snapshot::unreadable(&it))?;
+        let whole = manifest.clone().with_root(&mut |cid| self.file.bytes(cid))?;
+        let checkpoint = Checkpoint::open(&keys, &whole).map_err(|it| snapshot::unreadable(&it))?;
         let proof =
             of_kind(&self.file, "certificate").find_map(|it| Certificate::read(&it.bytes).ok());
         let runs = std::mem::take(&mut self.file.unconfirmed);
         let mut source = Source::of_file(self.file, attachments);
 
         take(space, &self.records).await?;
-        read_checkpoint(&mut source, &checkpoint, Some(space), &mut |_| ()).await?;
+        read_documents(&mut source, &checkpoint, Some(space), &mut |_| ()).await?;
+        read_manifest_tree(&mut source, &manifest, Some(space)).await?;
         let base = Base { manifest: Some(block.cid), ..checkpoint.base };
         space.handle.keep(vec![block]).await?;
         enter(space, Some(enrollment), Some((base, proof))).await?;
