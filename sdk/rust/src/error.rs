@@ -133,9 +133,9 @@ impl From<AskError> for Error {
     fn from(error: AskError) -> Self {
         let code = match &error {
             AskError::Refused(CommandError::Event { .. }) => Code::ResourceExhausted,
-            AskError::Refused(CommandError::NoKeys | CommandError::Removed) => {
-                Code::PermissionDenied
-            }
+            AskError::Refused(
+                CommandError::NoKeys | CommandError::ReadOnly | CommandError::Removed,
+            ) => Code::PermissionDenied,
             AskError::Refused(_) => Code::FailedPrecondition,
             _ => Code::Unavailable,
         };

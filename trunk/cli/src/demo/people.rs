@@ -126,7 +126,7 @@ mod tests {
 
     #[tokio::test]
     async fn an_invitation_leads_through_the_cable() {
-        let [_, _, cloud] = Place::lay_all(Path::new("/demo")).await.unwrap();
+        let [_, _, cloud, _] = Place::lay_all(Path::new("/demo")).await.unwrap();
         let near = cloud.address();
         let told = through_cable("rhizome-peer://127.0.0.1:9#KEY", &cloud).unwrap();
         assert_eq!(told, format!("rhizome-peer://{near}#KEY"));
