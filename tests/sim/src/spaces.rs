@@ -20,6 +20,7 @@ pub(crate) fn run(world: &mut World, acts: u64) {
         space.add_host();
     }
     let owner = space.join(Role::Writer);
+    space.meet(FOUNDER, space.voter());
     space.command(FOUNDER, SpaceCommand::SetRole { member: owner.id(), role: Role::Owner });
     space.meet(FOUNDER, owner.device);
     space.pause();
