@@ -32,6 +32,7 @@ async function importOptions(tab, pod) {
   await enter('Collection', 'orders');
   await tab.field('Date order').selectOption('Day first');
   await tab.field('Type of “zip”').selectOption('Text');
+  await tab.sees(/day: \w{3} \d+, 2024.* · zip: 10115/);
   await tab.audit('import-options');
   await tab.click('Import 2 documents', 'Done');
   const stored = await pod.output(['data', 'query', 'orders']);
@@ -69,7 +70,7 @@ async function schedule(tab, pod) {
   await tab.audit('schedule');
   await rename(`${folder}-unplugged`, folder);
   await tab.click('Back up now');
-  await tab.sees('Backup saved');
+  await tab.top.getByText(/^Failed$/).waitFor({ state: 'detached' });
   await tab.click('Turn off');
   await tab.sees('No automatic backups');
   const files = await readdir(folder);

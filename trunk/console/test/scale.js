@@ -8,7 +8,7 @@ const RUNS = 7;
 
 const SCREENS = {
   'Home, status': ['#/home', '.verdict'],
-  'Home, collection sizes': ['#/home', '.share'],
+  'Home, collection sizes': ['#/home', 'a.share'],
   'Data, first page': ['#/data?collection=items', 'tbody tr'],
   // The pod caches its totals until the next change.
   'Home, status after a write': ['#/home', '.verdict', (pod) => pod.run('data', 'set', 'items/0', 'n=0')],

@@ -29,7 +29,7 @@ export function importOptions() {
   fill(general, [
     field('Collection', collection),
     field('Date order', dateOrder),
-    field('Text encoding', encoding, 'Such as windows-1252 or shift_jis'),
+    field('Text encoding', encoding, 'Such as windows-1252'),
   ]);
   const idField = field('Identify rows by', idColumn, 'A column with unique values');
   const layout = [field('Header line', headerRow, '0 if there is none'), field('Separator', separator)];

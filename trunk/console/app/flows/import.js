@@ -5,7 +5,7 @@
 /** @import { Picked } from '../ui/files.js' */
 import { OWN_APP } from '../model/documents.js';
 import { capitalize, count, size } from '../model/format.js';
-import { titleOf } from '../model/values.js';
+import { fieldsOf, summary as valueSummary, titleOf } from '../model/values.js';
 import { errorNotice, notice, progress, row, stats } from '../ui/blocks.js';
 import { button, field, form, select } from '../ui/controls.js';
 import { dialog } from '../ui/dialog.js';
@@ -16,6 +16,8 @@ import { importOptions } from './import-options.js';
 
 /** Leaves some of the browser's six connections for the rest of the page. */
 const PARALLEL_UPLOADS = 4;
+
+const CELLS_SHOWN = 8;
 
 /** @type {Record<string, string>} */
 const KIND_NAMES = {
@@ -112,7 +114,7 @@ function preview({ backend, monitor }, modal, request, plan) {
     total > 0 &&
       h(
         'div.card',
-        plan.sample.slice(0, 3).map((one) => row('notes', titleOf(one.fields, one.path), one.source)),
+        plan.sample.slice(0, 3).map((one) => sampleRow(plan.kind, one)),
       ),
     problems(plan),
   ];
@@ -155,6 +157,16 @@ function preview({ backend, monitor }, modal, request, plan) {
       problems(result),
     );
   });
+}
+
+/**
+ * A table's row shows its values, so that the effect of the options is visible.
+ * @type {(kind: Api['ImportKind'], sample: Api['SampleDocument']) => Node}
+ */
+function sampleRow(kind, { path, source, fields }) {
+  if (kind !== 'csv' && kind !== 'json') return row('notes', titleOf(fields, path), source);
+  const cells = Object.entries(fieldsOf(fields)).map(([name, value]) => `${name}: ${valueSummary(value)}`);
+  return row('data', titleOf(fields, source), cells.slice(0, CELLS_SHOWN).join(' · '));
 }
 
 /** @param {Api['ImportPlanAnswer'] | Api['ImportApplyAnswer']} report */

@@ -1,7 +1,7 @@
 // Scheduled backups to a folder on the pod's computer.
 
 /** @import { Api, Context } from '../types.js' */
-import { count, dateTime, size } from '../model/format.js';
+import { capitalize, count, dateTime, size } from '../model/format.js';
 import { badge, card, progress, row } from '../ui/blocks.js';
 import { button, field, formDialog, input, select } from '../ui/controls.js';
 import { toast } from '../ui/dialog.js';
@@ -52,7 +52,7 @@ function details(context, schedule) {
       button('Change', () => edit(context, schedule), { kind: 'quiet' }),
       button('Back up now', action('backup.create', 'Backup saved')),
     ),
-    failure && row('bad', dateTime(failure.at_ms), failure.message, badge('Failed', 'bad')),
+    failure && row('bad', dateTime(failure.at_ms), capitalize(failure.message), badge('Failed', 'bad')),
     files.slice(-FILES_SHOWN).reverse().map(fileRow),
   ];
 }
