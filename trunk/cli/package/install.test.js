@@ -80,7 +80,7 @@ test('the tarball serves the phone app, and uninstalls all but the data', async 
     rhizome('config', 'set', 'browsers', `127.0.0.1:${port}`);
     rhizome('config', 'set', 'host', 'true');
     rhizome('init', '--name', 'Ana');
-    const page = await (await fetch(`http://127.0.0.1:${port}/`)).text();
+    const page = await (await fetch(`http://127.0.0.1:${port}/app/`)).text();
     assert.equal(page, readFileSync(join(prefix, 'share/rhizome/app/index.html'), 'utf8'));
   });
   assert.equal(run('find', [prefix, '-type', 'f']), '');

@@ -75,6 +75,8 @@ fn settings_are_validated_and_name_their_source() {
     assert_eq!(user.run("admin tenant list")["tenants"], json!([]), "the pod starts as a host");
     assert_eq!(user.run("config unset host")["restart_needed"], true);
     assert_eq!(user.run("config get host")["source"], "default");
+    envelope(user.command("config set app_dir app").current_dir("/"));
+    assert_eq!(user.run("config get app_dir")["value"], "/app");
 }
 
 #[test]

@@ -12,6 +12,9 @@ const SECTION: &str = "pod";
 const ENVIRONMENT: &str = "environment";
 const DEFAULT: &str = "default";
 
+/// Stored as absolute paths, because the pod runs in another working directory.
+const PATH_KEYS: &[&str] = &["app_dir", "tls_cert", "tls_key"];
+
 /// The value that a pod would start with.
 #[derive(Debug, Serialize)]
 pub(crate) struct Setting {
@@ -48,7 +51,8 @@ pub(crate) fn store(dir: &Path, key: &str, value: Option<&str>) -> Result<(), Ap
         read => read.map_err(|error| failed(Problem::LOCAL_FILE).caused_by(&error))?,
     };
     let after = splice(&before, key, value.as_ref()).map_err(|error| {
-        failed(Problem::USAGE).caused_by(&error).hint("change the file in a text editor")
+        let causes = vec![error.to_string().trim_end().to_owned()];
+        ApiError { causes, ..failed(Problem::USAGE) }.hint("change the file in a text editor")
     })?;
     if after == before {
         return check_key(key);
@@ -95,6 +99,11 @@ fn fields(config: &PodConfig) -> BTreeMap<String, serde_json::Value> {
 /// Reads `text` as a TOML literal, a string or a comma-separated list: the first that fits `key`.
 fn parse(key: &str, text: &str) -> Result<Value, ApiError> {
     check_key(key)?;
+    if PATH_KEYS.contains(&key) {
+        let path = std::path::absolute(text);
+        let path = path.map_err(|error| ApiError::from_error(Problem::USAGE, &error))?;
+        return Ok(path.display().to_string().into());
+    }
     let check = |value: Value| {
         let section = Table::from_iter([(key.to_owned(), value.clone())]);
         let file = Table::from_iter([(SECTION.to_owned(), Value::Table(section))]);
