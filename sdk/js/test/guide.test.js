@@ -22,6 +22,7 @@ const PRINTED = [
   'true false\n',
   'update by boat JavaScript\nby train\n',
   'bold 3 5\nmap, tent, stove\n',
+  'seat 12\n',
   'oat milk true committed\n',
 ];
 
