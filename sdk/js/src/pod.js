@@ -18,6 +18,9 @@ const SLOW_MS = 20;
 /** After how long without a request the index is saved that is nearly what was saved before. */
 const REST_MS = 5_000;
 
+/** Polling with these must not postpone that for ever. */
+const POLLS = new Set(['replica.overview', 'attachment.pending']);
+
 /** How long a transaction waits for the devices that decide. */
 const AWAIT_MS = 30_000;
 
@@ -118,7 +121,9 @@ export class Pod {
   /** A promise of its answer for each request. */
   #answer(group) {
     const [methods, requests] = ['method', 'request'].map((part) => group.map((asked) => asked[part]));
+    const askedAt = this.#askedAt;
     const answers = this.#measured((replica) => replica.ask(methods, requests));
+    if (POLLS.has(methods[0])) this.#askedAt = askedAt;
     const tickets = answers.map((answer) => /^{"awaits":(\d+)}$/.exec(answer)?.[1]);
     // Whoever asks again, because this page ended before the answer, must not do it twice.
     group.forEach(({ answered }, at) => answered?.(tickets[at] ? NOT_CONFIRMED : answers[at]));

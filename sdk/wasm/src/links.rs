@@ -157,34 +157,41 @@ impl Replica {
                     Ok(())
                 }
             },
-            Some(Stage::Open(mut channel)) => {
-                let (device, opened) = (channel.peer(), channel.open(bytes));
-                self.links.stages.insert(link, Stage::Open(channel));
-                self.transfers.downloads.note_packet(bytes.len());
-                let message = match opened {
-                    Ok(None) => return Ok(()),
-                    Ok(Some((SESSION_STREAM | REACH_STREAM, frame))) => {
-                        Message::from_bytes(&frame).ok()
-                    }
-                    Ok(Some((ADDRESS_STREAM, frame))) => {
-                        self.hear_addresses(&device, &frame);
-                        return Ok(());
-                    }
-                    Ok(Some(_)) => return Ok(()),
-                    Err(_) => None,
-                };
-                match message {
-                    Some(message) => {
-                        self.transfers.downloads.receive(&message);
-                        self.work(clock, Work::Input(Input::PeerSaid(device, message))).map(drop)
-                    }
-                    None => {
-                        self.links.outgoing.push_back(Outgoing::Close(link));
-                        self.hang_up(clock, link)
-                    }
-                }
-            }
+            Some(Stage::Open(channel)) => self.receive(clock, link, channel, bytes),
             None => Ok(()),
+        }
+    }
+
+    /// Handles a packet of an established channel.
+    fn receive(
+        &mut self,
+        clock: &mut Clock<'_>,
+        link: LinkId,
+        mut channel: Box<Channel>,
+        bytes: &[u8],
+    ) -> Result<(), ApiError> {
+        let (device, opened) = (channel.peer(), channel.open(bytes));
+        self.links.stages.insert(link, Stage::Open(channel));
+        self.transfers.downloads.note_packet(bytes.len());
+        let message = match opened {
+            Ok(None) => return Ok(()),
+            Ok(Some((SESSION_STREAM | REACH_STREAM, frame))) => Message::from_bytes(&frame).ok(),
+            Ok(Some((ADDRESS_STREAM, frame))) => {
+                self.hear_addresses(&device, &frame);
+                return Ok(());
+            }
+            Ok(Some(_)) => return Ok(()),
+            Err(_) => None,
+        };
+        match message {
+            Some(message) => {
+                self.transfers.downloads.receive(&message);
+                self.work(clock, Work::Input(Input::PeerSaid(device, message))).map(drop)
+            }
+            None => {
+                self.links.outgoing.push_back(Outgoing::Close(link));
+                self.hang_up(clock, link)
+            }
         }
     }
 

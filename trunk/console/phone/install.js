@@ -32,7 +32,7 @@ export async function cacheApp() {
 export const isCached = async () => Boolean((await navigator.serviceWorker?.getRegistration())?.active);
 
 export function installRow() {
-  if (isInstalled()) return false;
+  if (isInstalled()) return null;
   const install = () => installOffer?.prompt?.().finally(() => (installOffer = undefined));
   const detail = isIos
     ? 'Tap Share, then “Add to Home Screen”, and link from there. Safari may delete a tab’s data after seven days without use.'

@@ -13,7 +13,7 @@ const WIKI_LINK = /(!?)\[\[([^[\]|\n]+)(?:\|([^[\]\n]*))?\]\]/y;
 const parser = markdownIt({ html: false });
 // The renderer checks link targets.
 parser.validateLink = () => true;
-parser.normalizeLink = (target) => target;
+parser.normalizeLink = String;
 parser.inline.ruler.before('link', 'wiki', wikiLink);
 
 /** @param {string} text */

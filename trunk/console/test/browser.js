@@ -20,11 +20,11 @@ const executablePath = process.env.PATH.split(delimiter)
 
 export const skip = !executablePath && 'Chromium is not installed';
 
-export async function launch(t) {
+export async function launch(t, args = []) {
   const browser = await chromium.launch({
     executablePath,
     chromiumSandbox: process.getuid?.() !== 0,
-    args: ['--disable-gpu'],
+    args: ['--disable-gpu', ...args],
   });
   t.after(() => browser.close());
   return browser;
@@ -36,8 +36,14 @@ export class Tab {
 
   /** Signs in with a new browser profile. Phones use the dark scheme, so that both get audited. */
   static async open(browser, pod, viewport = DESKTOP) {
+    const tab = await Tab.blank(browser, viewport);
+    await tab.signIn(pod);
+    return tab;
+  }
+
+  static async blank(browser, viewport, options) {
     const look = { viewport, colorScheme: viewport === PHONE ? 'dark' : 'light' };
-    const context = await browser.newContext({ ...look, locale: 'en-US', reducedMotion: 'reduce' });
+    const context = await browser.newContext({ ...look, ...options, locale: 'en-US', reducedMotion: 'reduce' });
     context.setDefaultTimeout(TIMEOUT_MS);
     const page = await context.newPage();
     const tab = Object.assign(new Tab(), { page, look });
@@ -46,7 +52,6 @@ export class Tab {
       'console',
       (message) => /Content.Security.Policy/i.test(message.text()) && tab.errors.push(message.text()),
     );
-    await tab.signIn(pod);
     return tab;
   }
 
@@ -139,7 +144,7 @@ export class Tab {
     const looks = [DESKTOP, PHONE].flatMap((viewport) =>
       ['light', 'dark'].map((colorScheme) => ({ viewport, colorScheme })),
     );
-    await this.top.locator('[aria-busy], [aria-disabled]').first().waitFor({ state: 'detached' });
+    await this.top.locator('[aria-busy], [aria-disabled]:visible').first().waitFor({ state: 'detached' });
     for (const look of SCREENSHOTS || process.env.RHIZOME_LONG ? looks : []) {
       await this.#use(look);
       if (SCREENSHOTS)

@@ -4,60 +4,63 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { PHONE, Tab, launch, skip } from './browser.js';
+import { buildApp, skip as skipHttps, startHost } from './host.js';
+import { approve, launchFor, newPhone, restart } from './phone.js';
 import { Pod, ROOT, until } from './pod.js';
 
 test(
-  'start, import, add a host, link, edit offline, resolve, remove the device, recover',
-  { skip },
+  'start, import, add a host, link a phone, edit offline, resolve, remove the phone, recover',
+  { skip: skip || skipHttps },
   async (t) => {
-    const browser = await launch(t);
-    const [host, first, second] = await Promise.all([Pod.empty(t, '--host'), Pod.empty(t), Pod.empty(t)]);
-    const invitation = (await host.run('admin', 'invite', 'create')).url;
-    const laptop = await Tab.open(browser, first);
+    const [host, pod] = await Promise.all([startHost(t, await buildApp()), Pod.empty(t)]);
+    const browser = await launchFor(t, host);
+    const laptop = await Tab.open(browser, pod);
     await startNew(laptop);
     await importVault(laptop);
-    await addHost(laptop, invitation);
+    await addHost(laptop, host.invitation);
     const kit = await saveKit(laptop);
     await until(
       'the command line agrees that the data is safe',
-      async () => JSON.parse(await first.output(['status'])).warnings.length === 0,
+      async () => JSON.parse(await pod.output(['status'])).warnings.length === 0,
     );
-    const tablet = await Tab.open(browser, second, PHONE);
-    await link(laptop, tablet);
+    const phone = await newPhone(t, browser, { 'pods.test': host.port });
+    await linkPhone(laptop, phone);
 
-    // Each device edits while it is the only pod that runs.
-    await Promise.all([host.stop(), second.stop()]);
-    await tablet.sees('Disconnected');
-    await tablet.audit('disconnected');
+    // The host is the only connection between the two.
+    await host.stop();
     await editPlan(laptop, 'Garden plan for spring', (text) => `${text}\nOrder compost.\n`);
     await laptop.go('Home');
     await laptop.sees('Waiting to sync');
     await laptop.audit('home-offline');
-    await first.stop();
-    await second.start();
-    await tablet.signIn(second);
-    await editPlan(tablet, 'Garden plan with herbs', (text) => text.replace('radish', 'parsley'));
+    await editOffline(phone);
     await host.start();
-    await first.start();
-    await laptop.signIn(first);
-    const title = await resolveConflict(laptop);
-    await seesMergedPlan(tablet, title);
+    await laptop.click('Resolve');
+    await laptop.sees('Use this version');
+    await laptop.audit('conflict');
+    const title = await resolveConflict(phone);
+    await laptop.sees('No conflicts');
+    for (const tab of [phone, laptop]) await seesMergedPlan(tab, title);
 
-    await removeTablet(laptop);
-    await Promise.all([first.stop(), second.stop()]);
-    await tablet.signIn(await Pod.empty(t));
-    await recover(tablet, kit);
-    await seesMergedPlan(tablet, title);
-    await tablet.go('Home');
-    await tablet.sees('Your data is safe');
-    await tablet.audit('home-recovered');
+    await removePhone(laptop);
+    await phone.go('Home');
+    await phone.sees('This device was removed');
+    await phone.audit('phone-removed');
+    await pod.stop();
+    await laptop.sees('Disconnected');
+    await laptop.audit('disconnected');
+    await laptop.signIn(await Pod.empty(t));
+    await recover(laptop, kit);
+    await seesMergedPlan(laptop, title);
+    await laptop.go('Home');
+    await laptop.sees('Your data is safe');
+    await laptop.audit('home-recovered');
   },
 );
 
 test('a removed device links again, and its offline change is reviewed', { skip }, async (t) => {
   const browser = await launch(t);
   const [first, second] = await Promise.all([Pod.withIdentity(t), Pod.empty(t)]);
-  const [laptop, tablet] = [await Tab.open(browser, first), await Tab.open(browser, second)];
+  const [laptop, tablet] = [await Tab.open(browser, first), await Tab.open(browser, second, PHONE)];
   await linkByWords(laptop, tablet);
   await laptop.click('Test tablet');
   await laptop.top.locator('.notice.good').first().waitFor();
@@ -93,10 +96,12 @@ async function linkByWords(laptop, tablet) {
     Address: await laptop.top.getByRole('definition').first().textContent(),
     'Device name': 'tablet',
   });
+  await tablet.audit('join');
   await tablet.click('Link');
   await laptop.fill({
     'Six digits shown on the new device': await tablet.top.locator('output').textContent(),
   });
+  await laptop.audit('link-approve');
   await laptop.click('Approve', 'Done');
   await tablet.click('Done');
 }
@@ -120,9 +125,9 @@ async function importVault(tab) {
   await tab.audit('note');
 }
 
-async function seesPicture(tab) {
+async function seesPicture(tab, alt = 'The four beds') {
   await until('the picture is shown', () =>
-    tab.top.getByAltText('The four beds').evaluate((image) => image.naturalWidth > 0),
+    tab.top.getByAltText(alt).evaluate((image) => image.naturalWidth > 0),
   );
 }
 
@@ -164,30 +169,49 @@ async function saveKit(tab) {
   return { words: words.join(' '), peer };
 }
 
-async function link(laptop, tablet) {
+async function linkPhone(laptop, phone) {
   await laptop.go('Devices');
   await laptop.click('Link a device');
   const abandoned = await laptop.scanQrCode();
+  await laptop.sees('The phone app comes from pods.test');
   await laptop.audit('link-code');
-  await tablet.click(/^Link to my other device/);
   await laptop.click('Close');
-  await tablet.audit('join');
+  await phone.page.goto(abandoned);
+  await phone.sees('The phone app comes from pods.test');
+  await phone.audit('phone-welcome-link');
+  await phone.click('Link this device', 'Link');
+  await phone.sees('The linking code is not active');
+  await phone.audit('phone-link-failed');
   await laptop.click('Link a device');
-  const code = await laptop.scanQrCode();
-  assert.notEqual(code, abandoned);
-  await tablet.fill({ 'Linking code': code, 'Device name': 'tablet' });
-  await tablet.click('Link');
-  await laptop.fill({
-    'Six digits shown on the new device': await tablet.top.locator('output').textContent(),
-  });
-  await laptop.audit('link-approve');
-  await laptop.click('Approve', 'Done');
-  await tablet.click('Done');
-  await tablet.sees('2 other places');
+  await phone.page.goto(await laptop.scanQrCode());
+  await phone.click('Link this device');
+  await phone.fill({ 'Device name': 'phone' });
+  await phone.click('Link');
+  await phone.sees('Type these digits');
+  await phone.audit('phone-digits');
+  await approve(laptop, phone);
   await laptop.audit('devices');
   await laptop.go('Home');
-  await laptop.sees('2 other places');
   await laptop.audit('home');
+  await phone.audit('phone-home');
+  await phone.go('Settings');
+  await phone.sees('Ready for offline use');
+  await phone.audit('phone-settings');
+}
+
+async function editOffline(phone) {
+  await restart(phone);
+  await editPlan(phone, 'Garden plan with herbs', (text) => text.replace('radish', 'parsley'));
+  await phone.sees('no connected device has it');
+  await phone.audit('phone-note-offline');
+  await phone.click('Edit');
+  await phone.field('Text').press('Control+End');
+  await phone.choose('Attach', join(ROOT, 'trunk/console/phone/icon.png'));
+  await phone.sees(/^Saved$/);
+  await restart(phone);
+  await phone.sees('Working offline');
+  await phone.sees('and 1 file saved only here');
+  await phone.audit('phone-home-offline');
 }
 
 async function editPlan(tab, title, change) {
@@ -204,7 +228,7 @@ async function resolveConflict(tab) {
   await tab.click('Resolve');
   await tab.sees('All changes confirmed');
   await tab.sees('Use this version');
-  await tab.audit('conflict');
+  await tab.audit('phone-conflict');
   const titles = await tab.top.locator('.diff').allTextContents();
   assert.deepEqual(titles.toSorted(), ['Garden plan for spring', 'Garden plan with herbs']);
   await tab.click('Use this version');
@@ -220,16 +244,17 @@ async function seesMergedPlan(tab, title) {
     .filter({ hasText: /parsley.*Order compost/s })
     .waitFor();
   await seesPicture(tab);
+  await seesPicture(tab, 'icon.png');
 }
 
-async function removeTablet(tab) {
+async function removePhone(tab) {
   await tab.go('Devices');
-  await tab.click('Remove tablet');
-  await tab.fill({ 'Type “tablet” to confirm': 'table' });
+  await tab.click('Remove phone');
+  await tab.fill({ 'Type “phone” to confirm': 'phon' });
   await tab.click('Remove device');
   await tab.seesError();
   await tab.audit('remove-device');
-  await tab.fill({ 'Type “tablet” to confirm': 'tablet' });
+  await tab.fill({ 'Type “phone” to confirm': 'phone' });
   await tab.click('Remove device');
   await tab.go('Timeline');
   await tab.sees(/Garden plan/);
@@ -244,7 +269,7 @@ async function recover(tab, kit) {
   await tab.audit('recover');
   await tab.click('Find my data');
   await tab.field('laptop').check();
-  assert.equal(await tab.top.getByRole('checkbox').count(), 1, 'the tablet was removed');
+  assert.equal(await tab.top.getByRole('checkbox').count(), 1, 'the phone was removed');
   await tab.fill({ 'Device name': 'new laptop' });
   await tab.audit('recover-found');
   await tab.click('Recover');

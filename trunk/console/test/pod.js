@@ -42,9 +42,15 @@ export async function until(what, condition) {
 }
 
 export class Pod {
-  static async empty(t, ...flags) {
+  static empty(t, ...flags) {
+    return Pod.configured(t, {}, ...flags);
+  }
+
+  static async configured(t, settings, ...flags) {
+    const lines = Object.entries(settings).map(([key, value]) => `${key} = ${JSON.stringify(value)}`);
     // Port 0 keeps the apps' listener off the default port, which other pods may want.
     const dir = await folderWith('pod', { 'apps.json': '{"version":1,"port":0,"apps":[]}' });
+    await writeFile(join(dir, 'config.toml'), ['[pod]', ...lines].join('\n'));
     const pod = Object.assign(new Pod(), { dir, flags });
     t.after(() => pod.stop());
     await pod.start();

@@ -1,0 +1,41 @@
+// A real cloud peer that serves HTTPS with a throwaway certificate.
+
+import { execFileSync, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+import { Pod, ROOT, folderWith } from './pod.js';
+
+export const skip = Boolean(spawnSync('openssl', ['version']).error) && 'OpenSSL is not installed';
+
+/** The paths of a new certificate for `pods.test` and `static.test`, and of its key. */
+export async function newCertificate() {
+  const folder = await folderWith('tls');
+  const [cert, key] = [join(folder, 'cert.pem'), join(folder, 'key.pem')];
+  const request = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=pods.test
+    -addext subjectAltName=DNS:pods.test,DNS:static.test`;
+  execFileSync('openssl', [...request.split(/\s+/), '-keyout', key, '-out', cert], { stdio: 'pipe' });
+  return { cert, key };
+}
+
+export async function buildApp() {
+  const folder = await folderWith('app');
+  execFileSync(process.execPath, [join(ROOT, 'trunk/console/phone/build.js'), folder]);
+  return folder;
+}
+
+/** Starts a host that calls itself `pods.test` and serves the phone app from the folder `app`. */
+export async function startHost(t, app) {
+  const [{ cert, key }, port] = [await newCertificate(), await freePort()];
+  const settings = { host: true, browsers: `127.0.0.1:${port}`, advertise: ['wss://pods.test'], app_dir: app };
+  const host = await Pod.configured(t, settings, '--tls-cert', cert, '--tls-key', key);
+  return Object.assign(host, { cert, key, port, invitation: (await host.run('admin', 'invite', 'create')).url });
+}
+
+/** Below the ephemeral range, so that no connection takes it while the host is stopped. */
+async function freePort() {
+  const [server, port] = [createServer(), 10_000 + Math.floor(Math.random() * 10_000)];
+  if (!(await once(server.listen(port, '127.0.0.1'), 'listening').catch(() => false))) return freePort();
+  await once(server.close(), 'close');
+  return port;
+}

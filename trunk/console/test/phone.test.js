@@ -1,0 +1,159 @@
+// The phone app from a static site: scanning, its screens, script-bearing content, and erasing.
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readFile, readdir } from 'node:fs/promises';
+import { createServer } from 'node:https';
+import { basename, extname, join } from 'node:path';
+import { test } from 'node:test';
+import { parseMarkdown } from '../phone/markdown.js';
+import { Tab, skip } from './browser.js';
+import { buildApp, skip as skipHttps, startHost } from './host.js';
+import { aimCamera, approve, launchFor, newPhone } from './phone.js';
+import { Pod, ROOT, folderWith } from './pod.js';
+
+const APP = 'https://static.test/rhizome/';
+const VAULT = join(ROOT, 'examples/notes-sample');
+const SCRIPT = '<script>ran=1</script>';
+const TYPES = { '.html': 'text/html', '.js': 'text/javascript', '.css': 'text/css', '.svg': 'image/svg+xml' };
+
+test('the phone app works from console_url', { skip: skip || skipHttps }, async (t) => {
+  const [host, pod] = [await startHost(t, await folderWith('no-app')), await Pod.configured(t, { console_url: APP })];
+  await pod.run('init', '--name', 'Ana');
+  await pod.run('import', 'markdown', VAULT, '--yes');
+  await pod.run('peer', 'add', host.invitation);
+  await pod.run('snapshot', 'create');
+  const [browser, site] = [await launchFor(t, host), await staticSite(t, host)];
+  const laptop = await Tab.open(browser, pod);
+  const phone = await newPhone(t, browser, { 'pods.test': host.port, 'static.test': site.port });
+  await linkByCamera(laptop, phone);
+  await browse(phone);
+  await editAndRestore(phone);
+  await readMarkup(phone, pod);
+  assert.deepEqual(site.requests.filter((url) => url.includes('remote')), []);
+  await relinkAndErase(laptop, phone, pod);
+});
+
+test('the phone parses Markdown as the pod does', async (t) => {
+  const link = new URL(await (await Pod.empty(t)).link());
+  const post = async (path, body, token) => {
+    const headers = { 'content-type': 'application/json', authorization: `Bearer ${token}` };
+    const response = await fetch(new URL(path, link), { method: 'POST', headers, body: JSON.stringify(body) });
+    return (await response.json()).data;
+  };
+  const { token } = await post('/session', { key: link.hash.slice('#key='.length) });
+  const names = (await readdir(VAULT, { recursive: true })).filter((name) => name.endsWith('.md'));
+  const texts = await Promise.all(names.map((name) => readFile(join(VAULT, name), 'utf8')));
+  texts.push('3. ~~a~~ &amp; \\* <b>\n4. [x] ![[p.png]] <a@b.example>\n\n| [[a\\|b]] |\n|-|\n| `c` |');
+  // The parsers split runs of text at different places.
+  const outline = (node) =>
+    typeof node === 'string' ? node : `«${node.tag} ${node.value ?? ''}|${node.children.map(outline).join('')}»`;
+  for (const text of texts) {
+    assert.deepEqual(parseMarkdown(text).map(outline), (await post('/v1/console.markdown', { text }, token)).map(outline));
+  }
+});
+
+/** Serves the app without any security header. */
+async function staticSite(t, { cert, key }) {
+  const [folder, requests] = [await buildApp(), []];
+  const server = createServer({ cert: await readFile(cert), key: await readFile(key) }, async ({ url }, response) => {
+    requests.push(url);
+    const name = url.endsWith('/') ? 'index.html' : basename(url);
+    response.setHeader('content-type', TYPES[extname(name)] ?? `application/${extname(name).slice(1)}`);
+    response.end(await readFile(join(folder, name)).catch(() => ''));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close().closeAllConnections());
+  return { port: server.address().port, requests };
+}
+
+async function linkByCamera(laptop, phone) {
+  await phone.page.goto(APP);
+  await phone.audit('phone-welcome');
+  await laptop.go('Devices');
+  await laptop.click('Link a device');
+  await laptop.sees('The phone app comes from static.test');
+  assert.ok((await laptop.scanQrCode()).startsWith(`${APP}#link=`));
+  await aimCamera(laptop);
+  await phone.click('Scan the code', 'Link');
+  await approve(laptop, phone);
+}
+
+async function browse(phone) {
+  await phone.go('Notes');
+  await phone.audit('phone-notes');
+  await phone.fill({ 'Search notes': 'radish' });
+  await phone.control(/^Welcome/).waitFor({ state: 'detached' });
+  await phone.click(/^Garden plan/);
+  await phone.top.locator('article img[src]').waitFor();
+  await phone.audit('phone-note');
+  await phone.go('Data');
+  await phone.audit('phone-data');
+  await phone.click(/^notes/);
+  await phone.audit('phone-table');
+}
+
+async function editAndRestore(phone) {
+  await phone.go('Notes');
+  await phone.click('New note');
+  await phone.fill({ Text: 'Buy beans.', Title: 'Seeds' });
+  await phone.click('Done', 'History');
+  await phone.top.locator('ins', { hasText: 'Seeds' }).waitFor();
+  await phone.audit('phone-history');
+  await phone.click('Close', 'Delete note', 'Delete', 'Recently deleted');
+  await phone.sees('Seeds');
+  await phone.audit('phone-deleted');
+  await phone.click('Restore');
+  await phone.sees('Nothing deleted');
+  await phone.click('Close');
+  await phone.sees('Buy beans.');
+  await phone.go('Timeline');
+  await phone.sees('Delete “Seeds”');
+  await phone.audit('phone-timeline');
+}
+
+async function readMarkup(phone, pod) {
+  const vault = await folderWith('vault', {
+    '<img src=x onerror=ran=1>.md': `Text ${SCRIPT} [one](JaVa&#83;cript:ran=1) [[javascript:ran=1]]
+      ![tracker](${APP}remote.png) ![drawing](drawing.svg) [page](page.html)`,
+    'drawing.svg': `<svg xmlns="http://www.w3.org/2000/svg">${SCRIPT}<image href="${APP}remote.svg"/></svg>`,
+    'page.html': SCRIPT,
+  });
+  await pod.run('import', 'markdown', vault, '--yes');
+  await phone.go('Notes');
+  await phone.click(/^<img src=x/);
+  const [{ page }, article] = [phone, phone.page.getByRole('article')];
+  await article.getByText(SCRIPT).waitFor();
+  assert.deepEqual(await article.getByRole('link').allTextContents(), ['tracker', 'page']);
+  assert.match(await article.locator('img[src]').getAttribute('src'), /^data:image\/svg\+xml/);
+  assert.equal(await readFile(await phone.download('page'), 'utf8'), SCRIPT);
+  assert.deepEqual([await page.evaluate(() => globalThis.ran), phone.errors], [undefined, []]);
+  await assert.rejects(page.evaluate((html) => (document.body.innerHTML = html), SCRIPT), /TrustedHTML/);
+
+  // Another origin can neither frame the app nor make it link to another identity.
+  await page.goto('https://pods.test/app/');
+  await page.evaluate((src) => document.body.append(Object.assign(document.createElement('iframe'), { src })), APP);
+  await page.frameLocator('iframe').getByText('cannot run inside another page').waitFor();
+  await page.goto(`${APP}#link=7-atom-arrow-promote-mix-coach&at=wss://pods.test`);
+  await phone.sees('Your data is safe');
+  assert.equal(page.url(), `${APP}#/`);
+}
+
+async function relinkAndErase(laptop, phone, pod) {
+  await pod.run('device', 'lost', 'Phone', '--confirm', 'Phone');
+  await aimCamera(laptop);
+  await phone.click('Link again');
+  await phone.audit('phone-scanner');
+  await phone.click('Type the code instead');
+  await phone.audit('phone-type-code');
+  await laptop.click('Link a device');
+  await phone.fill({ 'Linking code': await laptop.top.locator('output').textContent(), 'Cloud peer': 'pods.test' });
+  await phone.click('Link');
+  await approve(laptop, phone);
+  await phone.go('Settings');
+  await phone.click('Erase this device');
+  await phone.audit('phone-erase');
+  await phone.click('Erase');
+  await phone.sees('Welcome to Rhizome');
+  assert.deepEqual(await phone.page.evaluate(() => indexedDB.databases()), []);
+}
