@@ -27,6 +27,8 @@ mod rehearsal;
 mod reopen;
 mod replica;
 mod saved;
+#[cfg(target_family = "wasm")]
+mod traps;
 mod twins;
 mod watches;
 mod writing;

@@ -1,5 +1,7 @@
 //! A replica on a disk in memory, asked as JavaScript asks it.
 
+mod forged_edit;
+
 use crate::{Clock, EarlierData, Founded, LinkId, Outgoing, Replica, SavedIndex};
 use rhizome_engine::Cut;
 use rhizome_identity::DeviceKind;

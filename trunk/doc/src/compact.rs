@@ -78,7 +78,7 @@ mod tests {
     fn a_text_with_an_edit_that_would_not_survive_saving_stays_readable() {
         let (mut replica, mut text) = (begun(), Text::of("milk"));
         (2..8).for_each(|seq| type_letter(&mut text, 1, seq, &mut [&mut replica]));
-        // A change whose numbers go back merges, and is not read again once it is saved.
+        // A change whose numbers go back could not be read again once it is saved.
         let splice = Splice { at: 0, delete: 1, insert: String::new() };
         let honest = text.edit([1; 16], None, &[splice]).unwrap().unwrap().change;
         let mut forged = automerge::Change::from_bytes(honest).unwrap().decode();
@@ -86,10 +86,8 @@ mod tests {
         let forged = FieldOp::Edit(automerge::Change::from(forged).raw_bytes().to_vec());
         let before = record(&replica).shared;
         replica.commit(&event(1, 8, 18, &[], body(&[update("n/a", &[("t", forged)])])));
-        let merged = record(&replica).shared;
-        assert!(merged != before, "it is merged");
+        assert!(record(&replica).shared == before, "it is rejected");
         compact(&replica);
-        assert!(record(&replica).shared == merged, "it stays as it is stored");
         assert!(record(&replica).shared.values().all(|stored| Text::from_bytes(stored).is_ok()));
     }
 

@@ -81,7 +81,9 @@ pub use references::References;
 pub use refused::REFUSED_KEY;
 pub use run_query::{AnswerError, FOOTPRINT_MIN};
 pub use scope::Scope;
-pub use shared::{EDIT_OPS_MAX, SharedEdit, SharedError, SharedVersion, inserted_by};
+pub use shared::{
+    EDIT_OPS_MAX, SharedEdit, SharedError, SharedVersion, inserted_by, set_trap_handler,
+};
 pub use stamp::{Stamp, StampTree};
 pub use state::{IndexCheck, VisitCommitted};
 pub use text::{Mark, MarkEnd, Splice, Text};

@@ -10,6 +10,7 @@
 mod anchors;
 mod counters;
 mod edit;
+mod guard;
 mod recent;
 mod stored;
 
@@ -22,11 +23,12 @@ use automerge::{
 };
 pub use edit::inserted_by;
 pub(crate) use edit::lineage;
+use guard::guarded;
+pub use guard::set_trap_handler;
 pub(crate) use recent::{Merged, compacted, merge};
 use rhizome_schema::{Code, FieldPath, Value};
 use std::collections::HashSet;
 use std::fmt;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::str::FromStr;
 pub(crate) use stored::{Header, is_loose, upgrade};
 
@@ -332,7 +334,7 @@ impl Shared {
             if !coming.admit(&self.doc, &change, &operations) {
                 return Err(SharedError::Replaced);
             }
-            if !edit::follows(&mut self.doc, changes.iter().rev().map(|(one, _)| one), &change) {
+            if !edit::follows(&mut self.doc, &changes.iter().rev().map(|(one, _)| one), &change) {
                 return Err(SharedError::Edit);
             }
             changes.push((change, (*edit, edit::marks(&operations))));
@@ -390,11 +392,6 @@ impl Shared {
     fn has_all(&mut self, changes: &[ChangeHash]) -> bool {
         changes.iter().all(|change| self.has(change))
     }
-}
-
-/// Runs a piece of automerge over foreign bytes: what it panics at is nothing it takes.
-fn guarded<T>(run: impl FnOnce() -> Option<T>) -> Option<T> {
-    catch_unwind(AssertUnwindSafe(run)).ok().flatten()
 }
 
 /// Two devices that do the same at different times must do the same.

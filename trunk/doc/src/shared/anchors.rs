@@ -1,8 +1,7 @@
 //! The operations that an edit holds on to: those behind which it inserts, and those it deletes.
 //!
-//! They must be of the changes that the edit follows. Automerge panics at one that is not there,
-//! and where a panic ends everything, as in a page, the replica would never open again. And it
-//! makes such edits itself: one of an earlier version may hold on to the end of a later mark.
+//! They must be of the changes that the edit follows. Automerge panics at one that is not there.
+//! It also makes such edits: one of an earlier version may hold on to the end of a later mark.
 
 use automerge::legacy::{Op, OpId};
 use automerge::{ActorId, AutoCommit, Change, ChangeHash, ObjId};
@@ -102,7 +101,7 @@ mod tests {
         let mut later = Change::from_bytes(edit).unwrap().decode();
         later.seq = 3;
         let mut doc = Shared::from_bytes(Text::of("abc").as_bytes()).unwrap().doc;
-        assert!(!edit::follows(&mut doc, [].iter(), &Change::from(later)));
+        assert!(!edit::follows(&mut doc, &[].iter(), &Change::from(later)));
 
         // The first change of actor `A`, without operations, which lists these other actors.
         let listing = |others: &[u8]| {

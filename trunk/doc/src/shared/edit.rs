@@ -5,9 +5,9 @@
 use super::{EDIT_OPS_MAX, NOBODY, Shape, SharedError, counters, guarded};
 use crate::{list, text};
 use automerge::legacy::{ElementId, Key, ObjectId, Op, OpId, OpType};
-use automerge::{ActorId, AutoCommit, Change, ChangeHash, ChangeMetadata, ScalarValue};
+use automerge::{ActorId, AutoCommit, Change, ChangeHash, ScalarValue};
 use rhizome_schema::Value;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet, VecDeque};
 
 /// Byte 8 of a change, behind magic and checksum, if it is not compressed.
 const PLAIN_CHUNK: u8 = 1;
@@ -55,20 +55,37 @@ fn uses_its_actors(change: &Change, operations: &[Op]) -> bool {
     change.other_actor_ids().iter().all(|actor| uses.contains_key(&actor))
 }
 
-/// Whether a change is the first of its actor, or the one before it is among the `earlier` ones or
-/// in the document: automerge panics at a gap.
+/// Whether a change numbers its operations after those of its dependencies, and descends from its
+/// actor's previous change. Automerge merges others, and then fails to reload the text.
 pub(super) fn follows<'a>(
     doc: &mut AutoCommit,
-    mut earlier: impl Iterator<Item = &'a Change>,
+    earlier: &(impl Iterator<Item = &'a Change> + Clone),
     change: &Change,
 ) -> bool {
     let is_last = |actor: &ActorId, seq: u64| actor == change.actor_id() && seq + 1 == change.seq();
-    let is_it = |one: &ChangeMetadata<'_>| is_last(&one.actor, one.seq);
+    let mut describe = |hash: &ChangeHash| match doc.get_change_meta_by_hash(hash) {
+        Some(one) => Some((is_last(&one.actor, one.seq), one.max_op, one.deps)),
+        None => {
+            let one = earlier.clone().find(|one| one.hash() == *hash)?;
+            Some((is_last(one.actor_id(), one.seq()), one.max_op(), one.deps().to_vec()))
+        }
+    };
+    let precedes = |hash| describe(hash).is_some_and(|(_, max, _)| max < change.start_op().get());
+    if change.is_empty() || change.deps().is_empty() || !change.deps().iter().all(precedes) {
+        return false;
+    }
+    // Breadth first: the previous change is nearly always a direct dependency.
+    let (mut queue, mut seen) = (VecDeque::from(change.deps().to_vec()), HashSet::new());
+    while let Some(hash) = queue.pop_front().filter(|_| change.seq() != 1) {
+        match describe(&hash) {
+            Some((true, ..)) => return true,
+            Some((false, _, deps)) => {
+                queue.extend(deps.into_iter().filter(|dep| seen.insert(*dep)));
+            }
+            None => {}
+        }
+    }
     change.seq() == 1
-        || earlier.any(|one| is_last(one.actor_id(), one.seq()))
-        // Nearly always it names that one, and the others need not be gone through.
-        || change.deps().iter().any(|hash| doc.get_change_meta_by_hash(hash).iter().any(is_it))
-        || doc.get_changes_meta(&[]).iter().any(is_it)
 }
 
 /// The hash of an edit, and those of the changes that it follows.

@@ -9,7 +9,7 @@
 //! ([`crate::Documents::compact`]). Drawn in `docs/format/document.md`.
 
 use super::{ENCODING, edit, guarded};
-use automerge::{AutoCommit, LoadOptions};
+use automerge::{AutoCommit, Change, LoadOptions};
 use rhizome_block::SharedSort;
 
 /// Edits behind a saved text that are never worth saving it again while it is edited.
@@ -76,7 +76,21 @@ pub(super) fn begin(doc: &mut AutoCommit) -> Vec<u8> {
 
 /// Reads stored bytes.
 pub(super) fn load(stored: &[u8]) -> Option<AutoCommit> {
-    load_changes(stored.get(Header::BYTES..)?)
+    let changes = stored.get(Header::BYTES..)?;
+    load_changes(changes).or_else(|| load_in_order(changes))
+}
+
+/// Applies the trailing edits one by one, as they were merged. Loading them at once reorders them,
+/// which fails if a forged edit deletes a character that it does not depend on.
+fn load_in_order(changes: &[u8]) -> Option<AutoCommit> {
+    let (saved, mut rest) = changes.split_at(first_chunk(changes).0);
+    let mut doc = load_changes(saved)?;
+    while !rest.is_empty() {
+        let (edit, later) = rest.split_at(first_chunk(rest).0);
+        guarded(|| doc.apply_changes([Change::from_bytes(edit.to_vec()).ok()?]).ok())?;
+        rest = later;
+    }
+    Some(doc)
 }
 
 /// `doc` in one piece, if that can be read again. automerge merges changes that it cannot put
@@ -142,8 +156,12 @@ fn hash_heads(doc: &mut AutoCommit) -> [u8; 32] {
 /// How many bytes automerge saved in one piece, and how many follow. The piece has magic and
 /// checksum (4 each), a type (1), the length of its rest as LEB128, and that rest.
 fn parts(stored: &[u8]) -> (usize, usize) {
+    first_chunk(stored.get(Header::BYTES..).unwrap_or_default())
+}
+
+/// The same for bytes without a header. An edit is framed like a saved piece.
+fn first_chunk(changes: &[u8]) -> (usize, usize) {
     const LENGTH_AT: usize = 9;
-    let changes = stored.get(Header::BYTES..).unwrap_or_default();
     let mut rest = changes.get(LENGTH_AT..).unwrap_or_default();
     let length = leb128::read::unsigned(&mut rest).ok().and_then(|n| usize::try_from(n).ok());
     let loose = length.map_or(0, |length| rest.len().saturating_sub(length));
