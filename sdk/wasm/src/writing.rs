@@ -5,7 +5,7 @@ use crate::replica::{Clock, Replica};
 use rhizome_api::data::{Read, WriteAnswer};
 use rhizome_api::text::EditAnswer;
 use rhizome_api::{ApiError, DataBatch, Durability, Problem};
-use rhizome_doc::{Batch, Documents, FieldOp, Mutation, Record, Terms};
+use rhizome_doc::{Batch, Documents, Mutation, Record, Terms};
 use rhizome_engine::Work;
 use rhizome_log::{EventId, LogId, Overlay, Position};
 use rhizome_replica::{Effect, Input, Ticket, Write};
@@ -206,15 +206,16 @@ impl Replica {
         field: Field,
         edit: impl FnOnce(&Record, &FieldPath, [u8; 16]) -> Edited,
     ) -> Result<EditAnswer, ApiError> {
-        let edited = edit(&self.record_of(&field)?, &field.field, self.actor);
+        let record = self.record_of(&field)?;
+        let edited = edit(&record, &field.field, self.actor);
         let (seen, edit) = edited.map_err(|error| api_error::shared(&error))?;
         let Some(edit) = edit else {
             return Ok(EditAnswer { version: seen.to_string(), written: None });
         };
-        let op = Mutation::update(field.path, vec![(field.field, FieldOp::Edit(edit.change))]);
-        let checked = self.check_asked(field.documents, &Batch::new(vec![op]))?;
+        let (ops, version) = record.edit_mutations((&field.path, &field.field), self.actor, edit);
+        let checked = self.check_asked(field.documents, &Batch::new(ops))?;
         let written = self.write(clock, checked)?;
-        Ok(EditAnswer { version: edit.version.to_string(), written: Some(written) })
+        Ok(EditAnswer { version: version.to_string(), written: Some(written) })
     }
 }
 

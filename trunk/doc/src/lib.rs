@@ -53,6 +53,7 @@ mod shared;
 mod stamp;
 mod state;
 mod text;
+mod text_restart;
 mod transaction;
 
 pub use aggregate::Aggregate;

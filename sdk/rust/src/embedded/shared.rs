@@ -3,7 +3,7 @@
 use super::Embedded;
 use crate::error::Error;
 use crate::source::{Edited, ListRead, Place, TextEdit, TextRead};
-use rhizome_doc::{FieldOp, ListSplice, Mutation, Record, SharedEdit, SharedVersion};
+use rhizome_doc::{ListSplice, Record, SharedEdit, SharedVersion};
 use rhizome_pod::block_in_place;
 use rhizome_schema::{Code, DocPath};
 use std::sync::Arc;
@@ -80,11 +80,13 @@ impl Embedded {
         edit: impl FnOnce(&Record, [u8; 16]) -> Result<Option<SharedEdit>, Error>,
     ) -> Result<Edited, Error> {
         let turn = self.handle.edit_shared().await?;
-        let edit = block_in_place(|| edit(&self.record(&place.path)?, turn.actor()))?;
-        let Some(edit) = edit else { return Ok(None) };
-        let op = vec![(place.field, FieldOp::Edit(edit.change))];
-        let written = turn.write(self.write(vec![Mutation::update(place.path, op)])).await?;
-        Ok(Some((written, edit.version)))
+        let edit = block_in_place(|| {
+            let (record, actor) = (self.record(&place.path)?, turn.actor());
+            let mutations = |edit| record.edit_mutations((&place.path, &place.field), actor, edit);
+            Ok::<_, Error>(edit(&record, actor)?.map(mutations))
+        })?;
+        let Some((ops, version)) = edit else { return Ok(None) };
+        Ok(Some((turn.write(self.write(ops)).await?, version)))
     }
 
     fn record(&self, path: &DocPath) -> Result<Record, Error> {

@@ -98,7 +98,7 @@ pub(super) fn merge_into(record: &mut Record, field: &FieldPath, changes: &[&[u8
 }
 
 /// What a document takes, as [`super::apply`] counts it.
-pub(super) fn bytes_of(record: &Record) -> usize {
+pub(crate) fn bytes_of(record: &Record) -> usize {
     let weights = record.shared.values().map(|stored| Header::of(stored).weight as usize);
     let shared = weights.fold(0, usize::saturating_add);
     let fields = record.value.as_deref().map_or(0, Value::fields_size);

@@ -3,7 +3,7 @@
 
 use rhizome_api::ApiError;
 use rhizome_api::text::EditAnswer;
-use rhizome_doc::{Batch, FieldOp, Mutation, Record};
+use rhizome_doc::{Batch, Record};
 use rhizome_node::Caller;
 use rhizome_node::api_error;
 use rhizome_node::documents::writes::{self, Wait};
@@ -51,21 +51,24 @@ impl Place {
     ) -> Result<EditAnswer, ApiError> {
         let turn = self.identity.handle.edit_shared().await?;
         let (seen, edit) = block_in_place(|| {
-            let edited = edit(&self.record()?, &self.field, turn.actor());
-            edited.map_err(|error| rhizome_request::api_error::shared(&error))
+            let (record, actor) = (self.record()?, turn.actor());
+            let edited = edit(&record, &self.field, actor);
+            let (seen, edit) =
+                edited.map_err(|error| rhizome_request::api_error::shared(&error))?;
+            let mutations = |edit| record.edit_mutations((&self.path, &self.field), actor, edit);
+            Ok::<_, ApiError>((seen, edit.map(mutations)))
         })?;
-        let Some(edit) = edit else {
+        let Some((ops, version)) = edit else {
             return Ok(EditAnswer { version: seen.to_string(), written: None });
         };
         // That may have taken long: whoever was sent away meanwhile gets no further.
         tokio::task::yield_now().await;
-        let op = Mutation::update(self.path, vec![(self.field, FieldOp::Edit(edit.change))]);
-        let batch = Batch::new(vec![op]);
+        let batch = Batch::new(ops);
         let (identity, app) = (&self.identity, &self.app);
         identity.handle.admit(&identity.handle.documents(app), &batch)?;
         // Edits of all apps wait for this turn, so it ends before other devices are waited for.
         let done = turn.write(writes::save(identity, app, &batch)).await?;
         let written = writes::see_off(identity, app, &batch, done, wait).await?;
-        Ok(EditAnswer { version: edit.version.to_string(), written: Some(written) })
+        Ok(EditAnswer { version: version.to_string(), written: Some(written) })
     }
 }
