@@ -2,6 +2,7 @@
 
 import { described, nameOf } from './arguments.js';
 import { automaticId } from './automatic-id.js';
+import { changesRequest } from './changes.js';
 import { Document, DocumentRef } from './document.js';
 import { during } from './during.js';
 import { RhizomeError } from './error.js';
@@ -211,6 +212,13 @@ export class Collection extends Query {
     const isDocument = this.path.split('/').length % 2 === 0;
     if (isDocument) throw RhizomeError.invalid(`doc(): parent \`${this.path}\` is a document path, not a collection path`);
     return new DocumentRef(this.#db, `${this.path}/${name}`);
+  }
+
+  /** A page of the documents that changed after a cursor, in commit order. */
+  async changes(options) {
+    const page = await this.#db.ask('data.changes', during('changes', () => changesRequest(this.path, options)));
+    const change = ({ path, document }) => ({ ref: new DocumentRef(this.#db, path), doc: document ? new Document(this.#db, document) : undefined });
+    return { ...page, changes: page.changes.map(change) };
   }
 
   /** Writes a new document. */

@@ -228,6 +228,19 @@ export class Collection<T = Record<string, any>> extends Query<T> {
   /** One of its documents. */
   doc(id: string): DocumentRef<T>;
   add(fields: Written<T>): Promise<DocumentRef<T>>;
+  /** A page of the documents that changed after a cursor, including deletions and late offline writes. */
+  changes(options?: { after?: string | null; limit?: number }): Promise<ChangePage<T>>;
+}
+
+export interface ChangePage<T> {
+  /** Each changed document once, in commit order. `doc` is undefined if it is deleted. */
+  changes: { ref: DocumentRef<T>; doc: Document<T> | undefined }[];
+  /** Pass it as `after` to continue, on any device. */
+  cursor: string;
+  /** Whether further changes are available now. */
+  more: boolean;
+  /** The cursor belongs to another order, so the feed restarted. Discard derived data. */
+  reset: boolean;
 }
 
 export interface Snapshot<T> {

@@ -12,8 +12,8 @@ use std::marker::PhantomData;
 
 /// Documents of the form of `T` under one path.
 pub struct Collection<T> {
-    db: Database,
-    path: CollectionPath,
+    pub(crate) db: Database,
+    pub(crate) path: CollectionPath,
     form: PhantomData<fn() -> T>,
 }
 

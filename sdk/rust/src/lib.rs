@@ -38,6 +38,7 @@
 
 mod app;
 mod batch;
+mod changes;
 mod collection;
 mod condition;
 mod convert;
@@ -65,6 +66,7 @@ mod written;
 
 pub use app::App;
 pub use batch::Batch;
+pub use changes::{ChangePage, ChangedDocument};
 pub use collection::Collection;
 pub use condition::{Where, all, any, where_field};
 pub use counter::Counter;

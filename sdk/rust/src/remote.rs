@@ -2,7 +2,7 @@
 
 mod calls;
 mod follow;
-mod shapes;
+pub(crate) mod shapes;
 mod shared;
 
 pub(crate) use calls::Calls;

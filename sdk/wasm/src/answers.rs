@@ -37,6 +37,9 @@ impl Replica {
             api::DataAggregate::NAME => {
                 tell::<api::DataAggregate>(request, |asked| self.aggregate(clock, &asked))
             }
+            api::DataChanges::NAME => tell::<api::DataChanges>(request, |asked| {
+                rhizome_request::changes(&self.index, self.engine.replica().order_origin(), asked)
+            }),
             api::DataLs::NAME => tell::<api::DataLs>(request, |asked| self.ls(asked)),
             api::DataHistory::NAME => {
                 tell::<api::DataHistory>(request, |asked| self.history(asked))

@@ -10,6 +10,7 @@ pub mod admin;
 pub mod alarm;
 pub mod app;
 pub mod backup;
+pub mod changes;
 pub mod cluster;
 pub mod conflict;
 pub mod console;

@@ -1,5 +1,6 @@
 //! The list of all methods. What they carry stands in the module of their noun.
 
+use crate::changes;
 use crate::method::{Empty, Method, NoEvent, Visitor};
 use crate::{
     admin, alarm, app, backup, cluster, conflict, console, data, device, file, identity, import,
@@ -146,6 +147,8 @@ methods! {
 
     /// Lists collections, or the documents of one.
     DataLs = "data.ls": data::LsRequest => data::LsAnswer;
+    /// Lists the changes of a collection in commit order, from a cursor.
+    DataChanges = "data.changes": changes::ChangesRequest => changes::ChangesAnswer;
     /// Lists deleted documents with their last contents.
     DataDeleted = "data.deleted": data::DeletedRequest => data::DeletedAnswer;
     /// Reads one document.

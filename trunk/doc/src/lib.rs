@@ -26,6 +26,7 @@ mod data;
 mod documents;
 mod earlier;
 mod event_rows;
+mod feed;
 mod field_index;
 mod filter;
 #[cfg(test)]
@@ -62,6 +63,7 @@ pub use condition::Condition;
 pub use data::{Data, DataError};
 pub use documents::{DocumentError, Documents, WriteError};
 pub use event_rows::{HistoryEntry, Outcome, OutcomeKind, Said, Summary};
+pub use feed::{FeedEntry, FeedPage};
 pub use field_index::{FieldIndex, INDEXES_MAX, Part, PartKind};
 pub use filter::{Filter, Operator};
 pub use fold::{MERGED_BYTES_MAX, Refusal, find};

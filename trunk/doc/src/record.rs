@@ -207,6 +207,15 @@ impl Record {
         Ok(record)
     }
 
+    /// Reads only [`Record::at`] of stored bytes.
+    pub(crate) fn position_of(bytes: &[u8]) -> Result<Option<Position>, BinaryError> {
+        let mut reader = Reader::new(bytes);
+        reader.byte()?;
+        (0..4).try_for_each(|_| reader.number().map(drop))?;
+        let at = Position { g: reader.number()?, i: reader.number()? };
+        Ok((at != Position::default()).then_some(at))
+    }
+
     /// Of stored bytes, those that are the same on every device: of a text, its header alone.
     pub(crate) fn canonical(bytes: &[u8]) -> Result<Cow<'_, [u8]>, BinaryError> {
         if bytes.first() <= Some(&VERSION_PLAIN) {

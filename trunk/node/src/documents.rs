@@ -18,6 +18,7 @@
 //! What a document is, and how changes merge, is `trunk/doc`'s.
 
 pub mod attachments;
+mod changes;
 pub mod deleted;
 pub mod edit_lock;
 pub mod explain;

@@ -5,6 +5,7 @@
 //! so that both answer alike. Who may ask, and for what somebody waits, is theirs.
 
 pub mod api_error;
+mod changes;
 mod conflict;
 mod counted;
 mod deleted;
@@ -28,6 +29,7 @@ mod verdict;
 pub mod walk;
 mod write;
 
+pub use changes::changes;
 pub use conflict::{conflicts, reviving, settling};
 pub use counted::Counted;
 pub use deleted::deleted;

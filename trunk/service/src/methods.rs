@@ -139,6 +139,7 @@ table! {
     plain TenantRemove => admin::remove;
     plain TenantRestore => admin::restore;
     plain DataLs => data::ls;
+    plain DataChanges => data::changes;
     plain DataDeleted => data::deleted;
     plain DataGet => data::get;
     plain DataSet => data::set;

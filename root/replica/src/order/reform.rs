@@ -305,6 +305,13 @@ impl Replica {
         }
     }
 
+    /// The newest reform, or else the genesis. Committed positions are final while it is the same.
+    #[must_use]
+    pub fn order_origin(&self) -> Cid {
+        self.newest_reform()
+            .map_or_else(|| self.control.genesis().identity_id().0, ControlRecord::cid)
+    }
+
     /// The newest reform that counts.
     pub(crate) fn newest_reform(&self) -> Option<&ControlRecord> {
         self.control.reforms().next_back()

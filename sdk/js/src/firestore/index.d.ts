@@ -649,3 +649,20 @@ export function deleteAllPersistentCacheIndexes(manager: PersistentCacheIndexMan
 export function connectFirestoreEmulator(firestore: Firestore, host: string, port: number, options?: object): void;
 export function setLogLevel(logLevel: LogLevel): void;
 export type LogLevel = 'debug' | 'verbose' | 'info' | 'warn' | 'error' | 'silent';
+
+export interface ChangePage<T = DocumentData, D extends DocumentData = DocumentData> {
+  /** Each changed document once, in commit order. A deleted one does not `exist()`. */
+  docs: DocumentSnapshot<T, D>[];
+  /** Pass it as `after` to continue, on any device. */
+  cursor: string;
+  /** Whether further changes are available now. */
+  more: boolean;
+  /** The cursor belongs to another order, so the feed restarted. Discard derived data. */
+  reset: boolean;
+}
+
+/** Not part of Firestore: a page of the documents that changed after a cursor, including late offline writes. */
+export function getChanges<T, D extends DocumentData>(
+  collection: CollectionReference<T, D>,
+  options?: { after?: string | null; limit?: number },
+): Promise<ChangePage<T, D>>;

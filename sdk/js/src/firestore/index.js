@@ -60,6 +60,7 @@ export {
   getAggregateFromCache,
   getAggregateFromServer,
   getCountFromCache,
+  getChanges,
   getCountFromServer,
   getDoc,
   getDocFromCache,

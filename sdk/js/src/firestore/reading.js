@@ -1,12 +1,13 @@
 // Reading documents, results, and numbers about them.
 
+import { changesRequest } from '../changes.js';
 import { during } from '../during.js';
 import { read } from './data.js';
 import { FirestoreError, invalid, mustBe } from './error.js';
 import { withLiving } from './instance.js';
 import { fieldText } from './paths.js';
 import { selection } from './query.js';
-import { asDocument, asQuery } from './references.js';
+import { DocumentReference, asDocument, asQuery } from './references.js';
 import { DocumentSnapshot, QuerySnapshot, documentOf, remembered, withStamps } from './snapshots.js';
 
 /** Makes a public read function. Wrong arguments and a terminated instance throw instead of rejecting. */
@@ -94,6 +95,14 @@ function resultOf(query, { found, fromCache }) {
 
 export const getDocs = queryRead('getDocs', async (query) => {
   return resultOf(query, await lookWhenCurrent(query.firestore, () => find(query)));
+});
+
+/** Not part of Firestore: a page of the documents that changed after a cursor, in commit order. */
+export const getChanges = queryRead('getChanges', (collection, options) => {
+  if (collection.type !== 'collection') throw invalid('the first argument must be a collection, not a query');
+  const { firestore: db, converter, path } = collection;
+  const snapshot = (change) => new DocumentSnapshot(new DocumentReference(db, change.path, converter), change.document ?? undefined);
+  return db._ask('data.changes', changesRequest(path, options)).then(({ changes, ...page }) => ({ ...page, docs: changes.map(snapshot) }));
 });
 
 export const getDocsFromCache = queryRead('getDocsFromCache', async (query) => {

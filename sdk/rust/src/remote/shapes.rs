@@ -23,7 +23,7 @@ pub(super) fn whole(number: u128) -> u64 {
 }
 
 /// A document.
-pub(super) fn doc(document: &Document) -> Result<Doc, Error> {
+pub(crate) fn doc(document: &Document) -> Result<Doc, Error> {
     Ok(Doc {
         path: DocPath::parse(&document.path)?,
         fields: Arc::new(json::fields_from_tree(&document.fields)?),

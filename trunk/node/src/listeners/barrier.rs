@@ -42,6 +42,11 @@ impl Barrier {
         self.readers.begin(index).narrowed(vec![vec![VIEW_SPACE]])
     }
 
+    /// Like [`Self::all_documents`], with the committed records beneath pending changes.
+    pub(crate) fn with_committed<'a>(&self, index: &'a dyn Index) -> PointInTime<'a> {
+        self.readers.begin(index).narrowed(vec![vec![VIEW_SPACE], vec![COMMITTED_SPACE]])
+    }
+
     /// The committed documents likewise, for whoever reads them as those of one place of the order:
     /// an index that is built anew may stand at another.
     pub(crate) fn committed(&self, index: &dyn Index) -> Moment {

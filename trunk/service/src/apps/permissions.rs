@@ -9,9 +9,9 @@ use bytes::Bytes;
 use rhizome_api::app::Grant;
 use rhizome_api::data::Write;
 use rhizome_api::{
-    ApiError, ConflictList, ConflictResolve, DataAggregate, DataBatch, DataDelete, DataGet,
-    DataHistory, DataLs, DataQuery, DataRestore, DataSet, DataSettle, DataUpdate, DataWait,
-    DataWatch, ListEdit, ListRead, METHOD_NAMES, Method, Problem, TextEdit, TextRead,
+    ApiError, ConflictList, ConflictResolve, DataAggregate, DataBatch, DataChanges, DataDelete,
+    DataGet, DataHistory, DataLs, DataQuery, DataRestore, DataSet, DataSettle, DataUpdate,
+    DataWait, DataWatch, ListEdit, ListRead, METHOD_NAMES, Method, Problem, TextEdit, TextRead,
 };
 use rhizome_api::{PresenceSet, PresenceWatch};
 use rhizome_schema::{CollectionPath, DocPath};
@@ -59,6 +59,9 @@ pub fn confine(grant: &Grant, name: &str, body: &Bytes) -> Result<Bytes, ApiErro
             Some(collection) => vec![reads_in(collection)],
             None => vec![Ok(Touch::Everything)],
         }),
+        DataChanges::NAME => {
+            within!(grant, body, DataChanges, |request| vec![reads_in(&request.collection)])
+        }
         DataGet::NAME => within!(grant, body, DataGet, |request| vec![reads(&request.path)]),
         DataSet::NAME => within!(grant, body, DataSet, |request| vec![changes(&request.path)]),
         DataUpdate::NAME => {

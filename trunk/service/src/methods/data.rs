@@ -1,5 +1,6 @@
 //! Documents: reading, writing, finding, exporting, comparing. Following them is `watch`'s.
 
+use rhizome_api::changes::{ChangesAnswer, ChangesRequest};
 use rhizome_api::data::{
     AggregateAnswer, AggregateRequest, BatchRequest, DeleteRequest, DeletedAnswer, DeletedRequest,
     Document, ExportAnswer, ExportEvent, ExportRequest, GetAnswer, GetRequest, HashAnswer,
@@ -36,6 +37,11 @@ pub async fn ls(caller: &Caller, request: LsRequest) -> Result<LsAnswer, ApiErro
     let facts = Facts::of(&identity).await?;
     let told = |path: &DocPath, record: &Record| shown(path, record, &facts);
     block_in_place(|| rhizome_request::ls(&identity.handle.all_documents(), request, told))
+}
+
+/// Reads a page of the changes feed.
+pub async fn changes(caller: &Caller, request: ChangesRequest) -> Result<ChangesAnswer, ApiError> {
+    caller.identity()?.changes(request).await
 }
 
 /// Reads one document.
