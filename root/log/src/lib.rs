@@ -11,6 +11,7 @@ mod event;
 mod fixture;
 mod ids;
 mod index;
+mod parts;
 mod run;
 mod session;
 
@@ -25,6 +26,7 @@ pub use index::{
     Index, IndexError, MemoryIndex, Overlay, Visit, WriteBatch, is_empty_range, prefix_end,
     scan_prefix,
 };
+pub use parts::{BodyPart, PART_BYTES_MAX};
 pub use rhizome_identity::ChainPosition;
 pub use run::{
     Head, RUN_BYTES_MAX, RUN_EVENTS_MAX, RUN_VERSION, Run, RunError, RunKind, RunSignature, Stretch,

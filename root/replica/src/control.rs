@@ -3,6 +3,7 @@
 //! In this folder:
 //!
 //! - `command`: changes of the identity that a person or the pod asks for
+//! - `fold_upgrade`: the switch to the newest merge rules
 //! - `genesis`: how an identity begins
 //! - `recovery`: what the recovery kit does
 //! - `reissue`: what this device decided on a branch that lost, said again where it counts
@@ -11,6 +12,7 @@
 //! - `newer_version`: records that only a later version of this program understands
 
 pub(crate) mod command;
+pub(crate) mod fold_upgrade;
 pub(crate) mod genesis;
 pub(crate) mod losing_branch;
 pub(crate) mod lost_removal;

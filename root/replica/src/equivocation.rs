@@ -5,6 +5,7 @@
 //! - `fork_point`: where a log of this device diverges from a checkpoint
 //! - `forked_log`: two events for one place of a log
 //! - `forked_order`: two entries for one place of the order
+//! - `lost_branch`: the quarantine for writes on a branch that lost
 //! - `padding`: what keeps events from waiting for a branch that does not stand
 //! - `restored_backup`: a device that did so because it was put back to an earlier state
 //! - `copied`: what keeps a journal that is known to be a copy from forking its logs
@@ -18,5 +19,6 @@ pub(crate) mod evidence;
 pub(crate) mod fork_point;
 pub(crate) mod forked_log;
 pub(crate) mod forked_order;
+pub(crate) mod lost_branch;
 pub(crate) mod padding;
 pub(crate) mod restored_backup;

@@ -76,6 +76,8 @@ pub mod order_rows {
     pub const DROPPED: u8 = 5;
     /// What proves that logs were forked.
     pub const FORKED: u8 = 6;
+    /// Quarantined writes from the losing branch of a forked log.
+    pub const LOST_BRANCH: u8 = 20;
     /// The checkpoint at which the journal begins, while its documents are not in the index.
     pub const UNREAD: u8 = 7;
     /// How far branches of this device went that fell to a checkpoint; no block tells it.

@@ -9,6 +9,7 @@ mod fork_point;
 mod host_backup;
 mod large_sets;
 mod log_sources;
+mod lost_branch;
 mod newcomers;
 mod newer_version;
 mod offers;

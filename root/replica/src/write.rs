@@ -58,11 +58,16 @@ impl Replica {
             schema: write.schema,
             body: write.body,
         };
-        match self.seal(tick, log, &payload) {
-            Ok(event) => self.stage_own(event, payload, Some(write.ticket)),
-            Err(source) => {
-                let refused = CommandError::Event { source: Arc::new(source) };
-                effects.push(Effect::Rejected(write.ticket, refused));
+        let mut parts = self.split(payload).into_iter().peekable();
+        while let Some(payload) = parts.next() {
+            let ticket = parts.peek().is_none().then_some(write.ticket);
+            match self.seal(tick, log, &payload) {
+                Ok(event) => self.stage_own(event, payload, ticket),
+                Err(source) => {
+                    let refused = CommandError::Event { source: Arc::new(source) };
+                    effects.push(Effect::Rejected(write.ticket, refused));
+                    break;
+                }
             }
         }
         Ok(())

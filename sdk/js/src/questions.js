@@ -22,7 +22,7 @@ const PAUSE_MAX_MS = 2_000;
 const AT_ONCE = 200;
 
 /** A pod ends the connection at a longer message, and with it all that is under way. The rest of it takes some room, too. */
-const REQUEST_BYTES_MAX = (8 << 20) - 1024;
+const REQUEST_BYTES_MAX = (24 << 20) - 1024;
 
 /** Asks a pod in the name of an app, as `Rhizome` asks the replica. */
 export class Questions {

@@ -73,7 +73,7 @@ test('a listener begins behind the writes that wait for their turn', { skip }, a
 
 test('a request that is too long is refused alone', { skip }, async (t) => {
   const { db } = await granted(t);
-  const [long, short] = [db.doc('todos/1').set({ text: '€'.repeat(3e6) }), db.doc('todos/2').set({})];
+  const [long, short] = [db.doc('todos/1').set({ text: '€'.repeat(9e6) }), db.doc('todos/2').set({})];
   await Promise.all([assert.rejects(long, { code: 'invalid-argument' }), short]);
 });
 

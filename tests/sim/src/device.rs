@@ -51,6 +51,8 @@ pub struct Device {
     pub met: BTreeSet<DeviceId>,
     /// From which incarnation on it writes, since it noticed that it is a copy.
     pub first_incarnation: u32,
+    /// Whether it switches to the newest merge rules, as pods do.
+    pub upgrades_fold: bool,
     genesis: Genesis,
     memory: MemoryDisk,
     index: MemoryIndex,
@@ -130,6 +132,7 @@ impl Device {
             keys,
             skew_ms,
             engine: None,
+            upgrades_fold: false,
             disk,
             peers: BTreeMap::new(),
             met: BTreeSet::new(),
@@ -150,6 +153,7 @@ impl Device {
         let memory = self.memory.fork();
         let disk = Arc::new(FaultDisk::new(Arc::new(memory.clone())));
         let mut twin = Self {
+            upgrades_fold: false,
             kind: self.kind,
             keys: self.keys.clone(),
             skew_ms: self.skew_ms,
@@ -286,6 +290,9 @@ impl Device {
         let store = self.store.as_ref().expect("a device that is on has a store");
         engine.write_from(self.first_incarnation);
         let work = inputs.into_iter().map(Work::Input).collect();
+        if !self.upgrades_fold {
+            engine.keep_fold_version();
+        }
         match engine.batch(&mut tick, &self.index, &SimJournal(store), work) {
             Ok(done) => Ok(done),
             Err(EngineError::Journal { answers, .. }) => {

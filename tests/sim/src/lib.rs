@@ -50,6 +50,12 @@ const REGISTER_ACTS: u64 = 1_000;
 /// The same for spaces, whose runs also contain scripted membership changes.
 const SPACE_ACTS: u64 = 100;
 
+/// In the second half of each million seeds, devices switch to the newest merge rules. The others
+/// keep the first version, as identities with an older device do.
+const fn upgrades_fold(seed: u64) -> bool {
+    seed % 1_000_000 >= 500_000
+}
+
 /// Runs the world of one seed to its end and returns what was done, and a hash over it.
 ///
 /// # Panics

@@ -51,6 +51,8 @@ pub struct World {
     pub load: Load,
     /// Whether commits wait and leaders fall ([`crate::unsteady`]).
     pub is_unsteady: bool,
+    /// Whether devices switch to the newest merge rules.
+    pub upgrades_fold: bool,
     /// What happens by chance.
     pub dice: Dice,
     /// The true time.
@@ -122,6 +124,7 @@ impl World {
         let mut world = Self {
             kind: Kind::Plain,
             load: Load::of(seed),
+            upgrades_fold: crate::upgrades_fold(seed),
             is_unsteady: seed >= UNSTEADY_SEEDS,
             dice,
             now_ms: BEGIN_MS,
@@ -284,6 +287,7 @@ impl World {
         let inputs = busy::batch(self, at, inputs);
         invariants::begins(self, at, inputs.len());
         let device = &mut self.devices[at];
+        device.upgrades_fold = self.upgrades_fold;
         let done = device.batch(self.now_ms, &mut self.dice, inputs);
         let id = device.id();
         self.note("step", &id.0);

@@ -161,7 +161,7 @@ other change gets a new version number in the path and in `schema`. A field mark
 or null. Fields ending in `_ms` are Unix times or durations, in milliseconds.
 
 A request with an unknown field or a URL query string is rejected (`RZ-0002`); otherwise a mistyped
-`where` would match every document. The limits are 8 MiB per request, 1 MiB and 20 nesting levels
+`where` would match every document. The limits are 24 MiB per request, 1 MiB and 20 nesting levels
 per document, and 1,500 bytes per name.
 
 The user can switch identities between two requests. For related requests, such as a transaction's

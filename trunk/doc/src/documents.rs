@@ -15,9 +15,11 @@
 //!
 //! In this folder:
 //!
+//! - `parts`: batches that span several events
 //! - `typing`: edits of one text that arrive together
 //! - `write_back`: the documents that a call works on, until it ends
 
+mod parts;
 mod typing;
 mod write_back;
 
@@ -31,6 +33,7 @@ use crate::limits;
 use crate::mutation::{Batch, BatchError};
 use crate::record::Record;
 use crate::refold::Stale;
+use crate::rules::Rules;
 use crate::scope::Scope;
 use crate::stamp::{Knows, Stamp, Writer};
 use crate::transaction::writer_of;
@@ -171,7 +174,7 @@ impl Documents {
     /// Checks a batch that is about to be written: its form, and whether the documents as seen
     /// here allow it. Returns the body of its event; nothing changes.
     pub fn check(&self, overlay: &Overlay<'_>, batch: &Batch) -> Result<Vec<u8>, WriteError> {
-        let body = batch.to_body()?;
+        let body = batch.to_large_body()?;
         let allowed = self.allow(overlay, batch);
         if let (Err(WriteError::Refused(_)), Some(terms)) = (&allowed, &batch.terms) {
             // What a transaction read may have allowed it: then it is to run again, not to fail.
@@ -202,7 +205,8 @@ impl Documents {
     pub fn preview(records: &mut Records, batch: &Batch, now_ms: u64) -> Result<(), Refusal> {
         let log = LogId { author: DeviceId([0xff; 32]), tag: LogTag([0; 16]), incarnation: 0 };
         let stamp = Stamp { clock: Clock(u64::MAX), log, seq: u64::MAX };
-        let writer = Writer { stamp, knows: Knows::Everything, hlc: Clock::at_ms(now_ms) };
+        let hlc = Clock::at_ms(now_ms);
+        let writer = Writer { stamp, knows: Knows::Everything, hlc, rules: Rules::V2 };
         apply_batch(records, batch, writer)
     }
 
@@ -332,7 +336,8 @@ impl Documents {
         seq: u64,
     ) -> Result<Option<Outcome>, DocumentError> {
         let bytes = index.get(&self.keys.event(keys::OUTCOME, log, seq))?;
-        bytes.map(|bytes| Outcome::from_bytes(&bytes).map_err(damaged("outcome"))).transpose()
+        let outcome = bytes.map(|bytes| Outcome::from_bytes(&bytes).map_err(damaged("outcome")));
+        Ok(outcome.transpose()?.filter(|outcome| !outcome.is_of_leading_part()))
     }
 
     /// All events that changed nothing, with their logs and places in them, by which they are
@@ -446,15 +451,16 @@ impl<'a, 'b> Work<'a, 'b> {
         if self.overlay.get(&key)?.is_some() {
             return Ok(());
         }
-        let batch = Batch::from_body(&event.body);
+        let mut stored = Stored::new(event, Vec::new());
+        self.join_parts(&mut stored)?;
+        let batch = Batch::from_body(&stored.body);
         let shown = batch.as_ref().ok().filter(|batch| batch.terms.is_none());
-        let docs = shown.map(touched).unwrap_or_default();
-        let stored = Stored::new(event, docs);
+        stored.docs = shown.map(touched).unwrap_or_default();
         self.overlay.put(key, stored.to_bytes());
         let batch = match batch {
             Ok(batch) => batch,
             Err(error) => {
-                self.note(&stored, None, error.to_string(), OutcomeKind::Unreadable);
+                self.note_unreadable(stored, None, &error);
                 return Ok(());
             }
         };
@@ -492,17 +498,8 @@ impl<'a, 'b> Work<'a, 'b> {
         if self.overlay.get(&key)?.is_some() {
             return self.settle(&event.log, event.seq, at);
         }
-        let batch = match Batch::from_body(&event.body) {
-            Ok(batch) => batch,
-            Err(error) => {
-                self.note(
-                    &Stored::new(event, Vec::new()),
-                    Some(at),
-                    error.to_string(),
-                    OutcomeKind::Unreadable,
-                );
-                return Ok(());
-            }
+        let Ok(batch) = Batch::from_body(&event.body) else {
+            return self.place_unread(Stored::new(event, Vec::new()), at);
         };
         let docs = touched(&batch);
         self.place(&Stored::without_body(event, docs), &batch, at)
@@ -604,10 +601,12 @@ impl<'a, 'b> Work<'a, 'b> {
             Some(bytes) => Some(Outcome::from_bytes(&bytes).map_err(damaged("outcome"))?),
             None => None,
         };
-        if let Some(Outcome { kind: OutcomeKind::Unreadable, reason, .. }) = outcome {
-            self.note(&event, Some(at), reason, OutcomeKind::Unreadable);
-            return Ok(());
+        if let Some(Outcome { kind: OutcomeKind::Unreadable, .. }) = outcome {
+            // An older build may have written that row.
+            self.overlay.remove(outcome_key);
+            return self.place_unread(event, at);
         }
+        self.drop_parts(&event)?;
         if event.docs.is_empty() {
             return self.decide(event, at);
         }

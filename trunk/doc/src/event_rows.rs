@@ -2,6 +2,7 @@
 //! some changed nothing. Compact binary of our own (`docs/format/index.md`).
 
 use crate::mutation::{Batch, Op};
+use crate::rules::Rules;
 use crate::stamp::{Knows, Stamp, Writer};
 use rhizome_block::{Cid, Gather};
 use rhizome_log::{Clock, EventId, Knowledge, LogId, OpenEvent, Position};
@@ -74,6 +75,7 @@ pub(crate) struct Stored {
     /// The documents it touches, with the last thing it does to each; empty if the body is bad.
     pub docs: Vec<(DocPath, Summary)>,
     pub body: Vec<u8>,
+    pub rules: Rules,
 }
 
 /// The documents `batch` touches, each once, in the order of first touch.
@@ -108,6 +110,7 @@ impl Stored {
             knows: Arc::clone(&event.knows),
             docs,
             body: Vec::new(),
+            rules: Rules::of(&event.body).0,
         }
     }
 
@@ -116,7 +119,10 @@ impl Stored {
     }
 
     pub(crate) fn writer(&self) -> Writer<'_> {
-        Writer { stamp: self.stamp(), knows: Knows::Heads(&self.knows), hlc: self.hlc }
+        // The effective clock inherits a wrong clock from any earlier event; `hlc` does not.
+        let clock = if self.rules == Rules::V1 { self.clock } else { self.hlc };
+        let stamp = Stamp { clock, ..self.stamp() };
+        Writer { stamp, knows: Knows::Heads(&self.knows), hlc: self.hlc, rules: self.rules }
     }
 
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
@@ -159,7 +165,7 @@ impl Stored {
         let docs = (0..count).map(doc).collect::<Result<_, _>>()?;
         let body = reader.bytes()?.to_vec();
         reader.finish()?;
-        Ok(Self { id, log, seq, hlc, clock, knows, docs, body })
+        Ok(Self { id, log, seq, hlc, clock, knows, docs, rules: Rules::of(&body).0, body })
     }
 }
 

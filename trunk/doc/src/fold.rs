@@ -14,8 +14,9 @@
 //!   Whoever replaces a value without knowing all that went into it makes a conflict of it.
 //! - Edits of a text or a list merge. One that was made to a text which is not there any more
 //!   becomes a conflict: what it inserted. It changes nothing else, and revives nothing.
-//! - An update of a document whose removal its writer did not know revives it when later, and
-//!   becomes a conflict when earlier. An update of one its writer knew to be gone is refused.
+//! - An update of a document that its writer knew to be deleted is refused. An update or merge
+//!   that is concurrent with a delete becomes a conflict; under [`Rules::V1`], only if it is
+//!   earlier, and a later one revives the document.
 //!
 //! Folding is a pure function of the record, the mutation and what its writer knew.
 
@@ -25,6 +26,7 @@ mod merged;
 
 use crate::mutation::{Batch, FieldOp, Merge, Mutation, Op};
 use crate::record::{CONFLICTS_BYTES_MAX, CONFLICTS_MAX, Conflict, Record, Why};
+use crate::rules::Rules;
 use crate::shared::inserted_by;
 use crate::stamp::{Stamp, StampTree, Writer};
 pub(crate) use ahead::{Ahead, GAP_MAX, Horizons};
@@ -138,6 +140,7 @@ pub(crate) fn apply_batch(
     for mutation in &batch.ops {
         let record = records.get_mut(&mutation.path).expect("callers load what a batch names");
         backup.entry(&mutation.path).or_insert_with(|| Box::new(record.clone()));
+        let apply = if batch.terms.is_some() { apply_in_transaction } else { apply };
         if let Err(refusal) = apply(record, mutation, writer) {
             for (path, before) in backup {
                 records.insert(path.clone(), *before);
@@ -146,6 +149,18 @@ pub(crate) fn apply_batch(
         }
     }
     Ok(())
+}
+
+/// A transaction follows everything that was committed before it, so no delete is concurrent.
+fn apply_in_transaction(
+    record: &mut Record,
+    mutation: &Mutation,
+    writer: Writer<'_>,
+) -> Result<(), Refusal> {
+    if writer.rules > Rules::V1 && record.value.is_none() && matches!(mutation.op, Op::Update(_)) {
+        return Err(Refusal::Missing { path: mutation.path.clone() });
+    }
+    apply(record, mutation, Writer { rules: Rules::V1, ..writer })
 }
 
 /// Applies one mutation. After a refusal the record may be half changed.
@@ -157,18 +172,18 @@ fn apply(record: &mut Record, mutation: &Mutation, writer: Writer<'_>) -> Result
         Some(false) if existed => return Err(Refusal::Exists { path: path() }),
         _ => {}
     }
-    if matches!(mutation.op, Op::Update(_)) && !existed {
-        let gone_unseen = record.stamps.own.is_some_and(|stamp| !writer.knows(&stamp));
-        if !gone_unseen {
-            return Err(Refusal::Missing { path: path() });
-        }
+    if matches!(mutation.op, Op::Update(_)) && !existed && !is_deleted_unseen(record, &writer) {
+        return Err(Refusal::Missing { path: path() });
     }
     // An edit alone must do the same as where it is merged with others at once.
-    if !matches!(&mutation.op, Op::Update(ops) if matches!(ops[..], [(_, FieldOp::Edit(_))])) {
+    if writer.rules > Rules::V1
+        || !matches!(&mutation.op, Op::Update(ops) if matches!(ops[..], [(_, FieldOp::Edit(_))]))
+    {
         record.stamps.set_back(&writer);
     }
     let merging = Merging::taken_from(record);
-    let mut fold = Fold { writer, at: Vec::new(), lost: Vec::new(), merging, deep: None };
+    let deletes = writer.rules > Rules::V1 && matches!(mutation.op, Op::Delete);
+    let mut fold = Fold { merging, deletes, ..Fold::new(writer) };
     match &mutation.op {
         Op::Delete => fold.root(record, None),
         Op::Update(ops) => fold.update(record, ops),
@@ -202,6 +217,11 @@ fn apply(record: &mut Record, mutation: &Mutation, writer: Writer<'_>) -> Result
     }
     let (bytes, max) = (bytes_of(record), MERGED_BYTES_MAX);
     if bytes > max { Err(Refusal::Large { path: path(), bytes, max }) } else { Ok(()) }
+}
+
+/// Whether the document was deleted concurrently with the write.
+fn is_deleted_unseen(record: &Record, writer: &Writer<'_>) -> bool {
+    record.value.is_none() && record.stamps.own.is_some_and(|stamp| !writer.knows(&stamp))
 }
 
 /// Stamps below the root count like fields, so that a document whose fields come and go stays
@@ -310,9 +330,16 @@ struct Fold<'a> {
     merging: Merging,
     /// How many levels the document has after an edit that made it too deep.
     deep: Option<usize>,
+    /// Whether it is a delete that also removes fields with later stamps.
+    deletes: bool,
 }
 
-impl Fold<'_> {
+impl<'a> Fold<'a> {
+    fn new(writer: Writer<'a>) -> Self {
+        let merging = Merging::default();
+        Self { writer, at: Vec::new(), lost: Vec::new(), merging, deep: None, deletes: false }
+    }
+
     /// Set without merge, or delete.
     fn root(&mut self, record: &mut Record, new: Option<&Arc<Fields>>) {
         self.settle(record, &[]);
@@ -356,6 +383,18 @@ impl Fold<'_> {
         record: &mut Record,
         leaves: impl Iterator<Item = (impl AsRef<[String]>, Leaf<'v>)>,
     ) {
+        if self.writer.rules > Rules::V1 && is_deleted_unseen(record, &self.writer) {
+            let (stamp, why) = (self.writer.stamp, Why::Yielded);
+            for (path, leaf) in leaves {
+                if let Leaf::Lay(_) = leaf {
+                    self.settle(record, path.as_ref());
+                }
+                if let lost @ Some(_) = operand(leaf, &self.writer) {
+                    self.lost.push(Conflict { field: path.as_ref().to_vec(), lost, stamp, why });
+                }
+            }
+            return;
+        }
         let mut current = take_value(record);
         if current.is_none() && record.stamps.own.is_none_or(|own| own <= self.writer.stamp) {
             let born = Value::Map(Fields::new());
@@ -466,7 +505,8 @@ impl Fold<'_> {
     ) -> Option<Value> {
         let mine = self.writer.stamp;
         let covered = node.own.or(cover);
-        if covered.is_some_and(|covered| covered > mine) {
+        let may_yield = !self.deletes || self.at.is_empty();
+        if may_yield && covered.is_some_and(|covered| covered > mine) {
             self.lose(new.as_ref(), current.as_ref(), mine, Why::Yielded, explicit);
             return current;
         }

@@ -48,6 +48,7 @@ mod refold;
 mod refused;
 mod resolve_conflict;
 mod rewrite;
+mod rules;
 mod run_query;
 mod scope;
 mod shared;
@@ -74,14 +75,15 @@ pub use list::{List, ListSplice};
 pub use listen::{DocChange, Kind, Listener, Snapshot, Target};
 pub use lost_edits::LostEdits;
 pub use mutation::{
-    BATCH_BYTES_MAX, Batch, BatchError, BatchKind, FIELD_OPS_MAX, FieldOp, Merge, Mutation, Op,
-    READS_MAX, Terms,
+    BATCH_BYTES_MAX, Batch, BatchError, BatchKind, FIELD_OPS_MAX, FieldOp, LARGE_BATCH_BYTES_MAX,
+    Merge, Mutation, Op, READS_MAX, Terms,
 };
 pub use plan::{Plan, Step};
 pub use query::{Cursor, Direction, Query, QueryError};
 pub use record::{CONFLICTS_MAX, Conflict, Record, Why};
 pub use references::References;
 pub use refused::REFUSED_KEY;
+pub use rules::Rules;
 pub use run_query::{AnswerError, FOOTPRINT_MIN};
 pub use scope::Scope;
 pub use shared::{

@@ -8,7 +8,6 @@
 use crate::mutation::{Batch, FieldOp, Op};
 use crate::record::{Conflict, Record};
 use crate::shared::{self, Shape, Shared};
-use crate::stamp::Stamp;
 use automerge::ChangeHash;
 use rhizome_block::Gather;
 use rhizome_log::OpenEvent;
@@ -42,14 +41,14 @@ impl LostEdits {
     ) -> Option<Self> {
         let field = FieldPath::new(wanted.field.clone()).ok()?;
         let contested = record.conflicts.iter().filter(|one| one.field == wanted.field);
-        let contested: BTreeSet<Stamp> = contested.map(|one| one.stamp).gather();
+        let contested: BTreeSet<_> = contested.map(|one| (one.stamp.log, one.stamp.seq)).gather();
         let (mut edits, mut lost, mut asked) = (BTreeMap::new(), Vec::new(), None);
         for event in events {
             for bytes in edits_of(event, path, &field) {
                 let Some((hash, follows)) = shared::lineage(&bytes) else { continue };
                 edits.insert(hash, Edit { bytes, follows });
-                lost.extend(contested.contains(&Stamp::of(event)).then_some(hash));
-                if Stamp::of(event) == wanted.stamp {
+                lost.extend(contested.contains(&(event.log, event.seq)).then_some(hash));
+                if (event.log, event.seq) == (wanted.stamp.log, wanted.stamp.seq) {
                     asked = Some(hash);
                 }
             }

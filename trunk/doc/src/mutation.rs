@@ -3,6 +3,9 @@
 //! A batch is checked when it is made and again, just as strictly, when it arrives: bytes of
 //! another device are foreign. What a mutation does to a document is in [`crate::fold`]'s care.
 
+mod wide;
+
+use crate::rules::Rules;
 use rhizome_block::{CborError, SharedSort, Version, kind};
 use rhizome_log::{EVENT_BYTES_MAX, Position};
 use rhizome_schema::{
@@ -19,6 +22,9 @@ kind!(
 
 /// Most bytes of a batch: what an event holds, less what else is in there and its padding.
 pub const BATCH_BYTES_MAX: usize = EVENT_BYTES_MAX - (64 << 10);
+
+/// Maximum size of a batch that spans several events: 10 MiB of documents, and their framing.
+pub const LARGE_BATCH_BYTES_MAX: usize = (10 << 20) + (256 << 10);
 
 /// Most documents that a transaction reads.
 pub const READS_MAX: usize = 1_000;
@@ -40,6 +46,8 @@ pub struct Batch {
     /// What must still hold when it takes effect, if it is a transaction.
     #[serde(rename = "t", default, skip_serializing_if = "Option::is_none")]
     pub terms: Option<Terms>,
+    #[serde(skip)]
+    rules: Rules,
 }
 
 /// Under which terms a transaction takes effect. Every device judges them where the order placed
@@ -144,6 +152,12 @@ pub enum BatchError {
         /// How large it is.
         bytes: usize,
     },
+    /// Too large even for several events.
+    #[error("batch of {bytes} bytes exceeds the limit of 10 MiB; split it into smaller batches")]
+    Oversized {
+        /// Its encoded size.
+        bytes: usize,
+    },
     /// There is nothing to do.
     #[error("batch is empty")]
     Empty,
@@ -198,7 +212,7 @@ impl BatchError {
     #[must_use]
     pub fn code(&self) -> Code {
         match self {
-            Self::Large { .. } => Code::ResourceExhausted,
+            Self::Large { .. } | Self::Oversized { .. } => Code::ResourceExhausted,
             _ => Code::InvalidArgument,
         }
     }
@@ -219,7 +233,7 @@ impl Batch {
     /// A batch of these mutations.
     #[must_use]
     pub fn new(ops: Vec<Mutation>) -> Self {
-        Self { k: BatchKind, v: Version, ops, terms: None }
+        Self { k: BatchKind, v: Version, ops, terms: None, rules: Rules::V1 }
     }
 
     /// A transaction of these mutations. Without any it changes nothing, and its place in the order
@@ -231,13 +245,28 @@ impl Batch {
 
     /// Checks what people and apps may write (no reserved names).
     pub fn validate(&self) -> Result<(), BatchError> {
-        self.check(Reserved::Refused)
+        self.check(Reserved::Refused, usize::MAX)
     }
 
     /// The body of the event that carries it. Blob references may be in it by now.
     pub fn to_body(&self) -> Result<Vec<u8>, BatchError> {
-        self.check(Reserved::Blobs)?;
-        let body = rhizome_block::encode(self).map_err(BatchError::Form)?;
+        self.check(Reserved::Blobs, FIELD_OPS_MAX)?;
+        let mut body = rhizome_block::encode(self).map_err(BatchError::Form)?;
+        self.rules.mark(&mut body);
+        body_allowed(&body)?;
+        Ok(body)
+    }
+
+    /// Like [`Batch::to_body`], but splits mutations with too many field operations, and uses the
+    /// rules that its size requires.
+    ///
+    /// # Errors
+    ///
+    /// If the batch is invalid or exceeds [`LARGE_BATCH_BYTES_MAX`].
+    pub fn to_large_body(&self) -> Result<Vec<u8>, BatchError> {
+        self.check(Reserved::Blobs, usize::MAX)?;
+        let mut body = rhizome_block::encode(&*wide::split(self)?).map_err(BatchError::Form)?;
+        Rules::required_by(&body).mark(&mut body);
         body_allowed(&body)?;
         Ok(body)
     }
@@ -245,15 +274,16 @@ impl Batch {
     /// Reads and checks the body of an event.
     pub fn from_body(body: &[u8]) -> Result<Self, BatchError> {
         body_allowed(body)?;
+        let (rules, body) = Rules::of(body);
         let batch: Self = rhizome_block::decode(body).map_err(|source| match source {
             CborError::Version { version } => BatchError::Version { version },
             source => BatchError::Form(source),
         })?;
-        batch.check(Reserved::Blobs)?;
-        Ok(batch)
+        batch.check(Reserved::Blobs, FIELD_OPS_MAX)?;
+        Ok(Self { rules, ..batch })
     }
 
-    fn check(&self, reserved: Reserved) -> Result<(), BatchError> {
+    fn check(&self, reserved: Reserved, ops_max: usize) -> Result<(), BatchError> {
         if self.ops.is_empty() && self.terms.is_none() {
             return Err(BatchError::Empty);
         }
@@ -261,13 +291,18 @@ impl Batch {
         if reads > READS_MAX {
             return Err(BatchError::Reads { reads });
         }
-        self.ops.iter().try_for_each(|mutation| mutation.check(reserved))
+        self.ops.iter().try_for_each(|mutation| mutation.check(reserved, ops_max))
     }
 }
 
 fn body_allowed(body: &[u8]) -> Result<(), BatchError> {
-    let bytes = body.len();
-    if bytes > BATCH_BYTES_MAX { Err(BatchError::Large { bytes }) } else { Ok(()) }
+    let (rules, batch) = Rules::of(body);
+    let bytes = batch.len();
+    match rules {
+        _ if bytes <= rules.batch_bytes_max() => Ok(()),
+        Rules::V1 => Err(BatchError::Large { bytes }),
+        Rules::V2 => Err(BatchError::Oversized { bytes }),
+    }
 }
 
 impl Mutation {
@@ -307,7 +342,7 @@ impl Mutation {
         Self { exists: Some(exists), ..self }
     }
 
-    fn check(&self, reserved: Reserved) -> Result<(), BatchError> {
+    fn check(&self, reserved: Reserved, ops_max: usize) -> Result<(), BatchError> {
         let path = || self.path.clone();
         let value_error = |source| BatchError::Value { path: path(), source };
         let ops = match &self.op {
@@ -316,7 +351,7 @@ impl Mutation {
             Op::Set { value, merge, ops } => {
                 Value::validate_fields(value, reserved).map_err(value_error)?;
                 if let Merge::Fields(mask) = merge {
-                    self.check_mask(mask)?;
+                    self.check_mask(mask, ops_max)?;
                 } else if *merge == Merge::None
                     && ops.iter().any(|(_, op)| *op == FieldOp::DeleteField)
                 {
@@ -325,7 +360,7 @@ impl Mutation {
                 ops
             }
         };
-        if ops.len() > FIELD_OPS_MAX {
+        if ops.len() > ops_max {
             return Err(BatchError::Long { path: path(), ops: ops.len() });
         }
         self.check_ops(ops)?;
@@ -351,8 +386,8 @@ impl Mutation {
         Ok(())
     }
 
-    fn check_mask(&self, mask: &[FieldPath]) -> Result<(), BatchError> {
-        if mask.len() > FIELD_OPS_MAX {
+    fn check_mask(&self, mask: &[FieldPath], ops_max: usize) -> Result<(), BatchError> {
+        if mask.len() > ops_max {
             return Err(BatchError::Long { path: self.path.clone(), ops: mask.len() });
         }
         self.check_distinct(mask.iter())

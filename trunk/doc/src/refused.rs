@@ -27,10 +27,13 @@ impl Documents {
         visit: &mut VisitCommitted<'_>,
     ) -> Result<(), DocumentError> {
         for (log, seq, mut outcome) in self.outcomes(index)? {
-            let (OutcomeKind::Refused, Some(at)) = (outcome.kind, outcome.at) else { continue };
-            let Some(said) = outcome.said.take().or_else(|| read(&log, seq)) else { continue };
-            let Some(body) = self.still_said(index, &said.body, at)? else { continue };
-            outcome.said = Some(Said { body, ..said });
+            // The last part of a large batch may follow the checkpoint, and needs the others.
+            if outcome.leading_part().is_none() {
+                let (OutcomeKind::Refused, Some(at)) = (outcome.kind, outcome.at) else { continue };
+                let Some(said) = outcome.said.take().or_else(|| read(&log, seq)) else { continue };
+                let Some(body) = self.still_said(index, &said.body, at)? else { continue };
+                outcome.said = Some(Said { body, ..said });
+            }
             let key = [&[REFUSED_KEY][..], &log.to_bytes(), &seq.to_be_bytes()].concat();
             if visit(&key, &outcome.to_bytes(), 0).is_break() {
                 break;
@@ -56,7 +59,7 @@ impl Documents {
             }
         }
         // An empty batch has no body.
-        Ok(Batch::new(open).to_body().ok())
+        Ok(Batch::new(open).to_large_body().ok())
     }
 
     /// Where the last committed change of a document took effect.

@@ -1,5 +1,6 @@
 //! Stamps: when and by whom a field was assigned, and what that writer knew.
 
+use crate::rules::Rules;
 use rhizome_log::{Clock, Knowledge, LogId, OpenEvent};
 use rhizome_schema::Timestamp;
 use std::cmp::Ordering;
@@ -61,6 +62,8 @@ pub(crate) struct Writer<'a> {
     pub knows: Knows<'a>,
     /// The writer's own clock, which is its server time.
     pub hlc: Clock,
+    /// The merge rules that it names.
+    pub rules: Rules,
 }
 
 impl Writer<'_> {

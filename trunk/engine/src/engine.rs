@@ -5,12 +5,12 @@ use crate::remove_rows::remove_rows;
 use crate::sealing::Sealing;
 use rhizome_block::Gather;
 use rhizome_block::planted::{Bug, planted};
-use rhizome_doc::{Change, DocumentError, Documents};
+use rhizome_doc::{Change, DocumentError, Documents, Rules};
 use rhizome_identity::{DeviceId, Genesis};
 use rhizome_log::{BlockLocation, Delivery, Index, IndexError, Overlay, ReadError, WriteBatch};
 use rhizome_replica::{
-    Access, CloseReason, Effect, Input, Message, Replica, ReplicaError, ReplicaKeys, Tick,
-    order_rows, outlasts_rewind, space,
+    Access, CloseReason, CommandError, Effect, Input, Message, Replica, ReplicaError, ReplicaKeys,
+    Tick, order_rows, outlasts_rewind, space,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -127,6 +127,7 @@ impl From<JournalError> for EngineError {
 pub struct Engine {
     pub(crate) replica: Replica,
     pub(crate) documents: BTreeMap<Arc<str>, Documents>,
+    upgrades_fold: bool,
 }
 
 impl Engine {
@@ -146,7 +147,7 @@ impl Engine {
         let apps: BTreeSet<String> =
             replica.status().logs.into_iter().filter_map(|log| log.app).gather();
         let documents = apps.iter().map(|app| (Arc::from(app.as_str()), Documents::new(app)));
-        Ok(Self { documents: documents.gather(), replica })
+        Ok(Self { documents: documents.gather(), replica, upgrades_fold: true })
     }
 
     /// Whether what was ordered does not count any more ([`Replica::rewinds`]): call
@@ -182,6 +183,11 @@ impl Engine {
     /// Says from which incarnation on a journal writes that is a copy ([`Replica::write_from`]).
     pub const fn write_from(&mut self, incarnation: u32) {
         self.replica.write_from(incarnation);
+    }
+
+    /// Turns off the automatic switch to the newest merge rules, to test the older ones.
+    pub const fn keep_fold_version(&mut self) {
+        self.upgrades_fold = false;
     }
 
     /// Says whether it drops the history that peers have dropped, as a page does.
@@ -307,7 +313,7 @@ struct Turn<'a> {
 
 impl Turn<'_> {
     /// Steps the replica with one of several inputs.
-    fn take(&mut self, overlay: &mut Overlay<'_>, input: Input) -> Result<(), EngineError> {
+    fn take(&mut self, overlay: &mut Overlay<'_>, mut input: Input) -> Result<(), EngineError> {
         match &input {
             // What was meant for the connection before it would be said over this one.
             Input::PeerUp(device) => self.effects.retain(|effect| !is_for(effect, device)),
@@ -316,7 +322,37 @@ impl Turn<'_> {
             }
             _ => {}
         }
+        let (ticket, bodies) = match &mut input {
+            Input::Write(write) => (write.ticket, vec![&mut write.body]),
+            Input::BringBack(wanted) => {
+                (wanted.ticket, wanted.events.iter_mut().map(|(_, body)| body).collect())
+            }
+            _ => return self.step(overlay, input),
+        };
+        let mut rules = if self.engine.replica.uses_newest_fold() { Rules::V2 } else { Rules::V1 };
+        if bodies.iter().any(|body| Rules::required_by(body) > rules) {
+            if let Err(error) = self.upgrade_fold(overlay)? {
+                self.effects.push(Effect::Rejected(ticket, error));
+                return Ok(());
+            }
+            rules = Rules::V2;
+        }
+        bodies.into_iter().for_each(|body| rules.mark(body));
         self.step(overlay, input)
+    }
+
+    /// Switches the identity to the newest merge rules, durably, if it can.
+    fn upgrade_fold(
+        &mut self,
+        overlay: &mut Overlay<'_>,
+    ) -> Result<Result<(), CommandError>, EngineError> {
+        let mut access = Access { index: overlay, blocks: self.journal };
+        let staged =
+            self.engine.replica.upgrade_fold((self.tick)(), &mut access, &mut self.effects);
+        if staged.is_ok() {
+            self.settle(overlay)?;
+        }
+        Ok(staged)
     }
 
     fn step(&mut self, overlay: &mut Overlay<'_>, input: Input) -> Result<(), EngineError> {
@@ -329,6 +365,10 @@ impl Turn<'_> {
     /// Ends the batch; returns all effects but its appends.
     fn finish(mut self, overlay: &mut Overlay<'_>) -> Result<Vec<Effect>, EngineError> {
         self.settle(overlay)?;
+        if self.engine.upgrades_fold && self.engine.replica.is_fold_upgrade_due() {
+            // After a refusal, the next batch tries again.
+            let _refused = self.upgrade_fold(overlay)?;
+        }
         self.part_from_closed(overlay)?;
         spare_removed(&mut self.effects);
         Ok(self.effects)

@@ -2,7 +2,7 @@
 //! whoever asks what happened.
 
 use rhizome_doc::{Batch, HistoryEntry, Said};
-use rhizome_log::{Event, LogId, OpenEvent};
+use rhizome_log::{BodyPart, Event, LogId, OpenEvent, Payload};
 use rhizome_replica::{Access, Known, Replica};
 use rhizome_seal::EventKey;
 use std::sync::Arc;
@@ -14,6 +14,8 @@ pub struct Opened {
     pub at_ms: u64,
     /// Whether it only fills a number of a log that was forked.
     pub is_padding: bool,
+    /// Whether it is one part of a large batch.
+    pub is_part: bool,
     /// What it does, if it is a batch of mutations.
     pub batch: Option<Batch>,
 }
@@ -22,7 +24,7 @@ impl Opened {
     /// Reads an event from the journal. `None`: it is not here, or sealed under other keys.
     #[must_use]
     pub fn read(replica: &Replica, access: &Access<'_, '_>, log: &LogId, seq: u64) -> Option<Self> {
-        Self::of(replica, &replica.event(access, log, seq).ok().flatten()?)
+        replica.whole_payload(access, log, seq).ok()?.as_ref().map(Self::of_payload)
     }
 
     /// Opens one. `None`: it is sealed under other keys.
@@ -30,16 +32,20 @@ impl Opened {
     pub fn of(replica: &Replica, event: &Event) -> Option<Self> {
         let secret = replica.keys().secret_of(&event.header.epoch)?;
         let key = EventKey::derive(secret, &event.header.log.tag.0);
-        let payload = event.open(&key).ok()?;
+        event.open(&key).ok().as_ref().map(Self::of_payload)
+    }
+
+    fn of_payload(payload: &Payload) -> Self {
+        let is_part = BodyPart::read(&payload.body).is_some();
         let (at_ms, is_padding) = (payload.hlc.ms(), payload.body.is_empty());
-        Some(Self { at_ms, is_padding, batch: Batch::from_body(&payload.body).ok() })
+        Self { at_ms, is_padding, is_part, batch: Batch::from_body(&payload.body).ok() }
     }
 }
 
 /// What an event says, unread. `None`: it is not here, or sealed under other keys.
 #[must_use]
 pub fn said(replica: &Replica, access: &Access<'_, '_>, log: &LogId, seq: u64) -> Option<Said> {
-    let payload = replica.payload(access, log, seq).ok()??;
+    let payload = replica.whole_payload(access, log, seq).ok()??;
     Some(Said { at_ms: payload.hlc.ms(), body: payload.body })
 }
 

@@ -65,6 +65,11 @@ impl Engine {
         journal_start: &JournalStart,
         hooks: PruneHooks<'_>,
     ) -> Result<Result<J::Summary, PruneRefusal<J::Error>>, EngineError> {
+        let mut overlay = Overlay::new(index);
+        self.replica().store_lost_branches(&mut Access { index: &mut overlay, blocks: journal })?;
+        if !overlay.is_empty() {
+            index.write(overlay.into_batch())?;
+        }
         Ok(match self.pruned(index, journal, journal_start)? {
             None => Err(PruneRefusal::Incomplete),
             Some(plan) if !(hooks.approve)(&plan) => Err(PruneRefusal::Rejected),

@@ -1,6 +1,7 @@
 //! One engine over a journal in memory that can refuse.
 
 mod convergence;
+mod large_batch;
 mod random_writes;
 
 use crate::fold::Fold;

@@ -13,9 +13,8 @@ use rhizome_service::reply::Reply;
 use std::convert::Infallible;
 use std::time::Duration;
 
-/// The largest request: a batch of one event is 1.4 MiB, and JSON writes its bytes several times
-/// longer; beyond that is a mistake.
-pub const REQUEST_BYTES_MAX: usize = 8 << 20;
+/// The largest request: a batch of 10 MiB, with room for JSON escapes and base64.
+pub const REQUEST_BYTES_MAX: usize = 24 << 20;
 
 /// How much of a refused request is read and thrown away. A caller that is still writing when we
 /// close never reads why; one that writes on beyond this does not want to know.

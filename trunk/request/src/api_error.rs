@@ -106,7 +106,9 @@ pub fn command(error: &CommandError) -> ApiError {
         CommandError::OtherKit => Problem::KIT_OTHER,
         CommandError::Outdated => Problem::PEER_VERSION,
         CommandError::Gaps => Problem::DAMAGED,
-        CommandError::Event { .. } | CommandError::TooManyBlocks { .. } => Problem::TOO_LARGE,
+        CommandError::OldFold | CommandError::Event { .. } | CommandError::TooManyBlocks { .. } => {
+            Problem::TOO_LARGE
+        }
         _ => Problem::PRECONDITION,
     };
     let told = ApiError::from_error(problem, error);

@@ -45,7 +45,9 @@ impl Salvage {
                 };
                 let app = payload.app.filter(|app| replica.keys().log_tag(app) == range.log.tag);
                 salvage.apps.extend(app.map(|app| (range.log.tag, app)));
-                found.push((range.log.tag, payload.hlc, range.log, seq));
+                if !rhizome_log::BodyPart::is_leading(&payload.body) {
+                    found.push((range.log.tag, payload.hlc, range.log, seq));
+                }
             }
         }
         found.shared_sort();
@@ -100,7 +102,7 @@ impl Salvage {
             && let Some((_, seq)) = self.rest.pop_front_if(|(log, seq)| log == from && *seq > at)
         {
             at = seq;
-            let payload = replica.payload(access, from, seq).map_err(unread)?;
+            let payload = replica.whole_payload(access, from, seq).map_err(unread)?;
             let batch = payload.and_then(|payload| Batch::from_body(&payload.body).ok());
             match batch.and_then(|batch| brought_back(from, seq, batch).ok()?.to_body().ok()) {
                 Some(body) => {

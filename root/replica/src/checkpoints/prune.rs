@@ -178,7 +178,9 @@ impl Keep {
 /// names no place in the journal.
 #[must_use]
 pub fn outlasts_prune(key: &[u8]) -> bool {
-    key == rows::overtaken_key() || matches!(key, [space::MISSING_TAIL | space::SUPPORT, ..])
+    key == rows::overtaken_key()
+        || matches!(key, [space::MISSING_TAIL | space::SUPPORT, ..])
+        || key.starts_with(&crate::equivocation::lost_branch::LOST_BRANCHES)
 }
 
 impl Replica {

@@ -154,6 +154,12 @@ pub enum CommandError {
         "cannot restore events: they are no longer quarantined, or this device cannot decrypt them"
     )]
     NotQuarantined,
+    /// The write needs the newest fold version, and this device cannot switch to it.
+    #[error(
+        "cannot write a batch over 1,472 KiB until every device and cloud peer has been updated \
+         and has synced; split it into smaller batches"
+    )]
+    OldFold,
     /// The event could not be made.
     #[error("write is too large for one event")]
     Event {
@@ -484,7 +490,7 @@ impl Replica {
         Ok(EpochChange { n: state.epoch().id.n + 1, wraps, previous })
     }
 
-    fn record(&mut self, tick: Tick, body: ControlBody) -> Result<Cid, CommandError> {
+    pub(crate) fn record(&mut self, tick: Tick, body: ControlBody) -> Result<Cid, CommandError> {
         self.stage_control(self.signed(tick, body), None)
     }
 

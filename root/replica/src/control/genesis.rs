@@ -6,8 +6,12 @@ use rhizome_identity::{
 };
 use rhizome_seal::{EpochSecret, Secret};
 
-/// The version of the rules by which documents are folded.
-pub const FOLD_VERSION: u32 = 1;
+/// The newest version of the merge rules that this build knows.
+pub const FOLD_VERSION: u32 = 2;
+
+/// The version in a new genesis. An identity switches as soon as the rules make a difference
+/// ([`super::fold_upgrade`]); until then, any release can join or host it.
+const FOLD_VERSION_GENESIS: u32 = 1;
 
 /// What a new identity is made from.
 pub struct Founding<'a> {
@@ -42,7 +46,7 @@ pub fn found(founding: &Founding<'_>) -> Result<Genesis, GenesisError> {
         keys: founding.keys,
         kind: founding.kind,
         name_sealed: seal_name(&secret, founding.name, &entropy),
-        fold: FOLD_VERSION,
+        fold: FOLD_VERSION_GENESIS,
         epoch_wraps,
         salt: draw("rhizome salt v1"),
         made_ms: founding.now_ms,

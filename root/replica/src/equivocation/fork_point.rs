@@ -56,7 +56,7 @@ impl Replica {
     }
 
     /// Whether this device knew that it might lack events of `log`, and so reused no number there.
-    fn stopped_writing_to(&self, log: &LogId) -> bool {
+    pub(super) fn stopped_writing_to(&self, log: &LogId) -> bool {
         log.author == self.device()
             && (self.missing_tail.is_some() || log.incarnation < self.first_incarnation)
     }
@@ -72,7 +72,7 @@ impl Replica {
 
     /// Whether a sequenced event may have been written after the rollback. Only a sole voter can
     /// sequence such an event.
-    fn may_follow_rollback(
+    pub(super) fn may_follow_rollback(
         &self,
         access: &Access<'_, '_>,
         log: &LogId,

@@ -109,6 +109,11 @@ impl Forks {
         self.known.contains_key(log)
     }
 
+    /// The proof of each known fork.
+    pub(super) fn proofs(&self) -> impl Iterator<Item = &Fork> {
+        self.known.values().map(|fork| &**fork)
+    }
+
     /// The logs that one author forked.
     pub(crate) fn forked_by(&self, author: DeviceId) -> Vec<LogId> {
         self.known.keys().filter(|log| log.author == author).copied().collect()
@@ -253,6 +258,7 @@ impl Replica {
             tracing::warn!(author = %log.author.short(), seq,
                 "log fork: a different event has this sequence number");
             self.forks.own.extend(self.keys.is_or_was(&log.author).then_some((log, seq)));
+            self.keep_lost_branch(access, &log, seq..=self.held(&log), true)?;
             self.forks.drop_from(ours);
             self.reforms.fold_anew();
         }
@@ -268,7 +274,7 @@ impl Replica {
 
     /// Shows a peer both branches of what was forked: it has one of them, or neither.
     pub(crate) fn show_forks(&self, device: DeviceId, effects: &mut Vec<Effect>) {
-        for Fork { ours, theirs } in self.forks.known.values().map(|fork| &**fork) {
+        for Fork { ours, theirs } in self.forks.proofs() {
             for run in [ours, theirs] {
                 effects.push(Effect::Send(device, Message::Run { run: run.clone() }));
             }
@@ -367,17 +373,18 @@ impl Replica {
         for theirs in self.forks.checkpointed.clone() {
             let (log, Some(head)) = (theirs.log, theirs.head) else { continue };
             let is_own = self.keys.is_or_was(&log.author);
+            let tail = theirs.tail(self.forks.checkpointed.len());
             match self.event_id(access, &log, head.seq)? {
                 Some(id) if id == head.id => continue,
-                Some(id) if !is_own => {
-                    self.forks.drop_from(id);
+                other if !is_own => {
+                    self.keep_contradicted(access, &theirs, tail.as_ref())?;
+                    self.forks.dropped.extend(other);
                     continue;
                 }
-                None if !is_own => continue,
                 _ => {}
             }
-            let tail = theirs.tail(self.forks.checkpointed.len());
             let first = self.fork_point(access, &theirs, tail.as_ref())? + 1;
+            self.keep_unverified(access, (&log, first - 1), tail.as_ref())?;
             if let Some(id) = self.event_id(access, &log, first)?
                 && !self.forks.is_dropped(&id)
             {

@@ -146,6 +146,12 @@ impl Replica {
         self.disputed.len() < DISPUTED_MAX && self.disputed.insert(what)
     }
 
+    /// The generation that the newest reform started, or 0. It ended the forks of earlier ones.
+    #[must_use]
+    pub fn reformed_generation(&self) -> u64 {
+        self.reforms.bases.keys().max().copied().unwrap_or(0)
+    }
+
     /// Whether two orders were proven here, and no reform has said since which one goes on.
     pub(crate) fn has_two_orders(&self) -> bool {
         self.forked_generation.is_some_and(|forked| self.reforms.bases.keys().all(|g| *g <= forked))

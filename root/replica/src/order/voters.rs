@@ -4,8 +4,10 @@
 //! Which devices suit voting is said by `rhizome_cluster::plan_voters`, running the group is left
 //! to the driver.
 
+use crate::control::genesis::FOLD_VERSION;
 use crate::input::{Effect, OrderCommand};
 use crate::order::intermittent::intermittent;
+use crate::peers::support::Feature;
 use crate::replica::{Replica, Role};
 use rhizome_block::{Cid, Gather};
 use rhizome_cluster::{Candidate, VoterPolicy, VoterSet, plan_stable_voters};
@@ -167,6 +169,10 @@ impl Replica {
         full.extend(unheard.iter().filter(|host| !state.voters().contains(host)));
         if state.is_space() {
             return self.plan_space_voter(present, &full);
+        }
+        if state.fold() >= FOLD_VERSION {
+            let outdated = self.lacking(Feature::Fold2).into_iter();
+            full.extend(outdated.filter(|device| !state.voters().contains(device)));
         }
         let candidate = |(device, one): (DeviceId, &Device)| Candidate {
             device,

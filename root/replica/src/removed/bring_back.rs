@@ -185,23 +185,32 @@ impl Replica {
         rewrite: &Rewrite<'_>,
         goes_on: Option<LogId>,
     ) -> Result<Result<Vec<Payload>, CommandError>, ReplicaError> {
-        let counting = rewrite.counting;
+        let branch = self.lost_branch(access, &rewrite.from)?;
+        let (from, counting) =
+            branch.as_ref().map_or((rewrite.from, rewrite.counting), |lost| (lost.log, lost.after));
         let now = self.next_clock(tick.now_ms);
         let state = goes_on.and_then(|log| self.logs.get(&log));
         let mut knows = state.map(|state| Knowledge::clone(&state.knows)).unwrap_or_default();
         let first = rewrite.events.first().map_or(0, |(seq, _)| *seq);
-        let mut heads = self.knew(access, &rewrite.from, first)?;
-        heads.insert(rewrite.from, counting);
+        let mut heads =
+            self.knew(access, &from, if branch.is_some() { counting } else { first })?;
+        heads.insert(from, counting);
         heads.extend(rewrite.after);
         let (mut at, mut payloads) = (first.max(counting + 1) - 1, Vec::new());
         for (seq, body) in rewrite.events {
-            let original = match *seq > at && payloads.len() < REWRITE_EVENTS_MAX {
-                true => self.payload(access, &rewrite.from, *seq)?,
+            let original = match *seq > at && rewrite.events.len() <= REWRITE_EVENTS_MAX {
+                true if let Some(branch) = &branch => branch.payload(*seq).cloned(),
+                true => self.payload(access, &from, *seq)?,
                 false => None,
             };
             let Some(original) = original else { return Ok(Err(CommandError::NotQuarantined)) };
-            for between in at + 1..=*seq {
-                learn(&mut heads, &self.deps(access, &rewrite.from, between)?);
+            if let Some(branch) = &branch {
+                let earlier = branch.writes.iter().take_while(|write| write.seq <= *seq);
+                earlier.for_each(|write| learn(&mut heads, &write.payload.deps));
+            } else {
+                for between in at + 1..=*seq {
+                    learn(&mut heads, &self.deps(access, &rewrite.from, between)?);
+                }
             }
             at = *seq;
             let is_first = goes_on.is_none() && payloads.is_empty();
@@ -217,10 +226,11 @@ impl Replica {
                 schema: original.schema,
                 body: body.clone(),
             };
-            if let Err(error) = fits(&payload) {
+            let parts = self.split(payload);
+            if let Err(error) = parts.iter().try_for_each(fits) {
                 return Ok(Err(CommandError::Event { source: Arc::new(error) }));
             }
-            payloads.push(payload);
+            payloads.extend(parts);
         }
         Ok(if payloads.is_empty() { Err(CommandError::NotQuarantined) } else { Ok(payloads) })
     }

@@ -23,7 +23,7 @@ pub(super) fn checkpoint(world: &mut World) -> (Base, Certificate, Message) {
 }
 
 /// Has a node begin there.
-fn begin_at_checkpoint(world: &mut World, at: usize) {
+pub(super) fn begin_at_checkpoint(world: &mut World, at: usize) {
     let (base, certificate, begin) = checkpoint(world);
     let laptop = world.nodes[0].replica.device();
     world.step(at, Input::PeerUp(laptop));

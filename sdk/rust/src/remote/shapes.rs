@@ -109,7 +109,7 @@ pub(super) fn aggregate(number: &Aggregate) -> ApiAggregate {
 pub(super) fn writes(ops: Vec<Mutation>) -> Result<Vec<Write>, Error> {
     let batch = Batch::new(ops);
     // Whether attachments may stay is the pod's to say.
-    batch.to_body()?;
+    batch.to_large_body()?;
     Ok(batch.ops.into_iter().map(write).collect())
 }
 

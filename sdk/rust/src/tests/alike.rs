@@ -235,3 +235,36 @@ async fn a_reference_of_another_app_means_no_document_here() {
     assert_eq!(refused.map(|one| one.map(|error| error.code())), [Some(Code::InvalidArgument); 3]);
     rhizome.close().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_changes_feed_resumes_in_commit_order_and_includes_deletions() {
+    here_and_there(async |rhizome| {
+        let todos = rhizome.connect(app()).unwrap().collection::<Todo>("todos").unwrap();
+        for id in ["c.1", "b", "a"] {
+            todos.doc(id).unwrap().set(&todo(id, 1)).await.unwrap();
+        }
+        let first = todos.changes(None, 1).await.unwrap();
+        assert_eq!((first.changes[0].path.as_str(), first.more), ("todos/c.1", true));
+        todos.doc("b").unwrap().delete().await.unwrap();
+        let rest = todos.changes(Some(&first.cursor), 9).await.unwrap();
+        let found = rest.changes.iter().map(|one| (one.path.as_str(), one.doc.is_some()));
+        assert_eq!(Vec::from_iter(found), [("todos/a", true), ("todos/b", false)]);
+        assert!(!rest.more && !rest.reset);
+        assert_eq!(todos.changes(Some("7"), 1).await.unwrap_err().code(), Code::InvalidArgument);
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_batch_may_have_ten_megabytes_and_no_more() {
+    here_and_there(async |rhizome| {
+        let db = rhizome.connect(app()).unwrap();
+        let todos = db.collection::<Todo>("todos").unwrap();
+        let large = todo(&"x".repeat(1_048_000), 1);
+        let batch = |count| (0..count).fold(db.batch(), |all, _| all.set(&todos.new_doc(), &large));
+        assert_eq!(batch(11).commit().await.map(drop).unwrap_err().code(), Code::ResourceExhausted);
+        batch(10).commit().await.unwrap();
+        assert_eq!(todos.query().count().await.unwrap(), 10);
+    })
+    .await;
+}

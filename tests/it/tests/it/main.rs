@@ -47,6 +47,7 @@ mod recover;
 mod recover_again;
 mod reform;
 mod repair;
+mod rollback;
 mod routers;
 mod salvage;
 mod sealed;

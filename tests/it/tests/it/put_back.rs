@@ -102,6 +102,7 @@ async fn a_folder_that_was_put_back_loses_nothing() {
     };
     let alarms = until("the laptop has the proof", PATIENCE, told).await;
     assert_eq!((alarms.len(), alarms[0].devices.as_slice()), (1, &["phone".to_owned()][..]));
+    assert_eq!(laptop.status().await.quarantine.waiting, 0, "the phone reissued its writes");
 }
 
 /// The laptop orders, so it contradicts what it confirmed itself.

@@ -67,6 +67,7 @@ const OTHERS: &[(&str, &str)] = &[
     ("backup.md", "trunk/enroll/fixtures/backups-v1.json"),
     ("car.md", "root/block/fixtures/car-v1.car"),
     ("conversations.md", "trunk/host/fixtures/invitations-v1.json"),
+    ("batch.md", "trunk/doc/fixtures/batch-fold-v2.bin"),
     ("document.md", "trunk/doc/fixtures/document-v2.bin"),
     ("envelope.md", "root/seal/fixtures/envelope-v1.bin"),
     ("event.md", "root/log/fixtures/event-body-v1.bin"),

@@ -21,6 +21,10 @@ pub fn check(world: &World) {
     let Some(reader) = reader else { return };
     let device = &world.devices[reader];
     let Some(reading) = device.replica() else { return };
+    // This model has the first merge rules; `trunk/doc/src/rules/tests.rs` covers the second.
+    if world.upgrades_fold {
+        return;
+    }
     // Where a checkpoint stands for the history, somebody else may still hold all of it.
     let begins = |replica: &Replica, access: &Access<'_, '_>| replica.standing(access);
     let is_whole = |at: &usize| {

@@ -116,7 +116,7 @@ fn facts(status: &StatusAnswer, look: &Look) -> String {
     if aside.waiting > 0 {
         let changes = counted(aside.waiting, "change", "changes");
         let of = aside.devices.join(", ");
-        fact("Quarantine", &format!("{changes} from {of} (removed): rhizome quarantine list"));
+        fact("Quarantine", &format!("{changes} from {of}: rhizome quarantine list"));
     }
     new_devices(status, &mut fact);
     let stored = &status.storage;

@@ -218,6 +218,7 @@ impl Work<'_, '_> {
         for Typed { event, .. } in run {
             self.overlay.remove(self.keys.event(keys::PENDING, &event.log, event.seq));
             self.dequeue(path, event.stamp());
+            self.drop_parts(event)?;
         }
         let committed = self.placed(path, committed, run);
         self.store_settled(path, before, committed, run.len() as u64)?;

@@ -1,9 +1,10 @@
 //! Edits of one text or list that follow each other, merged at once: a hundred cost what one costs.
 
-use super::merged::{Merging, begin, value_at};
+use super::merged::{begin, value_at};
 use super::{Fold, Leaf, MERGED_BYTES_MAX, MERGED_LEVELS_MAX, stamps_size};
 use crate::mutation::{Batch, FieldOp, Op};
 use crate::record::Record;
+use crate::rules::Rules;
 use crate::shared::{self, Header, inserted_by};
 use crate::stamp::Writer;
 use rhizome_schema::{DocPath, FieldPath, Fields, Value};
@@ -68,9 +69,10 @@ pub(crate) fn apply_edits(record: &mut Record, edits: &[(LoneEdit<'_>, Writer<'_
         return false;
     }
     for (_, writer) in edits {
-        let (at, lost, merging) = (Vec::new(), Vec::new(), Merging::default());
-        let mut fold = Fold { writer: *writer, at, lost, merging, deep: None };
-        fold.fields(record, std::iter::once((field.names(), Leaf::Touch)));
+        if writer.rules > Rules::V1 {
+            record.stamps.set_back(writer);
+        }
+        Fold::new(*writer).fields(record, std::iter::once((field.names(), Leaf::Touch)));
         record.updated_ms = writer.hlc.ms();
     }
     true

@@ -17,6 +17,10 @@ pub(super) fn since(
 ) -> Result<References, ReplicaError> {
     let mut found = in_events(replica, access, &replica.heads_at(access, i)?)?;
     found.add_documents(access.index)?;
+    for branch in replica.lost_branches(access)? {
+        let payloads = branch.writes.iter().filter_map(|write| branch.whole_payload(write.seq));
+        payloads.for_each(|payload| found.add_event(&payload.body));
+    }
     // Later checkpoints contain nothing that is not in this one or in the events.
     let first = replica.checkpoints(access)?.into_iter().find(|(_, one)| one.seen.i >= i);
     if let Some((_, manifest)) = first {
@@ -34,7 +38,7 @@ pub(super) fn in_events(
     let mut found = References::default();
     for (log, held) in replica.held_heads() {
         for seq in heads.get(&log).map_or(1, |seq| seq + 1)..=held {
-            if let Some(payload) = replica.payload(access, &log, seq)? {
+            if let Some(payload) = replica.whole_payload(access, &log, seq)? {
                 found.add_event(&payload.body);
                 continue;
             }

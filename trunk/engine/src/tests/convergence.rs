@@ -24,7 +24,15 @@ fn keys(number: u8) -> DeviceKeys {
 }
 
 impl Device {
-    fn admit(&mut self, keys: &DeviceKeys) {
+    fn upgrade_fold(&mut self) {
+        let mut access = Access { index: &mut Overlay::new(&self.index), blocks: &self.shelf };
+        let tick = Tick { now_ms: 1, entropy: [3; 32] };
+        self.engine.replica.upgrade_fold(tick, &mut access, &mut Vec::new()).unwrap();
+        self.work_at_once(Vec::new()).unwrap();
+        assert!(self.engine.replica().uses_newest_fold());
+    }
+
+    pub(super) fn admit(&mut self, keys: &DeviceKeys) {
         let acceptance = Acceptance::of(keys, self.genesis.root(), DeviceKind::Browser);
         let (signature, name) = (acceptance.sign(&keys.signing), "tab".to_owned());
         let admit = Command::Admit { acceptance, signature, name };
@@ -111,6 +119,9 @@ impl Device {
 /// everything and does not order, and what was sent. A fourth is admitted and silent.
 fn history(dice: &mut Dice) -> (Device, Vec<Sent>) {
     let mut laptop = Device::new();
+    if dice.0 % 2 == 1 {
+        laptop.upgrade_fold();
+    }
     (1..=3).for_each(|number| laptop.admit(&keys(number)));
     let mut sent = Vec::from_iter(laptop.order_after(0));
     let [one, other] = [1, 2].map(|number| laptop.newcomer(keys(number)));

@@ -153,7 +153,7 @@ pub async fn bring_along(node: &Node, identity: &Arc<Identity>) {
 }
 
 async fn accept_own(identity: &Arc<Identity>, earlier: DeviceId) -> Result<(), ApiError> {
-    let entries = kept::entries(identity).await?.into_iter();
+    let entries = kept::entries(identity).await?.into_iter().filter(|one| !one.is_lost_branch);
     let (own, others): (Vec<_>, Vec<_>) = entries.partition(|one| one.range.log.author == earlier);
     retire(identity, earlier).await?;
     // What was removed is for a person to decide about, and may need the earlier keys until then.

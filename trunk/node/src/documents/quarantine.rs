@@ -11,6 +11,7 @@
 //!
 //! Drawn in `docs/format/quarantine.md`.
 
+mod lost_branch;
 pub mod review;
 
 use crate::api_error;
@@ -50,41 +51,57 @@ pub struct Entry {
     pub accepted: BTreeMap<u64, Written>,
     /// Everything up to here is hidden.
     pub hidden_to: u64,
+    /// The events in `range` that are changes, ascending. A large batch counts once.
+    pub changes: Vec<u64>,
+    /// Whether they are from the losing branch of a forked log.
+    pub is_lost_branch: bool,
 }
 
 impl Entry {
     /// The places of those that wait for a decision.
     #[must_use]
     pub fn waiting(&self) -> Vec<u64> {
-        let from = self.range.after.max(self.hidden_to) + 1;
-        (from..=self.range.to).filter(|seq| !self.accepted.contains_key(seq)).collect()
+        let waits = |seq: &u64| *seq > self.hidden_to && !self.accepted.contains_key(seq);
+        self.changes.iter().copied().filter(waits).collect()
     }
 
     /// How many were brought back, and how many are hidden.
     #[must_use]
     pub fn decided(&self) -> (u64, u64) {
-        let accepted = self.accepted.range(self.range.after + 1..).count() as u64;
-        let all = self.range.to - self.range.after;
+        let accepted =
+            self.changes.iter().filter(|seq| self.accepted.contains_key(seq)).count() as u64;
+        let all = self.changes.len() as u64;
         (accepted, all - accepted - self.waiting().len() as u64)
     }
 }
 
 /// Everything that is set aside here.
 pub async fn entries(identity: &Identity) -> Result<Vec<Entry>, ApiError> {
-    let look = identity.handle.look(|replica, _| {
-        let how = |range: &QuarantinedRange| facts::removed(replica.control(), &range.log.author);
-        replica.quarantined().into_iter().map(|range| (how(&range), range)).collect::<Vec<_>>()
-    });
-    let found = look.await?;
-    block_in_place(|| {
-        let entry = |(removed, range): (Option<Removed>, QuarantinedRange)| {
-            let id = id_of(&range.log);
-            let accepted = accepted(identity, &id, range.app.as_deref())?;
-            let hidden_to = hidden_to(identity, &id)?;
-            Ok(Entry { id, range, removed, accepted, hidden_to })
+    let look = identity.handle.look(|replica, access| {
+        let describe = |range: QuarantinedRange| {
+            let parts = replica.leading_parts(access, &range);
+            let changes = (range.after + 1..=range.to).filter(|seq| !parts.contains(seq)).collect();
+            (facts::removed(replica.control(), &range.log.author), changes, range)
         };
-        found.into_iter().map(entry).collect()
+        let ranges: Vec<_> = replica.quarantined().into_iter().map(describe).collect();
+        (ranges, replica.lost_branches(access))
+    });
+    let (ranges, branches) = look.await?;
+    let branches = branches.map_err(|error| ApiError::from_error(Problem::DISK, &error))?;
+    block_in_place(|| {
+        let removed =
+            |(removed, changes, range)| Ok(Entry { removed, changes, ..entry(identity, range)? });
+        let lost = branches.iter().filter_map(|one| lost_branch::entry(identity, one).transpose());
+        ranges.into_iter().map(removed).chain(lost).collect()
     })
+}
+
+/// An entry with the decisions about `range`, and no changes yet.
+fn entry(identity: &Identity, range: QuarantinedRange) -> Result<Entry, ApiError> {
+    let id = id_of(&range.log);
+    let accepted = accepted(identity, &id, range.app.as_deref())?;
+    let (hidden_to, changes) = (hidden_to(identity, &id)?, Vec::new());
+    Ok(Entry { id, range, removed: None, accepted, hidden_to, changes, is_lost_branch: false })
 }
 
 fn hidden_to(identity: &Identity, id: &str) -> Result<u64, ApiError> {
@@ -124,7 +141,11 @@ pub async fn open(
     places: Vec<u64>,
 ) -> Result<Vec<(u64, Option<Payload>)>, ApiError> {
     let look = move |replica: &Replica, access: &Access<'_, '_>| {
-        let one = |seq: u64| Ok((seq, replica.payload(access, &log, seq)?));
+        let branch = replica.lost_branch(access, &log)?;
+        let one = |seq: u64| match &branch {
+            Some(branch) => Ok((seq, branch.whole_payload(seq))),
+            None => Ok((seq, replica.whole_payload(access, &log, seq)?)),
+        };
         places.into_iter().map(one).collect::<Result<Vec<_>, rhizome_replica::ReplicaError>>()
     };
     let read = identity.handle.look(look).await?;

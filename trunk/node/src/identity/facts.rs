@@ -118,6 +118,8 @@ pub struct Facts {
     leading: Option<DeviceId>,
     /// A device that is connected and holds another order; looked for on demand.
     pub of_another_order: Option<DeviceId>,
+    /// The generation that the newest reform started, or 0.
+    pub reformed_generation: u64,
     /// When the oldest change was made that has no place; looked for on demand.
     pub unplaced_since_ms: Option<u64>,
     /// How many attachments nobody else acknowledged holding; counted on demand.
@@ -282,6 +284,7 @@ impl Facts {
             fences: replica.fences(),
             leading: None,
             of_another_order: None,
+            reformed_generation: replica.reformed_generation(),
             unplaced_since_ms: None,
             attachments_only_here: 0,
             attachments_lacking: BTreeMap::new(),

@@ -80,6 +80,30 @@ async fn a_value_that_lost_against_a_deletion_brings_the_whole_document_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_deleted_note_stays_deleted_until_the_later_offline_update_is_accepted() {
+    let (mut desk, mut tablet) = linked_late().await;
+    let path = "notes/1".to_owned();
+    desk.set(&path, json!({ "title": "Soup" })).await;
+    has(&tablet, &path).await;
+    tablet.stop().await;
+    desk.ask("data.delete", &json!({ "path": path }).to_string()).await.unwrap();
+    desk.stop().await;
+    tablet.start().await;
+    let update = json!({ "path": path, "fields": { "pinned": true } }).to_string();
+    tablet.ask("data.update", &update).await.unwrap();
+    desk.start().await;
+    let request = ListRequest { path: Some(path.clone()), ..ListRequest::default() };
+    let lost = until("the update is a conflict", || async {
+        desk.call::<ConflictList>(&request).await.ok()?.documents.pop()?.lost.pop()
+    })
+    .await;
+    assert_eq!((fields(&desk, &path).await, lost.field.as_deref()), (None, Some("pinned")));
+    let take = ResolveRequest { path: path.clone(), take: Some(lost.id), ..Default::default() };
+    desk.call::<ConflictResolve>(&take).await.unwrap();
+    assert_eq!(fields(&desk, &path).await.unwrap(), json!({ "title": "Soup", "pinned": true }));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn all_that_was_typed_comes_back_with_its_first_letter() {
     let (mut desk, mut tablet) = linked_late().await;
     let path = "notes/typed".to_owned();

@@ -125,7 +125,7 @@ async fn what_the_documents_do_not_allow_is_refused_and_changes_nothing() {
         fields: large.clone(),
         merge: Merge::default(),
     };
-    let ops = vec![write("notes/a"), write("notes/b")];
+    let ops = vec![write("notes/a"); 14];
     let request = BatchRequest { ops, ..BatchRequest::default() };
     assert_eq!(pod.call::<DataBatch>(&request).await.unwrap_err().id, "RZ-0112");
     let half = BatchRequest {

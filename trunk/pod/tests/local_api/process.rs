@@ -58,7 +58,7 @@ async fn the_socket_is_its_owners_and_answers_what_it_does_not_know() {
     let wrong = json("/v1/data.get").body(full("{\"path\":1}")).unwrap();
     status(raw(&pod, wrong).await, (400, "RZ-0002"));
     // Whoever sends too much hears of it, however much is still under way.
-    for size in [9, 30] {
+    for size in [25, 30] {
         let long = full(&" ".repeat(size << 20));
         let of_no_type = post("/v1/pod.ping").body(long.clone()).unwrap();
         status(raw(&pod, json("/v1/pod.ping").body(long).unwrap()).await, (413, "RZ-0112"));

@@ -53,6 +53,31 @@ pub fn confirmed_two_orders(identity: &Identity, generation: u64, device: &Devic
     kept.any(|one| one.generation() == Some(generation) && one.liars().contains(device))
 }
 
+/// A proven fork of the order that only cloud peers signed, as after a host is rolled back.
+pub struct HostFork {
+    /// The id of its alarm.
+    pub alarm: String,
+    /// The names of the hosts.
+    pub hosts: String,
+    /// Whether a reform has ended it.
+    pub is_reformed: bool,
+}
+
+/// The forks by hosts that are still members.
+pub fn host_forks(identity: &Identity, facts: &Facts) -> Vec<HostFork> {
+    let host = |id: &DeviceId| {
+        let member = facts.members.get(id).filter(|one| one.live)?;
+        (member.kind == rhizome_api::DeviceKind::CloudPeer).then(|| member.name.clone())
+    };
+    let fork = |(_, evidence): (_, Evidence)| {
+        let is_reformed = evidence.generation()? < facts.reformed_generation;
+        let hosts: Vec<String> = evidence.liars().iter().map(host).collect::<Option<_>>()?;
+        let (alarm, hosts) = (id(&evidence), hosts.join(" and "));
+        (!hosts.is_empty()).then_some(HostFork { alarm, hosts, is_reformed })
+    };
+    identity.home.evidence().into_iter().filter_map(fork).collect()
+}
+
 /// Whether an alarm is about two orders of a generation.
 pub fn is_of_generation(identity: &Identity, alarm: &Alarm, generation: u64) -> bool {
     let mut kept = identity.home.evidence().into_iter().map(|(_, evidence)| evidence);

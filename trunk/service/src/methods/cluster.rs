@@ -1,5 +1,6 @@
 //! Who orders: a reform, when the devices that ordered are lost for good.
 
+use super::alarm::host_forks;
 use super::status::wants_catching_up;
 use rhizome_api::cluster::{ReformAnswer, ReformRequest};
 use rhizome_api::{ApiError, Problem, word};
@@ -29,14 +30,15 @@ pub async fn reform(caller: &Caller, request: ReformRequest) -> Result<ReformAns
     if request.dry_run {
         return Ok(answer);
     }
-    if !facts.lacks_quorum() && !request.anyway {
+    // After a fork, reachable voters confirm nothing, and a longer order is the other branch.
+    let is_forked = host_forks(&identity, &facts).iter().any(|fork| !fork.is_reformed);
+    let anyway = request.anyway || is_forked;
+    if !facts.lacks_quorum() && !anyway {
         let message = "no reform is needed: a quorum of voters is reachable";
         let hint = "rhizome status. If changes still are not confirmed, add --anyway";
         return Err(ApiError::new(Problem::PRECONDITION, message).hint(hint));
     }
-    if let Some(ahead) =
-        facts.ahead().filter(|one| !request.anyway && !plan.revoked.contains(&one.id))
-    {
+    if let Some(ahead) = facts.ahead().filter(|one| !anyway && !plan.revoked.contains(&one.id)) {
         let message = format!(
             "cannot reform: {} has confirmed changes that this device is missing",
             ahead.name

@@ -6,7 +6,7 @@ use rhizome_api::log::VerifyAnswer;
 use rhizome_api::status::{DoctorAnswer, DoctorRequest, Finding, FindingLevel};
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::IdentityHome;
-use rhizome_home::{clock, disk_space, platform};
+use rhizome_home::{disk_space, platform};
 use rhizome_node::Caller;
 use rhizome_node::Node;
 use rhizome_node::api_error;
@@ -16,8 +16,6 @@ use rhizome_node::identity::rebuild::rebuild_current;
 use rhizome_store::STORE_VERSION;
 use std::time::Instant;
 use tokio::task::block_in_place;
-
-const HOUR_MS: u64 = 60 * 60 * 1000;
 
 /// Held while `doctor` runs.
 #[derive(Default)]
@@ -48,7 +46,7 @@ pub async fn doctor(caller: &Caller, request: DoctorRequest) -> Result<DoctorAns
         findings.extend(writing(identity));
         findings.extend(warnings::recovery(node, identity, &facts).await);
         findings.extend(warnings::conflicts(identity, &facts).await.1);
-        findings.extend(clocks(facts.status.latest_ms, clock::now_ms()));
+        findings.extend(super::status::clocks::warnings(identity, &facts).await);
     }
     findings.extend(permissions(node, identity.as_ref().map(|identity| &identity.home)));
     findings.push(disk(node));
@@ -113,18 +111,6 @@ fn indexes(identity: &Identity, facts: &Facts) -> Result<Finding, ApiError> {
     })
 }
 
-/// Stamps never go back, so a clock that was far ahead once decides until its time has come.
-fn clocks(latest_ms: u64, now_ms: u64) -> Option<Finding> {
-    let hours = latest_ms.saturating_sub(now_ms) / HOUR_MS;
-    let ahead = if hours < 48 { counted(hours, "hour") } else { counted(hours / 24, "day") };
-    let detail = format!(
-        "a change is timestamped {ahead} ahead of this clock; until then, the later of two \
-         concurrent edits may lose"
-    );
-    let action = "check the clocks of your devices, and review rhizome conflict list";
-    (hours > 0).then(|| bad(FindingLevel::Warning, "clocks", detail, action))
-}
-
 /// Files with keys are for their owner alone.
 fn permissions(node: &Node, home: Option<&IdentityHome>) -> Vec<Finding> {
     const WHAT: &str = "key files";
@@ -173,18 +159,5 @@ fn disk(node: &Node) -> Finding {
         ),
         Ok(free) => ok(WHAT, format!("{} MiB free", free >> 20)),
         Err(error) => bad(FindingLevel::Warning, WHAT, error.to_string(), "check the disk"),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_stamp_far_ahead_is_told_and_the_usual_difference_of_clocks_is_not() {
-        let told = |hours: u64| clocks(hours * HOUR_MS + 999, HOUR_MS).map(|one| one.detail);
-        assert_eq!((told(0), told(1)), (None, None));
-        assert!(told(4).unwrap().contains(" 3 hours ahead"));
-        assert!(told(241).unwrap().contains(" 10 days ahead"));
     }
 }

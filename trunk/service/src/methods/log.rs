@@ -231,6 +231,9 @@ fn event_entry(
 
 /// What an event does, in a few words.
 fn summary(event: &Opened) -> String {
+    if event.is_part {
+        return "part of a large batch".to_owned();
+    }
     if event.is_padding {
         return "padding of a forked log".to_owned();
     }
@@ -282,7 +285,7 @@ fn control_summary(facts: &Facts, body: &ControlBody) -> String {
             let names: Vec<String> = change.voters.iter().map(|id| facts.name(id)).collect();
             format!("voters changed to {}", names.join(", "))
         }
-        ControlBody::SetPolicy(_) => "policy changed".to_owned(),
+        ControlBody::SetPolicy(_) => "merge rules upgraded".to_owned(),
         ControlBody::Space(_) => "members, invites or keys of the space changed".to_owned(),
         ControlBody::Adopt(_) => "an identity was merged in".to_owned(),
         ControlBody::Dormant(_) => "a device was marked as away or back".to_owned(),

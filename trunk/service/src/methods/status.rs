@@ -4,6 +4,7 @@
 //! stayed away. `waiting` says who waits for whom, `newcomers` who was let in lately, and `unused`
 //! looks after the identities that are not in use.
 
+pub(super) mod clocks;
 mod newcomers;
 mod unused;
 mod waiting;
@@ -109,6 +110,7 @@ async fn status_of(
     answer.backup = rhizome_enroll::backup::schedule::of(caller.node(), &identity).unwrap_or(None);
     (answer.conflicts, answer.warnings) = warnings::conflicts(&identity, &facts).await;
     answer.warnings.extend(warnings::recovery(caller.node(), &identity, &facts).await);
+    answer.warnings.extend(clocks::warnings(&identity, &facts).await);
     answer.state = state(&identity, &facts, &answer);
     Ok(answer)
 }
@@ -517,7 +519,17 @@ fn trouble(identity: &Identity, facts: &Facts, free_bytes: Option<u64>) -> Optio
     let since = clock::now_ms().saturating_sub(LIE_TOLD_MS);
     // Two orders do not become one by waiting.
     let lasts = |one: &Alarm| alarm::is_of_generation(identity, one, facts.status.generation);
-    let is_told = |one: &Alarm| !one.removed && (one.at_ms > since || lasts(one));
+    let forks = alarm::host_forks(identity, facts);
+    if let Some(fork) = forks.iter().find(|fork| !fork.is_reformed) {
+        let reason = format!(
+            "{} confirmed two conflicting histories: it was rolled back to an earlier copy, or is \
+             compromised (see rhizome alarm list); a reform merges them",
+            fork.hosts
+        );
+        return Some(attention(reason, "rhizome cluster reform"));
+    }
+    let is_over = |one: &Alarm| one.removed || forks.iter().any(|fork| fork.alarm == one.id);
+    let is_told = |one: &Alarm| !is_over(one) && (one.at_ms > since || lasts(one));
     if let Some(lie) = alarm::alarms(identity, facts).into_iter().find(is_told) {
         let who = lie.devices.join(" and ");
         let what = match lie.lie {

@@ -112,9 +112,6 @@ fn status_says_that_something_waits_for_a_decision() {
     let quarantine = Quarantine { waiting: 3, devices: vec!["old phone".into()] };
     let text = status::status(&rhizome_api::status::StatusAnswer { quarantine, ..pod() }, &LOOK);
     let line = text.lines().find(|line| line.starts_with("Quarantine")).unwrap();
-    check(
-        line,
-        &expect!["Quarantine    3 changes from old phone (removed): rhizome quarantine list"],
-    );
+    check(line, &expect!["Quarantine    3 changes from old phone: rhizome quarantine list"]);
     assert!(!status::status(&pod(), &LOOK).contains("Quarantine"));
 }

@@ -13,7 +13,7 @@ use rhizome_api::quarantine::{
 use rhizome_api::status::Quarantine;
 use rhizome_api::{ApiError, Problem};
 use rhizome_doc::{Batch, Summary};
-use rhizome_log::Payload;
+use rhizome_log::{PART_BYTES_MAX, Payload};
 use rhizome_replica::{BringBack, Ticket};
 use rhizome_request::DEFAULT_APP;
 use rhizome_request::quarantine::brought_back;
@@ -31,9 +31,6 @@ const SHOWN_DEFAULT: u64 = 50;
 /// What waits for a decision, for `status`.
 pub async fn summary(identity: &Identity, facts: &Facts) -> Result<Quarantine, ApiError> {
     let mut summary = Quarantine::default();
-    if facts.status.logs.iter().all(|log| log.quarantined == 0) {
-        return Ok(summary);
-    }
     let mut devices = BTreeSet::new();
     for entry in kept::entries(identity).await? {
         let waiting = entry.waiting().len() as u64;
@@ -159,6 +156,7 @@ async fn told(identity: &Identity, facts: &Facts, entry: &Entry) -> Result<Told,
     let author = entry.range.log.author;
     let device = facts.name(&author);
     let why = match &entry.removed {
+        _ if entry.is_lost_branch => format!("{device} was rolled back to an earlier copy"),
         Some(removed) => format!("{device} was removed {}", removed.told(facts)),
         None => format!("{device} was not enrolled by an admin"),
     };
@@ -269,7 +267,24 @@ async fn bring(
             Err(why) => drop(bringing.left.insert(seq, why)),
         }
     }
-    let (Some(app), false) = (&entry.range.app, batches.is_empty()) else { return Ok(()) };
+    // A batch that is split into several events goes alone, so that its outcome can be found.
+    let is_small = |(_, (_, body)): &Prepared| body.len() < PART_BYTES_MAX;
+    for group in batches.chunk_by(|one, next| is_small(one) && is_small(next)) {
+        write_again(identity, entry, group, bringing).await?;
+    }
+    Ok(())
+}
+
+/// The sequence number of a change, and the batch that restores it with its body.
+type Prepared = (u64, (Batch, Vec<u8>));
+
+async fn write_again(
+    identity: &Identity,
+    entry: &Entry,
+    batches: &[Prepared],
+    bringing: &mut Bringing,
+) -> Result<(), ApiError> {
+    let Some(app) = &entry.range.app else { return Ok(()) };
     let events = batches.iter().map(|(seq, (_, body))| (*seq, body.clone())).collect();
     let (ticket, after, from) = (Ticket(0), bringing.after, entry.range.log);
     let wanted = BringBack { ticket, app: app.clone(), from, events, after };
@@ -280,7 +295,7 @@ async fn bring(
     for (place, (seq, (batch, _))) in (first..).zip(batches) {
         let outcome = documents.outcome(index, &done.log, place);
         match outcome.map_err(|error| api_error::documents(&error))? {
-            Some(outcome) => drop(bringing.left.insert(seq, outcome.reason)),
+            Some(outcome) => drop(bringing.left.insert(*seq, outcome.reason)),
             None => {
                 let content =
                     batch.ops.iter().filter(|op| !rhizome_request::quarantine::is_note(op));
