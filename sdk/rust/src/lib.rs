@@ -80,6 +80,7 @@ pub use reference::{Document, DocumentRef};
 pub use rhizome::Rhizome;
 pub use rhizome_api::Durability;
 pub use rhizome_api::conflict::Lost;
+pub use rhizome_api::contact::{Friend, InboxItem};
 pub use rhizome_api::data::{Explain, HistoryEntry, Position};
 pub use rhizome_api::presence::Present;
 pub use rhizome_api::space::{Invite, Member, Role, SpaceInfo, SpaceState};

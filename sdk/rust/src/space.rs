@@ -1,5 +1,7 @@
 //! Spaces: documents shared with other people.
 
+mod contacts;
+
 use crate::{App, Database, Error, Presence, Rhizome};
 use rhizome_api::data::LsRequest;
 use rhizome_api::space::{

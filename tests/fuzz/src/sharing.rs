@@ -1,7 +1,8 @@
-//! Reads the bytes as an invite link, a space message, a keyring entry and a presence frame.
+//! Reads the bytes as each format of `trunk/space`.
 
 use rhizome_identity::{ControlState, Genesis};
 use rhizome_replica::Tick;
+use rhizome_space::contact::{Handle, Letter, Profile};
 use rhizome_space::keyring::Entry;
 use rhizome_space::{Intent, InviteLink, Petition, Presence, Request, Response, derive_keys};
 use std::sync::LazyLock;
@@ -35,5 +36,11 @@ pub fn run(bytes: &[u8]) -> u32 {
         drop((entry.space(), entry.member(), entry.keys(), entry.voters(), entry.save(None)));
         passed += 1;
     }
-    passed
+    if let Ok(handle) = String::from_utf8_lossy(bytes).parse::<Handle>() {
+        assert_eq!(handle.url().matches('/').count(), 5);
+        passed += 1;
+    }
+    let mut recipient = Profile::default();
+    recipient.add_key(&[2; 32]);
+    passed + u32::from(Letter::open(bytes, &recipient).is_some())
 }

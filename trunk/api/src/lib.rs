@@ -14,6 +14,7 @@ pub mod changes;
 pub mod cluster;
 pub mod conflict;
 pub mod console;
+pub mod contact;
 pub mod data;
 pub mod device;
 mod envelope;

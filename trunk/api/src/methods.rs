@@ -6,7 +6,7 @@ use crate::{
     admin, alarm, app, backup, cluster, conflict, console, data, device, file, identity, import,
     list, log, peer, pod, quarantine, recovery, snapshot, status, text,
 };
-use crate::{presence, space};
+use crate::{contact, presence, space};
 
 /// Declares marker types, binds their shapes, and collects them for [`visit_methods`].
 macro_rules! methods {
@@ -100,6 +100,20 @@ methods! {
     SpaceUninvite = "space.uninvite": space::UninviteRequest => space::SpaceInfo;
     /// Joins a space with an invite link.
     SpaceJoin = "space.join": space::JoinRequest => space::SpaceInfo;
+    /// Shows, claims or gives up the identity's handle.
+    SpaceHandle = "space.handle": contact::HandleRequest => contact::HandleAnswer;
+    /// Invites a person by handle.
+    SpaceSend = "space.send": contact::SendRequest => space::InviteAnswer;
+    /// Lists the invites sent to the identity's handle.
+    SpaceInbox = "space.inbox": Empty => contact::InboxAnswer;
+    /// Accepts an invite from the inbox.
+    SpaceAccept = "space.accept": contact::AcceptRequest => space::SpaceInfo;
+    /// Deletes an invite from the inbox.
+    SpaceDismiss = "space.dismiss": contact::DismissRequest => Empty;
+    /// Sends or accepts a friend request.
+    SpaceFriend = "space.friend": contact::FriendRequest => contact::Friend;
+    /// Lists friends and their spaces.
+    SpaceFriends = "space.friends": Empty => contact::FriendsAnswer;
     /// Changes a member's role.
     SpaceRole = "space.role": space::RoleRequest => space::SpaceInfo;
     /// Removes a member, revokes all invites and rotates the keys.

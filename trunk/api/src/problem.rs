@@ -104,6 +104,8 @@ problems! {
     INVITE_ENDED = "RZ-0501", PermissionDenied, NotPermitted,
         "The invite has expired, was used up or was revoked.";
     SPACE_NOT_READY = "RZ-0502", Unavailable, Error, "The space is not available on this device.";
+    CONTACT_KEY = "RZ-0503", FailedPrecondition, Conflict,
+        "The handle's contact key differs from the pinned one.";
 }
 
 impl Problem {

@@ -27,6 +27,7 @@ const SOURCES: [(&str, &str); 25] = [
     ("peer", include_str!("peer.rs")),
     ("space", include_str!("space.rs")),
     ("presence", include_str!("presence.rs")),
+    ("contact", include_str!("contact.rs")),
     ("alarm", include_str!("alarm.rs")),
     ("app", include_str!("app.rs")),
     ("conflict", include_str!("conflict.rs")),

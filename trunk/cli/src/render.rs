@@ -6,6 +6,7 @@ pub(crate) mod app;
 pub(crate) mod backup;
 pub(crate) mod cluster;
 pub(crate) mod conflict;
+pub(crate) mod contact;
 pub(crate) mod data;
 pub(crate) mod device;
 pub(crate) mod export;

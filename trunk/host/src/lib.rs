@@ -7,6 +7,7 @@
 pub mod admission;
 mod arrivals;
 pub mod collection;
+pub mod handles;
 mod idle;
 pub mod invitations;
 mod recovery;
@@ -22,6 +23,7 @@ use rhizome_node::{Features, HOST_NAME, Node, PodOptions, RECOVER_NAME};
 /// Registers the host's state, and the protocols that the options enable.
 pub fn register(features: &mut Features, options: &PodOptions) {
     features.add_state(Invitations::open(&options.dir));
+    features.add_state(handles::Handles::open(&options.dir));
     features.add_state(arrivals::Arrivals::default());
     // Existing tenants can recover even if the pod was started without `--host`.
     if options.host || rhizome_home::is_host(&options.dir) {

@@ -81,14 +81,18 @@ pub async fn release(
     Ok(())
 }
 
-async fn authorize(node: &Node, sponsor: &Identity, caller: DeviceId) -> Result<(), ApiError> {
+pub(crate) async fn authorize(
+    node: &Node,
+    sponsor: &Identity,
+    caller: DeviceId,
+) -> Result<(), ApiError> {
     let is_trusted = sponsor.handle.look(move |replica, _| {
         let state = replica.control().state();
         !state.is_space() && state.is_custodian(&caller)
     });
     match node.options().host && sponsor.hosted && is_trusted.await? {
         true => Ok(()),
-        false => Err(refused("only a tenant's own devices can have a space hosted")),
+        false => Err(refused("only a tenant's own devices can make this request")),
     }
 }
 

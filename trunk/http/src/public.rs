@@ -5,6 +5,7 @@
 
 mod certificate_files;
 mod forwarded;
+mod handles;
 mod phone_app;
 
 use crate::ports::DEVICE_PATH;
@@ -66,7 +67,9 @@ impl PublicSite {
                 (Some(chain), Some(key)) => Some(Arc::new(CertificateFiles::open(chain, key)?)),
             };
         Ok(Self {
-            routes: phone_app::routes().route(DEVICE_PATH, get(open_device_channel)),
+            routes: phone_app::routes()
+                .merge(handles::routes())
+                .route(DEVICE_PATH, get(open_device_channel)),
             certificates,
             proxies: TrustedProxies::parse(&settings.trusted_proxies)?,
         })

@@ -60,6 +60,8 @@ pub struct Quota {
     called: AtomicU64,
     /// The compaction generation of the store at the last recount.
     generation: AtomicU64,
+    /// The usage at the last recount, if the quota was full then.
+    full_at: AtomicU64,
     /// The checkpoint that may exceed the quota, because it lets the host delete history.
     overdraft: Mutex<Option<Cid>>,
 }
@@ -120,6 +122,7 @@ impl Quota {
             closed_for_blocks: AtomicBool::default(),
             called: AtomicU64::default(),
             generation: AtomicU64::default(),
+            full_at: AtomicU64::default(),
             overdraft: Mutex::default(),
         };
         quota.full.store(used > quota.ample(), Ordering::Relaxed);
@@ -143,7 +146,12 @@ impl Quota {
 
     /// Measures the store again if it was compacted. Returns whether the quota had been full.
     pub(crate) fn recount(&self, generation: u64) -> bool {
-        if self.generation.swap(generation, Ordering::Relaxed) == generation {
+        let is_compacted = self.generation.swap(generation, Ordering::Relaxed) != generation;
+        // Another store that shares the quota may have shrunk instead.
+        let before = self.full_at.load(Ordering::Relaxed);
+        let now = if self.is_full() { self.measure() } else { 0 };
+        self.full_at.store(now, Ordering::Relaxed);
+        if !is_compacted && (now == 0 || now >= before) {
             return false;
         }
         let used = self.measure();

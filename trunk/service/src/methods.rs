@@ -117,6 +117,13 @@ table! {
     plain SpaceInvite => rhizome_sharing::invite;
     plain SpaceUninvite => rhizome_sharing::uninvite;
     plain SpaceJoin => rhizome_sharing::join;
+    plain SpaceHandle => rhizome_sharing::contacts::handle;
+    plain SpaceSend => rhizome_sharing::contacts::send;
+    bare SpaceInbox => rhizome_sharing::contacts::inbox;
+    plain SpaceAccept => rhizome_sharing::contacts::accept;
+    plain SpaceDismiss => rhizome_sharing::contacts::dismiss;
+    plain SpaceFriend => rhizome_sharing::contacts::friend;
+    bare SpaceFriends => rhizome_sharing::contacts::friends;
     plain SpaceRole => rhizome_sharing::role;
     plain SpaceRemove => rhizome_sharing::remove;
     plain SpaceLeave => rhizome_sharing::leave;

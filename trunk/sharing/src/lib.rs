@@ -7,6 +7,7 @@
 
 mod access;
 mod client;
+pub mod contacts;
 mod folder;
 mod hosting;
 mod joining;

@@ -4,7 +4,7 @@ use crate::membership::soon;
 use rhizome_api::{ApiError, Problem};
 use rhizome_channel::{SPACE_PREFIX, SPACE_STREAM};
 use rhizome_home::clock;
-use rhizome_host::{admission, sponsoring};
+use rhizome_host::{admission, handles, sponsoring};
 use rhizome_identity::{DeviceId, SpaceRequest, SpaceRule};
 use rhizome_net::Incoming;
 use rhizome_node::peers::handshakes::unproven;
@@ -45,6 +45,7 @@ impl Responder {
         match request {
             Request::Fetch { from } => self.fetch(&target, from).await,
             Request::Submit { request, from } => self.submit(&target, request, from).await,
+            Request::Inbox(request) => handles::respond(node, &target, caller, request).await,
             Request::Sponsor { genesis } => {
                 let (device, signature) =
                     sponsoring::offer(node, &target, caller, &genesis).await?;

@@ -4,8 +4,10 @@
 //! its member's identity: the [`keyring`] stores the keys, [`plan`] decides what a device must do
 //! next, and a [`Petition`] asks the space's voter to do it. See `docs/format/sharing.md`.
 
+pub mod contact;
 mod describe;
 pub mod error;
+pub mod inbox;
 pub mod keyring;
 mod link;
 mod message;

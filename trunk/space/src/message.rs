@@ -42,6 +42,8 @@ pub enum Request {
         /// Height of the first record wanted.
         from: u64,
     },
+    /// Manages a tenant's handle and inbox. Needs the key of one of its trusted devices.
+    Inbox(crate::inbox::InboxRequest),
     /// Asks a host for its device key in a space. Needs the key of a tenant's trusted device.
     Sponsor {
         /// The genesis of the space.
@@ -73,6 +75,10 @@ pub enum Response {
         /// Whether more records follow.
         more: bool,
     },
+    /// The handle that was claimed.
+    Handle(String),
+    /// The contents of an inbox.
+    Items(Vec<crate::inbox::Item>),
     /// The host's device key for a space. Repeating the request returns the same key.
     Offer {
         /// The key.

@@ -1,6 +1,8 @@
 //! Formats, reconciliation and presence, against a space with one owner.
 #![expect(clippy::disallowed_methods, reason = "tests: read and first write fixtures")]
 
+mod contact;
+
 use crate::keyring::{Entry, Secrets};
 use crate::*;
 use rhizome_api::Problem;

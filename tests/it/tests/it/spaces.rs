@@ -1,5 +1,6 @@
 //! Shared spaces between several people's pods, driven through the command line.
 
+mod contacts;
 mod devices;
 mod isolation;
 mod members;

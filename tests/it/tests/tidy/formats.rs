@@ -39,6 +39,8 @@ const FORMATS: &[(&str, &str, &str)] = &[
     ("payload", "event.md", "root/log/fixtures/payload-v1.cbor"),
     ("presence", "sharing.md", "trunk/space/fixtures/presence-v1.cbor"),
     ("space-call", "sharing.md", "trunk/space/fixtures/space-call-v1.cbor"),
+    ("inbox", "sharing.md", "trunk/space/fixtures/inbox-v1.cbor"),
+    ("space-letter", "sharing.md", "trunk/space/fixtures/space-letter-v1.cbor"),
     ("space-link", "sharing.md", "trunk/space/fixtures/space-link-v1.txt"),
     ("prolly", "prolly.md", "root/block/fixtures/prolly-root-v1.cbor"),
     ("raft-base", "raft.md", "root/raft/fixtures/raft-base.1.cbor"),

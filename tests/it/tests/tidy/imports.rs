@@ -141,6 +141,7 @@ pub const TABLE: &[Row] = &[
             "root/net",
             "trunk/doc",
             "trunk/api",
+            "trunk/request",
             "trunk/space",
             "trunk/home",
             "trunk/node",

@@ -1,5 +1,7 @@
 //! `rhizome space`: documents shared with other people.
 
+mod contact;
+
 use crate::context::Context;
 use crate::format::read_span;
 use crate::look::clean_line;
@@ -21,6 +23,8 @@ pub(crate) const EXAMPLES: &str = "Examples:
   rhizome space join 'LINK' --as Ben
   rhizome data set notes/plan title=Rome --space Trip
 ";
+
+const UNCONFIRMED: &str = "the invite works only after this device has synced with the space";
 
 const TAKEOVER_QUESTION: &str =
     "Changes that only the lost cloud peer or device has will be lost. Continue?";
@@ -63,6 +67,8 @@ pub(crate) enum SpaceCommand {
         #[arg(long)]
         name: Option<String>,
     },
+    #[command(flatten)]
+    Contact(contact::ContactCommand),
     /// Change a member's role.
     Role {
         #[command(flatten)]
@@ -141,6 +147,12 @@ pub(crate) struct InviteArgs {
     /// Make the link open this web app, which joins the space in the browser.
     #[arg(long, value_name = "URL")]
     url: Option<String>,
+    /// Deliver the invite to the inbox of this handle, such as ben@example.org.
+    #[arg(long, value_name = "HANDLE", conflicts_with = "url")]
+    to: Option<String>,
+    /// Accept that the handle's key has changed.
+    #[arg(long, requires = "to")]
+    trust_new_key: bool,
 }
 
 /// A role on the command line.
@@ -168,6 +180,8 @@ impl SpaceCommand {
             Self::Create { .. } => api::SpaceCreate::NAME,
             Self::List => api::SpaceList::NAME,
             Self::Show(_) => api::SpaceShow::NAME,
+            Self::Contact(command) => command.method(),
+            Self::Invite(InviteArgs { to: Some(_), .. }) => api::SpaceSend::NAME,
             Self::Invite(_) => api::SpaceInvite::NAME,
             Self::Uninvite { .. } => api::SpaceUninvite::NAME,
             Self::Join { .. } => api::SpaceJoin::NAME,
@@ -207,6 +221,7 @@ pub(super) async fn perform(command: SpaceCommand, context: &Context) -> Result<
             let request = SpaceRequest { space };
             warn(context, &context.answer::<api::SpaceShow>(&request, render::space::show).await?);
         }
+        C::Contact(command) => contact::perform(command, context).await?,
         C::Invite(args) => invite(context, args).await?,
         C::Uninvite { target: Target { space }, invite } => {
             let request = UninviteRequest { space, invite };
@@ -272,10 +287,13 @@ async fn invite(context: &Context, args: InviteArgs) -> Result<(), ApiError> {
         expires_in_s: Some(args.expires.as_secs()),
         base_url: args.url,
     };
+    if let Some(to) = args.to {
+        return contact::send(context, request, to, args.trust_new_key).await;
+    }
     let answer = context.answer::<api::SpaceInvite>(&request, render::space::link).await?;
     context.say(&render::space::terms(&answer.invite));
     if !answer.confirmed {
-        context.warn("the link works only after this device has synced with the space");
+        context.warn(UNCONFIRMED);
     }
     context.next_steps(&[("rhizome space join 'LINK'", "on the other person's computer")]);
     Ok(())
