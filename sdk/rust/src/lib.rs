@@ -35,6 +35,8 @@
 //! # Ok(())
 //! # }
 //! ```
+//!
+//! IO shell: runs or calls a pod.
 
 mod app;
 mod batch;

@@ -173,10 +173,8 @@ fn open_over(
     // An index that is older than damage has lost the doubt that it raised, mended or not.
     let doubts = had_damage && has_mark || may_lack_end(&report, has_mark, meta.begun, whole);
     take_care(&mut engine, &*index, &home, &report, doubts)?;
-    let first = first_incarnation(&home, &meta, arrival, engine.replica());
-    engine.write_from(first);
+    let reopen = start_writing(&mut engine, (&home, &meta), arrival, hosted);
     note_begun(&home, &meta, &*index)?;
-    let reopen = reopening(home.clone(), hosted, first);
     let parts = Parts { identity, engine, index, renewal, journal, reopen };
     let (handle, notices) = actor::start(parts, tasks);
     handle.refuse_writes(meta.adopted_by.is_some());
@@ -239,6 +237,18 @@ pub(super) fn go_on_doubting(row: Option<Vec<u8>>, index: &dyn Index) -> Result<
     let mut batch = WriteBatch::default();
     batch.put([space::MISSING_TAIL], row);
     index.write(batch)
+}
+
+/// Chooses the first incarnation to write, which also applies after the engine is reopened.
+fn start_writing(
+    engine: &mut Engine,
+    (home, meta): (&IdentityHome, &IdentityMeta),
+    arrival: Arrival,
+    hosted: bool,
+) -> actor::Reopen {
+    let first = first_incarnation(home, meta, arrival, engine.replica());
+    engine.write_from(first);
+    reopening(home.clone(), hosted, first)
 }
 
 /// Opens the engine again, over what is on the disk by then.

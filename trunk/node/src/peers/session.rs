@@ -172,17 +172,7 @@ pub async fn serve(node: Node, identity: Arc<Identity>, link: Link, dialled: boo
     let (device, begun, tasks) = (link.peer(), Moment::now(), node.tasks());
     let connection = register(&identity, device, Connection::Link(link.clone()));
     tasks.spawn(tell_addresses(node.clone(), Arc::clone(&identity), link.clone()));
-    let session = if dialled { link.open(SESSION_STREAM).await.ok() } else { None };
-    let mut session = match session {
-        Some((sender, receiver)) => {
-            begin(&node, &identity, &link, connection, (sender, receiver)).await;
-            let identity = Arc::clone(&identity);
-            tasks.spawn(async move { voters::plan_voters(&identity).await });
-            true
-        }
-        None if dialled => false,
-        None => true,
-    };
+    let mut session = !dialled || open_session(&node, &identity, &link, connection).await;
     let stranger = tasks.spawn(part_from_stranger(Arc::clone(&identity), device, connection));
     let watch = tasks.spawn(dial::watch(Arc::downgrade(&identity), link.clone()));
     let mut standing = Standing { connection, live: false };
@@ -241,6 +231,15 @@ pub async fn serve(node: Node, identity: Arc<Identity>, link: Link, dialled: boo
     }
     [hearing, blocks, reach, present, relay, stranger, watch].iter().for_each(JoinHandle::abort);
     part(&identity, (device, connection), why, (dialled, begun)).await;
+}
+
+/// Starts the session on a connection that this device dialled. Returns whether that succeeded.
+async fn open_session(node: &Node, identity: &Arc<Identity>, link: &Link, connection: u64) -> bool {
+    let Ok(stream) = link.open(SESSION_STREAM).await else { return false };
+    begin(node, identity, link, connection, stream).await;
+    let identity = Arc::clone(identity);
+    node.tasks().spawn(async move { voters::plan_voters(&identity).await });
+    true
 }
 
 /// Ends the session of a link, and notes why that ended.
