@@ -10,6 +10,7 @@ import { home } from './screens/home.js';
 import { imports } from './screens/import.js';
 import { notes } from './screens/notes.js';
 import { settings } from './screens/settings.js';
+import { spaces } from './screens/spaces.js';
 import { timeline } from './screens/timeline.js';
 import { welcome } from './screens/welcome.js';
 
@@ -19,6 +20,7 @@ export const layout = {
     { id: 'home', title: 'Home', render: home, needs: 'status' },
     { id: 'notes', title: 'Notes', render: notes, needs: 'text.edit' },
     { id: 'data', title: 'Data', render: data, needs: 'data.query' },
+    { id: 'spaces', title: 'Spaces', render: spaces, needs: 'space.list' },
     { id: 'timeline', title: 'Timeline', render: timeline, needs: 'log.tail' },
     { id: 'conflicts', title: 'Conflicts', render: conflicts, needs: 'conflict.list' },
     { id: 'devices', title: 'Devices', render: devices, needs: 'device.link' },

@@ -11,6 +11,7 @@ export class Monitor {
   #backend;
   #events = new EventTarget();
   #polling = Promise.resolve();
+  #eager = AbortSignal.abort();
 
   /**
    * @param {Backend} backend
@@ -20,7 +21,7 @@ export class Monitor {
     this.#backend = backend;
     this.status = status;
     const tick = async () => {
-      if (!document.hidden) await this.#enqueue(false);
+      if (!document.hidden) await this.#enqueue(!this.#eager.aborted);
       setTimeout(tick, POLL_MS);
     };
     setTimeout(tick, POLL_MS);
@@ -34,6 +35,14 @@ export class Monitor {
    */
   on(event, signal, listener) {
     this.#events.addEventListener(event, listener, { signal });
+  }
+
+  /**
+   * Fires `data` after every poll until `signal` aborts, because the status does not cover spaces.
+   * @param {AbortSignal} signal
+   */
+  assumeChanges(signal) {
+    this.#eager = signal;
   }
 
   /** Reloads everything after the user made a change. */

@@ -6,6 +6,7 @@ import type { components, operations } from '../dist/api.js';
 export type Api = components['schemas'];
 export type Status = Api['StatusStatusAnswer'];
 export type Device = Api['Device'];
+export type Space = Methods['space.show']['answer'];
 export type Fields = Record<string, unknown>;
 
 /** Identifies one document. */
@@ -75,6 +76,8 @@ export interface Context {
   backend: Backend;
   monitor: import('./monitor.js').Monitor;
   signal: AbortSignal;
+  /** The id of the space whose documents `backend` serves, if any. */
+  space?: string;
 }
 
 export interface Screen {

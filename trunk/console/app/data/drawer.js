@@ -55,8 +55,9 @@ export async function openDocument(context, ref, tab) {
 }
 
 /** @type {(context: Context, ref: Ref, title: string, onDeleted: () => void) => void} */
-export function deleteDocument({ backend, monitor }, ref, title, onDeleted) {
-  const text = h('p', 'It is deleted on all your devices. You can restore it from “Recently deleted”.');
+export function deleteDocument({ backend, monitor, space }, ref, title, onDeleted) {
+  const scope = space ? 'for all members' : 'on all your devices';
+  const text = h('p', `It is deleted ${scope}. You can restore it from “Recently deleted”.`);
   formDialog(`Delete ${title}?`, { submit: 'Delete', kind: 'danger' }, text, async () => {
     await backend.call('data.delete', ref);
     onDeleted();
@@ -65,7 +66,7 @@ export function deleteDocument({ backend, monitor }, ref, title, onDeleted) {
 }
 
 /** @type {(context: Context, app: string, collection?: string) => void} */
-export function createDocument({ backend, monitor }, app, collection) {
+export function createDocument({ backend, monitor, space }, app, collection) {
   const [target, id, editor] = [
     input({ value: collection }),
     input({ required: false, placeholder: 'Generated if empty' }),
@@ -84,7 +85,7 @@ export function createDocument({ backend, monitor }, app, collection) {
         });
         await monitor.refresh();
         drawer.close();
-        location.hash = href('data', { app, collection: target.value.trim() });
+        if (!space) location.hash = href('data', { app, collection: target.value.trim() });
       },
     ),
   );

@@ -28,7 +28,7 @@ export function versions(context, ref, onRestored, before) {
       const previous = entries.at(index + 1)?.event ?? (earlier > 0 ? 'checkpoint' : undefined);
       const isLatest = index === 0 && !before;
       const mayRestore = (!isLatest || entry.yielded) && entry.kind !== 'delete';
-      const item = h('details.version', { open: isLatest }, heading(entry, !previous));
+      const item = h('details.version', { open: isLatest }, heading(context, entry, !previous));
       const expand = () =>
         item.append(
           h(
@@ -56,12 +56,13 @@ export function versions(context, ref, onRestored, before) {
   });
 }
 
-/** @type {(entry: Api['HistoryEntry'], isFirst: boolean) => Node} */
-function heading(entry, isFirst) {
+/** @type {(context: Context, entry: Api['HistoryEntry'], isFirst: boolean) => Node} */
+function heading({ space }, entry, isFirst) {
   const verb = entry.kind === 'delete' ? 'Deleted' : isFirst ? 'Created' : 'Edited';
+  const author = `${space ? 'by' : 'on'} ${entry.device}`;
   return h(
     'summary',
-    h('span.grow', h('strong', `${verb} on ${entry.device}`), h('small', dateTime(entry.at_ms))),
+    h('span.grow', h('strong', `${verb} ${author}`), h('small', dateTime(entry.at_ms))),
     entry.yielded && badge('Conflict', 'warn'),
     durabilityBadge(entry.durability),
   );

@@ -21,11 +21,15 @@ export function backup(context) {
       kit_unwritten: unsaved,
       left_out: missing = 0,
       set_aside: quarantined = 0,
+      spaces = [],
+      spaces_failed: failed = [],
     } = await backend.call('snapshot.export', { to }, { signal });
     return [
       unsaved && 'Save your recovery kit too: nothing else can open this backup.',
       missing > 0 && `The backup lacks ${count(missing, 'missing or damaged attachment')}.`,
       quarantined > 0 && `The backup lacks ${count(quarantined, 'change')} from removed devices.`,
+      spaces.length + failed.length > 0 &&
+        'This file has the keys to your spaces, but not their documents. Scheduled backups have both.',
     ];
   };
   /** @type {Writer} */

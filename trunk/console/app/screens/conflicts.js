@@ -14,17 +14,24 @@ import { deferred, live } from '../ui/live.js';
 
 /** @param {Context} context */
 export function conflicts(context) {
-  const none = h('div.card', empty('good', 'No conflicts', 'Edits from your devices have merged.'));
   return page(
     'Conflicts',
     'When two devices change the same field, both versions are kept until you choose.',
+    conflictList(context),
+  );
+}
+
+/** @param {Context} context */
+export function conflictList(context) {
+  const none = h('div.card', empty('good', 'No conflicts', 'Edits from your devices have merged.'));
+  return [
     live(
       context,
       () => listConflicts(context.backend),
       (found) => (found.length > 0 ? found.map((one) => conflictCard(context, one)) : none),
     ),
     context.backend.methods.has('quarantine.list') && quarantine(context),
-  );
+  ];
 }
 
 /** @type {(context: Context, conflict: Api['Contested'] & { app: string }) => Node} */

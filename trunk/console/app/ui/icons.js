@@ -8,6 +8,7 @@ const PATHS = {
   home: 'M4 10.5 12 4l8 6.5V20h-5.5v-6h-5v6H4z',
   notes: 'M5 3.5h10l4 4v13H5zM9 11h6M9 15h6',
   data: 'M3.5 5h17v14h-17zM3.5 10h17M3.5 14.5h17M9.5 10v9',
+  spaces: 'M9 5a3 3 0 1 0 .01 0zM3 20a6 6 0 0 1 12 0M16 5.2a3 3 0 0 1 0 5.6M17.5 14.5A6 6 0 0 1 21 20',
   timeline: `${CIRCLE}M12 7.5V12l3 2`,
   conflicts: 'M12 20v-7L5 5m7 8 7-8M5 10V5h5m4 0h5v5',
   devices: 'M19 6V5H4v11h8M2 19.5h10M15.5 9.5h6v10h-6z',

@@ -1,0 +1,94 @@
+// Shared spaces: one person uses the console, the other the command line.
+
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { Tab, launch, skip } from './browser.js';
+import { Pod, folderWith, until } from './pod.js';
+
+const TRIP = ['--space', 'Trip'];
+const NAME = '<b>Ben</b>';
+
+const textOf = (pod, ...args) =>
+  pod.run('data', 'get', ...args).then(({ document }) => document.fields.text, () => undefined);
+
+const openTab = (tab, name) => tab.top.locator('.tabs').getByRole('button', { name }).click();
+
+test('spaces: invites, shared data, proposals, members and the inbox', { skip }, async (t) => {
+  const [ana, ben] = await Promise.all([Pod.withIdentity(t), Pod.withIdentity(t, NAME)]);
+  const host = await Pod.configured(t, { browsers: '127.0.0.1:0' }, '--host');
+  await ana.run('peer', 'add', (await host.run('admin', 'invite', 'create')).url);
+  const tab = await Tab.open(await launch(t), ana);
+  for (const step of [invite, share, review, manage, inbox]) await step(tab, ana, ben);
+});
+
+async function invite(tab, _ana, ben) {
+  await tab.go('Spaces');
+  await tab.click('New space');
+  await tab.fill({ Name: 'Trip' });
+  await tab.click('Create', 'Invite', 'Create invite');
+  await ben.run('space', 'join', await tab.field('Invite link').inputValue());
+  await tab.click('Done');
+  await tab.sees(NAME);
+  await tab.audit('space-members');
+}
+
+async function share(tab, ana, ben) {
+  await ana.run('data', 'set', 'plans/route', 'text=By plane to Rome');
+  await openTab(tab, 'Data');
+  await tab.click('Share');
+  await tab.field('Collection').selectOption('Personal / plans');
+  await tab.click('Share', 'Open plans');
+  await until('the plan arrives', () => textOf(ben, 'plans/route', ...TRIP));
+  await ben.run('data', 'set', 'plans/food', 'text=Pizza', ...TRIP);
+  await tab.sees('Pizza');
+  await tab.audit('space-data');
+}
+
+async function review(tab, ana, ben) {
+  const set = (path, text) => ({ op: 'set', path, fields: { text } });
+  const ops = [set('plans/route', 'By train to Rome'), set('plans/food', 'Chips')];
+  const folder = await folderWith('proposal', { 'ops.json': JSON.stringify(ops) });
+  await ben.run('proposal', 'create', join(folder, 'ops.json'), '--title', 'Cheaper', ...TRIP);
+  await openTab(tab, 'Proposals');
+  await tab.click('Review Cheaper');
+  await tab.top.locator('ins', { hasText: 'train' }).waitFor();
+  await tab.field('plans/food').uncheck();
+  await tab.audit('space-proposal');
+  await tab.click('Accept selected');
+  await tab.sees('Accepted by Ana');
+  await openTab(tab, 'Data');
+  await tab.click('Stop sharing plans', 'Stop sharing');
+  await tab.sees('Members can work on');
+  assert.equal(await textOf(ana, 'plans/route'), 'By train to Rome');
+  assert.equal(await textOf(ana, 'plans/food'), 'Pizza');
+}
+
+async function manage(tab, _ana, ben) {
+  await openTab(tab, 'Members');
+  await tab.click(`Change the role of ${NAME}`);
+  await tab.field('Role').selectOption('owner');
+  await tab.click('Save');
+  await until('he is an owner', async () => (await ben.run('space', 'show', 'Trip')).role === 'owner');
+  await tab.click(`Remove ${NAME}`, 'Remove');
+  await until('he is removed', async () => (await ben.run('space', 'show', 'Trip')).state === 'removed');
+}
+
+async function inbox(tab, ana, ben) {
+  await tab.click('Join a space');
+  await tab.fill({ 'Invite link': 'rhizome-space:#cut' });
+  await tab.click('Join');
+  await tab.sees('incomplete or malformed');
+  await tab.click('Cancel', 'Inbox', 'Choose a handle');
+  await tab.fill({ Name: 'ana' });
+  await tab.click('Save');
+  await tab.sees('No invites');
+  await ben.run('space', 'create', 'Band');
+  await ben.run('space', 'invite', 'Band', '--to', (await ana.run('space', 'handle')).handle);
+  await tab.click('Refresh');
+  await tab.sees('an anonymous sender');
+  await tab.audit('space-inbox');
+  await tab.click('Accept', 'Leave', 'Leave space');
+  await tab.sees('Share with other people');
+  assert.deepEqual((await ana.run('space', 'list')).spaces.map(({ name }) => name), ['Trip']);
+}
