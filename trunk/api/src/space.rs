@@ -10,8 +10,14 @@ pub const OWN_SPACES: &str = "own";
 const ROUTED_NOUNS: &[&str] =
     &["alarm", "conflict", "data", "file", "import", "list", "presence", "quarantine", "text"];
 
-const ROUTED_METHODS: &[&str] =
-    &["log.tail", "snapshot.create", "snapshot.list", "snapshot.prune", "snapshot.verify"];
+const ROUTED_METHODS: &[&str] = &[
+    "backup.verify",
+    "log.tail",
+    "snapshot.create",
+    "snapshot.list",
+    "snapshot.prune",
+    "snapshot.verify",
+];
 
 /// Whether a top-level `space` field makes `method` act on that space instead of the identity.
 #[must_use]

@@ -370,8 +370,19 @@ impl Context {
         self.message(&format!("{question} "));
     }
 
+    /// Adds this run's `--space` to a suggested command that would otherwise act on private data.
+    pub(crate) fn in_space(&self, command: &str) -> String {
+        let method = command.splitn(4, ' ').skip(1).take(2).collect::<Vec<_>>().join(".");
+        let is_routed = command.starts_with("rhizome ") && rhizome_api::space::is_routed(&method);
+        match self.space.as_ref().filter(|_| is_routed && !command.contains("--space")) {
+            Some(space) => format!("{command} --space {}", rhizome_api::word(space)),
+            None => command.to_owned(),
+        }
+    }
+
     /// What the person may want to do next.
     pub(crate) fn next_steps(&self, steps: &[(&str, &str)]) {
+        let steps: Vec<_> = steps.iter().map(|(step, why)| (self.in_space(step), why)).collect();
         let width = steps.iter().map(|(command, _)| command.chars().count()).max().unwrap_or(0);
         for (at, (command, why)) in steps.iter().enumerate() {
             let lead = if at == 0 { "Next:" } else { "     " };

@@ -65,7 +65,10 @@ fn main() -> ExitCode {
     runtime.shutdown_background();
     match outcome {
         Ok(exit) => ExitCode::from(exit.number()),
-        Err(error) => failure::report(&error, &context.errors, context.json.then_some(name)),
+        Err(mut error) => {
+            error.hint = error.hint.map(|hint| context.in_space(&hint));
+            failure::report(&error, &context.errors, context.json.then_some(name))
+        }
     }
 }
 

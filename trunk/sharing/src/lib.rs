@@ -24,6 +24,7 @@ pub use hosting::host;
 pub use joining::{create, join};
 pub use leaving::{leave, rescue};
 pub use manage::{invite, list, remove, rename, role, show, uninvite};
+pub use membership::warnings;
 pub use responder::Responder;
 pub use takeover::{reform, restore};
 

@@ -115,7 +115,13 @@ impl Membership {
             match self.next_step(person.clone(), entry.clone()).await? {
                 None => return self.tidy(&person, &entry).await,
                 Some(Step::Save(changed)) => self.save(&changed, Some(&entry)).await?,
-                Some(Step::Rekey(rekey)) => self.rekey(rekey.0, rekey.1).await?,
+                Some(Step::Rekey(rekey)) => {
+                    self.rekey(rekey.0, rekey.1).await.map_err(|error| {
+                        let message =
+                            format!("removed devices still have access: {}", error.message);
+                        ApiError { message, ..error }
+                    })?
+                }
                 Some(Step::Enroll { new_keys }) => {
                     let random = || DeviceKeys::from_bytes(&clock::random());
                     let keys = match new_keys {

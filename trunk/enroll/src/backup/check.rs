@@ -52,6 +52,12 @@ fn check_control(identity: &Identity, path: &Path, records: &[Block]) -> Result<
     let genesis = of_kind(records, "genesis").next();
     let genesis = genesis.ok_or_else(|| damaged(format!("{path} is not a backup")))?;
     let genesis = Genesis::from_bytes(genesis).map_err(invalid)?;
+    if genesis.is_space() && genesis.identity_id() != identity.id() {
+        let message = format!("cannot verify {path}: it needs the keys of its space");
+        let hint =
+            format!("rhizome backup verify {} --space {}", word(&path), genesis.identity_id());
+        return Err(ApiError::new(Problem::USAGE, message).hint(hint));
+    }
     if genesis.identity_id() != identity.id() {
         let message = format!("cannot verify {path}: it is a backup of another identity");
         let hint = format!("rhizome backup verify {} --kit", word(&path));

@@ -7,7 +7,7 @@ use crate::documents::linearizable_read;
 use crate::documents::receipt;
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
-use crate::identity::handle::{Handle, WriteDone};
+use crate::identity::handle::{AskError, Handle, WriteDone};
 use crate::identity::pins;
 use crate::pipelining;
 use futures_util::FutureExt;
@@ -16,7 +16,7 @@ use rhizome_api::{ApiError, Durability, Problem};
 use rhizome_doc::{Batch, BatchError, Documents, Mutation, READS_MAX, Terms};
 use rhizome_home::blocking::block_in_place;
 use rhizome_log::{LogId, Overlay};
-use rhizome_replica::{Access, Replica};
+use rhizome_replica::{Access, CommandError, Replica};
 use rhizome_request::{check_outcome, write_conflict};
 use rhizome_schema::{BlobRef, DocPath};
 use std::collections::BTreeSet;
@@ -165,7 +165,13 @@ pub async fn save(identity: &Identity, app: &str, batch: &Batch) -> Result<Write
     let index = identity.handle.index();
     let body =
         documents.check(&Overlay::new(index), batch).map_err(|error| api_error::write(&error))?;
-    Ok(identity.handle.write(app, None, body).await?)
+    identity.handle.write(app, None, body).await.map_err(|error| match error {
+        AskError::Refused(CommandError::Removed) if identity.is_space() => {
+            ApiError::new(Problem::NOT_PERMITTED, "this device was removed from the space")
+                .hint("rhizome space list")
+        }
+        error => error.into(),
+    })
 }
 
 /// The second half: until it has travelled far enough, which may take an hour.

@@ -8,7 +8,7 @@
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
 use crate::identity::handle::Handle;
-use crate::peers::{is_trusted, last_seen};
+use crate::peers::last_seen;
 use rhizome_cluster::VoterPolicy;
 use rhizome_home::IdentityMeta;
 use rhizome_home::clock;
@@ -121,7 +121,10 @@ async fn plan(identity: &Identity, present: BTreeSet<DeviceId>, policy: VoterPol
 
 /// Notes whether a host is full. Who should vote depends on that.
 pub async fn hear_room(identity: &Arc<Identity>, device: DeviceId, is_full: bool) {
-    if is_trusted(identity, device).await
+    let holds_keys = identity.handle.look(move |replica, _| {
+        replica.control().state().device(&device).is_some_and(Device::holds_keys)
+    });
+    if holds_keys.await.unwrap_or(false)
         || identity.full_hosts().insert(device, is_full) == Some(is_full)
     {
         return;

@@ -63,6 +63,9 @@ pub async fn prune(caller: &Caller, request: PruneRequest) -> Result<PruneAnswer
 }
 
 async fn explain(identity: &Identity, obstacle: &ReleaseObstacle) -> String {
+    if identity.is_space() {
+        return "spaces do not support deleting them".to_owned();
+    }
     let ReleaseObstacle::Unsupported(devices) = obstacle else { return obstacle.to_string() };
     let mut names = Vec::new();
     for device in devices {
@@ -161,6 +164,11 @@ pub async fn keep(identity: Weak<Identity>, keeps_all: bool) {
     }
 }
 
+/// In a space, only owners create checkpoints.
+async fn may_cut(identity: &Identity) -> bool {
+    crate::peers::is_trusted(identity, identity.handle.device()).await
+}
+
 /// Cuts checkpoints and drops history by itself.
 #[derive(Default)]
 struct Tidier {
@@ -185,7 +193,8 @@ impl Tidier {
             return Ok(());
         }
         // A failure must not prevent pruning, which may free the space that was missing.
-        if is_daily_due(identity, now_ms).await?
+        if may_cut(identity).await
+            && is_daily_due(identity, now_ms).await?
             && let Err(error) = snapshot::cut_confirmed(identity).await
         {
             tracing::warn!(%error, "daily checkpoint failed");
@@ -208,7 +217,7 @@ impl Tidier {
     /// Cuts a checkpoint and drops history, where that pays.
     async fn tidy(&mut self, identity: &Identity) -> Result<(), ApiError> {
         let mut history = measure(identity).await?;
-        if self.policy.wants_checkpoint(&history) {
+        if self.policy.wants_checkpoint(&history) && may_cut(identity).await {
             snapshot::cut(identity).await.inspect_err(|error| report(identity, error))?;
             history = measure(identity).await?;
         }

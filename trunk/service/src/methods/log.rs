@@ -185,6 +185,9 @@ async fn tell(
             Found::Event(event) => event_entry(identity, &facts, &event, opened.as_ref()),
             Found::Control(record, bytes) => control_entry(&facts, &record, bytes),
         };
+        if entry.app.as_deref() == Some(rhizome_request::KEYRING_APP) {
+            continue;
+        }
         let sent = identity.handle.while_open(sender.send(TailEvent::Entry(entry))).await?;
         sent.map_err(|_| ApiError::new(Problem::INTERRUPTED, "the client disconnected"))?;
     }

@@ -86,13 +86,15 @@ async fn an_owner_continues_after_losing_the_host_and_then_every_device() {
 
     let (file, words) = (world.dir().join("backup.car"), words_file(&world, &ana).await);
     let backup = run(&ana, &format!("backup create {}", file.display()));
+    let of_space = backup["spaces"][0].as_str().unwrap();
+    assert_eq!(run(&ana, &format!("backup verify {of_space} --space Trip"))["documents"], 2);
     write(&ben, "day", "Monday");
     ana.stop().await;
     ben.stop().await;
     let new = empty(&world, "new").await;
     run(&new, &format!("backup restore {} {words} --offline --retire Ana", file.display()));
     refused(&new, &format!("space restore {}", file.display()), 2, "not a backup of a space");
-    run(&new, &format!("space restore {}", backup["spaces"][0].as_str().unwrap()));
+    run(&new, &format!("space restore {of_space}"));
     reads(&new, "by", "train").await;
     write(&new, "plan", "Naples");
     ben.start().await;

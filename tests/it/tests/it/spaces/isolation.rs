@@ -2,7 +2,7 @@
 
 use super::{admit, attempt, eventually, reads, refused, run, trip, write};
 use crate::support::folder::{contains, files};
-use crate::support::{Node, World};
+use crate::support::{Node, World, rhizome};
 use serde_json::json;
 use std::path::Path;
 
@@ -31,6 +31,7 @@ async fn canaries_reach_neither_other_members_nor_the_host_nor_exports() {
     for line in ["data ls", "data search Trip", "status"] {
         assert!(!format!("{:?}", attempt(&ana, line)).contains("keyring"), "{line}");
     }
+    assert!(!contains(&rhizome(&ana.dir, &["log", "tail"]).output().unwrap().stdout, b"keyring"));
     let export = world.dir().join("export");
     assert_eq!(run(&ana, &format!("export {}", export.display()))["documents"], 1);
     assert!(holds(&export.join("spaces/Trip"), "shared-canary"));
@@ -59,6 +60,7 @@ async fn a_broken_space_harms_nothing_else_and_is_fetched_again() {
     let spaces = run(&ben, "space list")["spaces"].take();
     assert_eq!([&spaces[0]["state"], &spaces[1]["state"]], ["active", "unavailable"]);
     refused(&ben, "data get notes/plan --space Trip", 8, "corrupt");
+    eventually(&ben, "status", |status| status["warnings"].to_string().contains("Trip")).await;
     run(&ben, "data set notes/a n=1 --space Other --wait committed");
     ben.commit("notes/own", json!({})).await;
     std::fs::rename(folder, world.dir().join("broken")).unwrap();

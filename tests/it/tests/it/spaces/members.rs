@@ -26,6 +26,7 @@ async fn two_people_share_without_ever_being_online_together() {
     eventually(&ana, "conflict list --space Trip", names_ben).await;
     assert!(names_ben(&run(&ana, "data history notes/plan --space Trip")));
     refused(&ana, "data get notes/plan", 5, "does not exist");
+    refused(&ana, "data get notes/x --space Trip", 5, "rhizome data ls notes --space Trip");
     refused(&ana, "device list --space Trip", 2, "--space");
 }
 
@@ -76,7 +77,7 @@ async fn roles_change_and_a_removed_member_gets_nothing_new() {
     write(&ana, "gift", "surprise");
     eventually(&ben, "space show Trip", |space| space["state"] == "removed").await;
     refused(&ben, "data get notes/gift --space Trip", 5, "does not exist");
-    refused(&ben, "data set notes/x a=1 --space Trip", 4, "removed");
+    refused(&ben, "data set notes/x a=1 --space Trip", 4, "removed from the space");
     reads(&ben, "by", "train").await;
 
     admit(&ana, &ben);

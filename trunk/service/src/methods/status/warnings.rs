@@ -12,11 +12,15 @@ use rhizome_request::api_error::command_for;
 /// The name of the conflict check.
 pub const CONFLICTS: &str = "conflicts";
 
-/// Warnings about backups and checkpoints.
+/// Warnings about backups, checkpoints and spaces.
 pub async fn recovery(node: &Node, identity: &Identity, facts: &Facts) -> Vec<Finding> {
     let checkpoints = health::warnings(identity, facts).await;
     let checkpoints = checkpoints.unwrap_or_else(|error| vec![unchecked("checkpoint", &error)]);
-    schedule::warning(node, identity).into_iter().chain(checkpoints).collect()
+    schedule::warning(node, identity)
+        .into_iter()
+        .chain(checkpoints)
+        .chain(rhizome_sharing::warnings(node, identity))
+        .collect()
 }
 
 /// The number of documents with conflicts, and a warning for each app that has some.
