@@ -20,8 +20,8 @@ fn install_trap_handler() {
 /// A trap leaves the stack pointer at the innermost frame. `black_box` gives this function a frame
 /// of its own, so that returning from it restores the pointer.
 #[inline(never)]
-fn catch_trap(run: &mut dyn FnMut()) {
+fn catch_trap(mut run: &mut dyn FnMut()) {
     let frame = [0_u8; 16];
-    drop(apply(run, 0, &[]));
+    drop(apply(&mut run, 0, &[]));
     std::hint::black_box(&frame);
 }
