@@ -1,5 +1,6 @@
 //! Numbers about a result: how many documents, the sum and the average of a field.
 
+use crate::change::Doc;
 use crate::condition::{Branch, Condition, Demand};
 use crate::documents::{DocumentError, Documents};
 use crate::field_index::{self, Part, PartKind, field};
@@ -10,6 +11,7 @@ use crate::run_query::AnswerError;
 use rhizome_log::Index;
 use rhizome_schema::{FieldPath, Number, Value};
 use std::ops::{Bound, ControlFlow};
+use std::sync::Arc;
 
 /// What to know about a result.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -23,6 +25,31 @@ pub enum Aggregate {
 }
 
 impl Aggregate {
+    /// Computes aggregations over the documents that have every aggregated field.
+    #[must_use]
+    pub fn over(asked: &[Self], docs: &[Arc<Doc>]) -> Vec<Value> {
+        let mut sums: Vec<Sum> = asked.iter().map(|_| Sum::default()).collect();
+        let mut count: i64 = 0;
+        for doc in docs {
+            let fields = &doc.fields;
+            let values: Option<Vec<Option<&Value>>> = asked
+                .iter()
+                .map(|one| one.field().map_or(Some(None), |path| field(fields, path).map(Some)))
+                .collect();
+            let Some(values) = values else { continue };
+            count += 1;
+            for (sum, value) in sums.iter_mut().zip(values) {
+                sum.add(value);
+            }
+        }
+        let number = |(one, sum): (&Aggregate, Sum)| match one {
+            Aggregate::Count => Value::Int(count),
+            Aggregate::Sum(_) => sum.total(),
+            Aggregate::Average(_) => sum.average(),
+        };
+        asked.iter().zip(sums).map(number).collect()
+    }
+
     fn field(&self) -> Option<&FieldPath> {
         match self {
             Self::Count => None,
@@ -45,27 +72,8 @@ impl Documents {
         {
             return Ok(asked.iter().map(|_| Value::Int(count)).collect());
         }
-        let mut sums: Vec<Sum> = asked.iter().map(|_| Sum::default()).collect();
-        let mut count: i64 = 0;
         let named: Vec<FieldPath> = asked.iter().filter_map(Aggregate::field).cloned().collect();
-        for doc in self.select(index, query, Some(&named))? {
-            let fields = &doc.fields;
-            let values: Option<Vec<Option<&Value>>> = asked
-                .iter()
-                .map(|one| one.field().map_or(Some(None), |path| field(fields, path).map(Some)))
-                .collect();
-            let Some(values) = values else { continue };
-            count += 1;
-            for (sum, value) in sums.iter_mut().zip(values) {
-                sum.add(value);
-            }
-        }
-        let number = |(one, sum): (&Aggregate, Sum)| match one {
-            Aggregate::Count => Value::Int(count),
-            Aggregate::Sum(_) => sum.total(),
-            Aggregate::Average(_) => sum.average(),
-        };
-        Ok(asked.iter().zip(sums).map(number).collect())
+        Ok(Aggregate::over(asked, &self.select(index, query, Some(&named))?))
     }
 
     /// How many documents a query finds, without reading them: where one range of an index holds

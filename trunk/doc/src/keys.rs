@@ -23,6 +23,9 @@ pub(crate) const FIELD_INDEX: u8 = 0x16;
 /// Entries of field indexes.
 pub const ENTRY: u8 = 0x17;
 
+/// Documents of event streams in commit order.
+pub(crate) const COMMIT_ORDER: u8 = 0x20;
+
 /// Bytes of a stamp in a key.
 const STAMP_BYTES: usize = 68;
 

@@ -20,6 +20,7 @@
 mod aggregate;
 mod attached;
 mod change;
+mod commit_order;
 mod compact;
 mod condition;
 mod data;
@@ -60,6 +61,7 @@ mod transaction;
 
 pub use aggregate::Aggregate;
 pub use change::{Change, Doc};
+pub use commit_order::{EVENTS, OrderHead, OrderRow};
 pub use condition::Condition;
 pub use data::{Data, DataError};
 pub use documents::{DocumentError, Documents, WriteError};

@@ -5,6 +5,7 @@
 
 use super::{DocumentError, Work, load};
 use crate::change::{Change, Doc};
+use crate::commit_order;
 use crate::field_index::{self, FieldIndex};
 use crate::record::Record;
 use crate::scope::Scope;
@@ -99,10 +100,12 @@ impl Work<'_, '_> {
         let all = std::mem::take(&mut self.cache.all);
         for Cached { path, shown, view, committed, .. } in all.into_iter().filter(|it| it.is_dirty)
         {
+            commit_order::set_listed(self.keys, self.overlay, &path, false)?;
             self.write_record(self.keys.view(&path), &view);
             if let Some(committed) = committed {
                 self.write_record(self.keys.committed(&path), &committed);
             }
+            commit_order::set_listed(self.keys, self.overlay, &path, true)?;
             self.index(&path, shown.as_ref().map(|doc| &*doc.fields), view.value.as_deref())?;
             let (before, after) = (shown, Doc::of(&path, &view));
             if before != after {
