@@ -65,6 +65,10 @@ impl Batch {
         self.with(document, Ok(Mutation::delete(document.doc_path().clone())))
     }
 
+    pub(crate) fn failed(self, error: Error) -> Self {
+        Self { wrong: self.wrong.or(Some(error)), ..self }
+    }
+
     fn with<T>(mut self, document: &DocumentRef<T>, mutation: Result<Mutation, Error>) -> Self {
         match self.db.check_own(document).and(mutation) {
             Ok(mutation) => self.ops.push(mutation),

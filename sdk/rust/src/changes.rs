@@ -54,16 +54,20 @@ impl<T: DeserializeOwned> Collection<T> {
     /// `invalid-argument` for a malformed cursor, and `permission-denied` without read access.
     pub async fn changes(&self, after: Option<&str>, limit: u32) -> Result<ChangePage<T>, Error> {
         self.db.check(&self.path, Verb::Read)?;
+        let (app, collection) = self.db.locate(self.path())?;
         let request = ChangesRequest {
-            app: Some(self.db.app().to_owned()),
-            collection: self.path().to_owned(),
+            app: Some(app.to_owned()),
+            collection,
             after: after.map(str::to_owned),
             limit: Some(limit.into()),
         };
-        let page = match self.db.source() {
+        let mut page = match &self.db.source().own {
             Source::Embedded(chosen) => chosen.embedded()?.identity()?.changes(request).await,
             Source::Remote(remote) => remote.look::<DataChanges>(request).await,
         }?;
+        if let Some(view) = &self.db.source().view {
+            page = view.show_changes(app, page)?;
+        }
         let change = |CommittedChange { path, document, .. }| {
             let doc = document.map(|document| Document::of(&shapes::doc(&document)?));
             ChangedDocument { path, doc }

@@ -75,6 +75,12 @@ pub(crate) fn from_value<T: DeserializeOwned>(path: &DocPath, value: &Value) -> 
     read(path, Reader::one(value))
 }
 
+/// An application's type from a value outside of a document. `what` names it in the error.
+pub(crate) fn deserialize<T: DeserializeOwned>(what: &str, value: &Value) -> Result<T, Error> {
+    let read = T::deserialize(Reader::one(value));
+    read.map_err(|unfit| Error::of_form(format!("cannot deserialize {what}: {unfit}")))
+}
+
 fn read<T: DeserializeOwned>(path: &DocPath, reader: Reader<'_>) -> Result<T, Error> {
     let read = T::deserialize(reader);
     // JSON in a flattened field takes no bytes, and does not say that it is JSON.

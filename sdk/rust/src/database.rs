@@ -6,8 +6,8 @@ use crate::collection::Collection;
 use crate::error::Error;
 use crate::query::Query;
 use crate::reference::DocumentRef;
-use crate::source::Source;
 use crate::turns::Turns;
+use crate::viewed::Viewed;
 use crate::watch::SyncBarrier;
 use crate::written::Written;
 use rhizome_doc::{Mutation, Scope};
@@ -21,22 +21,26 @@ pub struct Database {
 }
 
 struct Shared {
-    source: Source,
+    source: Viewed,
     app: App,
     turns: Arc<Turns>,
     sync_barrier: SyncBarrier,
 }
 
 impl Database {
-    pub(crate) fn new(source: Source, app: App, turns: Arc<Turns>) -> Self {
+    pub(crate) fn new(source: Viewed, app: App, turns: Arc<Turns>) -> Self {
         let sync_barrier = SyncBarrier::default();
         Self { shared: Arc::new(Shared { source, app, turns, sync_barrier }) }
     }
 
-    /// The same, for steps that belong together ([`Source::staying`]).
+    /// The same, for steps that belong together ([`Viewed::staying`]).
     pub(crate) async fn staying(&self) -> Result<Self, Error> {
         let Shared { source, app, turns, .. } = &*self.shared;
         Ok(Self::new(source.staying().await?, app.clone(), Arc::clone(turns)))
+    }
+
+    pub(crate) fn with_source(&self, source: Viewed) -> Self {
+        Self::new(source, self.shared.app.clone(), Arc::clone(&self.shared.turns))
     }
 
     /// A collection whose documents have the form of `T`.
@@ -68,7 +72,7 @@ impl Database {
         self.shared.app.name()
     }
 
-    pub(crate) fn source(&self) -> &Source {
+    pub(crate) fn source(&self) -> &Viewed {
         &self.shared.source
     }
 
@@ -88,7 +92,11 @@ impl Database {
     /// Refuses a reference to a document of another app or folder: its path means another one here.
     pub(crate) fn check_own<T>(&self, document: &DocumentRef<T>) -> Result<(), Error> {
         let other = document.database();
-        if self.app() == other.app() && Arc::ptr_eq(&self.shared.turns, &other.shared.turns) {
+        let view = |db: &Self| db.source().view.as_ref().map(Arc::as_ptr);
+        if view(self) == view(other)
+            && self.app() == other.app()
+            && Arc::ptr_eq(&self.shared.turns, &other.shared.turns)
+        {
             return Ok(());
         }
         let message = format!("document {} belongs to another database", document.doc_path());

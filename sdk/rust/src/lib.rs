@@ -54,15 +54,18 @@ mod list;
 mod options;
 mod presence;
 mod query;
+mod reducer;
 mod reference;
 mod remote;
 mod rhizome;
 mod source;
 mod space;
+mod stream;
 mod text;
 mod transaction;
 mod turns;
 mod update;
+mod viewed;
 mod watch;
 mod written;
 
@@ -78,6 +81,7 @@ pub use list::List;
 pub use options::Options;
 pub use presence::{Presence, PresenceWatch};
 pub use query::Query;
+pub use reducer::{Event, Reducer, Reduction};
 pub use reference::{Document, DocumentRef};
 pub use rhizome::Rhizome;
 pub use rhizome_api::Durability;
@@ -85,11 +89,13 @@ pub use rhizome_api::conflict::Lost;
 pub use rhizome_api::contact::{Friend, InboxItem};
 pub use rhizome_api::data::{Explain, HistoryEntry, Position};
 pub use rhizome_api::presence::Present;
+pub use rhizome_api::reducer::{ReducerVerified, SkippedEvent};
 pub use rhizome_api::space::{Invite, Member, Role, SpaceInfo, SpaceState};
 pub use rhizome_doc::{Aggregate, Direction, Kind, ListSplice, Mark, MarkEnd, Operator, Splice};
 pub use rhizome_log::EventId;
 pub use rhizome_schema::{Code, FieldPath, Timestamp, Value};
 pub use space::{Space, Spaces};
+pub use stream::Stream;
 pub use text::Text;
 pub use transaction::Transaction;
 pub use update::Update;
@@ -111,6 +117,10 @@ mod spaces_guide {}
 #[cfg(doctest)]
 #[doc = include_str!("../../../docs/guide/write-an-app.md")]
 mod guide {}
+
+#[cfg(doctest)]
+#[doc = include_str!("../../../docs/guide/reducers.md")]
+mod reducers_guide {}
 
 #[cfg(test)]
 mod tests;

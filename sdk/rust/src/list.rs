@@ -50,7 +50,8 @@ impl<T> DocumentRef<T> {
     /// ```
     pub async fn list<E>(&self, field: &str) -> Result<List<E>, Error> {
         let (db, place) = (self.database().clone(), self.place(field)?);
-        let read = db.source().list(&place, None).await?;
+        let (source, stored) = db.source().locate(&place)?;
+        let read = source.list(&stored, None).await?;
         let (shown, version) = (read.values, read.version);
         Ok(List { db, place, shown, version, element: PhantomData })
     }
@@ -90,8 +91,8 @@ impl<E: Serialize + DeserializeOwned> List<E> {
         self.db.check(&self.place.path.collection(), Verb::Write)?;
         let insert = insert.iter().map(value_of).collect::<Result<_, _>>()?;
         let splices = [ListSplice { at, delete, insert }];
-        let source = self.db.source();
-        let edited = source.edit_list(&self.place, &self.version, &splices).await?;
+        let (source, stored) = self.db.source().locate(&self.place)?;
+        let edited = source.edit_list(&stored, &self.version, &splices).await?;
         let Some((written, version)) = edited else { return Ok(None) };
         splices.iter().for_each(|splice| splice.apply(&mut self.shown));
         self.version = version;
@@ -102,7 +103,8 @@ impl<E: Serialize + DeserializeOwned> List<E> {
     /// document ([`DocumentRef::watch`]) to know when. `aborted`: somebody replaced the whole list;
     /// open it again.
     pub async fn refresh(&mut self) -> Result<Vec<ListSplice>, Error> {
-        let read = self.db.source().list(&self.place, Some(&self.version)).await?;
+        let (source, stored) = self.db.source().locate(&self.place)?;
+        let read = source.list(&stored, Some(&self.version)).await?;
         (self.shown, self.version) = (read.values, read.version);
         Ok(read.changes)
     }

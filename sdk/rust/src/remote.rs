@@ -2,7 +2,6 @@
 
 mod calls;
 mod follow;
-pub(crate) mod shapes;
 mod shared;
 
 pub(crate) use calls::Calls;
@@ -23,6 +22,7 @@ use rhizome_api::{
 };
 use rhizome_doc::{Aggregate, Doc, Mutation, Query};
 use rhizome_pod::Client;
+pub(crate) use rhizome_request::encode as shapes;
 use rhizome_schema::{Code, DocPath, Value, json};
 use std::sync::Arc;
 use std::time::Duration;

@@ -11,6 +11,7 @@ use crate::options::Options;
 use crate::remote::Remote;
 use crate::source::Source;
 use crate::turns::Turns;
+use crate::viewed::Viewed;
 use rhizome_api::device::DeviceKind as ApiKind;
 use rhizome_api::identity::CreateRequest;
 use rhizome_api::{Empty, IdentityCreate, IdentityList, Problem};
@@ -159,7 +160,7 @@ impl Rhizome {
                 Source::Remote(Arc::new(Remote::new(client, successor, app.name())))
             }
         };
-        Ok(Database::new(source, app, Arc::clone(&self.turns)))
+        Ok(Database::new(Viewed::new(self.clone(), source), app, Arc::clone(&self.turns)))
     }
 
     /// The pod underneath, if it runs in this process since the folder was opened: to link devices

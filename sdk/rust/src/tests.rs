@@ -9,6 +9,7 @@ mod joined;
 mod listeners;
 mod point_in_time;
 mod runtimes;
+mod views;
 
 use super::*;
 use futures_util::StreamExt;

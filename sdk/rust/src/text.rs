@@ -47,7 +47,8 @@ impl<T> DocumentRef<T> {
     /// ```
     pub async fn text(&self, field: &str) -> Result<Text, Error> {
         let (db, place) = (self.database().clone(), self.place(field)?);
-        let read = db.source().text(&place, None).await?;
+        let (source, stored) = db.source().locate(&place)?;
+        let read = source.text(&stored, None).await?;
         let (shown, marks, version) = (read.text, read.marks, read.version);
         Ok(Text { db, place, shown, marks, version })
     }
@@ -104,8 +105,8 @@ impl Text {
 
     async fn write(&mut self, edit: TextEdit) -> Result<Option<Written>, Error> {
         self.db.check(&self.place.path.collection(), Verb::Write)?;
-        let source = self.db.source();
-        let edited = source.edit_text(&self.place, &self.version, edit).await?;
+        let (source, stored) = self.db.source().locate(&self.place)?;
+        let edited = source.edit_text(&stored, &self.version, edit).await?;
         let Some((written, version)) = edited else { return Ok(None) };
         self.version = version;
         Ok(Some(written))
@@ -115,7 +116,8 @@ impl Text {
     /// the document ([`DocumentRef::watch`]) to know when. `aborted`: somebody replaced the text;
     /// open it again.
     pub async fn refresh(&mut self) -> Result<Vec<Splice>, Error> {
-        let read = self.db.source().text(&self.place, Some(&self.version)).await?;
+        let (source, stored) = self.db.source().locate(&self.place)?;
+        let read = source.text(&stored, Some(&self.version)).await?;
         (self.shown, self.marks, self.version) = (read.text, read.marks, read.version);
         Ok(read.changes)
     }

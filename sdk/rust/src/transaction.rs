@@ -112,7 +112,7 @@ impl Database {
             let _turn = self.turns().after(lost).await;
             let db = self.staying().await?;
             // A transaction reads no pending writes, and should not miss those of its own device.
-            db.source().prepare().await?;
+            db.source().own.prepare().await?;
             let steps = Arc::new(Mutex::new(Some(Steps::default())));
             let transaction = Transaction { db: db.clone(), steps };
             let result = body(transaction.clone()).await;
@@ -155,7 +155,7 @@ impl Database {
         F: Future<Output = Result<T, Error>>,
     {
         loop {
-            self.source().meet_others().await?;
+            self.source().own.meet_others().await?;
             match self.attempt(&body).await {
                 Err(Failure::Other(error)) if error.code() == Code::Unavailable => {
                     tokio::time::sleep(QUEUE_PAUSE).await;
@@ -175,7 +175,7 @@ impl Database {
 
     /// Waits until everything that was written on this device has taken effect on all.
     pub async fn settled(&self, timeout: Duration) -> Result<(), Error> {
-        self.source().settled(timeout).await
+        self.source().own.settled(timeout).await
     }
 }
 

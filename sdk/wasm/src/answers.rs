@@ -6,11 +6,12 @@ use crate::watches::WatchId;
 use crate::writing::Field;
 use rhizome_api::data::{
     AggregateAnswer, AggregateRequest, Document, Explain, GetAnswer, GetRequest, HashAnswer,
-    QueryAnswer, QueryRequest, SearchAnswer, SearchRequest, WatchEvent, WatchRequest,
+    QueryAnswer, QueryRequest, SearchAnswer, SearchRequest, WatchRequest,
 };
 use rhizome_api::{self as api, ApiError, Envelope, Method, Problem, ReadLevel};
 use rhizome_block::Gather;
 use rhizome_doc::{Doc, Documents, Target};
+use rhizome_lens::{Plan, View};
 use rhizome_request::hash::Held;
 use rhizome_request::{
     Counted, ListEdit, TextEdit, aggregates_of, api_error, document_json, query_of, read_list,
@@ -32,7 +33,7 @@ impl Replica {
         let answered = match method {
             api::DataGet::NAME => tell::<api::DataGet>(request, |asked| self.get(asked)),
             api::DataQuery::NAME => {
-                tell::<api::DataQuery>(request, |asked| self.query(clock, &asked))
+                tell::<api::DataQuery>(request, |asked| self.query(clock, &asked, None))
             }
             api::DataAggregate::NAME => {
                 tell::<api::DataAggregate>(request, |asked| self.aggregate(clock, &asked))
@@ -63,7 +64,7 @@ impl Replica {
                 let field = Field::of(asked.app, &asked.path, &asked.field)?;
                 read_list(&self.record_of(&field)?, &field.field, asked.since.as_deref())
             }),
-            method => self.change(clock, method, request),
+            method => self.answer_views(clock, method, request),
         };
         if let Some(awaited) = self.awaited.get(before) {
             return format!("{{\"awaits\":{}}}", awaited.ticket);
@@ -71,7 +72,7 @@ impl Replica {
         answered.unwrap_or_else(|error| refusal(method, error))
     }
 
-    fn change(
+    pub(crate) fn change(
         &mut self,
         clock: &mut Clock<'_>,
         method: &str,
@@ -154,10 +155,11 @@ impl Replica {
         document_json(doc, here.durability(documents, doc))
     }
 
-    fn query(
+    pub(crate) fn query(
         &mut self,
         clock: &mut Clock<'_>,
         asked: &QueryRequest,
+        lens: Option<(&View, &Plan)>,
     ) -> Result<QueryAnswer, ApiError> {
         let since_ms = clock().now_ms;
         let documents = self.indexing.documents(&rhizome_request::app(asked.app.clone())?);
@@ -165,14 +167,24 @@ impl Replica {
         let refused = |error| api_error::query(&error);
         let plan = self.plan(&documents, &query, since_ms).map_err(refused)?;
         let counted = Counted::new(&self.index);
-        let found = documents.query(&counted, &query).map_err(refused)?;
+        let mut found = documents.query(&counted, &query).map_err(refused)?;
+        let scanned = counted.scanned(found.len());
+        if let Some((view, plan)) = lens {
+            found = view.finish(plan, found);
+        }
         let explain = asked.explain.then(|| Explain {
             index: plan.is_indexed().then(|| plan.explain()),
-            scanned: counted.scanned(found.len()),
+            scanned,
             matched: found.len() as u64,
             took_us: clock().now_ms.saturating_sub(since_ms) * 1000,
         });
-        let documents = found.iter().map(|doc| self.told(&documents, doc)).collect();
+        let show = |doc: &Doc| match lens.and_then(|(view, _)| view.pending_as_stored(doc)) {
+            Some(stored) => {
+                Document { path: doc.path.to_string(), ..self.told(&documents, &stored) }
+            }
+            None => self.told(&documents, doc),
+        };
+        let documents = found.iter().map(|doc| show(doc)).collect();
         Ok(QueryAnswer { documents, explain })
     }
 
@@ -203,7 +215,11 @@ impl Replica {
 
     /// Begins to listen, with the request of `data.watch`; what is heard comes with
     /// [`Replica::news`].
-    pub fn watch(&mut self, clock: &mut Clock<'_>, request: &str) -> Result<WatchId, ApiError> {
+    pub(crate) fn watch_stored(
+        &mut self,
+        clock: &mut Clock<'_>,
+        request: &str,
+    ) -> Result<WatchId, ApiError> {
         let asked: WatchRequest = parsed(request)?;
         let documents = self.indexing.documents(&rhizome_request::app(asked.app.clone())?);
         if let Target::Query(query) = target_of(&asked.path, &asked.selection)? {
@@ -212,16 +228,6 @@ impl Replica {
         }
         let here = Here { index: &self.index, replica: self.engine.replica() };
         self.watches.begin(here, documents, &asked)
-    }
-
-    /// Ends to listen.
-    pub fn unwatch(&mut self, id: WatchId) {
-        self.watches.end(id);
-    }
-
-    /// What listeners have not heard yet, oldest first.
-    pub fn news(&mut self) -> Vec<(WatchId, WatchEvent)> {
-        self.watches.take_news()
     }
 }
 

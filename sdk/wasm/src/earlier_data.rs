@@ -27,7 +27,9 @@ pub struct EarlierData {
 impl EarlierData {
     /// Takes all documents of an identity.
     pub fn of(earlier: Replica) -> Result<Self, ApiError> {
-        let rest = every(&earlier.index, true)?;
+        let mut rest = every(&earlier.index, true)?;
+        // They are taken from the end, and the events of a stream must be written in id order.
+        rest.reverse();
         let attachments = earlier.stored_attachments()?;
         Ok(Self { earlier, rest, attachments })
     }

@@ -112,7 +112,11 @@ impl Replica {
     /// Answers pairs of a method and its request as [`Replica::ask`] does one after the other, but
     /// sooner. Listeners hear of writes that share an append at once, and a disk that refuses it
     /// refuses them all.
-    pub fn ask_all(&mut self, clock: &mut Clock<'_>, requests: &[(String, String)]) -> Vec<String> {
+    pub(crate) fn ask_grouped(
+        &mut self,
+        clock: &mut Clock<'_>,
+        requests: &[(String, String)],
+    ) -> Vec<String> {
         let mut answers = vec![String::new(); requests.len()];
         let (mut group, mut appends) = (Group::default(), 0);
         for (at, (method, request)) in requests.iter().enumerate() {

@@ -30,6 +30,7 @@ mod saved;
 #[cfg(target_family = "wasm")]
 mod traps;
 mod twins;
+mod views;
 mod watches;
 mod writing;
 

@@ -9,6 +9,7 @@ use crate::journal::StoreJournal;
 use crate::links::Links;
 use crate::opening::{self, OpeningError};
 use crate::saved::{self, Saving};
+use crate::views::Views;
 use crate::watches::Watches;
 use crate::writing::Awaited;
 use rhizome_api::{ApiError, Problem};
@@ -76,6 +77,7 @@ pub struct Replica {
     /// What of it was saved last.
     pub(crate) saved: Saving,
     pub(crate) watches: Watches,
+    pub(crate) views: Views,
     pub(crate) indexing: Indexing,
     pub(crate) links: Links,
     pub(crate) transfers: Transfers,
@@ -144,6 +146,7 @@ impl Replica {
             index,
             saved,
             watches,
+            views: Views::default(),
             indexing,
             links: Links::default(),
             transfers: Transfers::default(),

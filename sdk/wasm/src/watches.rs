@@ -80,13 +80,19 @@ impl Watches {
         let target = target_of(&request.path, &request.selection)?;
         let opened = Listener::open(&documents, here.index, target.clone());
         let (listener, first) = opened.map_err(|error| api_error::query(&error))?;
-        self.last = self.last.checked_add(1).ok_or_else(|| {
-            ApiError::new(Problem::INTERNAL, "cannot add a listener: listener ids are exhausted")
-        })?;
+        self.next_id()?;
         let (metadata, from_cache) = (request.metadata, !here.replica.is_current());
         self.news.push((self.last, event(here, &documents, &first, from_cache)));
         let watching = Watching { documents, target, listener, metadata, from_cache };
         self.open.insert(self.last, watching);
+        Ok(self.last)
+    }
+
+    /// Allocates a listener id.
+    pub fn next_id(&mut self) -> Result<WatchId, ApiError> {
+        self.last = self.last.checked_add(1).ok_or_else(|| {
+            ApiError::new(Problem::INTERNAL, "cannot add a listener: listener ids are exhausted")
+        })?;
         Ok(self.last)
     }
 

@@ -27,6 +27,7 @@ mod spaces;
 mod table;
 mod text;
 mod upkeep;
+mod views;
 mod world;
 mod write;
 
@@ -47,7 +48,7 @@ type Outcome<T> = Result<T, Box<dyn Error + Send + Sync>>;
 struct Arguments {
     /// Benchmarks to run (default: all):
     /// budget, write, commit, catchup, reconnect, idle, open, read, text, history, upkeep,
-    /// spaces, import, cbor.
+    /// spaces, views, import, cbor.
     names: Vec<String>,
     /// Use small sizes, as a smoke test.
     #[arg(long)]
@@ -95,6 +96,7 @@ const NAMES: &[&str] = &[
     "open",
     "read",
     "text",
+    "views",
     "history",
     "upkeep",
     "import",
@@ -131,6 +133,7 @@ async fn main() -> Outcome<()> {
             "spaces" => spaces::run(&run).await?,
             "open" => open::run(&run).await?,
             "read" => read::run(&run).await?,
+            "views" => views::run(&run).await?,
             "text" => text::run(&run).await?,
             "history" => history::run(&run).await?,
             "upkeep" => upkeep::run(&run).await?,

@@ -1,14 +1,18 @@
-//! Documents: batches, stored records, edits of texts and lists.
+//! Documents: batches, stored records, edits of texts and lists, schemas and lenses.
 //!
 //! Mended: the checksum of an edit.
 
 use rhizome_block::{Cid, Codec};
 use rhizome_doc::{Batch, List, Record, Text};
+use rhizome_lens::{Chain, Schema, View, check, json_schema};
 
 /// How many forms the bytes have.
 pub fn run(bytes: &[u8]) -> u32 {
     let merges = edit(bytes) || mended(bytes).is_some_and(|bytes| edit(&bytes));
-    u32::from(batch(bytes)) + u32::from(record(bytes)) + u32::from(merges)
+    u32::from(batch(bytes))
+        + u32::from(record(bytes))
+        + u32::from(merges)
+        + u32::from(schema(bytes))
 }
 
 fn batch(bytes: &[u8]) -> bool {
@@ -25,6 +29,19 @@ fn record(bytes: &[u8]) -> bool {
     for text in record.shared.values() {
         drop(Text::from_bytes(text));
     }
+    true
+}
+
+fn schema(bytes: &[u8]) -> bool {
+    let json: serde_json::Value = serde_json::from_slice(bytes).unwrap_or_default();
+    drop(json_schema::import(&json, Some(("app", "items"))));
+    let from = include_str!("../../../examples/kanban/web/schema.json").parse().expect("JSON");
+    if let Ok(chain) = Chain::new(&from, std::slice::from_ref(&json), &[]) {
+        chain.schemas().for_each(|to| drop(check::compare(to, &chain.schema)));
+        return View::new(chain).map(|view| view.describe()).is_ok();
+    }
+    let Ok(schema) = Schema::from_json(&json).or(Schema::from_bytes(bytes)) else { return false };
+    assert_eq!(Schema::from_json(&schema.to_json()), Ok(schema));
     true
 }
 

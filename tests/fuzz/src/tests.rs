@@ -64,6 +64,8 @@ const STORED: &[(&str, &str, u32)] = &[
     ("document", "trunk/doc/fixtures/document-v1.bin", 1),
     ("document", "trunk/doc/fixtures/document-v3.bin", 1),
     ("document", "trunk/doc/fixtures/text-edit.bin", 1),
+    ("document", "trunk/lens/fixtures/schema-v2.cbor", 1),
+    ("document", "trunk/lens/fixtures/lens.json", 1),
     ("link", "root/identity/fixtures/link-02-hello.v2.cbor", 6),
     ("link", "root/identity/fixtures/link-06-confirm.v2.cbor", 6),
     ("link", "root/identity/fixtures/link-09-admitter.v2.cbor", 1),

@@ -21,7 +21,7 @@ const TARGETS: &[(&str, &[&str])] = &[
     ("snapshot", &["root/block", "root/replica", "root/seal"]),
     ("car", &["root/block", "root/store"]),
     ("backup", &["trunk/enroll"]),
-    ("document", &["trunk/doc"]),
+    ("document", &["trunk/doc", "trunk/lens"]),
     ("link", &["root/identity"]),
     ("import", &["trunk/import"]),
 ];

@@ -20,6 +20,8 @@ pub const PURE: &[&str] = &[
     "rhizome-doc",
     "rhizome-engine",
     "rhizome-import",
+    "rhizome-lens",
+    "rhizome-reduce",
     "rhizome-api",
     "rhizome-request",
     "rhizome-space",

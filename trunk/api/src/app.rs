@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::Secret;
 
-/// Which of its own collections an app can access. Two empty lists mean all of them.
+/// Which of its own collections an app can access. Two empty lists mean all of them. An entry
+/// `/APP/COLLECTION` names a collection of another app.
 #[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
 pub struct Access {
     /// Read-only collections, including their subcollections.

@@ -1,7 +1,14 @@
 //! The list of all methods. What they carry stands in the module of their noun.
 
+use crate::cache::{CacheContents, CacheReadRequest, CacheWriteRequest, CacheWritten};
 use crate::changes;
+use crate::events::{EmitRequest, StreamPage, StreamReadRequest};
 use crate::method::{Empty, Method, NoEvent, Visitor};
+use crate::reducer::{
+    DecodeRequest, DecodedStates, InstalledReducer, ReducerAddRequest, ReducerCompacted,
+    ReducerEvent, ReducerListAnswer, ReducerRequest, ReducerState, ReducerVerified,
+};
+use crate::schema::{InstalledSchema, SchemaAddRequest, SchemaListAnswer};
 use crate::{
     admin, alarm, app, backup, cluster, conflict, console, data, device, file, identity, import,
     list, log, peer, pod, quarantine, recovery, snapshot, status, text,
@@ -241,6 +248,35 @@ methods! {
     /// Resolves conflicts by keeping the current document or restoring a losing value.
     ConflictResolve = "conflict.resolve": conflict::ResolveRequest => data::WriteAnswer;
 
+    /// Installs a schema and its lenses, and returns the id that document requests pass as
+    /// `schema`.
+    SchemaAdd = "schema.add": SchemaAddRequest => InstalledSchema;
+    /// Lists the built-in and installed schemas, and the collections that they use.
+    SchemaList = "schema.list": Empty => SchemaListAnswer;
+    /// Appends an event to a stream.
+    StreamEmit = "stream.emit": EmitRequest => data::WriteAnswer;
+    /// Reads a page of events in commit order.
+    StreamRead = "stream.read": StreamReadRequest => StreamPage;
+    /// Reads a local cache of reducer states.
+    CacheRead = "cache.read": CacheReadRequest => CacheContents;
+    /// Writes to a local cache of reducer states.
+    CacheWrite = "cache.write": CacheWriteRequest => CacheWritten;
+    /// Installs a WebAssembly reducer.
+    ReducerAdd = "reducer.add": ReducerAddRequest => InstalledReducer;
+    /// Lists the installed reducers.
+    ReducerList = "reducer.list": Empty => ReducerListAnswer;
+    /// Folds the new events and returns a reducer's states.
+    ReducerGet = "reducer.get": ReducerRequest => ReducerState;
+    /// Streams a reducer's states as they change.
+    ReducerWatch = "reducer.watch": ReducerRequest => Empty, ReducerEvent;
+    /// Replays all events and compares the result with the cached states.
+    ReducerVerify = "reducer.verify": ReducerRequest => ReducerVerified;
+    /// Replaces a reducer's committed events with its states, on all devices.
+    ReducerCompact = "reducer.compact": ReducerRequest => ReducerCompacted;
+    /// Removes a reducer and keeps its events.
+    ReducerRemove = "reducer.remove": ReducerRequest => InstalledReducer;
+    /// Converts states of a WebAssembly reducer from DAG-CBOR to JSON.
+    ReducerDecode = "reducer.decode": DecodeRequest => DecodedStates;
     /// Lists quarantined changes: writes from removed devices that were not applied.
     QuarantineList = "quarantine.list": quarantine::ListRequest => quarantine::ListAnswer;
     /// Returns the changes in a quarantine entry.

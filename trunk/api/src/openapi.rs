@@ -55,6 +55,11 @@ impl Visitor for Paths {
             let space = json!({ "type": "string", "description": "The shared space to act on." });
             request["properties"] = json!({ "space": space });
         }
+        if crate::schema::TRANSLATED.contains(&M::NAME) {
+            let description = "The id of an installed schema that translates the request.";
+            request["properties"]["schema"] =
+                json!({ "type": "string", "description": description });
+        }
         let data = self.schema::<M::Answer>(answer);
         let (kind, answered) = if M::STREAMS {
             let event = self.schema::<M::Event>(event);

@@ -106,6 +106,11 @@ problems! {
     SPACE_NOT_READY = "RZ-0502", Unavailable, Error, "The space is not available on this device.";
     CONTACT_KEY = "RZ-0503", FailedPrecondition, Conflict,
         "The handle's contact key differs from the pinned one.";
+    SCHEMA_UNKNOWN = "RZ-0601", FailedPrecondition, NotFound, "The schema is not installed.";
+    SCHEMA_VIOLATION = "RZ-0602", InvalidArgument, Usage,
+        "The request does not match its schema, or its lens cannot translate it.";
+    REDUCER_FAILED = "RZ-0603", FailedPrecondition, Error,
+        "A reducer trapped, threw an exception or exceeded a limit. Only that reducer stopped.";
 }
 
 impl Problem {

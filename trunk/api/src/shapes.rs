@@ -15,7 +15,7 @@ const FIXTURE: &str = include_str!("../fixtures/v1.json");
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/format/local-api.md");
 
 /// The modules whose types travel, in the order of the page.
-const SOURCES: [(&str, &str); 25] = [
+const SOURCES: &[(&str, &str)] = &[
     ("", include_str!("method.rs")),
     ("", include_str!("envelope.rs")),
     ("", include_str!("error.rs")),
@@ -36,6 +36,10 @@ const SOURCES: [(&str, &str); 25] = [
     ("select", include_str!("select.rs")),
     ("text", include_str!("text.rs")),
     ("list", include_str!("list.rs")),
+    ("", include_str!("schema.rs")),
+    ("", include_str!("events.rs")),
+    ("", include_str!("cache.rs")),
+    ("", include_str!("reducer.rs")),
     ("log", include_str!("log.rs")),
     ("quarantine", include_str!("quarantine.rs")),
     ("snapshot", include_str!("snapshot.rs")),

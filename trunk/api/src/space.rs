@@ -7,8 +7,19 @@ use serde::{Deserialize, Serialize};
 /// In a grant's `spaces`: the app may create and join spaces, and manage those spaces.
 pub const OWN_SPACES: &str = "own";
 
-const ROUTED_NOUNS: &[&str] =
-    &["alarm", "conflict", "data", "file", "import", "list", "presence", "quarantine", "text"];
+const ROUTED_NOUNS: &[&str] = &[
+    "alarm",
+    "cache",
+    "conflict",
+    "data",
+    "file",
+    "import",
+    "list",
+    "presence",
+    "quarantine",
+    "stream",
+    "text",
+];
 
 const ROUTED_METHODS: &[&str] = &[
     "backup.verify",

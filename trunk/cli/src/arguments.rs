@@ -5,8 +5,8 @@
 use crate::commands::space;
 use crate::commands::{
     admin, alarm, app, backup, cluster, config, conflict, data, dev, device, doctor, export,
-    identity, import, init, log, meta, open, peer, quarantine, recovery, run, service, snapshot,
-    uninstall,
+    identity, import, init, log, meta, open, peer, quarantine, recovery, reducer, run, schema,
+    service, snapshot, uninstall,
 };
 use crate::demo;
 use clap::{
@@ -127,6 +127,12 @@ pub(crate) enum Command {
     /// Authorize, install and revoke apps.
     #[command(subcommand, arg_required_else_help = true, before_help = app::EXAMPLES)]
     App(app::AppCommand),
+    /// Install, check and export schemas and lenses.
+    #[command(subcommand, arg_required_else_help = true, before_help = schema::EXAMPLES)]
+    Schema(schema::SchemaCommand),
+    /// Emit events and fold them into state.
+    #[command(subcommand, arg_required_else_help = true, before_help = reducer::EXAMPLES)]
+    Reducer(reducer::ReducerCommand),
     /// Preview a web app on several devices during development.
     Dev(dev::DevArgs),
     /// List and resolve conflicting edits.
@@ -191,6 +197,8 @@ impl Command {
             Self::Conflict(command) => command.method(),
             Self::Space(command) => command.method(),
             Self::App(command) => command.method(),
+            Self::Schema(command) => command.method(),
+            Self::Reducer(command) => command.method(),
             Self::Admin(command) => command.method(),
             Self::Alarm(command) => command.method(),
             Self::Log(command) => command.method(),

@@ -21,7 +21,9 @@ pub(crate) mod open;
 pub(crate) mod peer;
 pub(crate) mod quarantine;
 pub(crate) mod recovery;
+pub(crate) mod reducer;
 pub(crate) mod run;
+pub(crate) mod schema;
 pub(crate) mod service;
 pub(crate) mod snapshot;
 pub(crate) mod space;
@@ -49,6 +51,8 @@ pub(crate) async fn perform(command: Command, context: &Context) -> Result<Exit,
         Command::Data(command) => data::perform(command, context).await,
         Command::Space(command) => space::perform(command, context).await,
         Command::App(command) => app::perform(command, context).await,
+        Command::Schema(command) => schema::perform(command, context).await,
+        Command::Reducer(command) => reducer::perform(command, context).await,
         Command::Admin(command) => admin::perform(command, context).await,
         Command::Alarm(command) => alarm::perform(command, context).await,
         Command::Conflict(command) => conflict::perform(command, context).await,

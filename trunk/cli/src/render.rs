@@ -16,6 +16,8 @@ pub(crate) mod log;
 pub(crate) mod peer;
 pub(crate) mod quarantine;
 pub(crate) mod recovery;
+pub(crate) mod reducer;
+pub(crate) mod schema;
 pub(crate) mod snapshot;
 pub(crate) mod space;
 pub(crate) mod status;

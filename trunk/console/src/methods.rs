@@ -79,6 +79,8 @@ const FORWARDED: &[&str] = &[
     "app.list",
     "app.revoke",
     "app.uninstall",
+    "schema.list",
+    "reducer.list",
     "conflict.list",
     "conflict.resolve",
     "quarantine.list",

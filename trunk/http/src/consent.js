@@ -28,7 +28,9 @@ function line(name, choices) {
   const select = document.createElement('select');
   for (const [value, words] of choices) select.add(new Option(words, value));
   select.name = name;
-  label.append(name || 'All of its documents', select);
+  const [, app, collection] = /^\/([^/]*)\/(.*)$/s.exec(name) ?? [];
+  if (app) $('#others').hidden = false;
+  label.append(app ? `Another app’s data: ${collection} of ${app}` : name || 'All of its documents', select);
   return label;
 }
 

@@ -26,7 +26,7 @@ use rhizome_node::Caller;
 use rhizome_node::Node;
 use rhizome_request::DEFAULT_APP;
 use rhizome_request::walk::Walk;
-use rhizome_service::apps::Apps;
+use rhizome_service::apps::{Apps, foreign};
 use rhizome_service::consent::Consent;
 use rhizome_service::consent::{Allowed, PAGE_PATH};
 use rhizome_service::methods::app;
@@ -107,7 +107,10 @@ async fn ask(
     let (asked, code) = read_question(&text)?;
     let request = GrantRequest { origin, ..asked };
     app::check(&request)?;
-    if request.app == DEFAULT_APP {
+    let mut others = request.access.read.iter().chain(&request.access.write);
+    if request.app == DEFAULT_APP
+        || others.any(|entry| foreign::split(entry).is_some_and(|(app, _)| app == DEFAULT_APP))
+    {
         // What the person typed and imported is there: too much for a page that asks by itself.
         let message =
             format!("apps cannot request access to {DEFAULT_APP}, the user's own documents");

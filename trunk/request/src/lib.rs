@@ -10,6 +10,7 @@ mod conflict;
 mod counted;
 mod deleted;
 pub mod earlier_data;
+pub mod encode;
 pub mod hash;
 mod history;
 mod list;

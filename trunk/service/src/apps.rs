@@ -3,6 +3,7 @@
 //! What an app shows with each request is kept as its hash only: whoever reads the file asks for
 //! nothing. What apps may ask is `permissions`'s, how they reach the pod is `web`'s.
 
+pub mod foreign;
 pub mod installed;
 mod permissions;
 

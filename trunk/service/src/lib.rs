@@ -23,6 +23,8 @@ pub fn register(features: &mut Features, options: &PodOptions) {
     features.add_state(consent::Consent::default());
     features.add_state(methods::doctor::DoctorLock::default());
     features.add_state(methods::console::Launcher::default());
+    features.add_state(rhizome_lens::registry::Registry::default());
+    features.add_state(rhizome_reduce::stream::EventIds::default());
     features.add_hook(MoveGrants);
 }
 

@@ -16,13 +16,16 @@ pub mod console;
 mod data;
 mod device;
 pub(crate) mod doctor;
+mod events;
 mod identity;
 mod list;
 mod log;
 mod peer;
 mod presence;
 mod process;
+mod reducer;
 mod route;
+mod schema;
 mod status;
 mod text;
 mod text_or_list;
@@ -37,8 +40,10 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use rhizome_api as api;
 use rhizome_api::{ApiError, Envelope, ErrorCode, METHOD_NAMES, Method, Problem};
+use rhizome_lens::Named;
 use rhizome_node::Caller;
 use rhizome_node::documents::quarantine::review;
+use rhizome_reduce::stream::Stream;
 use std::future::Future;
 use std::panic::AssertUnwindSafe;
 use tracing::Instrument;
@@ -183,6 +188,20 @@ table! {
     plain ListEdit => list::edit;
     plain ConflictList => conflict::list;
     plain ConflictResolve => conflict::resolve;
+    plain SchemaAdd => schema::add;
+    bare SchemaList => schema::list;
+    plain StreamEmit => events::emit;
+    plain StreamRead => events::read;
+    plain CacheRead => events::read_cache;
+    plain CacheWrite => events::write_cache;
+    plain ReducerAdd => reducer::add;
+    bare ReducerList => reducer::list;
+    plain ReducerGet => reducer::get;
+    stream ReducerWatch => reducer::watch;
+    plain ReducerVerify => reducer::verify;
+    plain ReducerCompact => reducer::compact;
+    plain ReducerRemove => reducer::remove;
+    plain ReducerDecode => reducer::decode_states;
     plain QuarantineList => review::list;
     plain QuarantineShow => review::show;
     plain QuarantineAccept => review::accept;
@@ -224,16 +243,31 @@ async fn authorize_and_perform(caller: Caller, name: &str, body: Bytes) -> Reply
         Ok(routed) => routed,
         Err(error) => return Reply::refusal(name, &error),
     };
+    let answered = AssertUnwindSafe(translate_and_perform(caller, name, body)).catch_unwind().await;
+    answered.unwrap_or_else(|_| {
+        let message = "internal error; see `run/pod.log` in the pod's folder";
+        Reply::refusal(name, &ApiError::new(Problem::INTERNAL, message))
+    })
+}
+
+async fn translate_and_perform(caller: Caller, name: &str, body: Bytes) -> Reply {
+    let text = std::str::from_utf8(&body).unwrap_or_default();
+    let watched = (name == api::DataWatch::NAME).then(|| Stream::watched(text)).flatten();
+    let reply = match (watched, Named::of(name, text)) {
+        (Some((app, stream)), _) => events::watch(caller, app, stream),
+        (None, Some(named)) => Box::pin(schema::through(caller, name, named, text)).await,
+        (None, None) => return confine_and_perform(caller, name, body).await,
+    };
+    reply.unwrap_or_else(|error| Reply::refusal(name, &error))
+}
+
+async fn confine_and_perform(caller: Caller, name: &str, body: Bytes) -> Reply {
     let body = match caller.grant().map(|grant| confine(grant, name, &body)) {
         Some(Ok(confined)) => confined,
         Some(Err(error)) => return Reply::refusal(name, &error),
         None => body,
     };
-    let answered = AssertUnwindSafe(perform(caller, name, body)).catch_unwind().await;
-    answered.unwrap_or_else(|_| {
-        let message = "internal error; see `run/pod.log` in the pod's folder";
-        Reply::refusal(name, &ApiError::new(Problem::INTERNAL, message))
-    })
+    perform(caller, name, body).await
 }
 
 async fn call<M, A>(

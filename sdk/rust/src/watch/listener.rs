@@ -5,14 +5,17 @@ use crate::database::Database;
 use crate::error::Error;
 use crate::{embedded, remote};
 use futures_util::{FutureExt, TryFutureExt};
+use rhizome_api::Durability;
 use rhizome_doc::Target;
-use rhizome_pod::{Delta, ResultSet};
+use rhizome_lens::Window;
+use rhizome_pod::{Delta, Entry, ResultSet};
 use std::pin::Pin;
 use std::sync::{Mutex, PoisonError};
 
 /// Stages what its source tells.
 pub(super) struct Listener {
     pub(super) following: Following,
+    window: Option<Window<Option<Durability>>>,
     pub(super) result: ResultSet,
     /// Whether changes of metadata alone are worth a snapshot.
     pub(super) metadata: bool,
@@ -34,11 +37,12 @@ pub(crate) enum Following {
 impl Listener {
     pub(super) async fn open(db: &Database, target: Target) -> Result<Self, Error> {
         let member = db.sync_barrier().join();
-        let mut following = db.source().follow(target.clone()).await?;
+        let (mut following, mut window) = db.source().follow(target.clone()).await?;
         let mut result = ResultSet::new(db.app(), &target)?;
-        result.stage(following.take().await?, false);
+        result.stage(translated(window.as_mut(), following.take().await?), false);
         Ok(Self {
             following,
+            window,
             result,
             metadata: false,
             member,
@@ -56,7 +60,8 @@ impl Listener {
         self.member.arrive();
         loop {
             let round = self.catch_up().await?;
-            let is_due = self.result.stage(self.following.take().await?, self.metadata);
+            let delta = translated(self.window.as_mut(), self.following.take().await?);
+            let is_due = self.result.stage(delta, self.metadata);
             self.member.caught_up(round);
             if is_due {
                 return Ok(());
@@ -121,4 +126,17 @@ impl Following {
             }
         })
     }
+}
+
+/// A delta of stored documents in terms of the database's schema.
+fn translated(window: Option<&mut Window<Option<Durability>>>, delta: Delta) -> Delta {
+    let Some(window) = window else { return delta };
+    let stored = delta
+        .entries
+        .into_iter()
+        .map(|(path, entry)| (path, entry.map(|it| (it.doc, it.durability))));
+    let (shown, is_complete) = window.apply(stored.collect(), delta.is_complete);
+    let entry = |(doc, durability)| Entry { doc, durability };
+    let entries = shown.into_iter().map(|(path, shown)| (path, shown.map(entry))).collect();
+    Delta { entries, is_complete, from_cache: delta.from_cache }
 }

@@ -61,6 +61,22 @@ pub const TABLE: &[Row] = &[
             "trunk/request",
         ],
     ),
+    pure(
+        "trunk/lens",
+        &["root/block", "root/log", "trunk/schema", "trunk/doc", "trunk/api", "trunk/request"],
+    ),
+    pure(
+        "trunk/reduce",
+        &[
+            "root/block",
+            "root/identity",
+            "root/log",
+            "trunk/schema",
+            "trunk/doc",
+            "trunk/api",
+            "trunk/request",
+        ],
+    ),
     io(
         "trunk/home",
         &[
@@ -163,6 +179,8 @@ pub const TABLE: &[Row] = &[
             "trunk/doc",
             "trunk/engine",
             "trunk/api",
+            "trunk/lens",
+            "trunk/reduce",
             "trunk/request",
             "trunk/home",
             "trunk/sharing",
@@ -206,7 +224,10 @@ pub const TABLE: &[Row] = &[
             "trunk/console",
         ],
     ),
-    io("trunk/cli", &["root/net", "trunk/schema", "trunk/import", "trunk/api", "trunk/pod"]),
+    io(
+        "trunk/cli",
+        &["root/net", "trunk/schema", "trunk/import", "trunk/api", "trunk/lens", "trunk/pod"],
+    ),
     io(
         "sdk/rust",
         &[
@@ -216,6 +237,8 @@ pub const TABLE: &[Row] = &[
             "trunk/schema",
             "trunk/doc",
             "trunk/api",
+            "trunk/lens",
+            "trunk/reduce",
             "trunk/request",
             "trunk/pod",
         ],
@@ -234,6 +257,8 @@ pub const TABLE: &[Row] = &[
             "trunk/doc",
             "trunk/engine",
             "trunk/api",
+            "trunk/lens",
+            "trunk/reduce",
             "trunk/request",
         ],
     ),

@@ -70,7 +70,7 @@ pub(crate) struct UninstallArgs {
 /// Flags of `app grant`.
 #[derive(Args, Debug)]
 pub(crate) struct GrantArgs {
-    /// App name, such as org.example.todo; the token can access only this app's documents.
+    /// App name, such as org.example.todo. Name another app's collection as /APP/COLLECTION.
     name: String,
     /// Allow reading a collection (repeatable). Without --read or --write, the app can read and
     /// write all of its documents.

@@ -119,6 +119,12 @@ impl Handle {
         &self.span
     }
 
+    /// The whole index as it is now, for short reads: it copies every row that changes meanwhile.
+    #[must_use]
+    pub fn point_in_time(&self) -> PointInTime<'_> {
+        self.listeners.barrier.all_rows(&*self.index)
+    }
+
     /// Makes all listeners read their results again.
     pub fn invalidate_listeners(&self) {
         self.listeners.invalidate_all();

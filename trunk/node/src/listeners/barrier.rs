@@ -47,6 +47,11 @@ impl Barrier {
         self.readers.begin(index).narrowed(vec![vec![VIEW_SPACE], vec![COMMITTED_SPACE]])
     }
 
+    /// All rows likewise. Reading fails once the index is rebuilt.
+    pub(crate) fn all_rows<'a>(&self, index: &'a dyn Index) -> PointInTime<'a> {
+        self.readers.begin(index).perishable()
+    }
+
     /// The committed documents likewise, for whoever reads them as those of one place of the order:
     /// an index that is built anew may stand at another.
     pub(crate) fn committed(&self, index: &dyn Index) -> Moment {

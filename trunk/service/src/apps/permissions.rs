@@ -30,6 +30,22 @@ const SPACE_METHODS: &[&str] = &[
     "space.uninvite",
 ];
 
+/// Methods whose handlers check the grant, or call other methods as the same app.
+const VIEW_METHODS: &[&str] = &[
+    "schema.add",
+    "stream.emit",
+    "stream.read",
+    "cache.read",
+    "cache.write",
+    "reducer.add",
+    "reducer.get",
+    "reducer.watch",
+    "reducer.verify",
+    "reducer.compact",
+    "reducer.remove",
+    "reducer.decode",
+];
+
 /// What a request touches.
 enum Touch {
     Read(CollectionPath),
@@ -54,6 +70,13 @@ macro_rules! within {
 
 /// The request as it may be done, or why it may not.
 pub fn confine(grant: &Grant, name: &str, body: &Bytes) -> Result<Bytes, ApiError> {
+    if VIEW_METHODS.contains(&name) {
+        return Ok(body.clone());
+    }
+    confine_to_app(super::foreign::grant_for(grant, body).as_ref().unwrap_or(grant), name, body)
+}
+
+fn confine_to_app(grant: &Grant, name: &str, body: &Bytes) -> Result<Bytes, ApiError> {
     match name {
         DataLs::NAME => within!(grant, body, DataLs, |request| match &request.collection {
             Some(collection) => vec![reads_in(collection)],

@@ -36,6 +36,9 @@ pub async fn grant(caller: &Caller, mut request: GrantRequest) -> Result<GrantAn
 pub fn check(request: &GrantRequest) -> Result<(), ApiError> {
     rhizome_request::app(Some(request.app.clone()))?;
     for collection in request.access.read.iter().chain(&request.access.write) {
+        let (app, collection) =
+            crate::apps::foreign::split(collection).unwrap_or((&request.app, collection));
+        rhizome_request::app(Some(app.to_owned()))?;
         rhizome_request::collection(collection)?;
     }
     if let Some(origin) = request.origin.as_deref().filter(|origin| !is_origin(origin)) {

@@ -10,6 +10,7 @@ use rhizome_api::data::{
 };
 use rhizome_api::{ApiError, Durability, Problem, ReadLevel};
 use rhizome_doc::{Batch, Doc, Record};
+use rhizome_lens::{Plan, View};
 use rhizome_log::LogId;
 use rhizome_node::Caller;
 use rhizome_node::api_error;
@@ -145,15 +146,31 @@ async fn write(
 
 /// Finds documents.
 pub async fn query(caller: &Caller, request: QueryRequest) -> Result<QueryAnswer, ApiError> {
+    query_through(caller, request, None).await
+}
+
+/// Runs a stored query, and translates its result if it was planned by a lens.
+pub(super) async fn query_through(
+    caller: &Caller,
+    request: QueryRequest,
+    lens: Option<(&View, &Plan)>,
+) -> Result<QueryAnswer, ApiError> {
     let identity = caller.identity()?;
     let app = rhizome_request::app(request.app)?;
     let query = query_of(&request.collection, &request.selection)?;
     let facts = Facts::of(&identity).await?;
     block_in_place(|| {
         let documents = identity.handle.documents(&app);
-        let (found, explain) = identity.handle.query(&documents, &query, request.explain)?;
+        let (mut found, mut explain) =
+            identity.handle.query(&documents, &query, request.explain)?;
+        if let Some((view, plan)) = lens {
+            found = view.finish(plan, found);
+            explain.iter_mut().for_each(|explain| explain.matched = found.len() as u64);
+        }
         let one = |doc: &Arc<Doc>| {
-            let durability = durability_of(&identity, &app, doc, &facts)?;
+            let stored = lens.and_then(|(view, _)| view.pending_as_stored(doc));
+            let durability =
+                durability_of(&identity, &app, stored.as_ref().unwrap_or(doc), &facts)?;
             Ok(document_json(doc, durability))
         };
         let documents = found.iter().map(one).collect::<Result<_, ApiError>>()?;

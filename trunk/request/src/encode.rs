@@ -1,32 +1,33 @@
 //! Documents, queries and writes as the local API has them, and back.
 
-use crate::error::Error;
-use rhizome_api::Durability;
+use crate::{api_error, fields_json, operation_json, value_json};
 use rhizome_api::data::{
     Aggregate as ApiAggregate, Change, Direction as ApiDirection, Document, Filter, Merge as Asked,
     OrderBy, Write,
 };
 use rhizome_api::select::{Condition as ApiCondition, Cursor as ApiCursor, Selection};
+use rhizome_api::{ApiError, Durability};
 use rhizome_doc::{
     Aggregate, Batch, Condition, Cursor, Direction, Doc, FieldOp, Merge, Mutation, Op, Query,
     Scope, find,
 };
 use rhizome_log::Position;
-use rhizome_request::{fields_json, operation_json, value_json};
-use rhizome_schema::{DocPath, FieldPath, Fields, Value, json};
+use rhizome_schema::{FieldPath, Fields, Value, json};
 use serde_json::{Map, Value as Json};
 use std::sync::Arc;
 
 /// A number as a request may hold it: no more than the whole numbers of documents have.
-pub(super) fn whole(number: u128) -> u64 {
+pub fn whole(number: u128) -> u64 {
     number.min(i64::MAX as u128) as u64
 }
 
 /// A document.
-pub(crate) fn doc(document: &Document) -> Result<Doc, Error> {
+pub fn doc(document: &Document) -> Result<Doc, ApiError> {
     Ok(Doc {
-        path: DocPath::parse(&document.path)?,
-        fields: Arc::new(json::fields_from_tree(&document.fields)?),
+        path: crate::document(&document.path)?,
+        fields: Arc::new(
+            json::fields_from_tree(&document.fields).map_err(|error| api_error::invalid(&error))?,
+        ),
         created_ms: document.created_ms.unwrap_or_default(),
         updated_ms: document.updated_ms.unwrap_or_default(),
         pending: document.durability < Durability::Committed,
@@ -37,7 +38,7 @@ pub(crate) fn doc(document: &Document) -> Result<Doc, Error> {
 }
 
 /// A document that a listener tells.
-pub(super) fn told(change: Change) -> Result<Doc, Error> {
+pub fn told(change: Change) -> Result<Doc, ApiError> {
     doc(&Document {
         path: change.path,
         fields: change.fields,
@@ -51,7 +52,7 @@ pub(super) fn told(change: Change) -> Result<Doc, Error> {
 }
 
 /// A query: where it looks, and what it selects there.
-pub(super) fn selection(query: &Query) -> (String, Selection) {
+pub fn selection(query: &Query) -> (String, Selection) {
     let (collection, group) = match &query.scope {
         Scope::Collection(path) => (path.as_str().to_owned(), false),
         Scope::Group(name) => (name.clone(), true),
@@ -96,7 +97,7 @@ fn condition(one: &Condition) -> ApiCondition {
 }
 
 /// A number about a result.
-pub(super) fn aggregate(number: &Aggregate) -> ApiAggregate {
+pub fn aggregate(number: &Aggregate) -> ApiAggregate {
     match number {
         Aggregate::Count => ApiAggregate::Count,
         Aggregate::Sum(field) => ApiAggregate::Sum(field.to_string()),
@@ -106,10 +107,10 @@ pub(super) fn aggregate(number: &Aggregate) -> ApiAggregate {
 
 /// Mutations of one event. What breaks a rule is refused here: JSON could not even say that one
 /// field is written twice.
-pub(super) fn writes(ops: Vec<Mutation>) -> Result<Vec<Write>, Error> {
+pub fn writes(ops: Vec<Mutation>) -> Result<Vec<Write>, ApiError> {
     let batch = Batch::new(ops);
     // Whether attachments may stay is the pod's to say.
-    batch.to_large_body()?;
+    batch.to_large_body().map_err(|error| api_error::write(&error.into()))?;
     Ok(batch.ops.into_iter().map(write).collect())
 }
 
