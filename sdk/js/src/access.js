@@ -123,7 +123,7 @@ export class Access {
     if (!granted) return undefined;
     const { read, write } = granted;
     const covers = (one) => collection === one || collection.startsWith(`${one}/`);
-    if (read.length + write.length === 0 || write.some(covers)) return 'write';
+    if ((read.length + write.length === 0 && collection?.[0] !== '/') || write.some(covers)) return 'write';
     return read.some(covers) ? 'read' : undefined;
   }
 

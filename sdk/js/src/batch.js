@@ -42,6 +42,12 @@ export class Writes {
     return this.#add('update', ref, `,"fields":${during('update', () => encodeFields(fields))}`);
   }
 
+  /** Appends an event to a stream. */
+  emit(stream, type, data, options) {
+    if (!stream?._event) throw RhizomeError.invalid(`emit(): stream must come from \`db.stream(name)\`, got ${described(stream)}`);
+    return this.set(...stream._event(type, data, options));
+  }
+
   /** Removes a document. */
   delete(ref, field) {
     checkNoField(field);

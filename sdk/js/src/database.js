@@ -8,6 +8,8 @@ import { unheard } from './isolated.js';
 import { opaque } from './opaque.js';
 import { isMerelyKnown, step } from './results.js';
 import { transact } from './transaction.js';
+import { Lensed } from './views/lensed.js';
+import { Stream } from './views/stream.js';
 
 /** The documents of one app. */
 export class Database {
@@ -36,6 +38,20 @@ export class Database {
   /** A document, there or not. */
   doc(path, ...more) {
     return new DocumentRef(this, nameOf('doc(): path', path, more));
+  }
+
+  /** The same database through a schema: writes are validated, and undeclared fields are hidden and preserved. */
+  withSchema(schema, lenses) {
+    return new Database(new Lensed(this.#stored, { app: this.app, schema, lenses }), this.app);
+  }
+
+  /** An event stream of this app, or of another `app`. */
+  stream(name, { app = this.app } = {}) {
+    return new Stream(app === this.app ? this : new Database(this.#stored, app), this.#stored, name);
+  }
+
+  get #stored() {
+    return this.#rhizome instanceof Lensed ? this.#rhizome.backend : this.#rhizome;
   }
 
   /** Whether another one is of the same app, and of the same pod. */

@@ -1,3 +1,7 @@
+import type { ConnectOptions, EmitOptions, Lens, Schema, Stream, reduce } from './views/index.js';
+
+export * from './views/index.js';
+
 /** What a field may hold. Numbers without a fraction are integers; beyond 2^53 they are bigints. */
 export type Value =
   | null
@@ -90,7 +94,9 @@ export class Rhizome {
   /** Opens a pod as a device of an identity that exists. Documents it has already come along. */
   static join(name: string | undefined, invitation: Invitation): Promise<Rhizome>;
   /** The documents of an app, named like a domain. */
-  connect(app: string): Database;
+  connect(app: string, options?: ConnectOptions): Database;
+  /** Folds streams of any apps and spaces into live states. */
+  reduce: typeof reduce;
   status(): Promise<Status>;
   /**
    * Calls `listener` with the status now and after each change; returns what ends that. `fail`
@@ -177,6 +183,10 @@ export class Database {
   /** The documents of all collections of one name, wherever they lie. */
   collectionGroup<T = Record<string, any>>(name: string): Query<T>;
   doc<T = Record<string, any>>(path: string): DocumentRef<T>;
+  /** The same database through a schema: writes are validated, and undeclared fields are hidden and preserved. */
+  withSchema(schema: Schema, lenses?: readonly Lens[]): Database;
+  /** An event stream of this app, or of another `app`. */
+  stream<E = Record<string, any>>(name: string, options?: { app?: string }): Stream<E>;
   /** Writes that happen together or not at all. */
   batch(): Batch;
   /**
@@ -364,6 +374,8 @@ export class Document<T = Record<string, any>> {
 
 /** What batches and transactions collect. */
 declare class Writes {
+  /** Appends an event to a stream. */
+  emit<E, T extends keyof E & string>(stream: Stream<E>, type: T, data?: E[T], options?: EmitOptions): this;
   set<T>(ref: DocumentRef<T>, fields: Written<T>, options?: { merge?: false }): this;
   set<T>(ref: DocumentRef<T>, fields: Merged<T>, options: { merge: true }): this;
   update<T>(ref: DocumentRef<T>, fields: Changed<T>): this;

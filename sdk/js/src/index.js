@@ -21,4 +21,6 @@ export { Rhizome } from './rhizome.js';
 export { Text } from './text.js';
 export { Transaction } from './transaction.js';
 export { GeoPoint, Timestamp, Vector } from './values.js';
+export { reduce } from './views/reduce.js';
+export { Stream } from './views/stream.js';
 export { init } from './wasm.js';

@@ -6,6 +6,7 @@ import { Database } from './database.js';
 import { RhizomeError } from './error.js';
 import { OpenPod } from './open-pod.js';
 import { platform } from './platform.js';
+import { reduce } from './views/reduce.js';
 
 /** An open pod. */
 export class Rhizome extends OpenPod {
@@ -31,8 +32,14 @@ export class Rhizome extends OpenPod {
   }
 
   /** The documents of an app, named like a domain: `org.example.todo`. */
-  connect(app) {
-    return new Database(this, nameOf('connect(): app', app));
+  connect(app, options) {
+    const db = new Database(this, nameOf('connect(): app', app));
+    return options?.schema || options?.lenses ? db.withSchema(options.schema, options.lenses) : db;
+  }
+
+  /** Folds streams of any apps and spaces into live states. */
+  reduce(reducer) {
+    return reduce(reducer);
   }
 
   /** Stores a file on this device, and resolves with a reference to put in a document. */

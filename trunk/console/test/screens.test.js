@@ -155,6 +155,13 @@ async function apps(tab) {
   assert.deepEqual([await may('data.get'), await may('data.delete')], [true, false]);
   await tab.click('Done');
   await tab.sees('reads todos');
+  const schema = (app, name) => ({ app, revision: 1, collections: { [name]: { title: 'text' } } });
+  const lens = { to: schema('org.example.kanban', 'cards'), ops: [{ rename: ['todos', 'cards'] }] };
+  const body = JSON.stringify({ schema: schema('org.example.todo', 'todos'), lenses: [lens] });
+  await fetch(new URL('/v1/schema.add', address), { method: 'POST', headers, body });
+  await tab.sees('cards of org.example.kanban');
+  await tab.sees('org.example.todo is set up to show title as todos');
+  await tab.sees('org.example.todo can read it');
   await tab.audit('apps');
   await tab.click('Revoke org.example.todo', 'Revoke access');
   await tab.sees('No apps connected');

@@ -47,3 +47,12 @@ async function inPackage(missed) {
   }
   throw new Error('Vite pre-bundled the package without its .wasm file; add the package to `optimizeDeps.exclude`');
 }
+
+/** Starts a worker that sends `{}` when it is ready, then the result of `handler` (source text) for each message. */
+export function startWorker(handler, receive) {
+  const source = `onmessage = ({ data }) => postMessage((${handler})(data)); postMessage({});`;
+  const worker = new Worker(URL.createObjectURL(new Blob([source], { type: 'text/javascript' })));
+  worker.onmessage = ({ data }) => receive(data);
+  worker.onerror = () => receive({ error: 'its worker did not start; the page must allow `worker-src blob:`' });
+  return worker;
+}

@@ -3,6 +3,7 @@
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { Worker } from 'node:worker_threads';
 import { openDisk } from '../disks/files.js';
 import { joinPod, latest, openPod } from '../earlier-data.js';
 import { RhizomeError } from '../error.js';
@@ -37,4 +38,14 @@ function replicaFile() {
   const copied = new URL('../../wasm/rhizome_wasm_bg.wasm', import.meta.url);
   if (copied.protocol === 'file:') return copied;
   return join(dirname(fileURLToPath(import.meta.url)), '../../wasm/rhizome_wasm_bg.wasm');
+}
+
+/** Starts a worker that sends `{}` when it is ready, then the result of `handler` (source text) for each message. */
+export function startWorker(handler, receive) {
+  const source = `const { parentPort: port } = require('node:worker_threads');
+    port.on('message', (data) => port.postMessage((${handler})(data))).postMessage({});`;
+  const worker = new Worker(source, { eval: true, execArgv: [] });
+  worker.on('message', receive).on('error', ({ message }) => receive({ error: message }));
+  worker.unref();
+  return worker;
 }

@@ -7,6 +7,7 @@ import { button, copyButton, field, form, formDialog, input, tabs } from '../ui/
 import { dialog } from '../ui/dialog.js';
 import { h } from '../ui/dom.js';
 import { live } from '../ui/live.js';
+import { appData, target } from './app-data.js';
 
 /** @param {Context} context */
 export function apps(context) {
@@ -29,14 +30,21 @@ export function apps(context) {
     'Apps',
     'Who can use your data on this device.',
     live(context, () => context.backend.call('app.list', {}), render, 'status'),
+    appData(context),
   );
 }
 
 /** @param {Api['Grant'] | Api['Asking']} grant */
 function describe({ origin, read = [], write = [] }) {
+  /** @param {string[]} entries */
+  const names = (entries) =>
+    entries
+      .map(target)
+      .map(({ owner, collection }) => (owner ? `${collection} of ${owner}` : collection))
+      .join(', ');
   const access = [
-    write.length > 0 && `reads and changes ${write.join(', ')}`,
-    read.length > 0 && `reads ${read.join(', ')}`,
+    write.length > 0 && `reads and changes ${names(write)}`,
+    read.length > 0 && `reads ${names(read)}`,
   ];
   return `${origin ?? 'A program on this computer'} · ${access.filter(Boolean).join('; ') || 'reads and changes all of this app’s collections'}`;
 }
