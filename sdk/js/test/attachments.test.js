@@ -57,6 +57,8 @@ test('an upload from before linking reaches the pod, and the pod’s file downlo
   rhizome = await pod.link((options) => Rhizome.join(store, options));
   assert.equal(await hashOf(rhizome, await fileOf('files/theirs')), sha256(theirs));
   assert.equal((await rhizome.downloadAttachment(await fileOf('files/theirs'))).type, 'image/png');
+  const copy = rhizome.connect(APP).doc('files/copy').set({ file: await fileOf('files/theirs') });
+  await assert.rejects(copy, /not stored here/);
   await until('the pod has the upload', async () => (await rhizome.status()).settled && !(await rhizome.pendingAttachments()));
   await rhizome.close();
   for await (const { error } of pod.lines('file.save', { app: APP, path: 'files/ours', to: folder })) assert.ifError(error);

@@ -9,6 +9,7 @@ mod upload;
 use crate::replica::{Clock, Replica, refused};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, Cid};
+use rhizome_doc::{Batch, Documents};
 use rhizome_engine::{EngineError, Rescuer, Work};
 use rhizome_replica::{Effect, Input, PinPurpose, PinSet, ReplicaError, Ticket};
 use rhizome_request::api_error;
@@ -31,6 +32,24 @@ impl Replica {
     /// The number of attachments that no other device has acknowledged.
     pub(crate) fn pending_attachments(&self) -> Result<usize, ApiError> {
         Ok(self.stored_attachments()?.iter().filter(|one| !one.is_acknowledged).count())
+    }
+
+    /// Checks that each reference in a batch is in its document already, or was uploaded here.
+    pub(crate) fn check_references(
+        &self,
+        documents: &Documents,
+        batch: &Batch,
+    ) -> Result<(), ApiError> {
+        let new = documents.unknown_blobs(&self.index, batch);
+        let new = new.map_err(|error| api_error::write(&error))?;
+        let stored = if new.is_empty() { Vec::new() } else { self.stored_attachments()? };
+        for (path, reference) in new {
+            if !stored.iter().any(|one| one.blocks.contains(&reference.link)) {
+                let message = format!("cannot write {path}: its new attachment is not stored here");
+                return Err(ApiError::new(Problem::INVALID, message).hint("upload the file first"));
+            }
+        }
+        Ok(())
     }
 
     pub(crate) fn stored_attachments(&self) -> Result<Vec<Stored>, ApiError> {

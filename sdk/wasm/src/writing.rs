@@ -99,7 +99,7 @@ impl Replica {
         documents: Documents,
         batch: &Batch,
     ) -> Result<Checked, ApiError> {
-        documents.admit(&self.index, batch).map_err(|error| api_error::write(&error))?;
+        self.check_references(&documents, batch)?;
         self.check(documents, batch)
     }
 

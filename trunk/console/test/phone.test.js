@@ -80,6 +80,9 @@ async function linkByCamera(laptop, phone) {
 }
 
 async function browse(phone) {
+  // The import precedes the checkpoint from which the phone started.
+  await phone.go('Timeline');
+  await phone.sees('No changes found');
   await phone.go('Notes');
   await phone.audit('phone-notes');
   await phone.fill({ 'Search notes': 'radish' });
