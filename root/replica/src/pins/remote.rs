@@ -12,7 +12,7 @@ use crate::pins::manifest::{Manifest, PinPurpose};
 use crate::replica::Replica;
 use crate::rows;
 use rhizome_block::{Block, Cid, Codec};
-use rhizome_identity::{Device, DeviceId};
+use rhizome_identity::DeviceId;
 
 /// Most lists asked for at once: one can be as large as a block, and the newest are what counts.
 const LISTS_MAX: usize = 16;
@@ -60,7 +60,7 @@ impl Replica {
             return Ok(false);
         }
         let Ok(manifest) = Manifest::read(&block.bytes) else { return Ok(false) };
-        let ours = self.control.state().device(&manifest.author).is_some_and(Device::holds_keys);
+        let ours = self.control.state().was_custodian(&manifest.author);
         if !ours || manifest.purpose != PinPurpose::Snapshot {
             return Ok(false);
         }

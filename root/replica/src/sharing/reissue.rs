@@ -65,12 +65,21 @@ fn may_reissue(state: &ControlState, record: &ControlRecord, device: &DeviceId) 
     }
 }
 
+const fn blocks_requests(record: &ControlRecord) -> bool {
+    let ControlBody::Space(change) = record.body() else { return false };
+    matches!(change, SpaceChange::Remove { .. } | SpaceChange::CloseInvite { .. })
+}
+
 impl Replica {
     pub(super) fn reissue_space_records(&mut self, tick: Tick, is_on_duty: bool) {
         // Its own records may build on others' records of the same branch.
         let is_due = |record| self.is_own(record) && is_owed(self.control.state(), record);
         let handles_all = is_on_duty || self.reissues.records().any(is_due);
-        for record in self.losing_records_to_handle(handles_all) {
+        // Removals go last. They would block the joins and enrollments of other losing branches,
+        // and events that depend on those devices would never take effect.
+        let (last, first): (Vec<_>, Vec<_>) =
+            self.losing_records_to_handle(handles_all).into_iter().partition(blocks_requests);
+        for record in first.into_iter().chain(last) {
             // A reform's removals take one record each.
             while is_owed(self.control.state(), &record)
                 && may_reissue(self.control.state(), &record, &self.device())

@@ -85,3 +85,20 @@ fn a_full_host_hands_the_vote_to_an_owner() {
     world.settle();
     assert_eq!(world.nodes[HOST].replica.control().committed_state().voters(), [world.id(FOUNDER)]);
 }
+
+#[test]
+fn a_reform_restores_enrollments_before_the_removal_that_they_raced() {
+    let (mut world, _) = hosted();
+    let (lagging, ben) = (world.join(Role::Owner).at, world.join(Role::Writer));
+    world.disconnect(lagging, HOST);
+    world.disconnect(FOUNDER, HOST);
+    world.change(FOUNDER, SpaceCommand::Remove { member: ben.id }).unwrap();
+    let [_, racer] = [(); 2].map(|()| world.enroll(HOST, &ben.key));
+    world.post(racer, "dependency");
+    world.connect(FOUNDER, HOST);
+    world.post(FOUNDER, "dependent");
+    world.reform(lagging, lagging, &[HOST]);
+    world.sync(lagging, FOUNDER);
+    assert_eq!(world.effective(lagging), ["dependency", "dependent"]);
+    assert!(!world.state(lagging).is_live(&world.id(racer)));
+}
