@@ -52,7 +52,8 @@ fn request(bytes: &[u8]) -> u32 {
     let accepted = [invite, member, rescue].map(|keys| {
         let body = request.body().clone();
         let signed = SpaceRequest::sign(space, body, epoch, wraps.clone(), &keys.signing);
-        append(&mut log, &founder, ControlBody::Space(SpaceChange::Request(signed.into())))
+        let body = ControlBody::Space(SpaceChange::Request(signed.into()));
+        append(&mut log, &founder, body.clone()) + append(&mut log, &keys, body)
     });
     1 + accepted.iter().sum::<u32>()
 }
