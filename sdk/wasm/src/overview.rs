@@ -33,6 +33,7 @@ impl Replica {
             "events": status.logs.iter().map(|log| log.held).sum::<u64>(),
             "applied": status.applied.i,
             "unsent": unsent.sum::<u64>(),
+            "checkpoint_blocks": status.checkpoint_blocks_awaited,
             "bytes": self.stored_bytes(),
         })
     }

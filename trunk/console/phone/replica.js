@@ -13,6 +13,9 @@ export { requestPersistentStorage } from '../../../sdk/js/src/platform/persisten
 
 const POD = 'console';
 
+const CHECKPOINT_POLL_MS = 1500;
+const CHECKPOINT_STALLED_POLLS_MAX = 20;
+
 /** The key in `localStorage` of the identity's name, which the replica does not store. */
 const IDENTITY_NAME = 'rhizome-identity-name';
 
@@ -48,7 +51,19 @@ export class Replica {
       localStorage.setItem(IDENTITY_NAME, name);
       invitation.onApproved?.(name);
     };
-    await (await open({ ...invitation, onApproved })).close();
+    const replica = new Replica(await open({ ...invitation, onApproved }));
+    await replica.#awaitCheckpoint();
+    await replica.#seat.close();
+  }
+
+  /** A host offers its checkpoint on the first connection, and a short history can overtake it. */
+  async #awaitCheckpoint() {
+    for (let [stalled, before] = [0, 0]; stalled < CHECKPOINT_STALLED_POLLS_MAX; ) {
+      await new Promise((resolve) => setTimeout(resolve, CHECKPOINT_POLL_MS));
+      const { checkpoint_blocks: missing } = await this.ask('replica.overview');
+      if (!missing) return;
+      [stalled, before] = [missing === before ? stalled + 1 : 0, missing];
+    }
   }
 
   get identityName() {
