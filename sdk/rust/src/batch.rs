@@ -77,6 +77,16 @@ impl Batch {
         self
     }
 
+    /// The app and the writes, for a proposal.
+    pub(crate) fn into_writes(self) -> Result<(String, Vec<rhizome_api::data::Write>), Error> {
+        self.wrong.map_or(Ok(()), Err)?;
+        if self.db.source().view.is_some() {
+            let message = "a proposal needs a connection without a schema";
+            return Err(Error::new(Code::FailedPrecondition, message));
+        }
+        Ok((self.db.app().to_owned(), rhizome_request::encode::writes(self.ops)?))
+    }
+
     /// Writes all of it as one event; durable here once it resolves.
     pub async fn commit(self) -> Result<Written, Error> {
         if let Some(error) = self.wrong {

@@ -62,7 +62,10 @@ impl<T: DeserializeOwned> Collection<T> {
             limit: Some(limit.into()),
         };
         let mut page = match &self.db.source().own {
-            Source::Embedded(chosen) => chosen.embedded()?.identity()?.changes(request).await,
+            Source::Embedded(chosen) => {
+                let holder = chosen.in_app(app, &[&request.collection]).await?;
+                holder.identity()?.changes(request).await
+            }
             Source::Remote(remote) => remote.look::<DataChanges>(request).await,
         }?;
         if let Some(view) = &self.db.source().view {

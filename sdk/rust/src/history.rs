@@ -13,7 +13,10 @@ use rhizome_lens::View;
 macro_rules! ask {
     ($this:ident, $method:ident, $how:ident::<$marker:ident>, $request:expr) => {
         match &$this.database().source().own {
-            Source::Embedded(chosen) => chosen.embedded()?.identity()?.$method($request).await,
+            Source::Embedded(chosen) => {
+                let (app, path) = $this.database().locate($this.path())?;
+                chosen.in_app(app, &[&path]).await?.identity()?.$method($request).await
+            }
             Source::Remote(remote) => remote.$how::<$marker>($request).await,
         }
     };

@@ -33,6 +33,17 @@ pub(crate) struct Place {
     pub(crate) field: FieldPath,
 }
 
+impl Place {
+    fn paths(&self) -> [&str; 1] {
+        [self.path.as_str()]
+    }
+}
+
+fn paths<'a>(reads: &'a Reads, ops: &'a [Mutation]) -> Vec<&'a str> {
+    let written = ops.iter().map(|op| op.path.as_str());
+    reads.iter().map(|(path, _)| path.as_str()).chain(written).collect()
+}
+
 /// A text with what names it, and what changed since another version.
 pub(crate) struct TextRead {
     pub(crate) text: String,
@@ -65,9 +76,12 @@ pub(crate) type Edited = Option<(Written, SharedVersion)>;
 /// The same question to either.
 macro_rules! ask {
     ($this:ident, $source:ident => $question:expr) => {
+        ask!($this, $source at &[] => $question)
+    };
+    ($this:ident, $source:ident at $paths:expr => $question:expr) => {
         match $this {
             Source::Embedded(chosen) => {
-                let $source = &chosen.embedded()?;
+                let $source = &chosen.at($paths).await?;
                 $question
             }
             Source::Remote($source) => $question,
@@ -90,15 +104,15 @@ impl Source {
         path: &DocPath,
         level: ReadLevel,
     ) -> Result<Option<Arc<Doc>>, Error> {
-        ask!(self, source => source.read(path, level).await)
+        ask!(self, source at &[path.as_str()] => source.read(path, level).await)
     }
 
     pub(crate) async fn query(&self, query: &Query) -> Result<Vec<Arc<Doc>>, Error> {
-        ask!(self, source => source.query(query).await)
+        ask!(self, source at query.scope.path().as_slice() => source.query(query).await)
     }
 
     pub(crate) async fn explain(&self, query: &Query) -> Result<Option<Explain>, Error> {
-        ask!(self, source => source.explain(query).await)
+        ask!(self, source at query.scope.path().as_slice() => source.explain(query).await)
     }
 
     pub(crate) async fn numbers(
@@ -106,7 +120,7 @@ impl Source {
         query: &Query,
         numbers: &[Aggregate],
     ) -> Result<Vec<Value>, Error> {
-        ask!(self, source => source.numbers(query, numbers).await)
+        ask!(self, source at query.scope.path().as_slice() => source.numbers(query, numbers).await)
     }
 
     pub(crate) async fn follow(&self, target: Target) -> Result<Following, Error> {
@@ -132,7 +146,7 @@ impl Source {
 
     /// Writes a transaction and waits for its place. `false`: others were faster.
     pub(crate) async fn place(&self, reads: Reads, ops: Vec<Mutation>) -> Result<bool, Error> {
-        ask!(self, source => source.place(reads, ops).await)
+        ask!(self, source at &paths(&reads, &ops) => source.place(reads, ops).await)
     }
 
     /// Waits until what this device wrote before has taken effect; `unavailable` at once if too few
@@ -156,7 +170,7 @@ impl Source {
         place: &Place,
         since: Option<&SharedVersion>,
     ) -> Result<TextRead, Error> {
-        ask!(self, source => source.text(place, since).await)
+        ask!(self, source at &place.paths() => source.text(place, since).await)
     }
 
     pub(crate) async fn list(
@@ -164,7 +178,7 @@ impl Source {
         place: &Place,
         since: Option<&SharedVersion>,
     ) -> Result<ListRead, Error> {
-        ask!(self, source => source.list(place, since).await)
+        ask!(self, source at &place.paths() => source.list(place, since).await)
     }
 
     /// Edits a version of a text.
@@ -174,7 +188,7 @@ impl Source {
         version: &SharedVersion,
         edit: TextEdit,
     ) -> Result<Edited, Error> {
-        ask!(self, source => source.edit_text(place, version, edit).await)
+        ask!(self, source at &place.paths() => source.edit_text(place, version, edit).await)
     }
 
     /// Edits a version of a list; each change after the one before.
@@ -184,6 +198,6 @@ impl Source {
         version: &SharedVersion,
         splices: &[ListSplice],
     ) -> Result<Edited, Error> {
-        ask!(self, source => source.edit_list(place, version, splices).await)
+        ask!(self, source at &place.paths() => source.edit_list(place, version, splices).await)
     }
 }

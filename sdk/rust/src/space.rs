@@ -1,6 +1,7 @@
 //! Spaces: documents shared with other people.
 
 mod contacts;
+mod review;
 
 use crate::{App, Database, Error, Presence, Rhizome};
 use rhizome_api::data::LsRequest;

@@ -37,6 +37,7 @@ const STORED: &[(&str, &str, u32)] = &[
     ("control", "root/identity/fixtures/control-set-policy.v1.cbor", 3),
     ("session", "root/replica/fixtures/message-hello-v1.cbor", 1),
     ("session", "root/replica/fixtures/message-run-v1.cbor", 1),
+    ("sharing", "trunk/space/fixtures/proposal-v1.cbor", 1),
     ("sharing", "trunk/space/fixtures/space-link-v1.txt", 1),
     ("sharing", "trunk/space/fixtures/space-letter-v1.cbor", 1),
     ("sharing", "trunk/space/fixtures/space-call-v1.cbor", 1),

@@ -13,7 +13,7 @@ use crate::{
     admin, alarm, app, backup, cluster, conflict, console, data, device, file, identity, import,
     list, log, peer, pod, quarantine, recovery, snapshot, status, text,
 };
-use crate::{contact, presence, space};
+use crate::{binding, contact, presence, proposal, space};
 
 /// Declares marker types, binds their shapes, and collects them for [`visit_methods`].
 macro_rules! methods {
@@ -133,6 +133,22 @@ methods! {
     SpaceHost = "space.host": space::SpaceRequest => space::SpaceInfo;
     /// Replaces the member key using the recovery kit, and cuts off all other devices.
     SpaceRescue = "space.rescue": space::RescueRequest => space::SpaceInfo;
+    /// Copies a private path into a space and redirects it there.
+    SpaceBind = "space.bind": binding::BindRequest => binding::TransferAnswer;
+    /// Makes a bound path private again, merging the space's changes.
+    SpaceUnbind = "space.unbind": binding::UnbindRequest => binding::TransferAnswer;
+    /// Lists the bound paths.
+    SpaceBindings = "space.bindings": Empty => binding::BindingsAnswer;
+    /// Proposes changes to a space.
+    ProposalCreate = "proposal.create": proposal::CreateRequest => proposal::Proposal;
+    /// Lists the proposals of a space.
+    ProposalList = "proposal.list": proposal::ListRequest => proposal::ListAnswer;
+    /// Returns a proposal with its changes and collisions.
+    ProposalShow = "proposal.show": proposal::ProposalRequest => proposal::Proposal;
+    /// Applies a proposal, whole or in part, and closes it.
+    ProposalAccept = "proposal.accept": proposal::AcceptRequest => proposal::Proposal;
+    /// Closes a proposal without applying it.
+    ProposalReject = "proposal.reject": proposal::ProposalRequest => proposal::Proposal;
     /// Makes this device the voter of a space whose voter is lost.
     SpaceReform = "space.reform": space::SpaceRequest => space::SpaceInfo;
     /// Restores a space from its backup file, with this device as the voter.

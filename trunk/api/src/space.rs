@@ -16,6 +16,7 @@ const ROUTED_NOUNS: &[&str] = &[
     "import",
     "list",
     "presence",
+    "proposal",
     "quarantine",
     "stream",
     "text",

@@ -2,12 +2,12 @@
 //!
 //! What a verb takes stands in the module of its noun, below `commands`.
 
-use crate::commands::space;
 use crate::commands::{
     admin, alarm, app, backup, cluster, config, conflict, data, dev, device, doctor, export,
     identity, import, init, log, meta, open, peer, quarantine, recovery, reducer, run, schema,
     service, snapshot, uninstall,
 };
+use crate::commands::{proposal, space};
 use crate::demo;
 use clap::{
     Arg, ArgAction, Args, Command as ClapCommand, CommandFactory, FromArgMatches, Parser,
@@ -124,6 +124,9 @@ pub(crate) enum Command {
     /// Share documents with other people.
     #[command(subcommand, arg_required_else_help = true, before_help = space::EXAMPLES)]
     Space(space::SpaceCommand),
+    /// Propose changes to a space, and review them.
+    #[command(subcommand, arg_required_else_help = true, before_help = proposal::EXAMPLES)]
+    Proposal(proposal::ProposalCommand),
     /// Authorize, install and revoke apps.
     #[command(subcommand, arg_required_else_help = true, before_help = app::EXAMPLES)]
     App(app::AppCommand),
@@ -196,6 +199,7 @@ impl Command {
             Self::Data(command) => command.method(),
             Self::Conflict(command) => command.method(),
             Self::Space(command) => command.method(),
+            Self::Proposal(command) => command.method(),
             Self::App(command) => command.method(),
             Self::Schema(command) => command.method(),
             Self::Reducer(command) => command.method(),

@@ -19,6 +19,7 @@ pub(crate) mod log;
 pub(crate) mod meta;
 pub(crate) mod open;
 pub(crate) mod peer;
+pub(crate) mod proposal;
 pub(crate) mod quarantine;
 pub(crate) mod recovery;
 pub(crate) mod reducer;
@@ -50,6 +51,7 @@ pub(crate) async fn perform(command: Command, context: &Context) -> Result<Exit,
         Command::Identity(command) => identity::perform(command, context).await,
         Command::Data(command) => data::perform(command, context).await,
         Command::Space(command) => space::perform(command, context).await,
+        Command::Proposal(command) => proposal::perform(command, context).await,
         Command::App(command) => app::perform(command, context).await,
         Command::Schema(command) => schema::perform(command, context).await,
         Command::Reducer(command) => reducer::perform(command, context).await,

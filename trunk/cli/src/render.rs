@@ -14,6 +14,7 @@ pub(crate) mod identity;
 pub(crate) mod import;
 pub(crate) mod log;
 pub(crate) mod peer;
+pub(crate) mod proposal;
 pub(crate) mod quarantine;
 pub(crate) mod recovery;
 pub(crate) mod reducer;

@@ -85,6 +85,7 @@ pub use query::{Cursor, Direction, Query, QueryError};
 pub use record::{CONFLICTS_MAX, Conflict, Record, Why};
 pub use references::References;
 pub use refused::REFUSED_KEY;
+pub use rewrite::splices;
 pub use rules::Rules;
 pub use run_query::{AnswerError, FOOTPRINT_MIN};
 pub use scope::Scope;

@@ -26,6 +26,17 @@ pub enum Target {
     Query(Query),
 }
 
+impl Target {
+    /// The path of the document or collection. A collection group has none.
+    #[must_use]
+    pub fn path(&self) -> Option<&str> {
+        match self {
+            Self::Document(path) => Some(path.as_str()),
+            Self::Query(query) => query.scope.path(),
+        }
+    }
+}
+
 /// What happened to a document of the result.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub enum Kind {

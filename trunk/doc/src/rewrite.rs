@@ -47,7 +47,7 @@ impl Part {
 }
 
 /// What makes `new` of `old`, each splice after the one before.
-pub(crate) fn splices(old: &str, new: &str) -> Vec<Splice> {
+pub fn splices(old: &str, new: &str) -> Vec<Splice> {
     let all = Part { old: 0..old.len(), new: 0..new.len() };
     let blocks = changed((old, new), &all, lines);
     let (mut parts, mut budget): (Vec<Part>, _) = (Vec::new(), PAIRED_BYTES_MAX);

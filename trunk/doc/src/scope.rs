@@ -40,6 +40,12 @@ impl Scope {
         }
     }
 
+    /// The path of the collection, if it is one.
+    #[must_use]
+    pub fn path(&self) -> Option<&str> {
+        self.collection().map(CollectionPath::as_str)
+    }
+
     /// What stands for it in keys; no scope's key begins another's.
     pub(crate) fn key(&self) -> Vec<u8> {
         match self {

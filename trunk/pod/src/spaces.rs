@@ -1,6 +1,6 @@
 //! In-process access to spaces.
 
-use crate::Pod;
+use crate::{Handle, Pod};
 use futures_util::stream::{BoxStream, StreamExt, iter, once};
 use rhizome_api::ApiError;
 use rhizome_node::{Caller, Identity};
@@ -9,6 +9,24 @@ use rhizome_service::reply::Reply;
 use std::sync::Arc;
 
 impl Pod {
+    /// The replica that holds an app's `paths`: the space that they are bound to, or `identity`.
+    #[doc(hidden)]
+    pub async fn holder(
+        &self,
+        identity: &Arc<Identity>,
+        app: &str,
+        paths: &[&str],
+    ) -> Result<Arc<Identity>, ApiError> {
+        rhizome_sharing::binding::holder(&self.node, identity, app, paths).await
+    }
+
+    /// Resolves once a binding of `identity` moves an app's `paths` out of the replica `from`.
+    #[doc(hidden)]
+    pub async fn rebound(&self, identity: &Handle, app: &str, paths: &[&str], from: &Handle) {
+        let (identity, from) = (identity.identity(), from.identity());
+        rhizome_sharing::binding::moved(&self.node, identity, app, paths, from).await;
+    }
+
     /// The replica of a space of the current identity, by name or id.
     ///
     /// # Errors

@@ -135,6 +135,14 @@ table! {
     plain SpaceRename => rhizome_sharing::rename;
     plain SpaceHost => rhizome_sharing::host;
     plain SpaceRescue => rhizome_sharing::rescue;
+    plain SpaceBind => rhizome_sharing::binding::bind;
+    plain SpaceUnbind => rhizome_sharing::binding::unbind;
+    bare SpaceBindings => rhizome_sharing::binding::list;
+    plain ProposalCreate => rhizome_sharing::proposal::create;
+    plain ProposalList => rhizome_sharing::proposal::list;
+    plain ProposalShow => rhizome_sharing::proposal::show;
+    plain ProposalAccept => rhizome_sharing::proposal::accept;
+    plain ProposalReject => rhizome_sharing::proposal::reject;
     plain SpaceReform => rhizome_sharing::reform;
     plain SpaceRestore => rhizome_sharing::restore;
     plain PresenceSet => presence::set;
@@ -267,7 +275,10 @@ async fn confine_and_perform(caller: Caller, name: &str, body: Bytes) -> Reply {
         Some(Err(error)) => return Reply::refusal(name, &error),
         None => body,
     };
-    perform(caller, name, body).await
+    match rhizome_sharing::binding::route(caller, name, &body).await {
+        Ok(routed) => perform(routed, name, body).await,
+        Err(error) => Reply::refusal(name, &error),
+    }
 }
 
 async fn call<M, A>(

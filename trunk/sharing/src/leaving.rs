@@ -26,6 +26,7 @@ const LEFT_KEPT_MS: u64 = 14 * 24 * 60 * 60 * 1000;
 /// Unless forced, fails if the voter is unreachable or the space would have no owner.
 pub async fn leave(caller: &Caller, request: LeaveRequest) -> Result<Empty, ApiError> {
     let membership = manageable(caller, &request.space)?;
+    crate::binding::check_unbound(&membership)?;
     let _turn = membership.slot.turn.lock().await;
     if !request.force {
         membership.resign(request.words.as_ref()).await.map_err(|error| {

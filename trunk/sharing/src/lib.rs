@@ -6,6 +6,7 @@
 //! IO shell: owns connections, folders and timers.
 
 mod access;
+pub mod binding;
 mod client;
 pub mod contacts;
 mod folder;
@@ -15,6 +16,7 @@ mod keyring;
 mod leaving;
 mod manage;
 mod membership;
+pub mod proposal;
 mod reconcile;
 mod responder;
 mod takeover;
@@ -36,6 +38,8 @@ use std::sync::Arc;
 
 /// Registers the space conversation and the tasks that open spaces.
 pub fn register(features: &mut Features) {
+    features.add_state(binding::Bindings::default());
+    features.add_state(binding::TransferLock::default());
     features.add_state(Keyrings::default());
     features.add_state(Slots::default());
     features.add_protocol(SPACE_PREFIX, responder::accept);

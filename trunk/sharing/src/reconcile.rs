@@ -38,6 +38,7 @@ pub(crate) async fn follow_keyring(node: Node, identity: Arc<Identity>) {
         let (mut pulse, mut started) = (identity.handle.pulse(), BTreeSet::new());
         let mut seen: Option<Arc<[Entry]>> = None;
         loop {
+            drop(crate::binding::refresh(&node, &identity));
             let current = keyring::read(&node, &identity).ok();
             if let Some(entries) = current.filter(|entries| seen.as_ref() != Some(entries)) {
                 let before = seen.replace(Arc::clone(&entries)).unwrap_or_default();

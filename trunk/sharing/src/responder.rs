@@ -46,6 +46,9 @@ impl Responder {
             Request::Fetch { from } => self.fetch(&target, from).await,
             Request::Submit { request, from } => self.submit(&target, request, from).await,
             Request::Inbox(request) => handles::respond(node, &target, caller, request).await,
+            Request::Proposals(request) => {
+                crate::proposal::serve_inbox(&target, caller, request).await
+            }
             Request::Sponsor { genesis } => {
                 let (device, signature) =
                     sponsoring::offer(node, &target, caller, &genesis).await?;

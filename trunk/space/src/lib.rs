@@ -4,16 +4,19 @@
 //! its member's identity: the [`keyring`] stores the keys, [`plan`] decides what a device must do
 //! next, and a [`Petition`] asks the space's voter to do it. See `docs/format/sharing.md`.
 
+pub mod binding;
 pub mod contact;
 mod describe;
 pub mod error;
 pub mod inbox;
 pub mod keyring;
 mod link;
+mod merge;
 mod message;
 pub mod owner;
 mod petition;
 mod presence;
+pub mod proposal;
 mod reconcile;
 #[cfg(test)]
 mod tests;

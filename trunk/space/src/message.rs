@@ -44,6 +44,8 @@ pub enum Request {
     },
     /// Manages a tenant's handle and inbox. Needs the key of one of its trusted devices.
     Inbox(crate::inbox::InboxRequest),
+    /// Reads and changes the inbox of proposals. Needs the key of a live device of the space.
+    Proposals(crate::proposal::InboxRequest),
     /// Asks a host for its device key in a space. Needs the key of a tenant's trusted device.
     Sponsor {
         /// The genesis of the space.
@@ -79,6 +81,8 @@ pub enum Response {
     Handle(String),
     /// The contents of an inbox.
     Items(Vec<crate::inbox::Item>),
+    /// The encrypted proposals in the inbox.
+    Proposals(Vec<ByteBuf>),
     /// The host's device key for a space. Repeating the request returns the same key.
     Offer {
         /// The key.

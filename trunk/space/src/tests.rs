@@ -78,7 +78,7 @@ fn cursor(session: usize, value: Value) -> SetRequest {
     SetRequest { app, path: "notes/plan".into(), session, value }
 }
 
-fn fixture(name: &str, current: &[u8]) -> Vec<u8> {
+pub(crate) fn fixture(name: &str, current: &[u8]) -> Vec<u8> {
     let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures");
     if !folder.join(name).exists() && std::env::var_os("UPDATE_FIXTURES").is_some() {
         std::fs::create_dir_all(&folder).unwrap();

@@ -58,6 +58,26 @@ impl Chosen {
         Ok(Arc::clone(&last))
     }
 
+    /// The replica that holds `paths`, which may be bound to a space.
+    pub(crate) async fn at(&self, paths: &[&str]) -> Result<Arc<Embedded>, Error> {
+        self.in_app(&self.app, paths).await
+    }
+
+    /// Like [`Self::at`], for the paths of any app.
+    pub(crate) async fn in_app(&self, app: &str, paths: &[&str]) -> Result<Arc<Embedded>, Error> {
+        let own = self.embedded()?;
+        let holder = self.opened.pod.holder(&own.identity()?, app, paths).await?;
+        Ok(match own.is_in(&holder) {
+            true => own,
+            false => Arc::new(Embedded::new(&self.opened, &holder, &self.app)),
+        })
+    }
+
+    /// Resolves once `path` is bound or unbound, and so leaves the replica `from`.
+    pub(crate) async fn rebound(&self, own: &Handle, path: Option<&str>, from: &Handle) {
+        self.opened.pod.rebound(own, &self.app, path.as_slice(), from).await;
+    }
+
     /// Resolves once they are elsewhere.
     pub(crate) async fn leave(&self, handle: &Handle) {
         match self.space {
@@ -69,13 +89,14 @@ impl Chosen {
     /// Writes one event. One that waited while the documents went over is written where they are.
     pub(crate) async fn write(&self, ops: Vec<Mutation>) -> Result<Written, Error> {
         let batch = Batch::new(ops);
-        let mut embedded = self.embedded()?;
+        let paths: Vec<_> = batch.ops.iter().map(|op| op.path.as_str()).collect();
+        let mut embedded = self.at(&paths).await?;
         loop {
             if let Some(written) = embedded.try_write(&batch).await? {
                 return Ok(written);
             }
-            let before = std::mem::replace(&mut embedded, self.embedded()?);
-            if Arc::ptr_eq(&before, &embedded) {
+            let before = std::mem::replace(&mut embedded, self.at(&paths).await?);
+            if before.identity.ptr_eq(&embedded.identity) {
                 return Err(AskError::Moved.into());
             }
         }

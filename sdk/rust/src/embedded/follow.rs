@@ -11,6 +11,8 @@ use std::sync::Arc;
 pub(crate) struct Following {
     chosen: Arc<Chosen>,
     embedded: Arc<Embedded>,
+    /// The replica that is read: a space if the target is bound, or else `embedded`.
+    holder: Arc<Embedded>,
     target: Target,
     subscription: Subscription,
     includes_echo: bool,
@@ -19,9 +21,10 @@ pub(crate) struct Following {
 impl Following {
     pub(crate) async fn open(chosen: Arc<Chosen>, target: Target) -> Result<Self, Error> {
         let embedded = chosen.embedded()?;
-        let (identity, app) = (embedded.identity()?, embedded.documents.app());
+        let holder = chosen.at(target.path().as_slice()).await?;
+        let (identity, app) = (holder.identity()?, embedded.documents.app());
         let subscription = Subscription::open(&identity, app, &target).await.map_err(of_pod)?;
-        Ok(Self { chosen, embedded, target, subscription, includes_echo: false })
+        Ok(Self { chosen, embedded, holder, target, subscription, includes_echo: false })
     }
 
     pub(crate) fn include_echo(&mut self) {
@@ -42,9 +45,11 @@ impl Following {
 
     pub(crate) async fn changed(&mut self, metadata: bool) -> Result<(), Error> {
         let closed = || Error::new(Code::Unavailable, "replica is closed");
+        let (own, holder) = (&self.embedded.handle, &self.holder.handle);
         tokio::select! {
             biased;
-            () = self.chosen.leave(&self.embedded.handle) => self.reopen().await,
+            () = self.chosen.leave(own) => self.reopen().await,
+            () = self.chosen.rebound(own, self.target.path(), holder) => self.reopen().await,
             is_open = self.subscription.changed(metadata) => match is_open {
                 true => Ok(()),
                 // The pod may have opened the identity anew, as to build its index again.
@@ -55,7 +60,7 @@ impl Following {
 
     /// Resolves once all that this device has by now can be taken, after [`Self::arrive`].
     pub(crate) fn told(&self) -> impl Future<Output = ()> + use<> {
-        let handle = self.embedded.handle.clone();
+        let handle = self.holder.handle.clone();
         // The actor answers once it has told all views of the batch that it is at. One that has
         // ended tells nothing more.
         async move { handle.look(|_, _| ()).await.unwrap_or_default() }

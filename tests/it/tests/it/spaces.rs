@@ -1,9 +1,11 @@
 //! Shared spaces between several people's pods, driven through the command line.
 
+mod bindings;
 mod contacts;
 mod devices;
 mod isolation;
 mod members;
+mod proposals;
 mod sdk;
 
 use crate::support::{Node, PATIENCE, World, add_peer, rhizome, until};

@@ -50,6 +50,7 @@ pub const TABLE: &[Row] = &[
     pure(
         "trunk/space",
         &[
+            "trunk/schema",
             "root/block",
             "root/seal",
             "root/identity",
@@ -151,6 +152,9 @@ pub const TABLE: &[Row] = &[
     io(
         "trunk/sharing",
         &[
+            "root/block",
+            "root/seal",
+            "trunk/schema",
             "root/identity",
             "root/channel",
             "root/replica",

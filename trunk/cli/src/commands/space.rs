@@ -1,5 +1,6 @@
 //! `rhizome space`: documents shared with other people.
 
+mod binding;
 mod contact;
 
 use crate::context::Context;
@@ -49,6 +50,18 @@ pub(crate) enum SpaceCommand {
     Show(Target),
     /// Create an invite link.
     Invite(InviteArgs),
+    /// Share a private document or collection with a space.
+    Bind(binding::BindingArgs),
+    /// Make a bound path private again, merging the space's changes.
+    Unbind {
+        #[command(flatten)]
+        binding: binding::BindingArgs,
+        /// Return to the private copy as it is.
+        #[arg(long)]
+        no_merge: bool,
+    },
+    /// List the bound paths.
+    Bindings,
     /// Revoke an invite link.
     Uninvite {
         #[command(flatten)]
@@ -183,6 +196,9 @@ impl SpaceCommand {
             Self::Contact(command) => command.method(),
             Self::Invite(InviteArgs { to: Some(_), .. }) => api::SpaceSend::NAME,
             Self::Invite(_) => api::SpaceInvite::NAME,
+            Self::Bind(_) => api::SpaceBind::NAME,
+            Self::Unbind { .. } => api::SpaceUnbind::NAME,
+            Self::Bindings => api::SpaceBindings::NAME,
             Self::Uninvite { .. } => api::SpaceUninvite::NAME,
             Self::Join { .. } => api::SpaceJoin::NAME,
             Self::Role { .. } => api::SpaceRole::NAME,
@@ -223,6 +239,9 @@ pub(super) async fn perform(command: SpaceCommand, context: &Context) -> Result<
         }
         C::Contact(command) => contact::perform(command, context).await?,
         C::Invite(args) => invite(context, args).await?,
+        C::Bind(args) => binding::bind(context, args).await?,
+        C::Unbind { binding, no_merge } => binding::unbind(context, binding, no_merge).await?,
+        C::Bindings => binding::list(context).await?,
         C::Uninvite { target: Target { space }, invite } => {
             let request = UninviteRequest { space, invite };
             change::<api::SpaceUninvite>(context, &request, "Revoked the invite to").await?;

@@ -18,6 +18,7 @@ use rhizome_schema::{CollectionPath, DocPath};
 
 /// Methods whose handlers check the grant, because it depends on which app created the space.
 const SPACE_METHODS: &[&str] = &[
+    "space.bindings",
     "space.create",
     "space.invite",
     "space.join",
@@ -44,6 +45,17 @@ const VIEW_METHODS: &[&str] = &[
     "reducer.compact",
     "reducer.remove",
     "reducer.decode",
+];
+
+/// Methods that can touch any collection of one app.
+const REVIEW_METHODS: &[&str] = &[
+    "space.bind",
+    "space.unbind",
+    "proposal.create",
+    "proposal.list",
+    "proposal.show",
+    "proposal.accept",
+    "proposal.reject",
 ];
 
 /// What a request touches.
@@ -133,10 +145,24 @@ fn confine_to_app(grant: &Grant, name: &str, body: &Bytes) -> Result<Bytes, ApiE
         DataSettle::NAME => within!(grant, body, DataSettle, |request| Vec::new()),
         PresenceSet::NAME => within!(grant, body, PresenceSet, |request| topic(&request.path)),
         PresenceWatch::NAME => within!(grant, body, PresenceWatch, |request| topic(&request.path)),
+        name if REVIEW_METHODS.contains(&name) && !grant.spaces.is_empty() => {
+            whole_app(grant, body)
+        }
         name if SPACE_METHODS.contains(&name) && !grant.spaces.is_empty() => Ok(body.clone()),
         name if METHOD_NAMES.contains(&name) => Err(refused(grant, &format!("call `{name}`"))),
         name => Err(unknown(name)),
     }
+}
+
+/// Confines a request that needs access to all of the app's collections.
+fn whole_app(grant: &Grant, body: &[u8]) -> Result<Bytes, ApiError> {
+    check(grant, &Touch::Everything)?;
+    let mut request: serde_json::Map<_, _> = crate::request::read_json(body)?;
+    let named = request.insert("app".to_owned(), grant.app.clone().into());
+    if named.is_some_and(|named| !named.is_null() && named != grant.app) {
+        return Err(refused(grant, "access documents of other apps"));
+    }
+    Ok(serde_json::Value::Object(request).to_string().into())
 }
 
 fn check(grant: &Grant, touch: &Touch) -> Result<(), ApiError> {

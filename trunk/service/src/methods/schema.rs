@@ -52,6 +52,7 @@ pub(super) async fn through(
     if let Some(lens) = translated.plan() {
         // Translating documents before they are encoded keeps a query as fast as a direct one.
         let body = caller.grant().map_or(Ok(body.clone()), |grant| confine(grant, name, &body))?;
+        let caller = rhizome_sharing::binding::route(caller, name, &body).await?;
         let query = |caller, request| async move {
             data::query_through(&caller, request, Some(lens)).await
         };

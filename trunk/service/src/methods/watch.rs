@@ -13,6 +13,7 @@ use rhizome_node::identity::facts::FactsCache;
 use rhizome_node::listeners::result_set::{Delta, ResultSet};
 use rhizome_node::listeners::subscription::Subscription;
 use rhizome_request::{change_json, target_of};
+use rhizome_sharing::binding::{holder, moved};
 use std::sync::Arc;
 use tokio::sync::mpsc;
 
@@ -22,9 +23,11 @@ pub async fn watch(
     request: WatchRequest,
     events: mpsc::Sender<WatchEvent>,
 ) -> Result<Empty, ApiError> {
-    let mut identity = caller.identity()?;
+    let (node, mut named) = (caller.node(), caller.identity()?);
     let app = rhizome_request::app(request.app)?;
     let target = target_of(&request.path, &request.selection)?;
+    let paths = Vec::from_iter(target.path());
+    let mut identity = holder(node, &named, &app, &paths).await?;
     let mut subscription = Subscription::open(&identity, &app, &target).await?;
     let mut result = ResultSet::new(&app, &target).map_err(|error| api_error::query(&error))?;
     let mut is_first = true;
@@ -37,15 +40,18 @@ pub async fn watch(
         }
         tokio::select! {
             biased;
-            () = caller.leaves(&identity.handle) => {
-                identity = successor(caller, &identity)?;
-                subscription = Subscription::open(&identity, &app, &target).await?;
-            }
-            is_open = subscription.changed(request.metadata) => if !is_open {
+            () = caller.leaves(&named.handle) => named = successor(caller, &named)?,
+            () = moved(node, named.id(), &app, &paths, identity.id()) => {}
+            is_open = subscription.changed(request.metadata) => {
+                if is_open {
+                    continue;
+                }
                 let message = "the identity was closed; restart the listener";
                 return Err(ApiError::new(Problem::ABORTED, message));
             }
         }
+        identity = holder(node, &named, &app, &paths).await?;
+        subscription = Subscription::open(&identity, &app, &target).await?;
     }
 }
 
