@@ -45,7 +45,6 @@ async function storage(tab, pod) {
   await pod.run('import', 'markdown', await folderWith('vault', files));
   await tab.go('Home');
   await tab.sees(/^Attached files\s*1(\.1)? MB$/);
-  await tab.top.getByText('Free on disk').scrollIntoViewIfNeeded();
   await tab.audit('home-storage');
 }
 
