@@ -46,6 +46,13 @@ impl Fork {
         self.ours.signature.head.seq.max(self.theirs.signature.head.seq)
     }
 
+    /// Whether this proof has earlier events of both branches than `other`, and reaches as far.
+    /// The quarantine reads the losing branch from the proof.
+    fn extends(&self, other: &Self) -> bool {
+        let start = |fork: &Self| fork.at().max(Some(fork.ours.first.max(fork.theirs.first)));
+        self.end() >= other.end() && start(self) < start(other)
+    }
+
     /// The first place for which the author signed two events, if it did.
     #[must_use]
     pub fn at(&self) -> Option<u64> {
@@ -237,7 +244,8 @@ impl Replica {
         if log.author == self.device() {
             self.forks.shown_to.insert(log, self.forks.proven_to(&log).max(proof.end()));
         }
-        if self.forks.known.len() < KNOWN_MAX && !self.forks.is_known(&log) {
+        let is_new = self.forks.known.len() < KNOWN_MAX && !self.forks.is_known(&log);
+        if is_new || self.forks.known.get(&log).is_some_and(|known| proof.extends(known)) {
             let alarm = Alarm::ForkedLog { log, seq: at, proof: Box::new(proof) };
             if let Some(evidence) = Evidence::of(&alarm) {
                 let block = evidence.block();
@@ -248,7 +256,7 @@ impl Replica {
                     self.blocks.push(block);
                 }
             }
-            effects.push(Effect::Alarm(alarm));
+            effects.extend(is_new.then_some(Effect::Alarm(alarm)));
             self.greeted().into_iter().for_each(|device| self.show_forks(device, effects));
         }
         if stands

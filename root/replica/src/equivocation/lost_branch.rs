@@ -11,6 +11,7 @@ use crate::equivocation::forked_log::Fork;
 use crate::removed::bring_back::QuarantinedRange;
 use crate::replica::Replica;
 use crate::rows::{self, order_rows, space};
+use rhizome_block::{Cid, Codec};
 use rhizome_log::{BodyPart, Clock, Event, EventId, LogId, Payload, Position, Run};
 use rhizome_seal::EventKey;
 use serde::{Deserialize, Serialize};
@@ -249,6 +250,8 @@ impl Replica {
             };
             writes.retain(|write| !is_held(write));
         }
+        let name = |payload: &Payload| (payload.hlc, Cid::of(Codec::Raw, &payload.body));
+        let mut reissued = BTreeSet::new();
         let newest = writes.iter().map(|write| write.payload.hlc).max();
         let logs = self.tags.get(&log.tag).into_iter().flatten();
         for later in logs.filter(|one| one.author == log.author && **one > *log) {
@@ -256,11 +259,10 @@ impl Replica {
             for seq in floor + 1..=self.held(later) {
                 let again = self.payload(access, later, seq)?;
                 let Some(again) = again.filter(|again| Some(again.hlc) <= newest) else { break };
-                writes.retain(|LostWrite { payload, .. }| {
-                    (payload.hlc, &payload.body) != (again.hlc, &again.body)
-                });
+                reissued.insert(name(&again));
             }
         }
+        writes.retain(|write| !reissued.contains(&name(&write.payload)));
         Ok(())
     }
 }

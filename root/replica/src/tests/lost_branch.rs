@@ -3,7 +3,7 @@
 use super::overtaken::begin_at_checkpoint;
 use super::world::World;
 use crate::checkpoints::log_tail::TAIL_EVENTS_MAX;
-use crate::{Access, LostBranch};
+use crate::{Access, Input, LostBranch, Ticket, Write};
 use rhizome_identity::DeviceKind::{self, CloudPeer, Laptop, Phone};
 use rhizome_log::Overlay;
 
@@ -83,7 +83,10 @@ fn a_sole_voter_whose_clock_was_set_back_keeps_the_writes_that_it_cannot_verify(
     world.settle();
     let (image, then_ms) = (world.fork(voter), world.clock_ms);
     world.wait_a_day();
-    (0..TAIL_EVENTS_MAX + 9).for_each(|_| world.write(voter, "notes", b"original"));
+    let write = |_| {
+        Input::Write(Write { ticket: Ticket(1), app: "notes".into(), schema: None, body: vec![1] })
+    };
+    world.step_all(voter, (0..TAIL_EVENTS_MAX + 9).map(write).collect());
     world.settle();
     world.restore(voter, image);
     world.clock_ms = then_ms;

@@ -23,7 +23,7 @@ async fn one_step_that_status_names_recovers_from_a_rolled_back_sole_voter_host(
 async fn one_step_that_status_names_recovers_from_a_rolled_back_host_among_three_voters() {
     let world = World::new();
     let (laptop, desk, cloud) = three_that_order(&world).await;
-    stale_device_writes_first(laptop, desk, cloud).await;
+    stale_device_writes_first(desk, laptop, cloud).await;
 }
 
 async fn stale_device_writes_first(mut stale: Node, mut recent: Node, mut cloud: Node) {
