@@ -10,7 +10,7 @@ const rhizome = await Rhizome.open('todo');
 /** @type {Collection<Card>} */
 const cards = rhizome.connect(schema.app, { schema, lenses: [lens] }).collection('cards');
 
-const [form] = document.forms;
+const [form] = document.querySelectorAll('form');
 const [message] = document.querySelectorAll('[role=alert]');
 const columns = document.querySelectorAll('ul');
 /** @param {Error} error */

@@ -6,6 +6,7 @@ mod devices;
 mod isolation;
 mod members;
 mod proposals;
+mod reducers;
 mod sdk;
 
 use crate::support::{Node, PATIENCE, World, add_peer, rhizome, until};
