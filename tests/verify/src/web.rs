@@ -20,11 +20,11 @@ pub const PURE: &[&str] = &[
     "rhizome-doc",
     "rhizome-engine",
     "rhizome-import",
-    "rhizome-lens",
-    "rhizome-reduce",
     "rhizome-api",
     "rhizome-request",
     "rhizome-space",
+    "rhizome-lens",
+    "rhizome-reduce",
 ];
 
 /// The replica for JavaScript, which is made of them.

@@ -16,6 +16,7 @@ use rhizome_api::{ApiError, Method, Problem, StreamRead};
 use serde_json::{Value as Json, json};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::pin::Pin;
+use std::task::Poll;
 
 /// The `data` of an API response.
 pub type Called<'a> = Pin<Box<dyn Future<Output = Result<Json, ApiError>> + Send + 'a>>;
@@ -155,6 +156,7 @@ impl Run {
         while let Some((at, event)) = overlay.next(&mut pending) {
             overlay.apply((&self.spec, &*self.machine), Some(&self.committed), at, &event)?;
             count += 1;
+            self.pause().await;
         }
         self.changed.extend(overlay.states.keys().chain(self.overlay.states.keys()).cloned());
         (self.overlay, self.pending) = (overlay, count);
@@ -252,7 +254,21 @@ impl Run {
             self.applied += 1;
             self.cache.dirty.insert(event.key.clone());
             self.changed.insert(event.key);
+            self.pause().await;
         }
+    }
+
+    /// A module can take seconds for each event, so its caller gets a chance to cancel.
+    async fn pause(&self) {
+        let mut yields = self.spec.cbor;
+        std::future::poll_fn(|context| {
+            if !std::mem::take(&mut yields) {
+                return Poll::Ready(());
+            }
+            context.waker().wake_by_ref();
+            Poll::Pending
+        })
+        .await;
     }
 
     fn reset(&mut self) {

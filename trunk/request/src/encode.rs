@@ -148,7 +148,7 @@ fn write(mutation: Mutation) -> Write {
         }
         Op::Set { value, merge, ops } => {
             let mut value = Arc::unwrap_or_clone(value);
-            debug_assert!(ops.is_empty(), "operations of a set would be lost");
+            assert!(ops.is_empty(), "operations of a set would be lost");
             if let Merge::Fields(fields) = &merge {
                 fields.iter().for_each(|field| make_way(&mut value, field.names()));
             }

@@ -82,13 +82,13 @@ class Sandbox {
   /** @type {(name: string, ...inputs: string[]) => Promise<string | undefined>} */
   async call(name, ...inputs) {
     if (!this.#worker) {
-      const { startWorker } = await platform();
+      const { startWorker } = /** @type {typeof import('../platform/browser.js')} */ (await platform());
       const worker = startWorker(HANDLER, (/** @type {Reply} */ reply) => this.#worker === worker && this.#settle(reply));
       this.#worker = worker;
       // Starting a worker does not count towards the module's deadline.
       await this.#reply(60_000);
     }
-    this.#worker.postMessage({ module: this.module, name, inputs: inputs.map(TAGS.$bytes) });
+    this.#worker?.postMessage({ module: this.module, name, inputs: inputs.map(TAGS.$bytes) });
     const output = await this.#reply(this.timeoutMs);
     return output && base64(output);
   }

@@ -50,6 +50,7 @@ impl Column {
     }
 
     pub fn read(&self, stored: Option<Value>) -> Option<Value> {
+        let stored = stored.map(|value| if self.is_mistyped(&value) { Value::Null } else { value });
         self.steps.iter().rev().fold(stored, |value, step| match (step, value) {
             (Step::Default(default), None) => Some(default.clone()),
             (Step::Map(pairs), Some(value)) => {
@@ -68,7 +69,8 @@ impl Column {
     /// All stored values that read as `shown`, or `None` if they cannot be listed.
     pub fn preimages(&self, shown: &Value) -> Option<Vec<Value>> {
         let is_default = self.read(None).is_some_and(|default| equal(&default, shown));
-        (!is_default && !self.is_read_only()).then(|| self.unmapped(shown))
+        let stored = self.unmapped(shown).into_iter().filter(|value| !self.is_mistyped(value));
+        (!is_default && *shown != Value::Null && !self.is_read_only()).then(|| stored.collect())
     }
 
     /// Validates and converts a value to assign, or a deletion.
@@ -102,6 +104,17 @@ impl Column {
             _ => Value::Array(Vec::new()),
         };
         self.write(Some(&result)).map(drop)
+    }
+
+    /// A stored value of the wrong type could pass through and be mistaken for a mapped one. It
+    /// reads as null instead, which also spares queries a second index range.
+    fn is_mistyped(&self, stored: &Value) -> bool {
+        let kind = match self.target.kind {
+            FieldType::Int => FieldType::Number,
+            kind @ (FieldType::Bool | FieldType::Text | FieldType::Number) => kind,
+            _ => return false,
+        };
+        !kind.holds(stored) && self.steps.iter().any(|step| matches!(step, Step::Map(_)))
     }
 
     /// Operations treat a missing field as empty, so only an empty default is safe.

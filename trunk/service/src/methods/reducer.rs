@@ -64,7 +64,7 @@ pub async fn list(caller: &Caller) -> Result<ReducerListAnswer, ApiError> {
 }
 
 pub async fn get(caller: &Caller, request: ReducerRequest) -> Result<ReducerState, ApiError> {
-    refresh(&mut open(caller, request).await?.1).await
+    refresh(&mut open(caller, request).await?.1, true).await
 }
 
 pub async fn watch(
@@ -87,7 +87,7 @@ pub async fn watch(
         if let Ok(Some(StreamLine::Failed(error))) = line {
             return Err(error);
         }
-        let state = refresh(&mut run).await?;
+        let state = refresh(&mut run, last.is_none()).await?;
         let is_news =
             last.replace(state.pending) != Some(state.pending) || !state.states.is_empty();
         if is_news && events.send(ReducerEvent::State(state)).await.is_err() {
@@ -114,7 +114,7 @@ pub async fn compact(
         return Err(ApiError::new(Problem::PRECONDITION, message).hint("rhizome reducer list"));
     }
     // States that cannot be decoded must not replace the events.
-    refresh(&mut run).await?;
+    refresh(&mut run, true).await?;
     Ok(ReducerCompacted { events: run.compact().await? })
 }
 
@@ -136,8 +136,10 @@ pub async fn decode_states(_: &Caller, request: DecodeRequest) -> Result<Decoded
     rhizome_reduce::decode_all(&request.states)
 }
 
-async fn refresh(run: &mut Run) -> Result<ReducerState, ApiError> {
-    let changed = run.refresh().await?.into_iter();
+/// The first result leaves out cached states that a replay removed.
+async fn refresh(run: &mut Run, is_first: bool) -> Result<ReducerState, ApiError> {
+    let changed =
+        run.refresh().await?.into_iter().filter(|key| !is_first || run.state(key).is_some());
     let state = |key: &str| run.state(key).map_or(Ok(Json::Null), rhizome_reduce::decode);
     let states =
         changed.map(|key| state(&key).map(|state| (key, state))).collect::<Result<_, _>>()?;
