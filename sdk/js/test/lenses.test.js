@@ -27,7 +27,7 @@ async function check(todo, own) {
   await cards.doc('a').set({ title: 'Milk', status: 'closed', started: true });
   await until('the next card moves up', () => heard === 'b,c');
   stop();
-  await (await cards.doc('a').text('title')).insert(4, '!');
+  await (await cards.doc('a').text('title')).splice(4, 0, '!');
   assert.deepEqual(await stored('a'), { text: 'Milk!', done: true, at: 1, note: 'oat', started: true });
   assert.deepEqual((await cards.doc('a').history()).at(-1).fields, { title: 'Milk', status: 'open' });
 

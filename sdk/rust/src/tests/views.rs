@@ -30,7 +30,7 @@ async fn a_lens_translates_and_keeps_hidden_fields() {
         card.set(&json!({ "title": "Milk", "status": "closed", "started": true })).await.unwrap();
         assert_eq!(watch.next().await.unwrap().docs[0].data, tea);
         assert_eq!(waiting().count().await.unwrap(), 1);
-        card.text("title").await.unwrap().insert(4, "!").await.unwrap();
+        card.text("title").await.unwrap().splice(4, 0, "!").await.unwrap();
         let stored = json!({ "text": "Milk!", "done": true, "at": 1, "started": true });
         assert_eq!(todo.get().await.unwrap().unwrap().data, stored);
 
