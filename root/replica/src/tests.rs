@@ -3,6 +3,7 @@
 mod batches;
 mod bring_back;
 mod clock;
+mod collection;
 mod equivocation;
 mod follow;
 mod fork_point;

@@ -6,9 +6,11 @@
 //! In this folder:
 //!
 //! - `timers`: the stored start of each grace period and absence
+//! - `refetch`: downloading a released attachment that is referenced again
 //! - `dormancy`: marking absent devices as away, so that they do not block collection
 
 pub(crate) mod dormancy;
+pub(crate) mod refetch;
 mod timers;
 
 pub use timers::is_grace_over;
@@ -193,5 +195,43 @@ pub(crate) async fn run(weak: Weak<Identity>, keeps_all: bool) {
             }
             None => drop(tokio::time::timeout(IDLE_INTERVAL, changes.changed()).await),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Node, PodOptions, snapshot};
+    use rhizome_doc::{Batch, Mutation};
+    use rhizome_identity::DeviceKind;
+    use rhizome_schema::{Fields, Value};
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn old_checkpoints_are_deleted_once_and_the_history_stays() {
+        let dir = tempfile::tempdir().unwrap();
+        // The background loop must not collect first.
+        let options =
+            PodOptions { dir: dir.path().into(), keep_history: true, ..Default::default() };
+        let node = Node::start(options, |_, _| ()).await.unwrap();
+        let identity = node.create_identity("ana", "laptop", DeviceKind::Laptop).unwrap();
+        let mut writes = Vec::new();
+        for _ in 0..CHECKPOINTS_MIN + 2 {
+            let noise = Value::Bytes((0..200).flat_map(|_| clock::random::<1000>()).collect());
+            let fields = Fields::from([("noise".to_owned(), noise)]);
+            let batch = Batch::new(vec![Mutation::set("notes/1".parse().unwrap(), fields)]);
+            writes
+                .push(identity.handle.write("app", None, batch.to_body().unwrap()).await.unwrap());
+            snapshot::cut(&identity).await.unwrap();
+            release_checkpoints(&identity).await.unwrap();
+        }
+        assert!(collect(&identity, 0).await.unwrap() > 800_000);
+        assert_eq!(collect(&identity, RETRY_MS).await.unwrap(), 0);
+        let left = identity.handle.look(move |replica, access| {
+            writes.retain(|one| replica.event(access, &one.log, one.seq).unwrap().is_some());
+            (replica.checkpoints(access).unwrap().len(), writes.len())
+        });
+        assert_eq!(left.await.unwrap(), (2, CHECKPOINTS_MIN + 2));
+        drop(identity);
+        node.stop().await;
     }
 }

@@ -99,6 +99,8 @@ pub fn attend(node: Node, identity: Arc<Identity>, notices: NoticeReceiver) {
         }
         let retention = crate::snapshot::retention::keep(Arc::downgrade(&identity), keeps_all);
         node.tasks().spawn(retention.in_current_span());
+        let refetch = crate::collection::refetch::run(Arc::downgrade(&identity));
+        node.tasks().spawn(refetch.in_current_span());
         node.tasks().spawn(dial::keep_connected(node, identity).in_current_span());
     }
 }

@@ -10,7 +10,7 @@ use rhizome_log::ChainPosition;
 use std::collections::BTreeSet;
 
 /// Derives what replicas ask for, as the engine does, until none asks.
-fn derive(world: &mut World, lies: Option<usize>) {
+pub(super) fn derive(world: &mut World, lies: Option<usize>) {
     for _ in 0..100 {
         let nodes = world.nodes.len();
         let begin = |at: usize| Some((at, world.nodes[at].replica.begin_seal()?));

@@ -6,15 +6,16 @@ use crate::support::{
     random, until,
 };
 use rhizome_api::admin::InviteRequest;
-use rhizome_api::data::DeleteRequest;
+use rhizome_api::data::{self, DeleteRequest, DeletedRequest};
 use rhizome_api::device::AwayRequest;
 use rhizome_api::file::{SaveEvent, SaveRequest};
 use rhizome_api::import::ApplyRequest;
 use rhizome_api::recovery::RestoreRequest;
 use rhizome_api::snapshot::{ExportRequest, PruneRequest};
 use rhizome_api::{
-    DataDelete, DeviceAway, DeviceKind, Durability, Empty, FileSave, ImportApply, InviteCreate,
-    RecoveryKit, RecoveryRestore, SnapshotCreate, SnapshotExport, SnapshotPrune, TenantList,
+    DataDelete, DataDeleted, DataRestore, DeviceAway, DeviceKind, Durability, Empty, FileSave,
+    ImportApply, InviteCreate, RecoveryKit, RecoveryRestore, SnapshotCreate, SnapshotExport,
+    SnapshotPrune, TenantList,
 };
 use serde_json::json;
 use std::ops::Range;
@@ -62,6 +63,14 @@ async fn forget(node: &Node) {
 
 async fn stored(node: &Node) -> u64 {
     node.status().await.storage.segment_bytes
+}
+
+async fn device_stores(node: &Node, expected: Range<u64>) {
+    let look = async || {
+        let bytes = stored(node).await;
+        expected.contains(&bytes).then_some(()).ok_or(format!("{bytes} bytes"))
+    };
+    until(&format!("the device stores {expected:?}"), PATIENCE, look).await;
 }
 
 async fn host_stores(cloud: &Node, expected: Range<u64>) -> u64 {
@@ -200,8 +209,7 @@ async fn other_devices_and_a_host_with_space_delete_after_the_grace_period() {
     delete_and_forget(&laptop, &path).await;
     laptop.settle(Durability::Pinned).await;
     end_grace_periods(&mut phone).await;
-    let is_freed = async || (stored(&phone).await < MIB / 2).then_some(()).ok_or(String::new());
-    until("the phone has deleted the attachment", PATIENCE, is_freed).await;
+    device_stores(&phone, 0..MIB / 2).await;
     agree(&[&laptop, &phone]).await;
     laptop.stop().await;
     assert_attachment(&phone, &kept, &picture).await;
@@ -239,4 +247,31 @@ async fn a_device_returns_through_a_pruned_host_with_a_reference_to_a_released_a
     laptop.start().await;
     laptop.hears("notes/copy").await;
     assert_attachment(&laptop, "notes/copy", &picture).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_released_attachment_that_only_the_host_still_has_is_fetched_when_it_is_referenced() {
+    let world = World::new();
+    let (mut laptop, mut phone, mut cloud) = hosted(&world, 1 << 30).await;
+    link(&laptop, &phone, DeviceKind::Phone).await;
+    let (path, picture) = import(&world, &laptop, "photos", MIB).await;
+    for name in ["phone", "cloud"] {
+        laptop.is_copied_to(name).await;
+    }
+    delete_and_forget(&laptop, &path).await;
+    end_grace_periods(&mut phone).await;
+    device_stores(&phone, 0..MIB / 2).await;
+    laptop.stop().await;
+
+    let deleted = phone.ask::<DataDeleted>(&DeletedRequest::default()).await.documents.remove(0);
+    let (path, event) = (deleted.path, deleted.change.unwrap());
+    let request = data::RestoreRequest { path: path.clone(), event, ..Default::default() };
+    phone.ask::<DataRestore>(&request).await;
+    device_stores(&phone, MIB..2 * MIB).await;
+    phone.is_copied_to("cloud").await;
+    end_grace_periods(&mut cloud).await;
+    laptop.start().await;
+    device_stores(&laptop, MIB..2 * MIB).await;
+    laptop.hears(&path).await;
+    assert_attachment(&laptop, &path, &picture).await;
 }

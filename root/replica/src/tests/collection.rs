@@ -1,0 +1,142 @@
+//! Who can make a replica delete data, and when a host serves a checkpoint.
+
+use super::reform::{LAPTOP, three};
+use super::seal::derive;
+use super::world::World;
+use crate::{
+    Access, Base, Command, Effect, Garbage, Input, Message, PinPurpose, PinSet, Release,
+    RevokeReason,
+};
+use rhizome_block::{Block, Cid, encode};
+use rhizome_identity::DeviceKind::Browser;
+use rhizome_log::Overlay;
+use std::collections::BTreeMap;
+
+/// Creates and attests a checkpoint on the laptop, and returns a release of all earlier sets.
+fn checkpoint(world: &mut World) -> Release {
+    world.write(LAPTOP, "notes", b"change");
+    world.settle();
+    let sets: Vec<Cid> = world.pins(LAPTOP).into_keys().collect();
+    let base: Base = world.base(LAPTOP);
+    let root = encode(&BTreeMap::from([("base", &base)])).unwrap();
+    let root = world.nodes[LAPTOP].replica.keys().seal_root(&root, [1; 24]).unwrap();
+    let empty = PinSet::attachment(Vec::new(), Vec::new());
+    world.pin(LAPTOP, PinSet { purpose: PinPurpose::Snapshot, root, ..empty });
+    world.command(LAPTOP, Command::Seal);
+    derive(world, None);
+    let checkpoint = world.pins(LAPTOP).into_keys().find(|cid| !sets.contains(cid)).unwrap();
+    let (seen, certificate) = (base.seen, world.certificates(LAPTOP).pop().unwrap());
+    Release { checkpoint, seen, sets, forgets: true, base: Some((base.blinded(), certificate)) }
+}
+
+/// A release of one attachment and one checkpoint.
+fn release(world: &mut World) -> Release {
+    let block = Block::raw(vec![1; 10]);
+    world.pin(LAPTOP, PinSet::attachment(vec![block.cid], vec![block]));
+    checkpoint(world);
+    checkpoint(world)
+}
+
+fn sign(world: &mut World, release: Release) {
+    world.command(LAPTOP, Command::Release(Box::new(release)));
+    world.settle();
+}
+
+/// How many sets a node may delete, and whether it may prune.
+fn garbage(world: &World, at: usize) -> (usize, bool) {
+    let node = &world.nodes[at];
+    let access = Access { index: &mut Overlay::new(&node.index), blocks: &node.shelf };
+    let due = node.replica.release_ids().into_iter().collect();
+    let Garbage { sets, start, .. } = node.replica.garbage(&access, &due).unwrap();
+    (sets.len(), start.is_some())
+}
+
+fn has_begun(world: &World, at: usize) -> bool {
+    world.nodes[at].log.iter().any(|effect| matches!(effect, Effect::Begin(_)))
+}
+
+#[test]
+fn a_release_waits_for_every_device_survives_a_rebuild_and_ends_with_its_author() {
+    let (mut world, phone, cloud) = three();
+    world.disconnect(phone, cloud);
+    let release = release(&mut world);
+    sign(&mut world, release);
+    assert_eq!(garbage(&world, cloud), (0, false));
+    world.connect(phone, cloud);
+    derive(&mut world, None);
+    assert_eq!(garbage(&world, cloud), (2, true));
+    world.reopen(LAPTOP, false);
+    assert_eq!(garbage(&world, LAPTOP), (2, false));
+    let has_attachment = |world: &World| {
+        world.pins(phone).values().any(|(set, _)| set.purpose == PinPurpose::Attachment)
+    };
+    assert!(!has_attachment(&world), "released sets are not offered");
+
+    world.wait_a_day();
+    let device = world.nodes[LAPTOP].replica.device();
+    world.command(phone, Command::Revoke { device, reason: RevokeReason::Lost });
+    world.settle();
+    assert_eq!(garbage(&world, cloud), (0, false));
+    assert!(has_attachment(&world));
+}
+
+#[test]
+fn a_host_keeps_history_and_checkpoints_until_it_has_the_retained_one() {
+    let (mut world, _, cloud) = three();
+    let release = release(&mut world);
+    sign(&mut world, Release { checkpoint: Block::raw(vec![2]).cid, ..release });
+    assert_eq!(garbage(&world, cloud), (1, false));
+}
+
+#[test]
+fn a_release_that_keeps_history_deletes_only_checkpoints() {
+    let (mut world, _, cloud) = three();
+    let release = release(&mut world);
+    sign(&mut world, Release { forgets: false, base: None, ..release });
+    assert_eq!(garbage(&world, cloud), (1, false));
+}
+
+#[test]
+fn a_host_cannot_sign_a_release() {
+    let (mut world, phone, cloud) = three();
+    let block = release(&mut world).sign(&world.nodes[cloud].keys.signing).bytes.into();
+    let host = world.nodes[cloud].replica.device();
+    world.step(phone, Input::PeerSaid(host, Message::Release { block }));
+    assert_eq!(world.nodes[phone].replica.release_ids(), []);
+}
+
+#[test]
+fn a_pod_replaces_its_history_with_a_hosts_checkpoint_only_after_a_release() {
+    let (mut world, phone, cloud) = three();
+    checkpoint(&mut world);
+    world.disconnect(phone, cloud);
+    let release = checkpoint(&mut world);
+    let manifest = world.fork(cloud).blocks.into_iter().find(|it| it.cid == release.checkpoint);
+    let message = Message::Checkpoint {
+        manifest: manifest.unwrap().bytes.into(),
+        certificate: release.base.clone().unwrap().1,
+        required: true,
+    };
+    let host = world.nodes[cloud].replica.device();
+    world.step(phone, Input::PeerUp(host));
+    world.step(phone, Input::PeerSaid(host, message.clone()));
+    assert!(!has_begun(&world, phone));
+    let block = release.sign(&world.nodes[LAPTOP].keys.signing).bytes.into();
+    world.step(phone, Input::PeerSaid(host, Message::Release { block }));
+    world.step(phone, Input::PeerSaid(host, message));
+    assert!(has_begun(&world, phone));
+}
+
+#[test]
+fn a_new_browser_that_only_reaches_the_host_starts_from_a_checkpoint_if_it_supports_that() {
+    for level in [0, 1] {
+        let (mut world, _, cloud) = three();
+        checkpoint(&mut world);
+        let browser = world.link(LAPTOP, Browser);
+        world.nodes[browser].replica.prune_with_peers(true);
+        world.nodes[browser].replica.set_support_level(level);
+        world.connect(browser, cloud);
+        world.settle();
+        assert_eq!(has_begun(&world, browser), level == 1);
+    }
+}

@@ -1,0 +1,104 @@
+//! Downloads referenced attachments that no peer offers.
+//!
+//! A browser can return with a reference to a released attachment that only a host still stores.
+//! Neither can rescue it, so a pod requests its blocks and pins them under a new manifest.
+
+use crate::documents::totals::Totals;
+use crate::identity::facts::Facts;
+use crate::identity::{Identity, pins};
+use rhizome_api::ApiError;
+use rhizome_block::tree::{TreeRef, Walk as Tree};
+use rhizome_block::{BLOCK_BYTES_MAX, Cid, Link};
+use rhizome_replica::PinSet;
+use rhizome_request::walk::Walk;
+use rhizome_schema::BlobRef;
+use rhizome_seal::open_block;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Weak;
+use std::time::Duration;
+use tokio::task::block_in_place;
+
+/// The pause between checks doubles within these bounds; a check may read all documents.
+const INTERVAL_MIN: Duration = Duration::from_secs(2);
+const INTERVAL_MAX: Duration = Duration::from_secs(60 * 60);
+
+/// Peers do not respond to a request for a block that they lack.
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+const BLOCKS_AT_ONCE: usize = 16;
+
+/// Looks for missing attachments until the identity closes.
+pub(crate) async fn run(weak: Weak<Identity>) {
+    let mut interval = INTERVAL_MIN;
+    loop {
+        tokio::time::sleep(interval).await;
+        interval = INTERVAL_MAX.min(interval * 2);
+        let Some(identity) = weak.upgrade() else { return };
+        match identity.handle.while_open(refetch(&identity)).await {
+            Ok(Ok(())) => {}
+            Ok(Err(error)) => tracing::debug!(%error, "cannot fetch missing attachments"),
+            Err(_) => return,
+        }
+    }
+}
+
+async fn refetch(identity: &Identity) -> Result<(), ApiError> {
+    let is_due = identity.handle.look(|replica, _| {
+        replica.forgotten_before().is_some_and(|seen| seen.i <= replica.applied().i)
+            && replica.blocks_awaited() == 0
+    });
+    if identity.links().is_empty() || identity.is_half_restored() || !is_due.await? {
+        return Ok(());
+    }
+    let facts = Facts::of(identity).await?;
+    for blob in block_in_place(|| missing(identity, &facts))? {
+        if let Some(cids) = download(identity, &blob).await {
+            identity.handle.pin(PinSet::attachment(Vec::from_iter(cids), Vec::new())).await?;
+        }
+    }
+    Ok(())
+}
+
+/// The attachments of documents and conflicts that are not stored here.
+fn missing(identity: &Identity, facts: &Facts) -> Result<Vec<BlobRef>, ApiError> {
+    let (index, totals, mut blobs) =
+        (identity.handle.index(), Totals::of(identity, facts)?, vec![]);
+    if totals.missing(index)? == 0 && totals.conflicted.is_empty() {
+        return Ok(blobs);
+    }
+    for app in facts.apps() {
+        Walk::new(index, &app, None, None).each_record(|_, record| {
+            let values = record.value.iter().flat_map(|fields| fields.values());
+            let lost = record.conflicts.iter().filter_map(|conflict| conflict.lost.as_ref());
+            values.chain(lost).for_each(|value| BlobRef::gather(value, &mut blobs));
+            true
+        })?;
+    }
+    let blobs: BTreeMap<Cid, BlobRef> = blobs.into_iter().map(|blob| (blob.link, blob)).collect();
+    let stored = pins::kept_of(index, blobs.keys().copied())?;
+    Ok(blobs.into_values().filter(|blob| !stored.contains(&blob.link)).collect())
+}
+
+/// Stores all blocks of an attachment and returns their CIDs, unless the peers lack one.
+async fn download(identity: &Identity, blob: &BlobRef) -> Option<BTreeSet<Cid>> {
+    let link = Link { cid: blob.link, key: blob.key };
+    let root = TreeRef { link, bytes: blob.bytes, depth: blob.depth };
+    let (mut tree, mut cids) = (Tree::new(root, u64::MAX).ok()?, BTreeSet::new());
+    while !tree.is_done() {
+        let wanted = tree.wanted(BLOCKS_AT_ONCE);
+        tokio::select! {
+            _ = identity.handle.want(wanted.clone()) => {}
+            () = identity.inflow.silent_for(TIMEOUT) => return None,
+        }
+        for cid in wanted {
+            let block = identity.handle.block(cid).await.ok()??;
+            let supplied = tree.supply(&cid, &block, &mut |link, sealed| {
+                Ok(open_block(&link.cid, &link.key, sealed, BLOCK_BYTES_MAX)?)
+            });
+            supplied.ok()?;
+            cids.insert(cid);
+        }
+        while tree.next_chunk().is_some() {}
+    }
+    Some(cids)
+}
