@@ -72,6 +72,7 @@ pub const fn acts(kind: Kind) -> u64 {
     match kind {
         Kind::Registers => REGISTER_ACTS,
         Kind::Spaces => SPACE_ACTS,
+        Kind::Collected => ACTS / 2,
         _ => ACTS,
     }
 }

@@ -175,7 +175,7 @@ const ACTS: &[(u64, Act)] = &[
     (25, Act::Season),
     (10, Act::Away),
     (300, Act::Attach),
-    (40, Act::Release),
+    (70, Act::Release),
     (100, Act::Sweep),
     (30, Act::Rot),
     (20, Act::Check),

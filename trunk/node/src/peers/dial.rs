@@ -122,8 +122,7 @@ pub async fn keep_connected(node: Node, identity: Arc<Identity>) {
     let mut pauses: BTreeMap<DeviceId, Pause> = BTreeMap::new();
     let mut dialled: BTreeMap<DeviceId, Dialled> = BTreeMap::new();
     let mut dials = JoinSet::new();
-    let mut is_fresh = true;
-    let mut heard_removed = None;
+    let (mut is_fresh, mut heard_removed, mut generation) = (true, None, None);
     loop {
         if identity.handle.ask.is_closed() || node.is_stopping() {
             return;
@@ -137,6 +136,9 @@ pub async fn keep_connected(node: Node, identity: Arc<Identity>) {
             }
             continue;
         }
+        // A compaction restarts all sessions, which is no reason to back off.
+        let before = generation.replace(identity.handle.store.renewed().start().generation);
+        pauses.retain(|_, _| before == generation);
         let mut next = PAUSE_MAX;
         for device in missing(&identity).await.into_iter().filter(|_| !rests) {
             let now = Instant::now();
