@@ -51,6 +51,9 @@ impl Replica {
         if !self.keys.can_read() || self.peers.get(&device).is_none_or(|peer| peer.shown_base) {
             return Ok(());
         }
+        if self.is_base_deferred(&device) {
+            return Ok(());
+        }
         let Some(base) = self.standing(access)? else { return Ok(()) };
         // One that came with a backup was not looked at before.
         let row = self.certificate_at(access, base.seen.i)?;

@@ -35,6 +35,12 @@ impl Replica {
         blocked.map(|(device, _)| *device).collect()
     }
 
+    /// Whether `device` cannot be sent the base now. Each pruned log asks, so this must be cheap.
+    pub(super) fn is_base_deferred(&self, device: &DeviceId) -> bool {
+        let probe = self.peers.get(device).map(|peer| peer.probe);
+        matches!(probe, Some(Probe::Sent | Probe::Blocked))
+    }
+
     /// The stored `manifest` in a version that `device` reads. `None`: not known yet, or too large.
     pub(super) fn manifest_for(
         &mut self,

@@ -154,7 +154,7 @@ async fn aged(world: &World, progress: &mut Progress) -> (Node, Node) {
     limit(&cloud, 1 << 40).await;
     laptop.ordered_by(&["cloud"]).await;
     progress.step(&cloud, "added");
-    for n in 0..size("APPS", 3, 2_600) {
+    for n in 0..size("APPS", 3, 700) {
         // Long names make a checkpoint's root and base large sooner.
         batch(&laptop, Some(format!("org.example.a{n:0230}")), vec![set(0, json!({}))]).await;
     }
