@@ -40,10 +40,15 @@ export async function scanCode(caution) {
 export function enterCode(link, caution) {
   const modal = dialog('Link this device');
   const name = input({ value: /iPhone|iPad|Android/.exec(navigator.userAgent)?.[0] ?? 'Phone', maxlength: 64 });
-  const [code, server] = [input({ value: link }), input({ value: location.host, inputmode: 'url' })];
+  const code = input({ value: link });
+  // A cloud peer serves the app at this path. A static site is not the cloud peer.
+  const server = input({ value: location.pathname === '/app/' && location.host, inputmode: 'url', required: false });
   const typed = h('div.stack', { hidden: Boolean(link) }, field('Linking code', code), field('Cloud peer', server));
   const fields = h('div.stack', caution, typed, field('Device name', name));
   const element = form({ submit: 'Link' }, fields, async (report) => {
+    if (!isWebLink(code.value) && !server.value.trim()) {
+      throw new Error('Enter the cloud peer that your computer shows below the code.');
+    }
     /** @param {boolean} hidden */
     const hideControls = (hidden) => {
       for (const part of [fields, element.lastElementChild]) part?.toggleAttribute('hidden', hidden);

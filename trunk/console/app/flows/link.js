@@ -64,7 +64,11 @@ function codeStep(context, code) {
     deferred(() => qrCode(context.backend, text, 'The linking code as a QR code')),
     h('p.muted', 'On a computer, open Rhizome, choose “Link to my other device” and enter this code.'),
     h('output.code', code.words),
-    facts({ Address: [...addresses, ...relays].join(', '), 'For web apps': code.page }),
+    facts({
+      Address: [...addresses, ...relays].join(', '),
+      'Cloud peer': /&at=wss:\/\/([^,]+)/.exec(text)?.[1],
+      'For web apps': code.page,
+    }),
     h('div.actions', h('div.muted.grow', countdown), copyButton('Copy code', text)),
   ];
 }
