@@ -118,6 +118,8 @@ impl Replica {
             "attachment.read" => self.read_attachment(&parsed(request)?)?,
             "attachment.write" => self.write_attachment(clock, &parsed(request)?)?,
             "attachment.pending" => self.pending_attachments()?.into(),
+            "replica.decide" => self.decide_proposal(clock, parsed(request)?)?,
+            "replica.file" => self.file_proposal(clock, parsed(request)?)?,
             "replica.overview" => self.overview(),
             "replica.timeline" => self.timeline(&parsed(request)?),
             method => {

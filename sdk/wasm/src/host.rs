@@ -350,6 +350,37 @@ impl HostReplica {
         serde_json::to_string(&standing).expect("truths and numbers have a JSON form")
     }
 
+    /// See [`Replica::space_step`].
+    #[wasm_bindgen(js_name = spaceStep)]
+    pub fn space_step(&mut self, name: &str, json: &str) -> std::result::Result<String, JsValue> {
+        let Self { host, replica } = self;
+        let outcome = replica.space_step(&mut || tick(host), name, json);
+        outcome.map(|json| json.to_string()).map_err(|error| told(&error))
+    }
+
+    /// See [`Replica::plan_membership`].
+    #[wasm_bindgen(js_name = planMembership)]
+    pub fn plan_membership(
+        &self,
+        identity: &HostReplica,
+        entry: &str,
+    ) -> std::result::Result<String, JsValue> {
+        let step = self.replica.plan_membership(&mut || tick(&self.host), &identity.replica, entry);
+        step.map(|json| json.to_string()).map_err(|error| told(&error))
+    }
+
+    /// See [`Replica::membership_revision`].
+    #[wasm_bindgen(js_name = membershipRevision)]
+    pub fn membership_revision(&self) -> u32 {
+        self.replica.membership_revision()
+    }
+
+    /// See [`Replica::presence_revision`].
+    #[wasm_bindgen(js_name = presenceRevision)]
+    pub fn presence_revision(&self) -> u32 {
+        self.replica.presence_revision()
+    }
+
     /// Does a little of what can wait; `true`: there is more.
     pub fn idle(&mut self) -> std::result::Result<bool, JsValue> {
         let Self { host, replica } = self;

@@ -27,6 +27,7 @@ mod rehearsal;
 mod reopen;
 mod replica;
 mod saved;
+mod spaces;
 #[cfg(target_family = "wasm")]
 mod traps;
 mod twins;

@@ -5,12 +5,13 @@ use crate::replica::{Clock, Replica};
 use rhizome_api::ApiError;
 use rhizome_block::decode;
 use rhizome_channel::{
-    ADDRESS_STREAM, Addresses, Answered, Called, Channel, Dialling, REACH_STREAM, SESSION_STREAM,
-    is_websocket, server_name,
+    ADDRESS_STREAM, Addresses, Answered, Called, Channel, Dialling, PRESENCE_STREAM, REACH_STREAM,
+    SESSION_STREAM, is_websocket, server_name,
 };
 use rhizome_engine::Work;
-use rhizome_identity::DeviceId;
+use rhizome_identity::{ControlState, DeviceId};
 use rhizome_replica::{Effect, Input, Message};
+use rhizome_space::Presence;
 use std::collections::{BTreeMap, VecDeque};
 
 /// Names a connection.
@@ -45,6 +46,10 @@ pub struct Links {
     outgoing: VecDeque<Outgoing>,
     /// Where devices said that they are reached, since the host asked.
     addresses: Vec<(String, String)>,
+    /// Each peer's own addresses, including QUIC ones, for invite links.
+    advertised: BTreeMap<DeviceId, Vec<String>>,
+    /// How much of the presence table each peer's current connection has carried.
+    presence_cursors: BTreeMap<DeviceId, u64>,
 }
 
 impl Links {
@@ -81,6 +86,26 @@ impl Links {
                     }
                 }
                 _ => {}
+            }
+        }
+    }
+
+    /// The addresses that a peer has advertised since the replica was opened.
+    pub fn advertised(&self, device: &DeviceId) -> &[String] {
+        self.advertised.get(device).map_or(&[], Vec::as_slice)
+    }
+
+    /// Sends each live peer the presence values that it lacks.
+    pub fn send_presence(&mut self, presence: &Presence, state: &ControlState, now_ms: u64) {
+        for (link, stage) in &mut self.stages {
+            if let Stage::Open(channel) = stage
+                && state.is_live(&channel.peer())
+            {
+                let cursor = self.presence_cursors.entry(channel.peer()).or_default();
+                for frame in presence.frames_for(&channel.peer(), cursor, now_ms) {
+                    let packets = channel.seal(PRESENCE_STREAM, &frame).unwrap_or_default();
+                    self.outgoing.extend(packets.into_iter().map(|it| Outgoing::Say(*link, it)));
+                }
             }
         }
     }
@@ -180,6 +205,10 @@ impl Replica {
                 self.hear_addresses(&device, &frame);
                 return Ok(());
             }
+            Ok(Some((PRESENCE_STREAM, frame))) => {
+                self.receive_presence(clock().now_ms, device, &frame);
+                return Ok(());
+            }
             Ok(Some(_)) => return Ok(()),
             Err(_) => None,
         };
@@ -203,11 +232,15 @@ impl Replica {
         };
         let told = decode::<Addresses>(frame).ok().filter(|_| state.is_live(device));
         let Some(told) = told else { return };
-        let others = told.others.into_iter().filter(|(other, _)| is_live(other));
+        let advertised = told.addresses.iter().take(ADDRESSES_MAX).cloned().collect();
+        let is_trusted = !state.is_space() || state.is_custodian(device);
+        let others = told.others.into_iter().filter(|(other, _)| is_trusted && is_live(other));
         let all = std::iter::once((device.to_string(), told.addresses)).chain(others);
         let each = all.flat_map(|(of, all)| all.into_iter().map(move |at| (of.clone(), at)));
         self.links.addresses =
             each.filter(|(_, at)| is_websocket(at)).take(ADDRESSES_MAX).collect();
+        self.links.advertised.insert(*device, advertised);
+        self.spaces.invalidate();
     }
 
     /// Pairs of a device and where a WebSocket reaches it, that others told since this was asked.
@@ -228,6 +261,8 @@ impl Replica {
             self.work(clock, Work::Input(Input::PeerDown(device)))?;
         }
         self.links.stages.insert(link, Stage::Open(Box::new(channel)));
+        self.links.presence_cursors.remove(&device);
+        self.spaces.invalidate_presence();
         self.work(clock, Work::Input(Input::PeerUp(device))).map(drop)
     }
 

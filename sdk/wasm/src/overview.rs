@@ -42,7 +42,8 @@ impl Replica {
     pub(crate) fn timeline(&self, request: &Json) -> Json {
         let limit = request["limit"].as_u64().unwrap_or(ENTRIES_MAX).min(ENTRIES_MAX) as usize;
         self.look(|replica, access| {
-            let logs = replica.status().logs;
+            let mut logs = replica.status().logs;
+            logs.retain(|log| log.app.as_deref() != Some(rhizome_request::KEYRING_APP));
             let read = |log: &LogStatus, seq| Opened::read(replica, access, &log.log, seq);
             let mut heads: Vec<_> =
                 logs.iter().filter_map(|log| Some((log, log.held, read(log, log.held)?))).collect();

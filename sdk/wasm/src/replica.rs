@@ -9,6 +9,7 @@ use crate::journal::StoreJournal;
 use crate::links::Links;
 use crate::opening::{self, OpeningError};
 use crate::saved::{self, Saving};
+use crate::spaces::Spaces;
 use crate::views::Views;
 use crate::watches::Watches;
 use crate::writing::Awaited;
@@ -78,6 +79,7 @@ pub struct Replica {
     pub(crate) saved: Saving,
     pub(crate) watches: Watches,
     pub(crate) views: Views,
+    pub(crate) spaces: Spaces,
     pub(crate) indexing: Indexing,
     pub(crate) links: Links,
     pub(crate) transfers: Transfers,
@@ -147,6 +149,7 @@ impl Replica {
             saved,
             watches,
             views: Views::default(),
+            spaces: Spaces::default(),
             indexing,
             links: Links::default(),
             transfers: Transfers::default(),
@@ -235,6 +238,7 @@ impl Replica {
                 let is_alarm = |effect: &&Effect| matches!(effect, Effect::Alarm(_));
                 self.alarms += done.effects.iter().filter(is_alarm).count() as u64;
                 self.links.perform(&done.effects);
+                self.spaces.observe(self.engine.replica(), &done);
                 let here = Here { index: &self.index, replica: self.engine.replica() };
                 self.watches.tell(here, &done.changes)?;
                 // What was asked for is done; if this fails, the next piece of work tries again.

@@ -139,7 +139,7 @@ impl Replica {
     }
 
     /// Fails if the translation depends on a document that a `waiting` request may write.
-    fn translate(
+    pub(crate) fn translate(
         &self,
         method: &str,
         request: &str,

@@ -72,13 +72,25 @@ impl Replica {
         if reads.is_empty() && ops.is_empty() && replica.decides_alone() {
             return Ok(WriteAnswer { durability: Durability::Committed, ..WriteAnswer::default() });
         }
+        let reads = reads.iter().map(read).collect::<Result<_, _>>()?;
+        self.transact_read(clock, &rhizome_request::app(app)?, reads, ops)
+    }
+
+    /// Like [`Self::transact`], with a parsed read set.
+    pub(crate) fn transact_read(
+        &mut self,
+        clock: &mut Clock<'_>,
+        app: &str,
+        reads: Vec<(DocPath, Option<Position>)>,
+        ops: Vec<Mutation>,
+    ) -> Result<WriteAnswer, ApiError> {
+        let replica = self.engine().replica();
         if !replica.may_order() {
             let message = "cannot run the transaction: no voter is connected";
             return Err(ApiError::new(Problem::ALONE, message));
         }
-        let reads = reads.iter().map(read).collect::<Result<_, _>>()?;
         let batch = Batch::transaction(Terms::new(reads, replica.applied().into()), ops);
-        let checked = self.check_asked(Documents::new(&rhizome_request::app(app)?), &batch)?;
+        let checked = self.check_asked(Documents::new(app), &batch)?;
         self.write(clock, checked)
     }
 

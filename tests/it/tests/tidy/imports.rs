@@ -264,6 +264,7 @@ pub const TABLE: &[Row] = &[
             "trunk/lens",
             "trunk/reduce",
             "trunk/request",
+            "trunk/space",
         ],
     ),
 ];
