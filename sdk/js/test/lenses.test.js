@@ -98,6 +98,19 @@ test('the data of another app needs consent', { skip }, async (t) => {
   await assert.rejects(cardsOf(access.db).add(card('x')), denied);
 });
 
+test('a lens follows a collection that is bound to a space', { skip }, async (t) => {
+  const pod = await NativePod.start(t);
+  await pod.ask('space.create', { name: 'Home' });
+  await pod.ask('data.set', { app: TODO.app, path: 'todos/first', fields: {} });
+  const bind = (path) => cli(pod, 'space', 'bind', 'Home', path, '--app', TODO.app, '--yes');
+  assert.equal(bind('todos').error, undefined);
+  assert.match(bind('rhizome.events').error.message, /reserved/);
+  const { id: schema } = await pod.ask('schema.add', { schema: KANBAN, lenses: [LENS] });
+  for (const title of ['Milk', 'Tea']) await pod.ask('data.set', { app: KANBAN.app, schema, path: 'cards/a', fields: card(title) });
+  const { document } = await pod.ask('data.get', { app: KANBAN.app, schema, space: 'Home', path: 'cards/a' });
+  assert.deepEqual(document.fields, card('Tea'));
+});
+
 test('conflicts are translated, and an offline set keeps concurrent hidden edits', async (t) => {
   const { a, b, pods, net, time, close } = await testCluster({ app: TODO.app });
   t.after(close);

@@ -18,7 +18,7 @@ export const FAULTS = file('trunk/reduce/fixtures/faults.wasm');
 /** Runs a command with `--json`, and returns its envelope and exit status. */
 export function cli(pod, ...words) {
   const { stdout, status } = spawnSync(program, [...words, '--json', '--no-start', '--dir', pod.folder]);
-  return { ...JSON.parse(stdout), status };
+  return { ...JSON.parse(String(stdout).trim().split('\n').at(-1)), status };
 }
 
 /** The database of an app that the pod has authorized. */

@@ -7,7 +7,9 @@
 
 use std::cell::RefCell;
 use std::future::Future;
+use std::pin::Pin;
 use std::sync::Arc;
+use std::task::Poll;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot::error::TryRecvError;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
@@ -95,6 +97,19 @@ impl Turn {
         *awaited = None;
         HELD.scope(RefCell::new(self.held), work).await
     }
+}
+
+/// Waits for the connection's earlier requests, when a write turns out to depend on them.
+pub async fn await_earlier() {
+    std::future::poll_fn(|context| {
+        let poll = HELD.try_with(|held| {
+            let earlier = &mut held.borrow_mut().earlier;
+            earlier.take_if(|done| Pin::new(done).poll(context).is_ready());
+            earlier.is_some()
+        });
+        if poll.unwrap_or(false) { Poll::Pending } else { Poll::Ready(()) }
+    })
+    .await;
 }
 
 /// From here on the write that is answered now has its place.

@@ -38,6 +38,11 @@ pub async fn bind(caller: &Caller, request: BindRequest) -> Result<TransferAnswe
     let (node, person) = (caller.node(), caller.person()?);
     let space = manageable(caller, &request.space)?.when_ready().await?;
     let (app, path) = (rhizome_request::app(request.app)?, canonical(&request.path)?);
+    if path.starts_with("rhizome.") {
+        // Streams and schemas are not read through bindings.
+        let message = format!("cannot bind `{path}`: the collection is reserved");
+        return Err(ApiError::new(Problem::INVALID, message));
+    }
     let binding = Binding { space: space.id().to_string(), app, path, unbinding: false };
     let _lock = node.state::<TransferLock>().0.lock().await;
     let overlaps = |other: &&Binding| {

@@ -1,7 +1,8 @@
 //! Installs schemas, and runs document requests through them.
 
+use super::events::nested;
 use super::{call, confine_and_perform, data};
-use crate::apps::{confine, foreign};
+use crate::apps::confine;
 use crate::reply::Reply;
 use crate::request::read_json;
 use bytes::Bytes;
@@ -10,11 +11,14 @@ use rhizome_api::schema::{InstalledSchema, SchemaAddRequest, SchemaListAnswer};
 use rhizome_api::{self as api, ApiError, DataQuery, DataWatch, Method, Problem, StreamLine};
 use rhizome_doc::Batch;
 use rhizome_lens::registry::{self, Registry};
-use rhizome_lens::{Call, Named};
-use rhizome_node::Caller;
+use rhizome_lens::{Call, Named, View};
 use rhizome_node::documents::writes::{self, Wait};
+use rhizome_node::{Caller, pipelining};
 use rhizome_schema::DocPath;
-use serde_json::{Map, Value as Json};
+use serde_json::{Map, Value as Json, json};
+use std::cell::RefCell;
+use std::collections::HashSet;
+use std::sync::Arc;
 use tokio::task::block_in_place;
 
 /// Installs a schema in the caller's identity, which also serves its requests to spaces.
@@ -47,7 +51,7 @@ pub(super) async fn through(
     named: Named,
     body: &str,
 ) -> Result<Reply, ApiError> {
-    let mut translated = translate(&caller, name, named, body)?;
+    let mut translated = translate(&caller, name, named, body).await?;
     let body = Bytes::from(translated.request.take().to_string());
     if let Some(lens) = translated.plan() {
         // Translating documents before they are encoded keeps a query as fast as a direct one.
@@ -70,25 +74,50 @@ pub(super) async fn through(
     })
 }
 
-fn translate(caller: &Caller, name: &str, named: Named, body: &str) -> Result<Call, ApiError> {
+async fn translate(
+    caller: &Caller,
+    name: &str,
+    named: Named,
+    body: &str,
+) -> Result<Call, ApiError> {
     check_shape(name, body)?;
     let app = app_of(caller, named.app)?;
     if let Some(grant) = caller.grant().filter(|grant| grant.app != app) {
         let message = format!("app {} can use only its own schemas", grant.app);
         return Err(ApiError::new(Problem::NOT_PERMITTED, message));
     }
-    let (person, identity) = (caller.person()?, caller.identity()?);
-    let view =
-        caller.node().state::<Registry>().view(person.handle.index(), &app, &named.schema)?;
-    // Without access the request is refused later, and its error must not depend on the document.
-    let exists = |app: &str, path: &DocPath| {
-        caller.grant().is_some_and(|grant| !foreign::may_read(grant, app, &path.collection()))
-            || matches!(
-                identity.handle.documents(app).get(identity.handle.index(), path),
-                Ok(Some(_))
-            )
-    };
-    Call::new(view, name, body, &exists)
+    let registry = caller.node().state::<Registry>();
+    let view = registry.view(caller.person()?.handle.index(), &app, &named.schema)?;
+    let (call, assumed) = assuming_existence(&view, name, body)?;
+    let mut missing = HashSet::new();
+    for (app, path) in assumed {
+        pipelining::await_earlier().await;
+        // A nested request checks the grant and follows bindings.
+        let get = json!({ "app": app, "path": path.as_str() });
+        match nested::<api::Empty>(caller, api::DataGet::NAME, &get).await {
+            Ok(_) => {}
+            Err(error) if error.id == Problem::NOT_FOUND.id => missing.extend([path]),
+            Err(error) => return Err(error),
+        }
+    }
+    if missing.is_empty() {
+        return Ok(call);
+    }
+    Call::new(view, name, body, &|_, path| !missing.contains(path))
+}
+
+/// Translates a request as if all documents existed, and lists those for which that matters.
+fn assuming_existence(
+    view: &Arc<View>,
+    name: &str,
+    body: &str,
+) -> Result<(Call, Vec<(String, DocPath)>), ApiError> {
+    let assumed = RefCell::new(Vec::new());
+    let call = Call::new(Arc::clone(view), name, body, &|app, path| {
+        assumed.borrow_mut().push((app.to_owned(), path.clone()));
+        true
+    })?;
+    Ok((call, assumed.into_inner()))
 }
 
 /// Refuses unknown fields and oversized integers in the parts that translation rebuilds.
