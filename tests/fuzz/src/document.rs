@@ -16,6 +16,10 @@ pub fn run(bytes: &[u8]) -> u32 {
 }
 
 fn batch(bytes: &[u8]) -> bool {
+    let joined = rhizome_log::BodyPart::join(bytes, 16, |_| Ok::<_, ()>(Some(bytes.to_vec())));
+    if let Ok(Some(whole)) = joined {
+        assert!(bytes.ends_with(&whole), "a part does not join with copies of itself");
+    }
     let Ok(batch) = Batch::from_body(bytes) else { return false };
     let again = batch.to_body().expect("what was read can be written");
     assert_eq!(again, bytes, "a batch has one form");
