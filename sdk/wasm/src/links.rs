@@ -215,7 +215,14 @@ impl Replica {
         match message {
             Some(message) => {
                 self.transfers.downloads.receive(&message);
-                self.work(clock, Work::Input(Input::PeerSaid(device, message))).map(drop)
+                let may_acknowledge = matches!(message, Message::Hello(_) | Message::Kept { .. });
+                let pending = may_acknowledge.then(|| self.pending_attachments().ok());
+                self.work(clock, Work::Input(Input::PeerSaid(device, message)))?;
+                // Only the index records acknowledgements, so it must be saved again.
+                if pending.is_some_and(|before| before != self.pending_attachments().ok()) {
+                    self.saved.lacks_fields = true;
+                }
+                Ok(())
             }
             None => {
                 self.links.outgoing.push_back(Outgoing::Close(link));

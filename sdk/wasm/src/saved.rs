@@ -19,7 +19,7 @@ const GROWTH_RESTING: (u64, u64) = (64 << 10, 64);
 pub struct Saving {
     /// Where the log ended.
     pub end: Mark,
-    /// Whether indexes of fields were built since.
+    /// Whether the index gained rows that the log does not hold, such as field indexes.
     pub lacks_fields: bool,
 }
 

@@ -45,7 +45,12 @@ export function enterCode(link, caution) {
   const server = input({ value: location.pathname === '/app/' && location.host, inputmode: 'url', required: false });
   const typed = h('div.stack', { hidden: Boolean(link) }, field('Linking code', code), field('Cloud peer', server));
   const fields = h('div.stack', caution, typed, field('Device name', name));
-  const element = form({ submit: 'Link' }, fields, async (report) => {
+  const rescan = () => {
+    modal.close();
+    scanCode(caution);
+  };
+  const extra = button('Scan a code', rescan, { kind: 'quiet', icon: 'scan' });
+  const element = form({ submit: 'Link', extra }, fields, async (report) => {
     if (!isWebLink(code.value) && !server.value.trim()) {
       throw new Error('Enter the cloud peer that your computer shows below the code.');
     }
