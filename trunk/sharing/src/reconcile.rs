@@ -20,6 +20,9 @@ use tokio::time::{sleep, timeout};
 /// Minimum time between two reads of the keyring while the identity is being written.
 const KEYRING_INTERVAL: Duration = Duration::from_millis(500);
 
+/// Maximum time between starting two spaces.
+const START_INTERVAL: Duration = Duration::from_millis(100);
+
 const RETRY_MIN: Duration = Duration::from_secs(1);
 const RETRY_MAX: Duration = Duration::from_secs(60);
 
@@ -42,10 +45,11 @@ pub(crate) async fn follow_keyring(node: Node, identity: Arc<Identity>) {
             let current = keyring::read(&node, &identity).ok();
             if let Some(entries) = current.filter(|entries| seen.as_ref() != Some(entries)) {
                 let before = seen.replace(Arc::clone(&entries)).unwrap_or_default();
-                for entry in entries.iter().filter(|entry| !before.contains(entry)) {
+                let changed: Vec<_> = entries.iter().filter(|it| !before.contains(it)).collect();
+                for entry in changed {
                     let membership = Membership::new(&node, &identity, entry.space());
                     match started.insert(membership.space) {
-                        true => drop(node.tasks().spawn(maintain(membership))),
+                        true => start(membership).await,
                         false => membership.slot.wake.notify_one(),
                     }
                 }
@@ -72,6 +76,13 @@ async fn restore_entries(node: &Node, identity: &Identity) -> Result<(), ApiErro
         }
     }
     Ok(())
+}
+
+/// Starts a task and gives it time to open its space. Opening all at once would take a thread each.
+async fn start(membership: Membership) {
+    let mut attempts = membership.slot.failure.subscribe();
+    membership.node.tasks().spawn(maintain(membership));
+    let _ = timeout(START_INTERVAL, attempts.changed()).await;
 }
 
 async fn maintain(membership: Membership) {
