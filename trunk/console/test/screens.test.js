@@ -174,7 +174,7 @@ async function apps(tab) {
   app.onopen = () => app.send(JSON.stringify({ app: 'org.example.diary', write: ['days'], code: '123456' }));
   const [consent] = await Promise.all([tab.page.context().waitForEvent('page'), tab.click('Review request')]);
   await consent.getByRole('button', { name: /^Allow/ }).click();
-  await tab.page.getByRole('main').getByText('org.example.diary').waitFor();
+  await tab.page.getByRole('main').getByText('org.example.diary', { exact: true }).waitFor();
   await consent.close();
   await tab.click('Done');
   app.close();
