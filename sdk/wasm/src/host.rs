@@ -369,6 +369,12 @@ impl HostReplica {
         step.map(|json| json.to_string()).map_err(|error| told(&error))
     }
 
+    /// See [`Replica::share_schema`].
+    #[wasm_bindgen(js_name = shareSchema)]
+    pub fn share_schema(&self, identity: &HostReplica, method: &str, request: &str) {
+        self.replica.share_schema(&identity.replica, method, request);
+    }
+
     /// See [`Replica::membership_revision`].
     #[wasm_bindgen(js_name = membershipRevision)]
     pub fn membership_revision(&self) -> u32 {

@@ -76,6 +76,16 @@ impl Replica {
         Ok(id)
     }
 
+    /// Lets this space use the schema that a request names, which is installed in `identity`. If it
+    /// is not, the request itself reports that.
+    pub fn share_schema(&self, identity: &Self, method: &str, request: &str) {
+        if let Some(Named { app, schema }) = Named::of(method, request)
+            && let Ok(app) = rhizome_request::app(app)
+        {
+            drop(self.views.registry.view(&identity.index, &app, &schema));
+        }
+    }
+
     /// Stops a listener.
     pub fn unwatch(&mut self, id: WatchId) {
         self.watches.end(id);
