@@ -24,7 +24,7 @@ use axum::http::HeaderValue;
 use axum::http::request::Parts;
 use axum::response::Response;
 use futures_util::{SinkExt, StreamExt};
-use rhizome_api::{ApiError, DataDelete, DataSet, DataWatch, Method, Problem};
+use rhizome_api::{ApiError, DataDelete, DataSet, DataWatch, Method, PresenceWatch, Problem};
 use rhizome_node::Node;
 use rhizome_node::pipelining::Sequence;
 use rhizome_schema::json::check_numbers;
@@ -245,7 +245,7 @@ impl Desk<'_> {
         let depends = question.as_ref().is_ok_and(|asked| depends(&asked.method));
         let Some(turn) = room.take().map(|room| self.sequence.next(room, depends)) else { return };
         let (node, app, tell) = (self.node.clone(), Arc::clone(self.app), self.tell.clone());
-        let follows = question.as_ref().is_ok_and(|asked| asked.method == DataWatch::NAME);
+        let follows = question.as_ref().is_ok_and(|asked| is_subscription(&asked.method));
         let text = text.to_vec();
         let tasks = if follows { &mut self.following } else { &mut self.work };
         let work = tasks.spawn(async move {
@@ -271,7 +271,7 @@ impl Desk<'_> {
 impl Desk<'_> {
     fn has_room(&self, question: &Question) -> Result<(), ApiError> {
         let followed = self.under_way.values().filter(|(_, follows)| *follows).count();
-        let (under_way, most, what) = match question.method == DataWatch::NAME {
+        let (under_way, most, what) = match is_subscription(&question.method) {
             true => (followed, FOLLOWED_MAX, "subscriptions"),
             false => (self.work.len(), QUESTIONS_MAX, "concurrent requests"),
         };
@@ -280,6 +280,11 @@ impl Desk<'_> {
         }
         Err(ApiError::new(Problem::TOO_LARGE, format!("reached the limit of {most} {what}")))
     }
+}
+
+/// Whether a request streams until it is cancelled.
+fn is_subscription(method: &str) -> bool {
+    [DataWatch::NAME, PresenceWatch::NAME].contains(&method)
 }
 
 /// Whether what a question does depends on what is there: all but writing or removing a document.
