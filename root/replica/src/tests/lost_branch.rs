@@ -51,8 +51,12 @@ fn a_branch_that_only_a_peer_or_a_host_held_can_be_restored_on_any_device() {
         [Phone, CloudPeer].into_iter().flat_map(|kind| [1, 2, 3].map(|n| (kind, n)))
     {
         let mut world = rolled_back(holder, count);
-        world.connect(LAPTOP, HOLDER);
-        world.settle();
+        // Dropping the branch ends the holder's first connection.
+        for _ in 0..2 {
+            world.connect(LAPTOP, HOLDER);
+            world.settle();
+            world.disconnect(LAPTOP, HOLDER);
+        }
         world.reopen(PHONE, false);
         for at in [LAPTOP, PHONE].into_iter().chain((holder == Phone).then_some(HOLDER)) {
             assert_eq!(lost(&world, at), ["one", "two"], "{holder:?}, {count} writes, device {at}");
@@ -86,7 +90,9 @@ fn a_sole_voter_whose_clock_was_set_back_keeps_the_writes_that_it_cannot_verify(
     let write = |_| {
         Input::Write(Write { ticket: Ticket(1), app: "notes".into(), schema: None, body: vec![1] })
     };
-    world.step_all(voter, (0..TAIL_EVENTS_MAX + 9).map(write).collect());
+    for _ in 0..9 {
+        world.step_all(voter, (0..TAIL_EVENTS_MAX / 8).map(write).collect());
+    }
     world.settle();
     world.restore(voter, image);
     world.clock_ms = then_ms;
