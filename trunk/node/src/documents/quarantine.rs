@@ -183,7 +183,8 @@ mod tests {
         let log = LogId { author: DeviceId([7; 32]), tag: LogTag([8; 16]), incarnation: 1 };
         let range = QuarantinedRange { log, app: None, after: 3, to: 9 };
         let accepted = BTreeMap::from([(2, (log, 1)), (6, (log, 2))]);
-        Entry { id: id_of(&log), range, removed: None, accepted, hidden_to: 4 }
+        let (id, changes) = (id_of(&log), (4..=9).collect());
+        Entry { id, range, removed: None, accepted, hidden_to: 4, changes, is_lost_branch: false }
     }
 
     #[test]
