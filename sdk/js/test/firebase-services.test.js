@@ -5,6 +5,7 @@ import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { uploadAttachment } from '../src/attachments.js';
 import * as A from '../src/auth/index.js';
 import { deleteApp, initializeApp } from '../src/firestore/app.js';
 import * as F from '../src/firestore/index.js';
@@ -17,7 +18,7 @@ const root = mkdtempSync(join(tmpdir(), 'rhizome-'));
 process.on('exit', () => rmSync(root, { recursive: true, force: true }));
 const newFolder = () => mkdtempSync(join(root, 'pod-'));
 
-/** Three chunks, all different. */
+/** Two chunks. */
 const LARGE = Uint8Array.from({ length: 1_100_000 }, (_, n) => n % 251);
 
 let apps = 0;
@@ -105,11 +106,10 @@ test('a file is uploaded, listed, downloaded, replaced and deleted', async (t) =
   const { items, prefixes } = await S.listAll(file.parent);
   assert.deepEqual([...items, ...prefixes].map(({ fullPath }) => fullPath), [file.fullPath, 'photos/old']);
   await Promise.all([S.uploadString(file, 'Pz8_', 'base64url'), S.uploadString(file, 'data:;base64,Pz8/', 'data_url')]);
-  assert.deepEqual([await textOf(file), await chunkCount(app)], ['???', 1]);
+  assert.equal(await textOf(file), '???');
   await assert.rejects(S.getBlob(S.ref(S.getStorage(app, 'gs://other'), file.fullPath)), { code: 'storage/object-not-found' });
   await S.deleteObject(S.ref(storage, url));
   await assert.rejects(S.getDownloadURL(file), { code: 'storage/object-not-found', message: /^getDownloadURL\(\): .*Zoë/ });
-  assert.equal(await chunkCount(app), 0);
 });
 
 test('an upload reports progress, pauses and resumes', async (t) => {
@@ -121,11 +121,11 @@ test('an upload reports progress, pauses and resumes', async (t) => {
   await assert.rejects(S.getMetadata(file), { code: 'storage/object-not-found' });
   assert.ok(task.resume());
   assert.deepEqual([(await task).state, task.cancel()], ['success', false]);
-  assert.deepEqual([...seen], [0, 1 << 19, 1 << 20, LARGE.length, 'complete']);
+  assert.deepEqual([...seen], [0, 1_032_128, LARGE.length, 'complete']);
 });
 
 test('a cancelled or invalid upload leaves the previous file', async (t) => {
-  const { app, file } = open(t);
+  const { file } = open(t);
   await S.uploadString(file, 'before');
   const task = S.uploadBytesResumable(file, LARGE);
   task.cancel();
@@ -139,7 +139,7 @@ test('a cancelled or invalid upload leaves the previous file', async (t) => {
   ]) {
     await assert.rejects(upload, { code: `storage/${code}` });
   }
-  assert.deepEqual([await textOf(file), await chunkCount(app)], ['before', 1]);
+  assert.equal(await textOf(file), 'before');
 });
 
 test('Firestore can be initialized after an upload, but not in another location', async (t) => {
@@ -161,6 +161,18 @@ test('version 1 records stay readable, and a missing chunk is an error', async (
   assert.deepEqual([(await A.signInAnonymously(auth)).user.displayName, await textOf(file)], ['Ana', 'hello']);
   await new Records(app, 'storage').write([{ op: 'delete', path: 'chunks/g-0' }]);
   await assert.rejects(textOf(file), /found 0 of 5 bytes/);
+  await (await db._open()).ask('data.set', JSON.stringify(fixture[1]));
+  await S.uploadString(file, 'newer');
+  assert.deepEqual([await textOf(file), await chunkCount(app)], ['newer', 0]);
+});
+
+test('version 2 records stay readable', async (t) => {
+  const { app, storage, db } = open(t);
+  const { path, fields } = JSON.parse(readFileSync(new URL('firebase-records.v2.json', import.meta.url), 'utf8'));
+  // A reference is valid only in the identity that stores its blocks.
+  fields.file[1] = await uploadAttachment(await db._open(), new Blob(['hello']));
+  await new Records(app, 'storage').write([{ op: 'set', path, fields }]);
+  assert.equal(await textOf(S.ref(storage, 'a.txt')), 'hello');
 });
 
 test('clearIndexedDbPersistence warns by default, and erases only the pod on request', async (t) => {

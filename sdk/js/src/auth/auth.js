@@ -5,7 +5,7 @@ import { FirebaseError } from '../firestore/error.js';
 import { Records } from '../firestore/records.js';
 import { isolated } from '../isolated.js';
 import { opaque } from '../opaque.js';
-import { PROFILE, ensureProfile, readProfile } from './profile.js';
+import { ensureProfile, profilePath, readProfile } from './profile.js';
 import { Session } from './session.js';
 
 /** @typedef {import('./profile.js').Profile} Profile */
@@ -137,7 +137,8 @@ export class Auth {
       if (wrong) throw new FirebaseError('auth/argument-error', `${wrong[0]} must be a string or null`);
       if (given.length === 0) return;
       const fields = Object.fromEntries(given);
-      await new Records(this.app, 'auth').write([{ op: 'update', path: PROFILE, fields }]);
+      const records = new Records(this.app, 'auth');
+      await records.write([{ op: 'update', path: await profilePath(records), fields }]);
       Object.assign(this.currentUser, fields);
     });
   }
@@ -172,7 +173,7 @@ export class Auth {
    */
   async #follow(records, profile) {
     this.#unwatch();
-    this.#unwatch = await records.watch(PROFILE, (fields) => this.#show(/** @type {Profile} */ (fields)));
+    this.#unwatch = await records.watch(await profilePath(records), (fields) => this.#show(/** @type {Profile} */ (fields)));
     return this.#show(profile);
   }
 

@@ -1,11 +1,9 @@
-// The stored profile of the pod's owner (`docs/format/firebase-records.md`).
+// The stored profile of the pod's owner, or of their membership in a space (`docs/format/firebase-records.md`).
 
 import { FirebaseError } from '../firestore/error.js';
 
 /** @typedef {import('../firestore/records.js').Records} Records */
 /** @typedef {{ v: number, uid: string, displayName: string | null, photoURL: string | null }} Profile */
-
-export const PROFILE = 'users/owner';
 
 const VERSION = 1;
 
@@ -14,8 +12,26 @@ const CID_PREFIX = [0x01, 0x71, 0x12, 0x20];
 const BASE32 = 'abcdefghijklmnopqrstuvwxyz234567';
 
 /** @param {Records} records */
+export async function profilePath(records) {
+  return `users/${(await member(records))?.uid ?? 'owner'}`;
+}
+
+/**
+ * The user as the space's other members know them. The identity id must not appear in a space.
+ *
+ * @param {Records} records
+ */
+async function member({ db }) {
+  const { identity, space } = await db._open();
+  if (!space) return undefined;
+  /** @type {{ member: string, members: { me: boolean, name: string }[] }} */
+  const info = await identity.ask('space.show', JSON.stringify({ space }));
+  return { uid: info.member, displayName: info.members.find(({ me }) => me)?.name ?? null };
+}
+
+/** @param {Records} records */
 export async function readProfile(records) {
-  const profile = /** @type {Profile | undefined} */ (await records.get(PROFILE));
+  const profile = /** @type {Profile | undefined} */ (await records.get(await profilePath(records)));
   if (!profile || profile.v === VERSION) return profile;
   throw new FirebaseError('auth/internal-error', `the stored profile has version ${profile.v}; upgrade the SDK`);
 }
@@ -30,9 +46,10 @@ export async function ensureProfile(records) {
   await records.catchUp();
   const known = await readProfile(records);
   if (known) return known;
+  const user = (await member(records)) ?? { uid: await identityId(records), displayName: null };
   /** @type {Profile} */
-  const fields = { v: VERSION, uid: await identityId(records), displayName: null, photoURL: null };
-  await records.write([{ op: 'create', path: PROFILE, fields }]).catch((error) => {
+  const fields = { v: VERSION, ...user, photoURL: null };
+  await records.write([{ op: 'create', path: await profilePath(records), fields }]).catch((error) => {
     // Another tab signed in at the same time, with the same uid.
     if (error.code !== 'already-exists') throw error;
   });

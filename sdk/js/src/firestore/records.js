@@ -11,6 +11,7 @@ const POLL_MS = 100;
 
 export class Records {
   #app;
+  #isPersonal;
 
   /**
    * @param {import('./app.js').FirebaseApp} app
@@ -19,6 +20,19 @@ export class Records {
   constructor(app, service) {
     this.db = instanceOf(app);
     this.#app = `firebase-${service}/${this.db._databaseId.projectId}`;
+    this.#isPersonal = service === 'auth';
+  }
+
+  /** In a space, files are shared, but the profile stays in the member's identity. */
+  async #backend() {
+    const backend = await this.db._open();
+    return (this.#isPersonal && backend.identity) || backend;
+  }
+
+  /** @param {string} method @param {string} fields JSON members */
+  async #ask(method, fields) {
+    if (!this.#isPersonal || !this.db._settings.space) return this.db._askOf(this.#app, method, fields);
+    return (await this.#backend()).ask(method, `{"app":${JSON.stringify(this.#app)},${fields}}`);
   }
 
   /** Waits for changes from other devices, unless they are unreachable. */
@@ -33,7 +47,7 @@ export class Records {
    */
   async get(path) {
     try {
-      const { document } = await this.db._askOf(this.#app, 'data.get', `"path":${JSON.stringify(path)}`);
+      const { document } = await this.#ask('data.get', `"path":${JSON.stringify(path)}`);
       return decodeFields(document.fields, TAGS);
     } catch (error) {
       if (Object(error).code === 'not-found') return undefined;
@@ -61,7 +75,7 @@ export class Records {
    */
   async list(collection) {
     /** @type {{ documents: { fields: object }[] }} */
-    const { documents } = await this.db._askOf(this.#app, 'data.query', `"collection":${JSON.stringify(collection)}`);
+    const { documents } = await this.#ask('data.query', `"collection":${JSON.stringify(collection)}`);
     return documents.map(({ fields }) => decodeFields(fields, TAGS));
   }
 
@@ -71,7 +85,7 @@ export class Records {
    * @param {Write[]} writes
    */
   async write(writes) {
-    if (writes.length > 0) await this.db._askOf(this.#app, 'data.batch', `"ops":${encode(writes)}`);
+    if (writes.length > 0) await this.#ask('data.batch', `"ops":${encode(writes)}`);
   }
 
   /**
@@ -84,6 +98,6 @@ export class Records {
   async watch(path, changed) {
     /** @param {{ changes: { fields: object }[] }} event */
     const receive = ({ changes }) => changes.forEach(({ fields }) => changed(decodeFields(fields, TAGS)));
-    return (await this.db._open()).watch(JSON.stringify({ app: this.#app, path }), receive, console.error);
+    return (await this.#backend()).watch(JSON.stringify({ app: this.#app, path }), receive, console.error);
   }
 }

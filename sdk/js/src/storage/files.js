@@ -1,6 +1,7 @@
-// Stores a file as chunk documents and one metadata document (`docs/format/firebase-records.md`).
-// The metadata is written last, so readers never see a partial upload.
+// Stores a file as an attachment and a document that refers to it (`docs/format/firebase-records.md`).
+// The document is written last, so readers never see a partial upload.
 
+import { downloadAttachment, uploadAttachment } from '../attachments.js';
 import { Records } from '../firestore/records.js';
 import { base64 } from '../values.js';
 import { storageError } from './reference.js';
@@ -8,12 +9,12 @@ import { storageError } from './reference.js';
 /** @typedef {import('./index.js').FullMetadata} FullMetadata */
 /** @typedef {import('./index.js').StorageReference} StorageReference */
 
-const VERSION = 1;
+const VERSION = 2;
 
-/** Half of the document size limit. */
+/** Version 1 stores the contents in documents of this size. */
 const CHUNK_BYTES = 512 << 10;
 
-/** A browser holds the whole pod in memory. */
+/** A browser holds its own uploads, and each download URL, in memory. */
 const FILE_BYTES_MAX = 32 << 20;
 
 /** In Base64 this still fits a document id of 1,500 bytes. */
@@ -28,15 +29,12 @@ const chunksOf = ({ generation, size }) => Array.from({ length: Math.ceil(size /
 /** @type {(path: string) => import('../firestore/records.js').Write} */
 const deletion = (path) => ({ op: 'delete', path });
 
-/** @type {(fields: unknown) => FullMetadata} */
-const metadataOf = (fields) => {
-  const { v, metadata } = Object(fields);
-  if (v !== VERSION) throw storageError('unknown', `the stored file has version ${v}; upgrade the SDK`);
-  return JSON.parse(metadata);
+/** @type {(fields: unknown) => { metadata: FullMetadata, attachment?: import('../index.js').Attachment }} */
+const fileOf = (fields) => {
+  const { v, metadata, file: [json, attachment] = [metadata] } = Object(fields);
+  if (v !== 1 && v !== VERSION) throw storageError('unknown', `the stored file has version ${v}; upgrade the SDK`);
+  return { metadata: JSON.parse(json), attachment };
 };
-
-/** Replacements run one at a time, so that each deletes the chunks of its predecessor. */
-let replacing = Promise.resolve();
 
 /** The stored state at one reference. */
 export class Files {
@@ -64,24 +62,31 @@ export class Files {
   }
 
   async metadata() {
+    return (await this.#file()).metadata;
+  }
+
+  async #file() {
     await this.#records.catchUp();
     const fields = await this.#records.get(this.#path());
     if (!fields) throw storageError('object-not-found', `file '${this.#fullPath}' does not exist on this device`);
-    return metadataOf(fields);
+    return fileOf(fields);
   }
 
   /** The paths of all files below the reference, relative to it and sorted. */
   async descendants() {
     await this.#records.catchUp();
     const prefix = this.#fullPath && `${this.#fullPath}/`;
-    const paths = (await this.#records.list(this.#collection)).map((fields) => metadataOf(fields).fullPath);
+    const paths = (await this.#records.list(this.#collection)).map((fields) => fileOf(fields).metadata.fullPath);
     return paths.filter((path) => path.startsWith(prefix)).map((path) => path.slice(prefix.length)).sort();
   }
 
   /** @returns {Promise<Blob>} */
   async read() {
     await this.#records.awaitArrival(this.#path());
-    const metadata = await this.metadata();
+    const { metadata, attachment } = await this.#file();
+    if (attachment) {
+      return new Blob([await downloadAttachment(await this.#records.db._open(), attachment)], { type: metadata.contentType });
+    }
     const chunks = await Promise.all(chunksOf(metadata).map((path) => this.#records.get(path)));
     const blob = new Blob(chunks.map((chunk) => Object(chunk).bytes ?? ''), { type: metadata.contentType });
     if (blob.size === metadata.size) return blob;
@@ -95,26 +100,15 @@ export class Files {
    * @param {(bytes: number) => Promise<void>} progress may wait to pause the upload, or throw to cancel it
    */
   async write(blob, metadata, progress) {
-    const [path, written] = [this.#path(), /** @type {string[]} */ ([])];
+    const path = this.#path();
     if (blob.size > FILE_BYTES_MAX) {
       throw storageError('quota-exceeded', `file '${this.#fullPath}' has ${blob.size} bytes; the limit is ${FILE_BYTES_MAX >> 20} MiB`);
     }
-    try {
-      for (const chunk of chunksOf(metadata)) {
-        const start = written.length * CHUNK_BYTES;
-        await progress(start);
-        const bytes = new Uint8Array(await blob.slice(start, start + CHUNK_BYTES).arrayBuffer());
-        await this.#records.write([{ op: 'set', path: chunk, fields: { bytes } }]);
-        written.push(chunk);
-      }
-      await progress(blob.size);
-      // One field, so that concurrent uploads on two devices cannot merge into mixed metadata.
-      await this.#replace({ op: 'set', path, fields: { v: VERSION, metadata: JSON.stringify(metadata) } });
-    } catch (error) {
-      // The caller needs the original error, even if cleaning up fails too.
-      await this.#records.write(written.map(deletion)).catch(() => {});
-      throw error;
-    }
+    await progress(0);
+    const options = { name: metadata.name.match(/.{0,63}$/su)?.[0], type: 'application/octet-stream', onProgress: progress };
+    const attachment = await uploadAttachment(await this.#records.db._open(), blob, options);
+    // One array, so that concurrent uploads on two devices cannot merge into a mixture.
+    await this.#replace({ op: 'set', path, fields: { v: VERSION, file: [JSON.stringify(metadata), attachment] } });
   }
 
   async delete() {
@@ -123,12 +117,9 @@ export class Files {
   }
 
   /** @param {import('../firestore/records.js').Write} write */
-  #replace(write) {
-    const replaced = replacing.then(async () => {
-      const old = await this.#records.get(write.path);
-      await this.#records.write([write, ...(old ? chunksOf(metadataOf(old)).map(deletion) : [])]);
-    });
-    replacing = replaced.catch(() => {});
-    return replaced;
+  async #replace(write) {
+    const old = await this.#records.get(write.path).then((fields) => (fields ? fileOf(fields) : undefined));
+    const chunks = old && !old.attachment ? chunksOf(old.metadata) : [];
+    await this.#records.write([write, ...chunks.map(deletion)]);
   }
 }

@@ -1,0 +1,1 @@
+export default { resolve: { alias: { firebase: '@rhizome/sdk' } } };
