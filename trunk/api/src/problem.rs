@@ -149,6 +149,8 @@ mod tests {
                 "RZ-0211",
                 "RZ-0304",
                 "RZ-0401",
+                "RZ-0601",
+                "RZ-0603",
             ]
         "#]]
         .assert_debug_eq(&better);

@@ -41,6 +41,7 @@ pub fn is_routed(method: &str) -> bool {
 /// What a member may do.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
+#[schemars(rename = "SpaceRole")]
 pub enum Role {
     /// Reads all documents and their history.
     Reader,

@@ -183,7 +183,7 @@ impl Entry {
     ///
     /// # Errors
     ///
-    /// Fails if it is already decided, `only` names another document, or a collision needs a choice.
+    /// Fails if it is decided, `only` names another document, or a collision needs a choice.
     pub fn decide(
         &self,
         index: &dyn Index,

@@ -1,3 +1,5 @@
+//! Tests of the merge rules.
+
 use super::*;
 use rhizome_doc::{Batch, Documents};
 use serde_json::{Value as Json, json};

@@ -1,3 +1,5 @@
+//! Tests of the proposal format.
+
 use super::*;
 use crate::derive_keys;
 use crate::tests::fixture;
