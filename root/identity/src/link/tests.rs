@@ -6,6 +6,7 @@ mod formats;
 mod world;
 
 use super::*;
+use crate::link::Invite;
 use crate::*;
 use expect_test::expect;
 use world::*;

@@ -67,7 +67,7 @@ impl Replica {
 
     /// Whether to ignore a peer's record because the tentative chain retires its author.
     ///
-    /// A new device holds the whole log as tentative at first, and a former owner's reform would win
+    /// A new device holds the whole log as tentative at first, and a former owner's reform wins
     /// there. If the voter did commit such a record, a host or an owner delivers it.
     pub(crate) fn is_retired_fork(&self, from: &DeviceId, record: &ControlRecord) -> bool {
         let state = self.control.state();

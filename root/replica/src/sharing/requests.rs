@@ -1,4 +1,4 @@
-//! Founds spaces and builds requests. These functions need keys and a control state, but no replica.
+//! Founds spaces and builds requests. This needs keys and a control state, but no replica.
 
 use crate::control::command::capabilities;
 use crate::keys::{seal_name, wrap_all};

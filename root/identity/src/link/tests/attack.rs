@@ -1,6 +1,7 @@
 //! Men in the middle, guessers, and liars.
 
 use super::world::*;
+use crate::link::Invite;
 use crate::link::message::{Confirm, Hello, LinkBody, Proof, Reply};
 use crate::link::session::{self, DIGITS, Keys, Pake};
 use crate::link::*;

@@ -1,5 +1,6 @@
 //! Two machines, a wire, a person, and two disks, one effect at a time.
 
+use crate::link::Invite;
 use crate::link::*;
 use crate::*;
 use rhizome_block::{Cid, Codec};
