@@ -22,7 +22,7 @@ pub fn check(world: &World) {
     let device = &world.devices[reader];
     let Some(reading) = device.replica() else { return };
     // This model has the first merge rules; `trunk/doc/src/rules/tests.rs` covers the second.
-    if world.upgrades_fold {
+    if world.upgrades_fold || reading.control().genesis().fold() > 1 {
         return;
     }
     // Where a checkpoint stands for the history, somebody else may still hold all of it.
