@@ -1,5 +1,6 @@
 //! Translates queries. Conditions that stored fields cannot express run on translated documents.
 
+use super::column::Column;
 use super::{Table, View, renamed};
 use crate::violation;
 use rhizome_api::ApiError;
@@ -7,6 +8,7 @@ use rhizome_block::SharedSort;
 use rhizome_doc::{Aggregate, Condition, Doc, Filter, Operator, Query, Scope};
 use rhizome_request::api_error;
 use rhizome_schema::{DocPath, FieldPath, Value};
+use std::borrow::Cow;
 use std::sync::Arc;
 
 /// How to answer a query of the app.
@@ -36,13 +38,19 @@ impl View {
             return Ok(Plan { app: self.app().to_owned(), stored: query.clone(), residual: None });
         };
         check_fields(&[table], query)?;
-        let all = Query::of(rhizome_request::collection(&renamed(collection, &table.stored))?);
-        let conditions = query.conditions.iter().filter_map(|one| table.condition(one)).collect();
-        let filtered = Query { conditions, ..all.clone() };
+        let mut stored =
+            Query::of(rhizome_request::collection(&renamed(collection, &table.stored))?);
+        stored.conditions =
+            query.conditions.iter().filter_map(|one| table.condition(one)).collect();
         // Mapped values multiply the disjunctions, which can exceed a query's limits.
-        let exact = table.exact(query, &filtered).filter(|exact| exact.validate().is_ok());
-        let residual = exact.is_none().then(|| query.clone());
-        let stored = exact.unwrap_or_else(|| filtered.validate().map_or(all, |()| filtered));
+        let is_single =
+            |one: &Condition| matches!(one, Condition::Is(it) if it.operator != Operator::In);
+        if !stored.conditions.iter().all(is_single) && stored.validate().is_err() {
+            stored.conditions.clear();
+        }
+        let is_exact = stored.conditions.len() == query.conditions.len()
+            && table.add_order(query, &mut stored).is_some();
+        let residual = (!is_exact).then(|| query.clone());
         Ok(Plan { app: table.app.clone(), stored, residual })
     }
 
@@ -94,23 +102,32 @@ impl View {
 }
 
 impl Table {
-    /// Adds order, cursors and limit to `filtered`, if the result then equals that of `query`.
-    fn exact(&self, query: &Query, filtered: &Query) -> Option<Query> {
-        let (scope, conditions) = (filtered.scope.clone(), filtered.conditions.clone());
+    /// Gives `stored` the order, cursors and limit of `query`, if stored fields sort the same way.
+    fn add_order(&self, query: &Query, stored: &mut Query) -> Option<()> {
         // The implicit order depends on field names, so it is made explicit before renaming.
-        let mut exact = Query { scope, conditions, order: query.full_order(), ..query.clone() };
-        for (at, (field, _)) in exact.order.iter_mut().enumerate() {
+        let (mut order, mut start, mut end) =
+            (query.full_order(), query.start.clone(), query.end.clone());
+        for (at, (field, _)) in order.iter_mut().enumerate() {
             if !field.is_document_id() {
-                *field = self.column(field).ok().filter(|column| column.steps.is_empty())?.stored;
+                *field =
+                    self.borrowed(field).filter(|column| column.steps.is_empty())?.stored.clone();
                 continue;
             }
-            for cursor in exact.start.iter_mut().chain(&mut exact.end) {
+            for cursor in start.iter_mut().chain(&mut end) {
                 if let Some(name) = cursor.values.get_mut(at) {
                     *name = self.stored_name(name)?;
                 }
             }
         }
-        (exact.conditions.len() == query.conditions.len()).then_some(exact)
+        (stored.order, stored.start, stored.end) = (order, start, end);
+        (stored.limit, stored.last) = (query.limit, query.last);
+        Some(())
+    }
+
+    /// [`Table::column`], without copying a declared field's column.
+    fn borrowed(&self, field: &FieldPath) -> Option<Cow<'_, Column>> {
+        let declared = self.columns.iter().find(|column| column.name == *field);
+        declared.map(Cow::Borrowed).or_else(|| self.column(field).ok().map(Cow::Owned))
     }
 
     /// An equivalent condition on stored fields, if there is one.
@@ -129,7 +146,7 @@ impl Table {
         if filter.field.is_document_id() {
             return Some(Filter { value: self.stored_name(&filter.value)?, ..filter.clone() });
         }
-        let column = self.column(&filter.field).ok()?;
+        let column = self.borrowed(&filter.field)?;
         let (operator, value) = match (filter.operator, &filter.value) {
             (operator, value) if column.steps.is_empty() => (operator, value.clone()),
             (Operator::Equal, value) => match &column.preimages(value)?[..] {
@@ -142,7 +159,7 @@ impl Table {
             }
             _ => return None,
         };
-        Some(Filter { field: column.stored, operator, value })
+        Some(Filter { field: column.stored.clone(), operator, value })
     }
 
     fn stored_name(&self, name: &Value) -> Option<Value> {
