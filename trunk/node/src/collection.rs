@@ -187,13 +187,15 @@ pub(crate) async fn run(weak: Weak<Identity>, keeps_all: bool) {
             result = collect(&identity, clock::now_ms()).await.map(drop);
         }
         let error = result.err().filter(|_| !identity.handle.ask.is_closed());
+        // Spaces release nothing, so no timer is waiting there.
+        let idle = if identity.is_space() { Duration::MAX } else { IDLE_INTERVAL };
         drop(identity);
         match error {
             Some(error) => {
                 tracing::warn!(%error, "garbage collection failed");
                 tokio::time::sleep(IDLE_INTERVAL).await;
             }
-            None => drop(tokio::time::timeout(IDLE_INTERVAL, changes.changed()).await),
+            None => drop(tokio::time::timeout(idle, changes.changed()).await),
         }
     }
 }

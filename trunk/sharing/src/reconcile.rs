@@ -214,6 +214,7 @@ impl Membership {
         if !entry.is_rescuable(person) {
             self.rewrap_rescue_key(person, entry).await?;
         }
+        rhizome_node::order::voters::look_again(&space).await;
         let is_voter = self.voter(&space).await?.0 == space.handle.device();
         if entry.sponsor && is_voter && !person.hosts.is_empty() {
             self.sponsor(person, &space).await?;

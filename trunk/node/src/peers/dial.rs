@@ -29,6 +29,10 @@ const PAUSE_MAX: Duration = Duration::from_secs(20);
 /// is missed.
 const PAUSE_BESIDE_HOST_MAX: Duration = Duration::from_secs(300);
 
+/// How often a connected space is checked without a reason. A pod can have hundreds, and frequent
+/// checks would keep its thread pool from shrinking.
+const SPACE_IDLE_PAUSE: Duration = Duration::from_secs(600);
+
 /// How long a device that was removed waits before it asks others again: a removal is undone only
 /// where two were written at once.
 const REMOVED_PAUSE: Duration = Duration::from_secs(600);
@@ -139,7 +143,7 @@ pub async fn keep_connected(node: Node, identity: Arc<Identity>) {
         // A compaction restarts all sessions, which is no reason to back off.
         let before = generation.replace(identity.handle.store.renewed().start().generation);
         pauses.retain(|_, _| before == generation);
-        let mut next = PAUSE_MAX;
+        let mut next = if identity.is_space() { SPACE_IDLE_PAUSE } else { PAUSE_MAX };
         for device in missing(&identity).await.into_iter().filter(|_| !rests) {
             let now = Instant::now();
             // Who has just started is awaited by nobody yet, and dials at once.
@@ -241,7 +245,13 @@ async fn missing(identity: &Identity) -> Vec<DeviceId> {
         let live = state.devices().filter(|(id, one)| one.is_live() && *id != me);
         live.map(|(id, _)| id).collect::<Vec<_>>()
     });
-    let live = live.await.unwrap_or_default();
+    let mut live = live.await.unwrap_or_default();
+    if identity.is_space()
+        && let Ok(meta) = identity.home.meta()
+    {
+        // Most members are reached only through the host.
+        live.retain(|device| !addresses_of(&meta, device).is_empty());
+    }
     let links = identity.links();
     let is_missing = |one: &DeviceId| links.get(one).is_none_or(|(_, line)| line.is_stalled());
     live.into_iter().filter(is_missing).collect()
