@@ -227,12 +227,14 @@ impl Entry {
     }
 
     /// Records a voter's addresses, unless one of them is known. Devices learn different lists, and
-    /// must not keep overwriting each other.
+    /// must not keep overwriting each other. A first WebSocket address is recorded for browsers.
     pub fn note_voter(&mut self, voter: DeviceId, addresses: &[String]) {
         let addresses = &addresses[..addresses.len().min(ADDRESSES_MAX)];
         let known = self.voters.get(&voter.to_string());
         let is_known = known.is_some_and(|known| known.iter().any(|at| addresses.contains(at)));
-        if !is_known && !addresses.is_empty() {
+        let has_url = |all: &[String]| all.iter().any(|at| at.contains("://"));
+        let adds_url = has_url(addresses) && known.is_some_and(|known| !has_url(known));
+        if (!is_known || adds_url) && !addresses.is_empty() {
             self.voters.insert(voter.to_string(), addresses.to_vec());
         }
     }
@@ -327,4 +329,19 @@ pub fn free_name(entries: &[Entry], name: &str) -> Result<String, ApiError> {
     let stem = &name[..name.floor_char_boundary(NAME_BYTES_MAX - "-256".len())];
     let mut names = [name.to_owned()].into_iter().chain((2..).map(|n| format!("{stem}-{n}")));
     Ok(names.find(|name| !taken.contains(&name)).expect("there are more numbers than spaces"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_websocket_address_is_added_once_and_kept() {
+        let (mut entry, voter) = (Entry::default(), derive_keys(&[1; 32], "voter").device_id());
+        let all = ["host:7717".to_owned(), "wss://host".to_owned()];
+        for learned in [&all[..1], &all, &all[..1]] {
+            entry.note_voter(voter, learned);
+        }
+        assert_eq!(entry.voters()[&voter], all);
+    }
 }
