@@ -9,6 +9,7 @@ import { devServer } from './neighbours.js';
 import { opaque } from './opaque.js';
 import { localNetworkCheck } from './platform/local-network.js';
 import { Questions } from './questions.js';
+import { Spaces } from './spaces/spaces.js';
 
 /** Where a pod lets apps in. */
 const ADDRESS = 'http://127.0.0.1:7717';
@@ -31,7 +32,7 @@ const newCode = () => String(crypto.getRandomValues(new Uint32Array(1))[0] % 1_0
  * what they allowed, which may be less. `showCommand` gets what they type in a terminal to decide, and the
  * code that is asked for there.
  */
-export async function requestAccess({ app, read, write, address = ADDRESS, token, renew, showCommand }) {
+export async function requestAccess({ app, read, write, spaces, address = ADDRESS, token, renew, showCommand }) {
   if (!URL.canParse(address) || !/^(http|ws)s?:\/\//i.test(address)) {
     throw RhizomeError.invalid(`requestAccess(): address must be a URL such as ${ADDRESS}, got \`${address}\``);
   }
@@ -46,7 +47,7 @@ export async function requestAccess({ app, read, write, address = ADDRESS, token
   const access = known && (await Access.open(app, address, known, show));
   if (access) return access;
   show();
-  const granted = await ask(address, { app, read, write, code });
+  const granted = await ask(address, { app, read, write, spaces, code });
   keep(app, granted.token);
   const opened = await Access.open(app, granted.address, granted.token);
   if (opened) return opened;
@@ -100,6 +101,8 @@ export class Access {
   constructor(app, token, questions) {
     /** What the app may use, as far as it may. */
     this.db = new Database(questions, app);
+    /** The spaces that the app may use. */
+    this.spaces = new Spaces(questions);
     /** What lets it in again: whoever has it may do the same. */
     this.token = token;
     this.#questions = questions;

@@ -4,9 +4,12 @@ import { checkFunction, nameOf } from './arguments.js';
 import { Batch } from './batch.js';
 import { Collection, Query } from './collection.js';
 import { Document, DocumentRef } from './document.js';
+import { RhizomeError } from './error.js';
 import { unheard } from './isolated.js';
 import { opaque } from './opaque.js';
 import { isMerelyKnown, step } from './results.js';
+import { Presence } from './spaces/presence.js';
+import { Proposals, propose } from './spaces/proposals.js';
 import { transact } from './transaction.js';
 import { Lensed } from './views/lensed.js';
 import { Stream } from './views/stream.js';
@@ -48,6 +51,22 @@ export class Database {
   /** An event stream of this app, or of another `app`. */
   stream(name, { app = this.app } = {}) {
     return new Stream(app === this.app ? this : new Database(this.#stored, app), this.#stored, name);
+  }
+
+  /** Live values of a space's members on a topic, usually a document path. */
+  presence(path) {
+    return new Presence(this.#stored, { app: this.app, path: nameOf('presence(): path', path) });
+  }
+
+  /** Submits the writes that `write` makes on its draft for review. */
+  async propose(title, write) {
+    if (this.#rhizome instanceof Lensed) throw RhizomeError.invalid('propose(): proposals use stored fields; connect without a schema');
+    return propose(this, title, write);
+  }
+
+  /** This app's proposals in the space. */
+  get proposals() {
+    return new Proposals(this);
   }
 
   get #stored() {

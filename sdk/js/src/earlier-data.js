@@ -7,6 +7,7 @@
 import { RhizomeError } from './error.js';
 import { become } from './linking.js';
 import { Pod } from './pod.js';
+import { toHex } from './spaces/replica/hex.js';
 import { loadReplica } from './wasm.js';
 
 /**
@@ -166,6 +167,7 @@ async function bringAlong(disk, pod) {
   try {
     // Everybody waits for this. To tell the others of many documents takes as long again, and is for later.
     while (await pod.bringAlong(data)) pod.setOnline(false);
+    await pod.write('keyring.rewrap', { keyFile: toHex(keys) });
     pod.setOnline(true);
   } finally {
     data.free();

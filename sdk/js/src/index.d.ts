@@ -1,5 +1,7 @@
+import type { Draft, Presence, Proposal, Proposals, Spaces } from './spaces/index.js';
 import type { ConnectOptions, EmitOptions, Lens, Schema, Stream, reduce } from './views/index.js';
 
+export * from './spaces/index.js';
 export * from './views/index.js';
 
 /** What a field may hold. Numbers without a fraction are integers; beyond 2^53 they are bigints. */
@@ -97,6 +99,8 @@ export class Rhizome {
   connect(app: string, options?: ConnectOptions): Database;
   /** Folds streams of any apps and spaces into live states. */
   reduce: typeof reduce;
+  /** Documents shared with other people. */
+  readonly spaces: Spaces;
   status(): Promise<Status>;
   /**
    * Calls `listener` with the status now and after each change; returns what ends that. `fail`
@@ -141,6 +145,8 @@ export interface AccessRequest {
   /** Collections that it reads, and that it writes, too. Without any: all of its own. */
   read?: string[];
   write?: string[];
+  /** Ids of spaces in which it wants the same access. `'own'` lets it create, join and manage spaces. */
+  spaces?: string[];
   /** Where the pod lets apps in, if not at `http://127.0.0.1:7717`. */
   address?: string;
   /** What let it in before. Browsers keep that by themselves. */
@@ -158,6 +164,8 @@ export function requestAccess(request: AccessRequest): Promise<Access>;
 export class Access {
   private constructor();
   readonly db: Database;
+  /** The spaces that the app may use. */
+  readonly spaces: Spaces;
   /** What lets it in again: whoever has it may do the same. */
   readonly token: string;
   /** What may be done with a collection; `undefined`: nothing. */
@@ -187,6 +195,12 @@ export class Database {
   withSchema(schema: Schema, lenses?: readonly Lens[]): Database;
   /** An event stream of this app, or of another `app`. */
   stream<E = Record<string, any>>(name: string, options?: { app?: string }): Stream<E>;
+  /** Live values of a space's members on a topic, usually a document path. */
+  presence<T = unknown>(path: string): Presence<T>;
+  /** In a space, submits the writes that `write` makes on its draft for review. Readers can propose too. */
+  propose(title: string, write: (draft: Draft) => unknown): Promise<Proposal>;
+  /** This app's proposals in the space. */
+  readonly proposals: Proposals;
   /** Writes that happen together or not at all. */
   batch(): Batch;
   /**

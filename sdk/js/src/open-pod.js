@@ -66,8 +66,8 @@ export class OpenPod {
   }
 
   /** Calls `hear` with each event of `data.watch`, or `fail` with an error; returns what ends it. */
-  watch(request, hear, fail) {
-    return this.#seat.watch(request, hear, fail);
+  watch(request, hear, fail, method) {
+    return this.#seat.watch(request, hear, fail, method);
   }
 
   /** @private As [`Database._finish`]. */

@@ -73,7 +73,7 @@ export class Pod {
   /** Who waits for a transaction, by its number. */
   #awaits = new Map();
 
-  /** Whoever needs the same course of things at any speed takes it away. */
+  /** Whoever needs the same course of things at any speed takes it away. @type {Fairness | undefined} */
   fairness = new Fairness();
 
   /** Hears why the disk did not keep something, also what other devices sent. */
@@ -81,6 +81,14 @@ export class Pod {
 
   /** Hears that another part of something long has come from another device. */
   downloaded = () => {};
+
+  /** Called after the keyring, the control log or a peer's addresses changed. */
+  onMembership = () => {};
+
+  /** Called when there may be presence values to show or to send. */
+  onPresence = () => {};
+
+  #revisions = {};
 
   /** Opens what a disk holds; an empty one gets a new identity. Closes the disk if that fails. */
   static async open(disk) {
@@ -199,6 +207,47 @@ export class Pod {
     return isMore;
   }
 
+  /** Runs an operation of `sdk/wasm/src/spaces.rs` that neither writes nor sends. */
+  read(name, fields = {}) {
+    return this.#json((replica) => replica.spaceStep(name, JSON.stringify(fields)));
+  }
+
+  /** Runs any operation, after the writes that were requested before it. */
+  step(name, fields) {
+    this.#open();
+    try {
+      return this.read(name, fields);
+    } finally {
+      this.#changed();
+    }
+  }
+
+  /** Like `step`, and resolves once it is durable and `onMembership` has run. */
+  async write(name, fields) {
+    const result = this.step(name, fields);
+    await this.#disk.kept();
+    return result;
+  }
+
+  /** The next step that reconciles this space with its keyring `entry` in the `identity`. */
+  planMembership(identity, entry) {
+    const other = identity.#open();
+    return this.#json((replica) => replica.planMembership(other, JSON.stringify(entry)));
+  }
+
+  /** Lets this space use the schema that a request names, which is installed in the `identity`. */
+  shareSchema(identity, method, request) {
+    if (request.includes('"schema"')) this.#replica?.shareSchema(identity.#open(), method, request);
+  }
+
+  #json(call) {
+    try {
+      return JSON.parse(call(this.#replica ?? this.#open()));
+    } catch (error) {
+      throw told(error);
+    }
+  }
+
   /** The replica, with everything written that was asked for so far. */
   #open() {
     this.#requests.flush();
@@ -285,11 +334,20 @@ export class Pod {
   /** Devices say where they and others are reached, which may have changed since this one joined. */
   async #learn() {
     const told = this.#replica.addresses();
-    if (!told) return;
+    if (told) await this.addPeers(JSON.parse(told));
+  }
+
+  /** The WebSocket addresses of a device. */
+  addressesOf(device) {
+    return this.#peers.filter((peer) => peer.device === device).map(({ address }) => address);
+  }
+
+  /** Stores and dials pairs of a device and an address. */
+  async addPeers(pairs) {
     const isKnown = ([device, address]) => {
       return this.#peers.some((peer) => peer.device === device && peer.address === address);
     };
-    const news = JSON.parse(told).filter((one) => !isKnown(one));
+    const news = pairs.filter((one) => !isKnown(one));
     if (news.length === 0) return;
     this.#reach(news.map(([device, address]) => ({ address, device })));
     const newer = ({ device }, at) => this.#peers.slice(at + 1).filter((peer) => peer.device === device);
@@ -371,6 +429,13 @@ export class Pod {
     const placed = this.#replica.placed();
     for (const [ticket, answer] of placed ? JSON.parse(placed) : []) this.#awaits.get(ticket)?.(answer);
     this.#tellStandings();
+    this.#notify('onMembership', this.#replica.membershipRevision());
+    this.#notify('onPresence', this.#replica.presenceRevision());
+  }
+
+  #notify(hook, revision) {
+    if (this.#revisions[hook] !== revision) soon(() => this.#replica && this[hook]());
+    this.#revisions[hook] = revision;
   }
 
   /** Resolves once a transaction has its place in the order, was `refused` by the disk, or after a while. */

@@ -102,11 +102,11 @@ export class Questions {
   }
 
   /** Calls `hear` with each event of `data.watch`, or `fail` with an error; returns what ends it. */
-  watch(request, hear, fail) {
+  watch(request, hear, fail, method = 'data.watch') {
     const id = (this.#last += 1);
-    this.#watched.set(id, { request, hear, fail, again: false });
+    this.#watched.set(id, { method, request, hear, fail, again: false });
     const refusal = this.#refusal() ?? faultOf(request);
-    const say = () => this.#watched.has(id) && this.#say(id, 'data.watch', request);
+    const say = () => this.#watched.has(id) && this.#say(id, method, request);
     if (refusal) soon(() => this.#endWatch(id, refusal));
     // Its first result has what was written before.
     else if (this.#waiting.length > 0) this.#waiting.at(-1).push(say);
@@ -139,7 +139,7 @@ export class Questions {
     this.#socket = socket;
     this.source += 1;
     this.granted = granted;
-    for (const [id, { request }] of this.#watched) this.#say(id, 'data.watch', request);
+    for (const [id, { method, request }] of this.#watched) this.#say(id, method, request);
     this.changed();
   }
 
@@ -158,7 +158,7 @@ export class Questions {
     if (!line) return;
     if (line.event === 'error' && line.error.code === 'aborted') this.#watchAgain(id);
     else if (line.event === 'error' && line.error.id !== INTERRUPTED) this.#endWatch(id, new RhizomeError(line.error));
-    if (line.event !== 'snapshot' || !listener) return;
+    if (!['snapshot', 'presence'].includes(line.event) || !listener) return;
     // What was known before the connection ended is compared with what is there now.
     const { again } = listener;
     listener.again = false;
@@ -172,7 +172,7 @@ export class Questions {
     listener.again = true;
     // Its id is free once it is cancelled.
     socket.send(JSON.stringify({ id, cancel: true }));
-    this.#say(id, 'data.watch', listener.request);
+    this.#say(id, listener.method, listener.request);
   }
 
   #endWatch(id, error) {

@@ -6,10 +6,18 @@ import { Database } from './database.js';
 import { RhizomeError } from './error.js';
 import { OpenPod } from './open-pod.js';
 import { platform } from './platform.js';
+import { Spaces } from './spaces/spaces.js';
 import { reduce } from './views/reduce.js';
 
 /** An open pod. */
 export class Rhizome extends OpenPod {
+  #spaces = new Spaces(this);
+
+  /** Documents shared with other people. */
+  get spaces() {
+    return this.#spaces;
+  }
+
   /**
    * Opens a pod. In Node the name is a folder, which one program at a time has open; in a browser it
    * is one of the site's, which all its tabs share. Without a name it is in memory, and gone with

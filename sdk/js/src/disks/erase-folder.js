@@ -5,6 +5,9 @@ import { join } from 'node:path';
 import { lock } from './lock.js';
 import { TAKEN } from './settle.js';
 
+/** Holds one folder per space. A pod may share its folder with other files, hence the prefix. */
+export const SPACES = 'rhizome-spaces';
+
 const DRAFTS = ['keys.new', 'peers.new', 'index.new', 'joins.new', 'joined.new', 'genesis.unfinished'];
 
 /**
@@ -20,10 +23,17 @@ export async function eraseFolder(folder) {
   try {
     // A pod that was linked later lives in `next`, and holds only that lock.
     await eraseFolder(join(folder, 'next'));
+    for (const id of names.includes(SPACES) ? readdirSync(join(folder, SPACES)) : []) await eraseSpace(join(folder, SPACES, id));
     // First, so that a crash cannot leave a working device with a truncated log.
     if (names.includes('genesis')) renameSync(join(folder, 'genesis'), join(folder, 'genesis.unfinished'));
-    for (const name of [...TAKEN, ...DRAFTS]) rmSync(join(folder, name), { recursive: true, force: true });
+    for (const name of [...TAKEN, ...DRAFTS, SPACES]) rmSync(join(folder, name), { recursive: true, force: true });
   } finally {
     unlock();
   }
+}
+
+/** @param {string} folder */
+export async function eraseSpace(folder) {
+  if (existsSync(join(folder, 'genesis'))) await eraseFolder(folder);
+  rmSync(folder, { recursive: true, force: true });
 }

@@ -2,7 +2,7 @@
 
 import { RhizomeError } from '../error.js';
 import { devServer } from '../neighbours.js';
-import { NEXT, done } from './indexeddb.js';
+import { NEXT, SPACE, done } from './indexeddb.js';
 
 /** A tab releases its lock shortly after closing the pod. */
 const LOCK_TIMEOUT_MS = 3_000;
@@ -18,8 +18,8 @@ export async function eraseDatabases(pod) {
   try {
     await navigator.locks.request(first, { signal }, async () => {
       const names = (await indexedDB.databases()).map(({ name }) => name ?? '');
-      // Each identity that the pod joined has its own database.
-      const own = names.filter((name) => name === first || name.startsWith(`${first}${NEXT}`));
+      // Each identity that the pod joined, and each space, has its own database.
+      const own = names.filter((name) => name === first || [NEXT, SPACE].some((kind) => name.startsWith(first + kind)));
       for (const name of own.sort().reverse()) await done(indexedDB.deleteDatabase(name));
     });
   } catch (error) {

@@ -6,6 +6,7 @@
 //   FOLDER/store/           segments (docs/format/segment.md)
 //   FOLDER/lock-N           which program has it open; FOLDER/holder-… answers while that lives
 //   FOLDER/.gitignore       keeps all this out of git
+//   FOLDER/rhizome-spaces/  the same for each space, by its id
 //   FOLDER/next/            the same of the identity that this one joined; FOLDER/joins says so, and
 //                           FOLDER/joined that the pod went over to it, with its documents
 

@@ -23,6 +23,20 @@ const JOINED_AFTER_MS = 1_000;
 /** Behind the name of a pod: a line break, so that no app's pod is called the same. */
 export const NEXT = '\nnext';
 
+/** Between the name of a pod and the id of one of its spaces. */
+export const SPACE = '\nspace ';
+
+/** One database per space. They stay in place when the pod is linked to another identity. */
+export function spaceDatabases(pod) {
+  const database = (id) => `rhizome/${pod}${SPACE}${id}`;
+  return {
+    // Firefox cannot list databases before version 126; it opens an empty one instead.
+    has: async (id) => (await indexedDB.databases?.())?.some(({ name }) => name === database(id)) ?? true,
+    open: (id) => BrowserDisk.open(pod + SPACE + id),
+    erase: (id) => done(indexedDB.deleteDatabase(database(id))),
+  };
+}
+
 const IV_BYTES = 12;
 
 const FILELESS = "Rhizome: this pod's storage lost its files; only data that another device holds can be recovered.";

@@ -23,6 +23,10 @@ export interface FirestoreSettings {
   ignoreUndefinedProperties?: boolean;
   /** When promises of writes resolve: at commit, as Firestore's do, or once they are durable on this device. */
   writeAck?: 'committed' | 'local';
+  /** Keeps the documents in a shared space, given its name, its id, or an invite link to join it with. */
+  space?: string;
+  /** The name that other members see, if `space` is a link. */
+  memberName?: string;
   cacheSizeBytes?: number;
   host?: string;
   ssl?: boolean;

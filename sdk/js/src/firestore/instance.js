@@ -9,7 +9,7 @@ import { getApps } from './app.js';
 import { Commits } from './commits.js';
 import { endWithApp } from './deletion.js';
 import { FirestoreError, mustBe, reworded } from './error.js';
-import { leave, reconsider, share } from './pods.js';
+import { enterSpace, leave, reconsider, share } from './pods.js';
 import { realApps } from './real-apps.js';
 import { isSameData } from './same.js';
 import { ServerTimestamps, stampedFields } from './server-timestamps.js';
@@ -96,7 +96,9 @@ export class Firestore {
   /** The pod, which is opened when it is first needed. */
   _open() {
     if (!this._living.#pod) {
-      this.#pod = share(this._storage, this).then((pod) => {
+      const identity = share(this._storage, this);
+      const opened = this._settings.space === undefined ? identity : identity.then((pod) => enterSpace(pod, this._settings));
+      this.#pod = opened.then((pod) => {
         this.#standing = new Standing(pod);
         const barrier = async () => this._barrier();
         this.#commits = new Commits(this.#standing, barrier, this._settings.writeAck !== 'local');
@@ -314,6 +316,10 @@ export function initializeFirestore(app, settings = {}, databaseId = DEFAULT_DAT
   if (!WRITE_ACKS.includes(settings.writeAck)) {
     throw mustBe('initializeFirestore(): writeAck', "'committed' or 'local'", settings.writeAck);
   }
+  for (const name of ['space', 'memberName']) {
+    const { [name]: value = name } = settings;
+    if (typeof value !== 'string' || !value) throw mustBe(`initializeFirestore(): ${name}`, 'a non-empty string', value);
+  }
   const earlier = known(app, databaseId);
   if (implicit.has(earlier)) return adopt(earlier, settings);
   const plain = (given) => JSON.parse(JSON.stringify(given));
@@ -329,8 +335,8 @@ export function initializeFirestore(app, settings = {}, databaseId = DEFAULT_DAT
 
 /** Gives an implicit instance the app's settings. Its storage cannot change: it may hold files already. */
 function adopt(db, settings) {
-  if (db._storage !== storageOf(settings)) {
-    const message = 'initializeFirestore(): cannot change localCache after auth or storage was used; call it before them';
+  if (db._storage !== storageOf(settings) || db._settings.space !== settings.space) {
+    const message = 'initializeFirestore(): cannot change localCache or space after auth or storage was used; call it before them';
     throw new FirestoreError('failed-precondition', message);
   }
   implicit.delete(db);

@@ -3,6 +3,7 @@
 
 import { OpenPod } from '../open-pod.js';
 import { platform } from '../platform.js';
+import { inSpace } from '../spaces/backend.js';
 import { FirestoreError } from './error.js';
 
 const open = (globalThis[Symbol.for('@rhizome/sdk/firestore pods')] ??= new Map());
@@ -24,6 +25,13 @@ async function opened(name) {
   if (closing.has(name)) await closing.get(name);
   const { openSeat } = await platform();
   return new OpenPod(await openSeat(name));
+}
+
+/** The backend for the `space` setting: a name, an id, or an invite link, which is longer than any name. */
+export async function enterSpace(pod, { space, memberName }) {
+  const isLink = /^rhizome-space:|^https?:.*#|#.{64}/s.test(space);
+  const [method, request] = isLink ? ['space.join', { link: space, member_name: memberName }] : ['space.show', { space }];
+  return inSpace(pod, (await pod.ask(method, JSON.stringify(request))).id);
 }
 
 /** Whether the pod has connections, now that an instance wants them, or does not any more. */

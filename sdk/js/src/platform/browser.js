@@ -4,6 +4,7 @@ import { MemoryDisk } from '../disks/memory.js';
 import { joinPod, openPod } from '../earlier-data.js';
 import { RhizomeError } from '../error.js';
 import { devServer } from '../neighbours.js';
+import { Router } from '../spaces/replica/router.js';
 import { protectStorage } from './persistence.js';
 import { Tabs } from './tabs.js';
 
@@ -15,7 +16,7 @@ export { eraseDatabases as erase } from '../disks/erase-indexeddb.js';
  */
 export async function openSeat(name, linking) {
   if (name === undefined) {
-    return linking ? joinPod(async () => new MemoryDisk(), linking) : openPod(new MemoryDisk());
+    return new Router(await (linking ? joinPod(async () => new MemoryDisk(), linking) : openPod(new MemoryDisk())));
   }
   if (!globalThis.isSecureContext) {
     throw RhizomeError.precondition('cannot open a persistent pod: the page must be served from https: or localhost');

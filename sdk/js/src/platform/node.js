@@ -1,13 +1,16 @@
 // Node: folders, and the replica read from its file.
 
+import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
+import { SPACES, eraseSpace } from '../disks/erase-folder.js';
 import { openDisk } from '../disks/files.js';
 import { joinPod, latest, openPod } from '../earlier-data.js';
 import { RhizomeError } from '../error.js';
 import { exit } from '../group-commit.js';
+import { Router } from '../spaces/replica/router.js';
 
 export { eraseFolder as erase } from '../disks/erase-folder.js';
 
@@ -15,7 +18,14 @@ export { eraseFolder as erase } from '../disks/erase-folder.js';
 export async function openSeat(folder, linking) {
   if (folder !== undefined && !process.listeners('exit').includes(exit)) process.on('exit', exit);
   const open = async () => latest(await openDisk(folder));
-  return linking ? joinPod(open, linking) : openPod(await open());
+  const spaces = typeof folder === 'string' ? spaceFolders(resolve(folder, SPACES)) : undefined;
+  return new Router(await (linking ? joinPod(open, linking) : openPod(await open())), spaces);
+}
+
+/** One folder per space. They stay in place when the pod is linked to another identity. */
+function spaceFolders(parent) {
+  const folder = (id) => join(parent, encodeURIComponent(id));
+  return { has: (id) => existsSync(folder(id)), open: (id) => openDisk(folder(id)), erase: (id) => eraseSpace(folder(id)) };
 }
 
 /** The bytes of the replica. */

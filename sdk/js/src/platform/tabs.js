@@ -4,18 +4,22 @@
 // The browser's locks say who leads, and who still lives. A write that was done and not answered is
 // not done twice: its answer lies on the disk with it.
 
-import { BrowserDisk, cleared } from '../disks/indexeddb.js';
+import { BrowserDisk, cleared, spaceDatabases } from '../disks/indexeddb.js';
 import { joinPod, latest, openPod, outOfReach, prepare } from '../earlier-data.js';
 import { RhizomeError, told, wentOver } from '../error.js';
 import { soon } from '../isolated.js';
 import { joinDevServer } from '../linking.js';
 import { devServer } from '../neighbours.js';
+import { Router } from '../spaces/replica/router.js';
 import { loadReplica } from '../wasm.js';
 
 /** Questions among tabs, which the local API does not know. */
 const STANDING = 'standing';
 const BEHIND = 'behind';
 const GENESIS = 'genesis';
+
+/** Marks a method, so that a leader with an older SDK refuses it instead of ignoring its `space`. */
+const IN_SPACE = ' in a space';
 
 /** How long a tab that could not take over waits before it tries again, in milliseconds. */
 const TRY_AGAIN_MS = 1_000;
@@ -93,6 +97,7 @@ export class Tabs {
   ask(method, request) {
     if (this.#isClosed) return Promise.reject(this.#lost ?? closed());
     const n = (this.#last += 1);
+    if (/^{"space":/.test(request)) method += IN_SPACE;
     const asked = { method, request, source: this.source };
     asked.answer = new Promise((resolve, reject) => Object.assign(asked, { resolve, reject }));
     this.#asked.set(n, asked);
@@ -127,14 +132,14 @@ export class Tabs {
   }
 
   /** As [`Pod.watch`]. */
-  watch(request, hear, fail) {
+  watch(request, hear, fail, method) {
     if (this.#isClosed) {
       soon(() => fail(this.#lost ?? closed()));
       return () => {};
     }
     const n = (this.#last += 1);
-    this.#watched.set(n, { request, hear, fail, heard: 0 });
-    this.#send({ kind: 'watch', n, request });
+    this.#watched.set(n, { method, request, hear, fail, heard: 0 });
+    this.#send({ kind: 'watch', n, method, request });
     return () => {
       if (this.#watched.delete(n)) this.#send({ kind: 'unwatch', n });
     };
@@ -314,8 +319,9 @@ export class Tabs {
       await pod.close();
       throw closed();
     }
-    [this.#pod, this.#disk, this.#mark] = [pod, pod.disk, first.mark];
-    this.#disk.doubted = () => this.#pod === pod && this.#yield();
+    const router = new Router(pod, spaceDatabases(this.#name.slice('rhizome/'.length)));
+    [this.#pod, this.#disk, this.#mark] = [router, pod.disk, first.mark];
+    this.#disk.doubted = () => this.#pod === router && this.#yield();
     devServer()?.serves(pod);
     const waited = this.#disk.answered().map((key) => key.split(' ')[0]);
     for (const tab of new Set(waited)) this.#serveUntilGone(tab);
@@ -356,7 +362,7 @@ export class Tabs {
     this.#term += 1;
     this.#found.resolve();
     if (!this.#isOnline) this.#send({ kind: 'network', isOnline: false });
-    for (const [n, { request }] of this.#watched) this.#send({ kind: 'watch', n, request });
+    for (const [n, { method, request }] of this.#watched) this.#send({ kind: 'watch', n, method, request });
     for (const [n, { method, request, source: before }] of this.#asked) {
       this.#send({ kind: 'ask', n, method, request, isLate: before !== source });
     }
@@ -445,12 +451,12 @@ export class Tabs {
         say({ kind: 'failure', error: { code, id, message: what, hint } });
       };
       const isStanding = request === STANDING;
-      ends.set(n, isStanding ? this.#pod.watchStanding(hear) : this.#pod.watch(request, hear, fail));
+      ends.set(n, isStanding ? this.#pod.watchStanding(hear) : this.#pod.watch(request, hear, fail, message.method));
     } else if (kind === 'unwatch') {
       ends.get(n)?.();
       ends.delete(n);
     } else if (kind === 'arrived') {
-      this.#disk.forgetAnswers((key) => key === `${tab} ${n}`);
+      this.#pod.forgetAnswers((key) => key === `${tab} ${n}`);
     } else if (kind === 'network') {
       if (message.isOnline) this.#offline.delete(tab);
       else this.#offline.add(tab);
@@ -475,8 +481,7 @@ export class Tabs {
       if (method === BEHIND) return await this.#tellBehind(request);
       if (isLate && method === 'data.batch' && JSON.parse(request).reads?.length > 0) throw wentOver();
       // This tab asks nothing again: it hears its answers before it gives way, or it has died.
-      const keep = tab === this.#me ? undefined : (answer) => this.#disk.keepAnswer(key, answer);
-      return await this.#pod.ask(method, request, keep);
+      return await this.#pod.ask(method.replace(IN_SPACE, ''), request, key, tab !== this.#me);
     } catch (error) {
       const { code, id, message, hint } = told(error);
       return JSON.stringify({ ok: false, error: { code: code ?? 'internal', id, message, hint } });
@@ -505,7 +510,7 @@ export class Tabs {
       this.#served.delete(tab);
       this.#offline.delete(tab);
       this.#connect();
-      if (this.#pod) this.#disk.forgetAnswers((key) => key.startsWith(`${tab} `));
+      if (this.#pod) this.#pod.forgetAnswers((key) => key.startsWith(`${tab} `));
     };
     // It is granted when the tab has let go of it, however that ended.
     const { signal } = this.#closed;

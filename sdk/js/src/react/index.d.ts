@@ -1,4 +1,4 @@
-import type { Access, Document, DocumentRef, Query, Rhizome, RhizomeError, Status } from '../index.js';
+import type { Access, Document, DocumentRef, Peer, Presence, Query, Rhizome, RhizomeError, Space, SpaceInfo, Status } from '../index.js';
 
 /** What every hook that reads tells beside what it read. */
 export interface Reading {
@@ -25,7 +25,13 @@ export function useText(
 ): (field: HTMLTextAreaElement | HTMLInputElement | null) => void;
 
 /** Follows how this device stands to the others of its identity; `undefined`: it is not known. */
-export function useSyncStatus(rhizome: Rhizome | undefined): Status | undefined;
+export function useSyncStatus(rhizome: Rhizome | Space | undefined): Status | undefined;
+
+/** Follows the user's spaces, with their members and invites. */
+export function useSpaces(owner: Rhizome | Access | undefined): Reading & { spaces: SpaceInfo[] };
+
+/** Follows the other participants of `db.presence(path)`, and publishes `value` while the component is mounted. */
+export function usePresence<T>(presence: Presence<T> | undefined, value?: T | null): Reading & { peers: Peer<T>[] };
 
 /** Follows what the person lets an app do with a collection; `undefined`: nothing, or it is not known yet. */
 export function usePermission(access: Access | undefined, collection: string): 'read' | 'write' | undefined;

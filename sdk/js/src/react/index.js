@@ -61,6 +61,33 @@ export function useText(ref, name, fail = unheard) {
   return setField;
 }
 
+/** Follows the spaces of a `Rhizome` or an `Access`, with their members: `{ spaces, isLoading, error }`. */
+export function useSpaces(owner) {
+  return useList(owner?.spaces, 'spaces');
+}
+
+/** Follows the other participants of `db.presence(path)`, and publishes `value` while mounted: `{ peers, isLoading, error }`. */
+export function usePresence(presence, value) {
+  const [same, json] = [useSame(presence), JSON.stringify(value)];
+  const [refusal, setRefusal] = useState();
+  const target = json === undefined ? undefined : same;
+  useEffect(() => void target?.set(JSON.parse(json)).then(() => setRefusal(undefined), setRefusal), [target, json]);
+  // A value that cannot be cleared expires.
+  useEffect(() => () => void target?.clear().catch(() => {}), [target]);
+  const result = useList(same, 'peers');
+  return refusal ? { ...result, error: refusal } : result;
+}
+
+/** Follows a source whose `watch` reports an array, which the result has under `name`. */
+function useList(source, name) {
+  const store = useMemo(() => {
+    const result = (list, error) => ({ [name]: list, isLoading: false, error });
+    const watch = (tell) => source?.watch((list) => tell(result(list)), (error) => tell(result([], error)));
+    return new Store(watch, { ...result([]), isLoading: true });
+  }, [source]);
+  return useSyncExternalStore(store.subscribe, store.value, store.value);
+}
+
 /** Follows what can be watched; nothing, as long as `asked` is undefined. */
 function useWatched(asked, read) {
   const same = useSame(asked);

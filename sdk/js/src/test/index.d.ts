@@ -1,4 +1,4 @@
-import type { Database, Rhizome } from '../index.js';
+import type { Database, Rhizome, Space } from '../index.js';
 
 /** What connects the devices of a test. */
 export interface Network {
@@ -27,10 +27,12 @@ export interface Cluster {
   [device: string]: any;
   /** The devices themselves. */
   pods: Rhizome[];
+  /** With several `people`, their space on each device. The first person owns it, and the others are writers. */
+  spaces: Space[];
   net: Network;
   time: Time;
   close(): Promise<void>;
 }
 
-/** Makes devices of one person, in memory and connected. The same seed gives the same messages in the same order. */
-export function testCluster(options?: { app?: string; devices?: number; seed?: number }): Promise<Cluster>;
+/** Makes `devices` for each person, in memory and connected. The same seed gives the same messages in the same order. */
+export function testCluster(options?: { app?: string; people?: number; devices?: number; seed?: number }): Promise<Cluster>;

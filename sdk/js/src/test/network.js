@@ -19,7 +19,12 @@ class End {
     this.network.run();
   }
 
+  /** Closes after what was sent has arrived, as a WebSocket does: a removed device is told why. */
   close() {
+    this.send(undefined);
+  }
+
+  cut() {
     for (const end of [this, this.other]) {
       if (end.readyState === CLOSED) continue;
       end.readyState = CLOSED;
@@ -34,6 +39,10 @@ export class Network {
   /** Pairs of devices: who they are, how one dials and the other answers, and their connection. */
   #pairs = [];
   #running;
+  /** By database, the device that it stands for in `partition`. */
+  devices = new Map();
+  /** The partitions in force, each a function from a device to its group. */
+  #cuts = [];
 
   constructor(dice) {
     this.#dice = dice;
@@ -43,7 +52,17 @@ export class Network {
   join(one, other, dials, answers) {
     const pair = { members: [one, other], dials, answers };
     this.#pairs.push(pair);
-    this.#connect(pair);
+    if (!this.isCut(one, other)) this.#connect(pair);
+  }
+
+  /** Connects two replicas, each given with its device. */
+  joinPods([one, caller], [other, called]) {
+    const { device } = called;
+    this.join(one, other, caller.line((replica) => replica.dial(device)), called.line((replica) => replica.called()));
+  }
+
+  isCut(one, other) {
+    return this.#cuts.some((groupOf) => groupOf(one) !== groupOf(other));
   }
 
   #connect(pair) {
@@ -55,21 +74,23 @@ export class Network {
 
   /** Cuts every connection between devices of different groups; who is in none is in one with the others. */
   partition(...groups) {
-    const isDevice = (one) => this.#pairs.some(({ members }) => members.includes(one));
+    const isDevice = (one) => this.devices.has(one);
     if (this.#pairs.length > 0 && !groups.every((group) => Array.isArray(group) && group.every(isDevice))) {
       throw new TypeError('net.partition(): each group must be an array of devices from this cluster, such as [a, b]');
     }
-    const groupOf = (device) => groups.findIndex((group) => group.includes(device));
+    const groupOf = (device) => groups.findIndex((group) => group.some((db) => this.devices.get(db) === device));
+    this.#cuts.push(groupOf);
     for (const pair of this.#pairs) {
       const [one, other] = pair.members.map(groupOf);
       if (one === other) continue;
-      pair.ends?.[0].close();
+      pair.ends?.[0].cut();
       pair.ends = undefined;
     }
   }
 
   /** Connects again what was cut. */
   heal() {
+    this.#cuts = [];
     for (const pair of this.#pairs) if (!pair.ends) this.#connect(pair);
   }
 
@@ -99,7 +120,9 @@ export class Network {
       const waiting = ends.filter((end) => end.readyState === OPEN && end.arriving.length > 0);
       if (waiting.length === 0) return;
       const end = this.#dice.pick(waiting);
-      end.line.heard(end, end.arriving.shift());
+      const bytes = end.arriving.shift();
+      if (bytes) end.line.heard(end, bytes);
+      else end.cut();
     }
   }
 }

@@ -5,7 +5,7 @@ import type { ReducerEvent, SkippedEvent } from './index.js';
 /** Sends local API requests, as JSON text, to a replica or a pod. */
 export interface Backend {
   ask<T>(method: string, request: string): Promise<T>;
-  watch(request: string, hear: (event: object) => void, fail: (error: unknown) => void): () => void;
+  watch(request: string, hear: (event: object) => void, fail: (error: unknown) => void, method?: string): () => void;
   source?: unknown;
   _finish?(work: Promise<unknown>): void;
 }

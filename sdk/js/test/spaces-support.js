@@ -1,0 +1,40 @@
+// What the tests of spaces share.
+
+import assert from 'node:assert/strict';
+import { setTimeout as pause } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { NativePod, until } from './native.js';
+
+export const APP = 'org.example.test';
+export const PLAN = { space: 'Trip', app: APP, path: 'notes/plan' };
+
+const TIMEOUT_MS = 60_000;
+
+/** Reads until the result is the expected one. */
+export async function eventually(read, expected) {
+  for (const since = Date.now(); ; await pause(100)) {
+    const actual = await Promise.resolve().then(read).catch((error) => error);
+    if (isDeepStrictEqual(actual, expected) || Date.now() - since > TIMEOUT_MS) return assert.deepEqual(actual, expected);
+  }
+}
+
+export const dataOf = async (db, path = PLAN.path) => (await db.doc(path).get())?.data;
+
+/** Ana's pod and its cloud peer, with the space Trip and one document in it. */
+export async function hostedTrip(t) {
+  const [host, ana] = await Promise.all([NativePod.host(t), NativePod.start(t)]);
+  await ana.ask('peer.add', { address: (await host.ask('admin.invite.create', {})).url });
+  // A restarted host must listen on the same port.
+  const address = async () => (await ana.ask('peer.list', {})).peers[0].addresses.find((at) => at.startsWith('ws:'));
+  await until('the host advertises its WebSocket', address);
+  host.options = ['--host', '--browsers', new URL(await address()).host];
+  const { id } = await ana.ask('space.create', { name: 'Trip' });
+  await ana.ask('data.set', { ...PLAN, fields: { body: 'Rome' }, wait: 'committed' });
+  return {
+    host,
+    ana,
+    id,
+    invite: async (options) => (await ana.ask('space.invite', { space: 'Trip', ...options })).link,
+    onPod: async (request) => (await ana.ask('data.get', { ...PLAN, ...request })).document.fields,
+  };
+}
