@@ -62,8 +62,8 @@ pub(crate) const NAME_BYTES_MAX: usize = 64;
 /// Shorter id prefixes could be mistaken for names.
 const PREFIX_CHARS_MIN: usize = 6;
 
-/// Finds the item that a user means: by id, else by name, else by id prefix. `label` returns the
-/// id and name of an item.
+/// Finds the item that a user means: by id, else by name or id prefix. `label` returns the id and
+/// name of an item. Other people choose the names, so a name must not win over a short id.
 ///
 /// # Errors
 ///
@@ -77,14 +77,14 @@ pub fn select<'a, T>(
     let rank = |item: &T| match label(item) {
         (id, _) if id == wanted => Some(0),
         (_, name) if name == wanted => Some(1),
-        (id, _) => (wanted.len() >= PREFIX_CHARS_MIN && id.starts_with(wanted)).then_some(2),
+        (id, _) => (wanted.len() >= PREFIX_CHARS_MIN && id.starts_with(wanted)).then_some(1),
     };
     let best = items.iter().filter_map(rank).min();
     let found: Vec<&T> = items.iter().filter(|item| best.is_some() && rank(item) == best).collect();
     let message = match found[..] {
         [one] => return Ok(one),
         [] => format!("no {noun} matches `{wanted}`"),
-        _ => format!("{} {noun}s match `{wanted}`; use the id", found.len()),
+        _ => format!("{} {noun}s match `{wanted}`; use the full id from --json", found.len()),
     };
     Err(ApiError::new(Problem::UNKNOWN_NAME, message))
 }

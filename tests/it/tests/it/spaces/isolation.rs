@@ -92,3 +92,17 @@ async fn spaces_share_the_quota_and_the_fate_of_their_sponsor() {
     let unhosted = run(&ana, "space create Late");
     assert!(unhosted["hosted"] == false && unhosted["warnings"].to_string().contains("quota"));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_chosen_name_cannot_pose_as_a_short_id_or_a_handle() {
+    let world = World::new();
+    let (ana, ben, _cloud) = trip(&world).await;
+    let shown = run(&ana, "space rename Trip cy@example.org");
+    let short_id = &shown["member"].as_str().unwrap()[..16];
+    let invite = run(&ana, "space invite cy@example.org");
+    let link = invite["link"].as_str().unwrap();
+    assert_eq!(run(&ben, &format!("space join {link} --as {short_id}"))["name"], "cy_example.org");
+    eventually(&ana, "space show cy@example.org", |space| !space["members"][1].is_null()).await;
+    let error = attempt(&ana, &format!("space role cy@example.org {short_id} owner")).unwrap_err();
+    assert!(error.to_string().contains("2 members match"), "{error}");
+}
