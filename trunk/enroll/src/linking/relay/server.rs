@@ -99,7 +99,9 @@ fn route_of(message: &[u8]) -> Option<Route> {
 /// Serves one admitter's registration.
 pub(crate) fn serve(node: Node, stream: PeerStream) -> BoxFuture<'static, ()> {
     Box::pin(async move {
-        if stream.identity.hosted {
+        // The members of a hosted space are not tenants.
+        let is_space = stream.identity.handle.look(|it, _| it.control().state().is_space()).await;
+        if stream.identity.hosted && matches!(is_space, Ok(false)) {
             relay(&node, stream).await;
         }
     })
