@@ -100,6 +100,13 @@ impl Client {
         Self { space: Some(space.to_owned()), ..self }
     }
 
+    /// Like [`Self::in_space`], unless the client already names a space.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn or_in_space(self, space: &str) -> Self {
+        if self.space.is_some() { self } else { self.in_space(space) }
+    }
+
     /// The same, for questions that belong together: they are answered by the identity that is in
     /// use now, and are `aborted` while another one is.
     pub async fn staying(&self) -> Result<Self, ApiError> {

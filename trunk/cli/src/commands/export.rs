@@ -122,6 +122,7 @@ async fn write(
     context: &Context,
 ) -> Result<Exported, ApiError> {
     let origins = Origins::read(&client).await?;
+    let files = spaces::file_client(&client, &request).await;
     let mut tables = Tables::default();
     let mut done = Exported { to: target.shown(), ..Exported::default() };
     let mut events = client.stream::<DataExport>(&request).await?;
@@ -149,7 +150,7 @@ async fn write(
     }
 
     let mut lines = File::open(target.place(DOCUMENTS)).map_err(failed)?;
-    let (mut notes, mut records) = (Notes::new(client, origins), Records::default());
+    let (mut notes, mut records) = (Notes::new(files, origins), Records::default());
     index.sort_unstable();
     for (at, (_, offset, length)) in (1..).zip(index) {
         let document = read_line(&mut lines, offset, length).map_err(failed)?;

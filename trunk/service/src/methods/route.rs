@@ -1,7 +1,7 @@
 //! Directs a request to the space that it names.
 
 use crate::request::read_json;
-use rhizome_api::ApiError;
+use rhizome_api::{ApiError, FileSave, Method};
 use rhizome_node::Caller;
 use serde::Deserialize;
 
@@ -16,6 +16,8 @@ pub(super) async fn route(caller: Caller, method: &str, body: &[u8]) -> Result<C
         return Ok(caller);
     }
     match read_json::<Target>(body)?.space {
+        // An export reads the private copy of a bound document.
+        Some(space) if space.is_empty() && method == FileSave::NAME => Ok(caller),
         Some(space) => rhizome_sharing::enter(&caller, &space).await,
         None => Ok(caller),
     }

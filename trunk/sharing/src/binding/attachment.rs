@@ -5,16 +5,53 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_block::tree::{TreeRef, Walk};
 use rhizome_block::{BLOCK_BYTES_MAX, Block, Link};
 use rhizome_node::Identity;
+use rhizome_node::identity::pins::kept_of;
 use rhizome_replica::PinSet;
-use rhizome_schema::BlobRef;
+use rhizome_schema::{BLOB_KEY, BlobRef};
 use rhizome_seal::open_block;
+use serde_json::Value as Json;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 const BLOCKS_PER_ROUND: usize = 4;
 
 /// How long to wait for blocks that only other devices have.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The attachment references anywhere in a request, including the operands of transforms.
+pub(super) fn references(json: &Json) -> Vec<BlobRef> {
+    match json {
+        Json::Object(fields) if fields.contains_key(BLOB_KEY) => {
+            let value = rhizome_request::value(json).ok();
+            Vec::from_iter(value.and_then(|value| BlobRef::from_value(&value).ok()))
+        }
+        Json::Object(fields) => fields.values().flat_map(references).collect(),
+        Json::Array(items) => items.iter().flat_map(references).collect(),
+        _ => Vec::new(),
+    }
+}
+
+/// Copies each attachment that `to` lacks from the first of `sources` that stores it.
+pub(super) async fn copy_missing(
+    blobs: &[BlobRef],
+    sources: &[Arc<Identity>],
+    to: &Identity,
+) -> Result<(), ApiError> {
+    let mut stored = kept_of(to.handle.index(), blobs.iter().map(|blob| blob.link))?;
+    for blob in blobs {
+        for from in sources {
+            if from.id() != to.id()
+                && !stored.contains(&blob.link)
+                && matches!(from.handle.block(blob.link).await, Ok(Some(_)))
+            {
+                copy(blob, from, to).await?;
+                stored.insert(blob.link);
+            }
+        }
+    }
+    Ok(())
+}
 
 pub(super) async fn copy(blob: &BlobRef, from: &Identity, to: &Identity) -> Result<(), ApiError> {
     let missing = || {

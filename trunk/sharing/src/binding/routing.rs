@@ -1,8 +1,9 @@
 //! Directs requests and listeners for bound paths to their spaces.
 
+use super::attachment;
 use crate::access::{open, open_now};
 use rhizome_api::binding::Binding;
-use rhizome_api::{ApiError, DataWait, DataWatch, Method, Problem, word};
+use rhizome_api::{ApiError, DataWait, DataWatch, FileSave, Method, Problem, word};
 use rhizome_identity::IdentityId;
 use rhizome_node::documents::receipt;
 use rhizome_node::{Caller, Identity, Node};
@@ -10,6 +11,9 @@ use rhizome_space::binding::{self, all, space_of};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::watch;
+
+/// The methods that can add an attachment reference to a document.
+const WRITE_METHODS: &[&str] = &["data.batch", "data.set", "data.update", "list.edit"];
 
 /// The bindings of each identity, cached because every request consults them.
 #[derive(Default)]
@@ -37,7 +41,7 @@ fn cached(node: &Node, person: &Identity) -> Result<Arc<[Binding]>, ApiError> {
 /// Fails if the space is unavailable or a batch crosses its boundary.
 pub async fn route(caller: Caller, method: &str, body: &[u8]) -> Result<Caller, ApiError> {
     // A listener routes itself, because it must follow later changes.
-    if !binding::applies_to(method) || method == DataWatch::NAME {
+    if !(binding::applies_to(method) || method == FileSave::NAME) || method == DataWatch::NAME {
         return Ok(caller);
     }
     let Some(person) = caller.identity().ok().filter(|it| !it.is_space()) else {
@@ -48,6 +52,9 @@ pub async fn route(caller: Caller, method: &str, body: &[u8]) -> Result<Caller, 
         return Ok(caller);
     }
     let request: serde_json::Value = serde_json::from_slice(body).unwrap_or_default();
+    if request["space"] == "" {
+        return Ok(caller);
+    }
     let space = match (request["receipt"].as_str(), binding::route(&bindings, &request)?) {
         (Some(written), _) if method == DataWait::NAME => {
             let author = receipt::read(written)?.0.author;
@@ -57,6 +64,14 @@ pub async fn route(caller: Caller, method: &str, body: &[u8]) -> Result<Caller, 
         (_, Some(id)) => Some(open_bound(node, &person, id).await?),
         _ => None,
     };
+    // An upload names no document, so it may be stored on the other side of a binding.
+    let blobs = attachment::references(&request);
+    if WRITE_METHODS.contains(&method) && !blobs.is_empty() {
+        let mut sources = vec![Arc::clone(&person)];
+        sources.extend(bindings.iter().flat_map(|it| open_now(node, &person, &it.space)));
+        let to: &Identity = space.as_ref().unwrap_or(&person);
+        Box::pin(attachment::copy_missing(&blobs, &sources, to)).await?;
+    }
     Ok(match space {
         Some(space) => caller.in_space(space),
         None => caller,

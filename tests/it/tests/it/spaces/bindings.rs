@@ -84,3 +84,27 @@ async fn attachments_and_listeners_follow_a_binding() {
     run(&ana, &format!("data files notes --to {} --space Trip", saved.display()));
     assert_eq!(std::fs::read(saved.join("map.png")).unwrap(), [7; 5000]);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_attachment_that_is_added_after_binding_is_stored_in_the_space() {
+    let world = World::new();
+    let (ana, _ben, _cloud) = trip(&world).await;
+    let [vault, saved, all, one] = ["vault", "saved", "all", "one"].map(|it| world.dir().join(it));
+    std::fs::create_dir(&vault).unwrap();
+    std::fs::write(vault.join("map.md"), "![](map.png)").unwrap();
+    std::fs::write(vault.join("map.png"), [7; 5000]).unwrap();
+    run(&ana, &format!("import markdown {} --collection drafts", vault.display()));
+    let draft = run(&ana, "data query drafts")["documents"][0].take();
+    run(&ana, "space bind Trip notes");
+    let fields = json!({ "attachments": draft["fields"]["attachments"] });
+    run(&ana, &format!("data set notes/map {fields}"));
+    run(&ana, &format!("data files notes/map --to {}", saved.display()));
+    assert_eq!(std::fs::read(saved.join("map.png")).unwrap(), [7; 5000]);
+    assert_eq!(run(&ana, &format!("export {} --collection notes", one.display()))["files"], 1);
+
+    // The private copy keeps its attachment in an export.
+    run(&ana, "space bind Trip drafts");
+    run(&ana, &format!("data delete {}", draft["path"].as_str().unwrap()));
+    let exported = run(&ana, &format!("export {}", all.display()));
+    assert!(exported["files"] == 1 && exported["missing"] == json!([]), "{exported}");
+}

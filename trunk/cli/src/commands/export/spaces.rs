@@ -4,8 +4,8 @@ use super::{Exported, Target};
 use crate::context::Context;
 use crate::look::clean_line;
 use rhizome_api::data::ExportRequest;
-use rhizome_api::{ApiError, Empty, Problem, SpaceList};
-use rhizome_pod::Client;
+use rhizome_api::{ApiError, Empty, Problem, SpaceBindings, SpaceList};
+use rhizome_pod::{Client, DEFAULT_APP};
 
 /// Exports the spaces. One that cannot be read adds a warning instead of failing the export.
 pub(super) async fn write(
@@ -47,4 +47,15 @@ pub(super) async fn write(
         }
     }
     Ok(exported)
+}
+
+/// The client with which `file.save` reads the same copy of bound documents as the export.
+pub(super) async fn file_client(client: &Client, request: &ExportRequest) -> Client {
+    // A pod of an older version has no bindings, and rejects the `space` field.
+    let Ok((all, _)) = client.call::<SpaceBindings>(&Empty {}).await else { return client.clone() };
+    let app = request.app.as_deref().unwrap_or(DEFAULT_APP);
+    let collection = format!("{}/", request.collection.as_deref().unwrap_or_default());
+    let mut active = all.bindings.iter().filter(|it| it.app == app && !it.unbinding);
+    let bound = active.find(|it| collection.starts_with(&format!("{}/", it.path)));
+    client.clone().or_in_space(bound.map_or("", |it| it.space.as_str()))
 }
