@@ -60,6 +60,32 @@ test('states are cached across restarts, and survive pruning and compaction', as
   await session((_, db) => assert.rejects(trace([db.stream('s')], { version: 2 }).get(), /does not migrate/));
 });
 
+test('compaction loses nothing to another version, and follows the grant', { skip }, async (t) => {
+  const pod = await NativePod.start(t);
+  const emit = (stream, type, data) => pod.ask('stream.emit', { app: APP, stream, type, data, wait: 'committed' });
+  const db = await granted(t, pod, { app: APP, write: ['rhizome.events'] });
+  await emit('a', 'add', 1);
+  await emit('b', 'newer', 2);
+  const from = [db.stream('a'), db.stream('b')];
+  await assert.rejects(trace(from).compact(), /unknown type `newer`/);
+  const add = (all, { data }) => [...all, data];
+  assert.equal(await trace(from, { version: 2, on: { add, newer: add } }).compact(), 2);
+  const narrow = await granted(t, pod, { app: APP, read: ['rhizome.events/a/items'] });
+  await assert.rejects(trace([narrow.stream('a')]).get(), /permission to read `rhizome.events\/a\/snapshot`/);
+
+  const total = { app: APP, name: 'total' };
+  const install = (bytes) =>
+    pod.ask('reducer.add', { ...total, module: bytes.toString('base64'), from: [{ app: APP, stream: 'costs' }] });
+  await install(readFileSync(TOTAL));
+  await emit('costs', 'paid', { cents: 5 });
+  await pod.ask('reducer.compact', total);
+  const withoutMigrate = readFileSync(FAULTS);
+  withoutMigrate.write('x', withoutMigrate.indexOf('migrate'));
+  await assert.rejects(install(withoutMigrate), /does not migrate/);
+  assert.deepEqual((await pod.ask('reducer.get', total)).states, { '': 5 });
+  for (const accepted of [TOTAL, FAULTS]) await install(readFileSync(accepted));
+});
+
 test('a faulty reducer stops alone', async (t) => {
   const { a, b, net, close } = await testCluster();
   t.after(close);

@@ -53,7 +53,8 @@ pub struct Stream {
     documents: Documents,
     /// Holds the events.
     pub items: CollectionPath,
-    pub(crate) snapshot: CollectionPath,
+    /// Holds the compacted states.
+    pub snapshot: CollectionPath,
 }
 
 /// Changes whenever a stream's events or snapshot change.

@@ -33,6 +33,11 @@ async function transaction(run, { events, snapshot }) {
   /** @type {Map<string, string>} */
   const changed = new Map();
   for (const event of events) {
+    // A newer version of the app may have emitted it, and no state would record it.
+    if (run.machine.handles?.(event.type) === false) {
+      const message = `compact(): event ${event.stream}/${event.id} has the unknown type \`${event.type}\``;
+      throw RhizomeError.precondition(message, 'add a handler for the type, or delete the event');
+    }
     await fold.apply(run.machine, { at: 0, event });
     const [path, state] = [`rhizome.events/${event.stream}/items/${event.id}`, fold.states.get(event.key)];
     reads.push({ path, version: event.version });

@@ -51,6 +51,8 @@ export interface Machine {
   version: string;
   cbor: boolean;
   init: string;
+  /** Whether the reducer knows an event type. A module cannot tell. */
+  handles?(type: string): boolean;
   step(state: string, event: StoredEvent): Promise<string | { rejected: string }>;
   migrate(state: string, version: string): Promise<string | undefined>;
   decode(states: string[]): Promise<unknown[]>;

@@ -42,6 +42,7 @@ export function scriptMachine({ name, version, init, on, migrate }, tags) {
     version: String(version),
     cbor: false,
     init: store(init),
+    handles: (type) => handlers.has(type),
     async step(state, { app, stream, id, type, key, author, data, time }) {
       const handler = handlers.get(type);
       if (!handler) return reject(`unknown event type \`${type}\``);

@@ -131,6 +131,7 @@ pub(super) async fn perform(command: ReducerCommand, context: &Context) -> Resul
             let (request, reducer) = name.find(context).await?;
             let streams = clean_line(&render::reducer::sources(&reducer));
             context.must_say("After compaction, no other reducer can read these streams.");
+            context.must_say("Events that this reducer skips are deleted too.");
             prompt::confirm(context, &format!("Delete the events of {streams} on all devices?"))
                 .await?;
             context.answer::<api::ReducerCompact>(&request, render::reducer::compacted).await?;

@@ -14,6 +14,7 @@ use rhizome_identity::DeviceId;
 use rhizome_node::{Caller, EditError, api_error};
 use rhizome_reduce::cache::Cache;
 use rhizome_reduce::stream::{self, EventIds, Group, Stream};
+use rhizome_schema::CollectionPath;
 use serde::de::DeserializeOwned;
 use serde_json::{Value as Json, json};
 use std::collections::HashMap;
@@ -42,7 +43,7 @@ pub async fn read(caller: &Caller, request: StreamReadRequest) -> Result<StreamP
     let identity = caller.identity()?;
     let handle = &identity.handle;
     for (name, stream) in request.streams.iter().zip(Stream::all(&request.streams)?) {
-        check_access(caller, name, &stream)?;
+        check_access(caller, &name.app, &stream.items)?;
         if stream.needs_build(handle.index()) {
             handle.edit(move |overlay| stream.build(overlay)).await.map_err(unedited)?;
         }
@@ -56,11 +57,18 @@ pub async fn read(caller: &Caller, request: StreamReadRequest) -> Result<StreamP
         )
     });
     let members = members.await?;
-    block_in_place(|| {
+    let page = block_in_place(|| {
         let author =
             |id: &DeviceId| members.get(id).map_or_else(|| id.to_string(), ToString::to_string);
         stream::read(&index, &Group { id: identity.id().to_string(), author: &author }, &request)
-    })
+    })?;
+    // Compacted states can derive from other streams, so access to the events does not cover them.
+    if page.snapshot.is_some() {
+        for name in &request.streams {
+            check_access(caller, &name.app, &Stream::new(name)?.snapshot)?;
+        }
+    }
+    Ok(page)
 }
 
 /// Handles `data.watch` with `stream`: sends an empty snapshot now and after each change.
@@ -71,7 +79,7 @@ pub(super) fn watch(
 ) -> Result<Reply, ApiError> {
     let name = StreamName { app: app_of(&caller, app)?, stream };
     let stream = Stream::new(&name)?;
-    check_access(&caller, &name, &stream)?;
+    check_access(&caller, &name.app, &stream.items)?;
     Ok(streams::start::<DataWatch, _>(caller.node().clone(), |events| async move {
         let identity = caller.identity()?;
         let (handle, mut seen) = (&identity.handle, None);
@@ -139,12 +147,11 @@ fn cache(caller: &Caller, app: Option<String>, name: &str) -> Result<Cache, ApiE
     Cache::new(caller.grant().map_or("", |grant| &grant.id), app, name)
 }
 
-fn check_access(caller: &Caller, name: &StreamName, stream: &Stream) -> Result<(), ApiError> {
-    let denied = caller.grant().filter(|grant| !foreign::may_read(grant, &name.app, &stream.items));
+fn check_access(caller: &Caller, app: &str, path: &CollectionPath) -> Result<(), ApiError> {
+    let denied = caller.grant().filter(|grant| !foreign::may_read(grant, app, path));
     denied.map_or(Ok(()), |grant| {
-        let (app, items) = (&name.app, &stream.items);
         let message =
-            format!("app {} does not have permission to read `{items}` of {app}", grant.app);
+            format!("app {} does not have permission to read `{path}` of {app}", grant.app);
         Err(ApiError::new(Problem::NOT_PERMITTED, message).hint("rhizome app grant --help"))
     })
 }

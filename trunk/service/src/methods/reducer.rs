@@ -5,7 +5,7 @@ use super::schema::app_of;
 use crate::reply::Reply;
 use data_encoding::BASE64;
 use futures_util::stream::{StreamExt, select_all};
-use rhizome_api::events::{StreamEvent, StreamName};
+use rhizome_api::events::{StreamEvent, StreamName, StreamSnapshot};
 use rhizome_api::reducer::{
     DecodeRequest, DecodedStates, InstalledReducer, ReducerAddRequest, ReducerCompacted,
     ReducerEvent, ReducerListAnswer, ReducerRequest, ReducerSource, ReducerState, ReducerVerified,
@@ -31,20 +31,37 @@ pub async fn add(
 ) -> Result<InstalledReducer, ApiError> {
     let ReducerAddRequest { app, name, module, mut from, fuel } = request;
     let (app, fuel, bytes) = (app_of(caller, app)?, fuel.unwrap_or(FUEL_DEFAULT), decode(&module)?);
-    block_in_place(|| Sandbox::new(&bytes, fuel))?;
+    let machine = Blocking(block_in_place(|| Sandbox::new(&bytes, fuel))?);
+    let cid = Cid::of(Codec::Raw, &bytes).to_string();
     Stream::all(&names(&from))?;
     for source in &mut from {
-        let probe = json!({ "space": source.space, "streams": [name_of(source)], "limit": 0 });
+        let probe = json!({ "space": source.space, "streams": [name_of(source)], "limit": 1 });
         let page: api::events::StreamPage = nested(caller, api::StreamRead::NAME, &probe).await?;
+        if let Some(snapshot) = page.snapshot.filter(|snapshot| snapshot.reducer == name) {
+            check_migration(&machine, &cid, &snapshot)?;
+        }
         // A space can be renamed.
         source.space = source.space.is_some().then_some(page.group);
     }
-    let cid = Cid::of(Codec::Raw, &bytes).to_string();
     let fields =
         json!({ "v": 1, "cid": cid, "from": from, "fuel": fuel, "module": { "$bytes": module } });
     let set = json!({ "app": app, "path": path(&name)?, "fields": fields });
     nested::<Empty>(caller, api::DataSet::NAME, &set).await?;
     Ok(InstalledReducer { app, name, cid, from, fuel })
+}
+
+/// The module that is being replaced may be the only one that can read the compacted states.
+/// Tries one state, because each call can use a whole fuel budget.
+fn check_migration(new: &Blocking, cid: &str, snapshot: &StreamSnapshot) -> Result<(), ApiError> {
+    let Some(old) = snapshot.states.values().find(|old| old.version != cid) else { return Ok(()) };
+    if matches!(new.migrate(&old.state, &old.version), Ok(Some(_))) {
+        return Ok(());
+    }
+    let (name, version) = (&snapshot.reducer, &old.version);
+    let message = format!(
+        "cannot install reducer `{name}`: it does not migrate compacted states of version {version}"
+    );
+    Err(ApiError::new(Problem::PRECONDITION, message).hint("export `migrate` from the module"))
 }
 
 pub async fn list(caller: &Caller) -> Result<ReducerListAnswer, ApiError> {
