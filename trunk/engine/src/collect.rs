@@ -68,6 +68,7 @@ impl Engine {
         };
         let Some(mut plan) = plan else { return Ok(Some(Err(PruneRefusal::Incomplete))) };
         plan.keep.discard(blocks);
+        self.save_lost_branches(index, journal)?;
         Ok(Some(self.rewrite(index, journal, plan, hooks.is_obsolete)))
     }
 
@@ -81,7 +82,7 @@ impl Engine {
             return Ok(());
         }
         let found = references::since(&self.replica, access, garbage.forgotten_before)?;
-        let needed = references::only_in(access, found.links, |it| garbage.sets.contains_key(it))?;
+        let needed = references::only_in(access, &found.links, |it| garbage.sets.contains_key(it))?;
         garbage.sets.retain(|cid, manifest| {
             manifest.purpose == PinPurpose::Snapshot
                 || !found.is_incomplete && !needed.contains_key(cid)

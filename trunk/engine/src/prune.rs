@@ -65,16 +65,26 @@ impl Engine {
         journal_start: &JournalStart,
         hooks: PruneHooks<'_>,
     ) -> Result<Result<J::Summary, PruneRefusal<J::Error>>, EngineError> {
-        let mut overlay = Overlay::new(index);
-        self.replica().store_lost_branches(&mut Access { index: &mut overlay, blocks: journal })?;
-        if !overlay.is_empty() {
-            index.write(overlay.into_batch())?;
-        }
+        self.save_lost_branches(index, journal)?;
         Ok(match self.pruned(index, journal, journal_start)? {
             None => Err(PruneRefusal::Incomplete),
             Some(plan) if !(hooks.approve)(&plan) => Err(PruneRefusal::Rejected),
             Some(plan) => self.rewrite(index, journal, plan, hooks.is_obsolete),
         })
+    }
+
+    /// Must precede a rewrite: quarantined writes are derived from events that it may drop.
+    pub(crate) fn save_lost_branches(
+        &self,
+        index: &dyn Index,
+        journal: &dyn Journal,
+    ) -> Result<(), EngineError> {
+        let mut overlay = Overlay::new(index);
+        self.replica().store_lost_branches(&mut Access { index: &mut overlay, blocks: journal })?;
+        if !overlay.is_empty() {
+            index.write(overlay.into_batch())?;
+        }
+        Ok(())
     }
 
     /// Unrepaired corruption prevents the rewrite only if it affects a block that must be kept.

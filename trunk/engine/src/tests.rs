@@ -1,5 +1,6 @@
 //! One engine over a journal in memory that can refuse.
 
+mod collection;
 mod convergence;
 mod large_batch;
 mod random_writes;

@@ -80,17 +80,21 @@ pub(super) fn attachments(
     Ok(sets.filter(|(_, manifest)| manifest.purpose == PinPurpose::Attachment))
 }
 
-/// The candidate attachments that contain one of `links` that no other attachment contains.
+/// The candidate attachments that contain one of `links`, and a block that no other attachment
+/// contains. Comparing only roots would let an incomplete manifest replace a complete one.
 pub(super) fn only_in(
     access: &Access<'_, '_>,
-    mut links: BTreeSet<Cid>,
+    links: &BTreeSet<Cid>,
     is_candidate: impl Fn(&Cid) -> bool,
 ) -> Result<BTreeMap<Cid, Manifest>, ReplicaError> {
     let (mut candidates, others): (BTreeMap<_, _>, _) =
         attachments(access)?.partition(|(cid, _)| is_candidate(cid));
-    for block in others.values().flat_map(|manifest| &manifest.blocks) {
-        links.remove(block);
-    }
     candidates.retain(|_, manifest| manifest.blocks.iter().any(|block| links.contains(block)));
+    let mut unique = BTreeSet::new();
+    unique.extend(candidates.values().flat_map(|manifest| manifest.blocks.iter().copied()));
+    for block in others.values().flat_map(|manifest| &manifest.blocks) {
+        unique.remove(block);
+    }
+    candidates.retain(|_, manifest| manifest.blocks.iter().any(|block| unique.contains(block)));
     Ok(candidates)
 }

@@ -48,7 +48,7 @@ impl Rescuer {
         };
         *self = Self { releases, heads: found.is_some().then(|| replica.held_heads()) };
         let Some(found) = found.filter(|it| !it.links.is_empty()) else { return Ok(Vec::new()) };
-        let needed = references::only_in(access, found.links, is_released)?.into_iter();
+        let needed = references::only_in(access, &found.links, is_released)?.into_iter();
         // Naming the old manifest guarantees that the new one differs from it.
         let sets = needed.map(|(cid, manifest)| PinSet {
             root: cid.to_bytes().to_vec(),
