@@ -17,10 +17,10 @@ const columns = document.querySelectorAll('ul');
 const report = (error) => (message.textContent = error.message);
 
 form.inert = false;
-form.onsubmit = (event) => {
+form.addEventListener('submit', (event) => {
   event.preventDefault();
   cards.add({ title: form.card.value, status: 'open', started: false }).then(() => form.reset(), report);
-};
+});
 
 cards.orderBy('title').watch(({ docs }) => {
   for (const column of columns) column.replaceChildren();
