@@ -18,8 +18,12 @@ export class Editor {
   #told = [];
   #stops = [];
   #telling;
+  /** In a space, carets are presence values instead of documents. */
+  #presenceOf;
+  #presence;
 
-  constructor(db, field, layer, name, warning) {
+  constructor(db, field, layer, name, warning, isShared) {
+    if (isShared) this.#presenceOf = (note) => db.presence(note.path);
     [this.#field, this.#layer, this.#name, this.#warning] = [field, layer, name, warning];
     this.#carets = db.collection('carets');
     this.#mine = this.#carets.doc();
@@ -28,7 +32,7 @@ export class Editor {
     field.onscroll = () => (layer.scrollTop = field.scrollTop);
     document.addEventListener('selectionchange', () => this.#tell());
     setInterval(() => this.#draw(), SHOWN_MS / 10);
-    this.#forget();
+    if (!isShared) this.#forget();
   }
 
   /** Shows a note, and follows it. */
@@ -37,8 +41,8 @@ export class Editor {
     if (this.#warning.textContent && !confirm('Leave this note and discard unsaved changes?')) return;
     [this.note, this.#warning.textContent] = [note, ''];
     this.#stops.forEach((stop) => stop());
-    const carets = this.#carets.where('note', '==', note.id).watch(({ docs }) => {
-      this.#told = docs;
+    const carets = this.#watchCarets(note, (told) => {
+      this.#told = told;
       this.#draw();
     });
     // What was refused stays in the field, and is sent again with the next letter.
@@ -48,6 +52,15 @@ export class Editor {
     this.#field.disabled = false;
     // Whoever types somewhere else is not interrupted.
     if (!document.activeElement.matches('input')) this.#field.focus();
+  }
+
+  #watchCarets(note, show) {
+    this.#presence?.clear();
+    this.#presence = this.#presenceOf?.(note);
+    if (!this.#presence) return this.#carets.where('note', '==', note.id).watch(({ docs }) => show(docs));
+    // Presence expires by itself.
+    const caret = ({ name, value }) => ({ data: { name, at: value.at, seen: Infinity } });
+    return this.#presence.watch((peers) => show(peers.map(caret)));
   }
 
   /** Removes the carets of pages that are gone: this one's when it goes, and what others left behind. */
@@ -66,6 +79,7 @@ export class Editor {
     if (this.#telling || document.activeElement !== this.#field) return;
     this.#telling = setTimeout(() => {
       this.#telling = undefined;
+      if (this.#presence) return void this.#presence.set({ at: this.#field.selectionStart });
       const name = this.#name.value || 'Somebody';
       this.#mine.set({ note: this.note.id, at: this.#field.selectionStart, name, seen: new Date() });
     }, TELL_MS);

@@ -3,19 +3,23 @@
 import { Rhizome } from '@rhizome/sdk';
 import { Editor } from './editor.js';
 import { offerLink } from './link.js';
+import { chosenSpace, offerSpaces } from './sharing.js';
 
 const find = (selector) => document.querySelector(selector);
 const POD = 'notes';
 const rhizome = await Rhizome.open(POD).catch(giveUp);
-const db = rhizome.connect('org.example.notes');
+const space = await chosenSpace(rhizome).catch(giveUp);
+const db = (space ?? rhizome).connect('org.example.notes');
 const notes = db.collection('notes');
-const editor = new Editor(db, find('textarea'), find('#carets'), find('#name'), find('[role=alert]'));
+const editor = new Editor(db, find('textarea'), find('#carets'), find('#name'), find('[role=alert]'), Boolean(space));
 
 find('#new').onclick = () => notes.add({ body: '', made: new Date() }).then(
   (note) => editor.open(note),
   ({ message }) => alert(`Not saved: ${message}`),
 );
 offerLink(rhizome, POD, find('#link'), find('dialog'));
+offerSpaces(rhizome, find('select'), space?.id);
+if (space) find('#name').parentElement.remove();
 
 notes.orderBy('made', 'desc').watch(({ docs }) => {
   const [list, items] = [find('ul'), docs.map(entry)];
@@ -39,7 +43,7 @@ function giveUp(error) {
 /** A note in the list: its first line. */
 function entry({ id, ref, data }) {
   const item = document.getElementById(`note-${id}`) ?? newEntry(ref);
-  const title = data.body.trim().split('\n')[0] || 'New note';
+  const title = String(data.body ?? '').trim().split('\n')[0] || 'New note';
   item.querySelector('button').firstChild.data = title;
   return item;
 }
