@@ -64,8 +64,8 @@ export interface Backend {
   transfer(label?: string): Promise<Transfer>;
   /** Replaces transfers for attachments. `read` gives `undefined` if no connected device has the file. */
   attachments?: {
-    read(reference: unknown): Promise<Blob | undefined>;
-    store(file: File): Promise<{ reference: unknown }>;
+    read(reference: unknown, space?: string): Promise<Blob | undefined>;
+    store(file: File, space?: string): Promise<{ reference: unknown }>;
   };
   /** The same backend, whose calls fail once the pod has switched to another identity. */
   forIdentity(id: string | undefined): Backend;

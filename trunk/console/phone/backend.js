@@ -8,7 +8,9 @@ import { statusReader } from './status.js';
 
 /** Methods that the replica answers as a pod does. */
 const FORWARDED = `data.ls data.deleted data.get data.set data.update data.delete data.batch data.query
-  data.search data.history data.version data.restore text.read text.edit conflict.list conflict.resolve`;
+  data.search data.history data.version data.restore text.read text.edit conflict.list conflict.resolve
+  space.create space.join space.list space.show space.invite space.uninvite space.role space.remove space.rename
+  space.leave space.host space.bindings proposal.list proposal.show proposal.accept proposal.reject`;
 
 /** After this time, two texts are shown as entirely different. */
 const DIFF_TIMEOUT_MS = 2000;

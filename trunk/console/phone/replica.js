@@ -85,17 +85,25 @@ export class Replica {
     return JSON.parse(await this.#seat.standing());
   }
 
-  /** @param {unknown} reference */
-  read(reference) {
-    return downloadAttachment(this, decode(reference, TAGS)).catch((error) => {
+  /** @param {unknown} reference @param {string} [space] */
+  read(reference, space) {
+    return downloadAttachment(this.#scope(space), decode(reference, TAGS)).catch((error) => {
       if (error instanceof RhizomeError && error.code === 'unavailable') return undefined;
       throw error;
     });
   }
 
-  /** @param {File} file */
-  async store(file) {
-    return { reference: JSON.parse(encode(await uploadAttachment(this, file))) };
+  /** @param {File} file @param {string} [space] */
+  async store(file, space) {
+    return { reference: JSON.parse(encode(await uploadAttachment(this.#scope(space), file))) };
+  }
+
+  /** @param {string} [space] */
+  #scope(space) {
+    if (!space) return this;
+    /** @param {string} method @param {string} request */
+    const ask = (method, request) => this.ask(method, JSON.stringify({ space, ...JSON.parse(request) }));
+    return { ask, status: () => ask('replica.status', '{}') };
   }
 
   /** Deletes the keys and documents. If another tab prevents that, the replica stays usable. */

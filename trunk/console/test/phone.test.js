@@ -31,6 +31,7 @@ test('the phone app works from console_url', { skip: skip || skipHttps }, async 
   await editAndRestore(phone);
   await readMarkup(phone, pod);
   assert.deepEqual(site.requests.filter((url) => url.includes('remote')), []);
+  await useSpaces(phone, pod);
   await relinkAndErase(laptop, phone, pod);
 });
 
@@ -77,6 +78,29 @@ async function linkByCamera(laptop, phone) {
   await aimCamera(laptop);
   await phone.click('Scan the code', 'Link');
   await approve(laptop, phone);
+}
+
+async function useSpaces(phone, pod) {
+  const openTab = (name) => phone.top.locator('.tabs').getByRole('button', { name }).click();
+  await pod.run('space', 'create', 'Trip');
+  await pod.run('data', 'set', 'plans/food', 'text=Pizza', '--space', 'Trip');
+  const ops = JSON.stringify([{ op: 'set', path: 'plans/food', fields: { text: 'Chips' } }]);
+  const file = join(await folderWith('proposal', { 'ops.json': ops }), 'ops.json');
+  await pod.run('proposal', 'create', file, '--title', 'Cheaper', '--space', 'Trip');
+  await phone.go('Spaces');
+  await phone.click(/^Trip/, 'Invite', 'Create invite');
+  assert.match(await phone.field('Invite link').inputValue(), /^rhizome-space:#/);
+  await phone.click('Done');
+  await phone.audit('phone-space');
+  await openTab('Proposals');
+  await phone.click('Review Cheaper', /^Accept/);
+  await phone.sees('Accepted by Ana');
+  await openTab('Data');
+  await phone.click('Open plans');
+  await phone.sees('Chips');
+  await openTab('Conflicts');
+  await phone.sees('No conflicts');
+  await phone.go('Home');
 }
 
 async function browse(phone) {

@@ -43,7 +43,9 @@ export function spaces(context) {
     button('Join', () => joinSpace(context), { label: 'Join a space' }),
     button('', () => createSpace(context), { icon: 'plus', label: 'New space' }),
   );
-  const toInbox = h('a.item.inline', { href: href('spaces', { view: 'inbox' }) }, icon('person'), 'Inbox');
+  const toInbox =
+    context.backend.methods.has('space.inbox') &&
+    h('a.item.inline', { href: href('spaces', { view: 'inbox' }) }, icon('person'), 'Inbox');
   const side = [head, h('nav.items', { 'aria-label': 'Your spaces' }, toInbox, list)];
   return splitView(context, 'collections', side, detail);
 }
@@ -79,8 +81,15 @@ function detail(context, params) {
 /** @type {(backend: Backend, space: string) => Backend} */
 const inSpace = (backend, space) => ({
   ...backend,
+  attachments: backend.attachments && attachmentsIn(backend.attachments, space),
   call: (method, request, options) =>
     backend.call(method, ROUTED.test(method) ? Object.assign({ space }, request) : request, options),
+});
+
+/** @type {(all: NonNullable<Backend['attachments']>, space: string) => Backend['attachments']} */
+const attachmentsIn = (all, space) => ({
+  read: (reference) => all.read(reference, space),
+  store: (file) => all.store(file, space),
 });
 
 /** @type {(context: Context, space: Space) => Node} */

@@ -95,7 +95,7 @@ function invite({ backend, monitor }, space) {
   const fields = [
     field('Role', role),
     h('div.columns', field('Number of people', uses), field('Valid for days', days)),
-    field('Handle', handle, 'Leave this empty to get a link.'),
+    backend.methods.has('space.send') && field('Handle', handle, 'Leave this empty to get a link.'),
   ];
   const modal = dialog('Invite');
   const create = async () => {
