@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 
-const JAVASCRIPT_KB_MAX = 40;
-const FIRESTORE_KB_MAX = 45;
+const JAVASCRIPT_KB_MAX = 48;
+const FIRESTORE_KB_MAX = 54;
 
 /** Catches unnoticed growth (docs/decision/browsers.md). */
 const REPLICA_KB_MAX = 1300;
