@@ -143,6 +143,9 @@ pub enum CommandError {
     /// A reform goes on from before the checkpoint at which this journal begins.
     #[error("a reform is based on history that this device has already pruned")]
     Overrules,
+    /// A space's replica has just received a reform, and must roll back before it starts another.
+    #[error("cannot reform while this device applies another reform; retry the operation")]
+    RollbackPending,
     /// This device may not administer.
     #[error("cannot change the identity's devices: this device is not an admin")]
     NoAdmin,

@@ -387,15 +387,17 @@ impl Replica {
 
     /// Draws the consequence of what is durable now: whether this replica must rewind.
     pub(crate) fn settle_reform(&mut self, access: &Access<'_, '_>) -> Result<(), ReplicaError> {
-        if self.reforms.rival.is_some()
+        self.reforms.rewinds |= self.must_rewind(access)?;
+        Ok(())
+    }
+
+    /// Whether a known reform, durable or only staged, voids part of this replica's order.
+    fn must_rewind(&self, access: &Access<'_, '_>) -> Result<bool, ReplicaError> {
+        Ok(self.reforms.rival.is_some()
             || self.is_fenced(&self.order.end)
             || is_too_early(&self.reforms.bases, &self.order.end)
             || self.waits_behind_fence(access)?
-            || self.strayed_from(access, &self.reforms.bases)?.is_some()
-        {
-            self.reforms.rewinds = true;
-        }
-        Ok(())
+            || self.strayed_from(access, &self.reforms.bases)?.is_some())
     }
 
     /// Whether the order here goes on behind the base of a reform, up to one that lost and began
@@ -471,6 +473,10 @@ impl Replica {
     ) -> Result<ControlBody, CommandError> {
         let state = self.control.state();
         let unread = |error: ReplicaError| CommandError::Unreadable { what: error.to_string() };
+        // The base would be a void position, which other replicas refuse to reach.
+        if state.is_space() && self.must_rewind(access).map_err(unread)? {
+            return Err(CommandError::RollbackPending);
+        }
         let base = self.reform_base(access).map_err(unread)?;
         let leaving: Vec<DeviceId> = plan.revoked.iter().copied().collect();
         let revoked =
