@@ -83,6 +83,7 @@ impl Replica {
         Ok(self.order.chain.end() == self.order.end
             && !self.may_lack_placed_entries()
             && !self.is_host_told_of_more()
+            && !self.is_isolated_host()
             && !self.has_handed_over(access)?)
     }
 
@@ -99,6 +100,21 @@ impl Replica {
         // Of another order, nothing more would come.
         let is_disputed = || self.has_two_orders() || self.reforms.is_disputed();
         self.is_cloud_peer(&self.device()) && self.peers.iter().any(has_more) && !is_disputed()
+    }
+
+    /// Whether this is a cloud peer to which no connected member has announced its order.
+    ///
+    /// [`Self::is_host_told_of_more`] holds only while the connection lasts. A restored host can
+    /// lose it before the order arrives, and always does when it starts from a checkpoint. Waiting
+    /// delays no commit, because no device could receive the entries. A space's host is exempt: it
+    /// must commit a join before the new member connects.
+    fn is_isolated_host(&self) -> bool {
+        let has_announced = |(device, peer): (&DeviceId, &Peer)| {
+            peer.greeted || peer.hello.is_some() && self.control.state().is_live(device)
+        };
+        self.is_cloud_peer(&self.device())
+            && !self.control.state().is_space()
+            && !self.peers.iter().any(has_announced)
     }
 
     /// Whether the order that is here has left this one voter, though that has not taken effect:
