@@ -120,7 +120,17 @@ impl Replica {
         let waits =
             |(cid, height): (&Cid, &u64)| *height > committed && self.control.record(cid).is_none();
         let reformed = || self.newest_reform().is_some_and(|reform| reform.height() + 1 >= *first);
-        self.lacks_base_record() || (self.reissues.adrift.iter().any(waits) && !reformed())
+        self.lacks_base_record()
+            || self.reissues.adrift.iter().any(waits) && !reformed() && !self.has_voters_records()
+    }
+
+    /// Whether this replica of a space has the control log that its connected voter announced. A
+    /// record that is still missing was not committed: a torn append may have lost its only copy.
+    fn has_voters_records(&self) -> bool {
+        let state = self.control.state();
+        let voter = state.voters().first().and_then(|voter| self.peers.get(voter));
+        let head = voter.filter(|peer| peer.greeted).and_then(|peer| peer.control_end);
+        state.is_space() && head.is_some_and(|head| self.height_of(&head).is_some())
     }
 
     /// Says again what lost and does not hold at the head.
