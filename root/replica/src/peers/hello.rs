@@ -187,6 +187,7 @@ impl Replica {
         self.show_outrun_records(device, effects);
         if self.votes_with(&device)
             || self.knows_newcomers(self.reforms.lost())
+            || self.may_lose_carries()
             || !self.removals_overruled().is_empty()
         {
             self.show_losing_records(device, effects);

@@ -121,6 +121,15 @@ impl Replica {
         }
     }
 
+    /// Whether a `carry` can still lose, because it is tentative or depends on this device's
+    /// reform. Peers then need the losing records: they take no secret from a losing `carry`.
+    pub(crate) fn may_lose_carries(&self) -> bool {
+        let carried = |state: &ControlState| state.space().map_or(0, |it| it.carried().len());
+        let count = carried(self.control.state());
+        count > carried(self.control.committed_state())
+            || count > 0 && self.newest_reform().is_some_and(|reform| self.is_own(reform))
+    }
+
     fn carry(&self, tick: Tick, epoch: EpochId) -> Result<ControlBody, CommandError> {
         let secret = self.keys.seal_carried(&self.current(None)?, &epoch, &tick.entropy);
         let secret = secret.ok_or(CommandError::NoKeys)?;

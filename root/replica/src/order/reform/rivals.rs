@@ -213,7 +213,7 @@ impl Replica {
         let voters = self.control.committed_state().voters();
         let votes = voters.len() > 1 && voters.contains(&self.device());
         let wanted = votes || lost.iter().any(is_reform) || self.knows_newcomers(lost);
-        if self.reforms.bases.is_empty() && !wanted {
+        if self.reforms.bases.is_empty() && !wanted && !self.may_lose_carries() {
             return;
         }
         for record in &lost[lost.len().saturating_sub(LOSING_RECORDS_MAX)..] {
