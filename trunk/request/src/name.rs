@@ -30,11 +30,14 @@ pub fn app(name: Option<String>) -> Result<String, ApiError> {
 /// quarantined. They travel like all documents, and no person wrote them.
 const NOTES: [&str; 2] = ["imports", "quarantine"];
 
-/// Whether a document is such a note, or part of the keyring.
+/// Collections in which any app's metadata is stored.
+const METADATA: [&str; 3] = ["rhizome.proposals", "rhizome.reducers", "rhizome.schemas"];
+
+/// Whether a document is such a note, metadata, or part of the keyring.
 #[must_use]
 pub fn is_note(app: &str, path: &DocPath) -> bool {
-    app == KEYRING_APP
-        || app == DEFAULT_APP && path.segments().next().is_some_and(|first| NOTES.contains(&first))
+    let first = path.segments().next().unwrap_or_default();
+    app == KEYRING_APP || METADATA.contains(&first) || app == DEFAULT_APP && NOTES.contains(&first)
 }
 
 /// The path of a document.
@@ -60,6 +63,12 @@ pub fn value(json: &Json) -> Result<Value, ApiError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn metadata_is_not_a_document_of_the_user() {
+        let paths = ["rhizome.schemas/a", "rhizome.events/costs/items/a", "imports/a"];
+        assert_eq!(paths.map(|at| is_note("app", &document(at).unwrap())), [true, false, false]);
+    }
 
     #[test]
     fn names_of_apps_are_bounded_and_printable() {

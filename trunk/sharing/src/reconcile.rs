@@ -132,7 +132,7 @@ impl Membership {
                         let message =
                             format!("removed devices still have access: {}", error.message);
                         ApiError { message, ..error }
-                    })?
+                    })?;
                 }
                 Some(Step::Enroll { new_keys }) => {
                     let random = || DeviceKeys::from_bytes(&clock::random());
