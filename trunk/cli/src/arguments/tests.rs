@@ -110,6 +110,9 @@ fn secrets_are_never_flags() {
             "join code_file",
             "lost words_file",
             "reform words_file",
+            "remove words_file",
+            "leave words_file",
+            "rescue words_file",
             "connect code_file",
             "verify kit",
             "verify words_file",
@@ -185,11 +188,15 @@ fn help_of_the_whole() {
               stop         Stop the background pod
               device       List, link, rename and remove devices
               cluster      Recover from a lost quorum of voters
-              peer         Add, list and test cloud peers
+              peer         Add, list, test and remove cloud peers
               admin        Manage a host's invitations, tenants and quotas
               identity     Create, list and switch identities
               data         Read, write, query and watch documents
+              space        Share documents with other people
+              proposal     Propose changes to a space, and review them
               app          Authorize, install and revoke apps
+              schema       Install, check and export schemas and lenses
+              reducer      Emit events and fold them into state
               dev          Preview a web app on several devices during development
               conflict     List and resolve conflicting edits
               log          Show, verify and repair the event log
@@ -202,6 +209,9 @@ fn help_of_the_whole() {
               export       Export all data as Markdown, CSV, JSON and attachments
               demo         Run a demo of sync, offline edits and recovery
               doctor       Check the pod's health, or rebuild its index
+              config       Show and change the pod's settings
+              service      Start the pod automatically at login
+              uninstall    Remove the service and the program; your data is kept
               completions  Print a shell completion script
               man          Print the man page, or write all man pages to a folder
               help         Print this message or the help of the given subcommand(s)
@@ -210,16 +220,17 @@ fn help_of_the_whole() {
               -V, --version  Print version
 
             Global options:
-                  --dir <FOLDER>  Data folder of the pod [env: RHIZOME_DIR]
-                  --json          Print JSON; streams print one object per line
-                  --plain         Print tables as tab-separated rows without a header
-                  --no-color      Disable colored output [env: NO_COLOR]
-                  --no-input      Never prompt; fail if input is required
-                  --yes           Answer yes to confirmation prompts
-                  --no-start      Do not start the pod if it is not running
-              -q, --quiet         Print only data, warnings and errors
-              -v, --verbose...    Print more detail; repeat for debug output
-              -h, --help          Print help
+                  --dir <FOLDER>   Data folder of the pod [env: RHIZOME_DIR]
+                  --space <SPACE>  Use the documents of a shared space instead of your own
+                  --json           Print JSON; streams print one object per line
+                  --plain          Print tables as tab-separated rows without a header
+                  --no-color       Disable colored output [env: NO_COLOR]
+                  --no-input       Never prompt; fail if input is required
+                  --yes            Answer yes to confirmation prompts
+                  --no-start       Do not start the pod if it is not running
+              -q, --quiet          Print only data, warnings and errors
+              -v, --verbose...     Print more detail; repeat for debug output
+              -h, --help           Print help
 
             Exit codes: 0 ok, 1 error, 2 usage, 3 pod not reachable, 4 not permitted or
             locked, 5 not found, 6 conflict or precondition, 7 saved here but not confirmed in time,
@@ -258,15 +269,16 @@ fn help_of_a_bare_noun() {
               -h, --help  Print help
 
             Global options:
-                  --dir <FOLDER>  Data folder of the pod [env: RHIZOME_DIR]
-                  --json          Print JSON; streams print one object per line
-                  --plain         Print tables as tab-separated rows without a header
-                  --no-color      Disable colored output [env: NO_COLOR]
-                  --no-input      Never prompt; fail if input is required
-                  --yes           Answer yes to confirmation prompts
-                  --no-start      Do not start the pod if it is not running
-              -q, --quiet         Print only data, warnings and errors
-              -v, --verbose...    Print more detail; repeat for debug output
+                  --dir <FOLDER>   Data folder of the pod [env: RHIZOME_DIR]
+                  --space <SPACE>  Use the documents of a shared space instead of your own
+                  --json           Print JSON; streams print one object per line
+                  --plain          Print tables as tab-separated rows without a header
+                  --no-color       Disable colored output [env: NO_COLOR]
+                  --no-input       Never prompt; fail if input is required
+                  --yes            Answer yes to confirmation prompts
+                  --no-start       Do not start the pod if it is not running
+              -q, --quiet          Print only data, warnings and errors
+              -v, --verbose...     Print more detail; repeat for debug output
         "#]],
     );
 }
@@ -302,15 +314,16 @@ fn help_of_a_verb() {
               -h, --help            Print help
 
             Global options:
-                  --dir <FOLDER>  Data folder of the pod [env: RHIZOME_DIR]
-                  --json          Print JSON; streams print one object per line
-                  --plain         Print tables as tab-separated rows without a header
-                  --no-color      Disable colored output [env: NO_COLOR]
-                  --no-input      Never prompt; fail if input is required
-                  --yes           Answer yes to confirmation prompts
-                  --no-start      Do not start the pod if it is not running
-              -q, --quiet         Print only data, warnings and errors
-              -v, --verbose...    Print more detail; repeat for debug output
+                  --dir <FOLDER>   Data folder of the pod [env: RHIZOME_DIR]
+                  --space <SPACE>  Use the documents of a shared space instead of your own
+                  --json           Print JSON; streams print one object per line
+                  --plain          Print tables as tab-separated rows without a header
+                  --no-color       Disable colored output [env: NO_COLOR]
+                  --no-input       Never prompt; fail if input is required
+                  --yes            Answer yes to confirmation prompts
+                  --no-start       Do not start the pod if it is not running
+              -q, --quiet          Print only data, warnings and errors
+              -v, --verbose...     Print more detail; repeat for debug output
         "#]],
     );
 }

@@ -321,13 +321,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn three_devices_have_ports_and_cables_of_their_own() {
+    async fn four_pods_have_ports_and_cables_of_their_own() {
         let places = Place::lay_all(Path::new("/demo")).await.unwrap();
         let mut seen: Vec<SocketAddr> =
             places.iter().flat_map(|place| [place.listen, place.address()]).collect();
         seen.sort();
         seen.dedup();
-        assert_eq!(seen.len(), 6);
+        assert_eq!(seen.len(), 8);
         assert!(seen.iter().all(|address| address.ip().is_loopback()));
     }
 }

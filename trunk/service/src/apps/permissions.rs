@@ -290,7 +290,8 @@ mod tests {
             .copied()
             .filter(|name| ask(name, "{}") != Err("RZ-0102".to_owned()))
             .collect();
-        let nouns = ["data.", "text.", "list.", "conflict.", "presence."];
+        let views = ["schema.add", "stream.", "cache.", "reducer."];
+        let nouns = [&["data.", "text.", "list.", "conflict.", "presence."][..], &views].concat();
         assert!(open.iter().all(|name| nouns.iter().any(|noun| name.starts_with(noun))));
         assert!(!open.contains(&"data.export") && !open.contains(&"data.hash"), "{open:?}");
     }
