@@ -36,7 +36,8 @@ pub(crate) async fn check(identity: &Identity, now_ms: u64) -> Result<(), ApiErr
         let activity = [seen_ms, events, attested];
         let unchanged = known.absences.get(&id).filter(|before| before.activity == activity);
         let days = unchanged.map_or(0, |before| before.days + u32::from(before.last_day != today));
-        if days < ABSENT_DAYS_MAX {
+        // Without a quorum this device may be the absent one, and its record would fork the log.
+        if days < ABSENT_DAYS_MAX || !identity.handle.look(|it, _| it.may_order()).await? {
             absences.insert(id, Absence { activity, days, last_day: today });
         } else {
             tracing::info!(device = %device.short(), days, "marking an absent device as away");
