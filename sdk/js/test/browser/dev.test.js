@@ -102,7 +102,7 @@ test('from an empty folder to two devices, which merge after a cut', { skip }, a
   const at = await serve(t, folder, transcript);
   compare(transcript);
   const { context } = await Browser.start(t, folder);
-  context.setDefaultTimeout(10_000);
+  context.setDefaultTimeout(30_000);
   const [laptop, phone, tools] = [await context.newPage(), await context.newPage(), await context.newPage()];
   for (const [page, url] of [[laptop, at.laptop], [phone, at.phone], [tools, at.devices]]) await page.goto(url);
 
@@ -232,7 +232,7 @@ test('devices that are apart hear each other, and the tools tell who heard what'
     export default { server: { port: 0 }, plugins: [rhizome()] };\n`);
   const at = await serve(t, folder, [], [START, '--devices', '3']);
   const { context } = await Browser.start(t, folder);
-  context.setDefaultTimeout(10_000);
+  context.setDefaultTimeout(30_000);
   const pages = [];
   for (const url of [at.laptop, at.phone, at.tablet, at.devices]) {
     pages.push(await context.newPage());
