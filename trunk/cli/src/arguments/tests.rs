@@ -164,80 +164,79 @@ fn the_help_command_describes_every_command() {
     assert_eq!(unknown.kind(), clap::error::ErrorKind::InvalidSubcommand);
 }
 
+const MAIN_HELP: Expect = expect![[r#"
+    A local-first, end-to-end encrypted data store for your devices.
+
+    Examples:
+      rhizome open
+      rhizome init --name Ana
+      rhizome import markdown ~/notes
+      rhizome device link
+      rhizome status
+
+    Usage: rhizome [OPTIONS] <COMMAND>
+
+    Commands:
+      open         Open the console in your browser
+      init         Create an identity on this computer
+      status       Show sync status and which devices have your data
+      run          Run the pod in the foreground
+      stop         Stop the background pod
+      device       List, link, rename and remove devices
+      cluster      Recover from a lost quorum of voters
+      peer         Add, list, test and remove cloud peers
+      admin        Manage a host's invitations, tenants and quotas
+      identity     Create, list and switch identities
+      data         Read, write, query and watch documents
+      space        Share documents with other people
+      proposal     Propose changes to a space, and review them
+      app          Authorize, install and revoke apps
+      schema       Install, check and export schemas and lenses
+      reducer      Emit events and fold them into state
+      dev          Preview a web app on several devices during development
+      conflict     List and resolve conflicting edits
+      log          Show, verify and repair the event log
+      quarantine   Review changes written by removed devices
+      alarm        Inspect evidence that a device signed conflicting records
+      snapshot     Manage checkpoints and prune history
+      backup       Create, schedule, verify and restore encrypted backups
+      recovery     Show the recovery kit, test it, or restore an identity
+      import       Import notes, tables, contacts, mail and more
+      export       Export all data as Markdown, CSV, JSON and attachments
+      demo         Run a demo of sync, offline edits and recovery
+      doctor       Check the pod's health, or rebuild its index
+      config       Show and change the pod's settings
+      service      Start the pod automatically at login
+      uninstall    Remove the service and the program; your data is kept
+      completions  Print a shell completion script
+      man          Print the man page, or write all man pages to a folder
+      help         Print this message or the help of the given subcommand(s)
+
+    Options:
+      -V, --version  Print version
+
+    Global options:
+          --dir <FOLDER>   Data folder of the pod [env: RHIZOME_DIR]
+          --space <SPACE>  Use the documents of a shared space instead of your own
+          --json           Print JSON; streams print one object per line
+          --plain          Print tables as tab-separated rows without a header
+          --no-color       Disable colored output [env: NO_COLOR]
+          --no-input       Never prompt; fail if input is required
+          --yes            Answer yes to confirmation prompts
+          --no-start       Do not start the pod if it is not running
+      -q, --quiet          Print only data, warnings and errors
+      -v, --verbose...     Print more detail; repeat for debug output
+      -h, --help           Print help
+
+    Exit codes: 0 ok, 1 error, 2 usage, 3 pod not reachable, 4 not permitted or
+    locked, 5 not found, 6 conflict or precondition, 7 saved here but not confirmed in time,
+    8 integrity check failed, 9 partly done, 10 quota or disk, 11 incompatible version,
+    130 interrupted.
+"#]];
+
 #[test]
 fn help_of_the_whole() {
-    help(
-        &["--help"],
-        &expect![[r#"
-            A local-first, end-to-end encrypted data store for your devices.
-
-            Examples:
-              rhizome open
-              rhizome init --name Ana
-              rhizome import markdown ~/notes
-              rhizome device link
-              rhizome status
-
-            Usage: rhizome [OPTIONS] <COMMAND>
-
-            Commands:
-              open         Open the console in your browser
-              init         Create an identity on this computer
-              status       Show sync status and which devices have your data
-              run          Run the pod in the foreground
-              stop         Stop the background pod
-              device       List, link, rename and remove devices
-              cluster      Recover from a lost quorum of voters
-              peer         Add, list, test and remove cloud peers
-              admin        Manage a host's invitations, tenants and quotas
-              identity     Create, list and switch identities
-              data         Read, write, query and watch documents
-              space        Share documents with other people
-              proposal     Propose changes to a space, and review them
-              app          Authorize, install and revoke apps
-              schema       Install, check and export schemas and lenses
-              reducer      Emit events and fold them into state
-              dev          Preview a web app on several devices during development
-              conflict     List and resolve conflicting edits
-              log          Show, verify and repair the event log
-              quarantine   Review changes written by removed devices
-              alarm        Inspect evidence that a device signed conflicting records
-              snapshot     Manage checkpoints and prune history
-              backup       Create, schedule, verify and restore encrypted backups
-              recovery     Show the recovery kit, test it, or restore an identity
-              import       Import notes, tables, contacts, mail and more
-              export       Export all data as Markdown, CSV, JSON and attachments
-              demo         Run a demo of sync, offline edits and recovery
-              doctor       Check the pod's health, or rebuild its index
-              config       Show and change the pod's settings
-              service      Start the pod automatically at login
-              uninstall    Remove the service and the program; your data is kept
-              completions  Print a shell completion script
-              man          Print the man page, or write all man pages to a folder
-              help         Print this message or the help of the given subcommand(s)
-
-            Options:
-              -V, --version  Print version
-
-            Global options:
-                  --dir <FOLDER>   Data folder of the pod [env: RHIZOME_DIR]
-                  --space <SPACE>  Use the documents of a shared space instead of your own
-                  --json           Print JSON; streams print one object per line
-                  --plain          Print tables as tab-separated rows without a header
-                  --no-color       Disable colored output [env: NO_COLOR]
-                  --no-input       Never prompt; fail if input is required
-                  --yes            Answer yes to confirmation prompts
-                  --no-start       Do not start the pod if it is not running
-              -q, --quiet          Print only data, warnings and errors
-              -v, --verbose...     Print more detail; repeat for debug output
-              -h, --help           Print help
-
-            Exit codes: 0 ok, 1 error, 2 usage, 3 pod not reachable, 4 not permitted or
-            locked, 5 not found, 6 conflict or precondition, 7 saved here but not confirmed in time,
-            8 integrity check failed, 9 partly done, 10 quota or disk, 11 incompatible version,
-            130 interrupted.
-        "#]],
-    );
+    help(&["--help"], &MAIN_HELP);
 }
 
 #[test]
