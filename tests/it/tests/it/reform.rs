@@ -162,10 +162,8 @@ async fn a_device_that_cannot_follow_a_reform_is_named_and_gets_no_vote() {
     is_told(&phone, "laptop has not followed the reform").await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_reform_that_a_cloud_peer_could_not_follow_is_refused_and_never_called_safe() {
-    let world = World::new();
-    let (mut laptop, mut phone, mut cloud, words) = with_a_phone_that_slept(&world).await;
+async fn with_a_host_without_history(world: &World) -> (Node, Node, Node, Secret) {
+    let (laptop, phone, mut cloud, words) = with_a_phone_that_slept(world).await;
     prune_without_the_phone(&laptop).await;
     // Another host takes the place of the first, and begins at the checkpoint.
     let (device, confirm) = ("cloud".to_owned(), Some("cloud".to_owned()));
@@ -177,7 +175,38 @@ async fn a_reform_that_a_cloud_peer_could_not_follow_is_refused_and_never_called
     other.start().await;
     add_peer(&laptop, &other).await;
     laptop.ordered_by(&["cloud"]).await;
+    laptop.settle(Durability::Pinned).await;
+    (laptop, phone, other, words)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_away_phone_catches_up_from_a_new_hosts_checkpoint() {
+    let world = World::new();
+    let (mut laptop, mut phone, other, words) = with_a_host_without_history(&world).await;
     laptop.stop().await;
+    phone.start().await;
+    add_peer(&phone, &other).await;
+    phone.hears("notes/late").await;
+    phone.commit("notes/back", json!({})).await;
+    let test = phone.stream::<RecoveryTest>(&TestRequest { words: Some(words) }).await;
+    test.finish(|_| {}).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_reform_that_a_cloud_peer_could_not_follow_is_refused_and_never_called_safe() {
+    let world = World::new();
+    let (mut laptop, mut phone, other, words) = with_a_host_without_history(&world).await;
+    // A host does not hand out the checkpoint of a removed device.
+    let mut desk = world.node("desk").await;
+    desk.start().await;
+    link(&laptop, &desk, DeviceKind::Phone).await;
+    agree(&[&laptop, &desk]).await;
+    laptop.stop().await;
+    let (device, confirm) = ("laptop".to_owned(), Some("laptop".to_owned()));
+    let lost = LostRequest { device, confirm, words: Some(words.clone()), ..Default::default() };
+    desk.ask::<DeviceLost>(&lost).await;
+    desk.settle(Durability::Committed).await;
+    desk.stop().await;
 
     // The phone has not heard of this one.
     phone.start().await;
