@@ -145,11 +145,18 @@ impl Script for Rollback {
 
     fn hears(
         &mut self,
-        _world: &mut World,
-        _face: usize,
+        world: &mut World,
+        face: usize,
         _from: DeviceId,
-        message: Message,
+        mut message: Message,
     ) -> Option<Message> {
+        // An honest host would wait for a peer's longer order. The attacker ignores it.
+        if let Message::Hello(hello) = &mut message
+            && let Some(own) =
+                end(world, face).filter(|own| self.went_back && own.i < hello.order.i)
+        {
+            hello.order = own;
+        }
         // It will not be reminded of what it forgot.
         (!self.went_back || !matches!(message, Message::Order { .. })).then_some(message)
     }
