@@ -166,8 +166,8 @@ test('notes that cannot be opened say why', { skip }, async (t) => {
 });
 
 test('typing that is not saved is told, and not left without a question', { skip }, async (t) => {
-  // Chromium counts 40 to 75 kB for a pod without documents.
-  const { page, room } = await cramped(t, 120_000);
+  // Room for a pod without documents, of which Chromium counts 40 kB or more, but not for the text.
+  const { page, room } = await cramped(t, 190_000);
   await page.waitForSelector('body:not([inert])');
   for (const notes of [1, 2]) {
     await page.click('#new');
@@ -175,7 +175,7 @@ test('typing that is not saved is told, and not left without a question', { skip
     // A note is in the list a moment before it is opened.
     await page.waitForSelector('textarea:focus');
   }
-  await page.keyboard.insertText(`Long\n${randomBytes(100_000).toString('base64')}`);
+  await page.keyboard.insertText(`Long\n${randomBytes(185_000).toString('base64')}`);
   await page.waitForSelector('[role=alert]:has-text("Not saved")');
   await picture(page, 'not-saved');
   const asked = page.waitForEvent('dialog').then((dialog) => dialog.dismiss());

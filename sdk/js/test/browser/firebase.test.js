@@ -46,7 +46,7 @@ for (const build of [vite, webpack]) {
   test(`two people chat and share a picture under ${build.name}`, { skip: skip || noPod }, async (t) => {
     const { connection, site } = await Browser.start(t, await build(project(t, 'chat')));
     const [owner, host] = await Promise.all([NativePod.start(t), NativePod.host(t)]);
-    await owner.ask('peer.add', { address: (await host.ask('admin.invite.create', {})).url });
+    await owner.addHost(host);
     await owner.ask('space.create', { name: 'Chat' });
     const { link } = await owner.ask('space.invite', { space: 'Chat', uses: 2, base_url: `${site.origin}/` });
     await owner.stop();

@@ -10,7 +10,7 @@ const skip = program ? noPod : 'Chromium is not installed';
 
 test('two visitors join by link, write one note and see each other', { skip }, async (t) => {
   const [owner, host] = await Promise.all([NativePod.start(t), NativePod.host(t)]);
-  await owner.ask('peer.add', { address: (await host.ask('admin.invite.create', {})).url });
+  await owner.addHost(host);
   await owner.ask('space.create', { name: 'Trip' });
   const { context, site } = await Browser.start(t, await vite(project(t, 'notes')));
   // Each origin has its own storage, and so its own identity.
