@@ -34,6 +34,7 @@ pub const TABLE: &[Row] = &[
     io("root/store", &["root/block", "root/log"]),
     io("root/raft", &["root/block", "root/identity", "root/log", "root/cluster"]),
     io("root/net", &["root/identity"]),
+    io("root/bucket", &[]),
     io("root/pin", &["root/block"]),
     pure("trunk/schema", &["root/block"]),
     pure("trunk/doc", &["root/block", "root/identity", "root/log", "trunk/schema"]),

@@ -3,6 +3,7 @@
 mod client;
 mod dice;
 pub mod folder;
+pub mod minio;
 mod people;
 mod small_disk;
 mod world;
