@@ -45,6 +45,7 @@ mod secret;
 pub mod select;
 #[cfg(test)]
 mod shapes;
+pub mod site;
 pub mod snapshot;
 mod socket;
 pub mod space;

@@ -9,6 +9,7 @@ use crate::reducer::{
     ReducerEvent, ReducerListAnswer, ReducerRequest, ReducerState, ReducerVerified,
 };
 use crate::schema::{InstalledSchema, SchemaAddRequest, SchemaListAnswer};
+use crate::site;
 use crate::{
     admin, alarm, app, backup, cluster, conflict, console, data, device, file, identity, import,
     list, log, peer, pod, quarantine, recovery, snapshot, status, text,
@@ -245,6 +246,27 @@ methods! {
     AppInstall = "app.install": app::InstallRequest => app::Installed;
     /// Uninstalls a web app. Its documents are kept.
     AppUninstall = "app.uninstall": app::UninstallRequest => app::Installed;
+
+    /// Publishes a folder as a public site on a cloud peer, uploading only new blocks.
+    SitePublish = "site.publish": site::SitePublishRequest => site::SitePublished, site::SiteEvent;
+    /// Lists the current identity's sites.
+    SiteList = "site.list": Empty => site::SitesAnswer;
+    /// Lists the retained versions of a site.
+    SiteHistory = "site.history": site::SiteRequest => site::SiteHistoryAnswer;
+    /// Publishes an earlier version of a site again.
+    SiteRollback = "site.rollback": site::SiteRollbackRequest => site::Site;
+    /// Deletes all versions of a site from its cloud peer.
+    SiteUnpublish = "site.unpublish": site::SiteRequest => site::Site;
+    /// Writes a verified copy of a site to a folder.
+    SiteClone = "site.clone": site::SiteCloneRequest => site::SiteCloned, site::SiteEvent;
+    /// Lists the sites of all tenants.
+    AdminSiteList = "admin.site.list": Empty => site::SitesAnswer;
+    /// Stops serving a tenant's site.
+    AdminSiteTakedown = "admin.site.takedown": site::SiteTakedownRequest => site::Site;
+    /// Undoes a takedown.
+    AdminSiteRestore = "admin.site.restore": site::SiteRequest => site::Site;
+    /// Deletes a site that is not being served, and frees its name.
+    AdminSiteDelete = "admin.site.delete": site::SiteRequest => site::Site;
 
     /// Restores an earlier version of a document.
     DataRestore = "data.restore": data::RestoreRequest => data::WriteAnswer;

@@ -111,6 +111,10 @@ problems! {
         "The request does not match its schema, or its lens cannot translate it.";
     REDUCER_FAILED = "RZ-0603", FailedPrecondition, Error,
         "A reducer trapped, threw an exception or exceeded a limit. Only that reducer stopped.";
+    SITE_TAKEN_DOWN = "RZ-0830", PermissionDenied, NotPermitted,
+        "The host's operator took the site down.";
+    SITE_UNVERIFIED = "RZ-0831", DataLoss, Damaged,
+        "The site's signature, blocks or file names are invalid.";
 }
 
 impl Problem {

@@ -56,6 +56,15 @@ pub trait IdentityHook: Send + Sync {
     /// This device was removed from the identity. May run more than once.
     fn device_removed(&self, _node: &Node, _identity: &Identity) {}
 
+    /// A host is about to delete the last copy of a tenant's data.
+    ///
+    /// # Errors
+    ///
+    /// An error postpones the deletion.
+    fn tenant_deleted(&self, _node: &Node, _tenant: &IdentityId) -> Result<(), ApiError> {
+        Ok(())
+    }
+
     /// The documents of `from` now live in `to`, which this device joined.
     ///
     /// # Errors

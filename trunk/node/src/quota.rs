@@ -11,7 +11,7 @@
 
 mod account;
 
-pub use account::charged_bytes;
+pub use account::{charged_bytes, set_site_bytes, site_bytes};
 
 use rhizome_block::{Cid, Codec};
 use rhizome_home::disk_space::folder_bytes;
@@ -168,7 +168,7 @@ impl Quota {
     }
 
     /// Up to how much nobody need care.
-    fn ample(&self) -> u64 {
+    pub fn ample(&self) -> u64 {
         self.bytes - SPARE_BYTES_MAX.min(self.bytes / SPARE_SHARE)
     }
 

@@ -1,11 +1,13 @@
 //! One quota for a tenant and the spaces that it sponsors.
 
 use rhizome_home::disk_space::folder_bytes;
-use rhizome_home::{IdentityHome, IdentityMeta, Tenancy};
+use rhizome_home::{HomeError, IdentityHome, IdentityMeta, Tenancy};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
+
+const SITE_BYTES_NOTE: &str = "site-bytes";
 
 /// The tenant that pays for `home`, and its terms. An operator can give a space its own quota.
 pub(super) fn payer(home: &IdentityHome, meta: &IdentityMeta) -> Option<(IdentityHome, Tenancy)> {
@@ -24,7 +26,28 @@ pub(super) fn payer(home: &IdentityHome, meta: &IdentityMeta) -> Option<(Identit
 pub fn charged_bytes(tenant: &IdentityHome) -> u64 {
     let mut spaces = tenant.sponsored();
     spaces.retain(|space| space.meta().ok().and_then(|meta| meta.tenancy?.quota_bytes).is_none());
-    spaces.iter().chain([tenant]).map(|home| folder_bytes(&home.store_dir())).sum()
+    let stores = spaces.iter().chain([tenant]).map(|home| folder_bytes(&home.store_dir()));
+    stores.sum::<u64>().saturating_add(site_bytes(tenant))
+}
+
+/// The part of [`charged_bytes`] that published sites use.
+#[must_use]
+pub fn site_bytes(tenant: &IdentityHome) -> u64 {
+    let note = tenant.note(SITE_BYTES_NOTE).and_then(|bytes| String::from_utf8(bytes).ok());
+    note.and_then(|text| text.parse().ok()).unwrap_or(0)
+}
+
+/// Records the size of a tenant's sites, which are stored outside its folder.
+///
+/// # Errors
+///
+/// Fails if the tenant's folder cannot be written.
+pub fn set_site_bytes(tenant: &IdentityHome, bytes: u64) -> Result<(), HomeError> {
+    if site_bytes(tenant) != bytes {
+        tenant.write_note(SITE_BYTES_NOTE, bytes.to_string().as_bytes())?;
+        counter(tenant).store(charged_bytes(tenant), Ordering::Relaxed);
+    }
+    Ok(())
 }
 
 /// The usage estimate of a payer. It is shared, or each open space could use up the remainder.
