@@ -25,6 +25,7 @@ pub const PURE: &[&str] = &[
     "rhizome-space",
     "rhizome-lens",
     "rhizome-reduce",
+    "rhizome-worker",
 ];
 
 /// The replica for JavaScript, which is made of them.

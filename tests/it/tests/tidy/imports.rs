@@ -37,6 +37,7 @@ pub const TABLE: &[Row] = &[
     io("root/bucket", &[]),
     io("root/pin", &["root/block"]),
     pure("trunk/schema", &["root/block"]),
+    pure("trunk/worker", &[]),
     pure("trunk/doc", &["root/block", "root/identity", "root/log", "trunk/schema"]),
     pure(
         "trunk/engine",
