@@ -1,11 +1,12 @@
 //! Three voters on loopback: from the write to its confirmed place in the order.
 
+use crate::comparison::Comparison;
 use crate::documents::{self, APP};
 use crate::floor;
 use crate::measure::{Process, Series, count, time};
 use crate::table::Table;
 use crate::world::{Node, options, until};
-use crate::{Outcome, Run};
+use crate::{Outcome, Run, etcd};
 use rhizome_cluster::VoterPolicy;
 use rhizome_identity::DeviceKind;
 use rhizome_log::LogId;
@@ -173,6 +174,7 @@ pub async fn run(run: &Run) -> Outcome<()> {
     let mut from = done;
     drive(&trio.desktop, log, 16, from, from + WARM_UP).await?;
     from += WARM_UP;
+    let mut results = Vec::new();
     for (writers, writes) in CASES {
         let writes = run.size(writes, writes / 50);
         // One append here, one there at once, and the way there and back.
@@ -193,9 +195,27 @@ pub async fn run(run: &Run) -> Outcome<()> {
             time(floor),
             count(ratio),
         ]);
+        results.push((writers, series));
     }
     table.print();
     stages(&trio, log, from, run.size(500, 50)).await?;
     trio.stop().await;
+    compare_with_etcd(run, &results).await
+}
+
+/// Repeats the workloads on etcd, after the pods have stopped.
+async fn compare_with_etcd(run: &Run, results: &[(u64, Series)]) -> Outcome<()> {
+    let Some(cluster) = etcd::Cluster::start(run).await? else {
+        println!("\nSkipped the comparison with etcd: install it (Debian: etcd-server).");
+        return Ok(());
+    };
+    cluster.put(16, 0, WARM_UP).await?;
+    let (mut comparison, mut from) = (Comparison::new("etcd"), WARM_UP);
+    for (writers, ours) in results {
+        let to = from + ours.len() as u64;
+        comparison.row(*writers, ours, &cluster.put(*writers, from, to).await?);
+        from = to;
+    }
+    comparison.print();
     Ok(())
 }

@@ -4,13 +4,14 @@
 //! hands it to the identity in its own process; the socket adds HTTP, JSON and another process. The
 //! rows called *identity* leave all that out, and show what sealing, order and disk take.
 
+use crate::comparison::Comparison;
 use crate::documents;
 use crate::floor;
 use crate::measure::{Process, Series, count, time};
 use crate::socket::{Client, Served};
 use crate::table::Table;
 use crate::world::Node;
-use crate::{Outcome, Run};
+use crate::{Outcome, Run, sqlite};
 use rhizome_api::DataSet;
 use rhizome_api::data::SetRequest;
 use rhizome_identity::DeviceKind;
@@ -33,14 +34,16 @@ type Notes = Collection<documents::Note>;
 /// Writes with 1 and 64 writers, by the SDK, without it, and through the socket.
 pub async fn run(run: &Run) -> Outcome<()> {
     let mut table = Table::new("Durable writes on a single device", &COLUMNS);
-    embedded(run, &mut table).await?;
+    let comparison = embedded(run, &mut table).await?;
     served(run, &mut table).await?;
     table.print();
+    comparison.print();
     Ok(())
 }
 
 /// In this process: by the SDK, and without it.
-async fn embedded(run: &Run, table: &mut Table) -> Outcome<()> {
+async fn embedded(run: &Run, table: &mut Table) -> Outcome<Comparison> {
+    let mut comparison = Comparison::new("SQLite");
     let dir = run.folder()?;
     let node = Node::found(dir.path(), DeviceKind::Laptop).await?;
     let db = Rhizome::over(node.pod.clone())?.connect(App::new(documents::APP))?;
@@ -52,6 +55,7 @@ async fn embedded(run: &Run, table: &mut Table) -> Outcome<()> {
         let measured = Measured::begin(run, std::process::id())?;
         let series = by_sdk(&notes, writers, range).await?;
         table.row(measured.row(run, &format!("{writers}, SDK"), &series)?);
+        comparison.row(writers, &series, &sqlite::insert(run, range.1 - range.0, writers)?);
     }
     for (writers, writes) in CASES {
         let (from, to) = numbers.next(run.size(writes, writes / 20));
@@ -60,7 +64,7 @@ async fn embedded(run: &Run, table: &mut Table) -> Outcome<()> {
         table.row(measured.row(run, &format!("{writers}, actor"), &series)?);
     }
     node.pod.stop().await;
-    Ok(())
+    Ok(comparison)
 }
 
 /// Through the socket of a pod in another process, whose processor time alone is counted.
