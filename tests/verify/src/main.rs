@@ -10,6 +10,7 @@ mod firestore;
 mod fuzz;
 mod js;
 mod output;
+mod programs;
 mod setup;
 mod sim;
 mod step;

@@ -22,6 +22,7 @@ pub fn prepare(checks: &[&Check], root: &Path) -> Missing {
             missing.push(tool);
         }
     }
+    crate::programs::prepare(checks, root);
     let missing = Missing(missing);
     if !missing.is_empty() {
         println!("{}", missing.report(checks));

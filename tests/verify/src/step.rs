@@ -139,6 +139,7 @@ impl Step {
         for name in cleared() {
             command.env_remove(name);
         }
+        command.env("PATH", crate::programs::search_path(root));
         command.envs(self.variables.iter().map(|(name, value)| (name, value)));
         if long {
             command.env("RHIZOME_LONG", "1");

@@ -1,0 +1,88 @@
+//! Servers and clients that individual tests start. A missing one skips those tests, not a check.
+
+use crate::build::target;
+use crate::checks::Check;
+use crate::step::{Outcome, Step, all};
+use std::env;
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+
+/// The checks whose tests use these programs.
+const CHECKS: [&str; 3] = ["unit", "it", "browsers"];
+
+/// The name that tests use, the conda-forge package, and the executable in it.
+const CONDA: [(&str, &str, &str); 4] = [
+    ("ipfs", "kubo>=0.40", "ipfs"),
+    ("minio", "minio-server>=2025", "minio"),
+    ("node22", "nodejs=22", "node"),
+    ("promtool", "prometheus", "promtool"),
+];
+
+/// The executable and its Debian package. `.ci/run` installs these.
+const DEBIAN: [(&str, &str); 6] = [
+    ("fusermount3", "fuse3"),
+    ("ip", "iproute2"),
+    ("nft", "nftables"),
+    ("openssl", "openssl"),
+    ("pebble", "pebble"),
+    ("rsync", "rsync"),
+];
+
+/// Installs the missing conda-forge programs in the target directory, and reports the rest.
+pub fn prepare(checks: &[&Check], root: &Path) {
+    if !checks.iter().any(|check| CHECKS.contains(&check.name)) {
+        return;
+    }
+    let is_missing =
+        |name: &str| !env::split_paths(&search_path(root)).any(|dir| dir.join(name).is_file());
+    let conda = ["micromamba", "mamba", "conda"].into_iter().find(|name| !is_missing(name));
+    for program @ (name, ..) in CONDA.into_iter().filter(|(name, ..)| is_missing(name)) {
+        match conda.map(|conda| install(conda, program, root)) {
+            None => {
+                println!("Tests that need {name} are skipped. To run them, install micromamba.")
+            }
+            Some(Outcome::Failed { output }) => println!("{output}"),
+            Some(_) => {}
+        }
+    }
+    let missing = DEBIAN.into_iter().filter(|(name, _)| is_missing(name));
+    let packages: Vec<&str> = missing.map(|(_, package)| package).collect();
+    if !packages.is_empty() {
+        println!("Some tests are skipped without: sudo apt-get install {}", packages.join(" "));
+    }
+}
+
+/// The `PATH` for checks: the caller's, followed by the folders of these programs.
+pub fn search_path(root: &Path) -> OsString {
+    let path = env::var_os("PATH").unwrap_or_default();
+    let folders = env::split_paths(&path).chain([folder(root), "/usr/sbin".into()]);
+    env::join_paths(folders).unwrap_or_else(|_| path.clone())
+}
+
+fn folder(root: &Path) -> PathBuf {
+    Path::new(&target(root)).join("programs")
+}
+
+fn install(conda: &str, (name, package, executable): (&str, &str, &str), root: &Path) -> Outcome {
+    println!("Installing {name}");
+    let link = folder(root).join(name).display().to_string();
+    let prefix = format!("{link}.env");
+    let create = Step::program(conda)
+        .with(&["create", "--yes", "--quiet", "--prefix", &prefix])
+        .with(&["--override-channels", "--channel", "conda-forge", package]);
+    let link = Step::program("ln").with(&["-sf", &format!("{prefix}/bin/{executable}"), &link]);
+    all(&[create, link], root, false)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ci_installs_every_debian_package() {
+        for (name, package) in DEBIAN {
+            let line = format!("have {name} || packages+=({package})");
+            assert!(include_str!("../../../.ci/run").contains(&line), "{line}");
+        }
+    }
+}
