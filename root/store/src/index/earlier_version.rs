@@ -10,7 +10,7 @@ use std::ops::{Bound::Unbounded, ControlFlow};
 /// what the segments do not.
 pub type Carry = fn(&[u8], &[u8]) -> Option<Vec<u8>>;
 
-/// The trees of the version before. Its pages hold values as they are.
+/// The trees of version 5. Its pages hold values as they are.
 const TREE: &[u8] = b"rows-5";
 const INTENTS: &[u8] = b"intent-5";
 
@@ -40,7 +40,7 @@ pub(super) fn refuse_newer(database: &sled::Db, ours: &[u8]) -> Result<(), Index
 }
 
 /// Removes all trees but these.
-pub(super) fn forget(database: &sled::Db, kept: [&[u8]; 2]) -> sled::Result<()> {
+pub(super) fn forget(database: &sled::Db, kept: [&[u8]; 3]) -> sled::Result<()> {
     // The first version lay in the default tree, which cannot be dropped.
     if !database.is_empty() {
         database.clear()?;

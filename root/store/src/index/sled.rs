@@ -47,10 +47,15 @@ impl Default for SledConfig {
     }
 }
 
-/// The trees of rows and of intents. Their names are their version: rows of another one are not
-/// seen, so the index is built again.
+/// An empty tree whose name is the layout version. Older programs refuse an index that has it.
+const VERSION: &[u8] = b"rows-7";
+
+/// The trees of rows and of intents, which version 7 continues to use in place.
 const TREE: &[u8] = b"rows-6";
 const INTENTS: &[u8] = b"intent-6";
+
+/// Uncompressed bytes that garbage collection moves in one batch.
+const COLLECTED_BYTES_MAX: usize = 8 << 20;
 
 /// The key of the value log's manifest, before all pages.
 const MANIFEST: [u8; 1] = [0];
@@ -88,7 +93,7 @@ impl SledIndex {
     #[tracing::instrument(level = "debug", skip(carry))]
     pub fn open(folder: &Path, config: &SledConfig, carry: Carry) -> Result<Self, IndexError> {
         let database = open_database(folder, config)?;
-        earlier_version::refuse_newer(&database, TREE)?;
+        earlier_version::refuse_newer(&database, VERSION)?;
         let values = FileDisk::open_for_index(&folder.join(VALUES_FOLDER)).map_err(refused)?;
         Self::over(database, Arc::new(values), carry)
     }
@@ -99,6 +104,7 @@ impl SledIndex {
         carry: Carry,
     ) -> Result<Self, IndexError> {
         let tree = |name| database.open_tree(name).map_err(|error| index_error(&error));
+        tree(VERSION)?;
         let pages = Pages::open(tree(TREE)?)?;
         let intents = Intents::open(tree(INTENTS)?, &pages)?;
         let manifest = tree(TREE)?.get(MANIFEST).map_err(|error| index_error(&error))?;
@@ -110,7 +116,7 @@ impl SledIndex {
         if !carried.is_empty() {
             index.write(carried)?;
         }
-        earlier_version::forget(&index.database, [TREE, INTENTS])
+        earlier_version::forget(&index.database, [VERSION, TREE, INTENTS])
             .map_err(|error| index_error(&error))?;
         Ok(index)
     }
@@ -119,18 +125,31 @@ impl SledIndex {
     fn change(&self, changes: &[Change<'_>], visibility: Visibility) -> Result<(), IndexError> {
         let mut writer = self.writer();
         self.apply(&mut writer, changes, visibility)?;
-        let Some(file) = writer.manifest.wasteful() else { return Ok(()) };
-        let mut buffer = Vec::new();
-        let mut records = self.values.records(file, &mut buffer)?;
-        records.sort_unstable_by_key(|(_, (key, _))| *key);
-        let mut live = Vec::new();
-        for (pointer, (key, value)) in records {
-            if self.pointer(key)? == Some(pointer) {
-                live.push((key, Some(value)));
+        writer.manifest.wasteful().map_or(Ok(()), |file| self.collect(&mut writer, file))
+    }
+
+    /// Appends the live rows of a value file again, which deletes the file.
+    fn collect(&self, writer: &mut Writer, file: (u64, u64)) -> Result<(), IndexError> {
+        let mut rewrite = |rows: BTreeMap<Vec<u8>, Vec<u8>>| {
+            let changes = rows.iter().map(|(key, value)| (&key[..], Some(&value[..])));
+            self.apply(writer, &changes.collect::<Vec<_>>(), Visibility::Gradual)
+        };
+        let (mut live, mut bytes) = (BTreeMap::new(), 0);
+        self.values.scan(file, &mut |position, frame| {
+            for (key, value) in frame.rows() {
+                if self.pointer(key)?.map(Pointer::position) == Some(position) {
+                    bytes += key.len() + value.len();
+                    live.insert(key.to_vec(), value.to_vec());
+                }
             }
-        }
+            if bytes >= COLLECTED_BYTES_MAX {
+                bytes = 0;
+                rewrite(std::mem::take(&mut live))?;
+            }
+            Ok(())
+        })?;
         metrics::counter!("rhizome_index_collections_total").increment(1);
-        self.apply(&mut writer, &live, Visibility::Gradual)
+        rewrite(live)
     }
 
     fn apply(

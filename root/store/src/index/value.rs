@@ -4,12 +4,14 @@
 
 use rhizome_log::IndexError;
 
-/// Most bytes of a value that stays in its page. The row of an event does; a document, whose stamps
-/// alone take 80 bytes, does not: so the pages of a million documents fit into sled's cache.
-pub(super) const INLINE_BYTES_MAX: usize = 96;
+/// Size limit of a value that stays in its page. Field index entries do. Documents, events and
+/// history rows do not, because sled's file is about three times the size of its pages.
+pub(super) const INLINE_BYTES_MAX: usize = 64;
 
 const INLINE: u8 = 0;
-const POINTER: u8 = 1;
+/// Version 6 only: a pointer without a share, to a record of one row.
+const ROW_POINTER: u8 = 1;
+const POINTER: u8 = 2;
 
 /// Where a record lies in the value log.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -20,6 +22,18 @@ pub(super) struct Pointer {
     pub offset: u64,
     /// Its length, with key and checksum.
     pub bytes: u64,
+    /// The part of `bytes` that becomes garbage when this row is replaced.
+    pub share: u64,
+}
+
+/// The file number and offset of a record.
+pub(super) type Position = (u64, u64);
+
+impl Pointer {
+    /// Identifies the record, which several rows may point to.
+    pub(super) const fn position(self) -> Position {
+        (self.file, self.offset)
+    }
 }
 
 /// A value as its page has it.
@@ -37,7 +51,9 @@ impl<'a> Value<'a> {
     pub(super) fn read(bytes: &'a [u8]) -> Result<Self, IndexError> {
         let value = match bytes.split_first() {
             Some((&INLINE, value)) => Some(Self::Inline(value)),
-            Some((&POINTER, numbers)) => read_pointer(numbers).map(Self::Pointer),
+            Some((&tag @ (ROW_POINTER | POINTER), numbers)) => {
+                read_pointer(tag, numbers).map(Self::Pointer)
+            }
             _ => None,
         };
         value.ok_or_else(|| IndexError { what: "a row value is malformed".to_owned() })
@@ -47,10 +63,10 @@ impl<'a> Value<'a> {
     pub(super) fn to_bytes(self) -> Vec<u8> {
         match self {
             Self::Inline(value) => [&[INLINE], value].concat(),
-            Self::Pointer(Pointer { file, offset, bytes }) => {
+            Self::Pointer(Pointer { file, offset, bytes, share }) => {
                 let mut out = Vec::with_capacity(16);
                 out.push(POINTER);
-                for number in [file, offset, bytes] {
+                for number in [file, offset, bytes, share] {
                     leb128::write::unsigned(&mut out, number).expect("memory takes bytes");
                 }
                 out
@@ -59,10 +75,11 @@ impl<'a> Value<'a> {
     }
 }
 
-fn read_pointer(mut numbers: &[u8]) -> Option<Pointer> {
+fn read_pointer(tag: u8, mut numbers: &[u8]) -> Option<Pointer> {
     let mut next = || leb128::read::unsigned(&mut numbers).ok();
-    let pointer = Pointer { file: next()?, offset: next()?, bytes: next()? };
-    numbers.is_empty().then_some(pointer)
+    let (file, offset, bytes) = (next()?, next()?, next()?);
+    let share = if tag == POINTER { next()? } else { bytes };
+    numbers.is_empty().then_some(Pointer { file, offset, bytes, share })
 }
 
 #[cfg(test)]
@@ -71,9 +88,9 @@ mod tests {
 
     #[test]
     fn values_are_as_they_are_drawn_and_anything_else_is_an_error() {
-        let pointer = Value::Pointer(Pointer { file: 2, offset: 300, bytes: 7 });
+        let pointer = Value::Pointer(Pointer { file: 2, offset: 300, bytes: 7, share: 3 });
         for (value, bytes) in
-            [(Value::Inline(b"a"), &b"\0a"[..]), (pointer, b"\x01\x02\xac\x02\x07")]
+            [(Value::Inline(b"a"), &b"\0a"[..]), (pointer, b"\x02\x02\xac\x02\x07\x03")]
         {
             assert_eq!((&value.to_bytes()[..], Value::read(bytes).unwrap()), (bytes, value));
         }

@@ -6,14 +6,16 @@
 //! count is the [`Manifest`]'s to say; moving live records out of a file is left to `sled`.
 
 mod cache;
+mod frame;
 mod manifest;
 
 pub(super) use manifest::Manifest;
 
 use super::page::{Parts, Row, put_part};
-use super::value::Pointer;
+use super::value::{Pointer, Position};
 use crate::Disk;
 use cache::Cache;
+use frame::{FRAME_KEY, Frame};
 use rhizome_log::IndexError;
 use std::collections::BTreeSet;
 use std::io;
@@ -47,7 +49,7 @@ impl ValueLog {
         Ok(Self { disk, cache: Cache::default() })
     }
 
-    /// Appends a record for each row, durably, and counts them in `manifest`.
+    /// Appends rows with distinct keys, durably, and counts them in `manifest`.
     pub(super) fn append(
         &self,
         manifest: &mut Manifest,
@@ -57,15 +59,18 @@ impl ValueLog {
             return Ok(Vec::new());
         }
         let (file, start) = manifest.head();
-        let bytes = rows.iter().map(|(key, value)| key.len() + value.len() + 2 * CHECKSUM_BYTES);
-        let mut records = Vec::with_capacity(bytes.sum());
-        let put = |row: &Row<'_>| {
+        let (mut records, mut pointers) = (Vec::new(), Vec::with_capacity(rows.len()));
+        for group in frame::groups(rows) {
             let offset = start + records.len() as u64;
-            Pointer { file, offset, bytes: put_record(&mut records, *row) }
-        };
-        let pointers = rows.iter().map(put).collect();
+            let bytes = put_record(&mut records, (FRAME_KEY, &Frame::of(group).compress()));
+            let sizes = group.iter().map(|row| frame::row_bytes(row) as u64);
+            let total: u64 = sizes.clone().sum();
+            // Rounded up: a file whose shares add up to zero is deleted.
+            let shares = sizes.map(|size| (bytes * size).div_ceil(total));
+            pointers.extend(shares.map(|share| Pointer { file, offset, bytes, share }));
+        }
         self.write(&name_of(file), start, &records).map_err(refused)?;
-        manifest.add(file, records.len() as u64);
+        manifest.add(file, records.len() as u64, pointers.iter().map(|at| at.share).sum());
         Ok(pointers)
     }
 
@@ -87,33 +92,37 @@ impl ValueLog {
     /// The value of `key` that `pointer` names. It is an error, too, if the file was collected
     /// since the pointer was read.
     pub(super) fn read(&self, key: &[u8], pointer: Pointer) -> Result<Vec<u8>, IndexError> {
-        if let Some(value) = self.cache.get(pointer) {
-            return Ok(value);
-        }
-        let value = match take_record(&self.bytes_at(pointer)?) {
-            Some(((found, value), [])) if found == key => value.to_vec(),
-            _ => return Err(damaged(pointer.file)),
-        };
-        self.cache.put(pointer, &value);
-        Ok(value)
+        let frame = self.frame(pointer)?;
+        let row = frame.rows().find(|(found, _)| *found == key);
+        row.map(|(_, value)| value.to_vec()).ok_or_else(|| damaged(pointer.file))
     }
 
-    /// All records of a file of so many bytes, read into `buffer`.
-    pub(super) fn records<'a>(
+    fn frame(&self, pointer: Pointer) -> Result<Arc<Frame>, IndexError> {
+        if let Some(frame) = self.cache.get(pointer) {
+            return Ok(frame);
+        }
+        let frame = match take_record(&self.bytes_at(pointer.position(), pointer.bytes)?) {
+            Some((record, [])) => Arc::new(Frame::from_record(record, pointer.file)?),
+            _ => return Err(damaged(pointer.file)),
+        };
+        self.cache.put(pointer, &frame);
+        Ok(frame)
+    }
+
+    /// Visits every frame of a file with the given length.
+    pub(super) fn scan(
         &self,
         (file, bytes): (u64, u64),
-        buffer: &'a mut Vec<u8>,
-    ) -> Result<Vec<(Pointer, Row<'a>)>, IndexError> {
-        *buffer = self.bytes_at(Pointer { file, offset: 0, bytes })?;
-        let (mut records, mut rest) = (Vec::new(), buffer.as_slice());
+        visit: &mut dyn FnMut(Position, &Frame) -> Result<(), IndexError>,
+    ) -> Result<(), IndexError> {
+        let buffer = self.bytes_at((file, 0), bytes)?;
+        let mut rest = buffer.as_slice();
         while !rest.is_empty() {
-            let (row, behind) = take_record(rest).ok_or_else(|| damaged(file))?;
-            let offset = bytes - rest.len() as u64;
-            records
-                .push((Pointer { file, offset, bytes: (rest.len() - behind.len()) as u64 }, row));
+            let (record, behind) = take_record(rest).ok_or_else(|| damaged(file))?;
+            visit((file, bytes - rest.len() as u64), &Frame::from_record(record, file)?)?;
             rest = behind;
         }
-        Ok(records)
+        Ok(())
     }
 
     /// Removes a file to which nothing points.
@@ -121,10 +130,10 @@ impl ValueLog {
         self.disk.remove(&name_of(file)).map_err(refused)
     }
 
-    fn bytes_at(&self, at: Pointer) -> Result<Vec<u8>, IndexError> {
-        let mut bytes = vec![0; u32::try_from(at.bytes).map_err(|_| damaged(at.file))? as usize];
-        let read = self.disk.read_at(&name_of(at.file), at.offset, &mut bytes).map_err(refused)?;
-        if read == bytes.len() { Ok(bytes) } else { Err(damaged(at.file)) }
+    fn bytes_at(&self, (file, offset): Position, len: u64) -> Result<Vec<u8>, IndexError> {
+        let mut bytes = vec![0; u32::try_from(len).map_err(|_| damaged(file))? as usize];
+        let read = self.disk.read_at(&name_of(file), offset, &mut bytes).map_err(refused)?;
+        if read == bytes.len() { Ok(bytes) } else { Err(damaged(file)) }
     }
 }
 

@@ -1,17 +1,18 @@
-//! Values that were asked for a moment ago, so that asking again costs no call of the system.
+//! Recently read frames, so that reading a neighbouring row needs no system call.
 //!
-//! What a pointer names never changes, so nothing is ever invalidated. Each pointer has one slot,
-//! and takes it from whoever was there (a direct-mapped cache).
+//! Records never change, so nothing is invalidated. The cache is direct-mapped: each record has one
+//! slot, and evicts the previous occupant.
 
+use super::frame::{FRAME_BYTES_MAX, Frame};
 use crate::index::value::Pointer;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// Slots, and the largest value in one: 4 MiB at most, and a tenth of that for common documents.
-/// Larger values take longer to decode than to read.
+/// Slots, and the largest frame in one: 4 MiB at most. Larger values take longer to decode than to
+/// read.
 const SLOTS: usize = 1024;
-const VALUE_BYTES_MAX: usize = 4 << 10;
+const SLOT_BYTES_MAX: usize = 2 * FRAME_BYTES_MAX;
 
-type Slot = Option<(Pointer, Vec<u8>)>;
+type Slot = Option<(Pointer, Arc<Frame>)>;
 
 pub(super) struct Cache(Vec<Mutex<Slot>>);
 
@@ -22,14 +23,15 @@ impl Default for Cache {
 }
 
 impl Cache {
-    pub(super) fn get(&self, pointer: Pointer) -> Option<Vec<u8>> {
+    pub(super) fn get(&self, pointer: Pointer) -> Option<Arc<Frame>> {
         let slot = self.slot(pointer);
-        slot.as_ref().filter(|(kept, _)| *kept == pointer).map(|(_, value)| value.clone())
+        let (cached, frame) = slot.as_ref()?;
+        (cached.position() == pointer.position()).then(|| Arc::clone(frame))
     }
 
-    pub(super) fn put(&self, pointer: Pointer, value: &[u8]) {
-        if value.len() <= VALUE_BYTES_MAX {
-            *self.slot(pointer) = Some((pointer, value.to_vec()));
+    pub(super) fn put(&self, pointer: Pointer, frame: &Arc<Frame>) {
+        if frame.bytes() <= SLOT_BYTES_MAX {
+            *self.slot(pointer) = Some((pointer, Arc::clone(frame)));
         }
     }
 

@@ -54,16 +54,16 @@ impl Manifest {
     }
 
     /// Counts records that were appended to a file.
-    pub(super) fn add(&mut self, file: u64, bytes: u64) {
+    pub(super) fn add(&mut self, file: u64, bytes: u64, live_bytes: u64) {
         let usage = self.0.entry(file).or_default();
         usage.bytes += bytes;
-        usage.live_bytes += bytes;
+        usage.live_bytes += live_bytes;
     }
 
-    /// Counts a record as garbage.
+    /// Counts a row as garbage.
     pub(in crate::index) fn release(&mut self, pointer: Pointer) {
         if let Some(usage) = self.0.get_mut(&pointer.file) {
-            usage.live_bytes = usage.live_bytes.saturating_sub(pointer.bytes);
+            usage.live_bytes = usage.live_bytes.saturating_sub(pointer.share);
         }
     }
 

@@ -44,22 +44,50 @@ fn churn(random: &mut Random) -> WriteBatch {
         let key = (random.below(highest) as u16).to_be_bytes();
         match random.below(8) {
             0 => batch.remove(key),
-            _ => batch.put(key, random.bytes(1).repeat(random.below(8_000))),
+            _ => {
+                let len = random.below(8_000);
+                batch.put(key, random.bytes(len));
+            }
         }
     }
     batch
 }
 
 #[test]
-fn a_record_is_as_it_is_drawn_and_small_values_make_none() {
-    let place = Place::new();
-    put(&place.open().unwrap(), &[(b"key", &[7; 97]), (b"small", &[7; 96])]);
-    let record = [&b"\x03key\x61"[..], &[7; 97], &CHECKSUM].concat();
-    assert_eq!(place.disk.bytes("1.values").unwrap(), record);
+fn files_of_both_versions_are_read_and_collected() {
+    let v6 = &include_bytes!("../../../fixtures/values-6.bin")[..];
+    let v7 = &include_bytes!("../../../fixtures/values-7.bin")[..];
+    let (len6, len7) = (v6.len() as u8, v7.len() as u8);
+    for (file, pointer, live) in [(v6, vec![1, 1, 0, len6], len6), (v7, vec![2, 1, 0, len7, 9], 9)]
+    {
+        let place = Place::new();
+        place.disk.put("1.values", file.to_vec());
+        let tree = place.database.open_tree(b"rows-6").unwrap();
+        let manifest = vec![vec![1, file.len(), usize::from(live)]];
+        tree.insert([0], rhizome_block::encode(&manifest).unwrap()).unwrap();
+        tree.insert([2], [&b"\0\0\x03key"[..], &[pointer.len() as u8], &pointer].concat()).unwrap();
+        let index = place.open().unwrap();
+        assert_eq!(index.get(b"key").unwrap().unwrap(), [7; 97]);
+        for _ in 0..4 {
+            put(&index, &[(b"garbage", &Random(1).bytes(1 << 20))]);
+        }
+        assert_eq!(place.disk.bytes("1.values"), None);
+        assert_eq!(place.open().unwrap().get(b"key").unwrap().unwrap(), [7; 97]);
+        assert!(place.database.tree_names().iter().any(|name| name == b"rows-7"));
+    }
 }
 
-/// Of the record above, by Python's `zlib.crc32`.
-const CHECKSUM: [u8; 4] = [0xa4, 0x6b, 0x7a, 0xb2];
+#[test]
+fn small_values_stay_in_their_page_and_similar_rows_are_compressed_together() {
+    let (place, value) = (Place::new(), Random(1).bytes(200));
+    let index = place.open().unwrap();
+    put(&index, &[(b"small", &[7; 64])]);
+    assert_eq!(place.bytes(), 0);
+    let keys: Vec<[u8; 1]> = (0..100).map(|n| [n]).collect();
+    put(&index, &keys.iter().map(|key| (&key[..], &value[..])).collect::<Vec<_>>());
+    assert!(place.bytes() < 100 * 200 / 4, "{} bytes", place.bytes());
+    assert!(keys.iter().all(|key| index.get(key).unwrap().unwrap() == value));
+}
 
 #[test]
 fn garbage_is_collected_and_power_cuts_meanwhile_lose_no_row() {
@@ -90,7 +118,7 @@ fn readers_find_every_row_while_its_value_moves() {
         rows += 1;
         // The page that is being visited points into a file that goes now.
         while place.disk.bytes("1.values").is_some() {
-            index.write_hidden(&[(b"garbage", Some(&vec![0; 1 << 20]))]).unwrap();
+            index.write_hidden(&[(b"garbage", Some(&Random(1).bytes(1 << 20)))]).unwrap();
         }
         std::ops::ControlFlow::Continue(())
     };
@@ -135,7 +163,7 @@ fn a_write_that_the_disk_tears_changes_nothing_and_the_next_one_holds() {
     let disk = Arc::new(FaultDisk::new(Arc::new(place.disk.clone())));
     let index = place.open_on(disk.clone()).unwrap();
     put(&index, &[(b"a", LARGE)]);
-    disk.faults().space_bytes = Some(50);
+    disk.faults().space_bytes = Some(10);
     assert!(index.write_hidden(&[(b"a", None), (b"b", Some(LARGE))]).is_err());
     disk.faults().space_bytes = None;
     put(&index, &[(b"c", LARGE)]);
