@@ -19,6 +19,7 @@ pub mod console;
 pub mod contact;
 pub mod data;
 pub mod device;
+pub mod domain;
 mod envelope;
 mod error;
 pub mod events;

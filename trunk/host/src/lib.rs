@@ -10,6 +10,7 @@ pub mod collection;
 pub mod handles;
 mod idle;
 pub mod invitations;
+pub mod records;
 mod recovery;
 pub mod sponsoring;
 pub mod tenants;

@@ -92,6 +92,8 @@ pub struct Features {
     streams: BTreeMap<u8, StreamHandler>,
     /// The settings that [`Node::settings`] returns.
     pub settings: PodSettings,
+    /// The store that [`Node::records`] returns; files in the pod's folder by default.
+    pub records: Option<Arc<dyn rhizome_records::Records>>,
 }
 
 impl Features {

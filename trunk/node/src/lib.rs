@@ -39,7 +39,7 @@ pub use identity::handle::{AskError, EditError, Handle, WriteDone};
 pub use listeners::echo::Echo;
 pub use listeners::result_set::{Delta, Entry, ResultSet};
 pub use listeners::subscription::Subscription;
-pub use node::{HOST_NAME, Node, PodError, RECOVER_NAME, Unserved, names};
+pub use node::{DOMAIN_NOTE, HOST_NAME, Node, PodError, RECOVER_NAME, Unserved, names};
 pub use options::PodOptions;
 pub use settings::PodSettings;
 pub use tasks::Tasks;

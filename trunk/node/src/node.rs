@@ -6,12 +6,14 @@
 //! - `spaces`: the open spaces
 //! - `names`: which of them are the person's own, and what they are called
 //! - `addresses`: where the pod is reached
+//! - `domains`: a host's addresses under each of its domains
 //! - `key_ring`: the keys with which it answers
 //! - `unserved`: why some of them do not open
 //! - `program`: whether it was updated while it ran
 //! - `error`: why one could not be started or asked
 
 mod addresses;
+mod domains;
 mod error;
 mod identities;
 mod key_ring;
@@ -20,6 +22,7 @@ mod program;
 mod spaces;
 mod unserved;
 
+pub use domains::DOMAIN_NOTE;
 pub use error::PodError;
 pub use unserved::Unserved;
 
@@ -39,6 +42,7 @@ use rhizome_home::platform;
 use rhizome_home::{Home, HomeError, IdentityHome};
 use rhizome_identity::{IdentityId, SigningKeys};
 use rhizome_net::{BindError, Endpoint, KeyRing, NetConfig};
+use rhizome_records::{FileRecords, Records};
 use std::any::Any;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -74,6 +78,8 @@ struct Inner {
     /// The lock of its folder, as it was then.
     lock_id: Option<platform::FileId>,
     features: Features,
+    records: Arc<dyn Records>,
+    domains: domains::Domains,
     tasks: Tasks,
     local_port: LocalPort,
     /// An identity was opened, or its records changed; the local network listens.
@@ -133,7 +139,10 @@ impl Node {
         let config = NetConfig { listen, reset_secret, ..NetConfig::default() };
         let endpoint = bind(&home, config, Arc::clone(&ring) as Arc<dyn KeyRing>).await?;
         let (stop, _) = watch::channel(false);
+        let files = || Arc::new(FileRecords::open(&options.dir)) as Arc<dyn Records>;
         let inner = Inner {
+            records: features.records.take().unwrap_or_else(files),
+            domains: domains::Domains::default(),
             features,
             tasks: Tasks::default(),
             local_port: LocalPort::default(),
@@ -223,6 +232,12 @@ impl Node {
     #[must_use]
     pub fn settings(&self) -> &crate::PodSettings {
         &self.inner.features.settings
+    }
+
+    /// The state that the nodes of a host share. Its calls block.
+    #[must_use]
+    pub fn records(&self) -> &Arc<dyn Records> {
+        &self.inner.records
     }
 
     /// The QUIC endpoint.

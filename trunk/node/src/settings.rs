@@ -10,6 +10,18 @@ pub struct PodSettings {
     pub tls_cert: Option<PathBuf>,
     /// The PEM private key of `tls_cert`.
     pub tls_key: Option<PathBuf>,
+    /// The plain HTTP listener, which answers ACME challenges and redirects to HTTPS.
+    pub http: Option<std::net::SocketAddr>,
+    /// The URL of an ACME directory. With it, a host obtains certificates for its domains.
+    pub acme_directory: Option<String>,
+    /// The contact address of the ACME account.
+    pub acme_email: Option<String>,
+    /// A PEM root certificate to trust for `acme_directory`, instead of the system's roots.
+    pub acme_root: Option<PathBuf>,
+    /// Seconds between a host's reconciliations; 60 by default. 0 leaves them to `POST /v1/tick`.
+    pub tick_interval_s: Option<u32>,
+    /// A file with the bearer token that enables `POST /v1/tick`.
+    pub tick_token_file: Option<PathBuf>,
     /// Addresses or CIDR ranges of the reverse proxies whose `X-Forwarded-For` is trusted.
     pub trusted_proxies: Vec<String>,
     /// The folder of the phone app, which the `browsers` address serves at `/app/`.

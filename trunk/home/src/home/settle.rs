@@ -13,8 +13,16 @@ const IGNORE: &str = ".gitignore";
 const TAKEN: [&str; 4] = ["apps", "current", PORT, REMOVED];
 
 /// What else it makes.
-const OWN: [&str; 7] =
-    ["apps.json", "backups.json", "invitations.json", "joining*", "run", HOSTING_INDEX, IDENTITIES];
+const OWN: [&str; 8] = [
+    "apps.json",
+    "backups.json",
+    "invitations.json",
+    "joining*",
+    "records",
+    "run",
+    HOSTING_INDEX,
+    IDENTITIES,
+];
 
 /// What a folder may hold and still be empty: the log of whoever starts the pod, and what keeps it
 /// in git.

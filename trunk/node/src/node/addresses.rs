@@ -46,6 +46,7 @@ impl Node {
     /// Records where the public listener is bound. With TLS, browsers dial the advertised host
     /// name, which the certificate is expected to cover.
     pub fn set_browser_address(&self, bound: SocketAddr, tls: bool) {
+        let _ = self.inner.domains.listener.set((bound.port(), tls));
         let advertised = self.advertised(false).unwrap_or_default();
         let name = advertised.first().and_then(|address| address.rsplit_once(':'));
         let address = match (name, tls) {
@@ -64,7 +65,7 @@ impl Node {
     }
 
     /// What was set for one kind of devices, if anything was.
-    fn advertised(&self, for_browsers: bool) -> Option<Vec<String>> {
+    pub(super) fn advertised(&self, for_browsers: bool) -> Option<Vec<String>> {
         let all = self.inner.options.advertise.iter();
         let fit = all.filter(|address| is_websocket(address) == for_browsers);
         Some(fit.cloned().collect()).filter(|fit: &Vec<String>| !fit.is_empty())

@@ -75,7 +75,7 @@ pub async fn told_addresses(node: &Node, identity: &Identity, device: DeviceId) 
         };
         identity.handle.look(look).await.unwrap_or_default()
     };
-    let mut told = Addresses::new(node.told_addresses(), others);
+    let mut told = Addresses::new(node.addresses_for(&identity.home), others);
     told.quota_bytes = identity.quota.as_ref().map(Quota::bytes);
     told.full = identity.quota.as_ref().is_some_and(Quota::is_full);
     encode(&told).ok()
