@@ -25,6 +25,7 @@ const fn io(folder: &'static str, imports: &'static [&'static str]) -> Row {
 /// The table, lowest first. A crate imports only what stands above it here.
 pub const TABLE: &[Row] = &[
     pure("root/block", &[]),
+    pure("root/ipfs", &["root/block"]),
     pure("root/identity", &["root/block"]),
     pure("root/channel", &["root/block", "root/identity"]),
     pure("root/seal", &["root/block"]),
