@@ -7,12 +7,15 @@
 use rhizome_identity::{DeviceId, DeviceIdError};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fmt;
-use std::net::{Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::str::FromStr;
 use std::time::Duration;
 
 /// Most characters of a host name (RFC 1035, section 2.3.4).
 const HOST_CHARS_MAX: usize = 253;
+
+/// The longest IPv6 zone: an interface name or index.
+const ZONE_CHARS_MAX: usize = 15;
 
 /// Most addresses taken from one name; who publishes more will be reached by these.
 const ADDRESSES_MAX: usize = 16;
@@ -45,6 +48,9 @@ pub enum AddressError {
     /// An IPv6 address without brackets, whose port could be anywhere.
     #[error("an IPv6 address needs brackets, as in [2001:db8::1]:7733")]
     NeedsBrackets,
+    /// A URL with a scheme that is not a WebSocket's.
+    #[error("URL does not begin with wss://, ws://, https:// or http://")]
+    BadScheme,
 }
 
 /// Why a host name gave no address.
@@ -76,7 +82,7 @@ pub enum ResolveError {
 /// Where a peer can be reached: `example.org:4433`, `192.0.2.7:4433`, `[2001:db8::1]:4433`.
 #[derive(Clone, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub struct PeerAddress {
-    /// A name in lower case, or an IP address without brackets.
+    /// A name in lower case, or an IP address without brackets. IPv6 may have a `%zone`.
     host: String,
     port: u16,
 }
@@ -94,8 +100,24 @@ impl PeerAddress {
         self.port
     }
 
+    /// The IP address without its zone, unless the host is a name.
+    #[must_use]
+    pub fn ip(&self) -> Option<IpAddr> {
+        self.host.split('%').next()?.parse().ok()
+    }
+
+    /// Whether the host is a loopback address or a `localhost` name.
+    #[must_use]
+    pub fn is_loopback(&self) -> bool {
+        self.ip().is_some_and(|ip| ip.is_loopback())
+            || self.host.rsplit('.').next() == Some("localhost")
+    }
+
     /// The addresses to dial, in the order the resolver prefers.
     pub async fn resolve(&self) -> Result<Vec<SocketAddr>, ResolveError> {
+        if let Ok(literal) = self.to_string().parse() {
+            return Ok(vec![literal]);
+        }
         let host = || self.host.clone();
         let looking = tokio::net::lookup_host((self.host.as_str(), self.port));
         let mut found = match tokio::time::timeout(RESOLVE_LIMIT, looking).await {
@@ -112,7 +134,11 @@ impl PeerAddress {
 
 impl From<SocketAddr> for PeerAddress {
     fn from(address: SocketAddr) -> Self {
-        Self { host: address.ip().to_string(), port: address.port() }
+        let host = match address {
+            SocketAddr::V6(at) if at.scope_id() != 0 => format!("{}%{}", at.ip(), at.scope_id()),
+            _ => address.ip().to_string(),
+        };
+        Self { host, port: address.port() }
     }
 }
 
@@ -131,8 +157,10 @@ impl FromStr for PeerAddress {
     fn from_str(text: &str) -> Result<Self, AddressError> {
         let (host, port) = if let Some(rest) = text.strip_prefix('[') {
             let (host, rest) = rest.split_once(']').ok_or(AddressError::BadBrackets)?;
-            let host: Ipv6Addr = host.parse().map_err(|_| AddressError::BadBrackets)?;
-            (host.to_string(), rest.strip_prefix(':').ok_or(AddressError::NoPort)?)
+            (
+                checked_ipv6(host).ok_or(AddressError::BadBrackets)?,
+                rest.strip_prefix(':').ok_or(AddressError::NoPort)?,
+            )
         } else {
             let (host, port) = text.rsplit_once(':').ok_or(AddressError::NoPort)?;
             if host.contains(':') {
@@ -146,6 +174,23 @@ impl FromStr for PeerAddress {
         let port: u16 = port.and_then(|port| port.parse().ok()).ok_or(AddressError::BadPort)?;
         if port == 0 { Err(AddressError::BadPort) } else { Ok(Self { host, port }) }
     }
+}
+
+/// Whether an address has an IPv6 zone, as in `[fe80::1%2]:7733`. A zone names an interface of one
+/// computer, so the address is useless to any other.
+#[must_use]
+pub fn has_zone(address: &str) -> bool {
+    address.starts_with('[') && address.contains('%')
+}
+
+/// The canonical form of an IPv6 address with an optional zone.
+fn checked_ipv6(host: &str) -> Option<String> {
+    let (ip, zone) = host.split_at(host.find('%').unwrap_or(host.len()));
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
+    let is_zone =
+        |zone: &str| (1..=ZONE_CHARS_MAX).contains(&zone.len()) && zone.bytes().all(is_plain);
+    let ip: Ipv6Addr = ip.parse().ok()?;
+    zone.strip_prefix('%').is_none_or(is_zone).then(|| format!("{ip}{zone}"))
 }
 
 /// `name` in lower case, if it can be a host name or an IPv4 address.
@@ -324,6 +369,17 @@ mod tests {
             }
             let _ = format!("rhizome-peer://{text}").parse::<PeerInvite>();
         }
+    }
+
+    #[tokio::test]
+    async fn a_link_local_address_keeps_its_zone() {
+        check("[FE80::1%eth0.2]:7", Ok("[fe80::1%eth0.2]:7"));
+        check("[fe80::1%]:7", Err(AddressError::BadBrackets));
+        check("[fe80::1%a;b]:7", Err(AddressError::BadBrackets));
+        let discovered: SocketAddr = "[fe80::1%3]:7".parse().unwrap();
+        let parsed: PeerAddress = discovered.to_string().parse().unwrap();
+        assert_eq!(parsed, discovered.into());
+        assert_eq!(parsed.resolve().await.unwrap(), [discovered]);
     }
 
     #[tokio::test]

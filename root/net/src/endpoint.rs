@@ -3,11 +3,15 @@
 //! It performs the mutual proof of device keys, tells by the dialled name which identity is meant,
 //! and keeps floods of handshakes within bounds. It leaves to others who is admitted.
 
+mod tunnels;
+
+use crate::address::ResolveError;
 use crate::admission::{Admission, Verdict};
 use crate::config::{NetConfig, SOCKET_BUFFER_BYTES};
-use crate::link::{Link, LinkError};
+use crate::link::{Carrier, Link, LinkError};
 use crate::reset;
 use crate::tls::{Expect, KeyRing, Tls, device_in};
+use crate::tunnel::{TunnelError, TunnelUrl};
 use quinn::crypto::rustls::{HandshakeData, QuicClientConfig, QuicServerConfig};
 use quinn::{ConnectionError, TransportErrorCode, VarInt};
 use rhizome_identity::DeviceId;
@@ -19,6 +23,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
+use tunnels::Tunnels;
 
 /// How many finished handshakes may wait for [`Endpoint::accept`]. Further ones keep their
 /// handshake slot, so that a slow acceptor slows the intake down.
@@ -118,6 +123,25 @@ pub enum ConnectError {
         /// How it ended.
         source: LinkError,
     },
+    /// The peer's name did not resolve.
+    #[error(transparent)]
+    Resolve(ResolveError),
+    /// The WebSocket could not be opened.
+    #[error("cannot connect to {url}: {reason}")]
+    Tunnel {
+        /// The WebSocket address.
+        url: TunnelUrl,
+        /// What failed.
+        reason: TunnelError,
+    },
+}
+
+impl ConnectError {
+    /// Whether a server responded that it is not the wanted peer.
+    #[must_use]
+    pub const fn is_response(&self) -> bool {
+        matches!(self, Self::WrongKey { .. } | Self::UnknownName { .. } | Self::Protocol { .. })
+    }
 }
 
 /// A peer that has dialled us and proven its key. Whether it is welcome is for the caller to say.
@@ -141,6 +165,7 @@ struct Inner {
     quinn: quinn::Endpoint,
     /// Dials IPv6 where `quinn` listens for IPv4 alone; made when first needed.
     ipv6: OnceLock<quinn::Endpoint>,
+    tunnels: Tunnels,
     tls: Tls,
     config: NetConfig,
     dialling: Arc<quinn::TransportConfig>,
@@ -162,10 +187,11 @@ impl Endpoint {
         let server = tls.server(ring).map_err(|source| BindError::Tls { source })?;
         let crypto = QuicServerConfig::try_from(server)
             .expect("the algorithms of ring contain the one that QUIC begins with");
-        let listen = config.listen;
-        let (quinn, local) = open_socket(&config, listen, Some(config.server(crypto)))
+        let (listen, server) = (config.listen, config.server(crypto));
+        let (quinn, local) = open_socket(&config, listen, Some(server.clone()))
             .map_err(|source| BindError::Socket { listen, source })?;
         let (arrived, arrivals) = mpsc::channel(ARRIVALS_MAX);
+        let tunnels = Tunnels::new(server, &arrived);
         let gate = Arc::new(Gate::new(&config));
         let intake = Intake {
             quinn: quinn.clone(),
@@ -177,9 +203,8 @@ impl Endpoint {
         tokio::spawn(intake.run());
         tracing::info!(%local, "listening");
         let dialling = config.transport(config.keep_alive);
-        let arrivals = arrivals.into();
-        let inner =
-            Inner { quinn, ipv6: OnceLock::new(), tls, config, dialling, arrivals, gate, local };
+        let (arrivals, ipv6) = (arrivals.into(), OnceLock::new());
+        let inner = Inner { quinn, ipv6, tunnels, tls, config, dialling, arrivals, gate, local };
         Ok(Self { inner: Arc::new(inner) })
     }
 
@@ -198,6 +223,19 @@ impl Endpoint {
         seed: [u8; 32],
         expect: Expect,
     ) -> Result<Link, ConnectError> {
+        let socket = self.inner.dialling_to(address);
+        self.handshake(socket, Carrier::Udp, address, name, seed, expect).await
+    }
+
+    async fn handshake(
+        &self,
+        socket: &quinn::Endpoint,
+        carrier: Carrier,
+        address: SocketAddr,
+        name: &str,
+        seed: [u8; 32],
+        expect: Expect,
+    ) -> Result<Link, ConnectError> {
         let seed = zeroize::Zeroizing::new(seed);
         let (tls, expected) =
             self.inner.tls.client(&seed, expect).map_err(|source| ConnectError::Tls { source })?;
@@ -206,7 +244,7 @@ impl Endpoint {
         let mut client = quinn::ClientConfig::new(Arc::new(crypto));
         client.transport_config(self.inner.dialling.clone());
         client.token_store(Arc::new(quinn::NoneTokenStore));
-        let connecting = self.inner.dialling_to(address).connect_with(client, address, name);
+        let connecting = socket.connect_with(client, address, name);
         let connecting = connecting.map_err(|source| ConnectError::Undialable {
             address,
             name: name.to_owned(),
@@ -226,7 +264,7 @@ impl Endpoint {
         let peer = proven_peer(&connection).expect("the handshake has checked the key");
         tracing::debug!(%address, name, %peer, "connection opened");
         metrics::counter!("rhizome_net_links_opened_total", "side" => "dialled").increment(1);
-        Ok(Link::new(connection, peer, name.to_owned()))
+        Ok(Link::new(connection, carrier, peer, name.to_owned()))
     }
 
     /// The next peer that has dialled us, or `None` once the endpoint is closed.
@@ -243,7 +281,8 @@ impl Endpoint {
     /// Links that are open, both ways, and handshakes that have begun.
     #[must_use]
     pub fn links(&self) -> usize {
-        self.inner.sockets().map(quinn::Endpoint::open_connections).sum()
+        let udp: usize = self.inner.sockets().map(quinn::Endpoint::open_connections).sum();
+        udp + self.inner.tunnels.closing.receiver_count()
     }
 
     /// Closes all links and stops listening; waits a moment for the peers to hear of it.
@@ -252,11 +291,13 @@ impl Endpoint {
         for socket in self.inner.sockets() {
             tokio::time::timeout(CLOSE_WAIT, socket.wait_idle()).await.ok();
         }
+        tokio::time::timeout(CLOSE_WAIT, self.inner.tunnels.closing.closed()).await.ok();
     }
 }
 
 impl Inner {
     fn shut(&self) {
+        self.tunnels.closing.send_replace(true);
         self.sockets().for_each(|socket| socket.close(VarInt::from_u32(0), b"endpoint closed"));
     }
 
@@ -418,7 +459,7 @@ impl Intake {
                 let slot = Slot { gate: self.gate.clone(), address, proven, completed: false };
                 let arrived = self.arrived.clone();
                 let timeout = self.handshake_timeout;
-                handshakes.spawn(shake_hands(arriving, slot, arrived, timeout));
+                handshakes.spawn(shake_hands(arriving, Carrier::Udp, slot, arrived, timeout));
             }
             Verdict::Retry => {
                 count_handshake("retried");
@@ -441,6 +482,7 @@ fn count_handshake(outcome: &'static str) {
 /// Performs one handshake and hands the link over.
 async fn shake_hands(
     arriving: quinn::Incoming,
+    carrier: Carrier,
     mut slot: Slot,
     arrived: mpsc::Sender<Incoming>,
     timeout: Duration,
@@ -465,7 +507,7 @@ async fn shake_hands(
     count_handshake("completed");
     metrics::counter!("rhizome_net_links_opened_total", "side" => "accepted").increment(1);
     tracing::debug!(%address, name, %peer, "connection accepted");
-    let link = Link::new(connection, peer, name.clone());
+    let link = Link::new(connection, carrier, peer, name.clone());
     tokio::select! {
         room = arrived.reserve() => if let Ok(room) = room {
             room.send(Incoming { name, peer, link });

@@ -18,8 +18,9 @@ mod lan;
 mod link;
 mod reset;
 mod tls;
+mod tunnel;
 
-pub use address::{AddressError, InviteError, PeerAddress, PeerInvite, ResolveError};
+pub use address::{AddressError, InviteError, PeerAddress, PeerInvite, ResolveError, has_zone};
 pub use admission::subscriber;
 pub use cable::{Cable, CableCounts, CableError, capture_datagrams};
 pub use config::NetConfig;
@@ -28,5 +29,8 @@ pub use endpoint::{BindError, ConnectError, Endpoint, Incoming};
 pub use frame::cut;
 pub use frame::{FRAME_BYTES_MAX, FrameError, FrameReceiver, FrameSender};
 pub use lan::{Announcement, Found, Lan, LanError, Sightings};
-pub use link::{Link, LinkError};
+pub use link::{Carrier, Link, LinkError};
 pub use tls::{ALPN, Expect, KeyRing};
+pub use tunnel::{
+    TUNNEL_BUFFER_BYTES, TUNNEL_MESSAGE_BYTES_MAX, TUNNEL_PATH, TunnelError, TunnelUrl,
+};

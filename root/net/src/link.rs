@@ -4,6 +4,7 @@
 //! what a close code means is decided above.
 
 use crate::frame::{FrameError, FrameReceiver, FrameSender};
+use crate::tunnel::TunnelUrl;
 use quinn::{ConnectionError, VarInt};
 use rhizome_identity::DeviceId;
 use std::net::SocketAddr;
@@ -66,6 +67,17 @@ impl From<ConnectionError> for LinkError {
     }
 }
 
+/// What carries the datagrams of a link.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub enum Carrier {
+    /// The endpoint's UDP socket.
+    Udp,
+    /// A WebSocket that this side opened.
+    DialledTunnel(TunnelUrl),
+    /// A WebSocket that the peer opened.
+    AcceptedTunnel,
+}
+
 /// A connection to a device that has proven its key. Cloning is cheap; the connection ends with
 /// [`Link::close`], or when the last clone and the last stream are dropped.
 #[derive(Clone, Debug)]
@@ -76,6 +88,7 @@ pub struct Link {
 #[derive(Debug)]
 struct Inner {
     connection: quinn::Connection,
+    carrier: Carrier,
     peer: DeviceId,
     name: String,
     /// A stream whose kind has not arrived yet, kept here so that a dropped
@@ -86,10 +99,15 @@ struct Inner {
 }
 
 impl Link {
-    pub(crate) fn new(connection: quinn::Connection, peer: DeviceId, name: String) -> Self {
+    pub(crate) fn new(
+        connection: quinn::Connection,
+        carrier: Carrier,
+        peer: DeviceId,
+        name: String,
+    ) -> Self {
         metrics::gauge!("rhizome_net_links").increment(1);
         let (arriving, stalled_at) = (None.into(), u64::MAX.into());
-        Self { inner: Arc::new(Inner { connection, peer, name, arriving, stalled_at }) }
+        Self { inner: Arc::new(Inner { connection, carrier, peer, name, arriving, stalled_at }) }
     }
 
     /// The device at the other end. It has proven its key.
@@ -104,11 +122,19 @@ impl Link {
         &self.inner.name
     }
 
+    /// Whether the link uses UDP or a WebSocket.
+    #[must_use]
+    pub fn carrier(&self) -> &Carrier {
+        &self.inner.carrier
+    }
+
     /// Where the peer is now. Changes when it moves to another network.
     #[must_use]
     pub fn remote_addr(&self) -> SocketAddr {
-        let address = self.inner.connection.remote_address();
-        SocketAddr::new(address.ip().to_canonical(), address.port())
+        let mut address = self.inner.connection.remote_address();
+        // Keeps the zone of a link-local address.
+        address.set_ip(address.ip().to_canonical());
+        address
     }
 
     /// Opens a stream of `kind`. Waits while the peer has as many open as it allows.
