@@ -127,6 +127,9 @@ fn typed(bytes: &[u8]) -> u32 {
     if let Some(code) = &code {
         assert_eq!(code.to_string().parse().as_ref(), Ok(code), "a code survives being said");
     }
+    if let Ok(url) = text.parse::<rhizome_net::TunnelUrl>() {
+        assert_eq!(url.to_string().parse(), Ok(url), "a WebSocket address round-trips");
+    }
     let invitation = text.parse::<Invitation>().ok();
     if let Some(one) = &invitation {
         assert_eq!(one.to_string().parse().as_ref(), Ok(one), "an invitation survives being shown");

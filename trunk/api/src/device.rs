@@ -54,6 +54,9 @@ pub struct Device {
     pub role: Role,
     /// Whether there is a connection now.
     pub connected: bool,
+    /// The network path in use. Absent for this device and for offline devices.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub path: Option<crate::net::NetPath>,
     /// Time of the last direct contact, in Unix milliseconds.
     #[serde(default)]
     pub last_heard_ms: Option<u64>,

@@ -31,6 +31,7 @@ pub mod list;
 pub mod log;
 mod method;
 mod methods;
+pub mod net;
 #[cfg(test)]
 mod openapi;
 pub mod peer;

@@ -14,7 +14,7 @@ use crate::{
     admin, alarm, app, backup, cluster, conflict, console, data, device, file, identity, import,
     list, log, peer, pod, quarantine, recovery, snapshot, status, text,
 };
-use crate::{binding, contact, presence, proposal, space};
+use crate::{binding, contact, net, presence, proposal, space};
 
 /// Declares marker types, binds their shapes, and collects them for [`visit_methods`].
 macro_rules! methods {
@@ -165,6 +165,8 @@ methods! {
     PeerList = "peer.list": Empty => peer::ListAnswer;
     /// Tests the connection to a peer and reports each step.
     PeerTest = "peer.test": peer::TestRequest => peer::TestAnswer;
+    /// Probes UDP, WebSocket and NAT behaviour, using only cloud peers or the given addresses.
+    NetCheck = "net.check": net::NetCheckRequest => net::NetCheckAnswer;
 
     /// Creates an invitation to use this pod as a cloud peer.
     InviteCreate = "admin.invite.create": admin::InviteRequest => admin::Invitation;

@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
 pub struct AddRequest {
     /// The invitation, `rhizome-peer://host:port#key.code`. `host:port` is enough if the peer
-    /// already hosts the identity.
+    /// already hosts the identity. A `wss://` address for networks that block UDP may follow,
+    /// after a space.
     pub address: String,
 }
 

@@ -4,8 +4,8 @@
 
 use crate::commands::{
     admin, alarm, app, backup, cluster, config, conflict, data, dev, device, doctor, export,
-    identity, import, init, log, meta, open, peer, quarantine, recovery, reducer, run, schema,
-    service, snapshot, uninstall,
+    identity, import, init, log, meta, netcheck, open, peer, quarantine, recovery, reducer, run,
+    schema, service, snapshot, uninstall,
 };
 use crate::commands::{proposal, space};
 use crate::demo;
@@ -168,6 +168,8 @@ pub(crate) enum Command {
     Demo(demo::DemoArgs),
     /// Check the pod's health, or rebuild its index.
     Doctor(doctor::DoctorArgs),
+    /// Check whether this network allows UDP, WebSockets and direct connections.
+    Netcheck(netcheck::NetcheckArgs),
     /// Show and change the pod's settings.
     #[command(subcommand, arg_required_else_help = true, before_help = config::EXAMPLES)]
     Config(config::ConfigCommand),
@@ -215,6 +217,7 @@ impl Command {
             Self::Dev(_) => dev::NAME,
             Self::Demo(_) => demo::NAME,
             Self::Doctor(_) => "doctor",
+            Self::Netcheck(_) => "net.check",
             Self::Config(command) => command.method(),
             Self::Service(command) => command.method(),
             Self::Uninstall => uninstall::NAME,

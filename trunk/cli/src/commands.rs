@@ -17,6 +17,7 @@ pub(crate) mod import;
 pub(crate) mod init;
 pub(crate) mod log;
 pub(crate) mod meta;
+pub(crate) mod netcheck;
 pub(crate) mod open;
 pub(crate) mod peer;
 pub(crate) mod proposal;
@@ -68,6 +69,7 @@ pub(crate) async fn perform(command: Command, context: &Context) -> Result<Exit,
         Command::Dev(args) => dev::perform(args, context).await,
         Command::Demo(args) => demo::perform(args, context).await,
         Command::Doctor(args) => doctor::perform(args, context).await,
+        Command::Netcheck(args) => netcheck::perform(args, context).await,
         Command::Config(command) => config::perform(command, context).await,
         Command::Service(command) => service::perform(command, context).await,
         Command::Uninstall => uninstall::perform(context).await,

@@ -13,6 +13,7 @@ pub(crate) mod export;
 pub(crate) mod identity;
 pub(crate) mod import;
 pub(crate) mod log;
+pub(crate) mod netcheck;
 pub(crate) mod peer;
 pub(crate) mod proposal;
 pub(crate) mod quarantine;

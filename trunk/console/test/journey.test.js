@@ -139,6 +139,7 @@ async function addHost(tab, invitation) {
   await tab.sees('It cannot see');
   await tab.audit('peer-added');
   await tab.click('Done');
+  await tab.sees('Online, direct');
   await tab.sees('Kit not checked');
 }
 

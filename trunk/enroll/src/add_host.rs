@@ -2,18 +2,19 @@
 
 use rhizome_api::peer::{AddAnswer, Peer};
 use rhizome_api::{ApiError, Problem, word};
-use rhizome_home::clock;
+use rhizome_channel::is_websocket;
 use rhizome_identity::{Acceptance, DeviceId, DeviceKind, Signature};
-use rhizome_net::{Expect, FrameReceiver, InviteError, Link, PeerAddress, PeerInvite};
+use rhizome_net::{Expect, FrameReceiver, InviteError, Link, PeerAddress, PeerInvite, TunnelUrl};
 use rhizome_node::Caller;
 use rhizome_node::api_error;
 use rhizome_node::identity::Identity;
 use rhizome_node::identity::control::control_log;
 use rhizome_node::identity::device::describe;
 use rhizome_node::identity::facts::Facts;
-use rhizome_node::peers::addresses::tell_all;
+use rhizome_node::peers::addresses::{tell_all, until_announced};
 use rhizome_node::peers::conversation::HOST_STREAM;
 use rhizome_node::peers::conversation::{HostMessage, hear, say};
+use rhizome_node::peers::dialer::{Dial, Route};
 use rhizome_node::peers::is_live;
 use rhizome_node::{HOST_NAME, Node};
 use rhizome_replica::{Command, RevokeReason};
@@ -29,6 +30,9 @@ const PER_RECORD: Duration = Duration::from_millis(30);
 /// How often a host that says nothing is looked for.
 const KNOCK_PAUSE: Duration = Duration::from_secs(3);
 
+/// How long adding a host waits for the addresses that it announces.
+const ANNOUNCE_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// What a host can see, for the person to know before it happens.
 const SEES: &[&str] = &["your IP address", "when you sync", "how much you store"];
 
@@ -39,56 +43,72 @@ const CANNOT_SEE: &[&str] = &["contents", "names of apps and devices", "which do
 pub async fn add(caller: &Caller, address: &str) -> Result<AddAnswer, ApiError> {
     let node = caller.node();
     let identity = caller.identity()?;
-    let Way { address: target, expect, code } = parse(address)?;
-    let sockets = target.resolve().await;
-    let sockets =
-        sockets.map_err(|error| ApiError::from_error(Problem::PEER_UNREACHABLE, &error))?;
-    let mut last = None;
-    for socket in sockets {
-        // A key that stays would tell the host that two identities are one person's.
-        let seed: [u8; 32] = clock::random();
-        match node.endpoint().connect(socket, HOST_NAME, seed, expect).await {
-            Ok(link) => {
-                let before = Facts::of(&identity).await?;
-                let device = ask(node, &identity, &link, &target, code).await?;
-                let known = before.members.contains_key(&device);
-                note_address(&identity, device, &target)?;
-                tell_all(node, &identity);
-                let peer = Peer {
-                    device: describe(&identity, device).await,
-                    addresses: vec![target.to_string()],
-                    ..Peer::default()
-                };
-                let words = |words: &[&str]| words.iter().map(ToString::to_string).collect();
-                let (sees, cannot_see) = (words(SEES), words(CANNOT_SEE));
-                return Ok(AddAnswer { peer, sees, cannot_see, known });
-            }
-            Err(error) => last = Some(error),
-        }
-    }
-    let error = ApiError::new(Problem::PEER_UNREACHABLE, format!("cannot reach {target}"));
-    let error = error.hint(format!("rhizome peer test {}", word(address)));
-    Err(match last {
-        Some(cause) => rhizome_node::api_error::undialled(&cause, error),
-        None => error,
-    })
+    let way = parse(address)?;
+    let link = Dial::new(node, HOST_NAME, way.expect).connect(&way.addresses).await;
+    let link = link.map_err(|error| {
+        error.explain(way.unreachable().hint(format!("rhizome peer test {}", word(address))))
+    })?;
+    let before = Facts::of(&identity).await?;
+    let device = ask(node, &identity, &link, &way).await?;
+    let known = before.members.contains_key(&device);
+    note_addresses(&identity, device, &way.addresses)?;
+    tell_all(node, &identity);
+    // Space invites and linking codes that are created next need the host's WebSocket address.
+    let _ = tokio::time::timeout(ANNOUNCE_TIMEOUT, until_announced(&identity, device)).await;
+    let device = describe(&identity, device).await;
+    let peer = Peer { device, addresses: way.addresses, ..Peer::default() };
+    let words = |words: &[&str]| words.iter().map(ToString::to_string).collect();
+    Ok(AddAnswer { peer, sees: words(SEES), cannot_see: words(CANNOT_SEE), known })
 }
 
 /// What leads to a host.
 pub struct Way {
-    /// Where it is.
+    /// The host and port of the first address, for messages.
     pub address: PeerAddress,
+    /// Its UDP and WebSocket addresses; at least one.
+    pub addresses: Vec<String>,
     /// The key it must prove, if that is known.
     pub expect: Expect,
     /// What it lets somebody in for.
     pub code: Option<String>,
 }
 
-/// Reads an invitation, which also names the host's key, or an address.
-pub fn parse(address: &str) -> Result<Way, ApiError> {
+impl Way {
+    pub(crate) fn unreachable(&self) -> ApiError {
+        ApiError::new(Problem::PEER_UNREACHABLE, format!("cannot reach {}", self.addresses[0]))
+    }
+
+    /// The address that `link` was opened with.
+    pub(crate) fn address_of(&self, link: &Link) -> String {
+        match Route::of(link) {
+            Some(Route::Tunnel(url)) => url.to_string(),
+            _ => self.addresses[0].clone(),
+        }
+    }
+}
+
+/// Parses an invitation or an address, optionally followed by a space and a WebSocket address.
+///
+/// # Errors
+///
+/// Fails if either part is malformed.
+pub fn parse(text: &str) -> Result<Way, ApiError> {
+    let split = text.trim().rsplit_once(' ').filter(|(_, via)| via.contains("://"));
+    let Some((first, via)) = split else { return parse_one(text) };
+    let mut way = parse_one(first.trim_end_matches([',', ' ']))?;
+    way.addresses.push(via.parse::<TunnelUrl>().map_err(|error| invalid(via, &error))?.to_string());
+    Ok(way)
+}
+
+fn invalid(address: &str, error: &rhizome_net::AddressError) -> ApiError {
+    ApiError::new(Problem::INVALID, format!("cannot use `{address}` as a peer address: {error}"))
+}
+
+fn parse_one(address: &str) -> Result<Way, ApiError> {
     match address.parse::<PeerInvite>() {
         Ok(PeerInvite { address, key, code }) => {
-            return Ok(Way { address, expect: Expect::Key(key), code });
+            let addresses = vec![address.to_string()];
+            return Ok(Way { address, addresses, expect: Expect::Key(key), code });
         }
         Err(InviteError::NoScheme) => {}
         Err(error) => {
@@ -96,20 +116,25 @@ pub fn parse(address: &str) -> Result<Way, ApiError> {
             return Err(error.hint("copy the whole invitation and put it in quotes"));
         }
     }
-    let parsed = address.parse::<PeerAddress>();
-    let invalid = |error| format!("cannot use `{address}` as a peer address: {error}");
-    let parsed = parsed.map_err(|error| ApiError::new(Problem::INVALID, invalid(error)))?;
-    Ok(Way { address: parsed, expect: Expect::Any, code: None })
+    let parsed = match address.contains("://") {
+        true => address.parse().map(|url: TunnelUrl| (url.to_string(), url.authority().clone())),
+        false => address.parse().map(|udp: PeerAddress| (udp.to_string(), udp)),
+    };
+    let (text, address) = parsed.map_err(|error| invalid(address, &error))?;
+    Ok(Way { address, addresses: vec![text], expect: Expect::Any, code: None })
 }
 
 /// Notes where the new peer is and lets the pod dial it.
-fn note_address(
+fn note_addresses(
     identity: &Identity,
     device: DeviceId,
-    address: &PeerAddress,
+    addresses: &[String],
 ) -> Result<(), ApiError> {
     let noted = identity.home.change_meta(|meta| {
-        meta.addresses.insert(device.to_string(), vec![address.to_string()]);
+        // A connected host does not announce its addresses again, so other transports keep theirs.
+        let known = meta.addresses.entry(device.to_string()).or_default();
+        known.retain(|old| addresses.iter().all(|new| is_websocket(new) != is_websocket(old)));
+        known.splice(..0, addresses.iter().cloned());
         meta.unanswered.remove(&device.to_string());
     });
     noted?;
@@ -149,8 +174,8 @@ async fn hear_host(
     let gone = async {
         loop {
             tokio::time::sleep(KNOCK_PAUSE).await;
-            let (at, seed) = (link.remote_addr(), clock::random());
-            match node.endpoint().connect(at, HOST_NAME, seed, Expect::Any).await {
+            let route = Route::of(link).expect("this side dialled");
+            match Dial::new(node, HOST_NAME, Expect::Any).over(route).await {
                 Ok(knocked) => knocked.close(0, "probe finished"),
                 Err(error) => return error,
             }
@@ -173,9 +198,9 @@ async fn ask(
     node: &Node,
     identity: &Identity,
     link: &Link,
-    host: &PeerAddress,
-    code: Option<String>,
+    way: &Way,
 ) -> Result<DeviceId, ApiError> {
+    let (host, code) = (&way.address, way.code.clone());
     let (mut sender, mut receiver) =
         link.open(HOST_STREAM).await.map_err(|error| api_error::internal(&error))?;
     let (genesis, records) = records(identity).await?;
@@ -186,7 +211,7 @@ async fn ask(
         HostMessage::Accept { device, signature, in_use } => (device, signature, in_use),
         other => return Err(unexpected(host, &other)),
     };
-    let is_new = admit(identity, host, device, signature).await? && !in_use;
+    let is_new = admit(identity, way.address_of(link), device, signature).await? && !in_use;
     let hosted = async {
         let (_, records) = self::records(identity).await?;
         say(&mut sender, &HostMessage::Admitted { records }).await?;
@@ -224,7 +249,7 @@ fn newest_within_frame(mut records: Vec<ByteBuf>) -> Vec<ByteBuf> {
 /// Lets the key of a host in. `false`: it belongs already, as when another device was quicker.
 async fn admit(
     identity: &Identity,
-    host: &PeerAddress,
+    address: String,
     device: DeviceId,
     signature: Signature,
 ) -> Result<bool, ApiError> {
@@ -235,7 +260,7 @@ async fn admit(
     let acceptance =
         Acceptance { root, signing: device, sealing: None, kind: DeviceKind::CloudPeer };
     let name = free_name(identity).await?;
-    let asked = (device.to_string(), host.to_string());
+    let asked = (device.to_string(), address);
     identity.home.change_meta(|meta| meta.unanswered.extend([asked]))?;
     match identity.handle.command(Command::Admit { acceptance, signature, name }).await {
         Ok(_) => Ok(true),

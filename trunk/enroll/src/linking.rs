@@ -458,6 +458,7 @@ impl Admitting {
         let live = rhizome_node::peers::addresses::live_ids(&self.identity).await?;
         addresses.retain(|device, _| live.contains(device));
         addresses.insert(me, self.node.told_addresses());
+        addresses.values_mut().for_each(|known| known.retain(|at| !rhizome_net::has_zone(at)));
         let (name, kit_key_id) = (meta.name, meta.kit_key_id);
         let rest = Admission::default();
         let bytes = encode(&Admission { genesis, records, name, kit_key_id, addresses, ..rest });

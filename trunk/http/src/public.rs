@@ -7,6 +7,7 @@ mod certificate_files;
 mod forwarded;
 mod handles;
 mod phone_app;
+mod tunnel;
 
 use crate::ports::DEVICE_PATH;
 use crate::server::{Callers, serve_with_tls};
@@ -69,6 +70,7 @@ impl PublicSite {
         Ok(Self {
             routes: phone_app::routes()
                 .merge(handles::routes())
+                .merge(tunnel::routes())
                 .route(DEVICE_PATH, get(open_device_channel)),
             certificates,
             proxies: TrustedProxies::parse(&settings.trusted_proxies)?,

@@ -82,6 +82,8 @@ async fn accept(
     app: Router,
     ending: watch::Receiver<bool>,
 ) {
+    // Nagle's algorithm would delay small WebSocket messages by a round trip.
+    let _ = stream.set_nodelay(true);
     let stream: Box<dyn Transport> = match tls {
         None => Box::new(stream),
         Some(tls) => match tokio::time::timeout(ASKED_WITHIN, tls.accept(stream)).await {

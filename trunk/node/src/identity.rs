@@ -117,6 +117,8 @@ pub struct Identity {
     pub patience: Patience,
     /// Whether a long message is arriving.
     pub inflow: Inflow,
+    /// The devices whose own addresses were received since the identity was opened.
+    pub(crate) announced: tokio::sync::watch::Sender<std::collections::BTreeSet<DeviceId>>,
     pub(crate) collector: crate::collection::Collector,
     pub(crate) presence: tokio::sync::watch::Sender<rhizome_space::Presence>,
     pub(crate) checkpoint_failure: crate::snapshot::health::CheckpointFailure,

@@ -5,6 +5,8 @@
 //! In this folder:
 //!
 //! - `dial`: reaching the devices that are missing
+//! - `dialer`: one connection attempt, over UDP or a WebSocket
+//! - `punch`: hole punching through a host
 //! - `lan`: finding them on the local network
 //! - `addresses`: telling each other where devices are reached
 //! - `hosts`: where the cloud peers are, sealed
@@ -22,6 +24,7 @@ pub mod addresses;
 pub mod connection;
 pub mod conversation;
 pub mod dial;
+pub mod dialer;
 mod feature_streams;
 pub mod handshakes;
 pub mod hosts;
@@ -30,6 +33,7 @@ pub mod lan;
 pub mod last_seen;
 mod other_hosts;
 pub mod presence;
+mod punch;
 pub mod session;
 mod side_streams;
 

@@ -19,6 +19,7 @@ use rhizome_node::{Features, IdentityHook, Node, PodOptions};
 
 /// Registers the API's state, and the hook that moves grants along with their documents.
 pub fn register(features: &mut Features, options: &PodOptions) {
+    features.add_protocol(methods::netcheck::PROBE_NAME, methods::netcheck::report_address);
     features.add_state(Apps::open(&options.dir));
     features.add_state(consent::Consent::default());
     features.add_state(methods::doctor::DoctorLock::default());

@@ -20,6 +20,7 @@ mod events;
 mod identity;
 mod list;
 mod log;
+pub(crate) mod netcheck;
 mod peer;
 mod presence;
 mod process;
@@ -150,6 +151,7 @@ table! {
     plain PeerAdd => peer::add;
     bare PeerList => peer::list;
     plain PeerTest => peer::test;
+    plain NetCheck => netcheck::check;
     plain InviteCreate => admin::invite;
     bare InviteList => admin::invitations;
     plain InviteRevoke => admin::uninvite;

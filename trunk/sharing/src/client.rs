@@ -6,9 +6,9 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_channel::{SPACE_STREAM, space_name};
 use rhizome_home::clock;
 use rhizome_identity::{ControlLog, DeviceId, DeviceKeys, IdentityId, SigningKeys};
-use rhizome_net::{ConnectError, Expect, FrameReceiver, FrameSender, Link, PeerAddress};
+use rhizome_net::{ConnectError, Expect, FrameReceiver, FrameSender, Link};
 use rhizome_node::Node;
-use rhizome_node::peers::dial::first_to_answer;
+use rhizome_node::peers::dialer::Dial;
 use rhizome_space::{Intent, Petition, Request, Response, error};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -116,25 +116,13 @@ async fn dial(
     peer: DeviceId,
     addresses: &[String],
 ) -> Result<Link, ApiError> {
-    let mut sockets = Vec::new();
-    for address in addresses {
-        let Ok(address) = address.parse::<PeerAddress>() else { continue };
-        let mut resolved = address.resolve().await.unwrap_or_default();
-        resolved.retain(|socket| !sockets.contains(socket));
-        sockets.extend(resolved);
-    }
-    let seed = *credential.secret();
-    let failures = match first_to_answer(node, &sockets, name, || seed, Expect::Key(peer)).await {
-        Ok((_, link)) => return Ok(link),
-        Err(failures) => failures,
-    };
-    Err(match failures.first() {
-        Some((at, ConnectError::UnknownName { .. })) => {
+    let dial = Dial::new(node, name, Expect::Key(peer)).with_key(*credential.secret());
+    dial.connect(addresses).await.map_err(|error| match error.0.first() {
+        Some(ConnectError::UnknownName { address: at, .. }) => {
             let message = format!("the peer at {at} does not serve this space, or needs an update");
             ApiError::new(Problem::PEER_REFUSED, message)
         }
-        Some((_, cause)) => unreachable(addresses).caused_by(cause),
-        None => unreachable(addresses),
+        _ => error.explain(unreachable(addresses)),
     })
 }
 

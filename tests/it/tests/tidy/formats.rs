@@ -46,6 +46,7 @@ const FORMATS: &[(&str, &str, &str)] = &[
     ("prolly", "prolly.md", "root/block/fixtures/prolly-root-v1.cbor"),
     ("proposal", "proposal.md", "trunk/space/fixtures/proposal-v1.cbor"),
     ("proposal-inbox", "proposal.md", "trunk/space/fixtures/proposal-inbox-v1.cbor"),
+    ("punch", "tunnel.md", "trunk/node/fixtures/punch-v1.cbor"),
     ("raft-base", "raft.md", "root/raft/fixtures/raft-base.1.cbor"),
     ("raft-commit", "raft.md", "root/raft/fixtures/raft-commit.1.cbor"),
     ("raft-entry", "raft.md", "root/raft/fixtures/raft-entry.1.cbor"),

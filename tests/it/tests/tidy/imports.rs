@@ -203,6 +203,7 @@ pub const TABLE: &[Row] = &[
         "trunk/http",
         &[
             "root/identity",
+            "root/net",
             "root/channel",
             "root/replica",
             "trunk/schema",

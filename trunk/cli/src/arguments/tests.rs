@@ -80,6 +80,7 @@ fn every_verb_asks_for_its_method() {
     method(&["import", "undo", "b"], "import.undo");
     method(&["import", "list"], "import.list");
     method(&["doctor", "--rebuild"], "doctor");
+    method(&["netcheck"], "net.check");
     method(&["stop"], "pod.stop");
 }
 

@@ -38,6 +38,9 @@ pub(crate) enum PeerCommand {
 pub(crate) struct AddArgs {
     /// Invitation URL, or HOST:PORT if the peer already hosts this identity.
     address: String,
+    /// The host's WebSocket address, used if UDP is blocked [default: wss://HOST].
+    #[arg(long, value_name = "URL")]
+    via: Option<rhizome_net::TunnelUrl>,
 }
 
 /// Flags of `peer test`.
@@ -76,7 +79,8 @@ impl PeerCommand {
 pub(super) async fn perform(command: PeerCommand, context: &Context) -> Result<Exit, ApiError> {
     match command {
         PeerCommand::Add(args) => {
-            let request = AddRequest { address: args.address };
+            let via = args.via.map(|url| format!(" {url}")).unwrap_or_default();
+            let request = AddRequest { address: args.address + &via };
             context.answer::<PeerAdd>(&request, render::peer::added).await?;
             let status = ("rhizome status", "check sync progress");
             next_steps_and_kit(context, status, "write down your recovery kit").await;

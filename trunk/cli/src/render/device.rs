@@ -11,6 +11,7 @@ use rhizome_api::device::{
     RenameAnswer, Role,
 };
 use rhizome_api::identity::Identity;
+use rhizome_api::net::NetPath;
 
 /// What a device is, for this person.
 pub(crate) const fn sort(device: &Device) -> &'static str {
@@ -69,6 +70,15 @@ pub(crate) fn heard(device: &Device, look: &Look) -> String {
         (None, None) => "never".to_owned(),
     };
     if device.away { format!("{then}, away") } else { then }
+}
+
+/// The network path in use, if the device is online.
+pub(crate) fn path(device: &Device) -> Option<&'static str> {
+    device.path.map(|path| match path {
+        NetPath::Direct => "direct",
+        NetPath::Websocket => "WebSocket",
+        NetPath::Relayed => "relayed",
+    })
 }
 
 /// The answer to `device list`.

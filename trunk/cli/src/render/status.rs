@@ -70,15 +70,15 @@ fn travelled(status: &StatusAnswer, look: &Look) -> String {
 }
 
 fn places(status: &StatusAnswer, look: &Look) -> String {
-    let mut table = Table::new(&["where", "type", "synced", "role", "last seen"]);
+    let head = ["where", "type", "synced", "role", "last seen", "path"];
+    // Scripts rely on the columns of `--plain`.
+    let omits_path = look.plain || status.devices.iter().all(|one| one.path.is_none());
+    let columns = head.len() - usize::from(omits_path);
+    let mut table = Table::new(&head[..columns]);
     for one in &status.devices {
-        table.row(&[
-            &one.name,
-            device::sort(one),
-            &device::holds(one),
-            device::role(one, look),
-            &device::heard(one, look),
-        ]);
+        let (holds, heard) = (device::holds(one), device::heard(one, look));
+        let (role, path) = (device::role(one, look), device::path(one).unwrap_or_default());
+        table.row(&[&one.name, device::sort(one), &holds, role, &heard, path][..columns]);
     }
     table.text(look)
 }

@@ -19,6 +19,15 @@ export function presence(device) {
   return lastSeenMs(device) ? `Last seen ${ago(lastSeenMs(device))}` : 'Not seen yet';
 }
 
+/**
+ * Like `presence`, with the network path of a connection.
+ * @param {Device} device
+ */
+export function presenceAndPath(device) {
+  if (device.path === 'direct') return 'Online, direct';
+  return device.path === 'websocket' ? 'Online over WebSocket' : presence(device);
+}
+
 /** @type {(device: Device) => [label: string, tone: Tone]} */
 export function copyState(device) {
   if (device.holds_all) return ['Up to date', 'good'];

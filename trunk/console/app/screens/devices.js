@@ -3,7 +3,7 @@
 /** @import { Api, Context, Device } from '../types.js' */
 import { removeDevice, renameDevice, testConnection } from '../flows/device.js';
 import { addPeer, linkDevice } from '../flows/link.js';
-import { copyState, presence } from '../model/devices.js';
+import { copyState, presenceAndPath } from '../model/devices.js';
 import { size } from '../model/format.js';
 import { badge, card, empty, page, row } from '../ui/blocks.js';
 import { button } from '../ui/controls.js';
@@ -14,7 +14,7 @@ export function devices(context) {
   const own = withStatus(context, (status) =>
     status.devices
       .filter((device) => device.trusted)
-      .map((device) => deviceRow(context, device, presence(device))),
+      .map((device) => deviceRow(context, device, presenceAndPath(device))),
   );
   const load = async () => {
     const { peers } = await context.backend.call('peer.list', {});
@@ -54,7 +54,7 @@ export function devices(context) {
 /** @param {Api['Peer']} peer */
 function describe({ device, addresses, holds_bytes: used, quota_bytes: quota, last_error: error }) {
   const usage = used && `${size(used)}${quota ? ` of ${size(quota)}` : ''} used`;
-  return [presence(device), addresses[0], usage, !device.connected && error].filter(Boolean).join(' · ');
+  return [presenceAndPath(device), addresses[0], usage, !device.connected && error].filter(Boolean).join(' · ');
 }
 
 /** @type {(context: Context, device: Device, detail: string) => Node} */

@@ -6,9 +6,10 @@ use rhizome_api::device::PhoneLink;
 use rhizome_channel::is_websocket;
 use rhizome_identity::DeviceId;
 use rhizome_identity::link::{ADDRESSES_MAX, Code, Invitation, is_app_url};
+use rhizome_net::{TunnelUrl, has_zone};
 use rhizome_node::{Identity, Node};
 
-/// Relay addresses in a QR code; more would make it hard to scan.
+/// Relays in a QR code; more would make it hard to scan.
 const RELAYS_MAX: usize = 2;
 
 pub(super) struct Offer {
@@ -26,10 +27,8 @@ impl Offer {
         hosts: Vec<(DeviceId, WebAccess)>,
     ) -> Self {
         let known = identity.home.meta().map(|meta| meta.addresses).unwrap_or_default();
-        let address = |(host, _): &(DeviceId, _)| {
-            known.get(&host.to_string())?.iter().find(|at| !is_websocket(at)).cloned()
-        };
-        let relays: Vec<_> = hosts.iter().filter_map(address).take(RELAYS_MAX).collect();
+        let known = hosts.iter().filter_map(|(host, _)| known.get(&host.to_string()));
+        let relays: Vec<_> = known.take(RELAYS_MAX).flat_map(|at| relay_addresses(at)).collect();
         let mut addresses = node.addresses();
         addresses.truncate(ADDRESSES_MAX - relays.len());
         addresses.extend(relays.clone());
@@ -38,9 +37,21 @@ impl Offer {
         // This pod comes first: its own app and `console_url` need no trust in a host.
         let mut web = vec![WebAccess::of(node)];
         web.extend(hosts.into_iter().map(|(_, access)| access));
-        let phone = phone_link(code, &web, relays.first().or(addresses.first()));
+        let phone =
+            phone_link(code, &web, relays.iter().chain(&addresses).find(|at| !is_websocket(at)));
         Self { qr_text: Secret(qr_text), relays, phone }
     }
+}
+
+/// A host's UDP address, and its WebSocket address unless the former implies it.
+fn relay_addresses(known: &[String]) -> Vec<String> {
+    let udp = known.iter().find(|at| !is_websocket(at) && !has_zone(at));
+    let implied = udp.and_then(|at| TunnelUrl::implied_by(&at.parse().ok()?));
+    // Parsing also makes the address safe to paste into a command.
+    let mut urls = known.iter().filter_map(|at| at.parse::<TunnelUrl>().ok());
+    let url = urls.find(|url| !url.authority().is_loopback());
+    let url = url.filter(|url| Some(url) != implied.as_ref());
+    udp.cloned().into_iter().chain(url.map(|url| url.to_string())).collect()
 }
 
 /// `native` is a UDP address, with which `rhizome device join` can use the same link.

@@ -17,7 +17,7 @@ use rhizome_identity::link::{
     Refusal,
 };
 use rhizome_identity::{DeviceKeys, Genesis, IdentityId, KeyFile};
-use rhizome_net::{Expect, FrameSender, Link, PeerAddress};
+use rhizome_net::{Expect, FrameSender, Link};
 use rhizome_node::Caller;
 use rhizome_node::Node;
 use rhizome_node::device_kind;
@@ -31,8 +31,8 @@ use rhizome_node::identity::handle::AskError;
 use rhizome_node::names::tell_apart;
 use rhizome_node::order::voters::plan_voters;
 use rhizome_node::peers::conversation::SavedJoining;
-use rhizome_node::peers::dial::first_to_answer;
 use rhizome_node::peers::dial::is_removed;
+use rhizome_node::peers::dialer::Dial;
 use rhizome_replica::Replica;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -55,6 +55,9 @@ const PROGRESS: Duration = Duration::from_millis(200);
 /// How long an address is tried alone. Those of the code come first, and anybody on the network may
 /// have announced the later ones: so this is a round trip of a slow line, and more.
 const ADDRESS_STAGGER: Duration = Duration::from_millis(500);
+
+/// The least time for a response. A slow dial can use up the whole retry interval.
+const RESPONSE_MS_MIN: u64 = 2_000;
 
 /// Goes on with what a kill interrupted.
 pub fn resume(node: &Node) {
@@ -326,6 +329,7 @@ impl JoiningTask<'_> {
         // A new computer may have its clock put right at any moment.
         let (begun, mut input) = (Moment::now(), NewcomerInput::Opened);
         loop {
+            let is_redial = self.line.is_none();
             let mut todo = self.machine.step(begun.steady_ms(), input);
             while !todo.is_empty() {
                 let mut more = Vec::new();
@@ -347,7 +351,8 @@ impl JoiningTask<'_> {
                 }
                 todo = more;
             }
-            let deadline = self.machine.deadline();
+            let earliest = if is_redial { begun.steady_ms() + RESPONSE_MS_MIN } else { 0 };
+            let deadline = self.machine.deadline().map(|deadline| deadline.max(earliest));
             input = tokio::select! {
                 said = self.hear_no_stranger() => match said {
                     Some(bytes) => NewcomerInput::Received(bytes),
@@ -554,16 +559,14 @@ async fn dial(node: &Node, at: &[String]) -> Result<(Line, String), Vec<String>>
 }
 
 async fn open_line(node: &Node, address: &str) -> Result<Line, Vec<String>> {
-    let parsed = address.parse::<PeerAddress>().map_err(|_| Vec::new())?;
-    let sockets = parsed.resolve().await.unwrap_or_default();
-    // A key that stays would tell whoever answers that two identities are on one device.
-    let reached = first_to_answer(node, &sockets, LINK_NAME, clock::random, Expect::Any).await;
-    let why = |(socket, error)| format!("{socket}: {error}");
-    let (socket, link) = reached.map_err(|all| all.into_iter().map(why).collect::<Vec<_>>())?;
+    let addresses = [address.to_owned()];
+    let link = Dial::new(node, LINK_NAME, Expect::Any).connect(&addresses).await;
+    let describe = |error| format!("{address}: {error}");
+    let link = link.map_err(|all| all.0.into_iter().map(describe).collect::<Vec<_>>())?;
     let opened = tokio::time::timeout(ADDRESS_STAGGER, link.open(LINK_STREAM)).await;
     let opened = opened.ok().and_then(Result::ok);
     let (sender, mut receiver) =
-        opened.ok_or_else(|| vec![format!("{socket}: cannot open a stream")])?;
+        opened.ok_or_else(|| vec![format!("{address}: cannot open a stream")])?;
     let (said, queue) = mpsc::channel(INPUTS_MAX);
     node.tasks().spawn(async move {
         while let Ok(Some(bytes)) = receiver.receive().await {

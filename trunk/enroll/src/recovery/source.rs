@@ -2,18 +2,18 @@
 
 use super::copies::Found;
 use super::{RECOVER_STREAM, SIGN_DOMAIN, kit_keys, proven};
-use crate::add_host::{Way, parse};
+use crate::add_host::parse;
 use crate::backup::Backup;
 use rhizome_api::recovery::RestoreEvent;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, Cid, Codec, peek_kind};
 use rhizome_cluster::Certificate;
 use rhizome_engine::BLOCKS_AT_ONCE;
-use rhizome_home::clock;
 use rhizome_identity::{ControlRecord, RecoveryKit};
-use rhizome_net::{FrameReceiver, FrameSender, Link, PeerAddress};
+use rhizome_net::{ConnectError, FrameReceiver, FrameSender, Link};
 use rhizome_node::identity::Identity;
 use rhizome_node::peers::conversation::{RecoverMessage, hear_unless_silent, say};
+use rhizome_node::peers::dialer::Dial;
 use rhizome_node::peers::hosts;
 use rhizome_node::{Node, RECOVER_NAME};
 use rhizome_replica::{Manifest, PinPurpose};
@@ -23,8 +23,7 @@ use std::path::Path;
 use std::time::Duration;
 use tokio::sync::mpsc;
 
-/// How long a host is given to be reached.
-const REACHED_WITHIN: Duration = Duration::from_secs(10);
+const UNREACHABLE_HINT: &str = "check that firewalls allow UDP, or use the host's wss:// address";
 
 /// For how long nothing of an answer may come. All of it may take a slow line minutes.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
@@ -232,7 +231,7 @@ pub(super) struct Conversation {
     receiver: FrameReceiver,
     /// How the person gave its address, or a backup did.
     asked: String,
-    address: PeerAddress,
+    address: String,
     /// What it means if the host refuses: until it has found the identity, that it has none.
     refusal: Problem,
     _link: Link,
@@ -240,31 +239,20 @@ pub(super) struct Conversation {
 
 impl Conversation {
     async fn open(node: &Node, asked: &str, kit: &RecoveryKit) -> Result<(Self, Found), ApiError> {
-        let Way { address, expect, .. } = parse(asked)?;
-        let unreachable =
-            || ApiError::new(Problem::PEER_UNREACHABLE, format!("cannot reach {address}"));
-        let sockets = address.resolve().await;
-        let sockets = sockets.map_err(|error| unreachable().caused_by(&error))?;
-        let mut last = None;
-        for socket in sockets {
-            let seed: [u8; 32] = clock::random();
-            let reached = node.endpoint().connect(socket, RECOVER_NAME, seed, expect);
-            match tokio::time::timeout(REACHED_WITHIN, reached).await {
-                Ok(Ok(link)) => return Self::begin(link, asked, address, kit).await,
-                Ok(Err(error)) => last = Some(error),
-                Err(_) => {}
-            }
-        }
-        Err(match last {
-            Some(cause) => rhizome_node::api_error::undialled(&cause, unreachable()),
-            None => unreachable().hint("check that firewalls allow UDP, or try another network"),
-        })
+        let way = parse(asked)?;
+        let link = Dial::new(node, RECOVER_NAME, way.expect).connect(&way.addresses).await;
+        let link = link.map_err(|error| match error.0.iter().any(ConnectError::is_response) {
+            true => error.explain(way.unreachable()),
+            false => error.explain(way.unreachable().hint(UNREACHABLE_HINT)),
+        })?;
+        let address = way.address_of(&link);
+        Self::begin(link, asked, address, kit).await
     }
 
     async fn begin(
         link: Link,
         asked: &str,
-        address: PeerAddress,
+        address: String,
         kit: &RecoveryKit,
     ) -> Result<(Self, Found), ApiError> {
         let host = link.peer();
@@ -290,7 +278,7 @@ impl Conversation {
         let proofs = manifests.iter().filter_map(|bytes| Certificate::read(bytes).ok()).collect();
         let manifests = manifests.into_iter().map(named).collect();
         let found = Found::of(kit, &genesis, records, manifests, Problem::PEER_REFUSED)?;
-        let host = Some((device, one.address.to_string()));
+        let host = Some((device, one.address.clone()));
         let chunks = one.blocks(found.wanted_root_chunks()).await?.into_iter();
         let root_chunks = chunks.map(|block| (block.cid, block.bytes)).collect();
         Ok((one, Found { host, proofs, root_chunks, ..found }))

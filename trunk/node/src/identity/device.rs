@@ -37,7 +37,8 @@ pub async fn describe(identity: &Identity, device: DeviceId) -> Device {
         return Device { id: device.to_string(), ..Device::default() };
     };
     let id = device.to_string();
-    let connected = identity.links().contains_key(&device);
+    let path = identity.links().get(&device).map(|(_, connection)| connection.path());
+    let connected = path.is_some();
     let heard = meta.heard_ms.get(&id).copied();
     Device {
         name,
@@ -50,6 +51,7 @@ pub async fn describe(identity: &Identity, device: DeviceId) -> Device {
             (false, _) => Role::Follows,
         },
         connected,
+        path,
         last_heard_ms: if connected { Some(clock::now_ms()) } else { heard },
         heard_of: None,
         behind: None,

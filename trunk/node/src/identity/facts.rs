@@ -8,6 +8,7 @@ use crate::identity::Identity;
 use crate::identity::pins;
 use crate::peers::last_seen::{Instead, Missed};
 use rhizome_api::device::{Device, DeviceKind, HeardOf, Role};
+use rhizome_api::net::NetPath;
 use rhizome_api::{ApiError, Durability, Problem};
 use rhizome_block::Cid;
 use rhizome_doc::Record;
@@ -126,7 +127,7 @@ pub struct Facts {
     pub attachments_only_here: u64,
     /// How many attachments that are here each other device lacks; counted on demand.
     attachments_lacking: BTreeMap<DeviceId, u64>,
-    connected: BTreeSet<DeviceId>,
+    connected: BTreeMap<DeviceId, NetPath>,
     /// Devices that a peer says it reaches, and that peer.
     relayed: BTreeMap<DeviceId, DeviceId>,
     /// Those of them that can confirm what is written here, if they vote.
@@ -177,7 +178,7 @@ impl Facts {
         facts.meta.forget_times_ahead(clock::now_ms());
         facts.opened_ms = identity.opened_ms;
         facts.leading = identity.order.leader().await;
-        facts.connected = identity.links().keys().copied().collect();
+        facts.connected = identity.links().iter().map(|(id, (_, it))| (*id, it.path())).collect();
         facts.missed = identity.missed().clone();
         let cloud = facts.others().filter(|one| one.kind == DeviceKind::CloudPeer);
         let cloud = cloud.filter(|one| facts.keeps_copy(one)).map(|one| one.id).collect();
@@ -288,7 +289,7 @@ impl Facts {
             unplaced_since_ms: None,
             attachments_only_here: 0,
             attachments_lacking: BTreeMap::new(),
-            connected: BTreeSet::new(),
+            connected: BTreeMap::new(),
             relayed_voters: relayed_voters.collect(),
             relayed,
             missed: BTreeMap::new(),
@@ -312,7 +313,7 @@ impl Facts {
     /// Whether there is a connection to a device.
     #[must_use]
     pub fn is_connected(&self, device: &DeviceId) -> bool {
-        self.connected.contains(device)
+        self.connected.contains_key(device)
     }
 
     /// Why a device was not reached the last time, if it is not there.
@@ -525,6 +526,7 @@ impl Facts {
             None if this => Some(0),
             None => self.behind(&member.id),
         };
+        let relayed = self.relay_to(&member.id).map(|_| NetPath::Relayed);
         Device {
             id: member.id.to_string(),
             name: member.name.clone(),
@@ -537,6 +539,7 @@ impl Facts {
                 (false, false) => Role::Follows,
             },
             connected: self.is_connected(&member.id),
+            path: self.connected.get(&member.id).copied().or(relayed),
             last_heard_ms: self.heard_ms(&member.id),
             heard_of: self.heard_of(&member.id),
             behind,
@@ -651,7 +654,7 @@ pub fn signer(record: &ControlRecord) -> Option<DeviceId> {
     }
 }
 
-/// No pod dials a WebSocket, and such an address may hold whatever a shell would run.
+/// The first UDP address. WebSocket addresses may contain shell syntax, so hints omit them.
 fn first_of_a_pod(addresses: &[String]) -> Option<&str> {
     addresses.iter().map(String::as_str).find(|address| address.parse::<PeerAddress>().is_ok())
 }

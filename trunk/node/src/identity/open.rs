@@ -205,6 +205,7 @@ fn open_over(
         latest: Latest::default(),
         patience: Patience::default(),
         inflow: Inflow::default(),
+        announced: Default::default(),
         presence: Default::default(),
         checkpoint_failure: Default::default(),
         folder,

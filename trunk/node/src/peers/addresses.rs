@@ -9,7 +9,7 @@ use rhizome_block::{decode, encode};
 use rhizome_channel::{ADDRESS_STREAM, Addresses, is_websocket};
 use rhizome_home::{IdentityMeta, Told};
 use rhizome_identity::DeviceId;
-use rhizome_net::{FrameReceiver, Link, PeerAddress};
+use rhizome_net::{Carrier, FrameReceiver, Link, PeerAddress, has_zone};
 use rhizome_replica::{Access, Replica};
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -105,12 +105,25 @@ pub async fn hear_addresses(identity: Arc<Identity>, link: Link, mut receiver: F
                 told.others.clear();
             }
             // Not before: a stranger has no names looked up here.
-            let is_there = leads_there(&told.addresses, &link).await;
+            let is_there = *link.carrier() == Carrier::Udp
+                && leads_there(&told.addresses, &link).await;
             make_room(&identity).await;
             note_addresses(&identity, device, told, is_there);
+            identity.announced.send_if_modified(|devices| devices.insert(device));
         },
         _ = link.closed() => {}
     }
+}
+
+/// Waits until `device` has sent its addresses and they are saved.
+pub async fn until_announced(identity: &Identity, device: DeviceId) {
+    // The sender lives as long as the identity.
+    let _ = identity.announced.subscribe().wait_for(|devices| devices.contains(&device)).await;
+}
+
+/// Whether an address from another computer can be used on this one.
+pub fn is_portable(address: &str) -> bool {
+    is_websocket(address) || address.parse::<PeerAddress>().is_ok() && !has_zone(address)
 }
 
 /// Forgets where those are that do not belong, once there is no room for one that may.
@@ -147,7 +160,7 @@ async fn leads_there(addresses: &[String], link: &Link) -> bool {
 
 /// What a device says is only ever dialled, and whoever answers there must prove the device's key.
 fn note_addresses(identity: &Identity, device: DeviceId, told: Addresses, is_there: bool) {
-    let usable = |one: &String| one.parse::<PeerAddress>().is_ok() || is_websocket(one);
+    let usable = |one: &String| is_portable(one);
     let addresses: Vec<String> =
         told.addresses.iter().filter(|one| usable(one)).take(ADDRESSES_MAX).cloned().collect();
     let me = identity.handle.device;
@@ -179,7 +192,8 @@ fn note_addresses(identity: &Identity, device: DeviceId, told: Addresses, is_the
 /// may be wrong about its address. Names always do, for they follow it when that changes.
 fn take_own_word(known: &mut Vec<String>, told: Vec<String>, is_there: bool) {
     let mut earlier = std::mem::replace(known, told);
-    let is_name = |one: &String| !is_websocket(one) && one.parse::<SocketAddr>().is_err();
+    let is_name =
+        |one: &String| !is_websocket(one) && !has_zone(one) && one.parse::<SocketAddr>().is_err();
     earlier.retain(|one| !known.contains(one) && (!is_there || is_name(one)));
     earlier.sort_by_key(|one| !is_name(one));
     known.extend(earlier.into_iter().take(EARLIER_MAX));

@@ -1,6 +1,7 @@
 //! A connection to another device, whatever carries it.
 
-use rhizome_net::Link;
+use rhizome_api::net::NetPath;
+use rhizome_net::{Carrier, Link};
 use tokio::sync::watch;
 
 /// A connection. Cloning is cheap.
@@ -32,6 +33,14 @@ impl Connection {
     /// Whether it is a link that [has stalled](Link::is_stalled).
     pub fn is_stalled(&self) -> bool {
         self.link().is_some_and(Link::is_stalled)
+    }
+
+    /// The network path, as `status` shows it.
+    pub fn path(&self) -> NetPath {
+        match self.link().map(Link::carrier) {
+            Some(Carrier::Udp) => NetPath::Direct,
+            _ => NetPath::Websocket,
+        }
     }
 
     /// The link between pods, if it is one.

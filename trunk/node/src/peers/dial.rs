@@ -6,15 +6,15 @@
 
 use crate::Node;
 use crate::identity::Identity;
-use crate::peers::last_seen::{Instead, Missed};
-use crate::peers::session;
+use crate::peers::dialer::{Dial, DialError};
+use crate::peers::last_seen::Missed;
+use crate::peers::{punch, session};
 use rhizome_channel::server_name;
 use rhizome_home::addresses_of;
 use rhizome_home::clock;
 use rhizome_identity::{DeviceId, DeviceKeys, IdentityId};
-use rhizome_net::{ConnectError, Expect, Link, PeerAddress};
-use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
+use rhizome_net::{Carrier, Expect, Link};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 use tokio::task::{AbortHandle, JoinSet};
@@ -44,12 +44,12 @@ const LATER: Duration = Duration::from_millis(200);
 /// Most devices dialled at once: more than a person has, and few enough for a router at home.
 const DIALLED_MAX: usize = 32;
 
-/// How long an address is tried alone before the next one is, too: a round trip to the other side
-/// of the world.
-const ADDRESS_STAGGER: Duration = Duration::from_millis(300);
+/// The pause before each hole punching attempt. It gives LAN addresses a head start.
+const PUNCH_PAUSE: Duration = Duration::from_secs(1);
 
-/// Most addresses of one device that are tried.
-const ADDRESSES_MAX: usize = 16;
+/// Bounds of the pause between two attempts to replace a tunnel with UDP.
+const UDP_RETRY_MIN: Duration = Duration::from_secs(5);
+const UDP_RETRY_MAX: Duration = Duration::from_secs(300);
 
 /// A link that lasted this long was a good one, whyever it ended.
 const STEADY: Duration = Duration::from_secs(60);
@@ -171,7 +171,7 @@ pub async fn keep_connected(node: Node, identity: Arc<Identity>) {
                     Ok(link) => {
                         pause.linked(now);
                         let (node, identity) = (node.clone(), Arc::clone(&identity));
-                        node.tasks().spawn(session::serve(node, identity, link, true));
+                        node.tasks().spawn(serve(node, identity, link));
                     }
                     Err(missed) => {
                         pause.failed(now, pause_max(&identity, device).await);
@@ -186,6 +186,35 @@ pub async fn keep_connected(node: Node, identity: Arc<Identity>) {
                     pause.woken(Instant::now(), turn(&identity, device));
                 }
             }
+        }
+    }
+}
+
+/// Runs the session of a dialled connection. A tunnel is replaced as soon as UDP works.
+async fn serve(node: Node, identity: Arc<Identity>, link: Link) {
+    let (tasks, weak) = (node.tasks(), Arc::downgrade(&identity));
+    tasks.spawn(session::serve(node.clone(), identity, link.clone(), true));
+    if *link.carrier() != Carrier::Udp {
+        tokio::select! {
+            // The peer closes the tunnel when it accepts the new connection.
+            biased;
+            _ = return_to_udp(&node, &weak, &link) => {}
+            _ = link.closed() => {}
+        }
+    }
+}
+
+async fn return_to_udp(node: &Node, identity: &Weak<Identity>, tunnel: &Link) -> Option<()> {
+    let (device, mut pause) = (tunnel.peer(), UDP_RETRY_MIN);
+    let seed = *identity.upgrade()?.home.keys().ok()?.device.signing.secret();
+    let dial = Dial::new(node, tunnel.name(), Expect::Key(device)).with_key(seed);
+    loop {
+        tokio::time::sleep(jittered(pause)).await;
+        pause = (pause * 2).min(UDP_RETRY_MAX);
+        let addresses = addresses_known(&*identity.upgrade()?, &device);
+        if let Ok(link) = dial.udp(&addresses).await {
+            node.tasks().spawn(session::serve(node.clone(), identity.upgrade()?, link, true));
+            return Some(());
         }
     }
 }
@@ -276,7 +305,7 @@ async fn pause_max(identity: &Identity, device: DeviceId) -> Duration {
     }
 }
 
-/// Tries the known addresses of a device; the first that answers with its key counts.
+/// Dials the known addresses of a device, with two hole punching attempts meanwhile and one after.
 async fn dial(
     node: &Node,
     identity: &Identity,
@@ -284,10 +313,29 @@ async fn dial(
     addresses: Vec<String>,
 ) -> Result<Link, Missed> {
     let keys = identity.home.keys().map_err(|_| Missed::nowhere())?;
-    dial_as(node, &identity.id(), &keys.device, device, addresses).await
+    let (id, name) = (identity.id(), server_name(&identity.id()));
+    let dial = Dial::new(node, &name, Expect::Key(device)).with_key(*keys.device.signing.secret());
+    let punch_later = || async {
+        tokio::time::sleep(PUNCH_PAUSE + 4 * turn(identity, &device)).await;
+        punch::connect(identity, device, dial).await
+    };
+    let punched = async {
+        match punch_later().await {
+            None => punch_later().await,
+            link => link,
+        }
+    };
+    let outcome = tokio::select! {
+        outcome = dial_as(node, &id, &keys.device, device, addresses) => outcome,
+        Some(link) = punched => Ok(link),
+    };
+    match outcome {
+        Err(missed) => punch::connect(identity, device, dial).await.ok_or(missed),
+        connected => connected,
+    }
 }
 
-/// The same as the device with these keys, whose identity need not be open here.
+/// Dials `addresses` as the device with these keys, whose identity need not be open here.
 pub async fn dial_as(
     node: &Node,
     identity: &IdentityId,
@@ -295,73 +343,14 @@ pub async fn dial_as(
     device: DeviceId,
     addresses: Vec<String>,
 ) -> Result<Link, Missed> {
-    let mut missed = Missed::nowhere();
-    let seed = *keys.signing.secret();
-    let mut sockets: Vec<SocketAddr> = Vec::new();
-    for address in addresses {
-        let Ok(address) = address.parse::<PeerAddress>() else { continue };
-        let found = address.resolve().await.unwrap_or_else(|error| {
-            missed.why = error.to_string();
-            Vec::new()
-        });
-        for socket in found {
-            if !sockets.contains(&socket) {
-                sockets.push(socket);
-            }
-            // The middle goes: anybody on a network can put sightings before what a person told.
-            if sockets.len() > ADDRESSES_MAX {
-                sockets.remove(ADDRESSES_MAX / 2);
-            }
-        }
-    }
     let name = server_name(identity);
-    let reached = first_to_answer(node, &sockets, &name, || seed, Expect::Key(device));
-    reached.await.map(|(_, link)| link).map_err(|failures| {
-        for (_, error) in failures {
-            // Somebody else in its place says more than silence elsewhere.
-            if missed.instead == Instead::Silence {
-                missed = Missed::by(&error);
-            }
+    let dial = Dial::new(node, &name, Expect::Key(device)).with_key(*keys.signing.secret());
+    dial.connect(&addresses).await.map_err(|DialError(errors)| {
+        for error in &errors {
             tracing::debug!(peer = %device.short(), %error, "cannot reach a device");
         }
-        missed
+        errors.first().map_or_else(Missed::nowhere, Missed::by)
     })
-}
-
-/// Dials addresses one shortly after the other, so that a silent one keeps nobody waiting. Returns
-/// which of them answered first, or why none did.
-pub async fn first_to_answer(
-    node: &Node,
-    sockets: &[SocketAddr],
-    name: &str,
-    seed: impl Fn() -> [u8; 32],
-    expect: Expect,
-) -> Result<(SocketAddr, Link), Vec<(SocketAddr, ConnectError)>> {
-    let try_after = |pause: Duration, socket: SocketAddr| {
-        let (node, name, seed) = (node.clone(), name.to_owned(), seed());
-        async move {
-            tokio::time::sleep(pause).await;
-            (socket, node.endpoint().connect(socket, &name, seed, expect).await)
-        }
-    };
-    let staggered = (0..).zip(sockets).map(|(n, socket)| try_after(ADDRESS_STAGGER * n, *socket));
-    let mut tries: JoinSet<_> = staggered.collect();
-    let (mut failures, mut asked_again) = (Vec::new(), BTreeSet::new());
-    while let Some(tried) = tries.join_next().await {
-        match tried {
-            Ok((socket, Ok(link))) => return Ok((socket, link)),
-            // A host that is being added knows the name in a moment, long before a silent address
-            // is given up.
-            Ok((socket, Err(ConnectError::UnknownName { .. })))
-                if !tries.is_empty() && asked_again.insert(socket) =>
-            {
-                tries.spawn(try_after(2 * ADDRESS_STAGGER, socket));
-            }
-            Ok((socket, Err(error))) => failures.push((socket, error)),
-            Err(error) => tracing::error!(%error, "dial task failed"),
-        }
-    }
-    Err(failures)
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! The streams of one connection that features serve.
 
+use super::punch::{self, PUNCH_STREAM};
 use crate::{Identity, Node, PeerStream};
 use rhizome_identity::DeviceId;
 use rhizome_net::{FrameReceiver, FrameSender};
@@ -7,9 +8,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio_util::task::AbortOnDropHandle;
 
+/// Concurrent hole punching requests per connection. Further ones are dropped, and retried.
+const PUNCHES_MAX: usize = 8;
+
 /// The running handlers by stream kind. Dropping this cancels them.
 #[derive(Default)]
-pub(super) struct FeatureStreams(BTreeMap<u8, AbortOnDropHandle<Option<()>>>);
+pub(super) struct FeatureStreams {
+    handlers: BTreeMap<u8, AbortOnDropHandle<Option<()>>>,
+    punches: Vec<AbortOnDropHandle<Option<()>>>,
+}
 
 impl FeatureStreams {
     /// Starts the stream's handler. An unknown kind is ignored: the device may be newer.
@@ -20,9 +27,14 @@ impl FeatureStreams {
         device: DeviceId,
         (kind, sender, receiver): (u8, FrameSender, FrameReceiver),
     ) {
-        let Some(handler) = node.features().stream_handler(kind) else { return };
         let stream = PeerStream { identity: Arc::clone(identity), device, sender, receiver };
-        let task = node.tasks().spawn(handler(node.clone(), stream));
-        self.0.insert(kind, AbortOnDropHandle::new(task));
+        self.punches.retain(|task| !task.is_finished());
+        if let Some(handler) = node.features().stream_handler(kind) {
+            let task = node.tasks().spawn(handler(node.clone(), stream));
+            self.handlers.insert(kind, AbortOnDropHandle::new(task));
+        } else if kind == PUNCH_STREAM && self.punches.len() < PUNCHES_MAX {
+            let task = node.tasks().spawn(punch::serve(node.clone(), stream));
+            self.punches.push(AbortOnDropHandle::new(task));
+        }
     }
 }

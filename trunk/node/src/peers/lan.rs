@@ -159,5 +159,7 @@ pub async fn linking_addresses(node: &Node, is_known: bool) -> Vec<String> {
         }
     }
     lan.stop().await;
+    // Most pods listen only on IPv4.
+    addresses.sort_by_key(|address| rhizome_net::has_zone(address));
     addresses
 }

@@ -5,11 +5,11 @@
 //! others left. Otherwise a second host would be of no use on the day that the first one is gone.
 
 use crate::identity::Identity;
-use crate::peers::addresses::{DEVICES_MAX, take_hearsay};
+use crate::peers::addresses::{DEVICES_MAX, is_portable, take_hearsay};
 use crate::peers::{HOSTS_STREAM, hosts, is_live, is_trusted};
 use rhizome_block::{decode, encode};
 use rhizome_identity::{Device, DeviceId};
-use rhizome_net::{FrameReceiver, FrameSender, Link, PeerAddress};
+use rhizome_net::{FrameReceiver, FrameSender, Link};
 use rhizome_replica::Replica;
 use serde_bytes::ByteBuf;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -25,7 +25,7 @@ const LEFT_MAX: usize = 8;
 const BLOCK_BYTES_MAX: usize = 8 << 10;
 
 /// The cloud peers that belong.
-fn cloud_peers(replica: &Replica) -> Vec<DeviceId> {
+pub(super) fn cloud_peers(replica: &Replica) -> Vec<DeviceId> {
     let devices = replica.control().state().devices();
     devices.filter(|(_, one)| one.is_live() && !one.holds_keys()).map(|(id, _)| id).collect()
 }
@@ -136,7 +136,7 @@ async fn note(identity: &Identity, blocks: Vec<ByteBuf>) {
     told.retain(|(host, _)| identity.link(host).is_none());
     let noted = identity.home.change_meta(|meta| {
         for (host, addresses) in told {
-            let usable = addresses.into_iter().filter(|one| one.parse::<PeerAddress>().is_ok());
+            let usable = addresses.into_iter().filter(|one| is_portable(one));
             take_hearsay(meta, &host.to_string(), usable);
         }
     });

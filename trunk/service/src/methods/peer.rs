@@ -12,11 +12,11 @@ use rhizome_node::Caller;
 use rhizome_node::identity::Identity;
 use rhizome_node::identity::facts::{Facts, Member};
 use rhizome_node::identity::pins;
+use rhizome_node::peers::dialer::{self, Route};
 use rhizome_node::peers::last_seen::Missed;
 use rhizome_node::peers::session::told_why;
 use rhizome_node::{HOST_NAME, Node};
 use std::fmt::Display;
-use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
 use tokio::task::block_in_place;
@@ -65,7 +65,7 @@ pub async fn list(caller: &Caller) -> Result<ListAnswer, ApiError> {
 
 /// How a peer is dialled.
 struct Dial {
-    addresses: Vec<PeerAddress>,
+    addresses: Vec<String>,
     name: String,
     seed: [u8; 32],
     expect: Expect,
@@ -93,15 +93,14 @@ pub async fn test(caller: &Caller, request: TestRequest) -> Result<TestAnswer, A
 
 /// Somebody who is no device of the identity: an invitation or an address.
 fn stranger(node: &Node, text: &str) -> Option<Dial> {
-    let Way { address, expect, .. } = rhizome_enroll::add_host::parse(text).ok()?;
+    let Way { addresses, expect, .. } = rhizome_enroll::add_host::parse(text).ok()?;
     let (name, seed) = (HOST_NAME.to_owned(), *node.transport().secret());
-    Some(Dial { addresses: vec![address], name, seed, expect, opened_within: None })
+    Some(Dial { addresses, name, seed, expect, opened_within: None })
 }
 
 /// How long a question and its answer take, where any pod is: every one listens for new devices.
-async fn knock(node: &Node, at: SocketAddr) -> Result<Duration, ConnectError> {
-    let seed = *node.transport().secret();
-    let knocked = node.endpoint().connect(at, LINK_NAME, seed, Expect::Any).await?;
+async fn knock(node: &Node, at: &Route) -> Result<Duration, ConnectError> {
+    let knocked = dialer::Dial::new(node, LINK_NAME, Expect::Any).over(at.clone()).await?;
     let round_trip = knocked.rtt();
     knocked.close(0, "test finished");
     Ok(round_trip)
@@ -137,7 +136,11 @@ impl Trial {
         if link.ended().is_some() {
             return false;
         }
-        let at = link.remote_addr();
+        let Some(at) = &Route::of(link) else {
+            self.step("connection", true, "open (WebSocket)");
+            self.reached(link.rtt());
+            return true;
+        };
         self.step("connection", true, format!("open to {at}"));
         match knock(node, at).await {
             Ok(round_trip) => self.reached(round_trip),
@@ -156,7 +159,7 @@ impl Trial {
     }
 
     /// Nobody is hosted there: says whether a pod is there at all.
-    async fn no_host(&mut self, node: &Node, at: SocketAddr) {
+    async fn no_host(&mut self, node: &Node, at: &Route) {
         match knock(node, at).await {
             Ok(round_trip) => {
                 self.step(format!("reach {at}"), true, "reachable");
@@ -174,12 +177,10 @@ impl Trial {
         facts: &Facts,
         member: &Member,
     ) -> Result<Dial, ApiError> {
-        let texts = addresses_of(&facts.meta, &member.id);
-        let addresses: Vec<PeerAddress> =
-            texts.iter().filter_map(|text| text.parse().ok()).collect();
+        let addresses = addresses_of(&facts.meta, &member.id);
         match addresses.is_empty() {
             true => self.step("address", false, format!("no known address for {}", member.name)),
-            false => self.step("address", true, texts.join(", ")),
+            false => self.step("address", true, addresses.join(", ")),
         }
         let opened_within = if facts.is_unopened(member) { REOPENED_WITHIN } else { OPENED_WITHIN };
         Ok(Dial {
@@ -192,43 +193,37 @@ impl Trial {
     }
 
     async fn dial(&mut self, node: &Node, dial: Dial) {
-        for address in dial.addresses {
-            let sockets = match address.resolve().await {
-                Ok(sockets) => sockets,
-                Err(error) => {
-                    self.step(format!("look up {}", address.host()), false, error);
-                    continue;
+        let mut routes = Vec::new();
+        for text in &dial.addresses {
+            let Ok(address) = text.parse::<PeerAddress>() else { continue };
+            match address.resolve().await {
+                Ok(sockets) => routes.extend(sockets.into_iter().map(Route::Udp)),
+                Err(error) => self.step(format!("look up {}", address.host()), false, error),
+            }
+        }
+        routes.extend(Route::tunnels(node, &dial.addresses));
+        let dialer = dialer::Dial::new(node, &dial.name, dial.expect).with_key(dial.seed);
+        for route in routes {
+            let begun = Instant::now();
+            match dialer.over(route.clone()).await {
+                Ok(link) => {
+                    self.step(format!("reach {route}"), true, "reachable");
+                    self.step("key", true, link.peer());
+                    self.reached(link.rtt());
+                    if let Some(within) = dial.opened_within {
+                        self.copy(&link, within).await;
+                    }
+                    link.close(0, "test finished");
+                    return;
                 }
-            };
-            for socket in sockets {
-                let expect = match &dial.expect {
-                    Expect::Key(key) => Expect::Key(*key),
-                    Expect::Any => Expect::Any,
-                };
-                let begun = Instant::now();
-                let dialled = node.endpoint().connect(socket, &dial.name, dial.seed, expect);
-                match dialled.await {
-                    Ok(link) => {
-                        self.step(format!("reach {socket}"), true, "reachable");
-                        self.step("key", true, link.peer());
-                        self.reached(link.rtt());
-                        if let Some(within) = dial.opened_within {
-                            self.copy(&link, within).await;
-                        }
-                        link.close(0, "test finished");
-                        return;
-                    }
-                    Err(ConnectError::UnknownName { .. }) if dial.name == HOST_NAME => {
-                        self.no_host(node, socket).await;
-                    }
-                    Err(error @ ConnectError::Protocol { .. }) => {
-                        self.step(format!("reach {socket}"), false, error);
-                        self.answered(begun.elapsed());
-                    }
-                    Err(error) => {
-                        self.step(format!("reach {socket}"), false, Missed::by(&error).why);
-                    }
+                Err(ConnectError::UnknownName { .. }) if dial.name == HOST_NAME => {
+                    self.no_host(node, &route).await;
                 }
+                Err(error @ ConnectError::Protocol { .. }) => {
+                    self.step(format!("reach {route}"), false, error);
+                    self.answered(begun.elapsed());
+                }
+                Err(error) => self.step(format!("reach {route}"), false, Missed::by(&error).why),
             }
         }
     }

@@ -1,0 +1,22 @@
+//! `rhizome netcheck`: what this network allows.
+
+use crate::context::Context;
+use crate::render;
+use clap::Args;
+use rhizome_api::net::NetCheckRequest;
+use rhizome_api::{ApiError, Exit, NetCheck};
+
+/// Arguments of `netcheck`.
+#[derive(Args, Debug)]
+pub(crate) struct NetcheckArgs {
+    /// Invitation, HOST:PORT or wss://HOST to probe [default: your cloud peers].
+    #[arg(value_name = "ADDRESS")]
+    addresses: Vec<String>,
+}
+
+/// Exits with an error if no probe succeeded.
+pub(super) async fn perform(args: NetcheckArgs, context: &Context) -> Result<Exit, ApiError> {
+    let request = NetCheckRequest { addresses: args.addresses };
+    let answer = context.answer::<NetCheck>(&request, render::netcheck::report).await?;
+    Ok(if answer.reachable { Exit::Ok } else { Exit::Error })
+}
