@@ -58,19 +58,10 @@ test('documents go both ways, also of what was written while one was away', { sk
   });
 });
 
-/** Has a pod take a cloud peer, and waits until that said where browsers reach it. */
-async function takeHost(pod, host) {
-  await pod.ask('peer.add', { address: (await host.ask('admin.invite.create', {})).url });
-  await until('the cloud peer says where browsers reach it', async () => {
-    const { peers } = await pod.ask('peer.list', {});
-    return peers.some(({ addresses }) => addresses.some((one) => one.startsWith('ws:')));
-  });
-}
-
 test('a cloud peer that names an address nobody can dial keeps no pod shut', { skip }, async (t) => {
   const host = await NativePod.host(t, '--advertise', 'ws://127.0.0.1:99999');
   const pod = await NativePod.start(t);
-  await takeHost(pod, host);
+  await pod.addHost(host);
   const rhizome = await pod.link((options) => Rhizome.join(undefined, { as: 'phone', ...options }));
   t.after(() => rhizome.close());
   const db = rhizome.connect(APP);
@@ -80,7 +71,7 @@ test('a cloud peer that names an address nobody can dial keeps no pod shut', { s
 
 test('without the computer that let them in, devices meet at the cloud peer', { skip }, async (t) => {
   const [host, pod] = [await NativePod.host(t), await NativePod.start(t)];
-  await takeHost(pod, host);
+  await pod.addHost(host);
   const { peers: onPaper } = await pod.ask('recovery.kit', {});
   assert.ok(onPaper.length > 0 && !onPaper.some((one) => one.startsWith('ws:')), 'people restore from where pods are');
   const devices = [];
@@ -107,7 +98,7 @@ test('without the computer that let them in, devices meet at the cloud peer', { 
 test('a device that joined before there was a cloud peer learns of it', { skip }, async (t) => {
   const device = await linked(t);
   const { folder, pod } = device;
-  await takeHost(pod, await NativePod.host(t));
+  await pod.addHost(await NativePod.host(t));
   await device.rhizome.close();
   device.rhizome = await Rhizome.open(folder);
   await until('it is connected', async () => (await device.rhizome.status()).current);

@@ -75,11 +75,9 @@ export class NativePod {
     await once(child, 'exit');
   }
 
-  /** Adds a cloud peer, and waits for its WebSocket address, which invite links include. */
+  /** Adds a cloud peer with a new invitation. */
   async addHost(host) {
     await this.ask('peer.add', { address: (await host.ask('admin.invite.create', {})).url });
-    const addresses = async () => (await this.ask('peer.list', {})).peers.flatMap((peer) => peer.addresses);
-    await until('the host advertises its WebSocket', async () => (await addresses()).some((at) => at.startsWith('ws:')));
   }
 
   /** The data of an answer. */

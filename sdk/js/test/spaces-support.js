@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { NativePod, until } from './native.js';
+import { NativePod } from './native.js';
 
 export const APP = 'org.example.test';
 export const PLAN = { space: 'Trip', app: APP, path: 'notes/plan' };
@@ -23,11 +23,10 @@ export const dataOf = async (db, path = PLAN.path) => (await db.doc(path).get())
 /** Ana's pod and its cloud peer, with the space Trip and one document in it. */
 export async function hostedTrip(t) {
   const [host, ana] = await Promise.all([NativePod.host(t), NativePod.start(t)]);
-  await ana.ask('peer.add', { address: (await host.ask('admin.invite.create', {})).url });
+  await ana.addHost(host);
   // A restarted host must listen on the same port.
-  const address = async () => (await ana.ask('peer.list', {})).peers[0].addresses.find((at) => at.startsWith('ws:'));
-  await until('the host advertises its WebSocket', address);
-  host.options = ['--host', '--browsers', new URL(await address()).host];
+  const address = (await ana.ask('peer.list', {})).peers[0].addresses.find((at) => at.startsWith('ws:'));
+  host.options = ['--host', '--browsers', new URL(address).host];
   const { id } = await ana.ask('space.create', { name: 'Trip' });
   await ana.ask('data.set', { ...PLAN, fields: { body: 'Rome' }, wait: 'committed' });
   return {
