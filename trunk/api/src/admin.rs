@@ -21,6 +21,12 @@ pub struct InviteRequest {
     /// Days until it expires. Never expires by default.
     #[serde(default)]
     pub days: Option<u32>,
+    /// Seconds until it expires, instead of `days`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires_in_s: Option<u32>,
+    /// The domain of its tenants. The advertised name by default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub domain: Option<String>,
 }
 
 /// An active invitation.
@@ -67,6 +73,9 @@ pub struct Tenant {
     /// The operator's label for the tenant.
     #[serde(default)]
     pub label: Option<String>,
+    /// The tenant's domain, if it has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub domain: Option<String>,
     /// When hosting started, if recorded.
     #[serde(default)]
     pub since_ms: Option<u64>,

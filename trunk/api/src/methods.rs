@@ -2,6 +2,7 @@
 
 use crate::cache::{CacheContents, CacheReadRequest, CacheWriteRequest, CacheWritten};
 use crate::changes;
+use crate::domain::{AddDomainRequest, Domain, DomainsAnswer, RemoveDomainRequest};
 use crate::events::{EmitRequest, StreamPage, StreamReadRequest};
 use crate::method::{Empty, Method, NoEvent, Visitor};
 use crate::reducer::{
@@ -174,6 +175,12 @@ methods! {
     InviteList = "admin.invite.list": Empty => admin::InvitationsAnswer;
     /// Revokes an invitation. Existing tenants are unaffected.
     InviteRevoke = "admin.invite.revoke": admin::UninviteRequest => admin::Invitation;
+    /// Adds a domain and requests its certificate.
+    DomainAdd = "admin.domain.add": AddDomainRequest => Domain;
+    /// Lists the domains and certificates.
+    DomainList = "admin.domain.list": Empty => DomainsAnswer;
+    /// Removes a domain and deletes its certificate.
+    DomainRemove = "admin.domain.remove": RemoveDomainRequest => Domain;
     /// Lists current and recently removed tenants.
     TenantList = "admin.tenant.list": Empty => admin::TenantsAnswer;
     /// Sets a tenant's storage quota.

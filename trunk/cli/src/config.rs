@@ -41,6 +41,18 @@ pub(crate) struct PodConfig {
     pub(crate) tls_cert: Option<PathBuf>,
     /// The PEM private key of `tls_cert`.
     pub(crate) tls_key: Option<PathBuf>,
+    /// The plain HTTP listener, for ACME challenges and redirects to HTTPS.
+    pub(crate) http: Option<SocketAddr>,
+    /// The ACME directory from which a host obtains its domains' certificates.
+    pub(crate) acme_directory: Option<String>,
+    /// The contact address of the ACME account.
+    pub(crate) acme_email: Option<String>,
+    /// A PEM root certificate to trust for `acme_directory`.
+    pub(crate) acme_root: Option<PathBuf>,
+    /// Seconds between a host's reconciliations; 0 leaves them to `POST /v1/tick`.
+    pub(crate) tick_interval_s: Option<u32>,
+    /// A file with the bearer token of `POST /v1/tick`.
+    pub(crate) tick_token_file: Option<PathBuf>,
     /// Addresses or CIDR ranges of the proxies whose `X-Forwarded-For` is trusted.
     pub(crate) trusted_proxies: Option<Vec<String>>,
     /// The folder of the phone app; `../share/rhizome/app` beside the binary by default.
@@ -71,6 +83,12 @@ impl PodConfig {
             browsers: self.browsers.or(next.browsers),
             tls_cert: self.tls_cert.or(next.tls_cert),
             tls_key: self.tls_key.or(next.tls_key),
+            http: self.http.or(next.http),
+            acme_directory: self.acme_directory.or(next.acme_directory),
+            acme_email: self.acme_email.or(next.acme_email),
+            acme_root: self.acme_root.or(next.acme_root),
+            tick_interval_s: self.tick_interval_s.or(next.tick_interval_s),
+            tick_token_file: self.tick_token_file.or(next.tick_token_file),
             trusted_proxies: self.trusted_proxies.or(next.trusted_proxies),
             app_dir: self.app_dir.or(next.app_dir),
             console_url: self.console_url.or(next.console_url),
@@ -112,6 +130,16 @@ impl PodConfig {
             browsers: parsed(text("RHIZOME_BROWSERS")?, "RHIZOME_BROWSERS", "an address")?,
             tls_cert: text("RHIZOME_TLS_CERT")?.map(PathBuf::from),
             tls_key: text("RHIZOME_TLS_KEY")?.map(PathBuf::from),
+            http: parsed(text("RHIZOME_HTTP")?, "RHIZOME_HTTP", "an address")?,
+            acme_directory: text("RHIZOME_ACME_DIRECTORY")?,
+            acme_email: text("RHIZOME_ACME_EMAIL")?,
+            acme_root: text("RHIZOME_ACME_ROOT")?.map(PathBuf::from),
+            tick_interval_s: parsed(
+                text("RHIZOME_TICK_INTERVAL_S")?,
+                "RHIZOME_TICK_INTERVAL_S",
+                "a number",
+            )?,
+            tick_token_file: text("RHIZOME_TICK_TOKEN_FILE")?.map(PathBuf::from),
             trusted_proxies: text("RHIZOME_TRUSTED_PROXIES")?
                 .map(|all| all.split(',').map(|one| one.trim().into()).collect()),
             app_dir: text("RHIZOME_APP_DIR")?.map(PathBuf::from),

@@ -79,7 +79,7 @@ async fn converse(
     genesis.verify().map_err(|error| ApiError::from_error(Problem::PEER_REFUSED, &error))?;
     let home = node.home().identity(&genesis.identity_id());
     let code = code.unwrap_or_default();
-    let is_invited = node.state::<Invitations>().lets_in(&code);
+    let is_invited = Invitations::of(node).lets_in(&code);
     // Whoever merely knows of an identity keeps nobody waiting.
     let _turn =
         if is_invited { node.state::<Arrivals>().turn(genesis.identity_id()).await } else { None };
@@ -135,7 +135,7 @@ async fn begin(
     if !lets_in(genesis, records, &id) {
         return Err(refused("no valid admission was received"));
     }
-    let invitation = node.state::<Invitations>().spend(code)?;
+    let invitation = Invitations::of(node).spend(code)?;
     let (since_ms, quota_bytes) = (clock::now_ms(), invitation.quota_bytes);
     let meta = IdentityMeta {
         name: invitation.label.clone().unwrap_or_default(),
@@ -147,10 +147,11 @@ async fn begin(
     let home = match settle_in(node, genesis, &keys, &meta).await {
         Ok(home) => home,
         Err(error) => {
-            node.state::<Invitations>().give_back(&invitation)?;
+            Invitations::of(node).give_back(&invitation)?;
             return Err(error);
         }
     };
+    invitation.assign_domain(&home);
     let identity = node.open(&home)?;
     follow(&identity, records, id).await
 }

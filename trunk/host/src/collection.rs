@@ -2,13 +2,9 @@
 
 use crate::tenants;
 use rhizome_api::ApiError;
-use rhizome_home::clock;
 use rhizome_node::Node;
 use rhizome_node::collection::{collect, is_grace_over};
-use std::time::Duration;
 use tokio::task::block_in_place;
-
-const INTERVAL: Duration = Duration::from_secs(60 * 60);
 
 /// Deletes the released data that is due at `now_ms`, one tenant at a time, and returns the number
 /// of bytes freed. It is idempotent, and safe to cancel or to call concurrently.
@@ -30,16 +26,4 @@ pub async fn collect_tenants(node: &Node, now_ms: u64) -> Result<u64, ApiError> 
         }
     }
     Ok(freed)
-}
-
-pub(crate) async fn run(node: Node) {
-    loop {
-        if let Err(error) = collect_tenants(&node, clock::now_ms()).await {
-            tracing::warn!(%error, "garbage collection failed");
-        }
-        tokio::select! {
-            () = tokio::time::sleep(INTERVAL) => {}
-            () = node.asked_to_stop() => return,
-        }
-    }
 }

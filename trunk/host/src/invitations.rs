@@ -1,15 +1,19 @@
-//! Invitations to be hosted here, in `invitations.json` of the pod's folder.
+//! Invitations to be hosted here, in one record, so that nodes never spend the same use twice.
 //!
 //! Codes are kept as they are, so that whoever runs the host can hand one out again.
 
 use crate::tenants::check_quota;
+use crate::{domains, records};
 use data_encoding::{BASE32_NOPAD, HEXLOWER};
 use rhizome_api::admin::InviteRequest;
 use rhizome_api::{ApiError, Problem};
-use rhizome_home::clock;
-use rhizome_home::json_file::{Content, JsonFile};
+use rhizome_home::{IdentityHome, clock};
+use rhizome_node::{DOMAIN_NOTE, Node};
+use rhizome_records::Records;
 use serde::{Deserialize, Serialize};
-use std::path::Path;
+use std::sync::Arc;
+
+const KEY: &str = "invitations.json";
 
 /// Most invitations that are open at once.
 const INVITATIONS_MAX: usize = 1_000;
@@ -25,23 +29,9 @@ const LABEL_CHARS_MAX: usize = 200;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
-/// The file.
-#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[derive(Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 struct Kept {
-    version: u8,
     invitations: Vec<Invitation>,
-}
-
-impl Default for Kept {
-    fn default() -> Self {
-        Self { version: Self::VERSION, invitations: Vec::new() }
-    }
-}
-
-impl Content for Kept {
-    const FILE: &'static str = "invitations.json";
-    const VERSION: u8 = 1;
-    const WAY_OUT: &'static str = "move the file away, restart the pod and create new invitations";
 }
 
 /// One invitation.
@@ -61,45 +51,62 @@ pub struct Invitation {
     pub created_ms: u64,
     /// When it ends.
     pub expires_ms: Option<u64>,
+    /// The domain of its tenants.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub domain: Option<String>,
 }
 
 impl Invitation {
+    /// The text for `rhizome peer add`. Its host name is also the name for HTTPS.
+    #[must_use]
+    pub fn url(&self, node: &Node) -> String {
+        let domain = self.domain.clone().filter(|name| node.has_domain(name));
+        let Some(domain) = domain.or_else(|| domains::default(node)) else {
+            return node.invite(&self.code);
+        };
+        let (address, key) = (node.address_at(&domain), node.transport().device_id());
+        format!("rhizome-peer://{address}#{key}.{}", self.code)
+    }
+
+    /// Notes a new tenant's domain. If that fails, the tenant is served under the default one.
+    pub(crate) fn assign_domain(&self, tenant: &IdentityHome) {
+        if let Some(domain) = &self.domain
+            && let Err(error) = tenant.write_note(DOMAIN_NOTE, domain.as_bytes())
+        {
+            tracing::warn!(%error, domain, "cannot store a tenant's domain");
+        }
+    }
+
     fn is_open(&self, now_ms: u64) -> bool {
         self.left > 0 && self.expires_ms.is_none_or(|end| end > now_ms)
     }
 }
 
 /// All of them.
-pub struct Invitations(JsonFile<Kept>);
+pub struct Invitations(Arc<dyn Records>);
 
 impl Invitations {
-    /// Reads the file of a pod's folder. One that cannot be read lets nobody in, and stays.
-    pub fn open(dir: &Path) -> Self {
-        Self(JsonFile::open(dir))
+    /// The host's invitations. An unreadable record admits nobody, and is not overwritten.
+    #[must_use]
+    pub fn of(node: &Node) -> Self {
+        Self(Arc::clone(node.records()))
     }
 
-    /// Refuses if they could not be read.
-    pub fn check(&self) -> Result<(), ApiError> {
-        self.0.check()
-    }
-
-    /// Those that still let somebody in, the oldest first.
-    pub fn all(&self) -> Vec<Invitation> {
-        let now_ms = clock::now_ms();
-        let kept = self.0.now();
-        kept.invitations.iter().filter(|one| one.is_open(now_ms)).cloned().collect()
+    /// The open invitations, the oldest first.
+    pub fn all(&self) -> Result<Vec<Invitation>, ApiError> {
+        let (stored, now_ms) = (self.read()?.unwrap_or_default(), clock::now_ms());
+        Ok(stored.invitations.into_iter().filter(|one| one.is_open(now_ms)).collect())
     }
 
     /// The one that a host makes by itself when it is new, for as long as that is open.
     pub fn first(&self) -> Result<Option<Invitation>, ApiError> {
-        self.check()?;
-        if !self.0.was_written() {
+        if self.read()?.is_none() {
             return self.create(InviteRequest::default()).map(Some);
         }
         let is_plain = |one: &Invitation| {
             (one.left, &one.label, one.quota_bytes, one.expires_ms) == (1, &None, None, None)
         };
-        Ok(self.all().into_iter().next().filter(is_plain))
+        Ok(self.all()?.into_iter().next().filter(is_plain))
     }
 
     /// Makes one.
@@ -113,6 +120,11 @@ impl Invitations {
         if label.as_ref().is_some_and(|label| label.chars().count() > LABEL_CHARS_MAX) {
             return wrong(format!("the name must be at most {LABEL_CHARS_MAX} characters"));
         }
+        let lifetime_ms = match (request.days, request.expires_in_s) {
+            (Some(_), Some(_)) => return wrong("set either days or expires_in_s".to_owned()),
+            (Some(days), None) => Some(u64::from(days) * DAY_MS),
+            (None, seconds) => seconds.map(|seconds| u64::from(seconds) * 1000),
+        };
         let created_ms = clock::now_ms();
         let new = Invitation {
             id: HEXLOWER.encode(&clock::random::<4>()),
@@ -121,9 +133,10 @@ impl Invitations {
             left: count,
             quota_bytes: request.quota_bytes,
             created_ms,
-            expires_ms: request.days.map(|days| created_ms + u64::from(days) * DAY_MS),
+            expires_ms: lifetime_ms.map(|ms| created_ms + ms),
+            domain: request.domain,
         };
-        self.0.change(|kept| {
+        self.change(|kept| {
             kept.invitations.retain(|one| one.left > 0);
             if kept.invitations.len() >= INVITATIONS_MAX {
                 // Not before there is need: by a clock that is ahead many more are over.
@@ -136,22 +149,25 @@ impl Invitations {
                 return Err(error.hint("rhizome admin invite list"));
             }
             kept.invitations.push(new.clone());
-            Ok(new)
-        })?
+            Ok(new.clone())
+        })
     }
 
     /// Ends the one that is called so.
     pub fn revoke(&self, which: &str) -> Result<Invitation, ApiError> {
         let is_it = |one: &Invitation| one.id == which || one.label.as_deref() == Some(which);
-        let mut meant: Vec<Invitation> = self.all().into_iter().filter(is_it).collect();
+        let mut meant: Vec<Invitation> = self.all()?.into_iter().filter(is_it).collect();
         if meant.is_empty() {
             // One that has expired by a clock that is ahead would be open again.
-            let kept = self.0.now().invitations.clone();
+            let kept = self.read()?.unwrap_or_default().invitations;
             meant.extend(kept.into_iter().filter(|one| one.left > 0 && is_it(one)));
         }
         let message = match meant.as_slice() {
             [one] => {
-                self.0.change(|kept| kept.invitations.retain(|other| other.id != one.id))?;
+                self.change(|kept| {
+                    kept.invitations.retain(|other| other.id != one.id);
+                    Ok(())
+                })?;
                 return Ok(one.clone());
             }
             [] => format!("no invitation matches `{which}`"),
@@ -162,25 +178,38 @@ impl Invitations {
 
     /// Whether a code lets somebody in now.
     pub fn lets_in(&self, code: &str) -> bool {
-        self.all().iter().any(|one| one.code == code)
+        let open = self.all().inspect_err(|error| tracing::warn!(%error, "admitting nobody"));
+        open.is_ok_and(|open| open.iter().any(|one| one.code == code))
     }
 
     /// Lets one identity in for a code, on the terms it was made for.
     pub fn spend(&self, code: &str) -> Result<Invitation, ApiError> {
-        self.0.change(|kept| {
+        self.change(|kept| {
             let now_ms = clock::now_ms();
             let mut open = kept.invitations.iter_mut().filter(|one| one.is_open(now_ms));
             let one = open.find(|one| one.code == code).ok_or_else(too_late)?;
             one.left -= 1;
             Ok(one.clone())
-        })?
+        })
     }
 
     /// Nobody came in after all.
     pub fn give_back(&self, spent: &Invitation) -> Result<(), ApiError> {
-        self.0.change(|kept| {
+        self.change(|kept| {
             let one = kept.invitations.iter_mut().find(|one| one.id == spent.id);
             one.into_iter().for_each(|one| one.left += 1);
+            Ok(())
+        })
+    }
+
+    fn read(&self) -> Result<Option<Kept>, ApiError> {
+        records::read_in(&*self.0, KEY)
+    }
+
+    fn change<R>(&self, edit: impl Fn(&mut Kept) -> Result<R, ApiError>) -> Result<R, ApiError> {
+        records::update_in(&*self.0, KEY, |kept: Option<Kept>| {
+            let mut kept = kept.unwrap_or_default();
+            edit(&mut kept).map(|result| (kept, result))
         })
     }
 }
@@ -193,9 +222,13 @@ fn too_late() -> ApiError {
 mod tests {
     use super::*;
 
+    fn at(dir: &std::path::Path) -> Invitations {
+        Invitations(Arc::new(rhizome_records::FileRecords::open(dir)))
+    }
+
     fn open() -> (tempfile::TempDir, Invitations) {
         let dir = tempfile::tempdir().unwrap();
-        let invitations = Invitations::open(dir.path());
+        let invitations = at(dir.path());
         (dir, invitations)
     }
 
@@ -209,20 +242,36 @@ mod tests {
             quota_bytes: Some(5 << 30),
             created_ms: 1_700_000_000_000,
             expires_ms: None,
+            domain: None,
         };
-        let kept = Kept { invitations: vec![one], ..Kept::default() };
+        let kept = Kept { invitations: vec![one] };
         let bytes = include_bytes!("../fixtures/invitations-v1.json").to_vec();
-        assert_eq!(bytes, serde_json::to_vec_pretty(&kept).unwrap());
-        assert_eq!(Kept::read(&bytes).unwrap(), kept);
+        let (dir, invitations) = open();
+        std::fs::write(dir.path().join(KEY), &bytes).unwrap();
+        assert_eq!(invitations.read().unwrap(), Some(kept));
+        invitations.change(|_| Ok(())).unwrap();
+        let json = |bytes: &[u8]| serde_json::from_slice::<serde_json::Value>(bytes).unwrap();
+        assert_eq!(json(&std::fs::read(dir.path().join(KEY)).unwrap()), json(&bytes));
+    }
+
+    #[test]
+    fn nodes_that_race_spend_each_use_once() {
+        let (_dir, shared) = open();
+        let made = shared.create(InviteRequest { count: Some(5), ..Default::default() }).unwrap();
+        let spend = || Invitations(Arc::clone(&shared.0)).spend(&made.code).is_ok();
+        let admitted = std::thread::scope(|scope| {
+            [(); 16].map(|()| scope.spawn(spend)).map(|node| node.join().unwrap())
+        });
+        assert_eq!(admitted.iter().filter(|admitted| **admitted).count(), 5);
     }
 
     #[test]
     fn the_first_is_made_once_and_no_other_is_taken_for_it() {
         let (dir, invitations) = open();
         let first = invitations.first().unwrap().unwrap();
-        assert_eq!(Invitations::open(dir.path()).first().unwrap().as_ref(), Some(&first));
+        assert_eq!(at(dir.path()).first().unwrap().as_ref(), Some(&first));
         invitations.revoke(&first.id).unwrap();
-        assert_eq!(Invitations::open(dir.path()).first().unwrap(), None);
+        assert_eq!(at(dir.path()).first().unwrap(), None);
         invitations.create(InviteRequest { count: Some(20), ..InviteRequest::default() }).unwrap();
         assert_eq!(invitations.first().unwrap(), None);
     }
@@ -238,9 +287,9 @@ mod tests {
         assert_eq!((spent.left, spent.quota_bytes), (1, quota_bytes));
         invitations.give_back(&spent).unwrap();
         invitations.spend(&made.code).unwrap();
-        let again = Invitations::open(dir.path());
+        let again = at(dir.path());
         assert_eq!(again.spend(&made.code).unwrap().left, 0);
-        assert!(!again.lets_in(&made.code) && again.all().is_empty());
+        assert!(!again.lets_in(&made.code) && again.all().unwrap().is_empty());
         assert_eq!(again.spend(&made.code).unwrap_err().id, Problem::PRECONDITION.id);
     }
 
@@ -261,8 +310,8 @@ mod tests {
     #[test]
     fn a_damaged_file_is_not_taken_for_an_empty_one() {
         let dir = tempfile::tempdir().unwrap();
-        std::fs::write(dir.path().join(Kept::FILE), "{").unwrap();
-        let error = Invitations::open(dir.path()).check().unwrap_err();
+        std::fs::write(dir.path().join(KEY), "{").unwrap();
+        let error = at(dir.path()).all().unwrap_err();
         assert_eq!((error.id.as_str(), error.hint.is_some()), (Problem::DAMAGED.id, true));
     }
 

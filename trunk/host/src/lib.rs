@@ -6,10 +6,13 @@
 
 pub mod admission;
 mod arrivals;
+pub mod certificates;
 pub mod collection;
+pub mod domains;
 pub mod handles;
 mod idle;
 pub mod invitations;
+pub mod reconcile;
 pub mod records;
 mod recovery;
 pub mod sponsoring;
@@ -23,8 +26,10 @@ use rhizome_node::{Features, HOST_NAME, Node, PodOptions, RECOVER_NAME};
 
 /// Registers the host's state, and the protocols that the options enable.
 pub fn register(features: &mut Features, options: &PodOptions) {
-    features.add_state(Invitations::open(&options.dir));
-    features.add_state(handles::Handles::open(&options.dir));
+    features.add_state(domains::Refreshing::default());
+    features.add_state(certificates::Certificates::default());
+    features.add_state(reconcile::Reconciler::default());
+    features.add_state(handles::Handles::default());
     features.add_state(arrivals::Arrivals::default());
     // Existing tenants can recover even if the pod was started without `--host`.
     if options.host || rhizome_home::is_host(&options.dir) {
@@ -35,12 +40,11 @@ pub fn register(features: &mut Features, options: &PodOptions) {
     }
 }
 
-/// On a host, starts the loops that close idle tenants, delete removed ones and collect garbage.
+/// On a host, starts the loops that close idle tenants and reconcile the stored state.
 pub fn start(node: &Node) {
     if node.options().host {
-        node.tasks().spawn(tenants::keep(node.clone()));
+        node.tasks().spawn(reconcile::run(node.clone()));
         node.tasks().spawn(idle::keep(node.clone()));
-        node.tasks().spawn(collection::run(node.clone()));
     }
 }
 
@@ -56,10 +60,12 @@ pub fn tenant_count(node: &Node) -> usize {
 ///
 /// Fails if the invitations file cannot be read or written.
 pub fn first_invitation(node: &Node) -> Result<Option<String>, ApiError> {
-    if tenant_count(node) > 0 {
+    // An operator who configures ACME or domains chooses the terms of each invitation.
+    let has_domains = node.settings().acme_directory.is_some() || !node.domains().is_empty();
+    if has_domains || tenant_count(node) > 0 {
         return Ok(None);
     }
-    Ok(node.state::<Invitations>().first()?.map(|first| node.invite(&first.code)))
+    Ok(Invitations::of(node).first()?.map(|first| first.url(node)))
 }
 
 async fn accept_tenant(node: Node, incoming: Incoming) {

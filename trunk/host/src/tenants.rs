@@ -4,7 +4,7 @@
 //! Whoever is removed is set aside for a while, should that have been a mistake. That nobody stores
 //! more than was agreed is `quota`'s.
 
-use rhizome_api::admin::{REMOVED_KEPT_MS, Tenant};
+use rhizome_api::admin::Tenant;
 use rhizome_api::{ApiError, Problem, word};
 use rhizome_home::clock;
 use rhizome_home::disk_space::folder_bytes;
@@ -15,10 +15,7 @@ use rhizome_node::identity::repair::NEVER_WHOLE_MS;
 use rhizome_node::quota::charged_bytes;
 use rhizome_node::{Node, PodError, Unserved};
 use rhizome_store::INDEX_FOLDER;
-use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Duration;
 use tokio::task::block_in_place;
 
 /// The least that somebody may store: who belongs to an identity takes some room, too.
@@ -26,12 +23,6 @@ const QUOTA_BYTES_MIN: u64 = 1 << 20;
 
 /// The shortest start of an id that is taken for one: a short name must not mean somebody else.
 const ID_START_MIN: usize = 6;
-
-/// How often it is looked whether something is to go.
-const SWEEP_PAUSE: Duration = Duration::from_secs(60 * 60);
-
-/// How many looks see somebody removed before what they stored goes.
-const REMOVED_LOOKS: u64 = REMOVED_KEPT_MS / 1000 / SWEEP_PAUSE.as_secs();
 
 /// The folders of identities that are hosted here for others. On a host one that does not say whose
 /// it is counts as somebody's.
@@ -106,6 +97,7 @@ fn describe(node: &Node, home: &IdentityHome) -> Tenant {
         bytes: block_in_place(|| folder_bytes(&home.store_dir())),
         quota_bytes: tenancy.quota_bytes,
         removed_ms: home.removed_ms(),
+        domain: crate::domains::of_tenant(node, home),
         ..Tenant::default()
     }
 }
@@ -190,7 +182,7 @@ fn is_of(home: &IdentityHome, id: &IdentityId) -> bool {
 }
 
 /// Removes for good what somebody stored, and the rows of it unless they are somebody's still.
-fn delete(node: &Node, aside: &IdentityHome) -> Result<Tenant, ApiError> {
+pub(crate) fn delete(node: &Node, aside: &IdentityHome) -> Result<Tenant, ApiError> {
     let (tenant, genesis) = (describe(node, aside), aside.genesis());
     block_in_place(|| aside.delete()).map_err(PodError::from)?;
     // Of one whose genesis is damaged they go when it is hosted anew.
@@ -231,42 +223,14 @@ pub fn restore(node: &Node, who: &str) -> Result<Tenant, ApiError> {
     Ok(describe(node, &home))
 }
 
-/// Removes what is over, until the pod ends.
-pub async fn keep(node: Node) {
-    let mut looks = Looks::new();
-    loop {
-        tokio::select! {
-            () = tokio::time::sleep(SWEEP_PAUSE) => {}
-            () = node.asked_to_stop() => return,
-        }
-        if let Err(error) = sweep(&node, &mut looks) {
-            tracing::warn!(error = error.message, "cannot delete a removed tenant's data");
-        }
-    }
+/// Whether the deletion of a removed tenant was interrupted.
+pub(crate) fn is_partly_deleted(aside: &IdentityHome) -> bool {
+    matches!(aside.store_dir().try_exists(), Ok(false))
 }
 
-/// Looks at everybody who was removed, and removes for good what was seen often enough. Looks are
-/// an hour of the host's running apart, whatever its date says: a computer may start with a wrong
-/// one, and what is gone does not come back.
-fn sweep(node: &Node, looks: &mut Looks) -> Result<(), ApiError> {
-    // One that does not go keeps no other.
-    removed(node)?.iter().map(|aside| look_at(node, aside, looks)).fold(Ok(()), Result::and)
-}
-
-/// How often each folder was seen since the process began: a full disk, or a damaged file, must not
-/// keep what would make room.
-type Looks = BTreeMap<PathBuf, u64>;
-
-fn look_at(node: &Node, aside: &IdentityHome, looks: &mut Looks) -> Result<(), ApiError> {
-    let seen = looks.entry(aside.dir().to_owned()).or_default();
-    *seen += 1;
-    let noted = aside.meta().ok().and_then(|meta| meta.tenancy?.removed_looks).unwrap_or(0);
-    let seen = (*seen).max(noted + 1);
-    // Without a store it was about to go when the host ended.
-    if seen >= REMOVED_LOOKS || !aside.store_dir().exists() {
-        return delete(node, aside).map(drop);
-    }
-    change(aside, |tenancy| tenancy.removed_looks = Some(seen))
+/// Stores that at least `hours` of a removed tenant's grace period have elapsed.
+pub(crate) fn store_grace(aside: &IdentityHome, hours: u64) -> Result<(), ApiError> {
+    block_in_place(|| change(aside, |it| it.removed_looks = it.removed_looks.max(Some(hours))))
 }
 
 fn change(home: &IdentityHome, change: impl FnOnce(&mut Tenancy)) -> Result<(), ApiError> {
@@ -310,14 +274,17 @@ fn find(homes: Vec<IdentityHome>, who: &str) -> Result<IdentityHome, ApiError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::reconcile::tick;
     use rhizome_identity::DeviceKind;
     use rhizome_node::PodOptions;
+
+    const BUDGET: std::time::Duration = std::time::Duration::from_secs(120);
 
     #[tokio::test(flavor = "multi_thread")]
     async fn what_a_removed_tenant_stored_stays_for_two_weeks_whatever_the_date() {
         let dir = tempfile::tempdir().unwrap();
         let options = PodOptions { dir: dir.path().to_owned(), host: true, ..Default::default() };
-        let node = Node::start(options, |_, _| ()).await.unwrap();
+        let node = Node::start(options, crate::register).await.unwrap();
         let identity = node.create_identity("Ana", "laptop", DeviceKind::Laptop).unwrap();
         let home = identity.home.clone();
         drop(identity);
@@ -325,12 +292,13 @@ mod tests {
         // As if the date had jumped by half a century since.
         let long_ago = aside.dir().with_file_name(format!("{}-1", home.folder_name()));
         std::fs::rename(aside.dir(), &long_ago).unwrap();
-        sweep(&node, &mut Looks::new()).unwrap();
         let aside = removed(&node).unwrap().remove(0);
-        assert_eq!(aside.meta().unwrap().tenancy.unwrap().removed_looks, Some(1));
-        let nearly = REMOVED_LOOKS - 1;
-        change(&aside, |tenancy| tenancy.removed_looks = Some(nearly)).unwrap();
-        sweep(&node, &mut Looks::new()).unwrap();
+        store_grace(&aside, 14 * 24 - 1).unwrap();
+        for _ in 0..3 {
+            assert!(tick(&node, BUDGET).await.errors.is_empty() && long_ago.exists());
+        }
+        store_grace(&aside, 14 * 24).unwrap();
+        assert_eq!(tick(&node, BUDGET).await.completed, 1);
         assert!(!long_ago.exists());
         node.stop().await;
     }

@@ -5,6 +5,7 @@
 //! | private socket | the owner: CLI and SDKs | [`owner`] |
 //! | loopback port | apps, the consent page, local browser devices | `ports` |
 //! | `--browsers` | the internet: browser devices, the phone app | [`public`] |
+//! | `http` | ACME validation, redirects to HTTPS | `public::acme` |
 //! | `--metrics` | Prometheus | `prometheus` |
 //!
 //! A feature with a listener of its own passes an axum `Router` to [`server::serve`].
@@ -35,10 +36,14 @@ pub async fn start(node: &Node, site: public::PublicSite) -> Result<(), PodError
         let started = prometheus::start(node, address).await;
         started.map_err(|source| PodError::Metrics { address, source })?;
     }
+    if node.options().host {
+        rhizome_host::reconcile::load(node);
+    }
     if let Some(address) = node.options().browsers {
         let started = site.serve(node, address).await;
         started.map_err(|source| PodError::Browsers { address, source })?;
     }
+    public::acme::listen(node).await?;
     node.tasks().spawn_graceful(ports::keep(node.clone()));
     Ok(())
 }

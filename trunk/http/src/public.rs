@@ -3,11 +3,16 @@
 //! It serves the device channel and the phone app, never the local API. Before the listener starts,
 //! features can change the public fields of [`PublicSite`].
 
+pub(crate) mod acme;
 mod certificate_files;
 mod forwarded;
 mod handles;
+mod hosts;
 mod phone_app;
+mod tick;
 mod tunnel;
+
+pub use hosts::host_name;
 
 use crate::ports::DEVICE_PATH;
 use crate::server::{Callers, serve_with_tls};
@@ -39,11 +44,12 @@ pub struct PublicSite {
     /// Handlers get the client's address, not a trusted proxy's, from `ConnectInfo<SocketAddr>`.
     ///
     /// Any script on the phone app's origin can read the data of its users. Serve tenants' content
-    /// and other pages under other host names, with a layer that dispatches on `Host`.
+    /// and other pages under other host names, with [`PublicSite::mount`].
     pub routes: Router<Node>,
     /// Chooses a certificate by SNI. Without it, the listener speaks plain HTTP.
     pub certificates: Option<Arc<dyn ResolvesServerCert>>,
     proxies: TrustedProxies,
+    mounts: Vec<(hosts::Matcher, Router<Node>)>,
 }
 
 impl PublicSite {
@@ -57,6 +63,7 @@ impl PublicSite {
             let reason = format!("expected an address like https://example.org/app/, got `{url}`");
             return Err(invalid("console_url", reason));
         }
+        acme::check_settings(options, settings)?;
         let certificates: Option<Arc<dyn ResolvesServerCert>> =
             match (&settings.tls_cert, &settings.tls_key) {
                 (None, None) => None,
@@ -69,22 +76,35 @@ impl PublicSite {
             };
         Ok(Self {
             routes: phone_app::routes()
+                .merge(tick::routes(options, settings)?)
                 .merge(handles::routes())
                 .merge(tunnel::routes())
                 .route(DEVICE_PATH, get(open_device_channel)),
             certificates,
+            mounts: Vec::new(),
             proxies: TrustedProxies::parse(&settings.trusted_proxies)?,
         })
+    }
+
+    /// Serves only `routes` under the host names that `matches` accepts; see [`host_name`]. The
+    /// first matching mount wins. Domains and advertised names always get the main routes.
+    pub fn mount(
+        &mut self,
+        matches: impl Fn(&Node, &str) -> bool + Send + Sync + 'static,
+        routes: Router<Node>,
+    ) {
+        self.mounts.push((Box::new(matches), routes));
     }
 
     /// Listens until the node stops.
     pub(crate) async fn serve(self, node: &Node, address: SocketAddr) -> io::Result<()> {
         let listener = TcpListener::bind(address).await?;
-        let (listening, tls) = (listener.local_addr()?, self.certificates.map(acceptor));
+        let listening = listener.local_addr()?;
+        let tls = acme::resolver(node, self.certificates).map(acceptor);
         node.set_browser_address(listening, tls.is_some());
         tracing::info!(%listening, tls = tls.is_some(), "listening for browsers");
         let client_address = map_request_with_state(self.proxies, forwarded::set_client_address);
-        let app = self.routes.layer(client_address).with_state(node.clone());
+        let app = hosts::router(node, self.routes, self.mounts).layer(client_address);
         let stopping = node.clone();
         let stopped = async move { stopping.asked_to_stop().await };
         node.tasks().spawn(serve_with_tls(listener, tls, Callers::Anybody, app, stopped));

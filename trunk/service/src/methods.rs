@@ -16,6 +16,7 @@ pub mod console;
 mod data;
 mod device;
 pub(crate) mod doctor;
+mod domains;
 mod events;
 mod identity;
 mod list;
@@ -155,6 +156,9 @@ table! {
     plain InviteCreate => admin::invite;
     bare InviteList => admin::invitations;
     plain InviteRevoke => admin::uninvite;
+    plain DomainAdd => domains::add;
+    bare DomainList => domains::list;
+    plain DomainRemove => domains::remove;
     bare TenantList => admin::tenants;
     plain TenantQuota => admin::quota;
     plain TenantRename => admin::rename;

@@ -1,9 +1,11 @@
 //! `rhizome admin`: running a host for others.
 
+mod domain;
+
 use crate::config::PodConfig;
 use crate::context::Context;
 use crate::daemon;
-use crate::format::{read_bytes, span};
+use crate::format::{read_bytes, read_span, span};
 use crate::{prompt, render};
 use clap::{Args, Subcommand};
 use rhizome_api::admin::{
@@ -29,6 +31,9 @@ pub(crate) enum AdminCommand {
     /// Manage invitations to store encrypted copies on this host.
     #[command(subcommand, arg_required_else_help = true)]
     Invite(InviteCommand),
+    /// Manage domains and their certificates.
+    #[command(subcommand, arg_required_else_help = true)]
+    Domain(domain::DomainCommand),
     /// Manage hosted identities (tenants) and their quotas.
     #[command(subcommand, arg_required_else_help = true)]
     Tenant(TenantCommand),
@@ -75,6 +80,12 @@ pub(crate) struct CreateArgs {
     /// Days until the invitation expires [default: never].
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
     days: Option<u32>,
+    /// Time until the invitation expires, such as 30d or 12h.
+    #[arg(long, value_name = "DURATION", value_parser = lifetime_s, conflicts_with = "days")]
+    expires: Option<u32>,
+    /// Domain of the invited tenants [default: the advertised name].
+    #[arg(long, value_name = "NAME")]
+    domain: Option<String>,
 }
 
 /// Flags of `admin invite revoke`.
@@ -128,6 +139,13 @@ fn quota(text: &str) -> Result<Quota, String> {
     if text == "none" { Ok(Quota(None)) } else { read_bytes(text).map(|bytes| Quota(Some(bytes))) }
 }
 
+/// A bare number is refused: it would mean seconds, where the operator probably means days.
+fn lifetime_s(text: &str) -> Result<u32, String> {
+    let seconds = u32::try_from(read_span(text)?.as_secs()).ok();
+    let seconds = seconds.filter(|seconds| *seconds > 0 && text.ends_with(char::is_alphabetic));
+    seconds.ok_or_else(|| "use a duration with a unit, from 1s to 49710d".to_owned())
+}
+
 impl AdminCommand {
     /// The method it asks for.
     pub(crate) const fn method(&self) -> &'static str {
@@ -135,6 +153,7 @@ impl AdminCommand {
             Self::Invite(InviteCommand::Create(_)) => InviteCreate::NAME,
             Self::Invite(InviteCommand::List) => InviteList::NAME,
             Self::Invite(InviteCommand::Revoke(_)) => InviteRevoke::NAME,
+            Self::Domain(command) => command.method(),
             Self::Tenant(TenantCommand::List) => TenantList::NAME,
             Self::Tenant(TenantCommand::Quota(_)) => TenantQuota::NAME,
             Self::Tenant(TenantCommand::Rename(_)) => TenantRename::NAME,
@@ -149,6 +168,7 @@ pub(super) async fn perform(command: AdminCommand, context: &Context) -> Result<
     check_host_may_answer(context).await?;
     match command {
         AdminCommand::Invite(command) => invite(command, context).await?,
+        AdminCommand::Domain(command) => domain::perform(command, context).await?,
         AdminCommand::Tenant(command) => tenant(command, context).await?,
     }
     Ok(Exit::Ok)
@@ -167,8 +187,9 @@ async fn check_host_may_answer(context: &Context) -> Result<(), ApiError> {
 async fn invite(command: InviteCommand, context: &Context) -> Result<(), ApiError> {
     match command {
         InviteCommand::Create(args) => {
-            let CreateArgs { label, count, quota, days } = args;
-            let request = InviteRequest { label, count, quota_bytes: quota, days };
+            let CreateArgs { label, count, quota, days, expires: expires_in_s, domain } = args;
+            let request =
+                InviteRequest { label, count, quota_bytes: quota, days, expires_in_s, domain };
             context.answer::<InviteCreate>(&request, render::admin::invited).await?;
             context.say(
                 "Send this invitation to its recipient, who runs: rhizome peer add INVITATION",

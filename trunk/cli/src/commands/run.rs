@@ -127,6 +127,12 @@ fn settings(config: &PodConfig, context: &Context) -> PodSettings {
     let mut settings = PodSettings::default();
     settings.tls_cert = config.tls_cert.clone();
     settings.tls_key = config.tls_key.clone();
+    settings.http = config.http;
+    settings.acme_directory = config.acme_directory.clone();
+    settings.acme_email = config.acme_email.clone();
+    settings.acme_root = config.acme_root.clone();
+    settings.tick_interval_s = config.tick_interval_s;
+    settings.tick_token_file = config.tick_token_file.clone();
     settings.trusted_proxies = config.trusted_proxies.clone().unwrap_or_default();
     settings.app_dir = config.app_dir.clone().or_else(packaged);
     settings.console_url = config.console_url.clone();

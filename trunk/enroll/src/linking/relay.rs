@@ -45,7 +45,11 @@ pub(super) struct WebAccess {
 
 impl WebAccess {
     pub(super) fn of(node: &Node) -> Self {
-        let websocket = node.browser_addresses().into_iter().find(|at| at.starts_with("wss://"));
+        Self::at(node, node.browser_addresses())
+    }
+
+    fn at(node: &Node, addresses: Vec<String>) -> Self {
+        let websocket = addresses.into_iter().find(|at| at.starts_with("wss://"));
         let served = || {
             node.settings().installed_app()?;
             Some(format!("https://{}/app/", websocket.as_ref()?.split('/').nth(2)?))

@@ -1,9 +1,10 @@
 //! Serves the cards of handles, and takes deliveries for their inboxes.
 
+use super::host_name;
 use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::extract::{ConnectInfo, Path, State};
-use axum::http::{StatusCode, header};
+use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use rhizome_api::Problem;
@@ -18,9 +19,13 @@ pub(super) fn routes() -> Router<Node> {
     Router::new().route(&format!("{WELL_KNOWN_PATH}{{name}}"), get(card).post(deliver))
 }
 
-async fn card(State(node): State<Node>, Path(name): Path<String>) -> Response {
-    let Ok(card) = handles::card(&node, &name) else {
-        return StatusCode::NOT_FOUND.into_response();
+async fn card(State(node): State<Node>, Path(name): Path<String>, headers: HeaderMap) -> Response {
+    let card = match handles::card(&node, &host_name(&headers), &name) {
+        Ok(card) => card,
+        Err(error) if error.id == Problem::UNKNOWN_NAME.id => {
+            return StatusCode::NOT_FOUND.into_response();
+        }
+        Err(_) => return StatusCode::SERVICE_UNAVAILABLE.into_response(),
     };
     let headers = [(header::CONTENT_TYPE, "application/json"), (header::CACHE_CONTROL, "no-cache")];
     (headers, serde_json::json!(card).to_string()).into_response()
@@ -30,6 +35,7 @@ async fn deliver(
     State(node): State<Node>,
     Path(name): Path<String>,
     ConnectInfo(from): ConnectInfo<SocketAddr>,
+    headers: HeaderMap,
     body: Body,
 ) -> StatusCode {
     let bytes = match tokio::time::timeout(BODY_TIMEOUT, to_bytes(body, ITEM_BYTES_MAX)).await {
@@ -37,7 +43,7 @@ async fn deliver(
         Ok(Err(_)) => return StatusCode::PAYLOAD_TOO_LARGE,
         Err(_) => return StatusCode::REQUEST_TIMEOUT,
     };
-    match handles::deliver(&node, &name, from.ip(), bytes.into()).await {
+    match handles::deliver(&node, &host_name(&headers), &name, from.ip(), bytes.into()).await {
         Ok(()) => StatusCode::NO_CONTENT,
         Err(error) if error.id == Problem::UNKNOWN_NAME.id => StatusCode::NOT_FOUND,
         Err(error) if error.id == Problem::TOO_LARGE.id => StatusCode::TOO_MANY_REQUESTS,

@@ -7,12 +7,12 @@ use rhizome_api::admin::{
 use rhizome_api::{ApiError, Problem};
 use rhizome_host::invitations::Invitation as Kept;
 use rhizome_host::invitations::Invitations;
-use rhizome_host::tenants;
+use rhizome_host::{domains, tenants};
 use rhizome_node::Caller;
 use rhizome_node::Node;
 
 /// Only a host has any of this.
-fn hosts(node: &Node) -> Result<(), ApiError> {
+pub(super) fn hosts(node: &Node) -> Result<(), ApiError> {
     if node.options().host {
         return Ok(());
     }
@@ -25,7 +25,7 @@ fn hosts(node: &Node) -> Result<(), ApiError> {
 
 fn told(node: &Node, kept: Kept) -> Invitation {
     Invitation {
-        url: node.invite(&kept.code),
+        url: kept.url(node),
         id: kept.id,
         label: kept.label,
         left: kept.left,
@@ -39,15 +39,15 @@ fn told(node: &Node, kept: Kept) -> Invitation {
 pub async fn invite(caller: &Caller, request: InviteRequest) -> Result<Invitation, ApiError> {
     let node = caller.node();
     hosts(node)?;
-    Ok(told(node, node.state::<Invitations>().create(request)?))
+    let domain = domains::choose(node, request.domain.as_deref())?;
+    Ok(told(node, Invitations::of(node).create(InviteRequest { domain, ..request })?))
 }
 
 /// The invitations that still let somebody in.
 pub async fn invitations(caller: &Caller) -> Result<InvitationsAnswer, ApiError> {
     let node = caller.node();
     hosts(node)?;
-    node.state::<Invitations>().check()?;
-    let open = node.state::<Invitations>().all().into_iter();
+    let open = Invitations::of(node).all()?.into_iter();
     Ok(InvitationsAnswer { invitations: open.map(|one| told(node, one)).collect() })
 }
 
@@ -55,7 +55,7 @@ pub async fn invitations(caller: &Caller) -> Result<InvitationsAnswer, ApiError>
 pub async fn uninvite(caller: &Caller, request: UninviteRequest) -> Result<Invitation, ApiError> {
     let node = caller.node();
     hosts(node)?;
-    Ok(told(node, node.state::<Invitations>().revoke(&request.invitation)?))
+    Ok(told(node, Invitations::of(node).revoke(&request.invitation)?))
 }
 
 /// Everybody who is hosted here, and who was until lately.

@@ -1,0 +1,101 @@
+//! `rhizome admin domain`: the names under which a host serves tenants.
+
+use crate::context::Context;
+use crate::format::moment;
+use crate::look::{Look, Tone, clean_line};
+use crate::prompt;
+use crate::render::done;
+use crate::table::Table;
+use clap::Subcommand;
+use rhizome_api::domain::{
+    AddDomainRequest, Domain, DomainCertificate, DomainsAnswer, RemoveDomainRequest,
+};
+use rhizome_api::{ApiError, DomainAdd, DomainList, DomainRemove, Empty, Method};
+
+/// The verbs of `admin domain`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum DomainCommand {
+    /// Serve a domain and request its certificate; run it again to retry a failed request.
+    Add {
+        /// A DNS name that points to this host.
+        name: String,
+    },
+    /// List domains and the state of all certificates.
+    List,
+    /// Stop serving a domain and delete its certificate.
+    Remove {
+        /// The DNS name.
+        name: String,
+        /// Remove it even if it has tenants or invitations; no tenant data is deleted.
+        #[arg(long)]
+        force: bool,
+    },
+}
+
+impl DomainCommand {
+    pub(super) const fn method(&self) -> &'static str {
+        match self {
+            Self::Add { .. } => DomainAdd::NAME,
+            Self::List => DomainList::NAME,
+            Self::Remove { .. } => DomainRemove::NAME,
+        }
+    }
+}
+
+pub(super) async fn perform(command: DomainCommand, context: &Context) -> Result<(), ApiError> {
+    match command {
+        DomainCommand::Add { name } => {
+            let added = |it: &Domain, look: &Look| done(&format!("Added {}.", it.name), look);
+            let domain = context.answer::<DomainAdd>(&AddDomainRequest { name }, added).await?;
+            context.say(match domain.certificate {
+                Some(_) => "To follow its certificate: rhizome admin domain list",
+                None => "ACME is off, so your proxy or tls_cert must cover this name.",
+            });
+            let invite = format!("rhizome admin invite create --domain {}", domain.name);
+            context.next_steps(&[(&invite, "invite a tenant")]);
+        }
+        DomainCommand::List => {
+            if context.answer::<DomainList>(&Empty {}, listing).await?.domains.is_empty() {
+                context.next_steps(&[("rhizome admin domain add NAME", "add a domain")]);
+            }
+        }
+        DomainCommand::Remove { name, force } => {
+            if force {
+                let question = format!("Remove {name}? Its handles and phone app stop working.");
+                prompt::confirm(context, &question).await?;
+            }
+            let removed = |it: &Domain, look: &Look| done(&format!("Removed {}.", it.name), look);
+            context.answer::<DomainRemove>(&RemoveDomainRequest { name, force }, removed).await?;
+        }
+    }
+    Ok(())
+}
+
+fn listing(answer: &DomainsAnswer, look: &Look) -> String {
+    let mut table = Table::new(&["name", "use", "tenants", "certificate", "expires", "next order"]);
+    let mut errors = String::new();
+    let mut row = |name: &str, tenants: &str, certificate: Option<&DomainCertificate>| {
+        let Some(it) = certificate else {
+            table.row(&[name, "domain", tenants, "external", "", ""]);
+            return;
+        };
+        let state = match (it.expires_ms, &it.last_error) {
+            (Some(end), _) if end <= look.now_ms => "expired",
+            (Some(_), None) => "valid",
+            (Some(_), Some(_)) => "renewal failed",
+            (None, None) => "pending",
+            (None, Some(_)) => "failed",
+        };
+        let time = |ms: Option<u64>| ms.map(moment).unwrap_or_default();
+        let (expires, next) = (time(it.expires_ms), time(it.next_attempt_ms));
+        table.row(&[name, &it.purpose, tenants, state, &expires, &next]);
+        if let Some(error) = it.last_error.as_ref().filter(|_| !look.plain) {
+            errors += &format!("{} {name}: {}\n", look.paint(Tone::Bad, "✘"), clean_line(error));
+        }
+    };
+    for domain in &answer.domains {
+        row(&domain.name, &domain.tenants.to_string(), domain.certificate.as_ref());
+    }
+    answer.other_certificates.iter().for_each(|it| row(&it.name, "", Some(it)));
+    table.text(look) + &errors
+}
