@@ -3,7 +3,7 @@
 //! Each [`PinTarget::put`] becomes one CARv1 file named after its first root, complete before its
 //! name appears; any IPFS tool imports it (`ipfs dag import FILE`). Nothing is ever changed in
 //! place. Opening reads the names, not the contents: contents are checked whenever a block is
-//! audited. The layout is described in `docs/guide/pins.md`.
+//! audited. The layout is described in `docs/format/pins.md`.
 
 use crate::target::{Audit, PUT_BYTES_MAX, PinError, PinTarget};
 use rhizome_block::car::{self, CarError};

@@ -8,11 +8,15 @@
 #![expect(clippy::disallowed_methods, reason = "IO shell: owns the files of a pin folder")]
 
 mod directory;
+mod piece;
 mod plan;
 mod reconcile;
 mod target;
 
 pub use directory::{DirectoryTarget, OpenError};
-pub use plan::{AUDIT_BLOCKS, AUDIT_PAUSE_MS, Holding, PUT_BLOCKS_MAX, Pin, Present, Step, plan};
+pub use piece::{Piece, PieceHasher};
+pub use plan::{
+    AUDIT_BLOCKS, AUDIT_PAUSE_MS, Holding, PUT_BLOCKS_MAX, Pin, Present, Step, plan, sample,
+};
 pub use reconcile::{Record, reconcile};
 pub use target::{Audit, PUT_BYTES_MAX, PinError, PinTarget};

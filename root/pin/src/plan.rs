@@ -95,7 +95,8 @@ fn missing(pin: &Pin, holding: &Holding) -> Vec<Cid> {
 
 /// The blocks whose names come first when all are hashed with the dice: a fair draw that needs no
 /// state and differs from target to target.
-fn sample(pin: &Pin, target: &str, dice: [u8; 32]) -> Vec<Cid> {
+#[must_use]
+pub fn sample(pin: &Pin, target: &str, dice: [u8; 32]) -> Vec<Cid> {
     let all: BTreeSet<Cid> = pin.blocks.iter().copied().chain([pin.manifest]).collect();
     let mut drawn: Vec<(Cid, Cid)> =
         all.into_iter().map(|cid| (lot(&cid, target, dice), cid)).collect();

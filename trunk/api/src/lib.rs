@@ -35,6 +35,7 @@ pub mod net;
 #[cfg(test)]
 mod openapi;
 pub mod peer;
+pub mod pin;
 pub mod pod;
 pub mod presence;
 mod problem;

@@ -13,7 +13,7 @@ use crate::schema::{InstalledSchema, SchemaAddRequest, SchemaListAnswer};
 use crate::site;
 use crate::{
     admin, alarm, app, backup, cluster, conflict, console, data, device, file, identity, import,
-    list, log, peer, pod, quarantine, recovery, snapshot, status, text,
+    list, log, peer, pin, pod, quarantine, recovery, snapshot, status, text,
 };
 use crate::{binding, contact, net, presence, proposal, space};
 
@@ -358,6 +358,18 @@ methods! {
     BackupUnschedule = "backup.unschedule": Empty => backup::ScheduleAnswer;
     /// Returns the backup schedule and its files.
     BackupList = "backup.list": Empty => backup::ScheduleAnswer;
+    /// Adds or changes a pin, and runs it. A failed run is reported in the response.
+    PinAdd = "pin.add": pin::PinAddRequest => pin::PinListAnswer, pin::PinEvent;
+    /// Lists this device's pins.
+    PinList = "pin.list": Empty => pin::PinListAnswer;
+    /// Updates pins and audits a sample. A failed run is reported in the response.
+    PinSync = "pin.sync": pin::PinRunRequest => pin::PinListAnswer, pin::PinEvent;
+    /// Like `pin.sync`, but reads every block back.
+    PinVerify = "pin.verify": pin::PinRunRequest => pin::PinListAnswer, pin::PinEvent;
+    /// Removes a pin, and lists the remaining ones.
+    PinRemove = "pin.remove": pin::PinRemoveRequest => pin::PinListAnswer;
+    /// Downloads a pinned backup as CAR files.
+    PinExport = "pin.export": pin::PinExportRequest => pin::PinExportAnswer, pin::PinEvent;
 
     /// Returns the recovery kit, if it is still stored on this device.
     RecoveryKit = "recovery.kit": Empty => recovery::KitAnswer;

@@ -115,6 +115,9 @@ problems! {
         "The host's operator took the site down.";
     SITE_UNVERIFIED = "RZ-0831", DataLoss, Damaged,
         "The site's signature, blocks or file names are invalid.";
+    PIN_UNAVAILABLE = "RZ-0850", Unavailable, Error,
+        "A pin target is unreachable or refused the request.";
+    PIN_DAMAGED = "RZ-0851", DataLoss, Damaged, "A pin target has lost or corrupted blocks.";
 }
 
 impl Problem {

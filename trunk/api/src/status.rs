@@ -43,6 +43,9 @@ pub struct StatusAnswer {
     /// The backup schedule.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<Schedule>,
+    /// This device's pins.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub pins: Vec<crate::pin::PinStatus>,
     /// Number of documents with unresolved conflicts, in all apps.
     #[serde(default, skip_serializing_if = "crate::log::is_zero")]
     pub conflicts: u64,

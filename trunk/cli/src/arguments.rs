@@ -4,8 +4,8 @@
 
 use crate::commands::{
     admin, alarm, app, backup, cluster, config, conflict, data, dev, device, doctor, export,
-    identity, import, init, log, meta, netcheck, open, peer, quarantine, recovery, reducer, run,
-    schema, service, snapshot, uninstall,
+    identity, import, init, log, meta, netcheck, open, peer, pin, quarantine, recovery, reducer,
+    run, schema, service, snapshot, uninstall,
 };
 use crate::commands::{proposal, space};
 use crate::demo;
@@ -156,6 +156,9 @@ pub(crate) enum Command {
     /// Create, schedule, verify and restore encrypted backups.
     #[command(subcommand, arg_required_else_help = true, before_help = backup::EXAMPLES)]
     Backup(backup::BackupCommand),
+    /// Keep audited backups in a folder, an S3 bucket or IPFS.
+    #[command(subcommand, arg_required_else_help = true, before_help = pin::EXAMPLES)]
+    Pin(pin::PinCommand),
     /// Show the recovery kit, test it, or restore an identity.
     #[command(subcommand, arg_required_else_help = true, before_help = recovery::EXAMPLES)]
     Recovery(recovery::RecoveryCommand),
@@ -211,6 +214,7 @@ impl Command {
             Self::Quarantine(command) => command.method(),
             Self::Snapshot(command) => command.method(),
             Self::Backup(command) => command.method(),
+            Self::Pin(command) => command.method(),
             Self::Recovery(command) => command.method(),
             Self::Import(command) => command.method(),
             Self::Export(_) => export::NAME,

@@ -20,6 +20,7 @@ pub(crate) mod meta;
 pub(crate) mod netcheck;
 pub(crate) mod open;
 pub(crate) mod peer;
+pub(crate) mod pin;
 pub(crate) mod proposal;
 pub(crate) mod quarantine;
 pub(crate) mod recovery;
@@ -63,6 +64,7 @@ pub(crate) async fn perform(command: Command, context: &Context) -> Result<Exit,
         Command::Quarantine(command) => quarantine::perform(command, context).await,
         Command::Snapshot(command) => snapshot::perform(command, context).await,
         Command::Backup(command) => backup::perform(command, context).await,
+        Command::Pin(command) => pin::perform(command, context).await,
         Command::Recovery(command) => recovery::perform(command, context).await,
         Command::Import(command) => import::perform(command, context).await,
         Command::Export(args) => export::perform(args, context).await,

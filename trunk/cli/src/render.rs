@@ -15,6 +15,7 @@ pub(crate) mod import;
 pub(crate) mod log;
 pub(crate) mod netcheck;
 pub(crate) mod peer;
+pub(crate) mod pin;
 pub(crate) mod proposal;
 pub(crate) mod quarantine;
 pub(crate) mod recovery;

@@ -5,12 +5,14 @@
 //! - `dag`: the root block and its link lists
 //! - `unconfirmed`: the events after the checkpoint
 //! - `write`, `read`: the CAR file
+//! - `live`: the same DAG without a file, for pins
 //! - `check`: verification without the recovery kit
 //! - `spaces`: the backups of owned spaces, in a folder next to the file
 //! - `schedule`: periodic backups and their retention
 
 mod check;
 mod dag;
+mod live;
 mod read;
 pub mod schedule;
 mod spaces;
@@ -18,7 +20,9 @@ pub(crate) mod unconfirmed;
 mod write;
 
 pub use dag::Contents;
+pub use live::LiveBackup;
 pub use read::Backup;
+pub use write::write_error;
 
 use rhizome_api::backup::{BackupEvent, CreateRequest, VerifyAnswer, VerifyRequest};
 use rhizome_api::snapshot::{ExportAnswer, ExportRequest};
@@ -32,7 +36,7 @@ use rhizome_node::identity::facts::Facts;
 use rhizome_node::identity::pins;
 use rhizome_node::peers::hosts;
 use rhizome_node::{Caller, Identity, api_error, snapshot};
-use rhizome_replica::Replica;
+use rhizome_replica::{Manifest, Replica};
 use rhizome_schema::Timestamp;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -114,10 +118,7 @@ async fn back_up(
     events: &Events,
 ) -> Result<ExportAnswer, ApiError> {
     check_preconditions(identity, path)?;
-    let settled = identity.handle.until(Replica::is_settled);
-    let _ = tokio::time::timeout(CONFIRMATION_TIMEOUT, settled).await;
-    // Collected first: an event that is confirmed meanwhile is then in both, not in neither.
-    let runs = identity.handle.look(unconfirmed::collect).await??;
+    let runs = settled_runs(identity).await?;
     if let Some(id) = snapshot::current(identity).await? {
         match write_checkpoint(identity, id, runs.clone(), path, events).await {
             Err(error) if error.id == Problem::DAMAGED.id => {
@@ -158,15 +159,8 @@ async fn write_checkpoint(
     path: &Path,
     events: &Events,
 ) -> Result<ExportAnswer, ApiError> {
-    let (facts, index) = (Facts::of(identity).await?, identity.handle.index());
-    let missing = block_in_place(|| Totals::of(identity, &facts)?.missing(index))?;
-    let (snapshot, manifest, checkpoint) = snapshot::find(identity, Some(id)).await?;
-    let contents = Contents {
-        records: records(identity, checkpoint.base.seen.i).await?,
-        checkpoint: snapshot.id.parse::<Cid>().map_err(|error| api_error::internal(&error))?,
-        unconfirmed: block_in_place(|| unconfirmed::after(&checkpoint.base, runs))?,
-        attachments: block_in_place(|| pins::attachments(index))?.into_iter().collect(),
-    };
+    let (contents, manifest, missing) = contents(identity, id, runs).await?;
+    let facts = Facts::of(identity).await?;
     let unconfirmed = unconfirmed::count(&contents.unconfirmed);
     let written = write::write(identity, contents, path, events).await;
     let is_damaged = written.as_ref().is_err_and(|error| error.id == Problem::DAMAGED.id);
@@ -182,6 +176,32 @@ async fn write_checkpoint(
         kit_unwritten: identity.home.kit()?.is_some(),
         ..written
     })
+}
+
+/// The events that remain unconfirmed after a short wait. Call it before choosing the checkpoint.
+async fn settled_runs(identity: &Identity) -> Result<Vec<Run>, ApiError> {
+    let settled = identity.handle.until(Replica::is_settled);
+    let _ = tokio::time::timeout(CONFIRMATION_TIMEOUT, settled).await;
+    // Collected first: an event that is confirmed meanwhile is then in both, not in neither.
+    identity.handle.look(unconfirmed::collect).await?
+}
+
+/// Also returns the checkpoint's manifest, and the number of attachments that this device lacks.
+async fn contents(
+    identity: &Identity,
+    id: String,
+    runs: Vec<Run>,
+) -> Result<(Contents, Manifest, u64), ApiError> {
+    let (facts, index) = (Facts::of(identity).await?, identity.handle.index());
+    let missing = block_in_place(|| Totals::of(identity, &facts)?.missing(index))?;
+    let (snapshot, manifest, checkpoint) = snapshot::find(identity, Some(id)).await?;
+    let contents = Contents {
+        records: records(identity, checkpoint.base.seen.i).await?,
+        checkpoint: snapshot.id.parse::<Cid>().map_err(|error| api_error::internal(&error))?,
+        unconfirmed: block_in_place(|| unconfirmed::after(&checkpoint.base, runs))?,
+        attachments: block_in_place(|| pins::attachments(index))?.into_iter().collect(),
+    };
+    Ok((contents, manifest, missing))
 }
 
 /// The control log, the cloud peers' addresses, and the certificate for the order index `at`.

@@ -20,6 +20,7 @@ pub struct Pod {
 
 fn register(features: &mut Features, options: &PodOptions) {
     rhizome_enroll::register(features, options);
+    rhizome_pinning::register(features, options);
     rhizome_host::register(features, options);
     rhizome_sharing::register(features);
     rhizome_service::register(features, options);

@@ -230,6 +230,12 @@ table! {
     stream BackupSchedule => rhizome_enroll::backup::schedule::set;
     bare BackupUnschedule => rhizome_enroll::backup::schedule::remove;
     bare BackupList => rhizome_enroll::backup::schedule::list;
+    stream PinAdd => rhizome_pinning::add;
+    bare PinList => rhizome_pinning::list;
+    stream PinSync => rhizome_pinning::sync;
+    stream PinVerify => rhizome_pinning::verify;
+    plain PinRemove => rhizome_pinning::remove;
+    stream PinExport => rhizome_pinning::export;
     bare RecoveryKit => rhizome_enroll::recovery::kit;
     plain RecoveryConfirm => rhizome_enroll::recovery::confirm;
     stream RecoveryTest => rhizome_enroll::recovery::test;

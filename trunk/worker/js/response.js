@@ -42,6 +42,7 @@ export async function fileResponse(request, getBlock, file, name) {
     'accept-ranges': 'bytes',
     'cache-control': 'no-cache',
     'content-type': mediaType(name),
+    'origin-agent-cluster': '?1',
     'x-content-type-options': 'nosniff',
     etag,
   });

@@ -38,6 +38,7 @@ const FORMATS: &[(&str, &str, &str)] = &[
     ("mend", "mend.md", "root/replica/fixtures/mend-v1.cbor"),
     ("message", "session.md", "root/replica/fixtures/message-hello-v1.cbor"),
     ("payload", "event.md", "root/log/fixtures/payload-v1.cbor"),
+    ("pin", "pins.md", "trunk/pinning/fixtures/pin-v1.cbor"),
     ("presence", "sharing.md", "trunk/space/fixtures/presence-v1.cbor"),
     ("space-call", "sharing.md", "trunk/space/fixtures/space-call-v1.cbor"),
     ("inbox", "sharing.md", "trunk/space/fixtures/inbox-v1.cbor"),

@@ -139,6 +139,19 @@ pub const TABLE: &[Row] = &[
         ],
     ),
     io(
+        "trunk/pinning",
+        &[
+            "root/block",
+            "root/identity",
+            "root/bucket",
+            "root/pin",
+            "trunk/api",
+            "trunk/home",
+            "trunk/node",
+            "trunk/enroll",
+        ],
+    ),
+    io(
         "trunk/host",
         &[
             "root/block",
@@ -195,6 +208,7 @@ pub const TABLE: &[Row] = &[
             "trunk/home",
             "trunk/sharing",
             "trunk/node",
+            "trunk/pinning",
             "trunk/enroll",
             "trunk/host",
         ],
@@ -228,6 +242,7 @@ pub const TABLE: &[Row] = &[
             "trunk/home",
             "trunk/sharing",
             "trunk/node",
+            "trunk/pinning",
             "trunk/enroll",
             "trunk/host",
             "trunk/service",

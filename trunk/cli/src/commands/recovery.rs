@@ -84,7 +84,7 @@ pub(crate) struct RestoreOptions {
     offline: bool,
     /// Allow a partial restore from a truncated file, or from a removed or full cloud peer.
     #[arg(long)]
-    incomplete: bool,
+    pub(super) incomplete: bool,
     /// Read the recovery words from a file, or - for standard input [default: prompt].
     #[arg(long, value_name = "FILE")]
     words_file: Option<PathBuf>,
@@ -99,7 +99,15 @@ pub(crate) struct RestoreOptions {
     retire: Vec<String>,
     /// Inspect the source without restoring; a backup file is fully verified.
     #[arg(long)]
-    dry_run: bool,
+    pub(super) dry_run: bool,
+}
+
+impl RestoreOptions {
+    /// Reads the recovery words, or prompts for them.
+    pub(super) async fn words(&self, context: &Context) -> Result<Secret, ApiError> {
+        let file = self.words_file.as_deref();
+        prompt::secret(context, file, prompt::KIT_QUESTION, "--words-file FILE").await
+    }
 }
 
 impl RecoveryCommand {
@@ -241,9 +249,16 @@ async fn run_test(
 
 /// Looks first and asks, where there is somebody to ask; then brings everything back.
 pub(super) async fn restore(args: RestoreArgs, context: &Context) -> Result<Exit, ApiError> {
+    restore_with(args.options.words(context).await?, args, context).await
+}
+
+/// Like [`restore`], with words that the caller has already read.
+pub(super) async fn restore_with(
+    words: Secret,
+    args: RestoreArgs,
+    context: &Context,
+) -> Result<Exit, ApiError> {
     let RestoreArgs { peer, file: backup, options: args } = args;
-    let file = args.words_file.as_deref();
-    let words = prompt::secret(context, file, prompt::KIT_QUESTION, "--words-file FILE").await?;
     let mut request = RestoreRequest {
         words,
         peer,

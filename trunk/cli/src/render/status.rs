@@ -146,6 +146,7 @@ fn facts(status: &StatusAnswer, look: &Look) -> String {
         let last = last.as_deref().unwrap_or("none yet");
         fact("Backup", &format!("{last} · {}", super::backup::settings(schedule)));
     }
+    status.pins.iter().for_each(|pin| fact("Pin", &super::pin::summary(pin, status.now_ms)));
     if let Some(identity) = &status.identity {
         let state = match (identity.kit_confirmed, identity.kit_here) {
             (true, _) => "written down",

@@ -2,6 +2,7 @@
 
 /** @import { Context, Status } from '../types.js' */
 import { saveKit, testRecovery } from '../flows/kit.js';
+import { pinsCard } from '../flows/pins.js';
 import { scheduleCard } from '../flows/schedule.js';
 import { count } from '../model/format.js';
 import { badge, card, errorNotice, notice, page, progress, row } from '../ui/blocks.js';
@@ -47,6 +48,7 @@ export function backup(context) {
       withStatus(context, (status) => recovery(context, status)),
     ),
     backend.methods.has('backup.schedule') && scheduleCard(context),
+    backend.methods.has('pin.list') && pinsCard(context),
     card('Downloads', [
       row(
         'backup',

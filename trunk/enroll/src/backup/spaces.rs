@@ -11,6 +11,7 @@ use rhizome_node::api_error::with_causes;
 use rhizome_node::{Identity, Node};
 use rhizome_space::keyring::{Entry, entries};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// Backs up the identity, then its spaces. A space that fails is reported in the answer.
 pub(super) async fn back_up_all(
@@ -42,6 +43,16 @@ async fn back_up_space(
     folder: &Path,
     events: &Events,
 ) -> Result<Option<ExportAnswer>, ApiError> {
+    let Some(space) = open_owned(node, entry).await? else { return Ok(None) };
+    std::fs::create_dir_all(folder).map_err(|error| write_error(folder, &error))?;
+    back_up(&space, &folder.join(format!("{}.car", entry.id())), events).await.map(Some)
+}
+
+/// Opens a space if this device has it and the identity owns it.
+pub(super) async fn open_owned(
+    node: &Node,
+    entry: &Entry,
+) -> Result<Option<Arc<Identity>>, ApiError> {
     let (home, member) = (node.home().space(&entry.space()), entry.member());
     if !home.store_dir().exists() {
         return Ok(None);
@@ -51,11 +62,8 @@ async fn back_up_space(
         let (state, device) = (replica.control().state(), replica.device());
         state.member_of(&device) == Some(member) && state.role_of(&device) == Some(Role::Owner)
     });
-    if !is_owner.await? {
-        return Ok(None);
-    }
-    std::fs::create_dir_all(folder).map_err(|error| write_error(folder, &error))?;
-    back_up(&space, &folder.join(format!("{}.car", entry.id())), events).await.map(Some)
+    let is_owner = is_owner.await?;
+    Ok(is_owner.then_some(space))
 }
 
 /// Deletes the spaces of an expired backup, except those that `newest` lacks.

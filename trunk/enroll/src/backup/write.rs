@@ -48,7 +48,8 @@ pub(super) async fn write(
 }
 
 /// The error for a destination that cannot be written.
-pub(super) fn write_error(path: &Path, error: &io::Error) -> ApiError {
+#[must_use]
+pub fn write_error(path: &Path, error: &io::Error) -> ApiError {
     let message = format!("cannot write the backup to {}", path.display());
     match error.kind() {
         ErrorKind::AlreadyExists => {

@@ -13,9 +13,10 @@ const IGNORE: &str = ".gitignore";
 const TAKEN: [&str; 4] = ["apps", "current", PORT, REMOVED];
 
 /// What else it makes.
-const OWN: [&str; 8] = [
+const OWN: [&str; 9] = [
     "apps.json",
     "backups.json",
+    "pins.json",
     "invitations.json",
     "joining*",
     "records",

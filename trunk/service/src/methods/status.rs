@@ -108,6 +108,7 @@ async fn status_of(
     answer.snapshot = rhizome_node::snapshot::newest(&identity).await?;
     // An unreadable schedule is among the warnings.
     answer.backup = rhizome_enroll::backup::schedule::of(caller.node(), &identity).unwrap_or(None);
+    answer.pins = rhizome_pinning::statuses(caller.node(), &identity).unwrap_or_default();
     (answer.conflicts, answer.warnings) = warnings::conflicts(&identity, &facts).await;
     answer.warnings.extend(warnings::recovery(caller.node(), &identity, &facts).await);
     answer.warnings.extend(clocks::warnings(&identity, &facts).await);

@@ -1,0 +1,257 @@
+//! `rhizome pin`: incremental encrypted backups in a folder, an S3 bucket or IPFS.
+
+use super::recovery::{self, RestoreArgs, RestoreOptions};
+use super::snapshot::absolute;
+use crate::context::Context;
+use crate::progress::Progress;
+use crate::{format, prompt, render};
+use clap::{Args, Subcommand};
+use rhizome_api::pin::{
+    PinAddRequest, PinEvent, PinExportRequest, PinListAnswer, PinLocation, PinRemoveRequest,
+    PinRunRequest,
+};
+use rhizome_api::{
+    ApiError, Empty, Exit, Method, PinAdd, PinExport, PinList, PinRemove, PinSync, PinVerify,
+    Problem, RecoveryRestore, Secret, word,
+};
+use rhizome_pod::Next;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+/// Shown before the verbs.
+pub(crate) const EXAMPLES: &str = "Examples:
+  rhizome pin add disk /mnt/disk
+  rhizome pin add offsite s3://backups --endpoint https://s3.example.org --credentials key.txt
+  rhizome pin add nas kubo:http://127.0.0.1:5001 --every 6h
+  rhizome pin verify
+  rhizome pin restore /mnt/disk --retire laptop
+";
+
+/// The verbs of `pin`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum PinCommand {
+    /// Back up to a target now, then update and audit it regularly while the pod runs.
+    Add {
+        /// A name for the pin. Repeat the name and address to change its settings.
+        name: String,
+        #[command(flatten)]
+        target: TargetArgs,
+        /// Pinning service: the RPC URL of your kubo node, from which the service fetches blocks.
+        #[arg(long, value_name = "URL")]
+        kubo: Option<String>,
+        /// Time between runs, such as 6h or 7d [default: unchanged, or 1d].
+        #[arg(long, value_name = "TIME", value_parser = format::read_span)]
+        every: Option<Duration>,
+    },
+    /// Show the pins and their last audits.
+    List,
+    /// Upload changes now, and audit a sample of the blocks.
+    Sync {
+        /// The pin [default: all].
+        name: Option<String>,
+    },
+    /// Read every block back, repair any damage, and upload changes.
+    Verify {
+        /// The pin [default: all].
+        name: Option<String>,
+    },
+    /// Stop using a target.
+    Remove {
+        /// The pin.
+        name: String,
+        /// Also delete this device's backup from the target.
+        #[arg(long)]
+        delete: bool,
+    },
+    /// Download a pinned backup as a CAR file, and print its Filecoin piece CID.
+    Export {
+        /// The pin.
+        name: String,
+        /// A new file.
+        to: PathBuf,
+        /// The backup to download [default: the newest].
+        #[arg(long, value_name = "CID")]
+        root: Option<String>,
+        /// Skip missing and corrupt blocks.
+        #[arg(long)]
+        incomplete: bool,
+    },
+    /// Restore an identity from a target and the recovery kit.
+    Restore(Box<PinRestoreArgs>),
+}
+
+/// The address of a target, and its options.
+#[derive(Args, Debug)]
+pub(crate) struct TargetArgs {
+    /// A folder, s3://BUCKET/PREFIX, kubo:URL, or service:URL for a pinning service.
+    // `--offline` requires an argument with this id.
+    #[arg(id = "file", value_name = "ADDRESS")]
+    address: String,
+    /// Read a token, or an S3 key id and secret key, from a file, or - for standard input.
+    #[arg(long, value_name = "FILE")]
+    credentials: Option<PathBuf>,
+    /// S3: the server's URL.
+    #[arg(long, value_name = "URL")]
+    endpoint: Option<String>,
+    /// S3: the region [default: us-east-1].
+    #[arg(long)]
+    region: Option<String>,
+    /// Pinning service: the URL of its gateway, for audits and restores.
+    #[arg(long, value_name = "URL")]
+    gateway: Option<String>,
+}
+
+/// Flags of `pin restore`.
+#[derive(Args, Debug)]
+pub(crate) struct PinRestoreArgs {
+    #[command(flatten)]
+    target: TargetArgs,
+    /// The backup to restore [default: the newest from any device].
+    #[arg(long, value_name = "CID")]
+    root: Option<String>,
+    #[command(flatten)]
+    options: RestoreOptions,
+}
+
+impl PinCommand {
+    /// The method it calls.
+    pub(crate) const fn method(&self) -> &'static str {
+        match self {
+            Self::Add { .. } => PinAdd::NAME,
+            Self::List => PinList::NAME,
+            Self::Sync { .. } => PinSync::NAME,
+            Self::Verify { .. } => PinVerify::NAME,
+            Self::Remove { .. } => PinRemove::NAME,
+            Self::Export { .. } => PinExport::NAME,
+            Self::Restore(_) => RecoveryRestore::NAME,
+        }
+    }
+}
+
+impl TargetArgs {
+    async fn location(self, kubo: Option<String>) -> Result<PinLocation, ApiError> {
+        let Self { address, credentials, endpoint, region, gateway } = self;
+        // One letter before the colon is a Windows drive.
+        let has_scheme = address.split_once(':').is_some_and(|(scheme, _)| {
+            scheme.len() > 1 && !scheme.contains(std::path::is_separator)
+        });
+        let address = if has_scheme { address } else { absolute(Path::new(&address))? };
+        let credentials = match credentials {
+            // The error omits the path, in case the user passed the secret itself.
+            Some(file) => Some(prompt::read_text(&file).await.map_err(|_| {
+                ApiError::new(Problem::LOCAL_FILE, "cannot read the file given to --credentials")
+            })?),
+            None => None,
+        };
+        let credentials = credentials.map(|text| Secret(text.trim().to_owned()));
+        Ok(PinLocation { address, endpoint, region, kubo, gateway, credentials })
+    }
+}
+
+/// Runs the command.
+pub(super) async fn perform(command: PinCommand, context: &Context) -> Result<Exit, ApiError> {
+    match command {
+        PinCommand::Add { name, target, kubo, every } => {
+            let interval_ms = every.map(|every| every.as_millis().try_into().unwrap_or(u64::MAX));
+            let location = target.location(kubo).await?;
+            let exit =
+                run::<PinAdd>(&PinAddRequest { name, location, interval_ms }, context).await?;
+            let step = ("rhizome pin list", "show the pins and their audits");
+            let why = "write down the kit; a restore needs it";
+            recovery::next_steps_and_kit(context, step, why).await;
+            Ok(exit)
+        }
+        PinCommand::List => {
+            if context.answer::<PinList>(&Empty {}, render::pin::list).await?.pins.is_empty() {
+                context.say("No pins: rhizome pin add NAME ADDRESS");
+            }
+            Ok(Exit::Ok)
+        }
+        PinCommand::Sync { name } => run::<PinSync>(&PinRunRequest { name }, context).await,
+        PinCommand::Verify { name } => run::<PinVerify>(&PinRunRequest { name }, context).await,
+        PinCommand::Remove { name, delete } => {
+            if delete {
+                let question = format!("Delete this device's backup from {}?", word(&name));
+                prompt::confirm(context, &question).await?;
+            }
+            let render = if delete { render::pin::deleted } else { render::pin::removed };
+            context.answer::<PinRemove>(&PinRemoveRequest { name, delete }, render).await?;
+            Ok(Exit::Ok)
+        }
+        PinCommand::Export { name, to, root, incomplete } => {
+            let (name, to) = (Some(name), absolute(&to)?);
+            let request = PinExportRequest { name, root, to, incomplete, ..Default::default() };
+            let answer = call::<PinExport>(&request, context).await?;
+            if !context.json {
+                context.print(&render::pin::exported(&answer, &context.data));
+            }
+            Ok(if answer.blocks_damaged == 0 { Exit::Ok } else { Exit::Partial })
+        }
+        PinCommand::Restore(args) => restore(*args, context).await,
+    }
+}
+
+async fn run<M: Method<Event = PinEvent, Answer = PinListAnswer>>(
+    request: &M::Request,
+    context: &Context,
+) -> Result<Exit, ApiError> {
+    let PinListAnswer { pins } = call::<M>(request, context).await?;
+    if !context.json {
+        pins.iter().for_each(|pin| context.print(&render::pin::ran(pin, &context.data)));
+    }
+    if pins.iter().any(|pin| pin.failure.is_some()) {
+        return Ok(Exit::Error);
+    }
+    let is_complete = pins.iter().flat_map(|pin| &pin.last).all(|run| run.left_out == 0);
+    Ok(if is_complete { Exit::Ok } else { Exit::Partial })
+}
+
+/// Downloads the backup into the pod's folder, and restores it like any backup file.
+async fn restore(args: PinRestoreArgs, context: &Context) -> Result<Exit, ApiError> {
+    let PinRestoreArgs { target, root, options } = args;
+    let (location, words) = (target.location(None).await?, options.words(context).await?);
+    // Starting the pod creates its folder.
+    context.client().await?;
+    let mut folder = tempfile::TempDir::with_prefix_in("pin-restore-", &context.dir)
+        .map_err(|error| ApiError::from_error(Problem::LOCAL_FILE, &error))?;
+    let (file, dry_run) = (folder.path().join("backup.car"), options.dry_run);
+    let request = PinExportRequest {
+        name: None,
+        location: Some(location),
+        words: Some(words.clone()),
+        root,
+        to: absolute(&file)?,
+        incomplete: options.incomplete,
+    };
+    let download = call::<PinExport>(&request, context).await?;
+    context.say(render::pin::downloaded(&download, &context.errors).trim_end());
+    let args = RestoreArgs { peer: None, file: Some(file.clone()), options };
+    let exit = recovery::restore_with(words, args, context).await?;
+    if download.files.len() > 1 && !dry_run {
+        folder.disable_cleanup(true);
+        let _ = std::fs::remove_file(file);
+        context.say("If one of your spaces does not sync, restore it from its downloaded backup:");
+        for space in &download.files[1..] {
+            context.say(&format!("  rhizome space restore {}", word(&space.path)));
+        }
+    }
+    Ok(if download.blocks_damaged == 0 { exit } else { Exit::Partial })
+}
+
+/// Calls a method and shows its progress.
+async fn call<M: Method<Event = PinEvent, Answer: Clone>>(
+    request: &M::Request,
+    context: &Context,
+) -> Result<M::Answer, ApiError> {
+    let mut events = context.client().await?.stream::<M>(request).await?;
+    let progress = Progress::new(context, "blocks");
+    loop {
+        let (unit, blocks, bytes) = match context.next(&mut events).await? {
+            Next::Event(PinEvent::Uploading { blocks, bytes }) => ("blocks sent", blocks, bytes),
+            Next::Event(PinEvent::Reading { blocks, bytes }) => ("blocks read", blocks, bytes),
+            Next::Done(answer) => return Ok(answer),
+        };
+        progress.turn_to(unit);
+        progress.set(blocks, None, bytes);
+    }
+}

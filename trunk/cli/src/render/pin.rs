@@ -1,0 +1,103 @@
+//! Pins, their audits and their exports.
+
+use crate::format::{ago, bytes, count, counted, span};
+use crate::look::{Look, Tone, clean_line};
+use crate::render::done;
+use crate::table::Table;
+use rhizome_api::pin::{PinExportAnswer, PinListAnswer, PinRun, PinStatus, PinnedBackup};
+
+/// One pin in the response to `pin add`, `pin sync` and `pin verify`.
+pub(crate) fn ran(pin: &PinStatus, look: &Look) -> String {
+    let name = clean_line(&pin.name);
+    if let Some(failure) = &pin.failure {
+        let (cross, why) = (look.paint(Tone::Bad, "✘"), clean_line(&failure.message));
+        return format!("{cross} Pin {name} failed and will be retried: {why}\n");
+    }
+    let Some(run) = &pin.last else { return String::new() };
+    let work = format!("uploaded {}, verified {}", bytes(run.bytes_uploaded), audited(run));
+    let mut out = done(&format!("Pin {name} is up to date: {work}."), look);
+    if run.blocks_damaged > 0 {
+        let blocks = counted(run.blocks_damaged, "block was", "blocks were");
+        out += &format!("  {blocks} missing or corrupt at the target. The backup is repaired.\n");
+    }
+    if run.left_out > 0 {
+        let items = counted(run.left_out, "attachment or space is", "attachments or spaces are");
+        out += &format!("  {items} missing or damaged and not in the backup: rhizome doctor\n");
+    }
+    out
+}
+
+/// The response to `pin list`.
+pub(crate) fn list(answer: &PinListAnswer, look: &Look) -> String {
+    if answer.pins.is_empty() {
+        return String::new();
+    }
+    let mut table = Table::new(&["name", "address", "every", "updated", "audited", "state"]);
+    for pin in &answer.pins {
+        let last = pin.last.as_ref().map(|run| (look.when(run.at_ms), audited(run)));
+        let (updated, audit) = last.unwrap_or_default();
+        table.row(&[&pin.name, &pin.address, &span(pin.interval_ms), &updated, &audit, state(pin)]);
+    }
+    table.text(look)
+}
+
+/// A pin's line in `status`.
+pub(super) fn summary(pin: &PinStatus, now_ms: u64) -> String {
+    let audit = |run: &PinRun| format!(" · audited {}, {}", ago(now_ms, run.at_ms), audited(run));
+    let audit = pin.last.as_ref().map(audit).unwrap_or_default();
+    format!("{} · {}{audit}", clean_line(&pin.name), state(pin))
+}
+
+const fn state(pin: &PinStatus) -> &'static str {
+    match (&pin.failure, &pin.last) {
+        (Some(_), _) => "failed",
+        (None, None) => "uploading",
+        (None, Some(PinRun { left_out: 1.., .. })) => "incomplete",
+        (None, Some(PinRun { blocks_damaged: 1.., .. })) => "repaired",
+        (None, Some(_)) => "ok",
+    }
+}
+
+fn audited(run: &PinRun) -> String {
+    format!("{} of {} blocks", count(run.blocks_audited), count(run.blocks))
+}
+
+/// The response to `pin remove`.
+pub(crate) fn removed(_: &PinListAnswer, look: &Look) -> String {
+    done("Removed the pin. Its backup stays at the target.", look)
+}
+
+/// The response to `pin remove --delete`.
+pub(crate) fn deleted(_: &PinListAnswer, look: &Look) -> String {
+    done("Removed the pin and deleted this device's backup from the target.", look)
+}
+
+/// The response to `pin export`.
+pub(crate) fn exported(answer: &PinExportAnswer, look: &Look) -> String {
+    let mut out = downloaded(answer, look);
+    for file in &answer.files {
+        out += &format!("{} ({})\n", clean_line(&file.path), bytes(file.bytes));
+        out += &format!("  Payload CID   {}\n", file.root);
+        out += &format!("  Piece CID     {}\n", file.piece_cid);
+        out += &format!("  Piece CID v1  {}\n", file.piece_cid_v1);
+        out += &format!("  Piece size    {}\n", file.piece_bytes);
+    }
+    out
+}
+
+/// Which backup was downloaded, and which others the target has.
+pub(crate) fn downloaded(answer: &PinExportAnswer, look: &Look) -> String {
+    let describe = |backup: &PinnedBackup| {
+        let created = backup.created_ms.map(|ms| look.when(ms));
+        format!("from device {} ({})", backup.device, created.as_deref().unwrap_or("unreadable"))
+    };
+    let mut out = done(&format!("Downloaded the backup {}.", describe(&answer.backup)), look);
+    for other in &answer.others {
+        out += &format!("  There is another {}: --root {}\n", describe(other), other.root);
+    }
+    if answer.blocks_damaged > 0 {
+        let blocks = counted(answer.blocks_damaged, "damaged block", "damaged blocks");
+        out += &format!("  Skipped {blocks}.\n");
+    }
+    out
+}

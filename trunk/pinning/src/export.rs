@@ -1,0 +1,188 @@
+//! Downloads a pinned backup as ordinary backup files, with their Filecoin piece CIDs.
+
+use crate::audit::{Walk, fetch_all, fetch_head, links};
+use crate::head::Head;
+use crate::target::{self, Committed, Namespace, Target, redact};
+use crate::{Events, schedule};
+use futures_util::TryStreamExt;
+use futures_util::future::BoxFuture;
+use rhizome_api::pin::{
+    PinCar, PinEvent, PinExportAnswer, PinExportRequest, PinLocation, PinnedBackup,
+};
+use rhizome_api::{ApiError, Problem};
+use rhizome_block::{Cid, car};
+use rhizome_enroll::backup::write_error;
+use rhizome_enroll::recovery::parse_kit;
+use rhizome_home::atomic_file::Draft;
+use rhizome_node::Caller;
+use rhizome_pin::PieceHasher;
+use std::cmp::Reverse;
+use std::io::{ErrorKind, Write};
+use std::path::Path;
+use tokio::task::block_in_place;
+
+/// Writes the identity's backup to a file, and each owned space to `FILE.spaces/ID.car`.
+///
+/// # Errors
+///
+/// Fails if the file exists, or the target has no whole backup. No partial file is left behind.
+pub fn export(
+    caller: &Caller,
+    request: PinExportRequest,
+    events: Events,
+) -> BoxFuture<'_, Result<PinExportAnswer, ApiError>> {
+    Box::pin(async move {
+        let (usage, path) = (|why| ApiError::new(Problem::USAGE, why), Path::new(&request.to));
+        if !path.is_absolute() {
+            return Err(usage("`to` is not an absolute path"));
+        }
+        if path.symlink_metadata().is_ok() {
+            return Err(write_error(path, &ErrorKind::AlreadyExists.into()));
+        }
+        let (location, namespace) = match (&request.name, &request.location, &request.words) {
+            (Some(name), None, None) => {
+                let identity = caller.person()?;
+                let entry = schedule::entry(caller.node(), &identity, name)?;
+                (entry.location, Namespace::of(&identity).await?)
+            }
+            (None, Some(location), Some(words)) => {
+                let key = parse_kit(words)?.root().public();
+                (location.clone(), Namespace::new(&key, String::new()))
+            }
+            _ => return Err(usage("give either `name`, or `location` and `words`")),
+        };
+        let _lock = schedule::lock(caller.node()).await;
+        download(&location, namespace, &request, &events).await.map_err(|it| redact(it, &location))
+    })
+}
+
+struct Candidate {
+    backup: PinnedBackup,
+    head: Result<Head, ApiError>,
+    target: Box<dyn Target>,
+}
+
+/// The owner's backups: the unreadable ones, which could be the newest, then the newest first.
+async fn candidates(
+    location: &PinLocation,
+    namespace: Namespace,
+) -> Result<Vec<Candidate>, ApiError> {
+    let mut found = Vec::new();
+    let backups = target::open(location, namespace.clone())?.backups().await?;
+    for Committed { device, root, gateway } in backups {
+        let mut location = location.clone();
+        location.gateway = location.gateway.or(gateway);
+        let namespace = Namespace { device: device.clone(), ..namespace.clone() };
+        let target = target::open(&location, namespace)?;
+        let head = fetch_head(&*target, root).await.and_then(|it| it.ok_or_else(|| damaged(root)));
+        let created_ms = head.as_ref().ok().map(|head| head.created_ms);
+        let backup = PinnedBackup { root: root.to_string(), device, created_ms };
+        found.push(Candidate { backup, head, target });
+    }
+    found.sort_by_key(|it| it.backup.created_ms.map(Reverse));
+    Ok(found)
+}
+
+async fn download(
+    location: &PinLocation,
+    namespace: Namespace,
+    request: &PinExportRequest,
+    events: &Events,
+) -> Result<PinExportAnswer, ApiError> {
+    let mut found = candidates(location, namespace).await?;
+    let wanted = request.root.as_ref();
+    let Some(at) = found.iter().position(|it| wanted.is_none_or(|root| *root == it.backup.root))
+    else {
+        let which = if found.is_empty() { "for this recovery kit" } else { "with that root" };
+        let message = format!("{} has no backup {which}", location.address);
+        return Err(ApiError::new(Problem::KIT_OTHER, message));
+    };
+    let Candidate { backup, head, target } = found.remove(at);
+    let others: Vec<_> = found.into_iter().map(|it| it.backup).collect();
+    let suggest_other = |error: ApiError| match others.iter().find(|it| it.created_ms.is_some()) {
+        Some(other) if error.id == Problem::PIN_DAMAGED.id => {
+            let skip = error.hint.as_ref().map(|hint| format!(", or {hint}")).unwrap_or_default();
+            error.hint(format!("choose another backup with --root {}{skip}", other.root))
+        }
+        _ => error,
+    };
+    let mut download = Download { target, request, events, blocks: 0, bytes: 0, damaged: 0 };
+    let files = download.all(head.map_err(suggest_other)?).await.map_err(suggest_other)?;
+    Ok(PinExportAnswer { backup, others, files, blocks_damaged: download.damaged })
+}
+
+struct Download<'a> {
+    target: Box<dyn Target>,
+    request: &'a PinExportRequest,
+    events: &'a Events,
+    blocks: u64,
+    bytes: u64,
+    damaged: u64,
+}
+
+impl Download<'_> {
+    /// The files get their names only after all are downloaded.
+    async fn all(&mut self, head: Head) -> Result<Vec<PinCar>, ApiError> {
+        let path = Path::new(&self.request.to);
+        let mut drafts = vec![self.car(head.backup, path).await?];
+        let folder = path.with_added_extension("spaces");
+        for (id, root) in head.spaces {
+            std::fs::create_dir_all(&folder).map_err(|error| write_error(&folder, &error))?;
+            drafts.push(self.car(root, &folder.join(id + ".car")).await?);
+        }
+        let keep = |(draft, car): (Draft, PinCar)| {
+            let path = Path::new(&car.path);
+            draft.keep([path.to_owned()]).map_err(|error| write_error(path, &error))?;
+            Ok(car)
+        };
+        block_in_place(|| drafts.into_iter().map(keep).collect())
+    }
+
+    /// The block order depends only on the DAG, so a backup always has the same piece CID.
+    async fn car(&mut self, root: Cid, path: &Path) -> Result<(Draft, PinCar), ApiError> {
+        let failed = |error| write_error(path, &error);
+        let mut draft = Draft::begin(path.parent().unwrap_or(path)).map_err(failed)?;
+        let (mut hasher, mut file_bytes) = (PieceHasher::default(), 0);
+        let mut append = |bytes: &[u8]| {
+            file_bytes += bytes.len() as u64;
+            hasher.update(bytes);
+            draft.write_all(bytes).map_err(failed)
+        };
+        append(&car::header(&[root]))?;
+        let mut walk = Walk::new(root);
+        while let Some(level) = walk.next_level() {
+            let mut fetched = fetch_all(&*self.target, level);
+            while let Some((cid, block)) = fetched.try_next().await? {
+                let Some(block) = block else {
+                    if !self.request.incomplete {
+                        return Err(damaged(cid).hint("skip damaged blocks with --incomplete"));
+                    }
+                    self.damaged += 1;
+                    continue;
+                };
+                walk.add(&links(cid, &block)?)?;
+                let mut section = Vec::new();
+                car::write_section(&mut section, &cid, &block);
+                block_in_place(|| append(&section))?;
+                self.blocks += 1;
+                self.bytes += block.len() as u64;
+                let progress = PinEvent::Reading { blocks: self.blocks, bytes: self.bytes };
+                let _ = self.events.try_send(progress);
+            }
+        }
+        let piece = hasher.finish();
+        let car = PinCar {
+            path: path.display().to_string(),
+            root: root.to_string(),
+            bytes: file_bytes,
+            piece_cid: piece.cid(),
+            piece_cid_v1: piece.cid_v1(),
+            piece_bytes: piece.padded_bytes(),
+        };
+        Ok((draft, car))
+    }
+}
+
+fn damaged(cid: Cid) -> ApiError {
+    ApiError::new(Problem::PIN_DAMAGED, format!("block {cid} is missing or corrupt at the target"))
+}

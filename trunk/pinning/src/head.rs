@@ -1,0 +1,94 @@
+//! The root block of a pinned backup. Specified in `docs/format/pins.md`.
+
+use rhizome_api::{ApiError, Problem};
+use rhizome_block::{Block, CborError, Cid, Version, decode, kind};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+kind! {
+    /// Kind of a pinned backup's root block.
+    PinKind = "pin"
+}
+
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(crate) struct Head {
+    k: PinKind,
+    v: Version<1>,
+    pub created_ms: u64,
+    /// Number of attachments and spaces that the backup omits.
+    pub left_out: u64,
+    /// The root of the identity's backup.
+    pub backup: Cid,
+    /// The roots of the owned spaces' backups, by space id.
+    pub spaces: BTreeMap<String, Cid>,
+}
+
+impl Head {
+    pub const fn new(backup: Cid, spaces: BTreeMap<String, Cid>, left_out: u64) -> Self {
+        Self { k: PinKind, v: Version, created_ms: 0, left_out, backup, spaces }
+    }
+
+    /// Returns `None` if the block is malformed, and an error if its version is newer.
+    pub fn read(bytes: &[u8]) -> Result<Option<Self>, ApiError> {
+        match decode::<Self>(bytes) {
+            Err(CborError::Version { version }) => {
+                let message = format!("cannot read the pin: unsupported format version {version}");
+                Err(ApiError::new(Problem::FORMAT, message).hint("update Rhizome"))
+            }
+            head => Ok(head.ok().filter(|head| head.spaces.keys().all(|id| is_id(id)))),
+        }
+    }
+
+    pub fn to_block(&self) -> Block {
+        Block::encode(self).expect("a head has a DAG-CBOR form")
+    }
+
+    /// Whether the two differ at most in their time.
+    pub fn has_contents_of(&self, other: &Self) -> bool {
+        (self.backup, &self.spaces, self.left_out) == (other.backup, &other.spaces, other.left_out)
+    }
+
+    /// The earlier backup to keep beside this one: the most complete, if it omits less. It may hold
+    /// the only intact copy of an attachment.
+    pub fn fallback<'a>(&self, earlier: &'a [Self]) -> Option<&'a Self> {
+        let better = earlier.iter().filter(|head| head.left_out < self.left_out);
+        better.min_by_key(|head| (head.left_out, std::cmp::Reverse(head.created_ms)))
+    }
+}
+
+/// Whether an id from a target is safe to use as a file name.
+pub(crate) fn is_id(text: &str) -> bool {
+    (1..=64).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_alphanumeric())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const FIXTURE: &[u8] = include_bytes!("../fixtures/pin-v1.cbor");
+
+    fn head(created_ms: u64, left_out: u64, space: &str) -> Head {
+        let root = Cid::of(rhizome_block::Codec::DagCbor, b"backup");
+        Head { created_ms, ..Head::new(root, [(space.to_owned(), root)].into(), left_out) }
+    }
+
+    #[test]
+    fn version_1_reads_and_a_newer_version_is_not_damage() {
+        assert_eq!(Head::read(FIXTURE).unwrap(), Some(head(7, 2, "space")));
+        let mut newer = FIXTURE.to_vec();
+        newer[9] = 2;
+        assert_eq!(Head::read(&newer).unwrap_err().id, Problem::FORMAT.id);
+    }
+
+    #[test]
+    fn a_space_id_cannot_be_a_path() {
+        assert_eq!(Head::read(&head(7, 0, "../x").to_block().bytes).unwrap(), None);
+    }
+
+    #[test]
+    fn an_incomplete_backup_does_not_replace_a_more_complete_one() {
+        let earlier = [head(1, 0, "a"), head(2, 0, "a"), head(3, 1, "a")];
+        assert_eq!(head(4, 2, "a").fallback(&earlier), Some(&earlier[1]));
+        assert_eq!(head(4, 0, "a").fallback(&earlier), None);
+    }
+}

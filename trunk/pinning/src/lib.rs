@@ -1,0 +1,22 @@
+//! Pins: incremental, audited backups on other storage. See `docs/decision/pins.md`.
+//!
+//! - `target`: folders, S3 buckets, kubo nodes and pinning services behind one trait
+//! - `head`: the root block of a pinned backup
+//! - `audit`, `upload`: the two halves of a `run`
+//! - `schedule`: the stored pins, and when they run
+//! - `methods`, `export`: the local API
+
+mod audit;
+mod export;
+mod head;
+mod methods;
+mod run;
+mod schedule;
+mod target;
+mod upload;
+
+pub use export::export;
+pub use methods::{add, list, remove, sync, verify};
+pub use schedule::{register, statuses, warnings};
+
+type Events = tokio::sync::mpsc::Sender<rhizome_api::pin::PinEvent>;

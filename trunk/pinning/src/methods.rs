@@ -1,0 +1,150 @@
+//! The local API methods that manage pins.
+
+use crate::Events;
+use crate::schedule::{self, Entries, Entry, INTERVAL_MS_MIN, run_pin, statuses};
+use crate::target::{self, Namespace, invalid, redact};
+use futures_util::future::BoxFuture;
+use rhizome_api::backup::BackupFailure;
+use rhizome_api::pin::{
+    PinAddRequest, PinListAnswer, PinLocation, PinRemoveRequest, PinRunRequest,
+};
+use rhizome_api::{ApiError, Problem};
+use rhizome_home::clock;
+use rhizome_node::{Caller, api_error};
+use rhizome_pin::AUDIT_PAUSE_MS;
+use std::collections::BTreeSet;
+use std::path::Path;
+use tokio::task::block_in_place;
+
+const NAME_BYTES_MAX: usize = 40;
+
+type Response<'a> = BoxFuture<'a, Result<PinListAnswer, ApiError>>;
+
+/// Stores a pin and runs it. If that run fails or is interrupted, the scheduler continues it.
+///
+/// # Errors
+///
+/// Fails, and stores nothing, if a setting is invalid or the target cannot be listed.
+pub fn add(caller: &Caller, request: PinAddRequest, events: Events) -> Response<'_> {
+    Box::pin(async move {
+        let (node, identity, name) = (caller.node(), caller.person()?, request.name.clone());
+        let entry = configure(schedule::entries(node, &identity)?, request)?;
+        let folder = Path::new(&entry.location.address);
+        if folder.is_absolute() {
+            block_in_place(|| target::create_folder(folder, node.dir()))?;
+        }
+        let target = target::open(&entry.location, Namespace::of(&identity).await?)?;
+        target.backups().await.map_err(|error| redact(error, &entry.location))?;
+        schedule::change(node, &identity, |entries| entries.insert(name.clone(), entry))?;
+        run_selected(caller, Some(name), false, events).await
+    })
+}
+
+/// Lists the caller's pins.
+///
+/// # Errors
+///
+/// Fails if `pins.json` is unreadable.
+pub async fn list(caller: &Caller) -> Result<PinListAnswer, ApiError> {
+    Ok(PinListAnswer { pins: statuses(caller.node(), &*caller.person()?)? })
+}
+
+/// Runs pins now, with a sampled audit. A failed run is reported in the response.
+///
+/// # Errors
+///
+/// Fails if no pin matches.
+pub fn sync(caller: &Caller, request: PinRunRequest, events: Events) -> Response<'_> {
+    Box::pin(run_selected(caller, request.name, false, events))
+}
+
+/// Like [`sync`], but reads every block back.
+///
+/// # Errors
+///
+/// Fails if no pin matches.
+pub fn verify(caller: &Caller, request: PinRunRequest, events: Events) -> Response<'_> {
+    Box::pin(run_selected(caller, request.name, true, events))
+}
+
+/// Removes a pin, and returns the remaining ones.
+///
+/// # Errors
+///
+/// Fails if the pin is unknown. If its backup cannot be deleted, the pin stays.
+pub fn remove(caller: &Caller, request: PinRemoveRequest) -> Response<'_> {
+    Box::pin(async move {
+        let (node, identity) = (caller.node(), caller.person()?);
+        let entry = schedule::entry(node, &identity, &request.name)?;
+        if request.delete {
+            let _lock = schedule::lock(node).await;
+            let target = target::open(&entry.location, Namespace::of(&identity).await?)?;
+            target.retain(&BTreeSet::new()).await.map_err(|it| redact(it, &entry.location))?;
+        }
+        schedule::change(node, &identity, |entries| entries.remove(&request.name))?;
+        list(caller).await
+    })
+}
+
+async fn run_selected(
+    caller: &Caller,
+    name: Option<String>,
+    is_full: bool,
+    events: Events,
+) -> Result<PinListAnswer, ApiError> {
+    let (node, identity) = (caller.node(), caller.person()?);
+    let mut pins = statuses(node, &identity)?;
+    if let Some(name) = name {
+        schedule::entry(node, &identity, &name)?;
+        pins.retain(|pin| pin.name == name);
+    }
+    if pins.is_empty() {
+        let none = ApiError::new(Problem::PRECONDITION, "this device has no pins");
+        return Err(none.hint("rhizome pin add NAME ADDRESS"));
+    }
+    for pin in &mut pins {
+        let lock = schedule::lock(node).await;
+        let result = run_pin(&lock, node, &identity, &pin.name, is_full, &events).await;
+        pin.last = schedule::entry(node, &identity, &pin.name).ok().and_then(|entry| entry.last);
+        let message = result.err().as_ref().map(api_error::with_causes);
+        pin.failure = message.map(|message| BackupFailure { at_ms: clock::now_ms(), message });
+    }
+    Ok(PinListAnswer { pins })
+}
+
+/// Validates a request, and fills in absent settings from the pin that it changes.
+fn configure(mut entries: Entries, request: PinAddRequest) -> Result<Entry, ApiError> {
+    let PinAddRequest { name, location: new, interval_ms } = request;
+    let refuse = |problem, why: &str| ApiError::new(problem, format!("cannot add the pin: {why}"));
+    let is_name = name.len() <= NAME_BYTES_MAX
+        && name.starts_with(|first: char| first.is_ascii_alphanumeric())
+        && name.chars().all(|one| one.is_ascii_alphanumeric() || one == '-');
+    if !is_name {
+        return Err(refuse(Problem::USAGE, "a name has up to 40 letters, digits and hyphens"));
+    }
+    if interval_ms.is_some_and(|ms| ms < INTERVAL_MS_MIN) {
+        return Err(refuse(Problem::USAGE, "the interval must be at least a minute"));
+    }
+    let current = entries.remove(&name);
+    if current.as_ref().is_some_and(|it| it.location.address != new.address) {
+        return Err(refuse(Problem::EXISTS, &format!("pin {name} has another address")));
+    }
+    let current = current.unwrap_or(Entry { interval_ms: AUDIT_PAUSE_MS, ..Entry::default() });
+    let location = PinLocation {
+        address: new.address,
+        endpoint: new.endpoint.or(current.location.endpoint),
+        region: new.region.or(current.location.region),
+        kubo: new.kubo.or(current.location.kubo),
+        gateway: new.gateway.or(current.location.gateway),
+        credentials: new.credentials.or(current.location.credentials),
+    };
+    let PinLocation { address, endpoint, kubo, gateway, .. } = &location;
+    entries.retain(|_, it| it.location.address == *address && it.location.endpoint == *endpoint);
+    if let Some(other) = entries.keys().next() {
+        return Err(refuse(Problem::EXISTS, &format!("pin {other} already uses that target")));
+    }
+    if address.starts_with("service:") && (kubo.is_none() || gateway.is_none()) {
+        return Err(invalid("a pinning service needs --kubo URL and --gateway URL"));
+    }
+    Ok(Entry { location, interval_ms: interval_ms.unwrap_or(current.interval_ms), ..current })
+}

@@ -1,0 +1,286 @@
+//! Stores each identity's pins with their results, and runs them when they are due.
+
+use crate::audit::Audit;
+use crate::{Events, run, target};
+use futures_util::FutureExt;
+use rhizome_api::backup::BackupFailure;
+use rhizome_api::pin::{PinLocation, PinRun, PinStatus};
+use rhizome_api::status::Finding;
+use rhizome_api::{ApiError, Problem};
+use rhizome_home::clock;
+use rhizome_home::json_file::{Content, JsonFile};
+use rhizome_identity::IdentityId;
+use rhizome_node::{Features, Identity, IdentityHook, Node, PodOptions, api_error};
+use rhizome_pin::AUDIT_PAUSE_MS;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+use tokio::sync::{Mutex, MutexGuard, mpsc};
+use tokio::task::block_in_place;
+
+/// Also how often the wall clock is polled: timers do not advance while a laptop sleeps.
+pub(crate) const INTERVAL_MS_MIN: u64 = 60_000;
+
+/// Lets the pod reach its peers before an overdue pin runs.
+const STARTUP_DELAY: Duration = Duration::from_secs(2);
+
+const RETRY_MS: u64 = 15 * 60_000;
+
+/// An identity's pins, by name.
+pub(crate) type Entries = BTreeMap<String, Entry>;
+
+#[derive(Clone, Default, Deserialize, Serialize)]
+pub(crate) struct Entry {
+    pub location: PinLocation,
+    pub interval_ms: u64,
+    pub last: Option<PinRun>,
+    pub failure: Option<BackupFailure>,
+    /// Whether damage remains unrepaired. A sample could miss it, so the next audit is full.
+    pub is_damaged: bool,
+}
+
+impl Entry {
+    /// Uses absolute differences, so that a clock that once ran ahead does not suspend runs.
+    fn is_due(&self, now_ms: u64) -> bool {
+        match (&self.failure, &self.last) {
+            (Some(failure), _) if self.is_damaged => {
+                now_ms.abs_diff(failure.at_ms) >= AUDIT_PAUSE_MS
+            }
+            (Some(failure), _) => now_ms.abs_diff(failure.at_ms) >= RETRY_MS,
+            (None, Some(last)) => now_ms.abs_diff(last.at_ms) >= self.interval_ms,
+            (None, None) => true,
+        }
+    }
+
+    fn warning(&self, name: &str, now_ms: u64) -> Option<Finding> {
+        let overdue_ms = self.interval_ms.saturating_add(AUDIT_PAUSE_MS);
+        let (detail, action) = match (&self.failure, &self.last) {
+            (Some(failure), _) => (format!("failed: {}", failure.message), "fix the cause, then "),
+            (_, Some(last)) if now_ms.saturating_sub(last.at_ms) > overdue_ms => {
+                ("is overdue; pins run only while the pod is running".to_owned(), "")
+            }
+            (_, Some(PinRun { left_out: count @ 1.., .. })) => (
+                format!("omits {count} of the attachments and spaces"),
+                "run rhizome doctor, then ",
+            ),
+            (_, Some(PinRun { blocks_damaged: count @ 1.., .. })) => {
+                (format!("lost {count} of its blocks and was repaired"), "check the target, then ")
+            }
+            _ => return None,
+        };
+        let action = format!("{action}run rhizome pin sync {name}");
+        Some(Finding::warning("backup", format!("pin {name} {detail}"), action))
+    }
+}
+
+#[derive(Clone, Deserialize, Serialize)]
+struct Stored {
+    version: u8,
+    /// By identity id. No value is empty.
+    pins: BTreeMap<String, Entries>,
+}
+
+impl Default for Stored {
+    fn default() -> Self {
+        Self { version: Self::VERSION, pins: BTreeMap::new() }
+    }
+}
+
+impl Content for Stored {
+    const FILE: &'static str = "pins.json";
+    const VERSION: u8 = 1;
+    const WAY_OUT: &'static str = "delete that file, then run rhizome stop and rhizome pin add";
+}
+
+struct Scheduler {
+    file: JsonFile<Stored>,
+    running: Mutex<()>,
+}
+
+/// Registers the stored pins and their scheduler.
+pub fn register(features: &mut Features, options: &PodOptions) {
+    features.add_state(Scheduler { file: JsonFile::open(&options.dir), running: Mutex::default() });
+    features.add_hook(ScheduleHook);
+}
+
+/// The pins of an identity.
+///
+/// # Errors
+///
+/// Fails if `pins.json` is unreadable.
+pub fn statuses(node: &Node, identity: &Identity) -> Result<Vec<PinStatus>, ApiError> {
+    let status = |(name, Entry { location, interval_ms, last, failure, .. })| PinStatus {
+        name,
+        address: location.address,
+        interval_ms,
+        last,
+        failure,
+    };
+    Ok(entries(node, identity)?.into_iter().map(status).collect())
+}
+
+/// A warning for each pin that failed, is overdue or incomplete, or needed repair.
+#[must_use]
+pub fn warnings(node: &Node, identity: &Identity) -> Vec<Finding> {
+    match entries(node, identity) {
+        Ok(all) => all.iter().filter_map(|(name, it)| it.warning(name, clock::now_ms())).collect(),
+        Err(it) => vec![Finding::warning("backup", it.message, it.hint.unwrap_or_default())],
+    }
+}
+
+pub(crate) fn entries(node: &Node, identity: &Identity) -> Result<Entries, ApiError> {
+    let file = &node.state::<Scheduler>().file;
+    file.check()?;
+    Ok(file.now().pins.get(&identity.id().to_string()).cloned().unwrap_or_default())
+}
+
+pub(crate) fn entry(node: &Node, identity: &Identity, name: &str) -> Result<Entry, ApiError> {
+    entries(node, identity)?.remove(name).ok_or_else(|| {
+        ApiError::new(Problem::UNKNOWN_NAME, format!("no pin is named `{name}`"))
+            .hint("rhizome pin list")
+    })
+}
+
+pub(crate) fn change<T>(
+    node: &Node,
+    identity: &Identity,
+    change: impl FnOnce(&mut Entries) -> T,
+) -> Result<(), ApiError> {
+    let apply = |stored: &mut Stored| {
+        change(stored.pins.entry(identity.id().to_string()).or_default());
+        stored.pins.retain(|_, entries| !entries.is_empty());
+    };
+    block_in_place(|| node.state::<Scheduler>().file.change(apply))
+}
+
+/// Excludes other runs. There is one lock for all pins, since two addresses can name one target.
+pub(crate) async fn lock(node: &Node) -> MutexGuard<'_, ()> {
+    node.state::<Scheduler>().running.lock().await
+}
+
+/// Runs a pin and stores the result. Removing or reconfiguring the pin cancels the run.
+pub(crate) async fn run_pin(
+    _lock: &MutexGuard<'_, ()>,
+    node: &Node,
+    identity: &Arc<Identity>,
+    name: &str,
+    is_full: bool,
+    events: &Events,
+) -> Result<(), ApiError> {
+    let mut changes = node.state::<Scheduler>().file.subscribe();
+    let (pin, mut audit) = (entry(node, identity, name)?, Audit::default());
+    audit.is_full = is_full || pin.is_damaged;
+    let reconfigured = async {
+        while changes.changed().await.is_ok()
+            && entry(node, identity, name).is_ok_and(|now| now.location == pin.location)
+        {}
+    };
+    let result = tokio::select! {
+        result = run::run(node, identity, &pin, &mut audit, events).boxed() => result,
+        () = reconfigured => {
+            return Err(ApiError::new(Problem::ABORTED, format!("pin {name} was reconfigured")));
+        }
+    };
+    let result = result.map_err(|error| target::redact(error, &pin.location));
+    let record = |entry: &mut Entry| match &result {
+        Ok(run) => (entry.last, entry.failure, entry.is_damaged) = (Some(run.clone()), None, false),
+        // An interrupted run stays due.
+        Err(_) if identity.handle.is_closed() => {}
+        Err(error) => {
+            let message = api_error::with_causes(error);
+            entry.failure = Some(BackupFailure { at_ms: clock::now_ms(), message });
+            entry.is_damaged |= !audit.damaged.is_empty();
+        }
+    };
+    change(node, identity, |entries| entries.get_mut(name).map(record))?;
+    result.map(drop)
+}
+
+/// Starts no timer while the identity has no pins.
+async fn run_when_due(node: Node, id: String, identity: Weak<Identity>) {
+    let mut changes = node.state::<Scheduler>().file.subscribe();
+    let mut pause = STARTUP_DELAY;
+    while changes.wait_for(|stored| stored.pins.contains_key(&id)).await.is_ok() {
+        tokio::time::sleep(pause).await;
+        pause = Duration::from_millis(INTERVAL_MS_MIN);
+        let Some(identity) = identity.upgrade().filter(|it| !it.handle.is_closed()) else { return };
+        let _ = identity.handle.while_open(run_due(&node, &identity).boxed()).await;
+    }
+}
+
+async fn run_due(node: &Node, identity: &Arc<Identity>) {
+    let events = mpsc::channel(1).0;
+    for name in entries(node, identity).unwrap_or_default().into_keys() {
+        let lock = lock(node).await;
+        if entry(node, identity, &name).is_ok_and(|entry| entry.is_due(clock::now_ms()))
+            && let Err(error) = run_pin(&lock, node, identity, &name, false, &events).await
+        {
+            tracing::warn!(%error, name, "scheduled pin failed");
+        }
+    }
+}
+
+struct ScheduleHook;
+
+impl IdentityHook for ScheduleHook {
+    fn opened(&self, node: &Node, identity: &Arc<Identity>) {
+        if !identity.hosted {
+            let id = identity.id().to_string();
+            node.tasks().spawn(run_when_due(node.clone(), id, Arc::downgrade(identity)));
+        }
+    }
+
+    /// Pins follow the documents. The previous identity's backups stay at the targets.
+    fn documents_moved(
+        &self,
+        node: &Node,
+        from: &IdentityId,
+        to: &IdentityId,
+    ) -> Result<(), ApiError> {
+        let (file, from) = (&node.state::<Scheduler>().file, from.to_string());
+        let Some(entries) = file.now().pins.get(&from).cloned() else { return Ok(()) };
+        file.change(|stored| {
+            stored.pins.remove(&from);
+            let moved = stored.pins.entry(to.to_string()).or_default();
+            for (name, Entry { location, interval_ms, .. }) in entries {
+                moved.entry(name).or_insert(Entry { location, interval_ms, ..Entry::default() });
+            }
+        })
+    }
+
+    fn documents_returned(&self, node: &Node, from: &IdentityId, to: &IdentityId) {
+        if let Err(error) = self.documents_moved(node, from, to) {
+            tracing::warn!(%error, "cannot move the pins to the earlier identity");
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const DAY_MS: u64 = 86_400_000;
+
+    /// A daily pin that last ran on day 10.
+    fn fixture() -> Entry {
+        let stored = Stored::read(include_bytes!("../fixtures/pins-v1.json")).unwrap();
+        stored.pins["identity"]["offsite"].clone()
+    }
+
+    #[test]
+    fn a_pin_is_due_after_its_interval_a_clock_correction_or_a_retry_delay() {
+        let due = [11 * DAY_MS - 1, 11 * DAY_MS, DAY_MS].map(|now| fixture().is_due(now));
+        assert_eq!(due, [false, true, true]);
+        let failed = Entry { failure: Some(BackupFailure::default()), ..fixture() };
+        assert_eq!([RETRY_MS - 1, RETRY_MS].map(|now| failed.is_due(now)), [false, true]);
+        let damaged = Entry { is_damaged: true, ..failed };
+        assert_eq!([RETRY_MS, DAY_MS].map(|now| damaged.is_due(now)), [false, true]);
+    }
+
+    #[test]
+    fn an_overdue_pin_warns() {
+        assert_eq!(fixture().warning("offsite", 12 * DAY_MS), None);
+        assert!(fixture().warning("offsite", 13 * DAY_MS).unwrap().detail.contains("overdue"));
+    }
+}

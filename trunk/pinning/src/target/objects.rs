@@ -1,0 +1,148 @@
+//! A folder or an S3 bucket, with one object per block. The layout is in `docs/format/pins.md`.
+
+use super::{Committed, Namespace, REQUESTS_MAX, Target, invalid, unavailable};
+use futures_util::{StreamExt, TryStreamExt, stream};
+use rhizome_api::pin::PinLocation;
+use rhizome_api::{ApiError, Problem, Secret};
+use rhizome_block::{BLOCK_BYTES_READ_MAX, Block, Cid};
+use rhizome_bucket::S3Config;
+use rhizome_bucket::object_store::local::LocalFileSystem;
+use rhizome_bucket::object_store::path::Path as Key;
+use rhizome_bucket::object_store::{Error, ObjectStore, ObjectStoreExt};
+use std::collections::BTreeSet;
+use std::io::ErrorKind;
+use std::path::Path;
+use std::sync::Arc;
+
+/// The top folder. Only `pin add` creates it, so an empty mount point is never filled.
+const TOP: &str = "rhizome-pins";
+
+pub(super) struct Objects {
+    store: Arc<dyn ObjectStore>,
+    address: String,
+    namespace: Namespace,
+}
+
+/// Creates the folder but not its parents, which may be the mount point of an unplugged disk.
+pub(crate) fn create_folder(folder: &Path, pod: &Path) -> Result<(), ApiError> {
+    let existing = folder.ancestors().find_map(|path| path.canonicalize().ok());
+    if existing.zip(pod.canonicalize().ok()).is_some_and(|(it, pod)| it.starts_with(pod)) {
+        return Err(invalid("the folder is inside the pod's folder"));
+    }
+    [folder, &folder.join(TOP)].into_iter().try_for_each(|path| match std::fs::create_dir(path) {
+        Err(error) if error.kind() != ErrorKind::AlreadyExists => {
+            Err(unavailable(format!("cannot create {}", path.display()), error.to_string()))
+        }
+        _ => Ok(()),
+    })
+}
+
+impl Objects {
+    pub fn folder(folder: &Path, namespace: Namespace) -> Result<Self, ApiError> {
+        let address = folder.display().to_string();
+        let failed = |cause| unavailable(format!("cannot access {address}"), cause);
+        if !folder.join(TOP).is_dir() {
+            return Err(failed(format!("it has no {TOP} folder; is the disk connected?")));
+        }
+        let store =
+            LocalFileSystem::new_with_prefix(folder).map_err(|it| failed(it.to_string()))?;
+        Ok(Self { store: Arc::new(store.with_fsync(true)), address, namespace })
+    }
+
+    pub fn bucket(location: &PinLocation, namespace: Namespace) -> Result<Self, ApiError> {
+        let PinLocation { address, endpoint, region, credentials, .. } = location.clone();
+        if address.contains(['@', '?']) {
+            return Err(invalid("a URL cannot have a password or query; use --credentials FILE"));
+        }
+        let words = credentials.as_ref().map_or("", Secret::expose).split_whitespace();
+        let [id, secret] = words.collect::<Vec<_>>()[..] else {
+            return Err(invalid("S3 needs --credentials FILE, with a key id and a secret key"));
+        };
+        let config = S3Config {
+            url: address.clone(),
+            endpoint: endpoint.ok_or_else(|| invalid("S3 needs --endpoint URL"))?,
+            region,
+            access_key_id: id.to_owned(),
+            secret_access_key: secret.to_owned(),
+        };
+        let store = config.connect().map_err(|it| ApiError::from_error(Problem::USAGE, &it))?;
+        Ok(Self { store, address, namespace })
+    }
+
+    fn key(&self, path: &str) -> Key {
+        Key::from(format!("{TOP}/{}/{path}", self.namespace.owner))
+    }
+
+    fn root_key(&self, root: Cid) -> Key {
+        self.key(&format!("roots/{}-{root}", self.namespace.device))
+    }
+
+    fn block_key(&self, cid: Cid) -> Key {
+        self.key(&format!("{}/{:02x}/{cid}", self.namespace.device, cid.digest()[0]))
+    }
+
+    async fn write(&self, key: Key, bytes: Vec<u8>) -> Result<(), ApiError> {
+        self.store.put(&key, bytes.into()).await.map(drop).map_err(|error| self.failed(&error))
+    }
+
+    async fn delete(&self, keys: Vec<Key>) -> Result<(), ApiError> {
+        let deleted = self.store.delete_stream(stream::iter(keys).map(Ok).boxed());
+        deleted.map_ok(drop).try_collect().await.map_err(|error| self.failed(&error))
+    }
+
+    fn failed(&self, error: &Error) -> ApiError {
+        let first: &dyn std::error::Error = error;
+        let cause = std::iter::successors(Some(first), |error| error.source()).last();
+        let cause = cause.unwrap_or(first).to_string();
+        // S3 errors are XML documents with one readable sentence.
+        let sentence = cause.split_once("<Message>").and_then(|(_, rest)| rest.split('<').next());
+        unavailable(format!("cannot access {}", self.address), sentence.unwrap_or(&cause))
+    }
+}
+
+#[async_trait::async_trait]
+impl Target for Objects {
+    async fn backups(&self) -> Result<Vec<Committed>, ApiError> {
+        let list = self.store.list_with_delimiter(Some(&self.key("roots"))).await;
+        let objects = list.map_err(|error| self.failed(&error))?.objects;
+        let names = objects.iter().filter_map(|object| object.location.filename()?.split_once('-'));
+        Ok(names.filter_map(|(device, root)| Committed::parse(device, root)).collect())
+    }
+
+    async fn list(&self) -> Result<Option<BTreeSet<Cid>>, ApiError> {
+        let mut objects = self.store.list(Some(&self.key(&self.namespace.device)));
+        let mut cids = BTreeSet::new();
+        while let Some(object) = objects.try_next().await.map_err(|error| self.failed(&error))? {
+            let cid = object.location.filename().and_then(|name| name.parse::<Cid>().ok());
+            cids.extend(cid.filter(|cid| self.block_key(*cid) == object.location));
+        }
+        Ok(Some(cids))
+    }
+
+    async fn get(&self, cid: Cid) -> Result<Option<Vec<u8>>, ApiError> {
+        let bytes = match self.store.get(&self.block_key(cid)).await {
+            Ok(object) if object.meta.size <= BLOCK_BYTES_READ_MAX as u64 => object.bytes().await,
+            Ok(_) | Err(Error::NotFound { .. }) => return Ok(None),
+            Err(error) => Err(error),
+        };
+        bytes.map(|bytes| Some(bytes.into())).map_err(|error| self.failed(&error))
+    }
+
+    async fn put(&self, blocks: Vec<Block>) -> Result<(), ApiError> {
+        let writes = stream::iter(blocks).map(|it| self.write(self.block_key(it.cid), it.bytes));
+        writes.buffer_unordered(REQUESTS_MAX).try_collect().await
+    }
+
+    async fn commit(&self, root: Cid) -> Result<(), ApiError> {
+        self.write(self.root_key(root), Vec::new()).await
+    }
+
+    /// Roots go first, so that an interruption leaves no backup without its blocks.
+    async fn retain(&self, live: &BTreeSet<Cid>) -> Result<(), ApiError> {
+        let mut expired = self.backups().await?;
+        expired.retain(|it| it.device == self.namespace.device && !live.contains(&it.root));
+        self.delete(expired.iter().map(|it| self.root_key(it.root)).collect()).await?;
+        let stored = self.list().await?.unwrap_or_default();
+        self.delete(stored.difference(live).map(|cid| self.block_key(*cid)).collect()).await
+    }
+}

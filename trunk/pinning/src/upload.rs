@@ -1,0 +1,113 @@
+//! Uploads the blocks of the current backup that a target lacks.
+
+use crate::Events;
+use crate::head::Head;
+use crate::target::Target;
+use rhizome_api::pin::PinEvent;
+use rhizome_api::{ApiError, Problem};
+use rhizome_block::{Block, Cid};
+use rhizome_enroll::backup::LiveBackup;
+use rhizome_node::{Identity, Node};
+use rhizome_pin::PUT_BYTES_MAX;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use tokio::task::block_in_place;
+
+/// Keeps progress moving when blocks are small.
+const BATCH_BLOCKS_MAX: usize = 256;
+
+pub(crate) struct Uploader<'a> {
+    target: &'a dyn Target,
+    events: &'a Events,
+    /// The blocks that are at the target or in the batch.
+    pub stored: BTreeSet<Cid>,
+    batch: Vec<Block>,
+    blocks: u64,
+    pub bytes: u64,
+}
+
+impl<'a> Uploader<'a> {
+    pub fn new(target: &'a dyn Target, stored: BTreeSet<Cid>, events: &'a Events) -> Self {
+        Self { target, events, stored, batch: Vec::new(), blocks: 0, bytes: 0 }
+    }
+
+    /// Adds the identity and its owned spaces. Returns their head, without a time.
+    pub async fn add_identity(
+        &mut self,
+        node: &Node,
+        identity: &Arc<Identity>,
+    ) -> Result<Head, ApiError> {
+        let (root, mut left_out) = self.add_backup(LiveBackup::of(identity).await?).await?;
+        let mut spaces = BTreeMap::new();
+        for (space, backup) in LiveBackup::of_spaces(node, identity).await? {
+            match backup {
+                Ok(backup) => {
+                    let (root, missing) = self.add_backup(backup).await?;
+                    spaces.insert(space, root);
+                    left_out += missing;
+                }
+                Err(error) => {
+                    tracing::warn!(%error, space, "omitting a space from the pinned backup");
+                    left_out += 1;
+                }
+            }
+        }
+        Ok(Head::new(root, spaces, left_out))
+    }
+
+    pub async fn add(&mut self, block: Block) -> Result<(), ApiError> {
+        if !self.stored.insert(block.cid) {
+            return Ok(());
+        }
+        if self.batch.len() == BATCH_BLOCKS_MAX
+            || self.batch_bytes() + block.bytes.len() > PUT_BYTES_MAX
+        {
+            self.flush().await?;
+        }
+        self.batch.push(block);
+        Ok(())
+    }
+
+    pub async fn flush(&mut self) -> Result<(), ApiError> {
+        self.blocks += self.batch.len() as u64;
+        self.bytes += self.batch_bytes() as u64;
+        self.target.put(std::mem::take(&mut self.batch)).await?;
+        let progress = PinEvent::Uploading { blocks: self.blocks, bytes: self.bytes };
+        let _ = self.events.try_send(progress);
+        Ok(())
+    }
+
+    /// Returns the backup's root, and the number of attachments that it omits.
+    async fn add_backup(&mut self, mut backup: LiveBackup) -> Result<(Cid, u64), ApiError> {
+        self.add_set(&backup, backup.contents.checkpoint).await?;
+        for manifest in std::mem::take(&mut backup.contents.attachments) {
+            match self.add_set(&backup, manifest).await {
+                Ok(()) => backup.contents.attachments.push(manifest),
+                Err(error) if error.id == Problem::DAMAGED.id => {
+                    tracing::warn!(%error, "omitting an attachment from the pinned backup");
+                    backup.missing += 1;
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        let blocks = block_in_place(|| backup.contents.to_blocks());
+        let root = blocks[0].cid;
+        for block in blocks {
+            self.add(block).await?;
+        }
+        Ok((root, backup.missing))
+    }
+
+    async fn add_set(&mut self, backup: &LiveBackup, manifest: Cid) -> Result<(), ApiError> {
+        for cid in backup.set(manifest).await? {
+            if !self.stored.contains(&cid) {
+                self.add(backup.block(cid).await?).await?;
+            }
+        }
+        Ok(())
+    }
+
+    fn batch_bytes(&self) -> usize {
+        self.batch.iter().map(|block| block.bytes.len()).sum()
+    }
+}
