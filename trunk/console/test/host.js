@@ -33,7 +33,7 @@ export async function startHost(t, app) {
 }
 
 /** Below the ephemeral range, so that no connection takes it while the host is stopped. */
-async function freePort() {
+export async function freePort() {
   const [server, port] = [createServer(), 10_000 + Math.floor(Math.random() * 10_000)];
   if (!(await once(server.listen(port, '127.0.0.1'), 'listening').catch(() => false))) return freePort();
   await once(server.close(), 'close');
