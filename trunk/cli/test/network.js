@@ -117,13 +117,13 @@ class NetworkPod extends Pod {
     child.stdin.end(input);
     child.stderr.pipe(process.stderr);
     const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
-    return async (event) => {
+    return async (event = 'done') => {
       for (let line = await lines.next(); !line.done; line = await lines.next()) {
         const message = JSON.parse(line.value);
         if (message.error) throw new Error(line.value);
-        if (event ? message.event === event : message.ok) return message;
+        if (message.event === event) return message;
       }
-      throw new Error(`${args.join(' ')} ended without ${event ?? 'a result'}`);
+      throw new Error(`${args.join(' ')} ended without the event ${event}`);
     };
   }
 
