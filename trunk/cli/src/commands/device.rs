@@ -83,7 +83,7 @@ pub(crate) struct JoinArgs {
     /// Device type [default: its current type, or detected].
     #[arg(long, value_enum)]
     kind: Option<KindArg>,
-    /// Address to try in addition to local network discovery (repeatable).
+    /// Address or wss:// URL to try in addition to local network discovery (repeatable).
     #[arg(long, value_name = "HOST:PORT")]
     at: Vec<String>,
     /// Keep this device's documents in a separate identity; --yes merges them without asking.

@@ -66,7 +66,7 @@ pub(crate) struct TestArgs {
 ")]
 #[command(group = ArgGroup::new("copy").required(true).args(["peer", "file"]))]
 pub(crate) struct RestoreArgs {
-    /// Restore from this cloud peer: its invitation URL or HOST:PORT.
+    /// Restore from this cloud peer: its invitation URL, HOST:PORT or wss://HOST.
     #[arg(long, value_name = "ADDRESS")]
     pub(super) peer: Option<String>,
     /// Restore from a backup written by `rhizome backup create`.

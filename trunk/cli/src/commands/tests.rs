@@ -407,6 +407,7 @@ async fn a_peer_that_cannot_be_reached_ends_with_1_and_undo_asks_first() {
             ✘ connection: timed out
             cloud is unreachable; your changes are still saved on this device.
             If the peer is running, a firewall or this network may be blocking UDP.
+            If so, use its wss:// address, as in: rhizome peer add INVITATION --via wss://HOST
             exit 1
         "#]],
     )

@@ -72,7 +72,8 @@ pub(crate) fn test(answer: &TestAnswer, look: &Look) -> String {
         (false, Some(ms)) => format!("{peer} responded in {ms} ms, but a check failed.\n"),
         (false, None) => format!(
             "{peer} is unreachable; your changes are still saved on this device.\n\
-             If the peer is running, a firewall or this network may be blocking UDP.\n"
+             If the peer is running, a firewall or this network may be blocking UDP.\n\
+             If so, use its wss:// address, as in: rhizome peer add INVITATION --via wss://HOST\n"
         ),
     };
     out

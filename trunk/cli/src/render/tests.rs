@@ -429,6 +429,7 @@ fn peers_say_what_they_see() {
             ✘ connection: timed out
             cloud is unreachable; your changes are still saved on this device.
             If the peer is running, a firewall or this network may be blocking UDP.
+            If so, use its wss:// address, as in: rhizome peer add INVITATION --via wss://HOST
         "#]],
     );
 }
