@@ -5,7 +5,7 @@
 use crate::commands::{
     admin, alarm, app, backup, cluster, config, conflict, data, dev, device, doctor, export,
     identity, import, init, log, meta, netcheck, open, peer, pin, quarantine, recovery, reducer,
-    run, schema, service, snapshot, uninstall,
+    run, schema, serve, service, snapshot, uninstall,
 };
 use crate::commands::{proposal, space};
 use crate::demo;
@@ -115,6 +115,9 @@ pub(crate) enum Command {
     /// Manage a host's invitations, tenants and quotas.
     #[command(subcommand, arg_required_else_help = true, before_help = admin::EXAMPLES)]
     Admin(admin::AdminCommand),
+    /// Set up this server as a host for others.
+    #[command(subcommand, arg_required_else_help = true, before_help = serve::EXAMPLES)]
+    Serve(serve::ServeCommand),
     /// Create, list and switch identities.
     #[command(subcommand, arg_required_else_help = true, before_help = identity::EXAMPLES)]
     Identity(identity::IdentityCommand),
@@ -208,6 +211,7 @@ impl Command {
             Self::App(command) => command.method(),
             Self::Schema(command) => command.method(),
             Self::Reducer(command) => command.method(),
+            Self::Serve(_) => serve::METHOD,
             Self::Admin(command) => command.method(),
             Self::Alarm(command) => command.method(),
             Self::Log(command) => command.method(),

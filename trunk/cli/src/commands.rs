@@ -27,6 +27,7 @@ pub(crate) mod recovery;
 pub(crate) mod reducer;
 pub(crate) mod run;
 pub(crate) mod schema;
+pub(crate) mod serve;
 pub(crate) mod service;
 pub(crate) mod snapshot;
 pub(crate) mod space;
@@ -57,6 +58,7 @@ pub(crate) async fn perform(command: Command, context: &Context) -> Result<Exit,
         Command::App(command) => app::perform(command, context).await,
         Command::Schema(command) => schema::perform(command, context).await,
         Command::Reducer(command) => reducer::perform(command, context).await,
+        Command::Serve(command) => serve::perform(command, context).await,
         Command::Admin(command) => admin::perform(command, context).await,
         Command::Alarm(command) => alarm::perform(command, context).await,
         Command::Conflict(command) => conflict::perform(command, context).await,

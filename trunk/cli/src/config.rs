@@ -157,7 +157,7 @@ impl PodConfig {
     }
 
     /// What a file sets; one that is not there sets nothing.
-    fn of_file(path: &Path) -> Result<Self, ApiError> {
+    pub(crate) fn of_file(path: &Path) -> Result<Self, ApiError> {
         let text = match fs::read_to_string(path) {
             Ok(text) => text,
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Self::default()),

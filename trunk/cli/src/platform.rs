@@ -51,6 +51,42 @@ pub(crate) fn would_take_over(folder: &Path) -> bool {
     false
 }
 
+/// The user and group ids of a folder's owner, unless that is root or the system has no such ids.
+pub(crate) fn ordinary_owner(folder: &Path) -> Option<(u32, u32)> {
+    #[cfg(unix)]
+    {
+        use std::os::unix::fs::MetadataExt;
+        folder.metadata().ok().map(|it| (it.uid(), it.gid())).filter(|(user, _)| *user != 0)
+    }
+    #[cfg(not(unix))]
+    {
+        let _ = folder;
+        None
+    }
+}
+
+/// Makes a command run as the owner of a folder.
+pub(crate) fn run_as_owner(command: &mut Command, folder: &Path) {
+    #[cfg(unix)]
+    if let Some((user, group)) = ordinary_owner(folder) {
+        use std::os::unix::process::CommandExt;
+        command.uid(user).gid(group);
+    }
+    #[cfg(not(unix))]
+    let _ = (command, folder);
+}
+
+/// Whether every user can reach and run a program.
+pub(crate) fn is_executable_by_all(program: &Path) -> bool {
+    #[cfg(unix)]
+    {
+        use std::os::unix::fs::MetadataExt;
+        program.ancestors().all(|path| path.metadata().is_ok_and(|it| it.mode() & 0o001 != 0))
+    }
+    #[cfg(not(unix))]
+    program.exists()
+}
+
 /// Lets this process open as many files as the system allows it: each identity that is hosted takes
 /// two while its devices are connected, and a process begins with room for a few hundred.
 pub(crate) fn open_many_files() {

@@ -143,7 +143,7 @@ fn unit(program: &Path, dir: &Path) -> io::Result<String> {
 }
 
 /// Quotes one word, following `systemd.syntax(7)`.
-fn quote(path: &Path) -> io::Result<String> {
+pub(crate) fn quote(path: &Path) -> io::Result<String> {
     let text = path.to_str().filter(|text| !text.contains(char::is_control)).ok_or_else(|| {
         io::Error::other(format!("{} has control characters or is not UTF-8", path.display()))
     })?;

@@ -117,7 +117,8 @@ async fn relay(node: &Node, stream: PeerStream) -> Option<()> {
             message = messages.next() => match message? {
                 RelayMessage::Listen(filter) => {
                     relay.register(owner, filter, requests.clone());
-                    say(&mut sender, &RelayMessage::Ready(WebAccess::of(node))).await.ok()?;
+                    let access = WebAccess::at(node, node.addresses_for(&identity.home));
+                    say(&mut sender, &RelayMessage::Ready(access)).await.ok()?;
                 }
                 RelayMessage::Response { id, message } => {
                     if let Some(newcomer) = newcomers.get(&id).and_then(mpsc::WeakSender::upgrade)
