@@ -40,7 +40,9 @@ fn name(tenant: &Tenant) -> &str {
 
 /// The answer to `admin tenant list`.
 pub(crate) fn tenants(answer: &TenantsAnswer, look: &Look) -> String {
-    let mut table = Table::new(&["id", "name", "used", "quota", "since", "last seen"]);
+    let columns = if answer.tenants.iter().any(|one| one.domain.is_some()) { 7 } else { 6 };
+    let mut table =
+        Table::new(&["id", "name", "used", "quota", "since", "last seen", "domain"][..columns]);
     for one in &answer.tenants {
         let heard = match (one.removed_ms, one.heard_ms) {
             _ if one.unserved.is_some() => "not served".to_owned(),
@@ -51,7 +53,8 @@ pub(crate) fn tenants(answer: &TenantsAnswer, look: &Look) -> String {
         let label = one.label.as_deref().unwrap_or_default();
         let since = one.since_ms.map_or_else(String::new, |since| look.when(since));
         let (stores, quota) = (bytes(one.bytes), quota(one.quota_bytes));
-        table.row(&[&one.id, label, &stores, &quota, &since, &heard]);
+        let domain = one.domain.as_deref().unwrap_or_default();
+        table.row(&[one.id.as_str(), label, &stores, &quota, &since, &heard, domain][..columns]);
     }
     let mut text = table.text(look);
     // Programs get the rows alone.

@@ -38,12 +38,16 @@ pub(super) struct Claim {
 
 /// The claim to `name@host`. A handle from before its host name became a domain stays valid.
 pub(super) fn find(node: &Node, host: &str, name: &str) -> Result<Option<Claim>, ApiError> {
+    let key = format!("{PREFIX}{host}");
+    let advertised = node.browser_addresses().iter().any(|url| domains::host_of(url) == host);
     if node.has_domain(host) {
-        let claim = lookup(node, &format!("{PREFIX}{host}"), name)?;
-        let advertised = node.browser_addresses().first().map(|url| domains::host_of(url));
-        if claim.is_some() || advertised.as_deref() != Some(host) {
+        let claim = lookup(node, &key, name)?;
+        if claim.is_some() || !advertised {
             return Ok(claim);
         }
+    } else if !advertised && records::list(node, PREFIX)?.contains(&key) {
+        // The handles of a removed domain must not resolve to their namesakes.
+        return Ok(None);
     }
     lookup(node, ADVERTISED_KEY, name)
 }

@@ -104,7 +104,7 @@ async fn dns(plan: &Plan) -> Finding {
 }
 
 fn port(protocol: &str, address: SocketAddr, is_ours: bool, bound: io::Result<()>) -> Finding {
-    let (status, state) = match bound.as_ref().map_err(io::Error::kind) {
+    let (status, state) = match bound.map_err(|error| error.kind()) {
         Ok(()) => (Status::Ok, "is free".to_owned()),
         Err(ErrorKind::AddrInUse) if is_ours => (Status::Ok, "is used by this host".to_owned()),
         Err(ErrorKind::AddrInUse) if protocol == "TCP" => {
