@@ -75,6 +75,8 @@ const OTHERS: &[(&str, &str)] = &[
     ("car.md", "root/block/fixtures/car-v1.car"),
     ("stream.md", "trunk/reduce/fixtures/faults.wasm"),
     ("conversations.md", "trunk/host/fixtures/invitations-v1.json"),
+    ("host-records.md", "trunk/host/fixtures/domains-v1.json"),
+    ("host-records.md", "trunk/host/fixtures/certificate-v1.json"),
     ("batch.md", "trunk/doc/fixtures/batch-fold-v2.bin"),
     ("document.md", "trunk/doc/fixtures/document-v2.bin"),
     ("envelope.md", "root/seal/fixtures/envelope-v1.bin"),
