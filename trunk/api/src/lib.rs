@@ -24,6 +24,8 @@ mod envelope;
 mod error;
 pub mod events;
 pub mod file;
+#[doc(hidden)]
+pub mod format;
 pub mod identity;
 pub mod import;
 mod known;
@@ -34,6 +36,7 @@ mod methods;
 pub mod net;
 #[cfg(test)]
 mod openapi;
+pub mod operations;
 pub mod peer;
 pub mod pin;
 pub mod pod;

@@ -5,6 +5,7 @@ use crate::changes;
 use crate::domain::{AddDomainRequest, Domain, DomainsAnswer, RemoveDomainRequest};
 use crate::events::{EmitRequest, StreamPage, StreamReadRequest};
 use crate::method::{Empty, Method, NoEvent, Visitor};
+use crate::operations;
 use crate::reducer::{
     DecodeRequest, DecodedStates, InstalledReducer, ReducerAddRequest, ReducerCompacted,
     ReducerEvent, ReducerListAnswer, ReducerRequest, ReducerState, ReducerVerified,
@@ -191,6 +192,16 @@ methods! {
     TenantRemove = "admin.tenant.remove": admin::RemoveTenantRequest => admin::Tenant;
     /// Restores a tenant that was removed less than two weeks ago.
     TenantRestore = "admin.tenant.restore": admin::TenantRequest => admin::Tenant;
+    /// Returns the address of the admin pages and a single-use sign-in code.
+    AdminOpen = "admin.open": Empty => operations::AdminSignIn;
+    /// Reports each tenant's storage, for billing.
+    AdminUsage = "admin.usage": Empty => operations::UsageReport;
+    /// Runs the host's health checks.
+    AdminHealth = "admin.health": Empty => operations::HostHealth;
+    /// Reads the audit log.
+    AdminAudit = "admin.audit": operations::AuditLogRequest => operations::AuditLogAnswer;
+    /// Reports a completed backup of the host, for its health checks and metrics.
+    AdminBackupRecord = "admin.backup.record": operations::HostBackup => Empty;
 
     /// Lists collections, or the documents of one.
     DataLs = "data.ls": data::LsRequest => data::LsAnswer;

@@ -55,6 +55,8 @@ pub(crate) struct PodConfig {
     pub(crate) tick_token_file: Option<PathBuf>,
     /// Addresses or CIDR ranges of the proxies whose `X-Forwarded-For` is trusted.
     pub(crate) trusted_proxies: Option<Vec<String>>,
+    /// The host name of the admin pages. Without it, they are served on loopback only.
+    pub(crate) admin_domain: Option<String>,
     /// The folder of the phone app; `../share/rhizome/app` beside the binary by default.
     pub(crate) app_dir: Option<PathBuf>,
     /// The HTTPS address from which phones load the app, instead of from a cloud peer.
@@ -90,6 +92,7 @@ impl PodConfig {
             tick_interval_s: self.tick_interval_s.or(next.tick_interval_s),
             tick_token_file: self.tick_token_file.or(next.tick_token_file),
             trusted_proxies: self.trusted_proxies.or(next.trusted_proxies),
+            admin_domain: self.admin_domain.or(next.admin_domain),
             app_dir: self.app_dir.or(next.app_dir),
             console_url: self.console_url.or(next.console_url),
             advertise: self.advertise.or(next.advertise),
@@ -143,6 +146,7 @@ impl PodConfig {
             trusted_proxies: text("RHIZOME_TRUSTED_PROXIES")?
                 .map(|all| all.split(',').map(|one| one.trim().into()).collect()),
             app_dir: text("RHIZOME_APP_DIR")?.map(PathBuf::from),
+            admin_domain: text("RHIZOME_ADMIN_DOMAIN")?,
             console_url: text("RHIZOME_CONSOLE_URL")?,
             advertise,
             host: parsed(text("RHIZOME_HOST")?, "RHIZOME_HOST", "true or false")?,

@@ -11,7 +11,6 @@ mod context;
 mod daemon;
 mod demo;
 mod failure;
-mod format;
 mod look;
 mod parse;
 mod platform;
@@ -26,7 +25,7 @@ mod verdict;
 
 use arguments::Command;
 use commands::data::DataCommand;
-use rhizome_api::{ApiError, Problem};
+use rhizome_api::{ApiError, Problem, format};
 use std::process::ExitCode;
 
 /// An event takes some hundred allocations: with the system's allocator they are a fifth of its

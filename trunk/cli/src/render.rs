@@ -14,6 +14,7 @@ pub(crate) mod identity;
 pub(crate) mod import;
 pub(crate) mod log;
 pub(crate) mod netcheck;
+pub(crate) mod operations;
 pub(crate) mod peer;
 pub(crate) mod pin;
 pub(crate) mod proposal;

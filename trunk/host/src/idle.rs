@@ -25,6 +25,9 @@ async fn close_unused(node: &Node) {
     for identity in node.identities().into_iter().filter(|one| one.hosted) {
         let id = identity.id();
         let is_linked = !identity.links().is_empty();
+        if !is_linked && node.options().metrics.is_some() {
+            crate::checkpoint_age::observe(&identity).await;
+        }
         if is_linked || has_to_remember(identity).await {
             continue;
         }

@@ -6,10 +6,13 @@
 
 pub mod admission;
 mod arrivals;
+pub mod audit;
 pub mod certificates;
+pub mod checkpoint_age;
 pub mod collection;
 pub mod domains;
 pub mod handles;
+pub mod health;
 mod idle;
 pub mod invitations;
 pub mod reconcile;

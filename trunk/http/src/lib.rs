@@ -15,6 +15,7 @@
 mod app_api;
 mod consent;
 mod device;
+mod health;
 pub mod owner;
 mod pages;
 mod ports;

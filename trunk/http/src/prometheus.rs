@@ -4,19 +4,21 @@
 //! Here the listener is, and what is only looked up when somebody asks: who holds how much, who
 //! lags behind. Labels name devices by id and never anything a person wrote.
 
+mod inventory;
+
 use crate::server::{Callers, serve};
-use axum::Router;
 use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use metrics::{Unit, counter, describe_counter, describe_gauge, describe_histogram, gauge};
+use inventory::{Inventory, family};
+use metrics::{counter, describe_counter, describe_gauge, describe_histogram, gauge};
 use metrics_exporter_prometheus::{PrometheusBuilder, PrometheusHandle};
 use rhizome_node::Node;
 use rhizome_node::identity::facts::Facts;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio::time::timeout;
@@ -66,7 +68,9 @@ pub async fn start(node: &Node, address: SocketAddr) -> io::Result<SocketAddr> {
     let listener = TcpListener::bind(address).await?;
     let listening = listener.local_addr()?;
     let handle = record()?;
-    let app = Router::new().route("/metrics", get(scrape)).with_state((node.clone(), handle));
+    let inventory = Arc::new(Inventory::default());
+    let metrics = get(move |State(node)| async move { scrape(&node, handle, &inventory).await });
+    let app = crate::health::routes().route("/metrics", metrics).with_state(node.clone());
     let stopping = node.clone();
     let stopped = async move {
         // Each sample is kept until it is summed up, and nobody may ever ask.
@@ -79,10 +83,10 @@ pub async fn start(node: &Node, address: SocketAddr) -> io::Result<SocketAddr> {
     Ok(listening)
 }
 
-async fn scrape(State((node, handle)): State<(Node, &'static PrometheusHandle)>) -> Response {
-    let lag = look_up(&node).await;
+async fn scrape(node: &Node, handle: &PrometheusHandle, inventory: &Inventory) -> Response {
+    let measured = look_up(node).await + &inventory.render(node).await;
     handle.run_upkeep();
-    ([(header::CONTENT_TYPE, TEXT_TYPE)], handle.render() + &lag).into_response()
+    ([(header::CONTENT_TYPE, TEXT_TYPE)], handle.render() + &measured).into_response()
 }
 
 /// What nobody counts as it happens. Returns the lines about devices that are connected: the
@@ -92,48 +96,33 @@ async fn look_up(node: &Node) -> String {
     let (hosted, own): (Vec<_>, Vec<_>) = identities.iter().partition(|one| one.hosted);
     gauge!("rhizome_identities_open", "kind" => "own").set(own.len() as f64);
     gauge!("rhizome_identities_open", "kind" => "hosted").set(hosted.len() as f64);
-    if let Ok(tenants) = rhizome_host::tenants::hosted(node) {
-        gauge!("rhizome_tenants").set(tenants.len() as f64);
-    }
     if let Ok(free) = fs4::available_space(node.dir()) {
         gauge!("rhizome_disk_free_bytes").set(free as f64);
     }
-    let mut lag =
-        format!("# HELP {LAG} Local events that a device is missing\n# TYPE {LAG} gauge\n");
+    let mut lag = Vec::new();
     for identity in own {
         let Ok(facts) = Facts::of(identity).await else { continue };
         for peer in facts.status.peers.iter().filter(|peer| peer.greeted) {
-            lag += &format!("{LAG}{{device=\"{}\"}} {}\n", peer.device, peer.lacking);
+            lag.push((format!("{{device=\"{}\"}}", peer.device), peer.lacking as f64));
         }
         let waiting = facts.status.control_waiting;
         gauge!("rhizome_control_waiting_records").set(waiting as f64);
     }
-    lag
+    family(LAG, lag)
 }
 
+/// The name and HELP text of every metric. A repository rule keeps the list complete.
+fn help() -> impl Iterator<Item = (&'static str, &'static str)> {
+    include_str!("prometheus/help.txt").lines().filter_map(|line| line.split_once(' '))
+}
+
+/// The list has no types; the exporter uses the description of whichever type is recorded.
 fn describe() {
-    describe_gauge!("rhizome_identities_open", "Open identities, by kind");
-    describe_gauge!("rhizome_tenants", "Hosted identities, open or closed");
-    describe_gauge!("rhizome_disk_free_bytes", Unit::Bytes, "Free space on the pod's disk");
-    describe_gauge!("rhizome_control_waiting_records", "Uncommitted control records");
-    describe_histogram!(
-        "rhizome_write_seconds",
-        Unit::Seconds,
-        "Write latency, including fdatasync"
-    );
-    describe_histogram!("rhizome_store_fsync_seconds", Unit::Seconds, "Duration of one fdatasync");
-    describe_counter!(
-        "rhizome_store_append_bytes_total",
-        Unit::Bytes,
-        "Bytes appended to segments"
-    );
-    describe_counter!("rhizome_store_damages_total", "Corrupt ranges found in segments");
-    describe_counter!("rhizome_raft_committed_entries_total", "Entries certified by a quorum");
-    describe_counter!("rhizome_raft_leader_changes_total", "Raft leader changes");
-    describe_counter!("rhizome_raft_refused_total", "Raft messages rejected by the guard");
-    describe_counter!("rhizome_net_handshakes_total", "Handshakes, by outcome");
-    describe_counter!("rhizome_net_sent_bytes_total", Unit::Bytes, "Datagram bytes sent");
-    describe_counter!("rhizome_net_received_bytes_total", Unit::Bytes, "Datagram bytes received");
+    for (name, text) in help() {
+        describe_counter!(name, text);
+        describe_gauge!(name, text);
+        describe_histogram!(name, text);
+    }
 }
 
 #[cfg(test)]

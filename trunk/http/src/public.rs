@@ -79,6 +79,7 @@ impl PublicSite {
                 .merge(tick::routes(options, settings)?)
                 .merge(handles::routes())
                 .merge(tunnel::routes())
+                .merge(crate::health::routes())
                 .route(DEVICE_PATH, get(open_device_channel)),
             certificates,
             mounts: Vec::new(),

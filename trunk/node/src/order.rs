@@ -8,11 +8,14 @@
 //!
 //! - `voters`: who votes on the order
 //! - `raft_log`: the group's records, as blocks in the segments
+//! - `rollback`: the restrictions on a voter that was restored from a backup
 
 mod raft_log;
+mod rollback;
 pub mod voters;
 
 pub use raft_log::{needless, replay};
+pub use rollback::RESTORED_NOTE;
 
 use crate::identity::Identity;
 use crate::identity::handle::Handle;
@@ -27,6 +30,7 @@ use rhizome_raft::{
     Holdings, ProposeError, RaftConfig, RaftEvent, RaftTransport, RaftVoter, TransportError,
 };
 use rhizome_replica::{OrderCommand, OrderNews};
+use rollback::Rollback;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, PoisonError, Weak};
@@ -67,6 +71,7 @@ pub struct Slot {
     stopped: std::sync::Mutex<Option<Instant>>,
     /// Whether other voters may be on other computers, and far away.
     pub may_be_far: AtomicBool,
+    rollback: Rollback,
 }
 
 #[derive(Clone)]
@@ -271,6 +276,7 @@ async fn start(
     identity: &Arc<Identity>,
     config: RaftConfig,
 ) -> Result<RaftVoter, Box<dyn std::error::Error + Send + Sync>> {
+    Rollback::check(identity);
     let keys = Arc::new(identity.home.keys()?.device.signing);
     let disk = Disk::new(identity.handle.clone(), identity.fence.clone());
     let transport = Transport { identity: Arc::downgrade(identity) };
@@ -290,6 +296,7 @@ async fn hear(identity: Weak<Identity>, mut events: mpsc::Receiver<RaftEvent>) {
         let Some(identity) = identity.upgrade() else { return };
         let news = match event {
             RaftEvent::Committed { entries, certificate } => {
+                identity.order.rollback.committed(certificate.seen);
                 OrderNews::Committed { entries, certificate }
             }
             RaftEvent::Inherited(record) => OrderNews::Inherited(record),
@@ -373,6 +380,9 @@ pub async fn answer(
     let turn = reading.acquire().await;
     let Ok(Some(request)) = receiver.receive().await else { return };
     drop(turn);
+    if !identity.order.rollback.allows(&device) {
+        return;
+    }
     if identity.quota.as_ref().is_some_and(|quota| !quota.takes_call(request.len())) {
         return;
     }
@@ -396,7 +406,8 @@ struct Transport {
 #[async_trait]
 impl RaftTransport for Transport {
     fn reaches(&self, to: &DeviceId) -> bool {
-        let link = self.identity.upgrade().and_then(|identity| identity.link(to));
+        let identity = self.identity.upgrade().filter(|it| it.order.rollback.allows(to));
+        let link = identity.and_then(|identity| identity.link(to));
         link.is_some_and(|link| !link.is_stalled())
     }
 
@@ -408,6 +419,9 @@ impl RaftTransport for Transport {
     ) -> Result<Vec<u8>, TransportError> {
         let failed = |what: &str| TransportError { what: what.to_owned() };
         let identity = self.identity.upgrade().ok_or_else(|| failed("identity is closed"))?;
+        if !identity.order.rollback.allows(&to) {
+            return Err(failed("catching up after a restore"));
+        }
         let link = identity.link(&to).ok_or_else(|| failed("not connected"))?;
         let call = async {
             let (mut sender, mut receiver) =

@@ -24,6 +24,8 @@ pub struct PodSettings {
     pub tick_token_file: Option<PathBuf>,
     /// Addresses or CIDR ranges of the reverse proxies whose `X-Forwarded-For` is trusted.
     pub trusted_proxies: Vec<String>,
+    /// The host name at which the `browsers` address serves the admin pages.
+    pub admin_domain: Option<String>,
     /// The folder of the phone app, which the `browsers` address serves at `/app/`.
     pub app_dir: Option<PathBuf>,
     /// Where phones load the app instead. That site can read the data of the phones that use it.

@@ -26,6 +26,8 @@ fn register(features: &mut Features, options: &PodOptions) {
     rhizome_service::register(features, options);
     #[cfg(feature = "console")]
     rhizome_console::register(features);
+    #[cfg(feature = "admin")]
+    rhizome_admin::register(features);
 }
 
 impl Pod {
@@ -52,7 +54,9 @@ impl Pod {
     }
 
     async fn start_features(options: PodOptions, settings: PodSettings) -> Result<Self, PodError> {
-        let site = rhizome_http::public::PublicSite::new(&options, &settings)?;
+        let mut site = rhizome_http::public::PublicSite::new(&options, &settings)?;
+        #[cfg(feature = "admin")]
+        rhizome_admin::mount(&mut site, &options, &settings)?;
         let configure = |features: &mut Features, options: &PodOptions| {
             features.settings = settings;
             register(features, options);
@@ -66,6 +70,8 @@ impl Pod {
         rhizome_host::start(&node);
         #[cfg(feature = "console")]
         rhizome_console::start(&node);
+        #[cfg(feature = "admin")]
+        rhizome_admin::start(&node);
         rhizome_enroll::linking::resume(&node);
         node.accept_peers();
         Ok(Self { node })

@@ -5,6 +5,7 @@
 #![expect(clippy::disallowed_methods, reason = "IO shell: owns files and timers")]
 
 pub mod apps;
+pub mod audit;
 pub mod consent;
 pub mod methods;
 pub mod reply;
@@ -24,6 +25,7 @@ pub fn register(features: &mut Features, options: &PodOptions) {
     features.add_state(consent::Consent::default());
     features.add_state(methods::doctor::DoctorLock::default());
     features.add_state(methods::console::Launcher::default());
+    features.add_state(methods::operations::AdminLauncher::default());
     features.add_state(rhizome_lens::registry::Registry::default());
     features.add_state(rhizome_reduce::stream::EventIds::default());
     features.add_hook(MoveGrants);

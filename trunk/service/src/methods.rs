@@ -22,6 +22,7 @@ mod identity;
 mod list;
 mod log;
 pub(crate) mod netcheck;
+pub mod operations;
 mod peer;
 mod presence;
 mod process;
@@ -34,6 +35,7 @@ mod text_or_list;
 mod watch;
 
 use crate::apps::confine;
+use crate::audit;
 use crate::reply::Reply;
 use crate::request::{request_of, span};
 use crate::streams;
@@ -164,6 +166,11 @@ table! {
     plain TenantRename => admin::rename;
     plain TenantRemove => admin::remove;
     plain TenantRestore => admin::restore;
+    bare AdminOpen => operations::open;
+    bare AdminUsage => operations::usage;
+    bare AdminHealth => operations::health;
+    plain AdminAudit => operations::audit;
+    plain AdminBackupRecord => operations::record_backup;
     plain DataLs => data::ls;
     plain DataChanges => data::changes;
     plain DataDeleted => data::deleted;
@@ -254,6 +261,11 @@ table! {
 /// Answers the method called `name`. An app's request is confined to its grant here, so that no
 /// transport can omit the check. A panic fails only this request.
 pub fn answer(caller: Caller, name: &str, body: Bytes) -> BoxFuture<'_, Reply> {
+    if caller.node().options().host && caller.grant().is_none() && audit::covers(name) {
+        let (node, request) = (caller.node().clone(), body.clone());
+        let call = Box::pin(authorize_and_perform(caller, name, body));
+        return Box::pin(async move { audit::record(node, name, &request, call).await });
+    }
     // An `async fn` would compile every handler again in each crate that awaits it.
     Box::pin(authorize_and_perform(caller, name, body))
 }

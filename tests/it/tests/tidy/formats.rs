@@ -82,6 +82,8 @@ const OTHERS: &[(&str, &str)] = &[
     ("envelope.md", "root/seal/fixtures/envelope-v1.bin"),
     ("event.md", "root/log/fixtures/event-body-v1.bin"),
     ("frame.md", "root/net/fixtures/frames-v1.bin"),
+    ("host-backup.md", "trunk/admin/fixtures/host-backup-v1.json"),
+    ("host-backup.md", "trunk/host/fixtures/audit-v1.json"),
     ("import.md", "trunk/import/fixtures/v1.json"),
     ("index-root.md", "root/store/fixtures/values-6.bin"),
     ("index-root.md", "root/store/fixtures/values-7.bin"),

@@ -233,6 +233,19 @@ pub const TABLE: &[Row] = &[
     ),
     io("trunk/console", &["trunk/api", "trunk/home", "trunk/node", "trunk/service", "trunk/http"]),
     io(
+        "trunk/admin",
+        &[
+            "root/store",
+            "root/records",
+            "trunk/api",
+            "trunk/home",
+            "trunk/node",
+            "trunk/host",
+            "trunk/service",
+            "trunk/http",
+        ],
+    ),
+    io(
         "trunk/pod",
         &[
             "root/seal",
@@ -248,11 +261,20 @@ pub const TABLE: &[Row] = &[
             "trunk/service",
             "trunk/http",
             "trunk/console",
+            "trunk/admin",
         ],
     ),
     io(
         "trunk/cli",
-        &["root/net", "trunk/schema", "trunk/import", "trunk/api", "trunk/lens", "trunk/pod"],
+        &[
+            "root/net",
+            "trunk/schema",
+            "trunk/import",
+            "trunk/api",
+            "trunk/lens",
+            "trunk/admin",
+            "trunk/pod",
+        ],
     ),
     io(
         "sdk/rust",

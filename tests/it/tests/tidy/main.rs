@@ -14,6 +14,7 @@ mod formats;
 mod imports;
 mod layout;
 mod lexer;
+mod metrics;
 mod pages;
 mod purity;
 mod sizes;

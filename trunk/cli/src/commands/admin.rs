@@ -1,6 +1,8 @@
 //! `rhizome admin`: running a host for others.
 
+mod backup;
 mod domain;
+mod operations;
 
 use crate::config::PodConfig;
 use crate::context::Context;
@@ -8,6 +10,7 @@ use crate::daemon;
 use crate::format::{read_bytes, read_span, span};
 use crate::{prompt, render};
 use clap::{Args, Subcommand};
+use rhizome_admin::usage;
 use rhizome_api::admin::{
     InviteRequest, QuotaRequest, REMOVED_KEPT_MS, RemoveTenantRequest, RenameTenantRequest,
     TenantRequest, UninviteRequest,
@@ -19,10 +22,13 @@ use rhizome_api::{
 
 /// Shown before the verbs.
 pub(crate) const EXAMPLES: &str = "Examples:
+  rhizome admin open
   rhizome admin invite create --for Ana --quota 5GiB
   rhizome admin invite create --count 20 --days 30 --quota 5GiB
   rhizome admin tenant list
   rhizome admin tenant quota Ana 10GiB
+  rhizome admin usage > usage.csv
+  rhizome admin backup create --to /mnt/backups --keep 7
 ";
 
 /// The nouns of `admin`.
@@ -37,6 +43,11 @@ pub(crate) enum AdminCommand {
     /// Manage hosted identities (tenants) and their quotas.
     #[command(subcommand, arg_required_else_help = true)]
     Tenant(TenantCommand),
+    /// Back up and restore the whole host.
+    #[command(subcommand, arg_required_else_help = true)]
+    Backup(backup::HostBackupCommand),
+    #[command(flatten)]
+    Operations(operations::OperationsCommand),
 }
 
 /// The verbs of `admin invite`.
@@ -54,7 +65,12 @@ pub(crate) enum InviteCommand {
 #[derive(Debug, Subcommand)]
 pub(crate) enum TenantCommand {
     /// List tenants, largest first.
-    List,
+    List {
+        /// Sort by size, used share of the quota, name, last contact or start date.
+        #[arg(long, value_name = "KEY", default_value = "bytes")]
+        #[arg(value_parser = usage::SORT_KEYS.map(|(key, _)| key))]
+        sort: String,
+    },
     /// Set a tenant's storage quota.
     Quota(QuotaArgs),
     /// Change a tenant's name on this host.
@@ -154,22 +170,28 @@ impl AdminCommand {
             Self::Invite(InviteCommand::List) => InviteList::NAME,
             Self::Invite(InviteCommand::Revoke(_)) => InviteRevoke::NAME,
             Self::Domain(command) => command.method(),
-            Self::Tenant(TenantCommand::List) => TenantList::NAME,
+            Self::Tenant(TenantCommand::List { .. }) => TenantList::NAME,
             Self::Tenant(TenantCommand::Quota(_)) => TenantQuota::NAME,
             Self::Tenant(TenantCommand::Rename(_)) => TenantRename::NAME,
             Self::Tenant(TenantCommand::Remove(_)) => TenantRemove::NAME,
             Self::Tenant(TenantCommand::Restore(_)) => TenantRestore::NAME,
+            Self::Backup(command) => command.method(),
+            Self::Operations(command) => command.method(),
         }
     }
 }
 
 /// Does what was asked for.
 pub(super) async fn perform(command: AdminCommand, context: &Context) -> Result<Exit, ApiError> {
-    check_host_may_answer(context).await?;
+    if !matches!(command, AdminCommand::Backup(_)) {
+        check_host_may_answer(context).await?;
+    }
     match command {
         AdminCommand::Invite(command) => invite(command, context).await?,
         AdminCommand::Domain(command) => domain::perform(command, context).await?,
         AdminCommand::Tenant(command) => tenant(command, context).await?,
+        AdminCommand::Backup(command) => backup::perform(command, context).await?,
+        AdminCommand::Operations(command) => return operations::perform(command, context).await,
     }
     Ok(Exit::Ok)
 }
@@ -212,8 +234,11 @@ async fn invite(command: InviteCommand, context: &Context) -> Result<(), ApiErro
 
 async fn tenant(command: TenantCommand, context: &Context) -> Result<(), ApiError> {
     match command {
-        TenantCommand::List => {
-            context.answer::<TenantList>(&Empty {}, render::admin::tenants).await?;
+        TenantCommand::List { sort } => {
+            let (mut answer, warnings) =
+                context.client().await?.call::<TenantList>(&Empty {}).await?;
+            usage::sort(&mut answer.tenants, &sort);
+            context.show::<TenantList>(&answer, &warnings, render::admin::tenants);
         }
         TenantCommand::Quota(args) => {
             let request = QuotaRequest { tenant: args.tenant, quota_bytes: args.quota.0 };

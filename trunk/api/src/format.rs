@@ -4,7 +4,7 @@ use rhizome_schema::Timestamp;
 use std::time::Duration;
 
 /// A count with thin groups: `1 284`.
-pub(crate) fn count(number: u64) -> String {
+pub fn count(number: u64) -> String {
     let digits = number.to_string();
     let mut out = String::with_capacity(digits.len() + digits.len() / 3);
     for (at, digit) in digits.chars().enumerate() {
@@ -17,12 +17,12 @@ pub(crate) fn count(number: u64) -> String {
 }
 
 /// `1 change`, `2 changes`.
-pub(crate) fn counted(number: u64, one: &str, many: &str) -> String {
+pub fn counted(number: u64, one: &str, many: &str) -> String {
     format!("{} {}", count(number), if number == 1 { one } else { many })
 }
 
 /// A size: `1.2 MiB`.
-pub(crate) fn bytes(number: u64) -> String {
+pub fn bytes(number: u64) -> String {
     const UNITS: [&str; 5] = ["B", "KiB", "MiB", "GiB", "TiB"];
     let mut unit = 0;
     let mut whole = number;
@@ -39,7 +39,7 @@ pub(crate) fn bytes(number: u64) -> String {
 }
 
 /// Reads a size as people write it: `5GiB`, `500 MB`.
-pub(crate) fn read_bytes(text: &str) -> Result<u64, String> {
+pub fn read_bytes(text: &str) -> Result<u64, String> {
     let digits = text.find(|character: char| !character.is_ascii_digit()).unwrap_or(text.len());
     let (number, unit) = text.split_at(digits);
     let wrong = || format!("invalid size `{text}`; use a value such as `500MiB`, `5GiB` or `1TiB`");
@@ -60,7 +60,7 @@ pub(crate) fn read_bytes(text: &str) -> Result<u64, String> {
 }
 
 /// How long something takes or took: `340 ms`, `2.1 s`, `3 min`.
-pub(crate) fn span(ms: u64) -> String {
+pub fn span(ms: u64) -> String {
     match ms {
         0..1_000 => format!("{ms} ms"),
         1_000..10_000 => format!("{}.{} s", ms / 1_000, ms % 1_000 / 100),
@@ -72,7 +72,7 @@ pub(crate) fn span(ms: u64) -> String {
 }
 
 /// How long ago: `now`, `2 min ago`. What a clock said that ran well ahead is `3 days ahead`.
-pub(crate) fn ago(now_ms: u64, then_ms: u64) -> String {
+pub fn ago(now_ms: u64, then_ms: u64) -> String {
     // Changes are stamped up to ten minutes ahead when another device's clock is.
     if let ahead @ 3_600_000.. = then_ms.saturating_sub(now_ms) {
         return format!("{} ahead", span(ahead));
@@ -84,12 +84,12 @@ pub(crate) fn ago(now_ms: u64, then_ms: u64) -> String {
 }
 
 /// A moment, to the second.
-pub(crate) fn moment(ms: u64) -> String {
+pub fn moment(ms: u64) -> String {
     Timestamp::at_ms(ms / 1_000 * 1_000).to_string()
 }
 
 /// Reads `500ms`, `30s`, `2m`, `1h`, `7d`, or a bare number of seconds.
-pub(crate) fn read_span(text: &str) -> Result<Duration, String> {
+pub fn read_span(text: &str) -> Result<Duration, String> {
     let digits = text.find(|character: char| !character.is_ascii_digit()).unwrap_or(text.len());
     let (number, unit) = text.split_at(digits);
     let wrong = || {
