@@ -61,16 +61,16 @@ fn about_peer(peer: &str, probes: &[NetProbe]) -> Option<String> {
         ),
         (Some(true), _) | (None, Some(true)) => return None,
         (Some(false), Some(true)) => format!(
-            "UDP to {peer} is blocked, so Rhizome uses a WebSocket. No action is needed. For direct \
-             connections, allow UDP on this network and in the host's firewall."
+            "UDP to {peer} is blocked, so Rhizome uses a WebSocket. No action is needed. For \
+             direct connections, allow UDP on this network and in the host's firewall."
         ),
         (_, Some(false)) => format!(
             "{peer} is unreachable. Check your internet connection and that the host is running. \
              If this network requires a proxy, start the pod with HTTPS_PROXY set."
         ),
         (_, None) => format!(
-            "{peer} is offline, or UDP is blocked. Ask its operator for its HTTPS address, and run: \
-             rhizome netcheck wss://HOST"
+            "{peer} is offline, or UDP is blocked. Ask its operator for its HTTPS address, and \
+             run: rhizome netcheck wss://HOST"
         ),
     })
 }
