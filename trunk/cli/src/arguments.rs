@@ -7,7 +7,7 @@ use crate::commands::{
     identity, import, init, log, meta, netcheck, open, peer, pin, quarantine, recovery, reducer,
     run, schema, serve, service, snapshot, uninstall,
 };
-use crate::commands::{proposal, space};
+use crate::commands::{proposal, site, space};
 use crate::demo;
 use clap::{
     Arg, ArgAction, Args, Command as ClapCommand, CommandFactory, FromArgMatches, Parser,
@@ -133,6 +133,9 @@ pub(crate) enum Command {
     /// Authorize, install and revoke apps.
     #[command(subcommand, arg_required_else_help = true, before_help = app::EXAMPLES)]
     App(app::AppCommand),
+    /// Publish, roll back and clone public sites.
+    #[command(subcommand, arg_required_else_help = true, before_help = site::EXAMPLES)]
+    Site(site::SiteCommand),
     /// Install, check and export schemas and lenses.
     #[command(subcommand, arg_required_else_help = true, before_help = schema::EXAMPLES)]
     Schema(schema::SchemaCommand),
@@ -209,6 +212,7 @@ impl Command {
             Self::Space(command) => command.method(),
             Self::Proposal(command) => command.method(),
             Self::App(command) => command.method(),
+            Self::Site(command) => command.method(),
             Self::Schema(command) => command.method(),
             Self::Reducer(command) => command.method(),
             Self::Serve(_) => serve::METHOD,

@@ -29,6 +29,7 @@ pub(crate) mod run;
 pub(crate) mod schema;
 pub(crate) mod serve;
 pub(crate) mod service;
+pub(crate) mod site;
 pub(crate) mod snapshot;
 pub(crate) mod space;
 mod status;
@@ -56,6 +57,7 @@ pub(crate) async fn perform(command: Command, context: &Context) -> Result<Exit,
         Command::Space(command) => space::perform(command, context).await,
         Command::Proposal(command) => proposal::perform(command, context).await,
         Command::App(command) => app::perform(command, context).await,
+        Command::Site(command) => site::perform(command, context).await,
         Command::Schema(command) => schema::perform(command, context).await,
         Command::Reducer(command) => reducer::perform(command, context).await,
         Command::Serve(command) => serve::perform(command, context).await,

@@ -81,11 +81,12 @@ pub async fn release(
     Ok(())
 }
 
-pub(crate) async fn authorize(
-    node: &Node,
-    sponsor: &Identity,
-    caller: DeviceId,
-) -> Result<(), ApiError> {
+/// Authorizes a request that uses a tenant's quota.
+///
+/// # Errors
+///
+/// Fails unless `caller` is a trusted device of a tenant.
+pub async fn authorize(node: &Node, sponsor: &Identity, caller: DeviceId) -> Result<(), ApiError> {
     let is_trusted = sponsor.handle.look(move |replica, _| {
         let state = replica.control().state();
         !state.is_space() && state.is_custodian(&caller)

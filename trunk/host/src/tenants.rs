@@ -12,7 +12,7 @@ use rhizome_home::{IdentityHome, Tenancy};
 use rhizome_identity::IdentityId;
 use rhizome_node::identity::Identity;
 use rhizome_node::identity::repair::NEVER_WHOLE_MS;
-use rhizome_node::quota::charged_bytes;
+use rhizome_node::quota::{charged_bytes, site_bytes};
 use rhizome_node::{Node, PodError, Unserved};
 use rhizome_store::INDEX_FOLDER;
 use std::sync::Arc;
@@ -94,7 +94,7 @@ fn describe(node: &Node, home: &IdentityHome) -> Tenant {
         since_ms: Some(tenancy.since_ms).filter(|since| *since > 0),
         heard_ms: if connected > 0 { Some(clock::now_ms()) } else { heard_ms },
         connected,
-        bytes: block_in_place(|| folder_bytes(&home.store_dir())),
+        bytes: block_in_place(|| folder_bytes(&home.store_dir()) + site_bytes(home)),
         quota_bytes: tenancy.quota_bytes,
         removed_ms: home.removed_ms(),
         domain: crate::domains::of_tenant(node, home),
@@ -184,6 +184,12 @@ fn is_of(home: &IdentityHome, id: &IdentityId) -> bool {
 /// Removes for good what somebody stored, and the rows of it unless they are somebody's still.
 pub(crate) fn delete(node: &Node, aside: &IdentityHome) -> Result<Tenant, ApiError> {
     let (tenant, genesis) = (describe(node, aside), aside.genesis());
+    if let Ok(id) = genesis.as_ref().map(rhizome_identity::Genesis::identity_id) {
+        let is_other_copy = |home: &IdentityHome| home.dir() != aside.dir() && is_of(home, &id);
+        if !hosted(node)?.iter().chain(&removed(node)?).any(is_other_copy) {
+            node.hooks().try_for_each(|hook| hook.tenant_deleted(node, &id))?;
+        }
+    }
     block_in_place(|| aside.delete()).map_err(PodError::from)?;
     // Of one whose genesis is damaged they go when it is hosted anew.
     let Ok(id) = genesis.map(|genesis| genesis.identity_id()) else { return Ok(tenant) };

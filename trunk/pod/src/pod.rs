@@ -23,6 +23,7 @@ fn register(features: &mut Features, options: &PodOptions) {
     rhizome_pinning::register(features, options);
     rhizome_host::register(features, options);
     rhizome_sharing::register(features);
+    rhizome_site::register(features);
     rhizome_service::register(features, options);
     #[cfg(feature = "console")]
     rhizome_console::register(features);
@@ -57,6 +58,7 @@ impl Pod {
         let mut site = rhizome_http::public::PublicSite::new(&options, &settings)?;
         #[cfg(feature = "admin")]
         rhizome_admin::mount(&mut site, &options, &settings)?;
+        site.mount(rhizome_site::is_site_host, rhizome_site::router());
         let configure = |features: &mut Features, options: &PodOptions| {
             features.settings = settings;
             register(features, options);

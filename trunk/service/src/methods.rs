@@ -201,6 +201,16 @@ table! {
     plain AppRevoke => app::revoke;
     plain AppInstall => app::install;
     plain AppUninstall => app::uninstall;
+    stream SitePublish => rhizome_site::publish;
+    bare SiteList => rhizome_site::list;
+    plain SiteHistory => rhizome_site::history;
+    plain SiteRollback => rhizome_site::rollback;
+    plain SiteUnpublish => rhizome_site::unpublish;
+    stream SiteClone => rhizome_site::clone;
+    bare AdminSiteList => rhizome_site::admin::list;
+    plain AdminSiteTakedown => rhizome_site::admin::takedown;
+    plain AdminSiteRestore => rhizome_site::admin::restore;
+    plain AdminSiteDelete => rhizome_site::admin::delete;
     plain DataRestore => data::restore;
     plain DataVersion => data::version;
     plain TextRead => text::read;

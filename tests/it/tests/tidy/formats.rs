@@ -40,6 +40,8 @@ const FORMATS: &[(&str, &str, &str)] = &[
     ("payload", "event.md", "root/log/fixtures/payload-v1.cbor"),
     ("pin", "pins.md", "trunk/pinning/fixtures/pin-v1.cbor"),
     ("presence", "sharing.md", "trunk/space/fixtures/presence-v1.cbor"),
+    ("site-call", "site.md", "trunk/site/fixtures/site-call-v1.cbor"),
+    ("site-manifest", "site.md", "trunk/site/fixtures/site-manifest-v1.cbor"),
     ("space-call", "sharing.md", "trunk/space/fixtures/space-call-v1.cbor"),
     ("inbox", "sharing.md", "trunk/space/fixtures/inbox-v1.cbor"),
     ("space-letter", "sharing.md", "trunk/space/fixtures/space-letter-v1.cbor"),

@@ -40,6 +40,9 @@ pub(crate) enum AdminCommand {
     /// Manage domains and their certificates.
     #[command(subcommand, arg_required_else_help = true)]
     Domain(domain::DomainCommand),
+    /// List and take down tenants' public sites.
+    #[command(subcommand, arg_required_else_help = true)]
+    Site(super::site::admin::AdminSiteCommand),
     /// Manage hosted identities (tenants) and their quotas.
     #[command(subcommand, arg_required_else_help = true)]
     Tenant(TenantCommand),
@@ -171,6 +174,7 @@ impl AdminCommand {
             Self::Invite(InviteCommand::Revoke(_)) => InviteRevoke::NAME,
             Self::Domain(command) => command.method(),
             Self::Tenant(TenantCommand::List { .. }) => TenantList::NAME,
+            Self::Site(command) => command.method(),
             Self::Tenant(TenantCommand::Quota(_)) => TenantQuota::NAME,
             Self::Tenant(TenantCommand::Rename(_)) => TenantRename::NAME,
             Self::Tenant(TenantCommand::Remove(_)) => TenantRemove::NAME,
@@ -189,6 +193,7 @@ pub(super) async fn perform(command: AdminCommand, context: &Context) -> Result<
     match command {
         AdminCommand::Invite(command) => invite(command, context).await?,
         AdminCommand::Domain(command) => domain::perform(command, context).await?,
+        AdminCommand::Site(command) => command.perform(context).await?,
         AdminCommand::Tenant(command) => tenant(command, context).await?,
         AdminCommand::Backup(command) => backup::perform(command, context).await?,
         AdminCommand::Operations(command) => return operations::perform(command, context).await,

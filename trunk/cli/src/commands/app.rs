@@ -172,7 +172,7 @@ pub(super) async fn perform(command: AppCommand, context: &Context) -> Result<Ex
 }
 
 /// What browsers call an app if nobody says: its folder, as a host may be named.
-fn name_of(folder: &Path) -> String {
+pub(super) fn name_of(folder: &Path) -> String {
     let names = folder.iter().rev().map(|name| name.to_string_lossy().to_lowercase());
     let name = names.into_iter().find(|name| !BUILT.contains(&name.as_str())).unwrap_or_default();
     let plain = |letter: char| if letter.is_ascii_alphanumeric() { letter } else { '-' };

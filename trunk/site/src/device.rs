@@ -1,0 +1,10 @@
+//! A device's side: signing, uploading, renewing and cloning sites.
+
+pub(crate) mod client;
+pub(crate) mod clone;
+mod keyring;
+pub(crate) mod manage;
+mod progress;
+pub(crate) mod publish;
+pub(crate) mod renewal;
+mod scan;

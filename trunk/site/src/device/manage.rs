@@ -1,0 +1,99 @@
+//! Listing, rolling back and unpublishing the identity's sites.
+
+use super::client::{SiteClient, call, hosts};
+use crate::protocol::{Action, Request, Response, Status};
+use crate::release::Release;
+use rhizome_api::site::{
+    Site, SiteHistoryAnswer, SiteRequest, SiteRollbackRequest, SiteVersion, SitesAnswer,
+};
+use rhizome_api::{ApiError, Problem};
+use rhizome_node::Caller;
+
+/// Lists the sites on all cloud peers of the identity.
+///
+/// # Errors
+///
+/// Fails if the pod has no identity. An unreachable peer is reported in the response.
+pub async fn list(caller: &Caller) -> Result<SitesAnswer, ApiError> {
+    let (identity, mut answer) = (caller.person()?, SitesAnswer::default());
+    for host in hosts(&identity).await? {
+        match call(caller.node(), &identity, &host, &Request::List).await {
+            Ok(Response::Sites(sites)) => {
+                let describe = |status: Status| status.describe(identity.id().to_string());
+                answer.sites.extend(sites.into_iter().map(describe));
+            }
+            _ => answer.unreachable.push(host.name),
+        }
+    }
+    answer.sites.sort_by(|a, b| a.name.cmp(&b.name));
+    Ok(answer)
+}
+
+/// Lists the retained versions of a site.
+///
+/// # Errors
+///
+/// Fails if the site is not published, or its cloud peer is unreachable.
+pub async fn history(caller: &Caller, request: SiteRequest) -> Result<SiteHistoryAnswer, ApiError> {
+    let status = open(caller, &request.name).await?.published().await?;
+    let versions = status.releases.iter().map(|release| SiteVersion {
+        version: release.sequence,
+        root: release.root.to_string(),
+        bytes: release.bytes,
+        published_ms: release.published_ms,
+    });
+    Ok(SiteHistoryAnswer { versions: versions.collect() })
+}
+
+/// Publishes an earlier root under a new sequence number, because visitors refuse a lower one.
+///
+/// # Errors
+///
+/// Fails if the version is not retained or was not signed by this identity.
+pub async fn rollback(caller: &Caller, request: SiteRollbackRequest) -> Result<Site, ApiError> {
+    let client = open(caller, &request.name).await?;
+    let status = client.published().await?;
+    let target = select(&client, &status, request.version, 1)?;
+    let key = client.keys.signer(&status.releases[0])?;
+    let status = client.commit(key, target.content(), client.next_sequence(&status)).await?;
+    Ok(client.describe(status))
+}
+
+/// Deletes a site's versions from its cloud peer, and stops renewing its record.
+///
+/// # Errors
+///
+/// Fails if the site is unknown, or its cloud peer is unreachable.
+pub async fn unpublish(caller: &Caller, request: SiteRequest) -> Result<Site, ApiError> {
+    let mut client = open(caller, &request.name).await?;
+    let status = client.status(Action::Unpublish).await?;
+    for key in client.keys.all.iter_mut().filter(|key| key.published) {
+        key.published = false;
+        key.save(&client.identity).await?;
+    }
+    Ok(client.describe(status))
+}
+
+pub(super) async fn open(caller: &Caller, name: &str) -> Result<SiteClient, ApiError> {
+    SiteClient::open(caller.node(), caller.person()?, name, None).await
+}
+
+/// The verified release with this version number, or else the one at `default_index`.
+pub(super) fn select<'a>(
+    client: &SiteClient,
+    status: &'a Status,
+    version: Option<u64>,
+    default_index: usize,
+) -> Result<&'a Release, ApiError> {
+    let (found, what) = match version {
+        Some(number) => {
+            (status.releases.iter().find(|it| it.sequence == number), format!("version {number}"))
+        }
+        None => (status.releases.get(default_index), "earlier version".to_owned()),
+    };
+    let release = found.ok_or_else(|| {
+        ApiError::new(Problem::UNKNOWN_NAME, format!("site {} has no {what}", client.name))
+            .hint(format!("rhizome site history {}", client.name))
+    })?;
+    client.keys.signer(release).map(|_| release)
+}

@@ -1,0 +1,97 @@
+//! Renews the records of the identity's sites. Any running device does this; duplicates are harmless.
+
+use super::client::SiteClient;
+use super::keyring::{self, Keys, SiteKey};
+use crate::protocol::Action;
+use crate::release::{DAY_MS, Release, VALIDITY_MS};
+use crate::unverified;
+use rhizome_api::site::SiteState;
+use rhizome_api::{ApiError, Problem};
+use rhizome_home::clock;
+use rhizome_node::{Identity, Node};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::sleep;
+
+/// Renewing early leaves nearly the whole validity for a time when all devices are off.
+const RENEW_AFTER_MS: u64 = 7 * DAY_MS;
+
+const CHECK_INTERVAL: Duration = Duration::from_secs(60 * 60);
+
+/// Minimum time between two looks for a first site while the identity is being written.
+const KEYRING_INTERVAL: Duration = Duration::from_secs(30);
+
+/// Runs until the identity closes.
+pub(crate) async fn run(node: Node, identity: Arc<Identity>) {
+    let renewing = async {
+        let mut pulse = identity.handle.pulse();
+        loop {
+            let keys = keyring::all(&identity).unwrap_or_default();
+            let names: BTreeSet<_> =
+                keys.into_iter().filter(|key| key.published).map(|key| key.name).collect();
+            if names.is_empty() {
+                let _ = pulse.changed().await;
+                sleep(KEYRING_INTERVAL).await;
+                continue;
+            }
+            for site in &names {
+                // Boxed, so that identities without sites do not carry the large future.
+                match Box::pin(renew(&node, &identity, site)).await {
+                    Err(error) if error.id == Problem::PEER_UNREACHABLE.id => {}
+                    Err(error) => tracing::warn!(site, %error, "cannot renew a site's record"),
+                    Ok(()) => {}
+                }
+            }
+            sleep(CHECK_INTERVAL).await;
+        }
+    };
+    let _: Result<(), _> = identity.handle.while_open(renewing).await;
+}
+
+async fn renew(node: &Node, identity: &Arc<Identity>, name: &str) -> Result<(), ApiError> {
+    let client = SiteClient::open(node, Arc::clone(identity), name, None).await?;
+    let status = client.status(Action::Status).await?;
+    if let (SiteState::Published, Some(current)) = (status.state, status.releases.first())
+        && let Some(key) = due(&client.keys, current, clock::now_ms())?
+    {
+        client.commit(key, current.content(), current.sequence).await?;
+    }
+    Ok(())
+}
+
+/// The key with which to renew the release that the host reports, if it is time.
+fn due<'a>(
+    keys: &'a Keys,
+    release: &Release,
+    now_ms: u64,
+) -> Result<Option<&'a SiteKey>, ApiError> {
+    if release.sequence < keys.sequence() {
+        return Err(unverified("the host serves an outdated version; publish the site again"));
+    }
+    let is_due = release.expires_ms <= now_ms + VALIDITY_MS - RENEW_AFTER_MS;
+    is_due.then(|| keys.signer(release)).transpose()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::release::Binding;
+
+    #[test]
+    fn only_the_latest_own_release_is_renewed_and_only_after_a_week() {
+        let key = serde_json::json!({
+            "version": 1, "seed": "07".repeat(32), "name": "blog", "host": "cloud",
+            "sequence": 2, "published": true,
+        });
+        let all = vec![SiteKey::from_json(key).unwrap()];
+        let keys = Keys { binding: Binding::new("ana", "blog"), all };
+        let on_day = |release, day| due(&keys, release, day * DAY_MS).ok().map(|it| it.is_some());
+        let (old, current) = (Release::sample("one", 1, 0), Release::sample("two", 2, 0));
+        assert_eq!([6, 7, 400].map(|day| on_day(&current, day)), [false, true, true].map(Some));
+
+        let swapped = Release { root: old.root, ..current.clone() };
+        let foreign = Release::sign(&[8; 32], &keys.binding, old.content(), 3, 0).unwrap();
+        assert_eq!([&old, &swapped, &foreign].map(|release| on_day(release, 7)), [None; 3]);
+    }
+}

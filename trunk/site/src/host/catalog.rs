@@ -1,0 +1,191 @@
+//! The host's in-memory view of all sites.
+//!
+//! A change rewrites the site's revision in one shared record. Lookups re-read that record when the
+//! view is stale, so nodes that share a bucket follow each other, and an idle host reads nothing.
+
+use super::entry::Entry;
+use super::site::Site;
+use super::store::{self, Store};
+use super::{account, address};
+use crate::protocol::Status;
+use rhizome_api::ApiError;
+use rhizome_api::site::SiteState;
+use rhizome_home::blocking::block_in_place;
+use rhizome_home::clock;
+use rhizome_host::records;
+use rhizome_ipfs::Cid;
+use rhizome_ipfs::ipns::Name;
+use rhizome_node::Node;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::time::{Duration, Instant};
+use tokio::sync::watch;
+
+const REVISIONS: &str = "site-revisions";
+
+/// How long another node may go on serving a site after it changed.
+const STALE_AFTER: Duration = Duration::from_secs(2);
+
+#[derive(Default, Deserialize, Serialize)]
+struct Revisions {
+    sites: BTreeMap<String, u32>,
+}
+
+pub(super) struct Row {
+    revision: Option<u32>,
+    pub(super) entry: Entry,
+    site: Option<Arc<Site>>,
+    pub(super) served_bytes: Arc<AtomicU64>,
+}
+
+pub(super) type Rows = Arc<BTreeMap<String, Arc<Row>>>;
+
+#[derive(Default)]
+pub(crate) struct Catalog {
+    /// The rows, and when they were read.
+    view: RwLock<Option<(Rows, Instant)>>,
+    refreshing: Mutex<()>,
+    changes: watch::Sender<u64>,
+}
+
+/// The sites that are being served.
+#[must_use]
+pub fn live(node: &Node) -> Vec<Arc<Site>> {
+    rows(node).unwrap_or_default().values().filter_map(|row| row.live(node)).collect()
+}
+
+/// The served site with this name.
+#[must_use]
+pub fn get(node: &Node, name: &str) -> Option<Arc<Site>> {
+    rows(node).ok()?.get(name)?.live(node)
+}
+
+/// The served site with this IPNS name.
+#[must_use]
+pub fn by_key(node: &Node, key: &Name) -> Option<Arc<Site>> {
+    find(node, |site| site.key == *key)
+}
+
+/// A served site whose current version contains this block.
+#[must_use]
+pub fn holding(node: &Node, cid: &Cid) -> Option<Arc<Site>> {
+    find(node, |site| site.blocks.contains_key(cid))
+}
+
+/// Counts the site changes that this node has seen. Removing a tenant is not one.
+#[must_use]
+pub fn changes(node: &Node) -> watch::Receiver<u64> {
+    node.state::<Catalog>().changes.subscribe()
+}
+
+/// The body bytes that a site's origin served since this node started.
+#[must_use]
+pub fn served_bytes(node: &Node, name: &str) -> u64 {
+    let rows = rows(node).unwrap_or_default();
+    rows.get(name).map_or(0, |row| row.served_bytes.load(Ordering::Relaxed))
+}
+
+fn find(node: &Node, is_match: impl Fn(&Site) -> bool) -> Option<Arc<Site>> {
+    let rows = rows(node).ok()?;
+    let mut matches = rows.values().filter(|row| row.site.as_deref().is_some_and(&is_match));
+    matches.find_map(|row| row.live(node))
+}
+
+impl Row {
+    pub(super) fn live(&self, node: &Node) -> Option<Arc<Site>> {
+        self.site.clone().filter(|site| account::is_hosted(node, &site.tenant))
+    }
+}
+
+pub(super) fn state(node: &Node, entry: &Entry) -> SiteState {
+    match account::tenant_of(entry).is_ok_and(|tenant| account::is_hosted(node, &tenant)) {
+        true => entry.state(),
+        false => SiteState::TenantRemoved,
+    }
+}
+
+pub(super) fn status(node: &Node, name: &str, entry: &Entry) -> Status {
+    Status {
+        name: name.to_owned(),
+        state: state(node, entry),
+        url: address::url(node, name, entry),
+        reason: entry.takedown.clone().filter(|reason| !reason.is_empty()),
+        sequence: entry.sequence,
+        releases: entry.releases.clone(),
+        stored_bytes: entry.stored_bytes,
+        served_bytes: served_bytes(node, name),
+    }
+}
+
+/// All sites, in any state. Nothing is served from a view that cannot be refreshed.
+pub(super) fn rows(node: &Node) -> Result<Rows, ApiError> {
+    let catalog = node.state::<Catalog>();
+    catalog.younger_than(STALE_AFTER).map_or_else(|| refresh(node, STALE_AFTER), Ok)
+}
+
+/// Like [`rows`], including every change that has been announced.
+pub(super) fn latest(node: &Node) -> Result<Rows, ApiError> {
+    refresh(node, Duration::ZERO)
+}
+
+/// Makes all nodes reload a site; this one does so at once.
+pub(super) fn announce(node: &Node, name: &str, exists: bool) -> Result<(), ApiError> {
+    records::update(node, REVISIONS, |old: Option<Revisions>| {
+        let mut revisions = old.unwrap_or_default();
+        match exists {
+            true => revisions.sites.insert(name.to_owned(), u32::from_be_bytes(clock::random())),
+            false => revisions.sites.remove(name),
+        };
+        Ok((revisions, ()))
+    })?;
+    latest(node).map(drop)
+}
+
+fn refresh(node: &Node, age_max: Duration) -> Result<Rows, ApiError> {
+    let catalog = node.state::<Catalog>();
+    block_in_place(|| {
+        let _alone = catalog.refreshing.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(rows) = catalog.younger_than(age_max) {
+            return Ok(rows);
+        }
+        let old = catalog.younger_than(Duration::MAX).unwrap_or_default();
+        let new = load(node, &old)?;
+        let view = Some((Arc::clone(&new), Instant::now()));
+        *catalog.view.write().unwrap_or_else(PoisonError::into_inner) = view;
+        if !old.values().map(|row| row.revision).eq(new.values().map(|row| row.revision)) {
+            catalog.changes.send_modify(|count| *count += 1);
+        }
+        Ok(new)
+    })
+}
+
+impl Catalog {
+    fn younger_than(&self, age: Duration) -> Option<Rows> {
+        let view = self.view.read().unwrap_or_else(PoisonError::into_inner);
+        view.as_ref().filter(|(_, at)| at.elapsed() < age).map(|(rows, _)| Arc::clone(rows))
+    }
+}
+
+/// Reads the sites that changed. An unreadable one does not affect the others, and is retried.
+fn load(node: &Node, old: &Rows) -> Result<Rows, ApiError> {
+    let Revisions { sites } = records::read(node, REVISIONS)?.unwrap_or_default();
+    let unchanged = |name: &String| {
+        let is_whole = |row: &Row| row.site.is_some() || row.entry.state() != SiteState::Published;
+        old.get(name).filter(|row| row.revision == sites.get(name).copied() && is_whole(row))
+    };
+    if !old.is_empty() && sites.keys().chain(old.keys()).all(|name| unchanged(name).is_some()) {
+        return Ok(Arc::clone(old));
+    }
+    let read = |name: &String| {
+        let warn = |error: &ApiError| tracing::warn!(site = name, %error, "cannot load a site");
+        let store = Store { node, name };
+        let entry = store.entry().inspect_err(warn).ok()??;
+        let site = Site::load(store, &entry).inspect_err(warn).ok().flatten().map(Arc::new);
+        let served_bytes = old.get(name).map(|it| Arc::clone(&it.served_bytes)).unwrap_or_default();
+        Some(Arc::new(Row { revision: sites.get(name).copied(), entry, site, served_bytes }))
+    };
+    let row = |name| unchanged(&name).cloned().or_else(|| read(&name)).map(|row| (name, row));
+    Ok(Arc::new(store::names(node)?.into_iter().filter_map(row).collect()))
+}
