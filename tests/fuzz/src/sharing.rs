@@ -1,4 +1,4 @@
-//! Reads the bytes as each format of `trunk/space`.
+//! Reads the bytes as each format of `trunk/space`, and as a site message.
 
 use rhizome_identity::{ControlState, Genesis};
 use rhizome_replica::Tick;
@@ -19,6 +19,7 @@ static SPACE: LazyLock<ControlState> = LazyLock::new(|| {
 pub fn run(bytes: &[u8]) -> u32 {
     let mut passed = u32::from(Presence::default().receive(&SPACE, SPACE.voters()[0], bytes, 0));
     passed += u32::from(rhizome_space::proposal::Signed::from_bytes(bytes).is_ok());
+    passed += u32::from(rhizome_site::protocol::is_message(bytes));
     let as_text = String::from_utf8_lossy(bytes).parse::<InviteLink>().ok();
     if let Some(link) = as_text.or_else(|| rhizome_block::decode(bytes).ok()) {
         passed += u32::from(link.to_url(None).parse::<InviteLink>().is_ok());

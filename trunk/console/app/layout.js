@@ -10,6 +10,7 @@ import { home } from './screens/home.js';
 import { imports } from './screens/import.js';
 import { notes } from './screens/notes.js';
 import { settings } from './screens/settings.js';
+import { sites } from './screens/sites.js';
 import { spaces } from './screens/spaces.js';
 import { timeline } from './screens/timeline.js';
 import { welcome } from './screens/welcome.js';
@@ -25,6 +26,7 @@ export const layout = {
     { id: 'conflicts', title: 'Conflicts', render: conflicts, needs: 'conflict.list' },
     { id: 'devices', title: 'Devices', render: devices, needs: 'device.link' },
     { id: 'apps', title: 'Apps', render: apps, needs: 'app.list' },
+    { id: 'sites', title: 'Sites', render: sites, needs: 'site.list' },
     { id: 'import', title: 'Import', render: imports, needs: 'import.apply' },
     { id: 'backup', title: 'Backup', render: backup, needs: 'snapshot.export' },
     { id: 'settings', title: 'Settings', render: settings, needs: 'identity.list' },

@@ -13,6 +13,7 @@ const PATHS = {
   conflicts: 'M12 20v-7L5 5m7 8 7-8M5 10V5h5m4 0h5v5',
   devices: 'M19 6V5H4v11h8M2 19.5h10M15.5 9.5h6v10h-6z',
   apps: 'M4 4h6v6H4zM14 4h6v6h-6zM4 14h6v6H4zM17 14v6m-3-3h6',
+  sites: `${CIRCLE}M3 12h18M12 3c-5 5-5 13 0 18 5-5 5-13 0-18`,
   import: 'M12 15V4M8 8l4-4 4 4M4 15v5h16v-5',
   download: 'M12 4v11m-4-4 4 4 4-4M4 15v5h16v-5',
   backup: 'M12 3 4.5 6v6c0 4.5 3.5 7.5 7.5 9 4-1.5 7.5-4.5 7.5-9V6zM9 12l2 2 4-4',

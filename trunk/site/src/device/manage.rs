@@ -1,13 +1,15 @@
 //! Listing, rolling back and unpublishing the identity's sites.
 
 use super::client::{SiteClient, call, hosts};
+use super::keyring;
 use crate::protocol::{Action, Request, Response, Status};
 use crate::release::Release;
 use rhizome_api::site::{
     Site, SiteHistoryAnswer, SiteRequest, SiteRollbackRequest, SiteVersion, SitesAnswer,
 };
 use rhizome_api::{ApiError, Problem};
-use rhizome_node::Caller;
+use rhizome_identity::DeviceId;
+use rhizome_node::{Caller, Identity};
 
 /// Lists the sites on all cloud peers of the identity.
 ///
@@ -72,6 +74,19 @@ pub async fn unpublish(caller: &Caller, request: SiteRequest) -> Result<Site, Ap
         key.save(&client.identity).await?;
     }
     Ok(client.describe(status))
+}
+
+/// The names of the identity's sites on a cloud peer, according to the keyring.
+///
+/// # Errors
+///
+/// Fails if the identity's index cannot be read.
+pub fn published_on(identity: &Identity, host: &DeviceId) -> Result<Vec<String>, ApiError> {
+    let mut keys = keyring::all(identity)?;
+    keys.sort_by(|a, b| (&a.name, b.sequence).cmp(&(&b.name, a.sequence)));
+    keys.dedup_by(|a, b| a.name == b.name);
+    keys.retain(|key| key.published && key.host == host.to_string());
+    Ok(keys.into_iter().map(|key| key.name).collect())
 }
 
 pub(super) async fn open(caller: &Caller, name: &str) -> Result<SiteClient, ApiError> {

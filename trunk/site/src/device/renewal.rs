@@ -1,4 +1,4 @@
-//! Renews the records of the identity's sites. Any running device does this; duplicates are harmless.
+//! Renews the records of the identity's sites. Every running pod of the identity does this.
 
 use super::client::SiteClient;
 use super::keyring::{self, Keys, SiteKey};

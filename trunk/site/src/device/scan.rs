@@ -12,6 +12,9 @@ use std::fs::{self, File};
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 
+/// The part of the pod's folder in which the mount keeps working copies of sites.
+const DRAFTS_FOLDER: &str = "drafts";
+
 enum Location {
     Memory(Vec<u8>),
     File { path: PathBuf, offset: u64 },
@@ -38,7 +41,8 @@ impl Scan {
         }
         let [folder, pod] = [folder, pod].map(|it| it.canonicalize().map_err(unreadable(it)));
         let (folder, pod) = (folder?, pod?);
-        if pod.starts_with(&folder) || folder.starts_with(&pod) {
+        let is_private = folder.starts_with(&pod) && !folder.starts_with(pod.join(DRAFTS_FOLDER));
+        if pod.starts_with(&folder) || is_private {
             return Err(refused(&folder, "it overlaps the pod's folder, which holds private keys"));
         }
         let (locations, sizes) = Default::default();

@@ -20,9 +20,7 @@ const LOCALHOST: &str = "localhost";
 pub fn is_site_host(node: &Node, host: &str) -> bool {
     let Some((name, parent)) = host.split_once('.') else { return false };
     let exists = || catalog::rows(node).is_ok_and(|rows| rows.contains_key(name));
-    node.options().host
-        && (parent.starts_with("sites.") || parent == LOCALHOST && exists())
-        && !own_addresses(node).any(|own| own.host() == Some(host))
+    node.options().host && (parent.starts_with("sites.") || parent == LOCALHOST && exists())
 }
 
 /// Whether a site is served at `NAME.parent`.

@@ -73,7 +73,8 @@ impl<'a> Change<'a> {
     fn perform(mut self, action: Action) -> Result<Response, ApiError> {
         let store = self.store;
         match action {
-            Action::Status => {}
+            // Devices ask hourly. This restores the charge if the tenant's folder was recreated.
+            Action::Status => account::recount(store.node, &self.tenant.id())?,
             Action::Begin { manifest, keep, dry_run } => {
                 return self.begin(&manifest, keep, dry_run).map(Response::Missing);
             }
