@@ -87,6 +87,13 @@ pub fn served_bytes(node: &Node, name: &str) -> u64 {
     rows.get(name).map_or(0, |row| row.served_bytes.load(Ordering::Relaxed))
 }
 
+/// Adds bytes that another route served to [`served_bytes`].
+pub fn count_served(node: &Node, name: &str, bytes: u64) {
+    if let Some(row) = rows(node).unwrap_or_default().get(name) {
+        row.served_bytes.fetch_add(bytes, Ordering::Relaxed);
+    }
+}
+
 fn find(node: &Node, is_match: impl Fn(&Site) -> bool) -> Option<Arc<Site>> {
     let rows = rows(node).ok()?;
     let mut matches = rows.values().filter(|row| row.site.as_deref().is_some_and(&is_match));

@@ -2,7 +2,7 @@
 
 use super::entry::{Entry, superseded};
 use super::store::Store;
-use super::{account, address, catalog};
+use super::{account, address, catalog, site};
 use crate::manifest::{Manifest, Sizes, charge, merge};
 use crate::protocol::{Action, Request, Response, from_frame, to_frame};
 use crate::release::{Binding, Release};
@@ -99,6 +99,7 @@ impl<'a> Change<'a> {
         dry_run: bool,
     ) -> Result<Vec<Cid>, ApiError> {
         self.entry.check_writable()?;
+        site::may_publish(self.store.node, &self.tenant.id())?;
         let (sizes, block) = (manifest.sizes()?, manifest.to_block());
         // Blocks can be reused only if their sizes were checked on arrival.
         let (mut checked, stored) = (self.store.inventory(&self.entry)?, self.store.cids()?);

@@ -50,6 +50,13 @@ pub trait Mirrors: Send + Sync {
     /// The mirrors to offer to browsers.
     fn list(&self, node: &Node, site: &Site) -> Vec<Mirror>;
 
+    /// Runs before a tenant uploads a version.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the operator requires a contribution that the tenant has not made.
+    fn may_publish(&self, node: &Node, tenant: &IdentityId) -> Result<(), ApiError>;
+
     /// Fetches a block that the host does not store. The caller verifies it.
     async fn fetch(&self, node: &Node, site: &Site, cid: &Cid) -> Option<Vec<u8>>;
 }
@@ -60,6 +67,10 @@ pub(crate) struct MirrorSlot(OnceLock<Box<dyn Mirrors>>);
 /// Installs the mirrors. Only the first call has an effect.
 pub fn set_mirrors(node: &Node, mirrors: impl Mirrors + 'static) {
     node.state::<MirrorSlot>().0.get_or_init(|| Box::new(mirrors));
+}
+
+pub(super) fn may_publish(node: &Node, tenant: &IdentityId) -> Result<(), ApiError> {
+    node.state::<MirrorSlot>().0.get().map_or(Ok(()), |it| it.may_publish(node, tenant))
 }
 
 impl Site {
