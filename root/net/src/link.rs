@@ -3,6 +3,8 @@
 //! A stream begins with one byte, its kind, and goes on in frames both ways. Which kinds exist and
 //! what a close code means is decided above.
 
+mod splice;
+
 use crate::frame::{FrameError, FrameReceiver, FrameSender};
 use crate::tunnel::TunnelUrl;
 use quinn::{ConnectionError, VarInt};
@@ -91,6 +93,8 @@ struct Inner {
     carrier: Carrier,
     peer: DeviceId,
     name: String,
+    /// The address of the peer, if an intermediary forwards its streams.
+    forwarded_for: Option<SocketAddr>,
     /// A stream whose kind has not arrived yet, kept here so that a dropped
     /// [`Link::accept_stream`] loses none.
     arriving: tokio::sync::Mutex<Option<(quinn::SendStream, quinn::RecvStream)>>,
@@ -107,7 +111,17 @@ impl Link {
     ) -> Self {
         metrics::gauge!("rhizome_net_links").increment(1);
         let (arriving, stalled_at) = (None.into(), u64::MAX.into());
-        Self { inner: Arc::new(Inner { connection, carrier, peer, name, arriving, stalled_at }) }
+        Self {
+            inner: Arc::new(Inner {
+                connection,
+                carrier,
+                peer,
+                name,
+                forwarded_for: None,
+                arriving,
+                stalled_at,
+            }),
+        }
     }
 
     /// The device at the other end. It has proven its key.
@@ -131,7 +145,8 @@ impl Link {
     /// Where the peer is now. Changes when it moves to another network.
     #[must_use]
     pub fn remote_addr(&self) -> SocketAddr {
-        let mut address = self.inner.connection.remote_address();
+        let mut address =
+            self.inner.forwarded_for.unwrap_or_else(|| self.inner.connection.remote_address());
         // Keeps the zone of a link-local address.
         address.set_ip(address.ip().to_canonical());
         address

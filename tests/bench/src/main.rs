@@ -6,6 +6,7 @@
 //! is often busy with something else. Results of a whole run are in `docs/benchmarks.md`.
 #![expect(clippy::disallowed_methods, reason = "measures time, starts children, reads /proc")]
 
+mod bucket;
 mod budget;
 mod catchup;
 mod cbor;
@@ -51,7 +52,7 @@ type Outcome<T> = Result<T, Box<dyn Error + Send + Sync>>;
 struct Arguments {
     /// Benchmarks to run (default: all):
     /// budget, write, commit, catchup, reconnect, idle, open, read, text, history, upkeep,
-    /// spaces, views, import, cbor.
+    /// spaces, views, import, bucket, cbor.
     names: Vec<String>,
     /// Use small sizes, as a smoke test.
     #[arg(long)]
@@ -92,6 +93,7 @@ const NAMES: &[&str] = &[
     "budget",
     "write",
     "commit",
+    "bucket",
     "catchup",
     "reconnect",
     "idle",
@@ -130,6 +132,7 @@ async fn main() -> Outcome<()> {
             "budget" => budget::run(&run).await?,
             "write" => write::run(&run).await?,
             "commit" => commit::run(&run).await?,
+            "bucket" => bucket::run(&run).await?,
             "catchup" => catchup::run(&run).await?,
             "reconnect" => reconnect::run(&run).await?,
             "idle" => idle::run(&run).await?,

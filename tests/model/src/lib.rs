@@ -7,6 +7,7 @@
 //! disks and documents are left to `tests/sim`.
 
 pub mod control;
+pub mod fencing;
 pub mod order;
 
 #[cfg(test)]

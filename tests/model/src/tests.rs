@@ -1,7 +1,7 @@
 //! Both worlds explored to their end, whole and without each rule that their properties hang on.
 
 use crate::control::{self, What};
-use crate::order;
+use crate::{fencing, order};
 use stateright::{Checker, HasDiscoveries, Model};
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -169,4 +169,19 @@ fn without_a_majority_there_are_two_orders_and_nobody_to_blame() {
 fn without_the_promise_of_raft_honest_voters_commit_two_orders() {
     let world = order::World { without: order::Without::Raft, ..voters(2, 0, 0) };
     refutes(world, ONE_ORDER);
+}
+
+#[test]
+fn fencing_loses_no_acknowledged_write() {
+    let entries = if std::env::var_os("RHIZOME_LONG").is_some() { 8 } else { 5 };
+    let states = explore(fencing::World { nodes: 3, entries, defect: None }, &[fencing::RESUMED]);
+    println!("{states} states");
+}
+
+#[test]
+fn fencing_fails_without_any_one_of_its_rules() {
+    use fencing::Defect::{DeletesFences, OverwritesEntries, OverwritesHead, SkipsHead};
+    for defect in [DeletesFences, OverwritesEntries, OverwritesHead, SkipsHead] {
+        refutes(fencing::World { nodes: 2, entries: 5, defect: Some(defect) }, fencing::SAFE);
+    }
 }

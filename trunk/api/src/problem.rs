@@ -111,6 +111,7 @@ problems! {
         "The request does not match its schema, or its lens cannot translate it.";
     REDUCER_FAILED = "RZ-0603", FailedPrecondition, Error,
         "A reducer trapped, threw an exception or exceeded a limit. Only that reducer stopped.";
+    HOST_STORAGE = "RZ-0730", Unavailable, Error, "The host's bucket is unavailable or unusable.";
     SITE_TAKEN_DOWN = "RZ-0830", PermissionDenied, NotPermitted,
         "The host's operator took the site down.";
     SITE_UNVERIFIED = "RZ-0831", DataLoss, Damaged,

@@ -57,6 +57,10 @@ pub(crate) struct PodConfig {
     pub(crate) trusted_proxies: Option<Vec<String>>,
     /// The host name of the admin pages. Without it, they are served on loopback only.
     pub(crate) admin_domain: Option<String>,
+    /// A host's bucket and secret; `host-storage.json` in the pod's folder by default.
+    pub(crate) storage_file: Option<PathBuf>,
+    /// The `HOST:PORT` at which the bucket's other nodes reach this one.
+    pub(crate) node_address: Option<String>,
     /// The folder of the phone app; `../share/rhizome/app` beside the binary by default.
     pub(crate) app_dir: Option<PathBuf>,
     /// The HTTPS address from which phones load the app, instead of from a cloud peer.
@@ -93,6 +97,8 @@ impl PodConfig {
             tick_token_file: self.tick_token_file.or(next.tick_token_file),
             trusted_proxies: self.trusted_proxies.or(next.trusted_proxies),
             admin_domain: self.admin_domain.or(next.admin_domain),
+            storage_file: self.storage_file.or(next.storage_file),
+            node_address: self.node_address.or(next.node_address),
             app_dir: self.app_dir.or(next.app_dir),
             console_url: self.console_url.or(next.console_url),
             advertise: self.advertise.or(next.advertise),
@@ -145,6 +151,8 @@ impl PodConfig {
             tick_token_file: text("RHIZOME_TICK_TOKEN_FILE")?.map(PathBuf::from),
             trusted_proxies: text("RHIZOME_TRUSTED_PROXIES")?
                 .map(|all| all.split(',').map(|one| one.trim().into()).collect()),
+            storage_file: text("RHIZOME_STORAGE_FILE")?.map(PathBuf::from),
+            node_address: text("RHIZOME_NODE_ADDRESS")?,
             app_dir: text("RHIZOME_APP_DIR")?.map(PathBuf::from),
             admin_domain: text("RHIZOME_ADMIN_DOMAIN")?,
             console_url: text("RHIZOME_CONSOLE_URL")?,

@@ -21,6 +21,7 @@ pub(crate) mod relay;
 pub mod relink;
 
 pub use joining::{first_sync, join};
+pub use relay::server::forward as relay_to_admitter;
 
 use data_encoding::HEXLOWER;
 use invitation::Offer;
@@ -214,7 +215,9 @@ pub struct Dialer {
 
 /// A newcomer said something. `false`: no code is shown, as it is told.
 pub async fn said(node: &Node, dialer: &Dialer, bytes: Vec<u8>) -> bool {
-    if relay::server::forward(node, dialer, &bytes) {
+    if relay_to_admitter(node, dialer, &bytes)
+        || relay::server::forward_to_nodes(node, dialer, &bytes).await
+    {
         return true;
     }
     let Some(session) = node.state::<Linking>().session() else {

@@ -32,6 +32,7 @@ mod evidence;
 mod identity_home;
 pub mod json_file;
 mod meta;
+mod mirror;
 mod settle;
 mod spaces;
 mod sponsor;

@@ -22,6 +22,7 @@ use rhizome_node::identity::control::take_records;
 use rhizome_node::identity::handle::AskError;
 use rhizome_node::peers::conversation::HOST_STREAM;
 use rhizome_node::peers::conversation::{HostMessage, hear, hear_large, say};
+use rhizome_node::storage::{Forwarded, TenantChange, relay_frames};
 use rhizome_node::{Node, PodError};
 use rhizome_replica::Replica;
 use serde_bytes::ByteBuf;
@@ -57,7 +58,7 @@ pub async fn answer(node: Node, incoming: Incoming) {
     let Ok((HOST_STREAM, mut sender, mut receiver)) = incoming.link.accept_stream().await else {
         return;
     };
-    if let Err(error) = converse(&node, &mut sender, &mut receiver).await {
+    if let Err(error) = converse(&node, &incoming, &mut sender, &mut receiver).await {
         tracing::info!(%error, "tenant admission failed");
         let _ = say(&mut sender, &HostMessage::Refused { why: refusal(&node, &error) }).await;
     }
@@ -68,6 +69,7 @@ pub async fn answer(node: Node, incoming: Incoming) {
 
 async fn converse(
     node: &Node,
+    incoming: &Incoming,
     sender: &mut FrameSender,
     receiver: &mut FrameReceiver,
 ) -> Result<(), ApiError> {
@@ -78,6 +80,17 @@ async fn converse(
         .map_err(|error| ApiError::from_error(Problem::PEER_REFUSED, &error))?;
     genesis.verify().map_err(|error| ApiError::from_error(Problem::PEER_REFUSED, &error))?;
     let home = node.home().identity(&genesis.identity_id());
+    let (from, forwarded) =
+        (incoming.link.remote_addr(), Forwarded::Connection(incoming.name.clone(), incoming.peer));
+    if let Some(storage) = node.storage()
+        && let Some(owner) = storage.forward(node, &home, from, forwarded).await?
+    {
+        let mut stream = owner.open(HOST_STREAM).await.map_err(|it| api_error::internal(&it))?;
+        let genesis = genesis.to_bytes().into();
+        say(&mut stream.0, &HostMessage::Ask { genesis, records, code }).await?;
+        relay_frames((sender, receiver), stream).await;
+        return Ok(());
+    }
     let code = code.unwrap_or_default();
     let is_invited = Invitations::of(node).lets_in(&code);
     // Whoever merely knows of an identity keeps nobody waiting.
@@ -153,6 +166,7 @@ async fn begin(
     };
     invitation.assign_domain(&home);
     let identity = node.open(&home)?;
+    node.storage().map_or(Ok(()), |storage| storage.save_notes(&identity))?;
     follow(&identity, records, id).await
 }
 
@@ -171,6 +185,10 @@ pub(crate) async fn settle_in(
     }
     if node.home().space(&id).dir().exists() {
         return Err(refused("this pod is a member's device in that space"));
+    }
+    if let Some(storage) = node.storage() {
+        let change = TenantChange::Create(genesis, keys, meta);
+        return storage.change(node, &node.home().identity(&id), change);
     }
     // Rows of an earlier time here, of somebody who was removed, are of another store.
     crate::tenants::empty_index(node, &id)?;
@@ -257,7 +275,11 @@ async fn change_keys(
     }
     let identity = node.open(home)?;
     close_and_wait(node, &identity).await?;
-    home.write_keys(&KeyFile { device, kit: None })?;
+    let keys = KeyFile { device, kit: None };
+    match node.storage() {
+        Some(storage) => drop(storage.change(node, home, TenantChange::Keys(&keys))?),
+        None => home.write_keys(&keys)?,
+    }
     drop(identity);
     node.admit(home).map_err(|error: PodError| api_error::internal(&error))?;
     node.open(home).map(drop).map_err(|error| api_error::internal(&error))

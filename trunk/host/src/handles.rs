@@ -1,9 +1,11 @@
 //! The handles of tenants, and their inboxes. The host cannot read the items.
 
 mod registry;
+mod shared_inbox;
 
 pub use rhizome_space::contact::WELL_KNOWN_PATH;
 pub use rhizome_space::inbox::ITEM_BYTES_MAX;
+pub use shared_inbox::inbox_key;
 
 use crate::admission::refused;
 use crate::sponsoring::authorize;
@@ -19,7 +21,8 @@ use std::net::IpAddr;
 use tokio::sync::Mutex;
 use tokio::task::block_in_place;
 
-const INBOX_NOTE: &str = "inbox";
+/// The file that holds a tenant's inbox on local disk.
+pub const INBOX_NOTE: &str = "inbox";
 
 #[derive(Default)]
 pub(crate) struct Handles {
@@ -51,8 +54,9 @@ pub async fn deliver(
 ) -> Result<(), ApiError> {
     let (item, source) =
         (Item { received_ms: clock::now_ms(), bytes }, rhizome_net::subscriber(from));
-    let add =
-        |inbox: &mut Inbox| inbox.deliver(item, &source.to_string(), &node.transport().secret());
+    let add = |inbox: &mut Inbox| {
+        inbox.deliver(item.clone(), &source.to_string(), &node.transport().secret())
+    };
     change_inbox(node, &find(node, host, name)?.1, add).await?
 }
 
@@ -90,8 +94,11 @@ fn find(node: &Node, host: &str, name: &str) -> Result<(Card, IdentityHome), Api
 async fn change_inbox<T>(
     node: &Node,
     tenant: &IdentityHome,
-    change: impl FnOnce(&mut Inbox) -> T,
+    change: impl Fn(&mut Inbox) -> T,
 ) -> Result<T, ApiError> {
+    if node.storage().is_some() {
+        return block_in_place(|| shared_inbox::change(node, tenant, change));
+    }
     let _locked = node.state::<Handles>().inboxes.lock().await;
     block_in_place(|| {
         let stored = tenant.note(INBOX_NOTE).map(|bytes| decode::<Inbox>(&bytes)).transpose();

@@ -21,6 +21,8 @@ mod recovery;
 pub mod sponsoring;
 pub mod tenants;
 
+pub use recovery::serve_forwarded as serve_forwarded_recovery;
+
 use invitations::Invitations;
 use rhizome_api::ApiError;
 use rhizome_net::Incoming;

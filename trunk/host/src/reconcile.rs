@@ -143,7 +143,9 @@ fn observe_removals(node: &Node) -> Result<BTreeMap<PathBuf, Removal>, ApiError>
         let hours = home.meta().ok().and_then(|meta| meta.tenancy?.removed_looks).unwrap_or(0);
         let known = progress(node).removals.get(home.dir()).map(|(_, it)| it.first_seen);
         let first_seen = known.unwrap_or((hours, now(node).uptime_ms));
-        let removal = Removal { hours, first_seen, is_partial: tenants::is_partly_deleted(&home) };
+        // With a bucket, the local folder is only a mirror.
+        let is_partial = node.storage().is_none() && tenants::is_partly_deleted(&home);
+        let removal = Removal { hours, first_seen, is_partial };
         found.insert(home.dir().to_owned(), (home, removal));
     }
     let removals = found.iter().map(|(folder, (_, removal))| (folder.clone(), *removal)).collect();
@@ -176,7 +178,7 @@ async fn perform(node: &Node, step: &Step) -> Result<(), ApiError> {
         }
         Step::DropCertificate(name) => certificates::drop_certificate(node, name),
         Step::StoreGrace(folder, hours) => {
-            removed(folder).map_or(Ok(()), |home| tenants::store_grace(&home, *hours))
+            removed(folder).map_or(Ok(()), |home| tenants::store_grace(node, &home, *hours))
         }
         Step::DeleteTenant(folder) => {
             removed(folder).map_or(Ok(()), |home| tenants::delete(node, &home).map(drop))

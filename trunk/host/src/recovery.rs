@@ -8,7 +8,7 @@ use rhizome_engine::BLOCKS_AT_ONCE;
 use rhizome_home::IdentityHome;
 use rhizome_home::clock;
 use rhizome_identity::{ControlRecord, IdentityId, SigningPublic, verify};
-use rhizome_net::{FRAME_BYTES_MAX, FrameReceiver, FrameSender, Incoming};
+use rhizome_net::{FRAME_BYTES_MAX, FrameReceiver, FrameSender, Incoming, Link};
 use rhizome_node::Node;
 use rhizome_node::api_error;
 use rhizome_node::identity::Identity;
@@ -16,6 +16,7 @@ use rhizome_node::identity::control::was_lost;
 use rhizome_node::peers::conversation::{RECOVER_STREAM, SIGN_DOMAIN, proven};
 use rhizome_node::peers::conversation::{RecoverMessage, hear, say};
 use rhizome_node::peers::handshakes::unproven;
+use rhizome_node::storage::{Forwarded, relay_frames};
 use rhizome_replica::{Command, PinPurpose, Replica, ReplicaError};
 use serde_bytes::ByteBuf;
 use std::sync::Arc;
@@ -35,17 +36,33 @@ pub async fn answer(node: Node, incoming: Incoming) {
         let proven = hear_proof(&node, &mut sender, &mut receiver).await;
         Some((sender, receiver, proven))
     };
-    let Some((mut sender, mut receiver, proven)) = unproven(link, proving).await.flatten() else {
+    let Some((sender, receiver, proven)) = unproven(link, proving).await.flatten() else {
         return;
     };
+    conclude(&node, link, proven, (sender, receiver)).await;
+}
+
+/// Serves a recovery whose proof another node of this host has checked.
+pub async fn serve_forwarded(node: &Node, identity: &IdentityId, link: &Link) {
+    if let Ok((RECOVER_STREAM, sender, receiver)) = link.accept_stream().await {
+        conclude(node, link, Ok(*identity), (sender, receiver)).await;
+    }
+}
+
+async fn conclude(
+    node: &Node,
+    link: &Link,
+    proven: Result<IdentityId, ApiError>,
+    (mut sender, mut receiver): (FrameSender, FrameReceiver),
+) {
     let served = match proven {
-        Ok(identity) => serve(&node, &identity, &mut sender, &mut receiver).await,
+        Ok(identity) => serve(node, link, &identity, &mut sender, &mut receiver).await,
         Err(error) => Err(error),
     };
     let goodbye = async {
         if let Err(error) = served {
             tracing::info!(%error, "recovery session failed");
-            let why = crate::admission::refusal(&node, &error);
+            let why = crate::admission::refusal(node, &error);
             let _ = say(&mut sender, &RecoverMessage::Refused { why }).await;
         }
         let _ = sender.finish().await;
@@ -79,10 +96,19 @@ async fn hear_proof(
 
 async fn serve(
     node: &Node,
+    link: &Link,
     identity: &IdentityId,
     sender: &mut FrameSender,
     receiver: &mut FrameReceiver,
 ) -> Result<(), ApiError> {
+    let (home, forwarded) = (node.home().identity(identity), Forwarded::Recovery(*identity));
+    if let Some(storage) = node.storage()
+        && let Some(owner) = storage.forward(node, &home, link.remote_addr(), forwarded).await?
+    {
+        let stream = owner.open(RECOVER_STREAM).await.map_err(|it| api_error::internal(&it))?;
+        relay_frames((sender, receiver), stream).await;
+        return Ok(());
+    }
     // It is never held while the other side is waited for: the host may have to close it.
     let name = server_name(identity);
     let first = found(&*open(node, &name)?).await?;

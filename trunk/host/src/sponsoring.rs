@@ -57,7 +57,11 @@ pub async fn begin(
         home.set_sponsor(&sponsor.home)?;
         settle_in(node, &genesis, &KeyFile { device: keys, kit: None }, &meta).await?;
     }
-    let space = node.open(&home)?;
+    let space = match node.open(&home) {
+        // Another tenant sponsors it, and the records reach its node through sync.
+        Err(PodError::OnOtherNode) => return Ok(()),
+        space => space?,
+    };
     crate::admission::check_room_for_records(&space)?;
     follow(&space, records, device).await
 }

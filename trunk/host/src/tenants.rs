@@ -7,15 +7,13 @@
 use rhizome_api::admin::Tenant;
 use rhizome_api::{ApiError, Problem, word};
 use rhizome_home::clock;
-use rhizome_home::disk_space::folder_bytes;
-use rhizome_home::{IdentityHome, Tenancy};
+use rhizome_home::{IdentityHome, IdentityMeta, Tenancy};
 use rhizome_identity::IdentityId;
-use rhizome_node::identity::Identity;
 use rhizome_node::identity::repair::NEVER_WHOLE_MS;
 use rhizome_node::quota::{charged_bytes, site_bytes};
+use rhizome_node::storage::TenantChange;
 use rhizome_node::{Node, PodError, Unserved};
 use rhizome_store::INDEX_FOLDER;
-use std::sync::Arc;
 use tokio::task::block_in_place;
 
 /// The least that somebody may store: who belongs to an identity takes some room, too.
@@ -53,7 +51,7 @@ pub fn list(node: &Node) -> Result<Vec<Tenant>, ApiError> {
 /// Whether segments of somebody are known to be damaged, also while none of their devices is here.
 pub fn is_damaged(node: &Node, home: &IdentityHome) -> bool {
     let was = || home.meta().is_ok_and(|meta| meta.checked_ms == Some(NEVER_WHOLE_MS));
-    find_open(node, home).map_or_else(was, |open| open.is_damaged())
+    node.open_in(home).map_or_else(was, |open| open.is_damaged())
 }
 
 /// What whoever runs the host can do for somebody who is not served.
@@ -86,7 +84,7 @@ fn is_own(home: &IdentityHome) -> bool {
 fn describe(node: &Node, home: &IdentityHome) -> Tenant {
     let meta = home.meta().unwrap_or_default();
     let (tenancy, id) = (meta.tenancy.unwrap_or_default(), home.folder_name());
-    let connected = find_open(node, home).map_or(0, |open| open.links().len() as u32);
+    let connected = node.open_in(home).map_or(0, |open| open.links().len() as u32);
     let heard_ms = meta.heard_ms.values().max().copied();
     Tenant {
         id,
@@ -94,7 +92,7 @@ fn describe(node: &Node, home: &IdentityHome) -> Tenant {
         since_ms: Some(tenancy.since_ms).filter(|since| *since > 0),
         heard_ms: if connected > 0 { Some(clock::now_ms()) } else { heard_ms },
         connected,
-        bytes: block_in_place(|| folder_bytes(&home.store_dir()) + site_bytes(home)),
+        bytes: block_in_place(|| home.stored_bytes() + site_bytes(home)),
         quota_bytes: tenancy.quota_bytes,
         removed_ms: home.removed_ms(),
         domain: crate::domains::of_tenant(node, home),
@@ -116,7 +114,9 @@ pub fn limit(node: &Node, who: &str, quota_bytes: Option<u64>) -> Result<Tenant,
     check_quota(quota_bytes)?;
     let home = find(hosted(node)?, who)?;
     let held_bytes = quota_bytes.map(|_| block_in_place(|| charged_bytes(&home)));
-    change(&home, |tenancy| (tenancy.quota_bytes, tenancy.held_bytes) = (quota_bytes, held_bytes))?;
+    change(node, &home, |tenancy| {
+        (tenancy.quota_bytes, tenancy.held_bytes) = (quota_bytes, held_bytes);
+    })?;
     // Their devices come back, and hear of it.
     close(node, &home)?;
     home.sponsored().iter().try_for_each(|space| close(node, space))?;
@@ -126,8 +126,7 @@ pub fn limit(node: &Node, who: &str, quota_bytes: Option<u64>) -> Result<Tenant,
 /// Calls somebody otherwise here.
 pub fn rename(node: &Node, who: &str, name: &str) -> Result<Tenant, ApiError> {
     let home = find(hosted(node)?, who)?;
-    let named = home.change_meta(|meta| name.trim().clone_into(&mut meta.name));
-    named.map_err(PodError::from)?;
+    change_meta(node, &home, &|meta| name.trim().clone_into(&mut meta.name))?;
     Ok(describe(node, &home))
 }
 
@@ -157,6 +156,9 @@ pub fn remove(node: &Node, who: &str, now: bool) -> Result<Tenant, ApiError> {
 }
 
 fn expel(node: &Node, home: &IdentityHome) -> Result<IdentityHome, ApiError> {
+    if let Some(storage) = node.storage() {
+        return storage.change(node, home, TenantChange::Remove);
+    }
     // Whoever dialled in a moment ago may be opening it.
     node.let_openings_end();
     close(node, home)?;
@@ -172,7 +174,7 @@ pub fn removed(node: &Node) -> Result<Vec<IdentityHome>, ApiError> {
 /// Copies of it that were set aside find none there any more.
 pub fn empty_index(node: &Node, id: &IdentityId) -> Result<(), ApiError> {
     for aside in removed(node)?.iter().filter(|home| is_of(home, id)) {
-        change(aside, |tenancy| tenancy.indexed_anew = true)?;
+        change(node, aside, |tenancy| tenancy.indexed_anew = true)?;
     }
     Ok(block_in_place(|| node.forget_rows(id))?)
 }
@@ -190,11 +192,17 @@ pub(crate) fn delete(node: &Node, aside: &IdentityHome) -> Result<Tenant, ApiErr
             node.hooks().try_for_each(|hook| hook.tenant_deleted(node, &id))?;
         }
     }
-    block_in_place(|| aside.delete()).map_err(PodError::from)?;
+    match node.storage() {
+        Some(storage) => drop(storage.change(node, aside, TenantChange::Delete)?),
+        None => block_in_place(|| aside.delete()).map_err(PodError::from)?,
+    }
     // Of one whose genesis is damaged they go when it is hosted anew.
     let Ok(id) = genesis.map(|genesis| genesis.identity_id()) else { return Ok(tenant) };
     if !hosted(node)?.iter().chain(&removed(node)?).any(|home| is_of(home, &id)) {
         block_in_place(|| node.forget_rows(&id))?;
+        if node.storage().is_some() {
+            crate::records::delete(node, &crate::handles::inbox_key(aside))?;
+        }
     }
     Ok(tenant)
 }
@@ -217,8 +225,11 @@ pub fn restore(node: &Node, who: &str) -> Result<Tenant, ApiError> {
         empty_index(node, &id)?;
     }
     // First what a full disk refuses: whoever is back is served.
-    change(&aside, |tenancy| (tenancy.indexed_anew, tenancy.removed_looks) = (false, None))?;
-    let home = node.home().bring_back(&aside).map_err(PodError::from)?;
+    change(node, &aside, |tenancy| (tenancy.indexed_anew, tenancy.removed_looks) = (false, None))?;
+    let home = match node.storage() {
+        Some(storage) => storage.change(node, &aside, TenantChange::Restore)?,
+        None => node.home().bring_back(&aside).map_err(PodError::from)?,
+    };
     node.admit(&home).inspect_err(|error| node.note_unserved(&home, error))?;
     let went_along = |space: &&IdentityHome| {
         space.is_sponsored_by(&home) && space.removed_ms() >= aside.removed_ms()
@@ -235,22 +246,30 @@ pub(crate) fn is_partly_deleted(aside: &IdentityHome) -> bool {
 }
 
 /// Stores that at least `hours` of a removed tenant's grace period have elapsed.
-pub(crate) fn store_grace(aside: &IdentityHome, hours: u64) -> Result<(), ApiError> {
-    block_in_place(|| change(aside, |it| it.removed_looks = it.removed_looks.max(Some(hours))))
+pub(crate) fn store_grace(node: &Node, aside: &IdentityHome, hours: u64) -> Result<(), ApiError> {
+    block_in_place(|| {
+        change(node, aside, |it| it.removed_looks = it.removed_looks.max(Some(hours)))
+    })
 }
 
-fn change(home: &IdentityHome, change: impl FnOnce(&mut Tenancy)) -> Result<(), ApiError> {
-    let changed = home.change_meta(|meta| change(meta.tenancy.get_or_insert_default()));
-    changed.map_err(|error| PodError::from(error).into())
+fn change(node: &Node, home: &IdentityHome, change: impl Fn(&mut Tenancy)) -> Result<(), ApiError> {
+    change_meta(node, home, &|meta| change(meta.tenancy.get_or_insert_default()))
 }
 
-fn find_open(node: &Node, home: &IdentityHome) -> Option<Arc<Identity>> {
-    node.identities().into_iter().find(|open| open.home.dir() == home.dir())
+fn change_meta(
+    node: &Node,
+    home: &IdentityHome,
+    change: &dyn Fn(&mut IdentityMeta),
+) -> Result<(), ApiError> {
+    match node.storage() {
+        Some(storage) => storage.change(node, home, TenantChange::Terms(change)).map(drop),
+        None => Ok(home.change_meta(change)?),
+    }
 }
 
 /// Closes an identity if it is open; the next connection opens it.
 fn close(node: &Node, home: &IdentityHome) -> Result<(), ApiError> {
-    let id = find_open(node, home).map(|open| open.id());
+    let id = node.open_in(home).map(|open| open.id());
     id.map_or(Ok(()), |id| node.close_if(id, |_| true))
 }
 
@@ -299,11 +318,11 @@ mod tests {
         let long_ago = aside.dir().with_file_name(format!("{}-1", home.folder_name()));
         std::fs::rename(aside.dir(), &long_ago).unwrap();
         let aside = removed(&node).unwrap().remove(0);
-        store_grace(&aside, 14 * 24 - 1).unwrap();
+        store_grace(&node, &aside, 14 * 24 - 1).unwrap();
         for _ in 0..3 {
             assert!(tick(&node, BUDGET).await.errors.is_empty() && long_ago.exists());
         }
-        store_grace(&aside, 14 * 24).unwrap();
+        store_grace(&node, &aside, 14 * 24).unwrap();
         assert_eq!(tick(&node, BUDGET).await.completed, 1);
         assert!(!long_ago.exists());
         node.stop().await;

@@ -4,14 +4,17 @@
 //! Inside it the session is the one that pods have over QUIC, and so is linking. `wire` carries
 //! their frames.
 
+pub(crate) mod forwarded;
 mod space;
 mod wire;
 
 use crate::wire::{forbidden, upgrade_tracked, websocket};
 use axum::body::Bytes;
-use axum::extract::ws::{CloseFrame, Message as Packet, WebSocket};
+use axum::extract::ws::{CloseFrame, Message as Packet};
 use axum::http::request::Parts;
 use axum::response::Response;
+use forwarded::Socket;
+use futures_util::{SinkExt, StreamExt};
 use rhizome_channel::{
     ADDRESS_STREAM, Called, Channel, LINK_NAME, LINK_STREAM, MESSAGE_BYTES_MAX, REACH_STREAM,
     SESSION_STREAM,
@@ -61,6 +64,8 @@ const CLOSED: u16 = 4000;
 /// What somebody is told who had to make way.
 const CROWDED: &str = "too many connections";
 
+const UNAUTHENTICATED: &str = "device authentication failed";
+
 /// Opens a WebSocket for a device that dials from `from`; its handshake counts among `greeted`.
 pub async fn open(
     node: Node,
@@ -70,21 +75,25 @@ pub async fn open(
 ) -> Response {
     match websocket(parts, MESSAGE_BYTES_MAX).await {
         Ok(upgrade) => upgrade_tracked(node.tasks(), upgrade, async move |mut socket| {
-            let (reason, patience) = match receive(&node, from, greeted, &mut socket).await {
-                Ok((identity, channel)) => {
-                    let (device, wire) = (channel.peer(), Wire::new(&mut socket, channel));
-                    (serve(&node, &identity, device, wire).await, SILENT_MAX)
-                }
-                // Nobody waits for a stranger who does not read.
-                Err(reason) => (reason, Duration::ZERO),
-            };
-            if let Some(reason) = reason {
-                let frame = CloseFrame { code: CLOSED, reason: reason.into() };
-                // Whoever is gone need not hear it.
-                let _ = timeout(patience, socket.send(Packet::Close(Some(frame)))).await;
-            }
+            run(&node, from, greeted, &mut socket).await;
         }),
         Err(why) => forbidden(&why),
+    }
+}
+
+async fn run(node: &Node, from: IpAddr, greeted: &Handshakes, socket: &mut Socket) {
+    let (reason, patience) = match receive(node, from, greeted, socket).await {
+        Ok((identity, channel)) => {
+            let (device, wire) = (channel.peer(), Wire::new(socket, channel));
+            (serve(node, &identity, device, wire).await, SILENT_MAX)
+        }
+        // Nobody waits for a stranger who does not read.
+        Err(reason) => (reason, Duration::ZERO),
+    };
+    if let Some(reason) = reason {
+        let frame = CloseFrame { code: CLOSED, reason: reason.into() };
+        // Whoever is gone need not hear it.
+        let _ = timeout(patience, socket.send(Packet::Close(Some(frame)))).await;
     }
 }
 
@@ -94,10 +103,19 @@ async fn receive(
     node: &Node,
     from: IpAddr,
     greeted: &Handshakes,
-    socket: &mut WebSocket,
+    socket: &mut Socket,
 ) -> Result<(Arc<Identity>, Channel), Option<&'static str>> {
-    let proven = greeted.run(from, timeout(GREETING, greet(node, socket))).await.ok_or(CROWDED)?;
-    let (name, channel) = proven.ok().flatten().ok_or("device authentication failed")?;
+    let first = greeted.run(from, timeout(GREETING, packet(socket))).await.ok_or(CROWDED)?;
+    let first = first.ok().flatten().ok_or(UNAUTHENTICATED)?;
+    let called = Called::hear(&first, &clock::random()).map_err(|_| UNAUTHENTICATED)?;
+    let owner = greeted.run(from, forwarded::owner(node, called.name(), from)).await;
+    if let Some(owner) = owner.ok_or(CROWDED)?? {
+        forwarded::relay(socket, first, &owner).await;
+        return Err(None);
+    }
+    let proven =
+        greeted.run(from, timeout(GREETING, greet(node, called, socket))).await.ok_or(CROWDED)?;
+    let (name, channel) = proven.ok().flatten().ok_or(UNAUTHENTICATED)?;
     if name == LINK_NAME {
         // It has proven nothing yet, so its handshake goes on.
         let wire = Wire::new(socket, channel).hearing(NEWCOMER_BYTES_MAX);
@@ -113,8 +131,7 @@ async fn receive(
 }
 
 /// Both sides prove who they are. Returns what was asked for.
-async fn greet(node: &Node, socket: &mut WebSocket) -> Option<(String, Channel)> {
-    let called = Called::hear(&packet(socket).await?, &clock::random()).ok()?;
+async fn greet(node: &Node, called: Called, socket: &mut Socket) -> Option<(String, Channel)> {
     let name = called.name().to_owned();
     let keys = match name.as_str() {
         // Any page may call so, and would know this computer again by a key that stays. A newcomer
@@ -135,9 +152,9 @@ async fn greet(node: &Node, socket: &mut WebSocket) -> Option<(String, Channel)>
 }
 
 /// The next message with bytes.
-async fn packet(socket: &mut WebSocket) -> Option<Bytes> {
+async fn packet(socket: &mut Socket) -> Option<Bytes> {
     loop {
-        match socket.recv().await?.ok()? {
+        match socket.next().await?.ok()? {
             Packet::Binary(bytes) => return Some(bytes),
             Packet::Close(_) => return None,
             Packet::Text(_) | Packet::Ping(_) | Packet::Pong(_) => {}

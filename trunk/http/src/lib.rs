@@ -25,6 +25,8 @@ pub mod server;
 mod socket;
 pub mod wire;
 
+pub use device::forwarded::serve_forwarded_browser;
+
 use rhizome_node::{Node, PodError};
 
 /// Starts the configured TCP listeners, and the task that opens the loopback port on demand.

@@ -26,7 +26,7 @@ impl From<PodError> for ApiError {
             PodError::Ask(ask) => ask.into(),
             PodError::Identity(open) => open.into(),
             PodError::Home(home) => home.into(),
-            PodError::Crowded => error.told(),
+            PodError::Crowded | PodError::Storage(_) | PodError::OnOtherNode => error.told(),
             other => Self::from_error(Problem::INTERNAL, &other),
         }
     }

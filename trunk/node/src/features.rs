@@ -90,6 +90,8 @@ pub struct Features {
     protocols: BTreeMap<&'static str, Box<dyn Protocol>>,
     hooks: Vec<Box<dyn IdentityHook>>,
     streams: BTreeMap<u8, StreamHandler>,
+    /// The hook that [`Node::storage`] returns.
+    pub storage: Option<Arc<dyn crate::storage::SharedStorage>>,
     /// The settings that [`Node::settings`] returns.
     pub settings: PodSettings,
     /// The store that [`Node::records`] returns; files in the pod's folder by default.

@@ -135,6 +135,12 @@ impl Identity {
         self.handle.identity
     }
 
+    /// Whether its actor has ended.
+    #[must_use]
+    pub fn is_closed(&self) -> bool {
+        self.handle.ask.is_closed()
+    }
+
     /// Resolves once the last reference is dropped and the folder is unlocked.
     pub(crate) fn dropped(&self) -> impl Future<Output = ()> + use<> {
         let mut alive = self.alive.subscribe();

@@ -30,6 +30,7 @@ pub mod pipelining;
 pub mod quota;
 mod settings;
 pub mod snapshot;
+pub mod storage;
 mod tasks;
 
 pub use caller::Caller;

@@ -240,6 +240,17 @@ impl Node {
         &self.inner.records
     }
 
+    /// Where tenants are stored, unless that is the local disk.
+    #[must_use]
+    pub fn storage(&self) -> Option<&dyn crate::storage::SharedStorage> {
+        self.inner.features.storage.as_deref()
+    }
+
+    /// Completes handshakes for one more server name, with the transport key.
+    pub fn serve_name(&self, server_name: &str) {
+        self.inner.ring.add(server_name, self.transport());
+    }
+
     /// The QUIC endpoint.
     #[must_use]
     pub fn endpoint(&self) -> &Endpoint {

@@ -63,6 +63,11 @@ pub async fn accept(node: Node) {
     while let Some(incoming) = node.endpoint().accept().await {
         let node = node.clone();
         node.tasks().spawn(async move {
+            let incoming = match node.storage() {
+                Some(storage) => storage.route(&node, incoming).await,
+                None => Some(incoming),
+            };
+            let Some(incoming) = incoming else { return };
             match node.features().protocol_named(&incoming.name) {
                 Some(protocol) => protocol.accept(node.clone(), incoming).await,
                 None => answer(node, incoming).await,

@@ -26,6 +26,10 @@ pub struct PodSettings {
     pub trusted_proxies: Vec<String>,
     /// The host name at which the `browsers` address serves the admin pages.
     pub admin_domain: Option<String>,
+    /// A host's bucket and secret; `host-storage.json` in the pod's folder by default.
+    pub storage_file: Option<PathBuf>,
+    /// The `HOST:PORT` at which the bucket's other nodes reach this one.
+    pub node_address: Option<String>,
     /// The folder of the phone app, which the `browsers` address serves at `/app/`.
     pub app_dir: Option<PathBuf>,
     /// Where phones load the app instead. That site can read the data of the phones that use it.

@@ -1,6 +1,7 @@
 //! A node with all features registered and started.
 
 use rhizome_api::ApiError;
+use rhizome_fleet::Fleet;
 use rhizome_identity::DeviceKind;
 use rhizome_node::{Caller, Features, Handle, Identity, Node, PodError, PodOptions, PodSettings};
 use std::net::SocketAddr;
@@ -16,6 +17,7 @@ pub(crate) type Boxed<T> = Pin<Box<dyn Future<Output = Result<T, PodError>> + Se
 #[derive(Clone)]
 pub struct Pod {
     pub(crate) node: Node,
+    fleet: Option<Arc<Fleet>>,
 }
 
 fn register(features: &mut Features, options: &PodOptions) {
@@ -59,8 +61,12 @@ impl Pod {
         #[cfg(feature = "admin")]
         rhizome_admin::mount(&mut site, &options, &settings)?;
         site.mount(rhizome_site::is_site_host, rhizome_site::router());
+        let fleet = Fleet::join(&options, &settings)?;
         let configure = |features: &mut Features, options: &PodOptions| {
             features.settings = settings;
+            if let Some(fleet) = &fleet {
+                fleet.register(features);
+            }
             register(features, options);
         };
         let node = Node::start(options, configure).await?;
@@ -69,6 +75,9 @@ impl Pod {
             node.stop().await;
             return Err(error);
         }
+        if let Some(fleet) = &fleet {
+            fleet.start(&node);
+        }
         rhizome_host::start(&node);
         #[cfg(feature = "console")]
         rhizome_console::start(&node);
@@ -76,7 +85,7 @@ impl Pod {
         rhizome_admin::start(&node);
         rhizome_enroll::linking::resume(&node);
         node.accept_peers();
-        Ok(Self { node })
+        Ok(Self { node, fleet })
     }
 
     /// Lets the console offer exports. `program` is the path of the `rhizome` command.
@@ -87,7 +96,10 @@ impl Pod {
 
     /// Stops accepting work, flushes queued writes, and joins the pod's tasks.
     pub async fn stop(&self) {
-        self.node.stop().await;
+        match &self.fleet {
+            Some(fleet) => fleet.stop(&self.node).await,
+            None => self.node.stop().await,
+        }
     }
 
     /// Requests shutdown without waiting for it.

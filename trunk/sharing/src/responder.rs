@@ -47,7 +47,11 @@ impl Responder {
             Request::Submit { request, from } => self.submit(&target, request, from).await,
             Request::Inbox(request) => handles::respond(node, &target, caller, request).await,
             Request::Proposals(request) => {
-                crate::proposal::serve_inbox(&target, caller, request).await
+                let response = crate::proposal::serve_inbox(&target, caller, request).await?;
+                if let Some(storage) = node.storage().filter(|_| target.hosted) {
+                    storage.save_notes(&target)?;
+                }
+                Ok(response)
             }
             Request::Sponsor { genesis } => {
                 let (device, signature) =

@@ -36,7 +36,7 @@ pub const TABLE: &[Row] = &[
     io("root/records", &["root/store"]),
     io("root/raft", &["root/block", "root/identity", "root/log", "root/cluster"]),
     io("root/net", &["root/identity"]),
-    io("root/bucket", &[]),
+    io("root/bucket", &["root/store", "root/records"]),
     io("root/pin", &["root/block"]),
     pure("trunk/schema", &["root/block"]),
     pure("trunk/worker", &[]),
@@ -264,8 +264,27 @@ pub const TABLE: &[Row] = &[
         ],
     ),
     io(
+        "trunk/fleet",
+        &[
+            "root/identity",
+            "root/channel",
+            "root/replica",
+            "root/store",
+            "root/records",
+            "root/bucket",
+            "root/net",
+            "trunk/api",
+            "trunk/home",
+            "trunk/node",
+            "trunk/enroll",
+            "trunk/host",
+            "trunk/http",
+        ],
+    ),
+    io(
         "trunk/pod",
         &[
+            "trunk/fleet",
             "root/seal",
             "root/identity",
             "trunk/api",
@@ -286,6 +305,7 @@ pub const TABLE: &[Row] = &[
     io(
         "trunk/cli",
         &[
+            "trunk/fleet",
             "root/net",
             "trunk/schema",
             "trunk/import",

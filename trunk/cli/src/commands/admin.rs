@@ -3,6 +3,7 @@
 mod backup;
 mod domain;
 mod operations;
+mod storage;
 
 use crate::config::PodConfig;
 use crate::context::Context;
@@ -43,6 +44,9 @@ pub(crate) enum AdminCommand {
     /// List and take down tenants' public sites.
     #[command(subcommand, arg_required_else_help = true)]
     Site(super::site::admin::AdminSiteCommand),
+    /// Store tenants in an S3-compatible bucket that several nodes share.
+    #[command(subcommand, arg_required_else_help = true)]
+    Storage(storage::StorageCommand),
     /// Manage hosted identities (tenants) and their quotas.
     #[command(subcommand, arg_required_else_help = true)]
     Tenant(TenantCommand),
@@ -175,6 +179,7 @@ impl AdminCommand {
             Self::Domain(command) => command.method(),
             Self::Tenant(TenantCommand::List { .. }) => TenantList::NAME,
             Self::Site(command) => command.method(),
+            Self::Storage(command) => command.method(),
             Self::Tenant(TenantCommand::Quota(_)) => TenantQuota::NAME,
             Self::Tenant(TenantCommand::Rename(_)) => TenantRename::NAME,
             Self::Tenant(TenantCommand::Remove(_)) => TenantRemove::NAME,
@@ -187,13 +192,14 @@ impl AdminCommand {
 
 /// Does what was asked for.
 pub(super) async fn perform(command: AdminCommand, context: &Context) -> Result<Exit, ApiError> {
-    if !matches!(command, AdminCommand::Backup(_)) {
+    if !matches!(command, AdminCommand::Backup(_) | AdminCommand::Storage(_)) {
         check_host_may_answer(context).await?;
     }
     match command {
         AdminCommand::Invite(command) => invite(command, context).await?,
         AdminCommand::Domain(command) => domain::perform(command, context).await?,
         AdminCommand::Site(command) => command.perform(context).await?,
+        AdminCommand::Storage(command) => return storage::perform(command, context).await,
         AdminCommand::Tenant(command) => tenant(command, context).await?,
         AdminCommand::Backup(command) => backup::perform(command, context).await?,
         AdminCommand::Operations(command) => return operations::perform(command, context).await,

@@ -13,7 +13,10 @@ const IGNORE: &str = ".gitignore";
 const TAKEN: [&str; 4] = ["apps", "current", PORT, REMOVED];
 
 /// What else it makes.
-const OWN: [&str; 9] = [
+const OWN: [&str; 12] = [
+    "node-id",
+    "host-storage.json*",
+    "unused-tenants",
     "apps.json",
     "backups.json",
     "pins.json",

@@ -1,7 +1,7 @@
 //! The space conversation over a browser channel.
 
+use super::forwarded::Socket;
 use super::wire::{News, Wire};
-use axum::extract::ws::WebSocket;
 use rhizome_channel::{Channel, SPACE_STREAM};
 use rhizome_node::Node;
 use rhizome_sharing::Responder;
@@ -13,7 +13,7 @@ const TIMEOUT: Duration = Duration::from_secs(300);
 const REQUEST_BYTES_MAX: u64 = 1 << 20;
 
 /// Responds to requests until the browser disconnects.
-pub(super) async fn converse(node: &Node, name: &str, socket: &mut WebSocket, channel: Channel) {
+pub(super) async fn converse(node: &Node, name: &str, socket: &mut Socket, channel: Channel) {
     let responder = Responder::new(node, name, channel.peer());
     let wire = Wire::new(socket, channel).hearing(REQUEST_BYTES_MAX);
     let _ = tokio::time::timeout(TIMEOUT, respond(responder, wire)).await;

@@ -3,8 +3,9 @@
 //! What is said may take a slow line minutes. Meanwhile the other side is heard: what it writes,
 //! and that it is still there.
 
+use super::forwarded::Socket;
 use axum::body::Bytes;
-use axum::extract::ws::{Message as Packet, WebSocket};
+use axum::extract::ws::Message as Packet;
 use futures_util::{SinkExt, StreamExt};
 use rhizome_channel::{Channel, KEEPALIVE_STREAM};
 use std::collections::VecDeque;
@@ -29,7 +30,7 @@ pub(super) enum News {
 
 /// The connection to one device. `None` from any method: it is gone.
 pub(super) struct Wire<'a> {
-    socket: &'a mut WebSocket,
+    socket: &'a mut Socket,
     channel: Channel,
     unsent: VecDeque<Packet>,
     heard: Instant,
@@ -38,7 +39,7 @@ pub(super) struct Wire<'a> {
 }
 
 impl<'a> Wire<'a> {
-    pub(super) fn new(socket: &'a mut WebSocket, channel: Channel) -> Self {
+    pub(super) fn new(socket: &'a mut Socket, channel: Channel) -> Self {
         Self { socket, channel, unsent: VecDeque::new(), heard: Instant::now(), room: u64::MAX }
     }
 

@@ -23,7 +23,8 @@ use rhizome_replica::{
     Access, Mend, Mends, Replica, ReplicaError, ReplicaKeys, Stored, arranged, space,
 };
 use rhizome_store::{
-    Arrival, FlushIndex, FolderError, Mark, OpenError, Report, SegmentsConfig, Store, StoreFolder,
+    Arrival, Disk, FlushIndex, FolderError, Mark, OpenError, Report, SegmentsConfig, Store,
+    StoreFolder,
 };
 use std::collections::BTreeSet;
 use std::io;
@@ -102,9 +103,11 @@ pub struct Handover {
 }
 
 /// Opens an identity and starts its actor. One that is hosted has its rows in the `shared` index.
+/// `disk` replaces its folder of segments.
 pub fn open(
     home: &IdentityHome,
     shared: Option<&SharedIndex>,
+    disk: Option<&Arc<dyn Disk>>,
     handover: Option<&Handover>,
     tasks: &crate::Tasks,
 ) -> Result<(Arc<Identity>, NoticeReceiver), OpenIdentityError> {
@@ -113,7 +116,7 @@ pub fn open(
     loop {
         let part = shared.map(|shared| shared.part(&identity)).transpose()?;
         let rows = part.as_ref().map(|part| Arc::clone(&part.index));
-        let error = match open_over(home.clone(), rows, failures, handover, tasks) {
+        let error = match open_over(home.clone(), rows, disk, failures, handover, tasks) {
             Err(error) if error.is_of_index() && failures < INDEX_FAILURES_MAX => error,
             opened => return opened,
         };
@@ -145,6 +148,7 @@ fn check_writable(folder: &Path) -> io::Result<()> {
 fn open_over(
     home: IdentityHome,
     rows: Option<Arc<dyn FlushIndex>>,
+    disk: Option<&Arc<dyn Disk>>,
     failures: u32,
     handover: Option<&Handover>,
     tasks: &crate::Tasks,
@@ -161,7 +165,8 @@ fn open_over(
     let mut engine = Engine::open(keys, genesis, &*index)?;
     let (mark, fence) = (index.get(&[space::MARK])?, Fence::default());
     let (since, has_mark) = (mark.as_deref().and_then(Mark::from_bytes), mark.is_some());
-    let Segmented { journal, report, blocks, had_damage } = open_segments(&folder, since, &fence)?;
+    let Segmented { journal, report, blocks, had_damage } =
+        open_segments(&folder, disk, since, &fence)?;
     if report.restarted {
         drop(blocks);
         engine = opened(&home, hosted, &*index, &journal)?;
@@ -395,10 +400,14 @@ struct Segmented {
 /// Opens the segments and reads what they hold beyond the index.
 fn open_segments(
     folder: &StoreFolder,
+    disk: Option<&Arc<dyn Disk>>,
     since: Option<Mark>,
     fence: &Fence,
 ) -> Result<Segmented, OpenIdentityError> {
-    let disk = Arc::new(folder.segments_disk()?);
+    let disk = match disk {
+        Some(disk) => Arc::clone(disk),
+        None => Arc::new(folder.segments_disk()?),
+    };
     let mut found = Found::default();
     let (store, mut report) =
         Store::open(disk, SegmentsConfig::default(), since, &mut |place, cid, bytes| {

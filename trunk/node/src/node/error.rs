@@ -70,6 +70,12 @@ pub enum PodError {
     /// It serves as many identities as it may open files for.
     #[error("cannot open another identity: too many open files")]
     Crowded,
+    /// The host's bucket is unavailable or unusable.
+    #[error("cannot use the host's bucket")]
+    Storage(#[source] std::io::Error),
+    /// Another node of the host owns the tenant.
+    #[error("another node serves this tenant")]
+    OnOtherNode,
     /// There is no identity yet.
     #[error("this pod has no identity yet")]
     NoIdentity,
@@ -86,7 +92,7 @@ impl PodError {
     #[doc(hidden)]
     pub const fn is_passing(&self) -> bool {
         let Self::Identity(OpenIdentityError::Folder(error)) = self else {
-            return matches!(self, Self::Closing);
+            return matches!(self, Self::Closing | Self::OnOtherNode);
         };
         matches!(error, FolderError::Locked { source: LockError::Held, .. })
     }
@@ -124,6 +130,7 @@ impl PodError {
                 Problem::DIR_BUSY
             }
             Self::Claim(_) | Self::Crowded => Problem::DISK,
+            Self::Storage(_) | Self::OnOtherNode => Problem::HOST_STORAGE,
             Self::NoIdentity => Problem::NO_IDENTITY,
             Self::Advertise { .. } | Self::Setting { .. } => Problem::INVALID,
             Self::UnknownIdentity { .. } => Problem::UNKNOWN_NAME,

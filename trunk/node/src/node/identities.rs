@@ -87,7 +87,7 @@ impl Node {
     fn noting<T>(&self, home: &IdentityHome, opened: Result<T, PodError>) -> Result<T, PodError> {
         match &opened {
             Ok(_) => self.forget_unserved(home),
-            Err(PodError::Closing) => {}
+            Err(PodError::Closing | PodError::OnOtherNode) => {}
             Err(_) if home.is_space() => {}
             Err(error) => self.note_unserved(home, error),
         }
@@ -120,13 +120,17 @@ impl Node {
         // One that stopped (its disk refused, say) gives its folder free before it opens again.
         self.opened().remove(&id);
         let shared = home.meta()?.hosted.then_some(&self.inner.shared);
+        let storage = self.storage().filter(|_| shared.is_some());
         let shared = shared.or(home.is_space().then_some(&self.inner.spaces_index));
         let kept = if shared.is_some() { DESCRIPTORS_KEPT } else { DESCRIPTORS_LEAST };
         if self.has_no_more_than(kept) {
             return Err(PodError::Crowded);
         }
+        let mounted = storage.map(|storage| storage.mount(self, home)).transpose()?;
+        let handover = mounted.as_ref().map(|mounted| &mounted.handover).or(handover);
+        let disk = mounted.as_ref().map(|mounted| &mounted.disk);
         let (identity, notices) =
-            block_in_place(|| identity::open(home, shared, handover, &self.inner.tasks))?;
+            block_in_place(|| identity::open(home, shared, disk, handover, &self.inner.tasks))?;
         identity.order.may_be_far.store(self.is_reached_from_afar(), Ordering::Relaxed);
         self.opened().insert(id, Arc::clone(&identity));
         peers::attend(self.clone(), Arc::clone(&identity), notices);
@@ -178,6 +182,14 @@ impl Node {
             let _alone = turn.lock().unwrap_or_else(PoisonError::into_inner);
             work()
         })
+    }
+
+    /// The open identity in a folder.
+    #[must_use]
+    pub fn open_in(&self, home: &IdentityHome) -> Option<Arc<Identity>> {
+        // As bytes: comparing paths by components is slow, and listings call this for each tenant.
+        let dir = home.dir().as_os_str();
+        self.opened().values().find(|open| open.home.dir().as_os_str() == dir).cloned()
     }
 
     fn find_open(&self, id: &IdentityId) -> Option<Arc<Identity>> {

@@ -1,6 +1,5 @@
 //! One quota for a tenant and the spaces that it sponsors.
 
-use rhizome_home::disk_space::folder_bytes;
 use rhizome_home::{HomeError, IdentityHome, IdentityMeta, Tenancy};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -26,7 +25,7 @@ pub(super) fn payer(home: &IdentityHome, meta: &IdentityMeta) -> Option<(Identit
 pub fn charged_bytes(tenant: &IdentityHome) -> u64 {
     let mut spaces = tenant.sponsored();
     spaces.retain(|space| space.meta().ok().and_then(|meta| meta.tenancy?.quota_bytes).is_none());
-    let stores = spaces.iter().chain([tenant]).map(|home| folder_bytes(&home.store_dir()));
+    let stores = spaces.iter().chain([tenant]).map(IdentityHome::stored_bytes);
     stores.sum::<u64>().saturating_add(site_bytes(tenant))
 }
 

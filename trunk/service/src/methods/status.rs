@@ -171,7 +171,7 @@ fn hosting(node: &Node) -> Result<Option<Hosting>, ApiError> {
     let mut hosting = Hosting { unserved: node.unserved().len() as u64, ..Hosting::default() };
     for home in hosted(node)? {
         hosting.identities += 1;
-        hosting.bytes += block_in_place(|| folder_bytes(&home.store_dir()));
+        hosting.bytes += block_in_place(|| home.stored_bytes());
     }
     Ok(Some(hosting))
 }

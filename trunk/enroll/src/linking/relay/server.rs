@@ -69,7 +69,7 @@ impl Relay {
 }
 
 /// Forwards a newcomer's message. Returns `false` if no admitter is registered for it.
-pub(in crate::linking) fn forward(node: &Node, dialer: &Dialer, message: &[u8]) -> bool {
+pub fn forward(node: &Node, dialer: &Dialer, message: &[u8]) -> bool {
     let Some(route) = route_of(message) else { return false };
     let mut state = node.state::<Relay>().state();
     let found = state.registrations.iter().find(|one| match route {
@@ -83,6 +83,19 @@ pub(in crate::linking) fn forward(node: &Node, dialer: &Dialer, message: &[u8]) 
         return false;
     }
     found.map(|requests| requests.try_send((dialer.clone(), message.to_vec()))).is_some()
+}
+
+/// Like [`forward`], for an admitter that is connected to another node of this host.
+pub(in crate::linking) async fn forward_to_nodes(
+    node: &Node,
+    dialer: &Dialer,
+    message: &[u8],
+) -> bool {
+    let (Some(storage), Some(_)) = (node.storage(), route_of(message)) else { return false };
+    let is_allowed =
+        node.state::<Relay>().state().misses.admit(clock::now_ms(), dialer.address, true);
+    is_allowed
+        && storage.relay_linking(node, dialer.address, message, dialer.answers.downgrade()).await
 }
 
 /// Whether `message` may continue an exchange that this host relayed before it restarted.

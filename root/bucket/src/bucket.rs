@@ -1,0 +1,212 @@
+//! Blocking access to encrypted objects.
+
+use crate::envelope::{OVERHEAD_BYTES, corrupt, decrypt, encrypt};
+use bytes::Bytes;
+use futures_util::future::try_join_all;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use object_store::path::Path;
+use object_store::{Error, ObjectStore, ObjectStoreExt, PutMode, UpdateVersion};
+use rhizome_records::{Record, Version};
+use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, LazyLock, mpsc};
+use std::time::{Duration, Instant};
+use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor, worker_index};
+use tokio::time::timeout;
+
+/// Per MiB. A write that hangs is repeated on another connection.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(15);
+
+const PARALLEL_READS: usize = 16;
+const RETRY_PAUSE: Duration = Duration::from_millis(500);
+
+/// Requests have their own threads, so they finish even if every thread of the caller is blocked.
+static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| {
+    let built = Builder::new_multi_thread().thread_name("bucket").enable_all().build();
+    built.expect("the system provides threads")
+});
+
+/// Encrypted objects in an object store. Every method blocks.
+///
+/// # Errors
+///
+/// Methods fail if the store is unreachable or refuses, or an object does not decrypt. A write that
+/// failed may still take effect.
+#[derive(Clone)]
+pub struct Bucket {
+    store: Arc<dyn ObjectStore>,
+    secret: [u8; 32],
+    retry_for: Duration,
+    is_stopping: Arc<AtomicBool>,
+}
+
+/// An object in a listing.
+#[derive(Clone, Debug)]
+pub struct Listed {
+    /// Its key below the listed folder.
+    pub name: String,
+    /// Its ETag. Compare it only with other listings.
+    pub tag: Option<String>,
+    /// Whether its plaintext is empty.
+    pub is_empty: bool,
+}
+
+impl Bucket {
+    /// Encrypts the objects of `store` with `secret`.
+    #[must_use]
+    pub fn new(store: Arc<dyn ObjectStore>, secret: [u8; 32]) -> Self {
+        Self { store, secret, retry_for: Duration::ZERO, is_stopping: Arc::default() }
+    }
+
+    /// A handle whose writes wait out an outage of up to `retry_for`.
+    pub(crate) fn retrying(&self, retry_for: Duration) -> Self {
+        Self { retry_for, ..self.clone() }
+    }
+
+    /// Ends the retries of all handles, for shutdown.
+    pub fn stop_retrying(&self) {
+        self.is_stopping.store(true, Ordering::Relaxed);
+    }
+
+    /// Reads an object.
+    pub fn get(&self, key: &str) -> io::Result<Option<Record>> {
+        let found = wait(fetch(Arc::clone(&self.store), key.into()))?;
+        let Some((stored, version)) = found else { return Ok(None) };
+        Ok(Some(Record { bytes: decrypt(&self.secret, key, &stored)?, version }))
+    }
+
+    /// Reads objects that must exist, in parallel, and visits them in order with their index.
+    pub fn get_each(
+        &self,
+        keys: &[String],
+        visit: &mut dyn FnMut(usize, io::Result<Vec<u8>>) -> io::Result<()>,
+    ) -> io::Result<()> {
+        for (batch, keys) in keys.chunks(PARALLEL_READS).enumerate() {
+            let reads = keys.iter().map(|key| fetch(Arc::clone(&self.store), key.as_str().into()));
+            for (at, (found, key)) in wait(try_join_all(reads))?.into_iter().zip(keys).enumerate() {
+                let found = found.ok_or_else(|| corrupt(format!("{key} is missing")));
+                let plain = found.and_then(|(stored, _)| decrypt(&self.secret, key, &stored));
+                visit(batch * PARALLEL_READS + at, plain)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes an object unconditionally.
+    pub fn put(&self, key: &str, bytes: &[u8]) -> io::Result<()> {
+        let written = self.write(key, bytes, PutMode::Overwrite)?;
+        written.map(drop).ok_or_else(|| io::Error::other(format!("conflicting write to {key}")))
+    }
+
+    /// Writes an object if it has the version `expected`, or is absent for `None`. Returns `None`
+    /// if the condition fails. Some servers accept any version for an object that was deleted.
+    pub fn put_if(
+        &self,
+        key: &str,
+        expected: Option<&Version>,
+        bytes: &[u8],
+    ) -> io::Result<Option<Version>> {
+        let update = |tag: &Version| UpdateVersion { e_tag: Some(tag.0.clone()), version: None };
+        self.write(key, bytes, expected.map(update).map_or(PutMode::Create, PutMode::Update))
+    }
+
+    /// Lists a folder recursively, in ascending order.
+    pub fn list(&self, folder: &str) -> io::Result<Vec<Listed>> {
+        count("list");
+        let folder = Path::from(folder);
+        let listing = self.store.list(Some(&folder)).try_collect::<Vec<_>>();
+        let prefix = format!("{folder}/");
+        let found = wait(async { Ok(listing.await?) })?.into_iter().filter_map(|object| {
+            let name = object.location.as_ref().strip_prefix(&prefix)?.to_owned();
+            Some(Listed { name, tag: object.e_tag, is_empty: object.size == OVERHEAD_BYTES as u64 })
+        });
+        let mut found: Vec<_> = found.collect();
+        found.sort_by(|a, b| a.name.cmp(&b.name));
+        Ok(found)
+    }
+
+    /// Deletes the objects that exist among `keys`.
+    pub fn delete(&self, keys: Vec<String>) -> io::Result<()> {
+        count("delete");
+        let paths = stream::iter(keys).map(|key| Ok(Path::from(key)));
+        let mut deletions = self.store.delete_stream(paths.boxed());
+        wait(async move {
+            while let Some(deleted) = deletions.next().await {
+                if !matches!(deleted, Err(Error::NotFound { .. })) {
+                    deleted?;
+                }
+            }
+            Ok(())
+        })
+    }
+
+    fn write(&self, key: &str, bytes: &[u8], mode: PutMode) -> io::Result<Option<Version>> {
+        let stored = Bytes::from(encrypt(&self.secret, key, bytes));
+        let limit = WRITE_TIMEOUT * (1 + (stored.len() >> 20) as u32);
+        let (bucket, path, since) = (self.clone(), Path::from(key), Instant::now());
+        wait(async move {
+            loop {
+                let attempt = timeout(limit, bucket.write_once(&path, &stored, mode.clone()));
+                let written = attempt.await.unwrap_or_else(|elapsed| Err(elapsed.into()));
+                let is_stopping = bucket.is_stopping.load(Ordering::Relaxed);
+                if written.is_ok() || is_stopping || since.elapsed() >= bucket.retry_for {
+                    return written;
+                }
+                tokio::time::sleep(RETRY_PAUSE).await;
+            }
+        })
+    }
+
+    async fn write_once(
+        &self,
+        path: &Path,
+        stored: &Bytes,
+        mode: PutMode,
+    ) -> io::Result<Option<Version>> {
+        count("put");
+        match self.store.put_opts(path, stored.clone().into(), mode.into()).await {
+            Ok(written) => version(written.e_tag).map(Some),
+            // An earlier attempt may have succeeded without a response.
+            Err(Error::AlreadyExists { .. } | Error::Precondition { .. }) => {
+                let found = fetch(Arc::clone(&self.store), path.clone()).await?;
+                Ok(found.filter(|(found, _)| found == stored).map(|(_, version)| version))
+            }
+            Err(error) => Err(io::Error::other(error)),
+        }
+    }
+}
+
+async fn fetch(store: Arc<dyn ObjectStore>, path: Path) -> io::Result<Option<(Bytes, Version)>> {
+    count("get");
+    let found = match store.get(&path).await {
+        Err(Error::NotFound { .. }) => return Ok(None),
+        found => found?,
+    };
+    let version = version(found.meta.e_tag.clone())?;
+    Ok(Some((found.bytes().await?, version)))
+}
+
+fn version(tag: Option<String>) -> io::Result<Version> {
+    tag.map(Version).ok_or_else(|| io::Error::other("the server sent no ETag"))
+}
+
+fn count(operation: &'static str) {
+    metrics::counter!("rhizome_bucket_requests_total", "operation" => operation).increment(1);
+}
+
+fn wait<T: Send + 'static>(
+    request: impl Future<Output = io::Result<T>> + Send + 'static,
+) -> io::Result<T> {
+    let (sender, receiver) = mpsc::sync_channel(1);
+    RUNTIME.spawn(Box::pin(async move { drop(sender.send(request.await)) }) as Task);
+    blocking(|| receiver.recv()).map_err(io::Error::other)?
+}
+
+type Task = futures_util::future::BoxFuture<'static, ()>;
+
+/// Runs blocking work. On a runtime worker, its other tasks move to another thread first.
+pub(crate) fn blocking<T>(work: impl FnOnce() -> T) -> T {
+    let is_worker = worker_index().is_some()
+        && Handle::current().runtime_flavor() == RuntimeFlavor::MultiThread;
+    if is_worker { tokio::task::block_in_place(work) } else { work() }
+}

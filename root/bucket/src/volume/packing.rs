@@ -1,0 +1,120 @@
+//! Merges log entries into packs, and deletes the objects that the head no longer needs.
+//!
+//! Packing reads the bucket instead of the cache, so local corruption cannot spread.
+
+use super::{Head, Ownership, Volume, fenced, head_key, log_key};
+use crate::fencing::is_garbage;
+use crate::manifest::{Extent, Manifest, Operation};
+use crate::{encode, lock};
+use std::collections::BTreeSet;
+use std::io;
+use std::sync::Arc;
+
+/// These bound the requests and the memory of a replay.
+const ENTRIES_MAX: u64 = 256;
+const BYTES_MAX: usize = 8 << 20;
+
+/// The commits since packing last started.
+#[derive(Default)]
+pub(super) struct Backlog {
+    entries: u64,
+    bytes: usize,
+    frees_space: bool,
+    has_packer: bool,
+}
+
+impl Backlog {
+    pub(super) fn of(entries: u64) -> Self {
+        Self { entries, ..Self::default() }
+    }
+
+    /// Returns whether packing is due, in which case the caller must do it.
+    fn take(&mut self) -> bool {
+        self.has_packer =
+            self.entries >= ENTRIES_MAX || self.bytes >= BYTES_MAX || self.frees_space;
+        if self.has_packer {
+            *self = Self { has_packer: true, ..Self::default() };
+        }
+        self.has_packer
+    }
+}
+
+impl Volume {
+    /// Deletes all files, and ends the claim. The head and the fences stay.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the bucket is unavailable or another node has claimed the volume.
+    pub fn erase(&self) -> io::Result<()> {
+        let _packing = lock(&self.packing);
+        let mut current = Ownership::read(&self.bucket, &self.folder)?;
+        let (is_held, end) = (current.is_held_by(self), self.position()?.1);
+        self.stop();
+        let packs = self.bucket.list(&format!("{}/packs", self.folder))?;
+        (current.head.base, current.head.files) = (end, Manifest::default());
+        match is_held {
+            true => self.publish(&current, packs.into_iter().map(|pack| pack.name).collect()),
+            false => Err(fenced()),
+        }
+    }
+
+    pub(super) fn pack_if_due(self: &Arc<Self>, operations: &[Operation], bytes: usize) {
+        let mut backlog = lock(&self.backlog);
+        backlog.entries += 1;
+        backlog.bytes += bytes;
+        backlog.frees_space |= operations.iter().any(|one| matches!(one, Operation::Remove(_)));
+        if backlog.has_packer || !backlog.take() {
+            return;
+        }
+        let volume = Arc::clone(self);
+        let packer = std::thread::Builder::new().name("packer".to_owned()).spawn(move || {
+            loop {
+                if let Err(error) = volume.pack() {
+                    tracing::warn!(volume = volume.folder, %error, "cannot pack the log");
+                }
+                if !lock(&volume.backlog).take() {
+                    return;
+                }
+            }
+        });
+        backlog.has_packer = packer.is_ok();
+    }
+
+    pub(crate) fn pack(&self) -> io::Result<()> {
+        let _packing = lock(&self.packing);
+        let (mut current, candidates) = self.replay()?;
+        for extent in current.head.files.0.values_mut().flatten() {
+            if let Extent::Inline(bytes) = extent {
+                *extent = self.upload(bytes)?;
+            }
+        }
+        self.publish(&current, candidates)
+    }
+
+    fn publish(&self, current: &Ownership, candidates: Vec<String>) -> io::Result<()> {
+        let (key, head) = (head_key(&self.folder), encode(&current.head));
+        self.bucket.put_if(&key, Some(&current.version), &head)?.ok_or_else(fenced)?;
+        self.sweep(&current.head, candidates.into_iter().collect())
+    }
+
+    /// Also deletes what earlier owners left behind. An unknown pack of this or a later claim may
+    /// be about to be committed, and stays.
+    fn sweep(&self, head: &Head, mut packs: BTreeSet<String>) -> io::Result<()> {
+        let fence_of = |name: &str| name.split_once('-')?.0.parse::<u64>().ok();
+        let stored = self.bucket.list(&format!("{}/packs", self.folder))?;
+        let stored = stored.into_iter().map(|pack| pack.name);
+        packs.extend(stored.filter(|name| fence_of(name).is_some_and(|fence| fence < self.fence)));
+        for live in head.files.packs() {
+            packs.remove(live);
+        }
+        let mut garbage: Vec<String> = packs.iter().map(|name| self.pack_key(name)).collect();
+        for entry in self.bucket.list(&format!("{}/log", self.folder))? {
+            if let Ok(number) = entry.name.parse()
+                && is_garbage(number, entry.is_empty, head.base)
+            {
+                garbage.push(log_key(&self.folder, number));
+            }
+        }
+        self.bucket.delete(garbage)
+    }
+}

@@ -1,0 +1,183 @@
+// Node processes that share a bucket behind one address, and the devices of their tenants.
+
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { openSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { NativePod, program, skip as noProgram } from '../../../sdk/js/test/native.js';
+import { CREDENTIALS, balancer, folder, freePort, hasMinio, kill, start, until } from './servers.js';
+
+export const skip = noProgram || (!hasMinio && 'minio is not installed');
+export const APP = 'org.example.fleet';
+
+export class Pod extends NativePod {
+  static async prepare(t, name, settings = {}) {
+    const pod = Object.assign(new Pod(), { folder: folder(name), port: await freePort() });
+    const network = { RHIZOME_LAN: 'false', RHIZOME_LISTEN: `127.0.0.1:${pod.port}` };
+    pod.env = { HOME: pod.folder, RHIZOME_DIR: pod.folder, RHIZOME_LOG: 'info', ...CREDENTIALS, ...network, ...settings };
+    t.after(() => pod.kill());
+    return pod;
+  }
+
+  async run() {
+    const log = openSync(`${this.folder}.log`, 'a');
+    this.process = start(this.program ?? program, ['run'], { env: this.env, stdio: ['ignore', log, log] });
+    await until('the pod starts', () => this.process.exitCode !== null || this.ask('pod.ping', {}));
+    if (this.process.exitCode !== null) throw new Error(this.log().slice(-600));
+    return this;
+  }
+
+  log() {
+    return readFileSync(`${this.folder}.log`, 'utf8');
+  }
+
+  kill() {
+    return kill(this.process);
+  }
+
+  /** Runs a command, and resolves with its data. */
+  async command(line) {
+    const args = ['--json', '--yes', '--no-start', ...line.split(' ')];
+    const child = start(this.program ?? program, args, { env: this.env, stdio: ['ignore', 'pipe', 'inherit'] });
+    const { data, error } = JSON.parse((await text(child.stdout)).trim().split('\n').at(-1));
+    if (error) throw new Error(`${line}: ${JSON.stringify(error)}`);
+    return data;
+  }
+
+  /** Calls a streaming method. The result reads up to the next event of a kind. */
+  events(method, body) {
+    const stream = this.lines(method, body);
+    return async (kind) => {
+      for (;;) {
+        const { value } = await stream.next();
+        if (value.error) throw new Error(`${method}: ${JSON.stringify(value.error)}`);
+        if (value.event === kind) return value;
+      }
+    };
+  }
+
+  /** Writes a new document, and records it once it is confirmed. */
+  async confirm(timeout = 90_000) {
+    const path = `notes/${randomUUID()}`;
+    const request = { app: APP, path, fields: { path }, wait: 'committed', timeout_ms: timeout };
+    assert.match((await this.ask('data.set', request)).durability, /committed|pinned/);
+    this.confirmed.push(path);
+  }
+
+  /** Writes continuously. The result stops that, and resolves with the error that ended it, if any. */
+  load() {
+    let isWanted = true;
+    const write = async () => {
+      while (isWanted) await this.confirm();
+    };
+    const ended = write().catch((error) => error);
+    return () => {
+      isWanted = false;
+      return ended;
+    };
+  }
+
+  progresses(writes = 10) {
+    const goal = this.confirmed.length + writes;
+    return until('more writes are confirmed', () => this.confirmed.length >= goal);
+  }
+
+  hasVoters(count) {
+    return until(`${count} voters`, async () => {
+      const { voters, committed_all: isSettled } = (await this.ask('status', {})).order;
+      return isSettled && voters.length === count && voters.includes('cloud');
+    });
+  }
+
+  /** Asserts that it has every confirmed write of its identity, and has seen no fork. */
+  async isComplete() {
+    assert.ok(this.confirmed.length > 0);
+    for (const path of this.confirmed) {
+      assert.deepEqual((await this.ask('data.get', { app: APP, path })).document.fields, { path });
+    }
+    assert.doesNotMatch(this.log(), /ALARM|panicked|rolled back/);
+  }
+}
+
+export class Fleet {
+  devices = [];
+  prefix = randomUUID();
+
+  static async create(t, endpoint) {
+    const fleet = Object.assign(new Fleet(), { t, endpoint });
+    fleet.address = await balancer(t, (port) => fleet.devices.findLast((it) => it.port === port)?.via.port);
+    return fleet;
+  }
+
+  /** A new host with two running nodes. */
+  static async start(t, endpoint) {
+    const fleet = await Fleet.create(t, endpoint);
+    await fleet.migrate(await fleet.host());
+    return [fleet, ...(await Promise.all([fleet.node(), fleet.node()]))];
+  }
+
+  async host(settings) {
+    const host = await Pod.prepare(this.t, 'node', { RHIZOME_HOST: 'true', RHIZOME_ADVERTISE: this.address, ...settings });
+    host.env.RHIZOME_BROWSERS = `127.0.0.1:${host.port}`;
+    return host;
+  }
+
+  async migrate(host) {
+    const result = await host.command(`admin storage migrate s3://rhizome/${this.prefix} --endpoint ${this.endpoint}`);
+    const settings = JSON.stringify({ ...JSON.parse(readFileSync(result.storage_file)), heartbeat_ms: 1000 });
+    this.file = join(folder('secret'), 'host-storage.json');
+    [this.file, result.storage_file].forEach((file) => writeFileSync(file, settings));
+    return result;
+  }
+
+  /** Starts a node from nothing but the storage file. */
+  async node() {
+    return (await this.host({ RHIZOME_STORAGE_FILE: this.file })).run();
+  }
+
+  /** A device whose datagrams the balancer sends to the node `via`. */
+  async device(via, confirmed = []) {
+    const device = Object.assign(await Pod.prepare(this.t, 'device'), { via, confirmed });
+    device.program = process.env.RHIZOME_DEVICE_PROGRAM;
+    this.devices.push(device);
+    return device.run();
+  }
+
+  async tenant(name, via) {
+    const laptop = await this.device(via);
+    await laptop.ask('identity.create', { name, device_name: 'laptop', kind: 'laptop' });
+    laptop.words = (await laptop.ask('recovery.kit', {})).words;
+    await laptop.ask('peer.add', { address: (await via.ask('admin.invite.create', { label: name })).url });
+    await laptop.hasVoters(1);
+    await laptop.confirm();
+    return laptop;
+  }
+
+  /** Links a new device that dials `at`. */
+  async link(laptop, via, kind, at = `127.0.0.1:${laptop.port}`) {
+    const [device, admitter] = [await this.device(via, laptop.confirmed), laptop.events('device.link', {})];
+    const newcomer = device.events('device.join', { code: (await admitter('code')).words, name: kind, kind, at: [at] });
+    const [{ digits }, { session }] = await Promise.all([newcomer('digits'), admitter('asking')]);
+    await laptop.ask('device.link.confirm', { session, digits });
+    await Promise.all([newcomer('done'), admitter('done')]);
+    return device;
+  }
+
+  /** Destroys the laptop, so that only the host has its data, and restores it from the 24 words. */
+  async recover(laptop, via) {
+    await laptop.kill();
+    const device = await this.device(via, laptop.confirmed);
+    const request = { words: laptop.words, peer: this.address, name: 'new', kind: 'laptop', retire: ['laptop'] };
+    await device.events('recovery.restore', request)('done');
+    await device.isComplete();
+    await device.confirm();
+    return device;
+  }
+}
+
+/** Reconnects a device through another node. */
+export async function move(device, via) {
+  await device.stop();
+  await Object.assign(device, { via }).run();
+}

@@ -1,0 +1,112 @@
+// The infrastructure around a fleet, all on loopback: MinIO, a faulty proxy and a load balancer.
+
+import { spawn, spawnSync } from 'node:child_process';
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { createServer, request } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+export const CREDENTIALS = { AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'testtest' };
+export const hasMinio = !spawnSync('minio', ['--version']).error;
+
+const children = new Set();
+const root = mkdtempSync(join(tmpdir(), 'rz-fleet-'));
+process.once('exit', (code) => {
+  children.forEach((child) => child.kill('SIGKILL'));
+  if (code === 0) rmSync(root, { recursive: true, force: true, maxRetries: 5 });
+  else console.error(`The folders and logs are in ${root}`);
+});
+
+export const folder = (name) => mkdtempSync(join(root, `${name}-`));
+
+export function start(...command) {
+  const child = spawn(...command);
+  children.add(child);
+  return child.once('exit', () => children.delete(child));
+}
+
+export async function kill(child) {
+  if (children.has(child) && child.kill('SIGKILL')) await once(child, 'exit');
+}
+
+/** Polls until `look` resolves with a truthy value. A rejection counts as not yet. */
+export async function until(what, look) {
+  let cause;
+  for (const deadline = Date.now() + 90_000; Date.now() < deadline; await sleep(100)) {
+    try {
+      const found = await look();
+      if (found) return found;
+    } catch (error) {
+      cause = error;
+    }
+  }
+  throw new Error(`timed out: ${what}`, { cause });
+}
+
+/** A port that is free for TCP and UDP, below those that the system assigns. */
+export async function freePort() {
+  const port = 12_000 + Math.floor(Math.random() * 7_000);
+  const sockets = [createServer().listen(port, '127.0.0.1'), createSocket('udp4').bind(port, '127.0.0.1')];
+  const results = await Promise.allSettled(sockets.map((socket) => once(socket, 'listening')));
+  await Promise.all(sockets.map((socket) => new Promise((done) => socket.close(done))));
+  return results.every(({ status }) => status === 'fulfilled') ? port : freePort();
+}
+
+export class Minio {
+  dir = folder('minio');
+  bucket = join(this.dir, 'data/rhizome');
+
+  async start() {
+    mkdirSync(this.bucket, { recursive: true });
+    this.address ??= `127.0.0.1:${await freePort()}`;
+    this.url = `http://${this.address}`;
+    const [MINIO_ROOT_USER, MINIO_ROOT_PASSWORD] = Object.values(CREDENTIALS);
+    const settings = { MINIO_UPDATE: 'off', MINIO_BROWSER: 'off', MINIO_CI_CD: 'on' };
+    const env = { PATH: process.env.PATH, HOME: this.dir, MINIO_ROOT_USER, MINIO_ROOT_PASSWORD, ...settings };
+    const args = ['server', '--address', this.address, '-S', 'certs', 'data'];
+    this.process = start('minio', args, { cwd: this.dir, env, stdio: 'ignore' });
+    await until('MinIO is ready', async () => (await fetch(`${this.url}/minio/health/cluster`)).ok);
+  }
+
+  stop() {
+    return kill(this.process);
+  }
+}
+
+/**
+ * An HTTP proxy for MinIO. `fault(request)` may change the headers, or return 'refuse' or 'lose'
+ * (forward the request, but respond with an error).
+ */
+export async function proxy(t, minio) {
+  const server = createServer((incoming, response) => {
+    const fault = server.fault?.(incoming);
+    if (fault === 'refuse') return response.writeHead(403).end();
+    const { method, headers } = incoming;
+    const forwarded = request(minio.url + incoming.url, { method, headers, agent: false }, (reply) => {
+      if (fault === 'lose') reply.resume().on('end', () => response.writeHead(503).end());
+      else reply.pipe(response.writeHead(reply.statusCode, reply.headers));
+    });
+    return incoming.pipe(forwarded.on('error', () => response.destroy()));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close().closeAllConnections());
+  return Object.assign(server, { url: `http://127.0.0.1:${server.address().port}` });
+}
+
+/** A UDP load balancer. `target(port)` chooses the node's port for a device's port. */
+export async function balancer(t, target) {
+  const [front, flows] = [createSocket('udp4'), new Map()];
+  front.on('message', (datagram, { port }) => {
+    if (!flows.has(port)) {
+      const flow = createSocket('udp4').bind(0, '127.0.0.1');
+      flows.set(port, flow.on('message', (reply) => front.send(reply, port, '127.0.0.1')));
+    }
+    if (target(port)) flows.get(port).send(datagram, target(port), '127.0.0.1');
+  });
+  await once(front.bind(0, '127.0.0.1'), 'listening');
+  t.after(() => [front, ...flows.values()].forEach((socket) => socket.close()));
+  return `127.0.0.1:${front.address().port}`;
+}
