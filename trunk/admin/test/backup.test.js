@@ -45,7 +45,7 @@ test('the recovery words restore a tenant from a backup that was made under load
   await fresh.run('data', 'set', 'notes/after', 'n=0', ...CONFIRMED);
 });
 
-for (const [kind, voters] of [['phone', 1], ['laptop', 3]]) {
+for (const [kind, voters] of [['phone', 1], ['desktop', 3]]) {
   test(`a restored host does not fork the order of ${voters} voter(s) for a stale device`, async (t) => {
     const [host, backups] = [await startHost(t), await folderWith('backups')];
     const current = await addTenant(t, host, 'Ana');

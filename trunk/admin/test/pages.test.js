@@ -80,9 +80,11 @@ test('the admin pages', { skip }, async (t) => {
   await t.test('add and remove a domain', async () => {
     await tab.click('Domains');
     await submit({ 'New domain': 'https://a' }, 'Add domain', 'invalid domain name');
-    await submit({ 'New domain': 'other.localhost' }, 'Add domain', 'Added other.localhost');
-    await submit({}, 'Remove', 'No domains found');
     await submit({ 'New domain': 'pods.localhost' }, 'Add domain', 'Added pods.localhost');
+    await submit({}, 'Remove', 'it is in use');
+    await submit({ 'New domain': 'other.localhost' }, 'Add domain', 'Added other.localhost');
+    await submit({ Search: 'other' }, 'Search', '1–1 of 1');
+    await submit({}, 'Remove', 'No domains found');
     assert.deepEqual((await host.run('admin', 'domain', 'list')).domains.map((one) => one.name), ['pods.localhost']);
   });
 

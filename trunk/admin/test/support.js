@@ -24,7 +24,7 @@ export async function startHost(t, settings = {}) {
 
 export async function addTenant(t, host, name) {
   const pod = await Pod.empty(t);
-  await pod.run('init', '--name', name, '--device-name', 'first', '--kind', 'laptop');
+  await pod.run('init', '--name', name, '--device-name', 'first', '--kind', 'desktop');
   const { url } = await host.run('admin', 'invite', 'create', '--for', name, '--quota', '1GiB');
   await pod.run('peer', 'add', url);
   return pod;
