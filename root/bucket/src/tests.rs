@@ -1,3 +1,5 @@
+//! Volumes on an in-memory object store. `trunk/fleet/test` runs them on MinIO.
+
 use crate::*;
 use futures_util::FutureExt;
 use object_store::ObjectStoreExt;

@@ -38,6 +38,7 @@ pub(crate) struct Member {
 /// Shared between the heartbeat loop and the rest of the node.
 #[derive(Default)]
 pub(crate) struct Signals {
+    pub is_up: AtomicBool,
     pub others: Mutex<Vec<Member>>,
     pub unannounced: AtomicU64,
     /// The mirror may have missed a change.
@@ -87,6 +88,7 @@ impl Watch {
     fn round(&mut self, fleet: &Fleet, node: &Node) {
         let is_up = log_failure("exchange heartbeats", self.exchange(fleet, node)).is_some();
         metrics::gauge!("rhizome_bucket_up").set(u8::from(is_up));
+        fleet.signals.is_up.store(is_up, Ordering::Relaxed);
         if !is_up {
             self.others.values_mut().for_each(|(_, missed)| *missed = 0);
         }

@@ -12,10 +12,15 @@ use rhizome_node::storage::{Forwarded, Mounted, SharedStorage, TenantChange};
 use rhizome_node::{Identity, Node, PodError};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
+use std::sync::atomic::Ordering;
 use tokio::sync::mpsc::WeakSender;
 
 #[async_trait::async_trait]
 impl SharedStorage for Fleet {
+    fn is_available(&self) -> bool {
+        self.signals.is_up.load(Ordering::Relaxed)
+    }
+
     fn mount(&self, node: &Node, home: &IdentityHome) -> Result<Mounted, PodError> {
         block_in_place(|| self.mount_tenant(node, home))
     }

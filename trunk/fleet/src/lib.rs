@@ -1,9 +1,9 @@
 //! A host of several stateless nodes that share an S3-compatible bucket.
 //!
 //! The bucket is the only coordinator. Each tenant has an `entry` in its directory, which every
-//! node keeps a `mirror` of, and a volume, which one node claims (`ownership`) and caches (`mount`).
-//! Other nodes forward connections to that node (`routing`), and take over when its `heartbeat`
-//! stops. See `docs/decision/scale-out.md`.
+//! node keeps a `mirror` of, and a volume, which one node claims (`ownership`) and caches
+//! (`mount`). Other nodes forward connections to that node (`routing`), and take over when its
+//! `heartbeat` stops. See `docs/decision/scale-out.md`.
 #![expect(clippy::disallowed_methods, reason = "IO shell: owns connections, files and timers")]
 
 mod config;

@@ -58,6 +58,9 @@ impl Fleet {
     pub(crate) fn settle(&self, node: &Node, home: &IdentityHome) -> io::Result<Owner> {
         let owner = self.locate(home)?;
         self.slots.of(home).close_if_stopped(node)?;
+        if matches!(owner, Owner::Other(_)) {
+            node.forget_unserved(home);
+        }
         Ok(owner)
     }
 

@@ -1,3 +1,5 @@
+//! Races between changes to an entry, and the stored formats.
+
 use crate::config::{Cluster, StorageFile};
 use crate::entry::{Entry, TenantCopy, VolumeRef};
 use crate::heartbeat::Heartbeat;

@@ -82,6 +82,7 @@ describe('no confirmed write is lost and no order forks', { skip }, () => {
     front.fault = undefined;
     await minio.stop();
     await assert.rejects(laptop.confirm(4000));
+    await until('the node reports the outage', async () => (await fetch(`http://127.0.0.1:${first.port}/v1/health`)).status === 503);
     await minio.start();
     await laptop.progresses();
     assert.ifError(await stop());

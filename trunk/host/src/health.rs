@@ -37,6 +37,9 @@ pub fn not_ready(node: &Node) -> Option<&'static str> {
     if node.is_stopping() {
         return Some("stopping");
     }
+    if node.storage().is_some_and(|storage| !storage.is_available()) {
+        return Some("bucket");
+    }
     (disk(node).0 == HealthLevel::Failing).then_some("disk")
 }
 

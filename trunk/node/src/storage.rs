@@ -26,6 +26,9 @@ pub const NODE_STREAM: u8 = 27;
 /// Methods fail while the storage is unavailable.
 #[async_trait]
 pub trait SharedStorage: Send + Sync {
+    /// Whether the latest heartbeat reached the storage. Makes no request.
+    fn is_available(&self) -> bool;
+
     /// Provides the segments of a tenant that is about to open. Fails if another node owns it.
     fn mount(&self, node: &Node, home: &IdentityHome) -> Result<Mounted, PodError>;
 

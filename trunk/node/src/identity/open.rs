@@ -159,19 +159,16 @@ fn open_over(
     let folder = open_folder(&home, &meta, hosted)?;
     // Before a torn tail is cut. A cloud peer writes no log.
     let arrival = if hosted { Arrival::default() } else { folder.arrival() };
-    let (index, renewal) =
-        rows.map_or_else(|| open_index(&folder, failures), |it| Ok((it, None)))?;
+    let (index, renewal) = open_index(rows, &folder, failures)?;
     go_on_doubting(handover.and_then(|one| one.missing_tail.clone()), &*index)?;
     let mut engine = Engine::open(keys, genesis, &*index)?;
     let (mark, fence) = (index.get(&[space::MARK])?, Fence::default());
     let (since, has_mark) = (mark.as_deref().and_then(Mark::from_bytes), mark.is_some());
     let Segmented { journal, report, blocks, had_damage } =
         open_segments(&folder, disk, since, &fence)?;
-    if report.restarted {
-        drop(blocks);
-        engine = opened(&home, hosted, &*index, &journal)?;
-    } else {
-        fold(blocks, since, &*index, &mut engine, &journal)?;
+    match Some(blocks).filter(|_| !report.restarted) {
+        Some(blocks) => fold(blocks, since, &*index, &mut engine, &journal)?,
+        None => engine = opened(&home, hosted, &*index, &journal)?,
     }
     engine.rewind_to_end(&*index, || opened(&home, hosted, &*index, &journal))?;
     let whole = handover.map(|handover| journal.store().end() >= handover.whole);
@@ -298,11 +295,15 @@ fn open_folder(
     Ok(StoreFolder::open(&home.store_dir())?)
 }
 
-/// The index of an identity of one's own, and what opens it again.
+/// The rows in a `shared` index, or else the identity's own index and what opens it again.
 fn open_index(
+    shared: Option<Arc<dyn FlushIndex>>,
     folder: &StoreFolder,
     failures: u32,
 ) -> Result<(Arc<dyn FlushIndex>, Option<Renewal>), IndexError> {
+    if let Some(rows) = shared {
+        return Ok((rows, None));
+    }
     let shelf = Shelf::new(&folder.index_path());
     let opened = shelf.open(failures)?;
     Ok((opened.index, Some(Renewal::new(shelf, opened.in_memory))))
