@@ -70,7 +70,7 @@ test('two domains get and renew certificates', { skip }, async (t) => {
     await domain('add', 'c.test');
     await pebble.breakDns('c.test');
     const before = await serials();
-    // Pebble sometimes reuses an account's earlier validation; another contact has none.
+    // A new contact gets a new account, which has no earlier validation to reuse.
     await host.run('config', 'set', 'acme_email', 'pia@a.test');
     await pebble.breakDns('b.test');
     await restartWhenDue(['b.test']);

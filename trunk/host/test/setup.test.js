@@ -54,6 +54,8 @@ test('setup checks first, survives a failed order, and ends with a usable invita
 
   const again = (await setup('--yes')).data;
   assert.deepEqual([again.invitation, again.settings, pebble.orders()], [data.invitation, data.settings, 2]);
+  const kept = await server.setup('--no-service', '--dry-run', '--http', pebble.http);
+  assert.deepEqual(kept.data.settings, data.settings, 'omitted flags keep their values');
   await (await Pod.withIdentity(t)).run('peer', 'add', data.invitation.url, '--yes');
   assert.deepEqual((await server.run('admin', 'invite', 'list')).data.invitations, []);
 });

@@ -59,7 +59,7 @@ pub(super) async fn run(
     found.extend(unusable_setting(plan, context)?.map(|why| ("settings", (Status::Failed, why))));
     found.extend(unit.map(|unit| match unit.obstacle(is_running) {
         Some(why) => ("service", (Status::Failed, why)),
-        None => ("service", (Status::Ok, format!("systemd can run {}", unit.file))),
+        None => ("service", (Status::Ok, format!("{} can be installed", unit.file))),
     }));
     let udp = plan.listen.port();
     let firewall = format!("cannot be checked from this server: open UDP {udp}, TCP 80 and 443");
