@@ -4,6 +4,7 @@
 //! bytes arrive. What the bytes mean is decided above.
 
 use crate::link::LinkError;
+use crate::meter::{Pacer, Usage};
 use bytes::{Bytes, BytesMut};
 use quinn::{ReadError, VarInt, WriteError};
 use std::collections::VecDeque;
@@ -94,17 +95,22 @@ pub struct FrameSender {
     stream: quinn::SendStream,
     /// What is left of the frames of one call.
     pieces: VecDeque<Bytes>,
+    pacer: Pacer,
 }
 
 impl FrameSender {
     /// A sender whose stream begins with the byte `kind`.
-    pub(crate) async fn open(mut stream: quinn::SendStream, kind: u8) -> Result<Self, FrameError> {
+    pub(crate) async fn open(
+        mut stream: quinn::SendStream,
+        kind: u8,
+        pacer: Pacer,
+    ) -> Result<Self, FrameError> {
         stream.write_all(&[kind]).await?;
-        Ok(Self::new(stream))
+        Ok(Self::new(stream, pacer))
     }
 
-    pub(crate) fn new(stream: quinn::SendStream) -> Self {
-        Self { stream, pieces: VecDeque::new() }
+    pub(crate) fn new(stream: quinn::SendStream, pacer: Pacer) -> Self {
+        Self { stream, pieces: VecDeque::new(), pacer }
     }
 
     /// Sends one frame.
@@ -145,12 +151,30 @@ impl FrameSender {
     /// Waits until what an earlier, dropped call left behind is on its way.
     pub async fn flush(&mut self) -> Result<(), FrameError> {
         while !self.pieces.is_empty() {
-            self.stream.write_chunks(self.pieces.make_contiguous()).await?;
+            self.pacer.ready().await;
+            let count = if self.pacer.is_metered() {
+                self.split_first_piece();
+                1
+            } else {
+                self.pieces.len()
+            };
+            let pieces = &mut self.pieces.make_contiguous()[..count];
+            let written = self.stream.write_chunks(pieces).await?;
+            self.pacer.charge(Usage::Sent(written.bytes));
             while self.pieces.front().is_some_and(Bytes::is_empty) {
                 self.pieces.pop_front();
             }
         }
+        self.pacer.ready().await;
         Ok(())
+    }
+
+    /// Limits the first piece to one chunk, so that a paced stream makes many short pauses.
+    fn split_first_piece(&mut self) {
+        if let Some(first) = self.pieces.front_mut().filter(|first| first.len() > CHUNK_BYTES) {
+            let chunk = first.split_to(CHUNK_BYTES);
+            self.pieces.push_front(chunk);
+        }
     }
 
     /// Sends what is left and tells the peer that no more frames follow. Data under way is still
@@ -183,11 +207,12 @@ fn header_of(frame: &[u8]) -> Result<[u8; HEADER_BYTES], FrameError> {
 pub struct FrameReceiver {
     stream: quinn::RecvStream,
     cutter: Cutter,
+    pacer: Pacer,
 }
 
 impl FrameReceiver {
-    pub(crate) fn new(stream: quinn::RecvStream) -> Self {
-        Self { stream, cutter: Cutter::default() }
+    pub(crate) fn new(stream: quinn::RecvStream, pacer: Pacer) -> Self {
+        Self { stream, cutter: Cutter::default(), pacer }
     }
 
     /// The next frame, or `None` once the peer finished. May be dropped while it waits; nothing is
@@ -203,8 +228,12 @@ impl FrameReceiver {
         mut arrived: impl FnMut(usize),
     ) -> Result<Option<Bytes>, FrameError> {
         loop {
-            match self.cutter.next() {
+            self.pacer.ready().await;
+            let next = self.cutter.next();
+            self.pacer.set_buffered(self.cutter.partial.len());
+            match next {
                 Ok(Some(frame)) => {
+                    self.pacer.charge(Usage::Message);
                     // The canary test searches what a host hears behind TLS. No release logs it.
                     #[cfg(debug_assertions)]
                     tracing::trace!("frame {frame:x}");
@@ -220,6 +249,7 @@ impl FrameReceiver {
             match self.stream.read_chunk(CHUNK_BYTES, true).await? {
                 Some(chunk) => {
                     arrived(chunk.bytes.len());
+                    self.pacer.charge(Usage::Received(chunk.bytes.len()));
                     self.cutter.put(chunk.bytes);
                 }
                 None => return self.cutter.end(),

@@ -16,6 +16,7 @@ mod endpoint;
 mod frame;
 mod lan;
 mod link;
+mod meter;
 mod reset;
 mod tls;
 mod tunnel;
@@ -30,6 +31,7 @@ pub use frame::cut;
 pub use frame::{FRAME_BYTES_MAX, FrameError, FrameReceiver, FrameSender};
 pub use lan::{Announcement, Found, Lan, LanError, Sightings};
 pub use link::{Carrier, Link, LinkError};
+pub use meter::{Meter, Pacer, Pause, Usage};
 pub use tls::{ALPN, Expect, KeyRing};
 pub use tunnel::{
     TUNNEL_BUFFER_BYTES, TUNNEL_MESSAGE_BYTES_MAX, TUNNEL_PATH, TunnelError, TunnelUrl,

@@ -6,12 +6,13 @@
 mod splice;
 
 use crate::frame::{FrameError, FrameReceiver, FrameSender};
+use crate::meter::{Meter, Pacer, Usage};
 use crate::tunnel::TunnelUrl;
 use quinn::{ConnectionError, VarInt};
 use rhizome_identity::DeviceId;
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 /// Most characters kept of the reason a peer gives for closing; it ends up in our log.
@@ -100,6 +101,7 @@ struct Inner {
     arriving: tokio::sync::Mutex<Option<(quinn::SendStream, quinn::RecvStream)>>,
     /// How many acknowledgements had come when it stalled last.
     stalled_at: AtomicU64,
+    meter: OnceLock<Arc<dyn Meter>>,
 }
 
 impl Link {
@@ -120,6 +122,7 @@ impl Link {
                 forwarded_for: None,
                 arriving,
                 stalled_at,
+                meter: OnceLock::new(),
             }),
         }
     }
@@ -152,12 +155,21 @@ impl Link {
         address
     }
 
+    /// Paces the streams that are opened or accepted from now on. Only the first call counts.
+    pub fn set_meter(&self, meter: Arc<dyn Meter>) {
+        self.inner.meter.get_or_init(|| meter);
+    }
+
+    fn pacer(&self) -> Pacer {
+        Pacer::new(self.inner.meter.get().cloned())
+    }
+
     /// Opens a stream of `kind`. Waits while the peer has as many open as it allows.
     pub async fn open(&self, kind: u8) -> Result<(FrameSender, FrameReceiver), FrameError> {
         let opened = self.inner.connection.open_bi().await;
         let (send, receive) = opened.map_err(|error| FrameError::Link { source: error.into() })?;
-        let receiver = FrameReceiver::new(receive);
-        Ok((FrameSender::open(send, kind).await?, receiver))
+        let receiver = FrameReceiver::new(receive, self.pacer());
+        Ok((FrameSender::open(send, kind, self.pacer()).await?, receiver))
     }
 
     /// The next stream the peer opens, with its kind. May be dropped while it waits. A stream that
@@ -167,6 +179,9 @@ impl Link {
         loop {
             if arriving.is_none() {
                 *arriving = Some(self.inner.connection.accept_bi().await?);
+                let mut pacer = self.pacer();
+                pacer.charge(Usage::Message);
+                pacer.ready().await;
             }
             let (_, receive) = arriving.as_mut().expect("filled just above");
             let mut kind = [0];
@@ -174,7 +189,8 @@ impl Link {
             let (send, receive) = arriving.take().expect("filled above");
             match read {
                 Ok(Some(1)) => {
-                    return Ok((kind[0], FrameSender::new(send), FrameReceiver::new(receive)));
+                    let sender = FrameSender::new(send, self.pacer());
+                    return Ok((kind[0], sender, FrameReceiver::new(receive, self.pacer())));
                 }
                 Err(quinn::ReadError::ConnectionLost(cause)) => return Err(cause.into()),
                 Ok(_) | Err(_) => {}

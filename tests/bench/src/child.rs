@@ -4,7 +4,7 @@ use crate::Outcome;
 use crate::documents;
 use crate::measure::Process;
 use crate::world::{Node, options};
-use rhizome_pod::Pod;
+use rhizome_pod::{Pod, PodSettings};
 use rhizome_schema::CollectionPath;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::path::Path;
@@ -57,7 +57,12 @@ impl Drop for Child {
 /// Plays a role until the parent closes our input.
 pub async fn play(role: &str, dir: &Path) -> Outcome<()> {
     match role {
-        "host" => host(dir).await,
+        "host" => host(dir, PodSettings::default()).await,
+        "host-without-burst" => {
+            let mut settings = PodSettings::default();
+            settings.limits.tenant_burst_s = 1;
+            host(dir, settings).await
+        }
         "open" => open(dir).await,
         "read" => read(dir).await,
         "serve" => serve(dir).await,
@@ -77,8 +82,8 @@ async fn parent_is_gone() -> Outcome<()> {
     Ok(())
 }
 
-async fn host(dir: &Path) -> Outcome<()> {
-    let pod = Pod::start(options(dir, true)).await?;
+async fn host(dir: &Path, settings: PodSettings) -> Outcome<()> {
+    let pod = Pod::start_with(options(dir, true), settings).await?;
     say(&pod.listening().to_string())?;
     parent_is_gone().await?;
     pod.stop().await;

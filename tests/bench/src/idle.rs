@@ -28,7 +28,7 @@ const WATCHED: Duration = Duration::from_secs(50);
 const AWAKE: Duration = Duration::from_secs(2);
 
 /// A hosted identity, seen from its device.
-struct Tenant {
+pub struct Tenant {
     name: String,
     device: DeviceKeys,
     host: DeviceId,
@@ -64,7 +64,7 @@ fn tenant(home: &Home) -> Outcome<Tenant> {
     Ok(tenant)
 }
 
-fn tenants(dir: &Path, many: u64) -> Outcome<Vec<Tenant>> {
+pub fn tenants(dir: &Path, many: u64) -> Outcome<Vec<Tenant>> {
     let home = Home::open(dir)?;
     (0..many).map(|_| tenant(&home)).collect()
 }
@@ -72,7 +72,7 @@ fn tenants(dir: &Path, many: u64) -> Outcome<Vec<Tenant>> {
 type Session = (Link, FrameSender, FrameReceiver);
 
 /// Connects the device of each tenant and opens its session.
-async fn visit(tenants: &[Tenant], at: SocketAddr) -> Outcome<(Endpoint, Vec<Session>)> {
+pub async fn visit(tenants: &[Tenant], at: SocketAddr) -> Outcome<(Endpoint, Vec<Session>)> {
     let endpoint = Endpoint::bind(NetConfig::default(), Arc::new(NoNames))?;
     let mut sessions = Vec::new();
     for tenant in tenants {

@@ -29,6 +29,7 @@ mod socket;
 mod spaces;
 mod sqlite;
 mod table;
+mod tenants;
 mod text;
 mod upkeep;
 mod views;
@@ -52,7 +53,7 @@ type Outcome<T> = Result<T, Box<dyn Error + Send + Sync>>;
 struct Arguments {
     /// Benchmarks to run (default: all):
     /// budget, write, commit, catchup, reconnect, idle, open, read, text, history, upkeep,
-    /// spaces, views, import, bucket, cbor.
+    /// spaces, tenants, flood, views, import, bucket, cbor.
     names: Vec<String>,
     /// Use small sizes, as a smoke test.
     #[arg(long)]
@@ -97,6 +98,8 @@ const NAMES: &[&str] = &[
     "catchup",
     "reconnect",
     "idle",
+    "tenants",
+    "flood",
     "spaces",
     "open",
     "read",
@@ -136,6 +139,8 @@ async fn main() -> Outcome<()> {
             "catchup" => catchup::run(&run).await?,
             "reconnect" => reconnect::run(&run).await?,
             "idle" => idle::run(&run).await?,
+            "tenants" => tenants::run(&run).await?,
+            "flood" => tenants::flood(&run).await?,
             "spaces" => spaces::run(&run).await?,
             "open" => open::run(&run).await?,
             "read" => read::run(&run).await?,

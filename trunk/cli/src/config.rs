@@ -6,6 +6,7 @@
 //! not decide where a pod listens. Flags are `commands/run.rs`'s.
 
 pub(crate) mod edit;
+mod limits;
 
 use directories::ProjectDirs;
 use rhizome_api::{ApiError, Problem};
@@ -73,6 +74,18 @@ pub(crate) struct PodConfig {
     /// Whether to find devices on the local network and be found there; on by default. Whoever
     /// listens there learns that a pod is here, and no more.
     pub(crate) lan: Option<bool>,
+    /// A tenant's sustained bytes per second, in each direction.
+    pub(crate) tenant_bandwidth: Option<limits::Bandwidth>,
+    /// A tenant's sustained events and messages per second; 0 is unlimited.
+    pub(crate) tenant_rate: Option<u64>,
+    /// For how many seconds of both rates a tenant can save up.
+    pub(crate) tenant_burst_s: Option<std::num::NonZeroU64>,
+    /// The memory for a tenant's incomplete and unsent messages.
+    pub(crate) tenant_memory: Option<limits::TenantMemory>,
+    /// Bytes per second for all tenants together, in each direction.
+    pub(crate) host_bandwidth: Option<limits::Bandwidth>,
+    /// The memory that a host tries to stay within.
+    pub(crate) host_memory: Option<limits::HostMemory>,
     /// Where to show figures for Prometheus; nowhere by default. Whoever can connect there learns
     /// how busy this pod is.
     pub(crate) metrics: Option<SocketAddr>,
@@ -104,6 +117,12 @@ impl PodConfig {
             advertise: self.advertise.or(next.advertise),
             host: self.host.or(next.host),
             lan: self.lan.or(next.lan),
+            tenant_bandwidth: self.tenant_bandwidth.or(next.tenant_bandwidth),
+            tenant_rate: self.tenant_rate.or(next.tenant_rate),
+            tenant_burst_s: self.tenant_burst_s.or(next.tenant_burst_s),
+            tenant_memory: self.tenant_memory.or(next.tenant_memory),
+            host_bandwidth: self.host_bandwidth.or(next.host_bandwidth),
+            host_memory: self.host_memory.or(next.host_memory),
             metrics: self.metrics.or(next.metrics),
             keep_history: self.keep_history.or(next.keep_history),
         }
@@ -159,6 +178,12 @@ impl PodConfig {
             advertise,
             host: parsed(text("RHIZOME_HOST")?, "RHIZOME_HOST", "true or false")?,
             lan: parsed(text("RHIZOME_LAN")?, "RHIZOME_LAN", "true or false")?,
+            tenant_bandwidth: limits::variable(text, "RHIZOME_TENANT_BANDWIDTH")?,
+            tenant_rate: limits::variable(text, "RHIZOME_TENANT_RATE")?,
+            tenant_burst_s: limits::variable(text, "RHIZOME_TENANT_BURST_S")?,
+            tenant_memory: limits::variable(text, "RHIZOME_TENANT_MEMORY")?,
+            host_bandwidth: limits::variable(text, "RHIZOME_HOST_BANDWIDTH")?,
+            host_memory: limits::variable(text, "RHIZOME_HOST_MEMORY")?,
             metrics: parsed(text("RHIZOME_METRICS")?, "RHIZOME_METRICS", "an address")?,
             keep_history: parsed(
                 text("RHIZOME_KEEP_HISTORY")?,

@@ -23,7 +23,7 @@ use rhizome_node::identity::handle::AskError;
 use rhizome_node::peers::conversation::HOST_STREAM;
 use rhizome_node::peers::conversation::{HostMessage, hear, hear_large, say};
 use rhizome_node::storage::{Forwarded, TenantChange, relay_frames};
-use rhizome_node::{Node, PodError};
+use rhizome_node::{Node, PodError, limits};
 use rhizome_replica::Replica;
 use serde_bytes::ByteBuf;
 use std::time::Duration;
@@ -105,6 +105,7 @@ async fn converse(
             return Err(refused(DISK_FULL));
         }
         Err(_) if !is_invited => return Err(refused(NOT_INVITED)),
+        Err(_) if limits::refuses(node, &home) => return Err(refused(limits::OUT_OF_MEMORY)),
         Err(_) if node.is_crowded() => return Err(PodError::Crowded.into()),
         Err(_) => None,
     };

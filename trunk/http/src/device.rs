@@ -26,6 +26,7 @@ use rhizome_identity::{DeviceId, SigningKeys};
 use rhizome_node::Node;
 use rhizome_node::identity::Identity;
 use rhizome_node::identity::actor::Backlog;
+use rhizome_node::limits::{self, Metered};
 use rhizome_node::peers::connection::{Connection, SocketConnection};
 use rhizome_node::peers::handshakes::Handshakes;
 use rhizome_node::peers::session::{self, FRAMES_AT_ONCE, OUTBOX_MAX};
@@ -119,14 +120,19 @@ async fn receive(
     if name == LINK_NAME {
         // It has proven nothing yet, so its handshake goes on.
         let wire = Wire::new(socket, channel).hearing(NEWCOMER_BYTES_MAX);
+        let wire = wire.metered(limits::address_meter(node, from));
         let linking = timeout(LINKED_WITHIN, link_newcomer(node, from, wire));
         return Err(greeted.run(from, linking).await.ok_or(CROWDED)?.ok().flatten());
     }
     if name.starts_with(SPACE_PREFIX) {
-        greeted.run(from, space::converse(node, &name, socket, channel)).await.ok_or(CROWDED)?;
+        let conversation = space::converse(node, &name, from, socket, channel);
+        greeted.run(from, conversation).await.ok_or(CROWDED)?;
         return Err(None);
     }
     let home = node.by_name(&name).ok_or(None)?;
+    if limits::refuses(node, &home) {
+        return Err(Some(limits::OUT_OF_MEMORY));
+    }
     Ok((node.open(&home).map_err(|_| "identity is not available")?, channel))
 }
 
@@ -172,11 +178,14 @@ async fn serve(
     wire: Wire<'_>,
 ) -> Option<&'static str> {
     let line = SocketConnection::default();
-    let connection = session::register(identity, device, Connection::Socket(line.clone()));
+    let socket = Connection::Socket(line.clone());
+    let connection = session::register(identity, device, socket.clone());
+    let metered = Metered::start(node, identity, (device, connection), socket);
+    let wire = wire.metered(metered.as_ref().map(Metered::meter));
     let stranger = session::part_from_stranger(Arc::clone(identity), device, connection);
     let stranger = node.tasks().spawn(stranger);
     let (outbox, queue) = mpsc::channel(OUTBOX_MAX);
-    let backlog = identity.hosted.then(Backlog::default);
+    let backlog = limits::backlog(node, identity, connection);
     let reason = match identity.handle.peer_up(device, connection, outbox, backlog.clone()).await {
         Ok(()) => {
             node.tasks().spawn(last_seen::note_come(Arc::clone(identity), device));
@@ -238,7 +247,8 @@ async fn carry(
             }
             news = wire.next() => match news? {
                 News::Frame(SESSION_STREAM | REACH_STREAM, frame) => {
-                    if let Err(why) = pass_on(node, identity, (device, connection), &frame).await {
+                    let passed = pass_on(node, identity, (device, connection), line, &frame);
+                    if let Err(why) = passed.await {
                         return why;
                     }
                 }
@@ -258,13 +268,20 @@ async fn pass_on(
     node: &Node,
     identity: &Arc<Identity>,
     (device, connection): (DeviceId, u64),
+    line: &SocketConnection,
     frame: &[u8],
 ) -> Result<(), Option<&'static str>> {
     let message = Message::from_bytes(frame).map_err(|error| {
         tracing::warn!(peer = %device.short(), %error, "malformed message");
         Some("protocol violation")
     })?;
-    if session::takes(node, identity, device, (&message, frame.len())).await {
+    let sized = (&message, frame.len());
+    let is_admitted = tokio::select! {
+        biased;
+        is_admitted = limits::admit_message(node, identity, connection, sized) => is_admitted,
+        _ = line.asked_to_close() => false,
+    };
+    if is_admitted && session::takes(node, identity, device, sized).await {
         identity.handle.peer_said(device, connection, message).await.map_err(|_| None)?;
     }
     Ok(())

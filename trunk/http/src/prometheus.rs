@@ -99,6 +99,8 @@ async fn look_up(node: &Node) -> String {
     if let Ok(free) = fs4::available_space(node.dir()) {
         gauge!("rhizome_disk_free_bytes").set(free as f64);
     }
+    // Updates the memory gauges.
+    let _ = rhizome_node::limits::is_out_of_memory(node);
     let mut lag = Vec::new();
     for identity in own {
         let Ok(facts) = Facts::of(identity).await else { continue };

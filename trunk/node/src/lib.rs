@@ -20,6 +20,7 @@ mod features;
 #[cfg(test)]
 mod fixture;
 pub mod identity;
+pub mod limits;
 pub mod listeners;
 pub mod local_port;
 mod node;

@@ -129,6 +129,7 @@ impl Node {
         let ring = Arc::new(Ring::default());
         let mut features = Features::default();
         register(&mut features, &options);
+        crate::limits::register(&mut features, &options);
         features.protocol_names().for_each(|name| ring.add(name, &transport));
         // Who is not known by then would count as gone for those who dial.
         let Known { names, own, unread } = ring.add_all(&home)?;

@@ -41,6 +41,7 @@ use crate::Node;
 use crate::identity::Identity;
 use crate::identity::notices::{Notice, NoticeReceiver};
 use crate::identity::{membership, repair};
+use crate::limits;
 use crate::order::voters;
 use addresses::tell_all;
 use rhizome_identity::{DeviceId, DeviceKind};
@@ -53,7 +54,7 @@ use tracing::Instrument;
 pub const ORDER_STREAM: u8 = 2;
 
 /// Kind of the stream on which one side sends the session's blocks.
-const BLOCKS_STREAM: u8 = 8;
+pub const BLOCKS_STREAM: u8 = 8;
 
 /// Kind of the stream on which devices leave with a host where the others are, and are told.
 const HOSTS_STREAM: u8 = 10;
@@ -69,7 +70,10 @@ pub async fn accept(node: Node) {
             };
             let Some(incoming) = incoming else { return };
             match node.features().protocol_named(&incoming.name) {
-                Some(protocol) => protocol.accept(node.clone(), incoming).await,
+                Some(protocol) => {
+                    limits::meter_by_address(&node, &incoming.link);
+                    protocol.accept(node.clone(), incoming).await;
+                }
                 None => answer(node, incoming).await,
             }
         });
@@ -78,6 +82,9 @@ pub async fn accept(node: Node) {
 
 async fn answer(node: Node, incoming: Incoming) {
     let Some(home) = node.by_name(&incoming.name) else { return };
+    if limits::refuses(&node, &home) {
+        return incoming.link.close(limits::OUT_OF_MEMORY_CODE, limits::OUT_OF_MEMORY);
+    }
     match node.open(&home) {
         Ok(identity) => serve(node, identity, incoming.link, false).await,
         Err(error) if error.is_passing() => incoming.link.close(1, "identity is closing"),

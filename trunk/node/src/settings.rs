@@ -30,6 +30,8 @@ pub struct PodSettings {
     pub storage_file: Option<PathBuf>,
     /// The `HOST:PORT` at which the bucket's other nodes reach this one.
     pub node_address: Option<String>,
+    /// The rate and memory limits of a host.
+    pub limits: crate::limits::HostLimits,
     /// The folder of the phone app, which the `browsers` address serves at `/app/`.
     pub app_dir: Option<PathBuf>,
     /// Where phones load the app instead. That site can read the data of the phones that use it.

@@ -15,6 +15,7 @@ pub use rhizome_home::client::{Client, Events, Next, Opener, ReachError};
 pub use rhizome_home::clock::now_ms;
 pub use rhizome_home::platform::{Claim, is_let_go, real_folder, usual_folder};
 pub use rhizome_home::{Home, HomeError, IdentityHome, IdentityMeta, check_folder, is_host};
+pub use rhizome_node::limits::HostLimits;
 pub use rhizome_node::{
     AskError, Delta, Echo, EditError, Entry, Handle, Identity, PodError, PodOptions, PodSettings,
     ResultSet, Subscription, WriteDone,

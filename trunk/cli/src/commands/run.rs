@@ -137,6 +137,7 @@ fn settings(config: &PodConfig, context: &Context) -> PodSettings {
     settings.admin_domain = config.admin_domain.clone();
     settings.storage_file = config.storage_file.clone();
     settings.node_address = config.node_address.clone();
+    settings.limits = config.limits();
     settings.app_dir = config.app_dir.clone().or_else(packaged);
     settings.console_url = config.console_url.clone();
     let has_app = settings.installed_app().is_some() || settings.console_url.is_some();

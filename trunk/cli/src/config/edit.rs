@@ -80,7 +80,7 @@ fn resolve(dir: &Path, environment: PodConfig) -> Result<Vec<Setting>, ApiError>
         layers.push((path.display().to_string(), PodConfig::of_file(&path)?));
     }
     let (host, lan, keep_history) = (Some(false), Some(true), Some(false));
-    let defaults = fields(&PodConfig { host, lan, keep_history, ..PodConfig::default() });
+    let defaults = fields(&PodConfig { host, lan, keep_history, ..PodConfig::default_limits() });
     let setting = |(key, default): (String, serde_json::Value)| {
         let found = layers.iter().find_map(|(source, config)| {
             Some((source.clone(), fields(config).remove(&key).filter(|value| !value.is_null())?))

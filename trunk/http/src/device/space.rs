@@ -3,8 +3,9 @@
 use super::forwarded::Socket;
 use super::wire::{News, Wire};
 use rhizome_channel::{Channel, SPACE_STREAM};
-use rhizome_node::Node;
+use rhizome_node::{Node, limits};
 use rhizome_sharing::Responder;
+use std::net::IpAddr;
 use std::time::Duration;
 
 const TIMEOUT: Duration = Duration::from_secs(300);
@@ -13,9 +14,16 @@ const TIMEOUT: Duration = Duration::from_secs(300);
 const REQUEST_BYTES_MAX: u64 = 1 << 20;
 
 /// Responds to requests until the browser disconnects.
-pub(super) async fn converse(node: &Node, name: &str, socket: &mut Socket, channel: Channel) {
+pub(super) async fn converse(
+    node: &Node,
+    name: &str,
+    from: IpAddr,
+    socket: &mut Socket,
+    channel: Channel,
+) {
     let responder = Responder::new(node, name, channel.peer());
     let wire = Wire::new(socket, channel).hearing(REQUEST_BYTES_MAX);
+    let wire = wire.metered(limits::address_meter(node, from));
     let _ = tokio::time::timeout(TIMEOUT, respond(responder, wire)).await;
 }
 

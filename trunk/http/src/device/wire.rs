@@ -8,8 +8,10 @@ use axum::body::Bytes;
 use axum::extract::ws::Message as Packet;
 use futures_util::{SinkExt, StreamExt};
 use rhizome_channel::{Channel, KEEPALIVE_STREAM};
+use rhizome_node::limits::{Meter, Pacer, Usage};
 use std::collections::VecDeque;
 use std::future::poll_fn;
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
@@ -36,16 +38,34 @@ pub(super) struct Wire<'a> {
     heard: Instant,
     /// How many more bytes are heard.
     room: u64,
+    reading: Pacer,
+    writing: Pacer,
+    /// Bytes received since the last complete frame.
+    incomplete: usize,
 }
 
 impl<'a> Wire<'a> {
     pub(super) fn new(socket: &'a mut Socket, channel: Channel) -> Self {
-        Self { socket, channel, unsent: VecDeque::new(), heard: Instant::now(), room: u64::MAX }
+        Self {
+            socket,
+            channel,
+            unsent: VecDeque::new(),
+            heard: Instant::now(),
+            room: u64::MAX,
+            reading: Pacer::default(),
+            writing: Pacer::default(),
+            incomplete: 0,
+        }
     }
 
     /// The same, which ends once the other side has said more than so many bytes.
     pub(super) fn hearing(self, room: u64) -> Self {
         Self { room, ..self }
+    }
+
+    /// Applies a host's limits to both directions.
+    pub(super) fn metered(self, meter: Option<Arc<dyn Meter>>) -> Self {
+        Self { reading: Pacer::new(meter.clone()), writing: Pacer::new(meter), ..self }
     }
 
     /// Says a frame, which leaves while [`Self::next`] or [`Self::flush`] is waited for.
@@ -88,29 +108,56 @@ impl<'a> Wire<'a> {
         if self.is_idle() && !was_idle {
             return Poll::Ready(Some(News::Sent));
         }
-        while let Some(Ok(packet)) = ready!(self.socket.poll_next_unpin(context)) {
+        while let Some(Ok(packet)) = ready!(self.poll_packet(context)) {
             self.heard = Instant::now();
             let bytes = match packet {
                 Packet::Binary(bytes) => bytes,
                 Packet::Close(_) => break,
-                Packet::Text(_) | Packet::Ping(_) | Packet::Pong(_) => continue,
+                other => {
+                    self.reading.charge(Usage::Received(other.into_data().len()));
+                    self.reading.charge(Usage::Message);
+                    continue;
+                }
             };
+            self.reading.charge(Usage::Received(bytes.len()));
             let Some(room) = self.room.checked_sub(bytes.len() as u64) else { break };
             self.room = room;
             match self.channel.open(&bytes) {
-                Ok(Some((stream, frame))) => return Poll::Ready(Some(News::Frame(stream, frame))),
-                Ok(None) => {}
+                Ok(Some((stream, frame))) => {
+                    self.incomplete = 0;
+                    self.reading.charge(Usage::Message);
+                    return Poll::Ready(Some(News::Frame(stream, frame)));
+                }
+                Ok(None) => self.incomplete += bytes.len(),
                 Err(_) => break,
             }
         }
         Poll::Ready(None)
     }
 
+    fn poll_packet(
+        &mut self,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Packet, axum::Error>>> {
+        self.reading.set_buffered(self.incomplete);
+        ready!(self.reading.poll_ready(context));
+        self.socket.poll_next_unpin(context)
+    }
+
     fn poll_send(&mut self, context: &mut Context<'_>) -> Poll<Option<()>> {
         while ready!(self.socket.poll_ready_unpin(context)).is_ok() {
+            if !self.is_idle() && self.writing.poll_ready(context).is_pending() {
+                if ready!(self.socket.poll_flush_unpin(context)).is_err() {
+                    break;
+                }
+                return Poll::Pending;
+            }
             let Some(packet) = self.unsent.pop_front() else {
                 return self.socket.poll_flush_unpin(context).map(Result::ok);
             };
+            if let Packet::Binary(bytes) = &packet {
+                self.writing.charge(Usage::Sent(bytes.len()));
+            }
             if self.socket.start_send_unpin(packet).is_err() {
                 break;
             }

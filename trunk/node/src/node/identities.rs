@@ -148,7 +148,12 @@ impl Node {
 
     /// Whether no more descriptors are left once those identities are open that are being opened.
     fn has_no_more_than(&self, descriptors: u64) -> bool {
-        let opening = self.openings().values().filter(|turn| Arc::strong_count(turn) > 1).count();
+        let opening = {
+            // Without this, the table would grow with every tenant that was ever opened.
+            let mut turns = self.openings();
+            turns.retain(|_, turn| Arc::strong_count(turn) > 1);
+            turns.len()
+        };
         rhizome_store::is_short_of_descriptors(descriptors + DESCRIPTORS_EACH * opening as u64)
     }
 

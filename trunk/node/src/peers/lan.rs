@@ -97,7 +97,7 @@ type Announced = BTreeMap<IdentityId, (HintKey, IdentityHome, Announcement)>;
 /// only once its first records are here.
 async fn announce(node: &Node, lan: &Lan, announced: &mut Announced) {
     for identity in node.identities() {
-        if announced.contains_key(&identity.id()) {
+        if identity.hosted || announced.contains_key(&identity.id()) {
             continue;
         }
         let key =

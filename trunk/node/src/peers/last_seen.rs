@@ -66,6 +66,11 @@ impl Missed {
         Self { why: "it is out of storage space".to_owned(), instead: Instead::Full }
     }
 
+    /// The host refused the connection for now.
+    pub fn out_of_memory() -> Self {
+        Self { why: crate::limits::OUT_OF_MEMORY.to_owned(), instead: Instead::Silence }
+    }
+
     /// Its copy does not open.
     pub fn unopened() -> Self {
         Self { why: "it cannot open its copy".to_owned(), instead: Instead::Unopened }

@@ -5,8 +5,8 @@
 
 use crate::Node;
 use crate::identity::Identity;
-use crate::identity::actor::Backlog;
 use crate::identity::repair;
+use crate::limits::{self, Metered};
 use crate::order::voters;
 use crate::peers::addresses::{hear_addresses, tell_addresses, tell_all};
 use crate::peers::connection::Connection;
@@ -170,7 +170,9 @@ pub fn register(identity: &Identity, device: DeviceId, line: Connection) -> u64 
     fields(peer = %link.peer().short()))]
 pub async fn serve(node: Node, identity: Arc<Identity>, link: Link, dialled: bool) {
     let (device, begun, tasks) = (link.peer(), Moment::now(), node.tasks());
-    let connection = register(&identity, device, Connection::Link(link.clone()));
+    let line = Connection::Link(link.clone());
+    let connection = register(&identity, device, line.clone());
+    let _metered = Metered::start(&node, &identity, (device, connection), line);
     tasks.spawn(tell_addresses(node.clone(), Arc::clone(&identity), link.clone()));
     let mut session = !dialled || open_session(&node, &identity, &link, connection).await;
     let stranger = tasks.spawn(part_from_stranger(Arc::clone(&identity), device, connection));
@@ -269,6 +271,7 @@ pub fn told_why(error: &LinkError) -> Option<Missed> {
     match u32::try_from(*code) {
         Ok(NOT_ADMITTED) => Some(Missed::estranged()),
         Ok(NO_ROOM) => Some(Missed::full()),
+        Ok(limits::OUT_OF_MEMORY_CODE) => Some(Missed::out_of_memory()),
         Ok(NOT_OPENED) => Some(Missed::unopened()),
         _ => None,
     }
@@ -301,7 +304,7 @@ async fn begin(
     (sender, receiver): (FrameSender, FrameReceiver),
 ) {
     let (device, (outbox, queue)) = (link.peer(), mpsc::channel(OUTBOX_MAX));
-    let backlog = identity.hosted.then(Backlog::default);
+    let backlog = limits::backlog(node, identity, connection);
     let beside = SideStreams::over(link.clone(), identity.tasks(), backlog.clone());
     identity.tasks().spawn(write_frames(sender, beside, queue).in_current_span());
     if identity.handle.peer_up(device, connection, outbox, backlog).await.is_ok() {
@@ -393,8 +396,14 @@ pub(super) async fn hear_frame(
     frame: &[u8],
 ) -> bool {
     match Message::from_bytes(frame) {
-        Ok(message) if !takes(node, identity, device, (&message, frame.len())).await => true,
-        Ok(message) => identity.handle.peer_said(device, connection, message).await.is_ok(),
+        Ok(message) => {
+            let sized = (&message, frame.len());
+            if !limits::admit_message(node, identity, connection, sized).await {
+                return false;
+            }
+            !takes(node, identity, device, sized).await
+                || identity.handle.peer_said(device, connection, message).await.is_ok()
+        }
         Err(error) => {
             tracing::warn!(peer = %device.short(), %error, "malformed message");
             close(identity, &device, connection, CloseReason::Misbehaved);

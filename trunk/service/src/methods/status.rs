@@ -71,6 +71,7 @@ pub async fn status(caller: &Caller) -> Result<StatusAnswer, ApiError> {
                     action: error.hint,
                     ..State::default()
                 });
+            answer.warnings.extend(rhizome_node::limits::host_warning(node));
             return Ok(answer);
         }
     };

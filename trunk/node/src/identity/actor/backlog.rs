@@ -35,6 +35,10 @@ impl Backlog {
         self.0.send_modify(|bytes| *bytes = bytes.saturating_sub(weight(message)));
     }
 
+    pub(crate) fn bytes(&self) -> usize {
+        *self.0.borrow()
+    }
+
     /// What waited is dropped.
     pub fn clear(&self) {
         self.0.send_replace(0);
@@ -69,7 +73,7 @@ impl Brake {
     }
 
     pub(super) fn bytes(&self) -> usize {
-        *self.backlog.0.borrow()
+        self.backlog.bytes()
     }
 
     /// A message waits from now on.
