@@ -163,6 +163,8 @@ methods! {
 
     /// Adds a cloud peer, which will hold an encrypted copy.
     PeerAdd = "peer.add": peer::AddRequest => peer::AddAnswer;
+    /// Copies everything to a new cloud peer, then removes the old one. Repeat it to resume.
+    PeerMove = "peer.move": peer::PeerMoveRequest => peer::PeerMoved, peer::PeerMoveEvent;
     /// Lists the cloud peers and other known addresses.
     PeerList = "peer.list": Empty => peer::ListAnswer;
     /// Tests the connection to a peer and reports each step.

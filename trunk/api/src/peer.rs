@@ -87,3 +87,58 @@ pub struct TestStep {
     #[serde(default)]
     pub detail: String,
 }
+
+/// Replaces a cloud peer with another one.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct PeerMoveRequest {
+    /// The new provider's invitation, as for `peer.add`.
+    pub address: String,
+    /// Name or id of the cloud peer to leave. Required if there are several.
+    #[serde(default)]
+    pub from: Option<String>,
+    /// Remove the old peer even if a site, a space, the handle or old history cannot be moved.
+    /// Documents, attachments and checkpoints are always moved.
+    #[serde(default)]
+    pub force: bool,
+    /// The recovery words, if this device may not remove a peer on its own.
+    #[serde(default)]
+    pub words: Option<crate::Secret>,
+}
+
+/// Progress of a move.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[serde(tag = "event", rename_all = "kebab-case")]
+pub enum PeerMoveEvent {
+    /// Data is passing from the old peer to the new one.
+    Copying {
+        /// Number of events, order entries and block sets that the new peer lacks.
+        left: u64,
+    },
+    /// This device is uploading its own copies.
+    Uploading {
+        /// Number of order entries and block sets that the new peer lacks.
+        left: u64,
+    },
+    /// The old peer is handing over its vote and being removed.
+    Removing,
+}
+
+/// The move is complete.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct PeerMoved {
+    /// The name of the removed peer.
+    pub from: String,
+    /// The name of the new peer.
+    pub to: String,
+    /// The new peer's address, to be written on the recovery kit.
+    pub address: String,
+    /// The names of the spaces that this call moved.
+    pub spaces: Vec<String>,
+    /// The handle on the new peer.
+    #[serde(default)]
+    pub handle: Option<String>,
+    /// The names of devices that may know only the old peer's address.
+    pub offline_devices: Vec<String>,
+    /// Descriptions of what stayed with the old provider.
+    pub left_behind: Vec<String>,
+}

@@ -112,6 +112,8 @@ problems! {
     REDUCER_FAILED = "RZ-0603", FailedPrecondition, Error,
         "A reducer trapped, threw an exception or exceeded a limit. Only that reducer stopped.";
     HOST_STORAGE = "RZ-0730", Unavailable, Error, "The host's bucket is unavailable or unusable.";
+    MOVE_INCOMPLETE = "RZ-0760", FailedPrecondition, Conflict,
+        "The new cloud peer does not have everything, so the old one was not removed.";
     SITE_TAKEN_DOWN = "RZ-0830", PermissionDenied, NotPermitted,
         "The host's operator took the site down.";
     SITE_UNVERIFIED = "RZ-0831", DataLoss, Damaged,
@@ -119,6 +121,7 @@ problems! {
     PIN_UNAVAILABLE = "RZ-0850", Unavailable, Error,
         "A pin target is unreachable or refused the request.";
     PIN_DAMAGED = "RZ-0851", DataLoss, Damaged, "A pin target has lost or corrupted blocks.";
+    MOUNT = "RZ-0870", Unavailable, Error, "The folder cannot be mounted or unmounted.";
 }
 
 impl Problem {

@@ -44,10 +44,7 @@ pub async fn add(caller: &Caller, address: &str) -> Result<AddAnswer, ApiError> 
     let node = caller.node();
     let identity = caller.identity()?;
     let way = parse(address)?;
-    let link = Dial::new(node, HOST_NAME, way.expect).connect(&way.addresses).await;
-    let link = link.map_err(|error| {
-        error.explain(way.unreachable().hint(format!("rhizome peer test {}", word(address))))
-    })?;
+    let link = connect(node, &way, address).await?;
     let before = Facts::of(&identity).await?;
     let device = ask(node, &identity, &link, &way).await?;
     let known = before.members.contains_key(&device);
@@ -59,6 +56,28 @@ pub async fn add(caller: &Caller, address: &str) -> Result<AddAnswer, ApiError> 
     let peer = Peer { device, addresses: way.addresses, ..Peer::default() };
     let words = |words: &[&str]| words.iter().map(ToString::to_string).collect();
     Ok(AddAnswer { peer, sees: words(SEES), cannot_see: words(CANNOT_SEE), known })
+}
+
+/// Like [`add`], but no device learns the host's addresses. Returns its key and those addresses.
+///
+/// # Errors
+///
+/// Fails if the host is unreachable or refuses.
+pub async fn enroll_only(
+    caller: &Caller,
+    address: &str,
+) -> Result<(DeviceId, Vec<String>), ApiError> {
+    let (node, identity, way) = (caller.node(), caller.identity()?, parse(address)?);
+    let device = ask(node, &identity, &connect(node, &way, address).await?, &way).await?;
+    identity.home.change_meta(|meta| drop(meta.unanswered.remove(&device.to_string())))?;
+    Ok((device, way.addresses))
+}
+
+async fn connect(node: &Node, way: &Way, address: &str) -> Result<Link, ApiError> {
+    let link = Dial::new(node, HOST_NAME, way.expect).connect(&way.addresses).await;
+    link.map_err(|error| {
+        error.explain(way.unreachable().hint(format!("rhizome peer test {}", word(address))))
+    })
 }
 
 /// What leads to a host.

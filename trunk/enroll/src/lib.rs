@@ -4,6 +4,7 @@
 pub mod add_host;
 pub mod backup;
 pub mod linking;
+pub mod move_host;
 pub mod recovery;
 
 use linking::{Linking, earlier_data, relay, relink};

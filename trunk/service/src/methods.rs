@@ -24,6 +24,7 @@ mod log;
 pub(crate) mod netcheck;
 pub mod operations;
 mod peer;
+mod peer_move;
 mod presence;
 mod process;
 mod reducer;
@@ -152,6 +153,7 @@ table! {
     plain PresenceSet => presence::set;
     stream PresenceWatch => presence::watch;
     plain PeerAdd => peer::add;
+    stream PeerMove => peer_move::run;
     bare PeerList => peer::list;
     plain PeerTest => peer::test;
     plain NetCheck => netcheck::check;

@@ -13,6 +13,7 @@ use rhizome_api::space::{
     UninviteRequest,
 };
 use rhizome_api::{ApiError, Empty, Problem, Secret};
+use rhizome_enroll::move_host::Transfer;
 use rhizome_home::clock;
 use rhizome_node::Caller;
 use rhizome_space::contact::{Card, Handle, Letter};
@@ -45,6 +46,35 @@ pub async fn handle(caller: &Caller, request: HandleRequest) -> Result<HandleAns
     }
     let key = book.profile.keys().next().map(|keys| Card::of(&keys).fingerprint());
     Ok(HandleAnswer { handle: book.profile.handle, key })
+}
+
+/// Claims the same name on the new cloud peer if the old one serves the handle, and returns the
+/// handle there. The old name stays reserved, so that nobody else receives its invites.
+///
+/// # Errors
+///
+/// Fails if the new peer refuses the name, or if the inbox is not empty and `force` is off.
+pub async fn move_handle(
+    caller: &Caller,
+    transfer: &Transfer<'_>,
+    force: bool,
+) -> Result<Option<String>, ApiError> {
+    let (mut book, new) = (Book::open(caller)?, Some(transfer.new.to_string()));
+    if book.profile.handle.is_some() && book.profile.host == Some(transfer.old.to_string()) {
+        if !force && !letters(&book).await?.is_empty() {
+            let message = "its inbox has invites to accept or dismiss; see rhizome space inbox";
+            return Err(ApiError::new(Problem::MOVE_INCOMPLETE, message));
+        }
+        let name = own_handle(&book)?.name;
+        book.profile.host.clone_from(&new);
+        let claimed = claim(&mut book, name, false).await;
+        if claimed.is_err() && force {
+            book.profile.handle = None;
+            book.save_profile().await?;
+        }
+        claimed?;
+    }
+    Ok(book.profile.handle.filter(|_| book.profile.host == new))
 }
 
 /// Creates an invite and delivers it to a handle's inbox.

@@ -6,7 +6,7 @@ use crate::membership::{Membership, command, is_confirmed, person, soon};
 use rhizome_api::space::{Role, SpaceInfo, SpaceRequest};
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::addresses_of;
-use rhizome_identity::{Acceptance, DeviceKind, SpaceRule};
+use rhizome_identity::{Acceptance, DeviceId, DeviceKind, SpaceRule};
 use rhizome_node::peers::addresses::tell_all;
 use rhizome_node::peers::is_live;
 use rhizome_node::{Caller, Identity};
@@ -45,6 +45,16 @@ impl Membership {
     }
 
     async fn add_host(&self, person: &Person, space: &Identity) -> Result<(), ApiError> {
+        let (device, addresses) = self.enroll_host(person, space).await?;
+        self.make_voter(space, device, &addresses).await.map(drop)
+    }
+
+    /// Has one of the person's hosts accept the space. Returns its key there, and its addresses.
+    pub(crate) async fn enroll_host(
+        &self,
+        person: &Person,
+        space: &Identity,
+    ) -> Result<(DeviceId, Vec<String>), ApiError> {
         let (hosts, id) = (self.hosts(person)?, self.identity.id());
         let mut host = Connection::open(&self.node, &id, &person.signing, &hosts).await?;
         let genesis = space.home.genesis()?;
@@ -59,15 +69,25 @@ impl Membership {
             Response::Done => {}
             other => return Err(other.into_error()),
         }
-        self.update(|entry| entry.note_voter(device, &hosts[&host.peer()])).await?;
+        Ok((device, hosts[&host.peer()].clone()))
+    }
+
+    /// Returns whether the change was confirmed in time.
+    pub(crate) async fn make_voter(
+        &self,
+        space: &Identity,
+        device: DeviceId,
+        addresses: &[String],
+    ) -> Result<bool, ApiError> {
+        self.update(|entry| entry.note_voter(device, addresses)).await?;
         self.add_addresses(space, &self.entry()?)?;
         tell_all(&self.node, &self.ready()?);
         let has_vote = move |it: &Replica| it.control().state().voters() == [device];
         let moved = command(space, Command::Space(SpaceCommand::SetVoter { device })).await;
         if !soon(space, move |it| has_vote(it) && is_confirmed(it) && it.is_current()).await {
-            moved?;
+            return moved.map(|()| false);
         }
-        Ok(())
+        Ok(true)
     }
 
     /// Frees the quota of a deleted space on the identity's hosts.

@@ -16,6 +16,7 @@ mod keyring;
 mod leaving;
 mod manage;
 mod membership;
+mod moving;
 pub mod proposal;
 mod reconcile;
 mod responder;
@@ -27,6 +28,7 @@ pub use joining::{create, join};
 pub use leaving::{leave, rescue};
 pub use manage::{invite, list, remove, rename, role, show, uninvite};
 pub use membership::warnings;
+pub use moving::{MovedSpaces, move_spaces};
 pub use responder::Responder;
 pub use takeover::{reform, restore};
 

@@ -1,5 +1,7 @@
 //! `rhizome peer`: cloud peers, which hold an encrypted copy.
 
+mod moving;
+
 use crate::commands::device::{self, LostArgs};
 use crate::commands::recovery::next_steps_and_kit;
 use crate::context::Context;
@@ -17,6 +19,7 @@ pub(crate) const EXAMPLES: &str = "Examples:
   rhizome peer add 'rhizome-peer://pods.example.org:7733#KEY.CODE'
   rhizome peer list
   rhizome peer test cloud
+  rhizome peer move 'rhizome-peer://pods.example.net:7733#KEY.CODE'
   rhizome peer remove cloud
 ";
 
@@ -29,6 +32,8 @@ pub(crate) enum PeerCommand {
     List,
     /// Test the connection to a peer.
     Test(TestArgs),
+    /// Change provider: copy everything to a new cloud peer, then remove the old one.
+    Move(moving::MoveArgs),
     /// Remove a cloud peer and stop syncing with it.
     Remove(RemoveArgs),
 }
@@ -70,6 +75,7 @@ impl PeerCommand {
             Self::Add(_) => PeerAdd::NAME,
             Self::List => PeerList::NAME,
             Self::Test(_) => PeerTest::NAME,
+            Self::Move(_) => rhizome_api::PeerMove::NAME,
             Self::Remove(_) => DeviceLost::NAME,
         }
     }
@@ -86,6 +92,7 @@ pub(super) async fn perform(command: PeerCommand, context: &Context) -> Result<E
             next_steps_and_kit(context, status, "write down your recovery kit").await;
         }
         PeerCommand::Remove(args) => remove(args, context).await?,
+        PeerCommand::Move(args) => moving::perform(args, context).await?,
         PeerCommand::List => {
             context.answer::<PeerList>(&Empty {}, render::peer::list).await?;
         }

@@ -1,0 +1,93 @@
+//! Moves the spaces that an identity sponsors to its new cloud peer.
+
+use crate::keyring;
+use crate::membership::{Membership, command, is_confirmed, person, soon};
+use rhizome_api::space::Role;
+use rhizome_api::{ApiError, Problem};
+use rhizome_enroll::move_host::Transfer;
+use rhizome_home::addresses_of;
+use rhizome_identity::DeviceId;
+use rhizome_node::peers::hosts;
+use rhizome_replica::{Command, RevokeReason};
+
+/// The outcome for the spaces that were at the old provider.
+#[derive(Debug, Default)]
+pub struct MovedSpaces {
+    /// The names of those that moved.
+    pub moved: Vec<String>,
+    /// The names of those that another member created. They usually count against that member.
+    pub foreign: Vec<String>,
+    /// Why others did not move.
+    pub failures: Vec<String>,
+}
+
+/// Repeats an identity's finished `transfer` for each of its spaces. With `force`, a space also
+/// moves if old history stays behind.
+///
+/// # Errors
+///
+/// Fails if the keyring cannot be read.
+pub async fn move_spaces(transfer: &Transfer<'_>, force: bool) -> Result<MovedSpaces, ApiError> {
+    let Transfer { node, identity, old, .. } = *transfer;
+    let (provider, mut all) = (addresses_of(&identity.home.meta()?, &old), MovedSpaces::default());
+    for entry in keyring::read(node, identity)?.iter() {
+        if !entry.is_listed() {
+            continue;
+        }
+        let (membership, name) = (Membership::new(node, identity, entry.space()), &entry.name);
+        let moving = async {
+            let Some(old) = membership.host_at(&provider).await? else { return Ok(()) };
+            if entry.sponsor {
+                membership.move_host(transfer, old, force).await?;
+                all.moved.push(name.clone());
+            } else {
+                all.foreign.push(name.clone());
+            }
+            Ok::<_, ApiError>(())
+        };
+        if let Err(error) = moving.await
+            && entry.sponsor
+        {
+            all.failures.push(format!("space {name} did not move: {}", error.message));
+        }
+    }
+    Ok(all)
+}
+
+impl Membership {
+    /// A host has a different key in each space, so it is recognized by its address.
+    async fn host_at(&self, provider: &[String]) -> Result<Option<DeviceId>, ApiError> {
+        let mut known = hosts::known(&*self.when_ready().await?).await?.into_iter();
+        let found = known.find(|(_, addresses)| addresses.iter().any(|at| provider.contains(at)));
+        Ok(found.and_then(|(host, _)| host.parse().ok()))
+    }
+
+    async fn move_host(
+        &self,
+        sponsor: &Transfer<'_>,
+        old: DeviceId,
+        force: bool,
+    ) -> Result<(), ApiError> {
+        let incomplete = |why: &str| Err(ApiError::new(Problem::MOVE_INCOMPLETE, why));
+        if self.describe().await?.role != Some(Role::Owner) {
+            return incomplete("you no longer own it; an owner must run rhizome space host");
+        }
+        let _turn = self.slot.turn.lock().await;
+        let (space, mut person) = (self.ready()?, person(&self.identity).await?);
+        person.hosts.retain(|host| *host == sponsor.new);
+        let (new, addresses) = self.enroll_host(&person, &space).await?;
+        if new == old {
+            return Ok(());
+        }
+        let transfer = Transfer { identity: &space, old, new, addresses: &addresses, ..*sponsor };
+        if !transfer.run().await? && !force {
+            return incomplete("its oldest history cannot be copied");
+        }
+        if !self.make_voter(&space, new, &addresses).await? {
+            return incomplete("the old cloud peer has not handed over its vote");
+        }
+        command(&space, Command::Revoke { device: old, reason: RevokeReason::Retired }).await?;
+        soon(&space, is_confirmed).await;
+        Ok(())
+    }
+}
