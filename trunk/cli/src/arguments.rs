@@ -4,8 +4,8 @@
 
 use crate::commands::{
     admin, alarm, app, backup, cluster, config, conflict, data, dev, device, doctor, export,
-    identity, import, init, log, meta, netcheck, open, peer, pin, quarantine, recovery, reducer,
-    run, schema, serve, service, snapshot, uninstall,
+    identity, import, init, log, meta, mount, netcheck, open, peer, pin, quarantine, recovery,
+    reducer, run, schema, serve, service, snapshot, uninstall,
 };
 use crate::commands::{proposal, site, space};
 use crate::demo;
@@ -173,6 +173,9 @@ pub(crate) enum Command {
     Import(import::ImportCommand),
     /// Export all data as Markdown, CSV, JSON and attachments.
     Export(export::ExportArgs),
+    /// Mount notes and attachments, or a site, as a folder.
+    #[command(before_help = mount::EXAMPLES)]
+    Mount(mount::MountArgs),
     /// Run a demo of sync, offline edits and recovery.
     Demo(demo::DemoArgs),
     /// Check the pod's health, or rebuild its index.
@@ -226,6 +229,7 @@ impl Command {
             Self::Recovery(command) => command.method(),
             Self::Import(command) => command.method(),
             Self::Export(_) => export::NAME,
+            Self::Mount(_) => mount::NAME,
             Self::Dev(_) => dev::NAME,
             Self::Demo(_) => demo::NAME,
             Self::Doctor(_) => "doctor",

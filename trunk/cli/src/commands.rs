@@ -17,6 +17,7 @@ pub(crate) mod import;
 pub(crate) mod init;
 pub(crate) mod log;
 pub(crate) mod meta;
+pub(crate) mod mount;
 pub(crate) mod netcheck;
 pub(crate) mod open;
 pub(crate) mod peer;
@@ -72,6 +73,7 @@ pub(crate) async fn perform(command: Command, context: &Context) -> Result<Exit,
         Command::Recovery(command) => recovery::perform(command, context).await,
         Command::Import(command) => import::perform(command, context).await,
         Command::Export(args) => export::perform(args, context).await,
+        Command::Mount(args) => mount::perform(args, context).await,
         Command::Dev(args) => dev::perform(args, context).await,
         Command::Demo(args) => demo::perform(args, context).await,
         Command::Doctor(args) => doctor::perform(args, context).await,

@@ -302,10 +302,12 @@ pub const TABLE: &[Row] = &[
             "trunk/admin",
         ],
     ),
+    io("trunk/mount", &[]),
     io(
         "trunk/cli",
         &[
             "trunk/fleet",
+            "trunk/mount",
             "root/net",
             "trunk/schema",
             "trunk/import",

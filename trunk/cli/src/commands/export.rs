@@ -6,7 +6,7 @@
 
 mod archive;
 pub(crate) mod attachments;
-mod fields;
+pub(super) mod fields;
 mod notes;
 mod origins;
 mod readme;

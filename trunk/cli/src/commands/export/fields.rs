@@ -6,7 +6,7 @@ use rhizome_import::{Field, Fields};
 use rhizome_schema::{BlobRef, Value, json};
 
 /// The fields of a document, references to files left out.
-pub(super) fn of(document: &ExportDocument) -> Result<(Fields, Vec<BlobRef>), ApiError> {
+pub(crate) fn of(document: &ExportDocument) -> Result<(Fields, Vec<BlobRef>), ApiError> {
     let fields = json::fields_from_tree(&document.fields);
     let fields = fields.map_err(|error| ApiError::from_error(Problem::INTERNAL, &error))?;
     let mut blobs = Vec::new();
