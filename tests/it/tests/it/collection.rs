@@ -23,7 +23,7 @@ use std::ops::Range;
 const MIB: u64 = 1 << 20;
 
 /// Imports a note with a random attachment. Returns the note's path and the attachment.
-async fn import(world: &World, node: &Node, name: &str, bytes: u64) -> (String, Vec<u8>) {
+pub async fn import(world: &World, node: &Node, name: &str, bytes: u64) -> (String, Vec<u8>) {
     let folder = world.dir().join(name);
     std::fs::create_dir(&folder).unwrap();
     let picture = Vec::from_iter((0..bytes / 4096).map(|_| random::<4096>())).concat();
@@ -36,7 +36,7 @@ async fn import(world: &World, node: &Node, name: &str, bytes: u64) -> (String, 
     (paths.find(|path| path.starts_with(&format!("{name}/"))).unwrap(), picture)
 }
 
-async fn assert_attachment(node: &Node, path: &str, expected: &[u8]) {
+pub async fn assert_attachment(node: &Node, path: &str, expected: &[u8]) {
     let to = tempfile::tempdir().unwrap();
     let request =
         SaveRequest { app: None, path: Some(path.into()), to: to.path().display().to_string() };
@@ -51,7 +51,7 @@ async fn delete_and_forget(node: &Node, path: &str) {
     forget(node).await;
 }
 
-async fn forget(node: &Node) {
+pub async fn forget(node: &Node) {
     node.settle(Durability::Committed).await;
     node.ask::<SnapshotCreate>(&Empty {}).await;
     let release = async || {
@@ -90,7 +90,7 @@ async fn hosted(world: &World, quota: u64) -> (Node, Node, Node) {
 }
 
 /// Loses the laptop, and restores its identity from the host.
-async fn restore(mut laptop: Node, cloud: &Node, fresh: &Node) {
+pub async fn restore(mut laptop: Node, cloud: &Node, fresh: &Node) {
     laptop.settle(Durability::Committed).await;
     laptop.is_copied_to("cloud").await;
     let request = RestoreRequest {

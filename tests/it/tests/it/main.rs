@@ -34,10 +34,15 @@ mod kill9;
 mod lan;
 #[cfg(target_os = "linux")]
 mod left_behind;
+#[cfg(target_os = "linux")]
+mod limits;
 mod link_kill;
 mod long_control;
 mod long_life;
 mod meanwhile;
+#[cfg(target_os = "linux")]
+mod mount;
+mod peer_move;
 mod pinned;
 mod pruned;
 mod put_back;

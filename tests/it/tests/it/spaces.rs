@@ -29,18 +29,18 @@ fn attempt(node: &Node, line: &str) -> Result<Json, Json> {
 }
 
 #[track_caller]
-fn run(node: &Node, line: &str) -> Json {
+pub fn run(node: &Node, line: &str) -> Json {
     attempt(node, line).unwrap_or_else(|error| panic!("{}: {line}: {error}", node.name))
 }
 
 #[track_caller]
-fn refused(node: &Node, line: &str, exit: u8, reason: &str) {
+pub fn refused(node: &Node, line: &str, exit: u8, reason: &str) {
     let error = attempt(node, line).expect_err(line);
     assert!(error["exit"] == exit && error.to_string().contains(reason), "{line}: {error}");
 }
 
 /// Repeats a command until its data satisfies `holds`.
-async fn eventually(node: &Node, line: &str, holds: impl Fn(&Json) -> bool) -> Json {
+pub async fn eventually(node: &Node, line: &str, holds: impl Fn(&Json) -> bool) -> Json {
     let look = async || match attempt(node, line) {
         Ok(data) if holds(&data) => Ok(data),
         Ok(other) | Err(other) => {
@@ -52,11 +52,11 @@ async fn eventually(node: &Node, line: &str, holds: impl Fn(&Json) -> bool) -> J
 }
 
 #[track_caller]
-fn write(node: &Node, id: &str, text: &str) {
+pub fn write(node: &Node, id: &str, text: &str) {
     run(node, &format!("data set notes/{id} text={text} --space Trip --wait committed"));
 }
 
-async fn reads(node: &Node, id: &str, text: &str) {
+pub async fn reads(node: &Node, id: &str, text: &str) {
     let line = format!("data get notes/{id} --space Trip");
     eventually(node, &line, |data| data["document"]["fields"]["text"] == text).await;
 }
@@ -69,17 +69,17 @@ fn invite(owner: &Node, flags: &str) -> String {
 }
 
 #[track_caller]
-fn admit(owner: &Node, newcomer: &Node) -> Json {
+pub fn admit(owner: &Node, newcomer: &Node) -> Json {
     run(newcomer, &format!("space join {}", invite(owner, "")))
 }
 
-async fn empty(world: &World, name: &str) -> Node {
+pub async fn empty(world: &World, name: &str) -> Node {
     let mut node = world.node(name).await;
     node.start().await;
     node
 }
 
-async fn person(world: &World, name: &str) -> Node {
+pub async fn person(world: &World, name: &str) -> Node {
     let node = empty(world, name).await;
     node.create(name, DeviceKind::Laptop).await;
     node
