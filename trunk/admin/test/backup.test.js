@@ -49,7 +49,7 @@ for (const [kind, voters] of [['phone', 1], ['desktop', 3]]) {
   test(`a restored host does not fork the order of ${voters} voter(s) for a stale device`, async (t) => {
     const [host, backups] = [await startHost(t), await folderWith('backups')];
     const current = await addTenant(t, host, 'Ana');
-    const stale = await linkDevice(t, current, `127.0.0.1:${await readFile(join(current.dir, 'port'))}`, kind);
+    const stale = await linkDevice(t, current, kind);
     await until('the voters are planned', async () => (await order(stale)).voters.length === voters);
     await stale.run('data', 'set', 'notes/before', 'n=1', ...CONFIRMED);
     await stale.stop();
@@ -78,6 +78,23 @@ for (const [kind, voters] of [['phone', 1], ['desktop', 3]]) {
   });
 }
 
+test('removing a lost voter ends the wait after a restore', async (t) => {
+  const [host, backups] = [await startHost(t), await folderWith('backups')];
+  const first = await addTenant(t, host, 'Ana');
+  const lost = await linkDevice(t, first, 'desktop');
+  await until('the voters are planned', async () => (await order(lost)).voters.length === 3);
+  await first.run('data', 'set', 'notes/a', 'n=1', ...CONFIRMED);
+  await first.stop();
+  await lost.run('data', 'set', 'notes/b', 'n=2', ...CONFIRMED);
+  await lost.stop();
+  await host.run('admin', 'backup', 'create', '--to', backups);
+  await replaceFromBackup(host, backups);
+  await first.start();
+  await until('the devices sync', () => first.run('data', 'get', 'notes/b').catch(() => false));
+  await first.run('device', 'lost', 'second', '--confirm', 'second');
+  await first.run('data', 'set', 'notes/c', 'n=3', ...CONFIRMED);
+});
+
 test('a backup is complete and private, and a restore neither overwrites nor accepts damage', async (t) => {
   const [host, backups] = [await startHost(t), await folderWith('backups')];
   await mkdir(join(host.dir, 'feature'));
@@ -104,4 +121,6 @@ test('a backup is complete and private, and a restore neither overwrites nor acc
     }
     assert.deepEqual(await readdir(target.dir), ['run']);
   }
+  await writeFile(join(host.dir, 'node-id'), '');
+  await assert.rejects(host.run('admin', 'backup', 'create', '--to', backups), { code: 6, stdout: /in a bucket/ });
 });

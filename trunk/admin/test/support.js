@@ -1,6 +1,7 @@
 // Hosts and tenants for the tests, as real processes on loopback.
 
 import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
 import { request } from 'node:http';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
@@ -46,7 +47,8 @@ export async function call(pod, method, body = {}) {
   };
 }
 
-export async function linkDevice(t, admin, at, kind) {
+export async function linkDevice(t, admin, kind) {
+  const at = `127.0.0.1:${await readFile(join(admin.dir, 'port'))}`;
   const pod = await Pod.empty(t);
   const offer = await call(admin, 'device.link');
   const code = (await offer('code')).words;

@@ -296,7 +296,6 @@ async fn hear(identity: Weak<Identity>, mut events: mpsc::Receiver<RaftEvent>) {
         let Some(identity) = identity.upgrade() else { return };
         let news = match event {
             RaftEvent::Committed { entries, certificate } => {
-                identity.order.rollback.committed(certificate.seen);
                 OrderNews::Committed { entries, certificate }
             }
             RaftEvent::Inherited(record) => OrderNews::Inherited(record),

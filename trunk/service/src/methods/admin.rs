@@ -62,7 +62,7 @@ pub async fn uninvite(caller: &Caller, request: UninviteRequest) -> Result<Invit
 pub async fn tenants(caller: &Caller) -> Result<TenantsAnswer, ApiError> {
     let node = caller.node();
     hosts(node)?;
-    Ok(TenantsAnswer { tenants: tenants::list(node)? })
+    Ok(TenantsAnswer { tenants: rhizome_home::blocking::block_in_place(|| tenants::list(node))? })
 }
 
 /// Sets how much somebody may store.
