@@ -10,6 +10,7 @@ use rhizome_home::blocking::block_in_place;
 use rhizome_home::clock;
 use rhizome_home::disk_space::FREE_BYTES_LOW;
 use rhizome_node::Node;
+use rhizome_node::limits::is_out_of_memory;
 use std::path::Path;
 use std::time::Duration;
 
@@ -39,6 +40,9 @@ pub fn not_ready(node: &Node) -> Option<&'static str> {
     }
     if node.storage().is_some_and(|storage| !storage.is_available()) {
         return Some("bucket");
+    }
+    if is_out_of_memory(node) {
+        return Some("memory");
     }
     (disk(node).0 == HealthLevel::Failing).then_some("disk")
 }
@@ -134,6 +138,9 @@ fn disk(node: &Node) -> Finding {
 }
 
 fn capacity(node: &Node) -> Finding {
+    if is_out_of_memory(node) {
+        return (HealthLevel::Failing, "Out of memory".to_owned(), "raise the memory limit");
+    }
     if node.is_crowded() {
         return (HealthLevel::Failing, "Out of file descriptors".to_owned(), "raise LimitNOFILE");
     }
