@@ -2,7 +2,7 @@
 
 use crate::Events;
 use crate::head::Head;
-use crate::target::{REQUESTS_MAX, Target};
+use crate::targets::{REQUESTS_MAX, Target};
 use futures_util::stream::{self, BoxStream};
 use futures_util::{StreamExt, TryStreamExt};
 use ipld_core::ipld::Ipld;

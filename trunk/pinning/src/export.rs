@@ -2,7 +2,7 @@
 
 use crate::audit::{Walk, fetch_all, fetch_head, links};
 use crate::head::Head;
-use crate::target::{self, Committed, Namespace, Target, redact};
+use crate::targets::{self, Committed, Namespace, Target, redact};
 use crate::{Events, schedule};
 use futures_util::TryStreamExt;
 use futures_util::future::BoxFuture;
@@ -68,12 +68,12 @@ async fn candidates(
     namespace: Namespace,
 ) -> Result<Vec<Candidate>, ApiError> {
     let mut found = Vec::new();
-    let backups = target::open(location, namespace.clone())?.backups().await?;
+    let backups = targets::open(location, namespace.clone())?.backups().await?;
     for Committed { device, root, gateway } in backups {
         let mut location = location.clone();
         location.gateway = location.gateway.or(gateway);
         let namespace = Namespace { device: device.clone(), ..namespace.clone() };
-        let target = target::open(&location, namespace)?;
+        let target = targets::open(&location, namespace)?;
         let head = fetch_head(&*target, root).await.and_then(|it| it.ok_or_else(|| damaged(root)));
         let created_ms = head.as_ref().ok().map(|head| head.created_ms);
         let backup = PinnedBackup { root: root.to_string(), device, created_ms };

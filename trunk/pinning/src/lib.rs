@@ -1,6 +1,6 @@
 //! Pins: incremental, audited backups on other storage. See `docs/decision/pins.md`.
 //!
-//! - `target`: folders, S3 buckets, kubo nodes and pinning services behind one trait
+//! - `targets`: folders, S3 buckets, kubo nodes and pinning services behind one trait
 //! - `head`: the root block of a pinned backup
 //! - `audit`, `upload`: the two halves of a `run`
 //! - `schedule`: the stored pins, and when they run
@@ -12,7 +12,7 @@ mod head;
 mod methods;
 mod run;
 mod schedule;
-mod target;
+mod targets;
 mod upload;
 
 pub use export::export;

@@ -2,7 +2,7 @@
 
 use crate::Events;
 use crate::schedule::{self, Entries, Entry, INTERVAL_MS_MIN, run_pin, statuses};
-use crate::target::{self, Namespace, invalid, redact};
+use crate::targets::{self, Namespace, invalid, redact};
 use futures_util::future::BoxFuture;
 use rhizome_api::backup::BackupFailure;
 use rhizome_api::pin::{
@@ -31,9 +31,9 @@ pub fn add(caller: &Caller, request: PinAddRequest, events: Events) -> Response<
         let entry = configure(schedule::entries(node, &identity)?, request)?;
         let folder = Path::new(&entry.location.address);
         if folder.is_absolute() {
-            block_in_place(|| target::create_folder(folder, node.dir()))?;
+            block_in_place(|| targets::create_folder(folder, node.dir()))?;
         }
-        let target = target::open(&entry.location, Namespace::of(&identity).await?)?;
+        let target = targets::open(&entry.location, Namespace::of(&identity).await?)?;
         target.backups().await.map_err(|error| redact(error, &entry.location))?;
         schedule::change(node, &identity, |entries| entries.insert(name.clone(), entry))?;
         run_selected(caller, Some(name), false, events).await
@@ -78,7 +78,7 @@ pub fn remove(caller: &Caller, request: PinRemoveRequest) -> Response<'_> {
         let entry = schedule::entry(node, &identity, &request.name)?;
         if request.delete {
             let _lock = schedule::lock(node).await;
-            let target = target::open(&entry.location, Namespace::of(&identity).await?)?;
+            let target = targets::open(&entry.location, Namespace::of(&identity).await?)?;
             target.retain(&BTreeSet::new()).await.map_err(|it| redact(it, &entry.location))?;
         }
         schedule::change(node, &identity, |entries| entries.remove(&request.name))?;

@@ -4,7 +4,7 @@ use crate::Events;
 use crate::audit::{Audit, fetch_head};
 use crate::head::Head;
 use crate::schedule::Entry;
-use crate::target::{self, Namespace, Target};
+use crate::targets::{self, Namespace, Target};
 use crate::upload::Uploader;
 use rhizome_api::pin::PinRun;
 use rhizome_api::{ApiError, Problem};
@@ -25,7 +25,7 @@ pub(crate) async fn run(
     events: &Events,
 ) -> Result<PinRun, ApiError> {
     let (at_ms, namespace) = (clock::now_ms(), Namespace::of(identity).await?);
-    let target = &*target::open(&entry.location, namespace.clone())?;
+    let target = &*targets::open(&entry.location, namespace.clone())?;
     let (mut heads, stored) = survey(target, &namespace, entry, audit, events).await?;
     let mut uploader = Uploader::new(target, stored, events);
     for _ in 0..ATTEMPTS {
@@ -61,10 +61,18 @@ pub(crate) async fn run(
         if let Some(fallback) = head.fallback(&heads) {
             live.extend(audit.check(target, fallback.to_block().cid, None, events).await?);
         }
-        return target.retain(&live).await.map(|()| run);
+        // An unreadable node of an earlier backup may lead to the only copy of an omitted file.
+        if head.left_out == 0 || !audit.damaged.iter().any(|cid| audit.needs_repair(cid)) {
+            target.retain(&live).await?;
+        }
+        return Ok(run);
     }
-    let message = "the target returns missing or corrupt blocks even after a new upload";
-    Err(ApiError::new(Problem::PIN_DAMAGED, message).hint("check the target's disk"))
+    let advice = match entry.location.address.starts_with("kubo:") {
+        true => "stop kubo and run ipfs repo verify --drop",
+        false => "check the target's storage",
+    };
+    let message = format!("blocks are missing or corrupt even after a new upload; {advice}");
+    Err(ApiError::new(Problem::PIN_DAMAGED, message))
 }
 
 /// Audits this device's backups at the target. Returns their heads, and the stored blocks.

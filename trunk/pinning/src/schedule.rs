@@ -1,7 +1,7 @@
 //! Stores each identity's pins with their results, and runs them when they are due.
 
 use crate::audit::Audit;
-use crate::{Events, run, target};
+use crate::{Events, run, targets};
 use futures_util::FutureExt;
 use rhizome_api::backup::BackupFailure;
 use rhizome_api::pin::{PinLocation, PinRun, PinStatus};
@@ -64,9 +64,10 @@ impl Entry {
                 format!("omits {count} of the attachments and spaces"),
                 "run rhizome doctor, then ",
             ),
-            (_, Some(PinRun { blocks_damaged: count @ 1.., .. })) => {
-                (format!("lost {count} of its blocks and was repaired"), "check the target, then ")
-            }
+            (_, Some(PinRun { blocks_damaged: count @ 1.., .. })) => (
+                format!("lost at least {count} of its blocks and was repaired"),
+                "check the target, then ",
+            ),
             _ => return None,
         };
         let action = format!("{action}run rhizome pin sync {name}");
@@ -182,7 +183,7 @@ pub(crate) async fn run_pin(
             return Err(ApiError::new(Problem::ABORTED, format!("pin {name} was reconfigured")));
         }
     };
-    let result = result.map_err(|error| target::redact(error, &pin.location));
+    let result = result.map_err(|error| targets::redact(error, &pin.location));
     let record = |entry: &mut Entry| match &result {
         Ok(run) => (entry.last, entry.failure, entry.is_damaged) = (Some(run.clone()), None, false),
         // An interrupted run stays due.

@@ -2,7 +2,7 @@
 
 use crate::Events;
 use crate::head::Head;
-use crate::target::Target;
+use crate::targets::Target;
 use rhizome_api::pin::PinEvent;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, Cid};

@@ -5,7 +5,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { Tab, launch, skip as noBrowser } from '../../console/test/browser.js';
+import { PHONE, Tab, launch, skip as noBrowser } from '../../console/test/browser.js';
 import { Pod, folderWith, until } from '../../console/test/pod.js';
 import { lacks, startKubo, startMinio, startPinningService } from './servers.js';
 
@@ -54,10 +54,11 @@ async function addAndUpdate(pod, ...target) {
 async function loseAndRestore(t, lost, ...target) {
   const documents = await lost.output(['data', 'export']);
   assert.match(documents, /written later/);
+  const retire = (await lost.run('status')).devices.flatMap(({ id }) => ['--retire', id]);
   await lost.stop();
   rmSync(lost.dir, { recursive: true });
   const pod = await Pod.empty(t);
-  await pod.run('pin', 'restore', ...target, '--words-file', lost.words, '--offline');
+  await pod.run('pin', 'restore', ...target, '--words-file', lost.words, '--offline', ...retire);
   assert.equal(await pod.output(['data', 'export']), documents);
   const folder = await folderWith('files');
   await pod.run('data', 'files', '--to', folder);
@@ -107,7 +108,7 @@ test('a folder', async (t) => {
     writeFileSync(corrupt, 'corrupt');
     writeFileSync(settings, readFileSync(settings, 'utf8').replace(/"at_ms": \d+/, '"at_ms": 1'));
     await pod.start();
-    await until('status reports the repair', async () => (await warnings(pod)).includes('lost 2 of its blocks'));
+    await until('status reports the repair', async () => (await warnings(pod)).includes('lost at least 2 of its blocks'));
   });
 
   await t.test('reports an unplugged disk, and leaves its mount point empty', async () => {
@@ -119,10 +120,10 @@ test('a folder', async (t) => {
   });
 
   await t.test('is shown and verified in the console', { skip: noBrowser }, async (t) => {
-    const tab = await Tab.open(await launch(t), pod);
+    const tab = await Tab.open(await launch(t), pod, PHONE);
     await tab.click('Review backups');
     await tab.sees(/^Failed$/);
-    await tab.control('Verify: spare').scrollIntoViewIfNeeded();
+    await tab.control('Verify: spare').evaluate((button) => button.closest('section').scrollIntoView());
     await tab.audit('pins-failed');
     await tab.click('Verify: spare');
     await tab.sees(/^Checked$/);
@@ -151,7 +152,7 @@ test('a folder', async (t) => {
     await fails(pod.run('pin', 'restore', disk, '--words-file', otherKit), /no backup for this recovery kit/);
     const restored = await loseAndRestore(t, pod, disk);
     const download = readdirSync(restored.dir).find((name) => name.startsWith('pin-restore-'));
-    await restored.run('space', 'restore', ...filesIn(join(restored.dir, download)));
+    await restored.run('space', 'restore', '--yes', ...filesIn(join(restored.dir, download)));
     assert.match(await restored.output(['data', 'get', 'songs/one', '--space', 'Band']), /Overture/);
 
     const before = filesIn(disk).sort();
@@ -161,6 +162,28 @@ test('a folder', async (t) => {
     await restored.run('pin', 'remove', 'spare', '--delete', '--yes');
     assert.deepEqual(filesIn(disk).sort(), before);
   });
+});
+
+test('damage on the device never costs the target its copy of an attachment', async (t) => {
+  const [pod, disk, newDisk] = [await laptopWithData(t), await folderWith('disk'), await folderWith('disk')];
+  const complete = await runPin(pod, 'add', 'spare', disk);
+  await pod.stop();
+  const [lost, kept] = filesIn(disk);
+  const sample = readFileSync(lost).subarray(1000, 1032);
+  const segment = filesIn(pod.dir).find((path) => readFileSync(path).includes(sample));
+  const bytes = readFileSync(segment);
+  bytes[bytes.indexOf(sample)] ^= 1;
+  writeFileSync(segment, bytes);
+  await pod.start();
+  await fails(pod.run('pin', 'add', 'new', newDisk), /"left_out":[1-9]/);
+  assert.equal((await runPin(pod, 'verify', 'spare')).left_out, 0);
+  assert.ok(existsSync(lost));
+
+  rmSync(lost);
+  await fails(pod.run('pin', 'sync', 'spare'), /"left_out":[1-9]/);
+  assert.ok(existsSync(kept));
+  const partial = pod.run('pin', 'export', 'spare', join(newDisk, 'old.car'), '--root', complete.root, '--incomplete');
+  await fails(partial, /"blocks_damaged":1/);
 });
 
 test('an S3 bucket restores, and its credentials stay private', { skip: lacks('minio') }, async (t) => {

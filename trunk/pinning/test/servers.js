@@ -49,7 +49,8 @@ export async function startKubo(t) {
     if (!response.ok) throw new Error(text);
     return JSON.parse(text.split('\n')[0] || '{}');
   };
-  const pins = async () => Object.keys((await call('pin/ls', { type: 'recursive' })).Keys ?? {});
+  // A new node has one pin of its own, with a version 0 CID.
+  const pins = async () => Object.keys((await call('pin/ls', { type: 'recursive' })).Keys).filter((cid) => cid[0] === 'b');
   return { api, gateway, call, pins };
 }
 

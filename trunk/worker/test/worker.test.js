@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { launch, skip } from '../../console/test/browser.js';
+import { verifyRecord } from '../js/ipns.js';
 import { World, fetchIn, hash, listen, newPage, visit } from './world.js';
 
 const MIB = 2 ** 20;
@@ -137,6 +138,16 @@ test('a site with mirrors', { skip }, async (t) => {
       presentRoot(Buffer.from(body));
       assert.equal(await visit(page, url), 'Second');
       assert.deepEqual(origin.requests.splice(0).filter((path) => !path.endsWith('sw.js')), ['/_rhizome/site.json']);
+    }
+  });
+
+  await t.test('has a record that no corruption or truncation turns into another root', async () => {
+    const record = Buffer.from(JSON.parse(firstRoot).record, 'base64');
+    const signed = await verifyRecord(world.site.key, record);
+    for (const [at, byte] of record.entries()) {
+      for (const mutated of [record.subarray(0, at), record.with(at, byte ^ 1), record.with(at, byte ^ 0x80)]) {
+        assert.deepEqual(await verifyRecord(world.site.key, mutated).catch(() => signed), signed);
+      }
     }
   });
 

@@ -18,7 +18,7 @@ pub(crate) fn ran(pin: &PinStatus, look: &Look) -> String {
     let mut out = done(&format!("Pin {name} is up to date: {work}."), look);
     if run.blocks_damaged > 0 {
         let blocks = counted(run.blocks_damaged, "block was", "blocks were");
-        out += &format!("  {blocks} missing or corrupt at the target. The backup is repaired.\n");
+        out += &format!("  At least {blocks} missing or corrupt. The backup is repaired.\n");
     }
     if run.left_out > 0 {
         let items = counted(run.left_out, "attachment or space is", "attachments or spaces are");
@@ -88,8 +88,8 @@ pub(crate) fn exported(answer: &PinExportAnswer, look: &Look) -> String {
 /// Which backup was downloaded, and which others the target has.
 pub(crate) fn downloaded(answer: &PinExportAnswer, look: &Look) -> String {
     let describe = |backup: &PinnedBackup| {
-        let created = backup.created_ms.map(|ms| look.when(ms));
-        format!("from device {} ({})", backup.device, created.as_deref().unwrap_or("unreadable"))
+        let created = backup.created_ms.map(|ms| format!("created {}", look.when(ms)));
+        format!("from device {}, {}", backup.device, created.as_deref().unwrap_or("unreadable"))
     };
     let mut out = done(&format!("Downloaded the backup {}.", describe(&answer.backup)), look);
     for other in &answer.others {

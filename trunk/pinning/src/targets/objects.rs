@@ -1,6 +1,6 @@
 //! A folder or an S3 bucket, with one object per block. The layout is in `docs/format/pins.md`.
 
-use super::{Committed, Namespace, REQUESTS_MAX, Target, invalid, unavailable};
+use super::{Committed, Namespace, REQUESTS_MAX, Target, invalid, root_cause, unavailable};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use rhizome_api::pin::PinLocation;
 use rhizome_api::{ApiError, Problem, Secret};
@@ -91,9 +91,7 @@ impl Objects {
     }
 
     fn failed(&self, error: &Error) -> ApiError {
-        let first: &dyn std::error::Error = error;
-        let cause = std::iter::successors(Some(first), |error| error.source()).last();
-        let cause = cause.unwrap_or(first).to_string();
+        let cause = root_cause(error).to_string();
         // S3 errors are XML documents with one readable sentence.
         let sentence = cause.split_once("<Message>").and_then(|(_, rest)| rest.split('<').next());
         unavailable(format!("cannot access {}", self.address), sentence.unwrap_or(&cause))
@@ -125,7 +123,11 @@ impl Target for Objects {
             Ok(_) | Err(Error::NotFound { .. }) => return Ok(None),
             Err(error) => Err(error),
         };
-        bytes.map(|bytes| Some(bytes.into())).map_err(|error| self.failed(&error))
+        match bytes {
+            Ok(bytes) => Ok(Some(bytes.into())),
+            Err(error) if is_bad_sector(&error) => Ok(None),
+            Err(error) => Err(self.failed(&error)),
+        }
     }
 
     async fn put(&self, blocks: Vec<Block>) -> Result<(), ApiError> {
@@ -145,4 +147,11 @@ impl Target for Objects {
         let stored = self.list().await?.unwrap_or_default();
         self.delete(stored.difference(live).map(|cid| self.block_key(*cid)).collect()).await
     }
+}
+
+/// An unreadable block counts as corrupt, so that it is rewritten instead of failing every run.
+fn is_bad_sector(error: &Error) -> bool {
+    /// `ERROR_CRC`, or `EIO`.
+    const CODE: i32 = if cfg!(windows) { 23 } else { 5 };
+    root_cause(error).downcast_ref().and_then(std::io::Error::raw_os_error) == Some(CODE)
 }

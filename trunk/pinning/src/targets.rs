@@ -13,6 +13,7 @@ use rhizome_block::{Block, Cid, Codec};
 use rhizome_identity::SigningPublic;
 use rhizome_node::{Identity, api_error};
 use std::collections::BTreeSet;
+use std::error::Error;
 use std::path::Path;
 
 pub(crate) use objects::create_folder;
@@ -134,6 +135,10 @@ fn unavailable(message: impl Into<String>, cause: impl Into<String>) -> ApiError
     ApiError { causes: vec![cause.into()], ..ApiError::new(Problem::PIN_UNAVAILABLE, message) }
 }
 
+fn root_cause<'a>(error: &'a (dyn Error + 'static)) -> &'a (dyn Error + 'static) {
+    error.source().map_or(error, root_cause)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -142,6 +147,6 @@ mod tests {
     fn the_namespace_of_a_recovery_kit_never_changes() {
         let kit = rhizome_identity::RecoveryKit::from_entropy([7; 32]);
         let namespace = Namespace::new(&kit.root().public(), "device".to_owned());
-        assert_eq!(namespace.pin_name(), "rhizome-OWNER-device");
+        assert_eq!(namespace.pin_name(), "rhizome-a2213af28a6dbe13da0311fe5b107845-device");
     }
 }

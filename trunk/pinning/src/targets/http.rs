@@ -1,6 +1,6 @@
 //! An HTTP client for one server. It follows no redirects and bounds every response.
 
-use super::{invalid, unavailable};
+use super::{invalid, root_cause, unavailable};
 use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderValue};
 use reqwest::{Client, Method, RequestBuilder, StatusCode, Url, redirect};
 use rhizome_api::{ApiError, Problem};
@@ -106,9 +106,7 @@ impl Server {
 
     async fn send_once(&self, request: RequestBuilder) -> Result<Reply, ApiError> {
         let failed = |error: reqwest::Error| {
-            let first: &dyn std::error::Error = &error;
-            let cause = std::iter::successors(Some(first), |error| error.source()).last();
-            unavailable(format!("cannot reach {}", self.url), cause.unwrap_or(first).to_string())
+            unavailable(format!("cannot reach {}", self.url), root_cause(&error).to_string())
         };
         let mut response = request.send().await.map_err(failed)?;
         let mut body = Vec::new();
