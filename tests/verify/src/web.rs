@@ -18,6 +18,7 @@ pub const PURE: &[&str] = &[
     "rhizome-cluster",
     "rhizome-replica",
     "rhizome-schema",
+    "rhizome-worker",
     "rhizome-doc",
     "rhizome-engine",
     "rhizome-import",
@@ -26,7 +27,6 @@ pub const PURE: &[&str] = &[
     "rhizome-space",
     "rhizome-lens",
     "rhizome-reduce",
-    "rhizome-worker",
 ];
 
 /// The replica for JavaScript, which is made of them.

@@ -5,6 +5,7 @@
 //! - `audit`, `upload`: the two halves of a `run`
 //! - `schedule`: the stored pins, and when they run
 //! - `methods`, `export`: the local API
+#![expect(clippy::disallowed_methods, reason = "IO shell: owns HTTP clients, files and timers")]
 
 mod audit;
 mod export;

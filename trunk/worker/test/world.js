@@ -6,7 +6,8 @@ import { once } from 'node:events';
 import { createServer, request as forward } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { freePort } from '../../console/test/host.js';
-import { PROGRAM, Pod, TIMEOUT_MS, folderWith, until } from '../../console/test/pod.js';
+import { PROGRAM, TIMEOUT_MS, folderWith, until } from '../../console/test/pod.js';
+import { get, startHost, tenant } from '../../site/test/support.js';
 
 export async function listen(t, handler) {
   const server = createServer(handler);
@@ -42,13 +43,9 @@ export class World {
   mirrors = [];
 
   static async start(t, files) {
-    const port = await freePort();
-    const [host, owner] = await Promise.all([
-      Pod.configured(t, { host: true, browsers: `127.0.0.1:${port}` }),
-      Pod.withIdentity(t),
-    ]);
-    await owner.run('peer', 'add', (await host.run('admin', 'invite', 'create')).url);
-    const [origin, folder] = [await startProxy(t, port), await folderWith('site', files)];
+    const host = await startHost(t);
+    const owner = await tenant(t, host);
+    const [origin, folder] = [await startProxy(t, host.port), await folderWith('site', files)];
     const world = Object.assign(new World(), { host, owner, origin, folder, url: `http://blog.localhost:${origin.port}` });
     await world.publish();
     for (let count = 0; count < 3; count++) await world.#addMirror(t);
@@ -74,8 +71,7 @@ export class World {
 
   /** Requests a path from the origin, without a browser. */
   async get(path) {
-    const request = forward({ host: '127.0.0.1', port: this.origin.port, path, headers: { host: 'blog.localhost' }, agent: false });
-    return buffer((await once(request.end(), 'response'))[0]);
+    return (await get(this.url, path)).body;
   }
 
   /** Returns and forgets the block requests to the origin and all mirrors. */

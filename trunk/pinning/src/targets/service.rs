@@ -15,8 +15,7 @@ use rhizome_block::{Block, Cid};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
-use std::time::Duration;
-use tokio::time::Instant;
+use std::time::{Duration, Instant};
 
 /// The provider keeps fetching after this, and the next run takes over its request.
 const PINNING_TIMEOUT: Duration = Duration::from_secs(30 * 60);
