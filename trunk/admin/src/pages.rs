@@ -5,6 +5,7 @@ mod audit;
 mod domains;
 mod health;
 mod invitations;
+mod sites;
 mod tenants;
 mod usage;
 
@@ -18,6 +19,7 @@ pub(crate) const SECTIONS: &[Section] = &[
     usage::SECTION,
     invitations::SECTION,
     domains::SECTION,
+    sites::SECTION,
     health::SECTION,
     audit::SECTION,
 ];

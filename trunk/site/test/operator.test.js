@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
+import { PHONE, Tab, launch, skip } from '../../console/test/browser.js';
 import { folderWith } from '../../console/test/pod.js';
 import { MIB, get, refused, site, startHost, storedBlocks, tenant } from './support.js';
 
@@ -40,6 +41,21 @@ test('a host with two tenants', async (t) => {
     assert.equal((await get(url)).text, 'Ana');
     await refused(admin('site', 'delete', 'blog'), /is published/);
     await refused(admin('site', 'takedown', 'unknown'), /no site is named/);
+  });
+
+  await t.test('the admin pages take a site down and restore it', { skip }, async (t) => {
+    const [tab, session] = [await Tab.blank(await launch(t), PHONE), await admin('open')];
+    await tab.page.goto(session.url);
+    await tab.fill({ 'Sign-in code': session.code });
+    await tab.click('Sign in', 'Sites');
+    await tab.fill({ Reason: '<b>spam</b>' });
+    await tab.audit('admin-sites');
+    await tab.click('Take down');
+    await tab.sees('Reason: <b>spam</b>');
+    assert.equal((await get(url)).status, 451);
+    await tab.click('Restore');
+    await tab.sees('Site blog is now published');
+    assert.equal((await get(url)).status, 200);
   });
 
   await t.test('unpublishing does not lift a takedown', async () => {
