@@ -86,4 +86,7 @@ test('a host with a DNS name serves sites below sites.DOMAIN only', async (t) =>
   const status = async (name) => (await get(`http://${name}:${host.port}`, '/a.txt')).status;
   const names = ['pods.sites.pods.localhost', 'pods.pods.localhost', 'pods.localhost'];
   assert.deepEqual(await Promise.all(names.map(status)), [200, 404, 404]);
+  const health = async (name) => (await get(`http://${name}:${host.port}`, '/v1/health')).status;
+  assert.equal(await health('unclaimed.sites.pods.localhost'), 404);
+  assert.notEqual(await health('alias.sites.other.localhost'), 404, 'an alias of the host still works');
 });

@@ -56,7 +56,10 @@ pub async fn rollback(caller: &Caller, request: SiteRollbackRequest) -> Result<S
     let client = open(caller, &request.name).await?;
     let status = client.published().await?;
     let target = select(&client, &status, request.version, 1)?;
-    let key = client.keys.signer(&status.releases[0])?;
+    let current = &status.releases[0];
+    // An outdated release may carry a key that has since been replaced.
+    let newer = client.keys.latest().filter(|key| key.sequence > current.sequence);
+    let key = newer.map_or_else(|| client.keys.signer(current), Ok)?;
     let status = client.commit(key, target.content(), client.next_sequence(&status)).await?;
     Ok(client.describe(status))
 }

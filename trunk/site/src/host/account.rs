@@ -95,6 +95,8 @@ pub(crate) fn delete_sites(node: &Node, tenant: &IdentityId) -> Result<(), ApiEr
         let own = sites(node, tenant)?;
         own.iter().try_for_each(|(name, entry)| {
             let store = Store { node, name };
+            // Blocks first: on a full disk, the entry can be written only afterwards.
+            store.cids()?.iter().try_for_each(|cid| store.remove(cid))?;
             address::drop_certificate(store, &clear(store, entry)?)
         })
     })

@@ -19,8 +19,18 @@ const LOCALHOST: &str = "localhost";
 #[must_use]
 pub fn is_site_host(node: &Node, host: &str) -> bool {
     let Some((name, parent)) = host.split_once('.') else { return false };
-    let exists = || catalog::rows(node).is_ok_and(|rows| rows.contains_key(name));
-    node.options().host && (parent.starts_with("sites.") || parent == LOCALHOST && exists())
+    let is_own = |domain: &str| {
+        node.has_domain(domain) || own_addresses(node).any(|own| own.host() == Some(domain))
+    };
+    let exists = || {
+        let rows = catalog::rows(node).unwrap_or_default();
+        rows.get(name).is_some_and(|row| is_below(&row.entry, parent))
+    };
+    node.options().host
+        && match parent.strip_prefix("sites.") {
+            Some(domain) => is_own(domain) || exists(),
+            None => parent == LOCALHOST && exists(),
+        }
 }
 
 /// Whether a site is served at `NAME.parent`.
