@@ -14,6 +14,7 @@ pub mod document;
 pub mod event;
 mod family;
 pub mod import;
+pub mod ipfs;
 pub mod link;
 mod membership;
 pub mod raft;

@@ -24,6 +24,7 @@ const TARGETS: &[(&str, &[&str])] = &[
     ("document", &["trunk/doc", "trunk/lens"]),
     ("link", &["root/identity"]),
     ("import", &["trunk/import"]),
+    ("ipfs", &["root/ipfs"]),
 ];
 
 /// How often each target runs with everything checked, unless [`RUNS_VARIABLE`] says otherwise.

@@ -5,6 +5,7 @@ mod audit;
 mod domains;
 mod health;
 mod invitations;
+mod mirrors;
 mod sites;
 mod tenants;
 mod usage;
@@ -20,6 +21,7 @@ pub(crate) const SECTIONS: &[Section] = &[
     invitations::SECTION,
     domains::SECTION,
     sites::SECTION,
+    mirrors::SECTION,
     health::SECTION,
     audit::SECTION,
 ];

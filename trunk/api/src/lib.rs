@@ -26,6 +26,7 @@ pub mod events;
 pub mod file;
 #[doc(hidden)]
 pub mod format;
+pub mod gateway;
 pub mod identity;
 pub mod import;
 mod known;
@@ -33,6 +34,7 @@ pub mod list;
 pub mod log;
 mod method;
 mod methods;
+pub mod mirror;
 pub mod net;
 #[cfg(test)]
 mod openapi;

@@ -17,6 +17,7 @@ use crate::{
     list, log, peer, pin, pod, quarantine, recovery, snapshot, status, text,
 };
 use crate::{binding, contact, net, presence, proposal, space};
+use crate::{gateway, mirror};
 
 /// Declares marker types, binds their shapes, and collects them for [`visit_methods`].
 macro_rules! methods {
@@ -289,6 +290,34 @@ methods! {
     AdminSiteRestore = "admin.site.restore": site::SiteRequest => site::Site;
     /// Deletes a site that is not being served, and frees its name.
     AdminSiteDelete = "admin.site.delete": site::SiteRequest => site::Site;
+
+    /// Creates a token for reading the identity's encrypted blocks from a cloud peer's gateway.
+    GatewayTokenCreate = "gateway.token.create":
+        gateway::GatewayTokenRequest => gateway::GatewayTokenCreated;
+    /// Lists the valid gateway tokens.
+    GatewayTokenList = "gateway.token.list":
+        gateway::GatewayTokenListRequest => gateway::GatewayTokens;
+    /// Revokes a gateway token.
+    GatewayTokenRevoke = "gateway.token.revoke":
+        gateway::GatewayTokenRevokeRequest => gateway::GatewayToken;
+    /// Invites a mirror for one of the identity's sites.
+    MirrorInvite = "mirror.invite": mirror::MirrorInviteRequest => mirror::MirrorInvitation;
+    /// Lists the mirrors of the identity's sites.
+    MirrorList = "mirror.list": mirror::MirrorListRequest => mirror::MirrorOverview;
+    /// Removes a mirror of one of the identity's sites.
+    MirrorRemove = "mirror.remove": mirror::MirrorRemoveRequest => mirror::MirrorStatus;
+    /// Limits the host's copy of a site that has a home node.
+    MirrorCache = "mirror.cache": mirror::MirrorCacheRequest => mirror::MirroredSite;
+    /// Invites a mirror for any site, optionally credited to a tenant.
+    AdminMirrorInvite = "admin.mirror.invite":
+        mirror::MirrorInviteRequest => mirror::MirrorInvitation;
+    /// Lists all mirrors, and the bytes that tenants contributed and consumed.
+    AdminMirrorList = "admin.mirror.list": mirror::MirrorListRequest => mirror::MirrorOverview;
+    /// Removes a mirror of any site.
+    AdminMirrorRemove = "admin.mirror.remove": mirror::MirrorRemoveRequest => mirror::MirrorStatus;
+    /// Requires tenants to mirror other tenants' sites in order to publish.
+    AdminMirrorRequire = "admin.mirror.require":
+        mirror::MirrorRequirement => mirror::MirrorRequirement;
 
     /// Restores an earlier version of a document.
     DataRestore = "data.restore": data::RestoreRequest => data::WriteAnswer;

@@ -7,6 +7,7 @@ use crate::commands::{
     identity, import, init, log, meta, mount, netcheck, open, peer, pin, quarantine, recovery,
     reducer, run, schema, serve, service, snapshot, uninstall,
 };
+use crate::commands::{gateway, mirror};
 use crate::commands::{proposal, site, space};
 use crate::demo;
 use clap::{
@@ -136,6 +137,12 @@ pub(crate) enum Command {
     /// Publish, roll back and clone public sites.
     #[command(subcommand, arg_required_else_help = true, before_help = site::EXAMPLES)]
     Site(site::SiteCommand),
+    /// Run a mirror of a site, or manage the mirrors of your own.
+    #[command(subcommand, arg_required_else_help = true, before_help = mirror::EXAMPLES)]
+    Mirror(mirror::MirrorCommand),
+    /// Manage access to your cloud peer's IPFS gateway.
+    #[command(subcommand, arg_required_else_help = true, before_help = gateway::EXAMPLES)]
+    Gateway(gateway::GatewayCommand),
     /// Install, check and export schemas and lenses.
     #[command(subcommand, arg_required_else_help = true, before_help = schema::EXAMPLES)]
     Schema(schema::SchemaCommand),
@@ -216,6 +223,8 @@ impl Command {
             Self::Proposal(command) => command.method(),
             Self::App(command) => command.method(),
             Self::Site(command) => command.method(),
+            Self::Mirror(command) => command.method(),
+            Self::Gateway(command) => command.method(),
             Self::Schema(command) => command.method(),
             Self::Reducer(command) => command.method(),
             Self::Serve(_) => serve::METHOD,

@@ -12,11 +12,13 @@ pub(crate) mod dev;
 pub(crate) mod device;
 pub(crate) mod doctor;
 pub(crate) mod export;
+pub(crate) mod gateway;
 pub(crate) mod identity;
 pub(crate) mod import;
 pub(crate) mod init;
 pub(crate) mod log;
 pub(crate) mod meta;
+pub(crate) mod mirror;
 pub(crate) mod mount;
 pub(crate) mod netcheck;
 pub(crate) mod open;
@@ -59,6 +61,8 @@ pub(crate) async fn perform(command: Command, context: &Context) -> Result<Exit,
         Command::Proposal(command) => proposal::perform(command, context).await,
         Command::App(command) => app::perform(command, context).await,
         Command::Site(command) => site::perform(command, context).await,
+        Command::Mirror(command) => mirror::perform(command, context).await,
+        Command::Gateway(command) => gateway::perform(command, context).await,
         Command::Schema(command) => schema::perform(command, context).await,
         Command::Reducer(command) => reducer::perform(command, context).await,
         Command::Serve(command) => serve::perform(command, context).await,

@@ -11,7 +11,8 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
 export const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
-export const PROGRAM = resolve(ROOT, process.env.CARGO_TARGET_DIR ?? 'target', 'debug/rhizome');
+export const PROGRAM =
+  process.env.RHIZOME_PROGRAM ?? resolve(ROOT, process.env.CARGO_TARGET_DIR ?? 'target', 'debug/rhizome');
 
 /** Only reached on failure. Generous, because CI machines are loaded. */
 export const TIMEOUT_MS = Number(process.env.RHIZOME_TEST_TIMEOUT_MS ?? 120_000);

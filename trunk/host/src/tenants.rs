@@ -273,8 +273,12 @@ fn close(node: &Node, home: &IdentityHome) -> Result<(), ApiError> {
     id.map_or(Ok(()), |id| node.close_if(id, |_| true))
 }
 
-/// Whom a person means: whoever has that id or is called so, else whoever's id starts so.
-fn find(homes: Vec<IdentityHome>, who: &str) -> Result<IdentityHome, ApiError> {
+/// Finds a tenant by id, name or id prefix, in that order.
+///
+/// # Errors
+///
+/// Fails unless exactly one tenant matches.
+pub fn find(homes: Vec<IdentityHome>, who: &str) -> Result<IdentityHome, ApiError> {
     let who = who.trim();
     if who.is_empty() {
         let error = ApiError::new(Problem::INVALID, "a tenant name or id is required");

@@ -26,6 +26,7 @@ fn register(features: &mut Features, options: &PodOptions) {
     rhizome_host::register(features, options);
     rhizome_sharing::register(features);
     rhizome_site::register(features);
+    rhizome_gateway::register(features, options);
     rhizome_service::register(features, options);
     #[cfg(feature = "console")]
     rhizome_console::register(features);
@@ -70,6 +71,7 @@ impl Pod {
             register(features, options);
         };
         let node = Node::start(options, configure).await?;
+        site.routes = site.routes.merge(rhizome_gateway::start(&node));
         if let Err(error) = rhizome_http::start(&node, site).await {
             // Otherwise the open identities would stay locked until the process exits.
             node.stop().await;

@@ -213,6 +213,17 @@ table! {
     plain AdminSiteTakedown => rhizome_site::admin::takedown;
     plain AdminSiteRestore => rhizome_site::admin::restore;
     plain AdminSiteDelete => rhizome_site::admin::delete;
+    plain GatewayTokenCreate => rhizome_gateway::tenant::create_token;
+    plain GatewayTokenList => rhizome_gateway::tenant::list_tokens;
+    plain GatewayTokenRevoke => rhizome_gateway::tenant::revoke_token;
+    plain MirrorInvite => rhizome_gateway::tenant::invite_mirror;
+    plain MirrorList => rhizome_gateway::tenant::list_mirrors;
+    plain MirrorRemove => rhizome_gateway::tenant::remove_mirror;
+    plain MirrorCache => rhizome_gateway::tenant::set_cache;
+    plain AdminMirrorInvite => rhizome_gateway::operator::invite;
+    plain AdminMirrorList => rhizome_gateway::operator::list;
+    plain AdminMirrorRemove => rhizome_gateway::operator::remove;
+    plain AdminMirrorRequire => rhizome_gateway::operator::require;
     plain DataRestore => data::restore;
     plain DataVersion => data::version;
     plain TextRead => text::read;

@@ -72,6 +72,9 @@ const FORMATS: &[(&str, &str, &str)] = &[
 
 /// Formats that are no block of ours, hence without a kind.
 const OTHERS: &[(&str, &str)] = &[
+    ("gateway.md", "trunk/gateway/fixtures/gateway-v1.json"),
+    ("ipfs.md", "root/ipfs/fixtures/kubo.ipns-record"),
+    ("mirror.md", "trunk/mirror/fixtures/mirror-state-v1.json"),
     ("apps.md", "trunk/service/fixtures/apps-v1.json"),
     ("backup.md", "trunk/enroll/fixtures/backups-v1.json"),
     ("car.md", "root/block/fixtures/car-v1.car"),

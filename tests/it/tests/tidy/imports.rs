@@ -206,6 +206,21 @@ pub const TABLE: &[Row] = &[
         ],
     ),
     io(
+        "trunk/gateway",
+        &[
+            "root/block",
+            "root/ipfs",
+            "root/identity",
+            "root/channel",
+            "root/net",
+            "trunk/api",
+            "trunk/home",
+            "trunk/node",
+            "trunk/host",
+            "trunk/site",
+        ],
+    ),
+    io(
         "trunk/service",
         &[
             "root/block",
@@ -224,6 +239,7 @@ pub const TABLE: &[Row] = &[
             "trunk/request",
             "trunk/home",
             "trunk/sharing",
+            "trunk/gateway",
             "trunk/site",
             "trunk/node",
             "trunk/pinning",
@@ -282,6 +298,10 @@ pub const TABLE: &[Row] = &[
         ],
     ),
     io(
+        "trunk/mirror",
+        &["root/ipfs", "root/store", "trunk/api", "trunk/home", "trunk/gateway", "trunk/http"],
+    ),
+    io(
         "trunk/pod",
         &[
             "trunk/fleet",
@@ -291,6 +311,7 @@ pub const TABLE: &[Row] = &[
             "trunk/request",
             "trunk/home",
             "trunk/sharing",
+            "trunk/gateway",
             "trunk/site",
             "trunk/node",
             "trunk/pinning",
@@ -314,6 +335,7 @@ pub const TABLE: &[Row] = &[
             "trunk/api",
             "trunk/lens",
             "trunk/admin",
+            "trunk/mirror",
             "trunk/pod",
         ],
     ),

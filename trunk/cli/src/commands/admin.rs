@@ -47,6 +47,9 @@ pub(crate) enum AdminCommand {
     /// Store tenants in an S3-compatible bucket that several nodes share.
     #[command(subcommand, arg_required_else_help = true)]
     Storage(storage::StorageCommand),
+    /// Manage the mirrors of published sites, and members' contributions.
+    #[command(subcommand, arg_required_else_help = true)]
+    Mirror(super::mirror::AdminMirrorCommand),
     /// Manage hosted identities (tenants) and their quotas.
     #[command(subcommand, arg_required_else_help = true)]
     Tenant(TenantCommand),
@@ -178,6 +181,7 @@ impl AdminCommand {
             Self::Invite(InviteCommand::Revoke(_)) => InviteRevoke::NAME,
             Self::Domain(command) => command.method(),
             Self::Tenant(TenantCommand::List { .. }) => TenantList::NAME,
+            Self::Mirror(command) => command.method(),
             Self::Site(command) => command.method(),
             Self::Storage(command) => command.method(),
             Self::Tenant(TenantCommand::Quota(_)) => TenantQuota::NAME,
@@ -198,6 +202,7 @@ pub(super) async fn perform(command: AdminCommand, context: &Context) -> Result<
     match command {
         AdminCommand::Invite(command) => invite(command, context).await?,
         AdminCommand::Domain(command) => domain::perform(command, context).await?,
+        AdminCommand::Mirror(command) => super::mirror::administer(command, context).await?,
         AdminCommand::Site(command) => command.perform(context).await?,
         AdminCommand::Storage(command) => return storage::perform(command, context).await,
         AdminCommand::Tenant(command) => tenant(command, context).await?,
