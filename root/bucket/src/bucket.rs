@@ -116,10 +116,15 @@ impl Bucket {
         let folder = Path::from(folder);
         let listing = self.store.list(Some(&folder)).try_collect::<Vec<_>>();
         let prefix = format!("{folder}/");
-        let found = wait(async { Ok(listing.await?) })?.into_iter().filter_map(|object| {
-            let name = object.location.as_ref().strip_prefix(&prefix)?.to_owned();
-            Some(Listed { name, tag: object.e_tag, is_empty: object.size == OVERHEAD_BYTES as u64 })
-        });
+        let found =
+            wait(async { listing.await.map_err(concise) })?.into_iter().filter_map(|object| {
+                let name = object.location.as_ref().strip_prefix(&prefix)?.to_owned();
+                Some(Listed {
+                    name,
+                    tag: object.e_tag,
+                    is_empty: object.size == OVERHEAD_BYTES as u64,
+                })
+            });
         let mut found: Vec<_> = found.collect();
         found.sort_by(|a, b| a.name.cmp(&b.name));
         Ok(found)
@@ -133,7 +138,7 @@ impl Bucket {
         wait(async move {
             while let Some(deleted) = deletions.next().await {
                 if !matches!(deleted, Err(Error::NotFound { .. })) {
-                    deleted?;
+                    deleted.map_err(concise)?;
                 }
             }
             Ok(())
@@ -146,10 +151,12 @@ impl Bucket {
         let (bucket, path, since) = (self.clone(), Path::from(key), Instant::now());
         wait(async move {
             loop {
+                // Decided first, so that a process that was paused tries once more.
+                let is_last = since.elapsed() >= bucket.retry_for;
                 let attempt = timeout(limit, bucket.write_once(&path, &stored, mode.clone()));
                 let written = attempt.await.unwrap_or_else(|elapsed| Err(elapsed.into()));
                 let is_stopping = bucket.is_stopping.load(Ordering::Relaxed);
-                if written.is_ok() || is_stopping || since.elapsed() >= bucket.retry_for {
+                if written.is_ok() || is_stopping || is_last {
                     return written;
                 }
                 tokio::time::sleep(RETRY_PAUSE).await;
@@ -171,7 +178,7 @@ impl Bucket {
                 let found = fetch(Arc::clone(&self.store), path.clone()).await?;
                 Ok(found.filter(|(found, _)| found == stored).map(|(_, version)| version))
             }
-            Err(error) => Err(io::Error::other(error)),
+            Err(error) => Err(concise(error)),
         }
     }
 }
@@ -180,14 +187,27 @@ async fn fetch(store: Arc<dyn ObjectStore>, path: Path) -> io::Result<Option<(By
     count("get");
     let found = match store.get(&path).await {
         Err(Error::NotFound { .. }) => return Ok(None),
-        found => found?,
+        found => found.map_err(concise)?,
     };
     let version = version(found.meta.e_tag.clone())?;
-    Ok(Some((found.bytes().await?, version)))
+    Ok(Some((found.bytes().await.map_err(concise)?, version)))
 }
 
 fn version(tag: Option<String>) -> io::Result<Version> {
     tag.map(Version).ok_or_else(|| io::Error::other("the server sent no ETag"))
+}
+
+/// One line: the client's error chain repeats the server's whole XML response at every level.
+#[expect(clippy::needless_pass_by_value, reason = "used with map_err")]
+fn concise(error: Error) -> io::Error {
+    let text = error.to_string();
+    let element = |tag: &str| Some(text.split_once(tag)?.1.split_once('<')?.0);
+    if let Some((code, message)) = element("<Code>").zip(element("<Message>")) {
+        return io::Error::other(format!("the server responded with {code}: {message}"));
+    }
+    let causes = std::iter::successors(Some(&error as &dyn std::error::Error), |it| it.source());
+    let cause = causes.last().map(ToString::to_string).unwrap_or_default();
+    io::Error::other(format!("request failed: {cause}"))
 }
 
 fn count(operation: &'static str) {

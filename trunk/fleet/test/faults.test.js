@@ -43,7 +43,7 @@ describe('no confirmed write is lost and no order forks', { skip }, () => {
     const [fleet, first, second] = await Fleet.start(t, front.url);
     const laptop = await fleet.tenant('Ana', first);
     const phone = await fleet.link(laptop, second, 'phone');
-    const stops = [laptop.load(), phone.load()];
+    const stops = [phone.load()];
     await laptop.progresses();
     // Pause the owner within a commit that has not arrived, so that it retries once it resumes.
     await new Promise((paused) => {
@@ -57,12 +57,13 @@ describe('no confirmed write is lost and no order forks', { skip }, () => {
     const volumes = join(minio.bucket, fleet.prefix, 'volumes');
     const entries = () => readdirSync(join(volumes, readdirSync(volumes)[0], 'log')).map(Number);
     const last = Math.max(...entries());
-    laptop.via = second;
     await laptop.progresses();
+    // Packing deletes the entry after the fence.
     while (entries().includes(last + 2)) await laptop.progresses();
-    laptop.via = first;
+    stops.push(laptop.load());
     first.process.kill('SIGCONT');
     await until('the old owner is fenced', () => first.log().includes('no longer owns'));
+    await laptop.progresses();
     for (const stop of stops) assert.ifError(await stop());
     await agree(laptop, phone);
     await Promise.all([laptop.isComplete(), phone.isComplete()]);

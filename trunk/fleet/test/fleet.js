@@ -40,9 +40,9 @@ export class Pod extends NativePod {
   async command(line) {
     const args = ['--json', '--yes', '--no-start', ...line.split(' ')];
     const child = start(this.program ?? program, args, { env: this.env, stdio: ['ignore', 'pipe', 'inherit'] });
-    const { data, error } = JSON.parse((await text(child.stdout)).trim().split('\n').at(-1));
-    if (error) throw new Error(`${line}: ${JSON.stringify(error)}`);
-    return data;
+    const last = JSON.parse((await text(child.stdout)).trim().split('\n').at(-1));
+    if (last.error) throw new Error(`${line}: ${JSON.stringify(last.error)}`);
+    return last.data;
   }
 
   /** Calls a streaming method. The result reads up to the next event of a kind. */
@@ -139,6 +139,7 @@ export class Fleet {
   /** A device whose datagrams the balancer sends to the node `via`. */
   async device(via, confirmed = []) {
     const device = Object.assign(await Pod.prepare(this.t, 'device'), { via, confirmed });
+    // Set this to an earlier release's binary to test mixed versions.
     device.program = process.env.RHIZOME_DEVICE_PROGRAM;
     this.devices.push(device);
     return device.run();

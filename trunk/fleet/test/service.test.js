@@ -6,6 +6,7 @@ import { existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { Rhizome } from '../../../sdk/js/src/index.js';
+import { get } from '../../site/test/support.js';
 import { APP, Fleet, move, skip } from './fleet.js';
 import { CREDENTIALS, Minio, folder, proxy, until } from './servers.js';
 
@@ -45,6 +46,7 @@ describe('a host on a bucket', { skip }, () => {
     }
     front.fault = undefined;
     await assert.rejects(fleet.migrate(await fleet.host()), /already holds a host/);
+    await assert.rejects(fleet.migrate(await fleet.host({ AWS_SECRET_ACCESS_KEY: 'wrong' })), /SignatureDoesNotMatch: /);
     writeFileSync(fleet.file, readFileSync(fleet.file, 'utf8').replace(/\w{64}/, '0'.repeat(64)));
     await assert.rejects(fleet.node(), /wrong secret/);
     rmSync(join(host.folder, 'host-storage.json'));
@@ -112,6 +114,14 @@ describe('a host on a bucket', { skip }, () => {
       await admitter('done');
       await browser.connect(APP).doc('notes/browser').set({ n: 1 });
       await until("the browser's write arrives", () => ana.ask('data.get', { app: APP, path: 'notes/browser' }));
+    });
+
+    await t.test('a site', async () => {
+      const source = folder('site');
+      writeFileSync(join(source, 'index.html'), 'Hello');
+      await ana.command(`site publish ${source} --name blog`);
+      const origin = `http://blog.localhost:${second.port}`;
+      await until('the other node serves the site', async () => (await get(origin)).text === 'Hello');
     });
 
     await t.test('spaces, handles and proposals', async () => {
