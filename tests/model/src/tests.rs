@@ -173,9 +173,9 @@ fn without_the_promise_of_raft_honest_voters_commit_two_orders() {
 
 #[test]
 fn fencing_loses_no_acknowledged_write() {
-    let entries = if std::env::var_os("RHIZOME_LONG").is_some() { 8 } else { 5 };
-    let states = explore(fencing::World { nodes: 3, entries, defect: None }, &[fencing::RESUMED]);
-    println!("{states} states");
+    let entries = if std::env::var_os("RHIZOME_LONG").is_some() { 6 } else { 4 };
+    explore(fencing::World { nodes: 3, entries, defect: None }, &[fencing::RESUMED]);
+    explore(fencing::World { nodes: 2, entries: entries + 2, defect: None }, &[fencing::RESUMED]);
 }
 
 #[test]

@@ -9,7 +9,7 @@ use rhizome_home::IdentityHome;
 use rhizome_home::blocking::block_in_place;
 use rhizome_net::{Incoming, Link};
 use rhizome_node::storage::{Forwarded, Mounted, SharedStorage, TenantChange};
-use rhizome_node::{Identity, Node, PodError};
+use rhizome_node::{Identity, Node, PodError, limits};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::Ordering;
@@ -51,6 +51,10 @@ impl SharedStorage for Fleet {
         let Some(home) = node.by_name(name.strip_prefix(SPACE_PREFIX).unwrap_or(name)) else {
             return Some(incoming);
         };
+        // The node will refuse it. Claiming and forwarding both take memory.
+        if limits::is_out_of_memory(node) && node.open_in(&home).is_none() {
+            return Some(incoming);
+        }
         let conversation = Forwarded::Connection(name.clone(), *peer);
         let owner = tokio::select! {
             biased;

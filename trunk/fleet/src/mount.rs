@@ -9,6 +9,7 @@ use rhizome_bucket::{Bucket, ObjectDisk, Volume, decode, encode};
 use rhizome_home::IdentityHome;
 use rhizome_node::identity::repair::NEVER_WHOLE_MS;
 use rhizome_node::identity::{Handover, OpenIdentityError};
+use rhizome_node::order::RESTORED_NOTE;
 use rhizome_node::storage::Mounted;
 use rhizome_node::{Identity, Node, PodError};
 use rhizome_store::{Mark, StoreFolder, sync_folder};
@@ -63,6 +64,7 @@ impl Fleet {
         if mount.saved.rollback != mount.rollback {
             // An index would vouch for the end of the segments.
             node.forget_rows(&id)?;
+            home.write_note(RESTORED_NOTE, &[])?;
             whole = UNREACHABLE;
         }
         let missing_tail = mount.saved.missing_tail.as_ref().map(|row| row.to_vec());
@@ -93,6 +95,7 @@ impl Mount {
         let disk = Arc::new(ObjectDisk::open(volume, Arc::new(folder.segments_disk()?), stamp)?);
         let saved = Notes::read(&*disk)?;
         if !disk.is_reused() {
+            home.remove_note(RESTORED_NOTE);
             saved.write_files(home)?;
         }
         home.remove_note(IdentityHome::STORED_BYTES_NOTE);

@@ -92,12 +92,13 @@ describe('no confirmed write is lost and no order forks', { skip }, () => {
     await fleet.recover(laptop, await fleet.node());
   });
 
-  test('when the bucket is restored from a backup', async (t) => {
+  const restoresBucket = (kind, voters) => async (t) => {
     const [fleet, first, second] = await Fleet.start(t, minio.url);
     const laptop = await fleet.tenant('Ana', first);
-    const phone = await fleet.link(laptop, first, 'phone');
+    const other = await fleet.link(laptop, first, kind);
+    await laptop.hasVoters(voters);
     await assert.rejects(first.command('admin storage restored'), /stop all nodes/);
-    await Promise.all([first, second, phone, laptop].map((pod) => pod.stop()));
+    await Promise.all([first, second, other, laptop].map((pod) => pod.stop()));
     const [objects, backup] = [join(minio.bucket, fleet.prefix), folder('backup')];
     cpSync(objects, backup, { recursive: true });
     await first.run();
@@ -109,12 +110,14 @@ describe('no confirmed write is lost and no order forks', { skip }, () => {
     // Only the laptop knows the last position. Neither owner may assign it again.
     for (const node of [first, second]) {
       await first.stop();
-      await move(phone, await node.run());
-      await assert.rejects(phone.confirm(2500));
+      await move(other, await node.run());
+      await assert.rejects(other.confirm(2500));
     }
     await move(laptop, second);
-    await phone.confirm();
-    await agree(laptop, phone);
-    await Promise.all([laptop.isComplete(), phone.isComplete()]);
-  });
+    await other.confirm();
+    await agree(laptop, other);
+    await Promise.all([laptop.isComplete(), other.isComplete()]);
+  };
+  test('when the bucket is restored from a backup', restoresBucket('phone', 1));
+  if (process.env.RHIZOME_LONG) test('when a Raft voter is restored with it', restoresBucket('desktop', 3));
 });

@@ -148,7 +148,10 @@ describe('a host on a bucket', { skip }, () => {
       await laptop.addHost(first);
       await laptop.hasVoters(1);
       await laptop.confirm();
-      await laptop.stop();
+      // The next owner needs the new key, and replays the reform that removed the old one.
+      await second.stop();
+      await laptop.confirm();
+      await Promise.all([laptop.stop(), second.run()]);
     });
 
     await t.test('administration', async () => {
