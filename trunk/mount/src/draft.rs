@@ -4,6 +4,7 @@
 mod inodes;
 
 use crate::handles::{Handles, Listing, dots, read_at};
+use crate::platform::{DirBuilderExt, FileExt, OpenOptionsExt, PermissionsExt};
 use crate::{TTL, lock};
 use fuser::{
     BsdFileFlags, Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation,
@@ -15,7 +16,6 @@ use inodes::Inodes;
 use std::ffi::OsStr;
 use std::fs::{self, DirBuilder, File, Metadata, Permissions};
 use std::io;
-use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 use std::sync::Mutex;
 use std::time::SystemTime;
@@ -189,7 +189,7 @@ impl Filesystem for Draft {
         _: Owner,
         reply: ReplyEntry,
     ) {
-        let create = |path: &Path| std::os::unix::fs::symlink(target, path);
+        let create = |path: &Path| crate::platform::symlink(target, path);
         reply_entry(self.entry(parent, name, create), reply);
     }
 

@@ -1,11 +1,11 @@
 //! Open files and directories.
 
 use crate::lock;
+use crate::platform::FileExt;
 use fuser::{Errno, FileHandle, FileType, FopenFlags, INodeNo, ReplyDirectory, ReplyOpen};
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fs::File;
-use std::os::unix::fs::FileExt;
 use std::sync::{Arc, Mutex};
 
 /// A directory's entries when it was opened, so that changes do not shift a reader's offset.

@@ -4,12 +4,13 @@
 //! - `view`: read-only files from a [`Source`]
 //! - `mountpoint`: mounting, unmounting and stale mounts
 //! - `handles`: open files and directory listings
-#![expect(clippy::disallowed_methods, reason = "IO shell: owns mounts and files")]
 #![cfg(target_os = "linux")]
+#![expect(clippy::disallowed_methods, reason = "IO shell: owns mounts and files")]
 
 mod draft;
 mod handles;
 mod mountpoint;
+mod platform;
 mod view;
 
 pub use mountpoint::{Mount, Mountpoint};
