@@ -46,7 +46,7 @@ pub async fn add(caller: &Caller, address: &str) -> Result<AddAnswer, ApiError> 
     let way = parse(address)?;
     let link = connect(node, &way, address).await?;
     let before = Facts::of(&identity).await?;
-    let device = ask(node, &identity, &link, &way).await?;
+    let device = ask(node, &identity, &link, &way, Some(way.address_of(&link))).await?;
     let known = before.members.contains_key(&device);
     note_addresses(&identity, device, &way.addresses)?;
     tell_all(node, &identity);
@@ -68,8 +68,7 @@ pub async fn enroll_only(
     address: &str,
 ) -> Result<(DeviceId, Vec<String>), ApiError> {
     let (node, identity, way) = (caller.node(), caller.identity()?, parse(address)?);
-    let device = ask(node, &identity, &connect(node, &way, address).await?, &way).await?;
-    identity.home.change_meta(|meta| drop(meta.unanswered.remove(&device.to_string())))?;
+    let device = ask(node, &identity, &connect(node, &way, address).await?, &way, None).await?;
     Ok((device, way.addresses))
 }
 
@@ -213,11 +212,13 @@ async fn hear_host(
     }
 }
 
+/// `address` is saved for [`dial_unanswered`].
 async fn ask(
     node: &Node,
     identity: &Identity,
     link: &Link,
     way: &Way,
+    address: Option<String>,
 ) -> Result<DeviceId, ApiError> {
     let (host, code) = (&way.address, way.code.clone());
     let (mut sender, mut receiver) =
@@ -230,7 +231,7 @@ async fn ask(
         HostMessage::Accept { device, signature, in_use } => (device, signature, in_use),
         other => return Err(unexpected(host, &other)),
     };
-    let is_new = admit(identity, way.address_of(link), device, signature).await? && !in_use;
+    let is_new = admit(identity, address, device, signature).await? && !in_use;
     let hosted = async {
         let (_, records) = self::records(identity).await?;
         say(&mut sender, &HostMessage::Admitted { records }).await?;
@@ -268,7 +269,7 @@ fn newest_within_frame(mut records: Vec<ByteBuf>) -> Vec<ByteBuf> {
 /// Lets the key of a host in. `false`: it belongs already, as when another device was quicker.
 async fn admit(
     identity: &Identity,
-    address: String,
+    address: Option<String>,
     device: DeviceId,
     signature: Signature,
 ) -> Result<bool, ApiError> {
@@ -279,8 +280,8 @@ async fn admit(
     let acceptance =
         Acceptance { root, signing: device, sealing: None, kind: DeviceKind::CloudPeer };
     let name = free_name(identity).await?;
-    let asked = (device.to_string(), address);
-    identity.home.change_meta(|meta| meta.unanswered.extend([asked]))?;
+    let asked = address.map(|address| (device.to_string(), address));
+    identity.home.change_meta(|meta| meta.unanswered.extend(asked))?;
     match identity.handle.command(Command::Admit { acceptance, signature, name }).await {
         Ok(_) => Ok(true),
         Err(_) if is_live(identity, device).await => Ok(false),

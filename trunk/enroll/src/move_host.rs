@@ -66,6 +66,7 @@ impl Transfer<'_> {
         self.identity.wake.notify_one();
         tell_all(self.node, self.identity);
         self.upload().await?;
+        connected(self.identity, &[self.old]).await?;
         let has_history = self.bridge(None).await?;
         connected(self.identity, &[self.old, self.new]).await?;
         Ok(has_history)
@@ -94,9 +95,14 @@ impl Transfer<'_> {
         }
     }
 
-    /// Waits until ordinary sync has brought the new host this device's order and attachments.
+    /// Waits until ordinary sync has brought the new host this device's order, its attachments,
+    /// and the checkpoint at which its history starts.
     async fn upload(&self) -> Result<(), ApiError> {
         let end = self.identity.handle.look(|replica, _| replica.applied().i).await?;
+        let base = self.identity.handle.look(|replica, access| {
+            replica.standing(access).ok()??.manifest.filter(|set| !replica.is_released(set))
+        });
+        let base = base.await?;
         let (mut progressed, mut last) = (Instant::now(), None);
         while progressed.elapsed() < STALL_TIMEOUT {
             let mut facts = Facts::of(self.identity).await?;
@@ -106,7 +112,10 @@ impl Transfer<'_> {
             }
             let peer = facts.status.peers.iter().find(|it| it.device == self.new && it.greeted);
             if let Some((peer, link)) = peer.zip(self.identity.link(&self.new)) {
-                let left = end.saturating_sub(peer.order_at) + facts.lacks_attachments(&self.new);
+                let held = pins::acknowledged(self.identity.handle.index(), &self.new)?;
+                let left = end.saturating_sub(peer.order_at)
+                    + facts.lacks_attachments(&self.new)
+                    + u64::from(base.is_some_and(|set| !held.contains(&set)));
                 if left == 0 {
                     return Ok(());
                 }

@@ -44,12 +44,12 @@ async fn a_flooding_tenant_is_throttled_while_another_is_served() {
         add_peer(tenant, &cloud).await;
         tenant.ordered_by(&["cloud"]).await;
     }
-    // 16 MiB that do not compress: over four minutes at the limit.
-    let flood = async {
-        for n in 0..128 {
+    // 4 MiB that do not compress: a minute at the limit.
+    let flood = async |round: u32| {
+        for n in 0..32 {
             let noise = (0..32).flat_map(|_| random::<4096>());
             let text = String::from_iter(noise.map(|byte| char::from(b'@' + byte % 63)));
-            flooder.set(&format!("flood/{n}"), json!({ "text": text })).await;
+            flooder.set(&format!("flood/{round}-{n}"), json!({ "text": text })).await;
         }
     };
     let others = async {
@@ -58,7 +58,8 @@ async fn a_flooding_tenant_is_throttled_while_another_is_served() {
             quiet.commit(&format!("notes/{n}"), json!({ "n": n })).await;
         }
     };
-    tokio::join!(flood, others);
+    tokio::join!(flood(0), others);
+    flood(1).await;
     assert!(!flooder.status().await.order.committed_all);
     assert!(!warnings(&quiet).await.contains("host limit"));
     assert!(metric(&cloud, r#"rhizome_throttled_total{limit="tenant_bandwidth"}"#) > 0);

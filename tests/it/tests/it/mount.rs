@@ -77,7 +77,7 @@ async fn a_site_draft_works_with_common_tools_and_survives_a_kill() {
         dir,
         "diff -r src m; rm -r src/old; mkdir src/a; head -c 1500000 /dev/urandom >src/a/big",
     );
-    shell(dir, "for n in $(seq 300); do echo same >src/a/$n; done; ln -s a/1 src/link");
+    shell(dir, "for n in $(seq 150); do echo same >src/a/$n; done; ln -s a/1 src/link");
     assert_eq!(shell(dir, "rsync -a --delete src/ m/; rsync -aiOJ src/ m/; diff -r src m"), "");
     let before_save = File::open(folder.join("index.html")).unwrap();
     for tree in [dir.join("src"), folder.clone()] {

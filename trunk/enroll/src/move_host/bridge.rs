@@ -15,10 +15,13 @@ use rhizome_replica::{Hello, Manifest, Message, Part};
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::time::Instant;
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 
 /// The number of block sets from which one block is read back.
 const SAMPLED_SETS: usize = 16;
+
+/// The number of block sets that the bridge offers at a time.
+const OFFERS_MAX: usize = 4;
 
 /// Keeps a hello within one frame.
 const DEFERRED_MAX: usize = 8192;
@@ -53,6 +56,7 @@ impl Bridge {
         old.outbox.send(&Message::Damaged { parts: Vec::new() }).await?;
         new.outbox.send(&Message::Hello(old.hello.clone())).await?;
         let link = new.inbox.link().clone();
+        let (mut offers, requests) = Offers::new();
         let finished = async {
             let (mut progressed, mut last, mut wanted) = (Instant::now(), None, None);
             while progressed.elapsed() < STALL_TIMEOUT {
@@ -65,6 +69,9 @@ impl Bridge {
                 if let Some(wanted) = wanted.take_if(|_| left == Some(0)) {
                     return Ok(wanted.sets);
                 }
+                if let Some(wanted) = &wanted {
+                    offers.refill(&wanted.sets, &copy.borrow().sets);
+                }
                 left.map(|left| transfer.progress.try_send(PeerMoveEvent::Copying { left }));
                 let now = (left, link.sent_bytes() / PROGRESS_BYTES);
                 if last.replace(now) != Some(now) {
@@ -73,9 +80,10 @@ impl Bridge {
             }
             Err(stalled())
         };
+        let to_old = forward(&mut new.inbox, &mut old.outbox, &copy, Some(requests));
         let sets = tokio::select! {
-            Err(error) = forward(&mut old.inbox, &mut new.outbox, &source) => Err(error),
-            Err(error) = forward(&mut new.inbox, &mut old.outbox, &copy) => Err(error),
+            Err(error) = forward(&mut old.inbox, &mut new.outbox, &source, None) => Err(error),
+            Err(error) = to_old => Err(error),
             sets = finished => sets,
         };
         self.copied = Vec::from_iter(sets?);
@@ -106,16 +114,50 @@ fn take_random(cids: &mut Vec<Cid>) -> Option<Cid> {
     Some(cids.swap_remove(at))
 }
 
+/// A host offers no checkpoints to a trusted device. The bridge therefore reads the manifests of
+/// missing sets from the old host, and [`forward`] turns each response into an offer.
+struct Offers {
+    unacknowledged: BTreeSet<Cid>,
+    requests: mpsc::Sender<Cid>,
+}
+
+impl Offers {
+    fn new() -> (Self, mpsc::Receiver<Cid>) {
+        let (requests, receiver) = mpsc::channel(OFFERS_MAX);
+        (Self { unacknowledged: BTreeSet::new(), requests }, receiver)
+    }
+
+    fn refill(&mut self, wanted: &BTreeSet<Cid>, held: &BTreeSet<Cid>) {
+        self.unacknowledged.retain(|set| !held.contains(set));
+        for set in wanted.difference(held).take(OFFERS_MAX) {
+            if !self.unacknowledged.contains(set) && self.requests.try_send(*set).is_ok() {
+                self.unacknowledged.insert(*set);
+            }
+        }
+    }
+}
+
 async fn forward(
     from: &mut Inbox,
     to: &mut Outbox,
     inventory: &watch::Sender<Inventory>,
+    mut requests: Option<mpsc::Receiver<Cid>>,
 ) -> Result<Infallible, ApiError> {
     loop {
-        let message = from.next().await?;
+        let message = tokio::select! {
+            message = from.next() => message?,
+            Some(cid) = async { requests.as_mut()?.recv().await } => {
+                to.send(&Message::Damaged { parts: vec![Part::Block { cid }] }).await?;
+                continue;
+            }
+        };
         inventory.send_modify(|inventory| inventory.update(&message));
         if may_forward(&message) {
             to.send(&message).await?;
+        } else if let Message::Copies { blocks } = message {
+            for (_, manifest) in blocks {
+                to.send(&Message::Offer { manifest }).await?;
+            }
         }
     }
 }

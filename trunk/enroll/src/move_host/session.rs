@@ -29,14 +29,11 @@ impl Session {
         let Transfer { node, identity, .. } = *transfer;
         let (keys, id) = (identity.home.keys()?.device, identity.id());
         let is_new = host == transfer.new;
+        // The host closes the current connection first, which would wake the dialler.
+        let _current = identity.link(&host).map(|link| Registration::new(transfer, link));
         let link = dial::dial_as(node, &id, &keys, host, addresses).await;
         let link = link.map_err(|missed| lost(is_new, &missed.why))?;
-        let registration = Registration {
-            connection: session::register(identity, host, Connection::Link(link.clone())),
-            identity: Arc::clone(identity),
-            tasks: node.tasks(),
-            link,
-        };
+        let registration = Registration::new(transfer, link);
         let opened = registration.link.open(SESSION_STREAM).await;
         let (sender, messages) = opened.map_err(|error| lost(is_new, &error))?;
         let mut inbox = Inbox { registration, is_new, messages, blocks: None, addresses: None };
@@ -144,6 +141,14 @@ struct Registration {
     tasks: Tasks,
     link: Link,
     connection: u64,
+}
+
+impl Registration {
+    fn new(transfer: &Transfer<'_>, link: Link) -> Self {
+        let (identity, tasks) = (Arc::clone(transfer.identity), transfer.node.tasks());
+        let connection = session::register(&identity, link.peer(), Connection::Link(link.clone()));
+        Self { identity, tasks, link, connection }
+    }
 }
 
 impl Drop for Registration {
