@@ -12,7 +12,13 @@ const isOffloading = settings.has('site');
 const folder = settings.get('folder') ?? '/';
 const site = new Site(settings.get('site') ?? location.origin, settings.get('name'));
 
-worker.addEventListener('install', () => worker.skipWaiting());
+worker.addEventListener('install', (event) => {
+  // Without an explicit route, Chromium also requests a page from the origin while the worker starts.
+  if (!isOffloading && 'addRoutes' in event && typeof event.addRoutes === 'function') {
+    event.waitUntil(event.addRoutes({ condition: { requestMode: 'navigate' }, source: 'fetch-event' }).catch(warn));
+  }
+  event.waitUntil(worker.skipWaiting());
+});
 worker.addEventListener('activate', (event) => event.waitUntil(worker.clients.claim()));
 worker.addEventListener('fetch', (event) => {
   const { method, mode, url } = event.request;

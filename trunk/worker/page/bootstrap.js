@@ -3,7 +3,7 @@
 export {};
 
 const WORKER_URL = `${location.origin}/_rhizome/sw.js`;
-const INSTALL_TIMEOUT_MS = 10_000;
+const INSTALL_TIMEOUT_MS = 30_000;
 const RELOADED_KEY = 'rhizome-reloaded';
 
 const loadDirectly = () => location.replace(document.links[0].href + location.hash);

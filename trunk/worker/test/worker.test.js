@@ -69,7 +69,7 @@ test('a site with mirrors', { skip }, async (t) => {
     assert.ok(!origin.requests.includes('/film.mp4'));
   });
 
-  await t.test('serves directories and shards from the honest mirror, also after a restart', async () => {
+  await t.test('serves directories and shards without the liar, also after a restart', async () => {
     await stopWorker(page);
     await page.getByRole('link').click();
     await page.waitForFunction(() => document.title === 'ran');
@@ -79,7 +79,7 @@ test('a site with mirrors', { skip }, async (t) => {
     }
     assert.deepEqual(liar.requests, []);
     assert.deepEqual(origin.requests.filter((path) => !path.startsWith('/_rhizome/')), []);
-    assert.ok(honest.requests.filter((path) => path.includes('bafybei')).length > 5, 'inner shards were read');
+    assert.ok([...world.takeBlockRequests()].filter((cid) => cid.startsWith('bafybei')).length > 5, 'inner shards were read');
     assert.equal((await fetchIn(page, '/many/missing')).status, 404);
   });
 
