@@ -67,7 +67,7 @@ test('a host with two tenants', async (t) => {
   });
 
   await t.test('sites go with their tenant, and only the operator frees a name', async () => {
-    await admin('tenant', 'remove', 'Ana');
+    await admin('tenant', 'remove', (await admin('site', 'list')).sites[0].tenant);
     assert.equal((await get(url)).status, 410);
     await admin('tenant', 'restore', 'Ana');
     assert.equal((await get(url)).text, 'small');

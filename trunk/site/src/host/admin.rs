@@ -72,9 +72,11 @@ fn set_takedown(store: Store, reason: Option<&str>) -> Result<Site, ApiError> {
 }
 
 fn describe(Store { node, name }: Store, entry: &Entry) -> Site {
-    let home = account::tenant_of(entry).ok().and_then(|tenant| account::home(node, &tenant));
+    let home = account::tenant_of(entry).ok().map(|tenant| node.home().identity(&tenant));
+    // The short id, which the operator's other commands accept.
+    let id = home.as_ref().map(rhizome_home::IdentityHome::folder_name).unwrap_or_default();
     let label = home.and_then(|home| home.meta().ok()).map(|meta| meta.name);
-    let site = catalog::status(node, name, entry).describe(entry.tenant.clone());
+    let site = catalog::status(node, name, entry).describe(id);
     Site { tenant_label: label.filter(|label| !label.is_empty()), ..site }
 }
 
