@@ -141,8 +141,7 @@ pub fn is_out_of_memory(node: &Node) -> bool {
 /// Whether a connection must be refused because it would open or create another tenant.
 #[must_use]
 pub fn refuses(node: &Node, home: &IdentityHome) -> bool {
-    let is_open = || node.identities().iter().any(|open| open.home.dir() == home.dir());
-    let refuses = is_out_of_memory(node) && !is_open();
+    let refuses = is_out_of_memory(node) && node.open_in(home).is_none();
     if refuses {
         Limit::HostMemory.count_rejection();
     }

@@ -11,6 +11,7 @@
 //! - `addresses`: telling each other where devices are reached
 //! - `hosts`: where the cloud peers are, sealed
 //! - `other_hosts`: hearing that through one of them
+//! - `former_hosts`: asking a removed one for its successor
 //! - `connection`: a connection, over QUIC or a WebSocket
 //! - `session`: reading and writing its frames
 //! - `side_streams`: those that travel on streams of their own
@@ -26,6 +27,7 @@ pub mod conversation;
 pub mod dial;
 pub mod dialer;
 mod feature_streams;
+mod former_hosts;
 pub mod handshakes;
 pub mod hosts;
 pub mod inflow;
@@ -125,9 +127,11 @@ pub fn attend(node: Node, identity: Arc<Identity>, notices: NoticeReceiver) {
 async fn hear(node: Node, identity: Arc<Identity>, mut notices: NoticeReceiver) {
     expect_browsers(&node, &identity).await;
     run_control_hooks(&node, &identity).await;
+    let mut _asking = former_hosts::ask(&node, &identity);
     while let Some(notice) = notices.recv().await {
         match notice {
             Notice::ControlChanged => {
+                _asking = former_hosts::ask(&node, &identity);
                 identity.wake.notify_one();
                 crate::order::reconsider(&identity).await;
                 membership::come_back(&identity).await;

@@ -78,6 +78,13 @@ async fn an_interrupted_move_resumes_and_the_new_host_restores_everything() {
     phone.start().await;
     phone.hears("notes/late").await;
     phone.stop().await;
+    // As if the phone had learned of the removal before the new address.
+    let home = rhizome_pod::Home::open(&phone.dir).unwrap().identities().unwrap().remove(0);
+    let address = new.cable.local_addr().to_string();
+    home.change_meta(|meta| meta.addresses.retain(|_, known| !known.contains(&address))).unwrap();
+    phone.start().await;
+    phone.meets("cloud-2").await;
+    phone.stop().await;
     old.stop().await;
     laptop.start().await;
     run(&laptop, "device rename cloud-2 cloud");
