@@ -15,6 +15,12 @@ use rhizome_ipfs::{Cid, Error};
 use rhizome_node::Node;
 use rhizome_site::{Site, catalog};
 use std::sync::Arc;
+use tokio::sync::Semaphore;
+
+/// Concurrent block reads. Each needs a thread, and each thread keeps megabytes of freed memory.
+static DISK_READS: Semaphore = Semaphore::const_new(4);
+/// Reads from a bucket mostly wait for the network.
+static BUCKET_READS: Semaphore = Semaphore::const_new(32);
 
 pub(crate) async fn ipfs(State(node): State<Node>, parts: Parts) -> Result<Response, Rejection> {
     let request = ContentRequest::parse(&parts)?;
@@ -47,12 +53,7 @@ impl Content for Published {
         let missing = || Error::Missing { cid: *cid };
         let site = self.site.as_ref().filter(|site| site.blocks.contains_key(cid));
         let (site, node) = (site.ok_or_else(missing)?, &self.node);
-        // Another site may have the same file, and one tenant's eviction must not hide it.
-        let stored = site.stored(node, cid).or_else(|| {
-            let others = catalog::live(node).into_iter();
-            others.filter(|it| it.blocks.contains_key(cid)).find_map(|it| it.stored(node, cid))
-        });
-        match stored {
+        match read_stored(node.clone(), site.clone(), *cid).await {
             Some(bytes) => Ok(bytes.into()),
             None if self.only_if_cached => Err(missing().into()),
             None => site.block(node, cid).await.map(Bytes::from).ok_or_else(|| {
@@ -70,6 +71,18 @@ impl Content for Published {
         catalog::count_served(&self.node, &site.name, bytes);
         Ok(())
     }
+}
+
+async fn read_stored(node: Node, site: Arc<Site>, cid: Cid) -> Option<Vec<u8>> {
+    let reads = if node.storage().is_some() { &BUCKET_READS } else { &DISK_READS };
+    let permit = reads.acquire().await;
+    let read = move || {
+        // Another site may have the same file, and one tenant's eviction must not hide it.
+        let elsewhere = || catalog::live(&node).iter().find_map(|other| other.stored(&node, &cid));
+        // The permit outlives the read even if the client disconnects.
+        (site.stored(&node, &cid).or_else(elsewhere), permit)
+    };
+    tokio::task::spawn_blocking(read).await.ok()?.0
 }
 
 /// A tenant's encrypted blocks. The identity is not held between blocks: the host may close it.

@@ -68,7 +68,10 @@ forwarded! {
 }
 
 async fn send(caller: &Caller, command: &Command) -> Result<bytes::Bytes, ApiError> {
-    let identity = caller.identity().map_err(|error| error.told())?;
+    let identity = caller.identity().map_err(|error| match caller.node().options().host {
+        true => error.told().hint("as the operator, use: rhizome admin mirror"),
+        false => error.told(),
+    })?;
     let link = match command {
         Command::CreateToken(GatewayTokenRequest { peer, .. })
         | Command::ListTokens(GatewayTokenListRequest { peer })

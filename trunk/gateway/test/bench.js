@@ -41,7 +41,9 @@ async function measure({ url }, paths) {
 }
 
 const median = (values) => values.toSorted((a, b) => a - b)[values.length >> 1];
-const peakMb = ({ child }) => (/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`))[1] * 1024) / 1e6;
+const megabytes = ({ child }, field) => {
+  return (RegExp(`${field}:\\s*(\\d+)`).exec(readFileSync(`/proc/${child.pid}/status`))[1] * 1024) / 1e6;
+};
 const row = (name, ours, theirs) => {
   console.log(`| ${name} | ${ours.toFixed(0)} | ${theirs.toFixed(0)} | ${(ours / theirs).toFixed(2)} |`);
 };
@@ -77,7 +79,8 @@ async function compare(scope) {
     }
     row(`${name}, MiB/s`, median(ours), median(theirs));
   }
-  row('peak resident memory, MB', peakMb(host), peakMb(kubo));
+  row('peak resident memory, MB', megabytes(host, 'VmHWM'), megabytes(kubo, 'VmHWM'));
+  row('of which program code, MB', megabytes(host, 'RssFile'), megabytes(kubo, 'RssFile'));
 }
 
 const cleanups = [];

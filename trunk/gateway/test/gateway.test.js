@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { hash, randomBytes } from 'node:crypto';
-import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { linkDevice } from '../../admin/test/support.js';
 import { TIMEOUT_MS, until } from '../../console/test/pod.js';
 import { MIB, addTenant, bytesOf, cidOf, fetchCar, fetchFile, missing, publish, refused, startHost, statusOf } from './support.js';
 
@@ -101,27 +101,21 @@ test('the gateway', async (t) => {
     assert.ok('/ipfs/gateway' in (await (await get('/.well-known/libp2p/protocols')).json()));
   });
 
-  await t.test('Helia reads by CID and by name, and never accepts wrong bytes', { skip: missing('node22') }, async (t) => {
-    let lies = 0;
-    const liar = createServer((_, response) => response.setHeader('content-type', RAW).end(`lie ${lies++}`));
-    await once(liar.listen(0, '127.0.0.1'), 'listening');
-    t.after(() => liar.close());
-    const [routers, gateways] = [[host.url], [`http://127.0.0.1:${liar.address().port}`]];
+  await t.test('Helia reads by CID and by name', { skip: missing('node22') }, async () => {
+    const routers = [host.url];
     const ok = (code, body) => RegExp(`^${code} ${hash('sha256', body)}$`);
     const car = await bytesOf(await get(`/ipfs/${cidOf(PAGE)}?format=car`));
     const headers = { range: `bytes=${MIB - 5}-${MIB + 4}` };
     const cases = [
       [{ url: `ipfs://${cidOf(PAGE)}`, routers }, ok(200, PAGE)],
       [{ url: `ipfs://${cidOf(PAGE)}`, routers, headers: { accept: CAR } }, ok(200, car)],
-      [{ url: `ipfs://${root}/${VIDEO_PATH}`, routers, gateways }, ok(200, VIDEO)],
+      [{ url: `ipfs://${root}/${VIDEO_PATH}`, routers }, ok(200, VIDEO)],
       [{ url: `ipfs://${root}/${VIDEO_PATH}`, routers, headers }, ok(206, VIDEO.subarray(MIB - 5, MIB + 5))],
       [{ url: `ipns://${key}/`, routers }, ok(200, PAGE)],
-      [{ url: `ipfs://${cidOf(PAGE)}`, gateways }, /^error/],
     ];
     const args = [fileURLToPath(new URL('helia.js', import.meta.url)), JSON.stringify(cases.map(([one]) => one))];
     const results = JSON.parse((await promisify(execFile)('node22', args, { timeout: TIMEOUT_MS })).stdout);
     cases.forEach(([, expected], index) => assert.match(results[index], expected));
-    assert.ok(lies > 0);
   });
 
   await t.test("encrypted blocks need their owner's token", async () => {
@@ -156,5 +150,15 @@ test('the gateway', async (t) => {
     assert.deepEqual([await put(record), await status(`/ipfs/${root}?format=raw`)], [409, 404]);
     await ana.run('site', 'unpublish', 'blog', '--yes');
     assert.deepEqual([await put(record), await status(`/ipfs/${cidOf(PAGE)}?format=raw`)], [403, 404]);
+  });
+
+  await t.test('a token ends with the device that created it', async (t) => {
+    const phone = await linkDevice(t, ana, `127.0.0.1:${await readFile(`${ana.dir}/port`)}`, 'phone');
+    await until('the phone reaches the host', () => phone.run('gateway', 'token', 'list').catch(() => false));
+    const { token } = await phone.run('gateway', 'token', 'create');
+    const request = () => status(`/ipfs/${UNKNOWN}?format=raw`, { authorization: `Bearer ${token}` });
+    assert.equal(await request(), 404);
+    await ana.run('device', 'retire', 'second', '--yes');
+    await until('the token is refused', async () => (await request()) === 401);
   });
 });

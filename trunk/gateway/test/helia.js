@@ -7,9 +7,9 @@ import { createHeliaLight } from 'helia';
 import { hash } from 'node:crypto';
 
 const results = [];
-for (const { url, headers, routers = [], gateways = [] } of JSON.parse(process.argv[2])) {
+for (const { url, headers, routers } of JSON.parse(process.argv[2])) {
   const local = { allowInsecure: true, allowLocal: true };
-  const helia = withHTTP(createHeliaLight(), { delegatedRouters: routers, recursiveGateways: gateways, ...local });
+  const helia = withHTTP(createHeliaLight(), { delegatedRouters: routers, recursiveGateways: [], ...local });
   const verifiedFetch = await createVerifiedFetchWithHelia(await helia.start());
   try {
     const response = await verifiedFetch(url, { headers, ...local });

@@ -8,6 +8,7 @@ import { get } from 'node:http';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
+import { DESKTOP, Tab, launch, skip } from '../../console/test/browser.js';
 import { until } from '../../console/test/pod.js';
 import { LISTEN, MIB, Mirror, addTenant, cidOf, fetchFile, publish, refused, startHost, statusOf } from './support.js';
 
@@ -116,6 +117,26 @@ test('mirrors', async (t) => {
     assert.deepEqual([Math.round(member.mirrored_bytes / MIB), member.shortfall_bytes], [3, 0]);
   });
 
+  await t.test('the admin page shows and manages mirrors', { skip }, async (t) => {
+    const label = '<b>Di</b>';
+    await invite('blog', '--for', label);
+    const [tab, { url, code }] = [await Tab.blank(await launch(t), DESKTOP), await host.run('admin', 'open')];
+    await tab.page.goto(url);
+    await tab.fill({ 'Sign-in code': code });
+    await tab.click('Sign in', 'Mirrors');
+    await tab.sees(/contributed 0 B, consumed 3.0 MiB/);
+    await tab.page.waitForLoadState();
+    await tab.audit('mirrors');
+    for (const [size, result] of [['plenty', 'invalid size'], ['1GiB', 'mirror 1.0 GiB'], ['none', 'without mirroring']]) {
+      await tab.fill({ 'Required contribution': size });
+      await tab.click('Set requirement');
+      await tab.sees(result);
+    }
+    await tab.page.getByLabel(`${label} for blog`).getByRole('button').click();
+    await tab.sees(`Removed mirror ${label}`);
+    assert.ok((await overview('blog')).mirrors.every((mirror) => mirror.label !== label));
+  });
+
   await t.test('a home node without a listener backs a bounded cache', async (t) => {
     const film = randomBytes(4 * MIB);
     const { root } = await publish(ana, 'films', { film });
@@ -138,7 +159,9 @@ test('mirrors', async (t) => {
     await host.run('admin', 'site', 'restore', 'films');
     assert.equal((await home.next('synced')).complete, true);
     await home.stop();
-    assert.equal(await statusOf(`${host.url}/ipfs/${cidOf(film.subarray(0, MIB))}?format=raw`), 503);
+    const chunks = [0, 1, 2, 3].map((index) => cidOf(film.subarray(index * MIB, (index + 1) * MIB)));
+    const statuses = await Promise.all(chunks.map((cid) => statusOf(`${host.url}/ipfs/${cid}?format=raw`)));
+    assert.deepEqual(statuses.sort(), [200, 503, 503, 503]);
     await assert.rejects(fetchFile(host.url, root, 'film'));
 
     await home.start();

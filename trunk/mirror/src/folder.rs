@@ -43,6 +43,8 @@ impl Folder {
         let host = origin.rsplit('/').next().unwrap_or_default().replace(':', "_");
         let path = dir.join("mirrors").join(format!("{}@{host}", invite.site));
         let guard = rhizome_store::create_private_folder(&path)
+            // The data folder may be inside a repository, and this one holds a secret.
+            .and_then(|()| fs::write(path.join(".gitignore"), "*\n"))
             .and_then(|()| File::create(path.join("lock")))
             .map_err(|error| file_error(&path, &error))?;
         guard.try_lock().map_err(|error| match error {

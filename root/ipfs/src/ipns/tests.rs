@@ -1,3 +1,5 @@
+//! Names and records, checked against a record that kubo signed.
+
 use super::*;
 
 /// Written by `ipfs name publish` of kubo 0.40.1, with V1 and V2 signatures.

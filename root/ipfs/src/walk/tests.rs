@@ -1,3 +1,5 @@
+//! Selections and limits on small trees.
+
 use super::*;
 use crate::unixfs::file;
 use crate::unixfs::tests::Tree;

@@ -39,11 +39,13 @@ pub(crate) fn list(answer: &MirrorOverview, look: &Look) -> String {
     if look.plain {
         return mirrors.text(look);
     }
+    if answer.sites.is_empty() && answer.members.is_empty() {
+        return "No published sites.\n".to_owned();
+    }
     let has_mirrors = answer.sites.iter().any(|site| !site.mirrors.is_empty());
     let mirrors = if has_mirrors { mirrors.text(look) } else { "No mirrors.\n".to_owned() };
     let mut sections = vec![mirrors, sites.text(look), members(&answer.members, look)];
     sections.extend(answer.required_bytes.map(|size| requirement(size) + "\n"));
-    sections.retain(|section| !section.is_empty());
     sections.join("\n")
 }
 

@@ -5,7 +5,8 @@ use super::manage::Actor;
 use super::roster::{self, Entry};
 use rhizome_api::ApiError;
 use rhizome_api::mirror::{MirrorListRequest, MirrorOverview, MirroredSite};
-use rhizome_host::tenants;
+use rhizome_home::blocking::block_in_place;
+use rhizome_identity::IdentityId;
 use rhizome_node::Node;
 use rhizome_site::catalog;
 
@@ -27,12 +28,13 @@ pub(crate) fn list(
         .collect::<Result<_, _>>()?;
     let ledger = contribution::Ledger::new(node, &entries, required_bytes);
     let mut members: Vec<_> = ledger.members().filter(|it| actor.manages(&it.tenant)).collect();
-    if *actor == Actor::Operator {
-        let tenants = tenants::list(node)?;
-        for member in &mut members {
-            let tenant = tenants.iter().find(|tenant| member.tenant.ends_with(&tenant.id));
-            member.label = tenant.and_then(|tenant| tenant.label.clone());
-        }
+    for member in &mut members {
+        // Shown with the short id that the tenant commands use.
+        let Ok(id) = member.tenant.parse().map(IdentityId) else { continue };
+        let home = node.home().identity(&id);
+        let meta = block_in_place(|| home.meta()).ok().filter(|_| *actor == Actor::Operator);
+        member.label = meta.map(|meta| meta.name).filter(|name| !name.is_empty());
+        member.tenant = home.folder_name();
     }
     Ok(MirrorOverview { sites, members, required_bytes })
 }
