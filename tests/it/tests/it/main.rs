@@ -10,6 +10,7 @@ mod adopt;
 mod alone;
 mod attack;
 mod beside;
+mod bucket;
 mod canary;
 mod collection;
 mod compat;
