@@ -43,6 +43,7 @@ const IT_THREADS: &str = "3";
 
 const SDK: Tool = Packages(js::FOLDER);
 const CONSOLE: Tool = Packages("trunk/console");
+const GATEWAY: Tool = Packages("trunk/gateway");
 const FIREBASE: Tool = Packages(firestore::FOLDER);
 
 /// All checks, in the order in which they start.
@@ -120,10 +121,17 @@ pub const CHECKS: &[Check] = &[
     },
     Check {
         name: "browsers",
-        about: "the npm package and web apps in Chromium",
+        about: "the npm package and the console in Chromium",
         daily: true,
         needs: &[WasmTarget, Node, SDK, CONSOLE, Chromium],
         run: js::browsers,
+    },
+    Check {
+        name: "hosting",
+        about: "hosts, sites and pins with real servers and clients",
+        daily: true,
+        needs: &[WasmTarget, Node, SDK, CONSOLE, GATEWAY, Chromium],
+        run: js::hosting,
     },
     Check {
         name: "size",

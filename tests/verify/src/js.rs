@@ -3,6 +3,7 @@
 use crate::build::{self, target};
 use crate::step::{Outcome, Step, all, each};
 use crate::{Options, firestore, web};
+use std::ffi::OsStr;
 use std::path::Path;
 use std::sync::OnceLock;
 
@@ -11,6 +12,9 @@ pub const FOLDER: &str = "sdk/js";
 
 /// The ESLint and TypeScript set-up.
 pub const LINT_FOLDER: &str = "tests/verify/lint";
+
+/// The crate whose JavaScript tests belong to the `browsers` check.
+const CONSOLE: &str = "console";
 
 /// Where the generated WebAssembly module goes. Git ignores it.
 const REPLICA: &str = "sdk/js/wasm";
@@ -32,12 +36,15 @@ pub fn run(root: &Path, options: Options) -> Outcome {
     with_package(&[script("test:node", root), compare], root, options)
 }
 
-/// Tests the package, and the web apps that crates embed, in Chromium.
+/// Tests the package and the console in Chromium.
 pub fn browsers(root: &Path, options: Options) -> Outcome {
-    let mut steps = vec![script("test:browser", root)];
-    let apps = app_tests(root);
-    steps.extend((!apps.is_empty()).then(|| test_files(&apps, root)));
-    with_package(&steps, root, options)
+    let console = test_files(&crate_tests(root, |name| name == CONSOLE), root);
+    with_package(&[script("test:browser", root), console], root, options)
+}
+
+/// Runs the other crates' JavaScript tests, which start hosts and the servers around them.
+pub fn hosting(root: &Path, options: Options) -> Outcome {
+    with_package(&[test_files(&crate_tests(root, |name| name != CONSOLE), root)], root, options)
 }
 
 /// Tests the package in Firefox and WebKit.
@@ -56,10 +63,11 @@ pub fn size(root: &Path, options: Options) -> Outcome {
     with_package(&[script("size", root).measuring()], root, options)
 }
 
-/// The files `trunk/*/test/*.test.js`.
-fn app_tests(root: &Path) -> Vec<String> {
+/// The files `trunk/*/test/*.test.js` of the selected crates.
+fn crate_tests(root: &Path, is_selected: fn(&OsStr) -> bool) -> Vec<String> {
     let entries = |folder| std::fs::read_dir(folder).into_iter().flatten().flatten();
-    let files = entries(root.join("trunk")).flat_map(|entry| entries(entry.path().join("test")));
+    let crates = entries(root.join("trunk")).filter(|entry| is_selected(&entry.file_name()));
+    let files = crates.flat_map(|entry| entries(entry.path().join("test")));
     let paths = files.map(|file| file.path().to_string_lossy().into_owned());
     paths.filter(|path| path.ends_with(".test.js")).collect()
 }

@@ -8,7 +8,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 /// The checks whose tests use these programs.
-const CHECKS: [&str; 3] = ["unit", "it", "browsers"];
+const CHECKS: [&str; 4] = ["unit", "it", "browsers", "hosting"];
 
 /// The name that tests use, the conda-forge package, and the executable in it.
 const CONDA: [(&str, &str, &str); 4] = [
