@@ -17,6 +17,9 @@ use tokio::net::TcpStream;
 
 const MEMBERS: usize = 3;
 
+/// Receive buffer: the default is too small for 256 concurrent responses.
+const WINDOW_BYTES: u32 = 4 << 20;
+
 /// A gRPC message starts with a compression flag and a 32-bit length.
 const PREFIX_BYTES: usize = 5;
 
@@ -114,7 +117,11 @@ fn free_addresses(count: usize) -> std::io::Result<Vec<SocketAddr>> {
 async fn connect_to_leader(address: SocketAddr) -> Outcome<SendRequest<Bytes>> {
     let stream = TcpStream::connect(address).await?;
     stream.set_nodelay(true)?;
-    let (client, connection) = h2::client::handshake(stream).await?;
+    let (client, connection) = h2::client::Builder::new()
+        .initial_connection_window_size(WINDOW_BYTES)
+        .data_frame_budget(WINDOW_BYTES as usize)
+        .handshake(stream)
+        .await?;
     tokio::spawn(connection);
     let status: StatusResponse = call(&client, "Maintenance/Status", ()).await?;
     match status.header {
