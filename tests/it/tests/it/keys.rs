@@ -1,6 +1,6 @@
 //! What only the owner may read, what only a newer program may touch, what only one pod may use.
 
-use crate::support::folder::{contains, files, store};
+use crate::support::folder::{contains, files, searchable, store};
 use crate::support::{Node, World, binary, export};
 use data_encoding::{BASE64, HEXLOWER};
 use rhizome_api::data::ExportDocument;
@@ -56,7 +56,7 @@ async fn keys_are_for_their_owner_alone_and_leave_in_no_export() {
     assert!(leaves(&std::fs::read(&secrets[0]).unwrap()), "the search finds what is there");
     assert!(!leaves(&std::fs::read(car).unwrap()), "a key left in a checkpoint");
     assert!(!leaves(&text), "a key left in an export");
-    for (path, bytes) in files(&store(&laptop.dir)) {
+    for (path, bytes) in searchable(&store(&laptop.dir)) {
         assert!(!leaves(&bytes), "a key is in {}", path.display());
     }
 }

@@ -1,7 +1,7 @@
 //! Devices behind different routers reach only the cloud peer, and lack nothing for that.
 
 use crate::quota::limit;
-use crate::support::folder::{contains, files};
+use crate::support::folder::{contains, searchable};
 use crate::support::{Node, PATIENCE, World, add_peer, household, link, three_that_order, until};
 use rhizome_api::cluster::ReformRequest;
 use rhizome_api::data::GetRequest;
@@ -178,7 +178,7 @@ async fn a_phone_on_its_way_hears_of_another_host_through_one_that_cannot_read_i
     for node in [&mut home, &mut phone, &mut cloud] {
         node.stop().await;
     }
-    assert!(!files(&cloud.dir).values().any(|bytes| contains(bytes, address.as_bytes())));
+    assert!(!searchable(&cloud.dir).values().any(|bytes| contains(bytes, address.as_bytes())));
     cloud.start().await;
     tablet.start().await;
     tablet.meets("cloud-2").await;

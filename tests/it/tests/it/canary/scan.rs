@@ -73,7 +73,7 @@ impl Scanner {
     /// Everything that is found in the files below `dir` and in their names.
     pub fn scan_folder(&self, dir: &Path) -> BTreeMap<String, BTreeSet<Hit>> {
         let mut hits = BTreeMap::new();
-        for (path, bytes) in crate::support::folder::files(dir) {
+        for (path, bytes) in crate::support::folder::searchable(dir) {
             let path = path.display().to_string();
             let mut found = self.scan(&bytes);
             found.extend(self.scan(path.as_bytes()));

@@ -1,7 +1,7 @@
 //! Handles, the inbox and friends.
 
 use super::{eventually, reads, refused, run, trip};
-use crate::support::folder::{contains, files};
+use crate::support::folder::{contains, searchable};
 use crate::support::{World, add_peer};
 use rhizome_sdk::Rhizome;
 use serde_json::json;
@@ -22,7 +22,7 @@ async fn people_invite_and_befriend_each_other_by_handle() {
 
     refused(&ana, &format!("space invite Trip --to x{his}"), 5, "does not exist");
     run(&ana, &format!("space invite Trip --to {his}"));
-    assert!(!files(&cloud.dir).values().any(|bytes| contains(bytes, b"space-link")));
+    assert!(!searchable(&cloud.dir).values().any(|bytes| contains(bytes, b"space-link")));
     let spaces = Rhizome::open(&ben.dir).await.unwrap().spaces();
     let [item] = &spaces.inbox().await.unwrap()[..] else { panic!("expected one item") };
     assert_eq!((item.from.as_ref(), &*item.name, item.verified), (Some(&hers), "Trip", false));

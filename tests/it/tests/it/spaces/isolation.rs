@@ -1,13 +1,13 @@
 //! What stays apart: private data, the host, the keyring, quotas and broken spaces.
 
 use super::{admit, attempt, eventually, reads, refused, run, trip, write};
-use crate::support::folder::{contains, files};
+use crate::support::folder::{contains, searchable};
 use crate::support::{Node, World, rhizome};
 use serde_json::json;
 use std::path::Path;
 
 fn holds(folder: &Path, canary: &str) -> bool {
-    files(folder).values().any(|bytes| contains(bytes, canary.as_bytes()))
+    searchable(folder).values().any(|bytes| contains(bytes, canary.as_bytes()))
 }
 
 fn tenants(cloud: &Node) -> usize {

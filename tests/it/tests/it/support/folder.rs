@@ -26,6 +26,27 @@ pub fn files(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     found
 }
 
+/// Like [`files`], for plaintext searches: each value log file is followed by its decompressed
+/// frames.
+pub fn searchable(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    let mut found = files(dir);
+    for (path, bytes) in &mut found {
+        if path.extension().is_some_and(|extension| extension == "values") {
+            let mut rest = &bytes[..];
+            let frames: Vec<_> = std::iter::from_fn(|| next_frame(&mut rest)).collect();
+            bytes.extend(frames.concat());
+        }
+    }
+    found
+}
+
+fn next_frame(records: &mut &[u8]) -> Option<Vec<u8>> {
+    assert_eq!(records.split_off_first()?, &0, "a frame has an empty key");
+    let length = leb128::read::unsigned(records).ok()? as usize;
+    let (block, _checksum) = (records.split_off(..length)?, records.split_off(..4)?);
+    Some(lz4_flex::decompress_size_prepended(block).unwrap())
+}
+
 /// What stands below `dir` while its pod runs, without what is read: the number of each file on its
 /// disk, which is another one for one that was replaced, its length, and when it was written: what
 /// is appended among preallocated zeros changes nothing else. The index is left out.
