@@ -3,7 +3,7 @@
 use crate::collection::{assert_attachment, forget, import, restore};
 use crate::quota::limit;
 use crate::spaces::{admit, empty, person, reads, refused, run, write};
-use crate::support::{Node, PATIENCE, World, add_peer, household, link, until};
+use crate::support::{Node, PATIENCE, World, add_peer, household, link, three_that_order, until};
 use rhizome_api::{DeviceKind, Durability, Empty, SnapshotCreate, SnapshotList};
 use serde_json::json;
 
@@ -147,4 +147,18 @@ async fn history_that_cannot_be_copied_stays_behind_only_with_force() {
     run(&laptop, &format!("{command} --force"));
     run(&laptop, "device rename cloud-2 cloud");
     restore(laptop, &new, &fresh).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_new_host_replaces_the_old_one_among_three_voters() {
+    let world = World::new();
+    let ((laptop, desk, mut old), new) =
+        tokio::join!(three_that_order(&world), host(&world, "new"));
+    desk.commit("notes/before", json!({ "n": 1 })).await;
+    run(&laptop, &move_command(&new, "1GiB"));
+    old.stop().await;
+    laptop.ordered_by(&["cloud-2", "desk", "laptop"]).await;
+    desk.commit("notes/after", json!({ "n": 2 })).await;
+    desk.is_copied_to("cloud-2").await;
+    assert_eq!(laptop.hears("notes/after").await, json!({ "n": 2 }));
 }
