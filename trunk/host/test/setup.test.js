@@ -88,4 +88,7 @@ test("behind a proxy, the unit runs the host as the folder's owner", async (t) =
   assert.deepEqual((await server.run('admin', 'invite', 'list')).data.invitations, [data.invitation]);
   assert.equal((await request(server.browsers, 'localhost', '/app')).status, 308);
   assert.deepEqual((await server.setup('--behind-proxy', '--dry-run')).data.settings, data.settings);
+
+  await server.run('stop');
+  assert.match((await server.run('admin', 'tenant', 'list')).error.hint, /start its service/);
 });

@@ -35,7 +35,9 @@ impl Plan {
         let browsers = args.browsers.or(earlier).unwrap_or(usual);
         let http = (!is_proxied).then(|| args.http.or(old.http).unwrap_or(public(80)));
         let mut settings = BTreeMap::from([
-            ("host", Some("true".to_owned())),
+            // The unit passes `--host` instead: with this setting, any command would start a
+            // stopped host outside its service.
+            ("host", args.no_service.then(|| "true".to_owned())),
             ("lan", Some(old.lan.unwrap_or(false).to_string())),
             ("listen", Some(listen.to_string())),
             ("browsers", Some(browsers.to_string())),
