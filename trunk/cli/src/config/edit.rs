@@ -13,7 +13,8 @@ const ENVIRONMENT: &str = "environment";
 const DEFAULT: &str = "default";
 
 /// Stored as absolute paths, because the pod runs in another working directory.
-const PATH_KEYS: &[&str] = &["acme_root", "app_dir", "tick_token_file", "tls_cert", "tls_key"];
+const PATH_KEYS: &[&str] =
+    &["acme_root", "app_dir", "storage_file", "tick_token_file", "tls_cert", "tls_key"];
 
 /// The value that a pod would start with.
 #[derive(Debug, Serialize)]

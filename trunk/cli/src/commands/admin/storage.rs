@@ -5,7 +5,7 @@ use crate::context::Context;
 use crate::format::{ago, bytes, count, counted};
 use crate::progress::Progress;
 use crate::table::Table;
-use crate::{prompt, render};
+use crate::{platform, prompt, render};
 use clap::{Args, Subcommand};
 use rhizome_api::{ApiError, Exit, Problem};
 use rhizome_fleet::{MigrationProgress, S3Config, StorageStatus};
@@ -95,6 +95,12 @@ async fn migrate(args: MigrateArgs, context: &Context) -> Result<(), ApiError> {
     if context.running_client().await?.is_some() {
         let error = ApiError::new(Problem::DIR_BUSY, "cannot migrate while the host is running");
         return Err(error.hint("stop its service, or run rhizome stop"));
+    }
+    // The host could not read the files that root would leave in its folder.
+    if platform::would_take_over(&context.dir.join("identities")) {
+        let message = "cannot migrate: the host's folder belongs to another user";
+        let hint = "run this as that user: sudo -E -u USER rhizome …";
+        return Err(ApiError::new(Problem::LOCAL_FILE, message).hint(hint));
     }
     let (dir, bar) = (context.dir.clone(), Progress::new(context, "Copying tenants"));
     let migration = on_thread(move || {
