@@ -11,6 +11,7 @@ use rhizome_home::clock;
 use rhizome_home::disk_space::FREE_BYTES_LOW;
 use rhizome_node::Node;
 use rhizome_node::limits::is_out_of_memory;
+use rhizome_node::order::RESTORED_NOTE;
 use std::path::Path;
 use std::time::Duration;
 
@@ -50,7 +51,7 @@ pub fn not_ready(node: &Node) -> Option<&'static str> {
 /// Runs all checks. The time that this takes grows with the number of tenants.
 pub async fn check(node: &Node) -> HostHealth {
     let order = order(node).await;
-    let checks = block_in_place(|| {
+    let mut checks = block_in_place(|| {
         vec![
             named("disk", Ok(disk(node))),
             named("capacity", Ok(capacity(node))),
@@ -60,6 +61,7 @@ pub async fn check(node: &Node) -> HostHealth {
             named("backup", backup(node)),
         ]
     });
+    checks.extend(node.storage().map(|it| named("bucket", Ok(bucket(it.is_available())))));
     HostHealth { level: checks.iter().map(|one| one.level).fold(HealthLevel::Ok, Ord::max), checks }
 }
 
@@ -137,6 +139,11 @@ fn disk(node: &Node) -> Finding {
     }
 }
 
+fn bucket(is_available: bool) -> Finding {
+    let message = if is_available { "Reachable" } else { "Unavailable; nothing can be confirmed" };
+    (level(!is_available, false), message.to_owned(), "rhizome admin storage status")
+}
+
 fn capacity(node: &Node) -> Finding {
     if is_out_of_memory(node) {
         return (HealthLevel::Failing, "Out of memory".to_owned(), "raise the memory limit");
@@ -164,7 +171,11 @@ fn tenant_data(node: &Node) -> Result<Finding, ApiError> {
 async fn order(node: &Node) -> Finding {
     let mut waiting = Vec::new();
     for identity in node.identities().into_iter().filter(|identity| identity.hosted) {
-        let waits = identity.handle.look(|replica, _| !replica.tail_witnesses().is_empty());
+        // A restored Raft voter also waits for a device whose log is complete.
+        let is_restored = identity.home.dir().join(RESTORED_NOTE).exists();
+        let waits = identity.handle.look(move |replica, _| {
+            !replica.tail_witnesses().is_empty() || is_restored && replica.group().is_some()
+        });
         if matches!(tokio::time::timeout(TENANT_TIMEOUT, waits).await, Ok(Ok(true))) {
             waiting.push(identity.home.folder_name());
         }
