@@ -220,6 +220,7 @@ mod tests {
             "js-lint",
             "js",
             "browsers",
+            "hosting",
             "size",
         ];
         assert_eq!(daily, every_day);
