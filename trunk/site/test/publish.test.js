@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdir, readFile, readdir, rm, symlink, writeFile } from 'node:fs/promises';
+import { cp, mkdir, readFile, readdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { PROGRAM, Pod, folderWith, until } from '../../console/test/pod.js';
@@ -129,6 +129,14 @@ test('a site from first publish to unpublish', async (t) => {
     await refused(site(ana, 'publish', await folderWith('blog', { '_rhizome/a': '' })), /reserves/);
     await refused(site(ana, 'publish', folder, '--name', '../a'), /invalid site name/);
     assert.equal((await get(url)).text, 'two');
+  });
+
+  await t.test("another pod's keys are never published", async () => {
+    for (const part of ['transport.key', 'identities']) {
+      const project = await folderWith('project', { 'index.html': 'app' });
+      await cp(join(ana.dir, part), join(project, 'data', part), { recursive: true, filter: (it) => !it.endsWith('store') });
+      await refused(site(ana, 'publish', project), /private keys/);
+    }
   });
 
   await t.test('inner links, .well-known and single-page routes are served', async () => {

@@ -73,6 +73,9 @@ impl Scan {
 
     fn directory(&mut self, relative: &Path) -> Result<Link, ApiError> {
         let (folder, mut links) = (self.folder.join(relative), BTreeMap::new());
+        if holds_keys(&folder) {
+            return Err(refused(&folder, "it is a pod's folder, which holds private keys"));
+        }
         for entry in fs::read_dir(&folder).map_err(unreadable(&folder))? {
             let name = entry.map_err(unreadable(&folder))?.file_name();
             let relative = relative.join(&name);
@@ -136,6 +139,12 @@ impl Scan {
         self.locations.insert(cid, location);
         if self.sizes.len() > BLOCKS_MAX { Err(too_large()) } else { Ok(()) }
     }
+}
+
+/// Recognizes any pod or Node.js replica, such as one that a project uses for development.
+fn holds_keys(folder: &Path) -> bool {
+    let has = |name| folder.join(name).is_file();
+    has("transport.key") || (has("keys") && has("genesis"))
 }
 
 fn read_chunk(file: &File) -> io::Result<Vec<u8>> {
