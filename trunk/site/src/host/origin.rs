@@ -6,7 +6,6 @@ mod range;
 use super::address;
 use super::catalog::{self, Row};
 use super::site::Site;
-use crate::blocking;
 use axum::Router;
 use axum::body::HttpBody;
 use axum::extract::State;
@@ -85,9 +84,7 @@ async fn route(
     if let Some(cid) = path.strip_prefix("/_rhizome/ipfs/") {
         return block(&node, &site, cid).await;
     }
-    let files = files::Files::new(node, site, Arc::clone(&row.served_bytes));
-    let served = blocking(move || Ok(files.serve(&request))).await;
-    served.unwrap_or(Err(StatusCode::INTERNAL_SERVER_ERROR))
+    files::Files::new(node, site, Arc::clone(&row.served_bytes)).serve(request).await
 }
 
 /// Without a valid record, workers uninstall themselves and the origin serves the files directly.

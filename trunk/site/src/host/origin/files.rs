@@ -1,4 +1,4 @@
-//! Serves a site's files like a static web server. Lookups block.
+//! Serves a site's files like a static web server. Lookups run on the blocking pool.
 
 use super::{header_text, is_signed, range};
 use crate::host::site::Site;
@@ -10,12 +10,11 @@ use axum::response::{Html, IntoResponse, Redirect, Response};
 use percent_encoding::percent_decode_str;
 use rhizome_api::ApiError;
 use rhizome_ipfs::unixfs::{self, CHUNK_BYTES, Kind};
-use rhizome_ipfs::{Cid, Error, Source};
+use rhizome_ipfs::{Block, Cid, Error, Source};
 use rhizome_node::Node;
 use std::ops::Range;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use tokio::runtime::Handle;
+use std::sync::{Arc, OnceLock};
 
 const HTML: &str = "text/html; charset=utf-8";
 
@@ -24,21 +23,49 @@ pub(super) struct Files {
     node: Node,
     site: Arc<Site>,
     served_bytes: Arc<AtomicU64>,
+    /// The block that the current lookup did not find on the host.
+    missed: Arc<OnceLock<Cid>>,
+    /// That block, from a home node.
+    fetched: Option<Arc<Block>>,
 }
 
 impl Source for Files {
     fn block(&self, cid: &Cid) -> Result<Vec<u8>, Error> {
-        let fetch = || Handle::current().block_on(self.site.block(&self.node, cid));
-        self.site.stored(&self.node, cid).or_else(fetch).ok_or(Error::Missing { cid: *cid })
+        let fetched = self.fetched.as_ref().filter(|it| it.cid == *cid).map(|it| it.bytes.clone());
+        fetched.or_else(|| self.site.stored(&self.node, cid)).ok_or_else(|| {
+            self.missed.get_or_init(|| *cid);
+            Error::Missing { cid: *cid }
+        })
     }
 }
 
 impl Files {
-    pub(super) const fn new(node: Node, site: Arc<Site>, served_bytes: Arc<AtomicU64>) -> Self {
-        Self { node, site, served_bytes }
+    pub(super) fn new(node: Node, site: Arc<Site>, served_bytes: Arc<AtomicU64>) -> Self {
+        Self { node, site, served_bytes, missed: Arc::default(), fetched: None }
     }
 
-    pub(super) fn serve(self, request: &Parts) -> Result<Response, StatusCode> {
+    pub(super) async fn serve(self, request: Parts) -> Result<Response, StatusCode> {
+        let request = Arc::new(request);
+        let served = self.run(move |files| Ok(files.respond(&request))).await;
+        served.unwrap_or(Err(StatusCode::INTERNAL_SERVER_ERROR))
+    }
+
+    /// Runs a lookup, and repeats it once if it needs an evicted block. The wait for a home node
+    /// holds no thread: all tenants share the blocking pool.
+    async fn run<T: Send + 'static>(
+        &self,
+        lookup: impl FnOnce(Self) -> Result<T, ApiError> + Clone + Send + 'static,
+    ) -> Result<T, ApiError> {
+        let mut files = Self { missed: Arc::default(), ..self.clone() };
+        let (first_lookup, first_files) = (lookup.clone(), files.clone());
+        let result = blocking(move || first_lookup(first_files)).await;
+        let Some(&cid) = files.missed.get() else { return result };
+        let Some(bytes) = self.site.block(&self.node, &cid).await else { return result };
+        files.fetched = Some(Arc::new(Block { cid, bytes }));
+        blocking(move || lookup(files)).await
+    }
+
+    fn respond(self, request: &Parts) -> Result<Response, StatusCode> {
         let path = percent_decode_str(request.uri.path()).decode_utf8();
         let path = path.map_err(|_| StatusCode::BAD_REQUEST)?;
         let index = if path.ends_with('/') { "index.html" } else { "" };
@@ -137,15 +164,15 @@ impl Files {
         }
         let first = self.chunk(cid, &part).map_err(|_| StatusCode::SERVICE_UNAVAILABLE)?;
         let rest = part.start + first.len() as u64..part.end;
-        let rest = futures_util::stream::try_unfold((self, rest), move |(files, rest)| {
-            blocking(move || {
-                if rest.is_empty() {
-                    return Ok(None);
-                }
-                let chunk = files.chunk(cid, &rest)?;
-                let rest = rest.start + chunk.len() as u64..rest.end;
-                Ok(Some((chunk, (files, rest))))
-            })
+        let state = (Self { fetched: None, ..self }, rest);
+        let rest = futures_util::stream::try_unfold(state, move |(files, rest)| async move {
+            if rest.is_empty() {
+                return Ok::<_, ApiError>(None);
+            }
+            let part = rest.clone();
+            let chunk = files.run(move |files| files.chunk(cid, &part)).await?;
+            let rest = rest.start + chunk.len() as u64..rest.end;
+            Ok(Some((chunk, (files, rest))))
         });
         let chunks = futures_util::StreamExt::chain(futures_util::stream::iter([Ok(first)]), rest);
         Ok((length, Body::from_stream(chunks)).into_response())

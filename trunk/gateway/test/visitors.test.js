@@ -1,0 +1,42 @@
+// Many visitors of one site must not disturb the visitors of another.
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { get } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { test } from 'node:test';
+import { until } from '../../console/test/pod.js';
+import { Mirror, addTenant, publish, startHost } from './support.js';
+
+test('a busy host', async (t) => {
+  const host = await startHost(t);
+  const ana = await addTenant(t, host, 'Ana');
+  await publish(ana, 'blog', { 'index.html': 'blog' });
+  await publish(ana, 'films', { 'index.html': 'films' });
+  const home = await Mirror.start(t, (await ana.run('mirror', 'invite', 'films', '--home')).invite);
+  await ana.run('mirror', 'cache', 'films', '1');
+  const visit = (site, agent = false) => get(host.url, { agent, headers: { host: `${site}.localhost` } });
+  const body = async (request) => text((await once(request, 'response'))[0]);
+
+  /** Runs `traffic` while one visitor waits for the home node. That visitor must get the page. */
+  async function whileHomeNodeSleeps(traffic) {
+    await until('the host evicts', async () => {
+      const [{ bytes, host_bytes }] = (await ana.run('mirror', 'list', 'films')).sites;
+      return host_bytes < bytes;
+    });
+    home.child.kill('SIGSTOP');
+    const waiting = body(visit('films')).catch(String);
+    await traffic().finally(() => home.child.kill('SIGCONT'));
+    assert.equal(await waiting, 'films');
+  }
+
+  await t.test('serves other sites after more requests for a home node than it has threads', () =>
+    whileHomeNodeSleeps(async () => {
+      for (let round = 0; round < 30; round++) {
+        const abandoned = Array.from({ length: 20 }, () => visit('films').on('error', () => {}));
+        await Promise.all(abandoned.map((request) => once(request, 'finish')));
+        assert.equal(await body(visit('blog')), 'blog');
+        abandoned.forEach((request) => request.destroy());
+      }
+    }));
+});
