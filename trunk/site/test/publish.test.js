@@ -147,6 +147,14 @@ test('a site from first publish to unpublish', async (t) => {
     assert.deepEqual([(await get(url, '/a.js')).status, (await get(url, '/.well-known/a')).text], [404, 'known']);
   });
 
+  await t.test('a page is found without its extension', async () => {
+    const files = { 'posts.html': 'posts', 'posts/one.html': 'one', 'both.html': 'file', 'both/index.html': 'index' };
+    const { url } = (await site(ana, 'publish', await folderWith('pages', files))).site;
+    const [posts, one, both] = await Promise.all(['/posts', '/posts/one', '/both'].map((path) => get(url, path)));
+    assert.deepEqual([posts.text, one.text, both.headers.location], ['posts', 'one', './both/']);
+    assert.equal(one.headers['content-type'], 'text/html; charset=utf-8');
+  });
+
   await t.test('unpublishing deletes every block and keeps the key and the numbering', async () => {
     const { version } = await site(ana, 'unpublish', 'blog');
     assert.deepEqual([(await get(url)).status, await storedBlocks(host, 'blog')], [410, 0]);

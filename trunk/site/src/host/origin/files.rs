@@ -18,6 +18,8 @@ use std::sync::{Arc, OnceLock};
 
 const HTML: &str = "text/html; charset=utf-8";
 
+type Found = Option<(Cid, Kind)>;
+
 #[derive(Clone)]
 pub(super) struct Files {
     node: Node,
@@ -70,7 +72,8 @@ impl Files {
         let path = path.map_err(|_| StatusCode::BAD_REQUEST)?;
         let index = if path.ends_with('/') { "index.html" } else { "" };
         let file = format!("{}{index}", path.trim_start_matches('/'));
-        match self.find(&file)? {
+        let (file, found) = self.find_page(file)?;
+        match found {
             Some((cid, Kind::File { bytes })) => match content_type(&file).as_str() {
                 HTML if self.wants_bootstrap(request) => {
                     let page = Html(rhizome_worker::bootstrap(request.uri.query()));
@@ -102,7 +105,21 @@ impl Files {
         Ok((StatusCode::NOT_FOUND, [(header::CONTENT_TYPE, HTML)], page).into_response())
     }
 
-    fn find(&self, path: &str) -> Result<Option<(Cid, Kind)>, StatusCode> {
+    /// Falls back to `PATH.html`, because many site generators link to pages without an extension.
+    fn find_page(&self, path: String) -> Result<(String, Found), StatusCode> {
+        let found = self.find(&path)?;
+        let is_page = match found {
+            Some((_, Kind::Directory)) => self.find(&format!("{path}/index.html"))?.is_some(),
+            _ => found.is_some(),
+        };
+        let html = format!("{path}.html");
+        if !is_page && let page @ Some((_, Kind::File { .. })) = self.find(&html)? {
+            return Ok((html, page));
+        }
+        Ok((path, found))
+    }
+
+    fn find(&self, path: &str) -> Result<Found, StatusCode> {
         let path = path.parse().map_err(|_| StatusCode::BAD_REQUEST)?;
         let stat = |cid| match self.site.leaf_bytes(&cid) {
             Ok(bytes) => Ok((cid, Kind::File { bytes: bytes.into() })),
