@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { get } from 'node:http';
+import { Agent, get } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { until } from '../../console/test/pod.js';
@@ -38,5 +38,18 @@ test('a busy host', async (t) => {
         assert.equal(await body(visit('blog')), 'blog');
         abandoned.forEach((request) => request.destroy());
       }
+    }));
+
+  await t.test('ends no download for idle browsers, and still accepts WebSockets', () =>
+    whileHomeNodeSleeps(async () => {
+      const browsers = Array.from({ length: 300 }, () => new Agent({ keepAlive: true }));
+      t.after(() => browsers.forEach((browser) => browser.destroy()));
+      for (const browser of browsers) assert.equal(await body(visit('blog', browser)), 'blog');
+      const key = Buffer.alloc(16).toString('base64');
+      const headers = { connection: 'upgrade', upgrade: 'websocket', 'sec-websocket-version': 13, 'sec-websocket-key': key };
+      const request = get(`${host.url}/v1/device`, { headers });
+      const [response] = await Promise.race([once(request, 'upgrade'), once(request, 'response')]);
+      response.socket.destroy();
+      assert.deepEqual([response.statusCode, response.headers.connection], [101, 'upgrade']);
     }));
 });

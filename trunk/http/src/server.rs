@@ -2,6 +2,9 @@
 //! away, so that many who keep silent leave room for others.
 
 use axum::extract::ConnectInfo;
+use axum::http::{HeaderValue, StatusCode, header};
+use axum::middleware::map_response;
+use axum::response::Response;
 use axum::serve::Listener;
 use axum::{Extension, Router};
 use hyper::server::conn::http1::Builder;
@@ -19,6 +22,10 @@ use tokio_rustls::TlsAcceptor;
 
 /// How long the head of a request may take, and a connection between two requests stay idle.
 const ASKED_WITHIN: Duration = Duration::from_secs(30);
+
+/// Further public connections serve one request each. Idle browsers would otherwise fill the
+/// [`Handshakes`], which then close the oldest connections: the running downloads.
+const KEEP_ALIVE_MAX: usize = 128;
 
 /// Who reaches a port.
 #[derive(Clone, Copy, Eq, PartialEq)]
@@ -56,7 +63,10 @@ pub(crate) async fn serve_with_tls(
             () = &mut end => break,
         };
         while open.try_join_next().is_some() {}
-        let app = app.clone().layer(Extension(ConnectInfo(from)));
+        let mut app = app.clone().layer(Extension(ConnectInfo(from)));
+        if callers == Callers::Anybody && open.len() >= KEEP_ALIVE_MAX {
+            app = app.layer(map_response(without_keep_alive));
+        }
         let answering = accept(stream, tls.clone(), app, ending.subscribe());
         let handshakes = Arc::clone(&handshakes);
         open.spawn(async move {
@@ -69,6 +79,13 @@ pub(crate) async fn serve_with_tls(
     drop(listener);
     ending.send_replace(true);
     while open.join_next().await.is_some() {}
+}
+
+async fn without_keep_alive(mut response: Response) -> Response {
+    if response.status() != StatusCode::SWITCHING_PROTOCOLS {
+        response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
+    }
+    response
 }
 
 /// A plain or encrypted connection. Boxed, so that the HTTP server is compiled once.
