@@ -134,6 +134,7 @@ test('a folder', async (t) => {
     for (const [args, pattern] of [
       [['spare', out], /another address/],
       [['other', disk], /already uses/],
+      [['other', `${disk}/`], /already uses/],
       [['a b', out], /letters, digits/],
       [['other', join(pod.dir, 'pins')], /inside the pod/],
       [['other', out, '--every', '1s'], /at least a minute/],

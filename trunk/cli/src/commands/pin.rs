@@ -135,7 +135,9 @@ impl TargetArgs {
         let has_scheme = address.split_once(':').is_some_and(|(scheme, _)| {
             scheme.len() > 1 && !scheme.contains(std::path::is_separator)
         });
-        let address = if has_scheme { address } else { absolute(Path::new(&address))? };
+        // Shell completion adds a slash, which must not make the folder a second target.
+        let folder: PathBuf = Path::new(&address).components().collect();
+        let address = if has_scheme { address } else { absolute(&folder)? };
         let credentials = match credentials {
             // The error omits the path, in case the user passed the secret itself.
             Some(file) => Some(prompt::read_text(&file).await.map_err(|_| {
@@ -227,6 +229,9 @@ async fn restore(args: PinRestoreArgs, context: &Context) -> Result<Exit, ApiErr
     context.say(render::pin::downloaded(&download, &context.errors).trim_end());
     let args = RestoreArgs { peer: None, file: Some(file.clone()), options };
     let exit = recovery::restore_with(words, args, context).await?;
+    if !dry_run {
+        context.warn("pins are not restored; to resume backups, run rhizome pin add NAME ADDRESS");
+    }
     if download.files.len() > 1 && !dry_run {
         folder.disable_cleanup(true);
         let _ = std::fs::remove_file(file);
