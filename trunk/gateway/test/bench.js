@@ -80,7 +80,7 @@ async function compare(scope) {
     row(`${name}, MiB/s`, median(ours), median(theirs));
   }
   row('peak resident memory, MB', megabytes(host, 'VmHWM'), megabytes(kubo, 'VmHWM'));
-  row('of which program code, MB', megabytes(host, 'RssFile'), megabytes(kubo, 'RssFile'));
+  row('anonymous memory at the end, MB', megabytes(host, 'RssAnon'), megabytes(kubo, 'RssAnon'));
 }
 
 const cleanups = [];

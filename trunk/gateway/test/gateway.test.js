@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { hash, randomBytes } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -153,12 +152,12 @@ test('the gateway', async (t) => {
   });
 
   await t.test('a token ends with the device that created it', async (t) => {
-    const phone = await linkDevice(t, ana, `127.0.0.1:${await readFile(`${ana.dir}/port`)}`, 'phone');
+    const phone = await linkDevice(t, ana, 'phone');
     await until('the phone reaches the host', () => phone.run('gateway', 'token', 'list').catch(() => false));
     const { token } = await phone.run('gateway', 'token', 'create');
     const request = () => status(`/ipfs/${UNKNOWN}?format=raw`, { authorization: `Bearer ${token}` });
     assert.equal(await request(), 404);
-    await ana.run('device', 'retire', 'second', '--yes');
+    await ana.run('device', 'lost', 'second', '--confirm', 'second');
     await until('the token is refused', async () => (await request()) === 401);
   });
 });
