@@ -24,7 +24,7 @@ pub use segments::{
     CompactError, Compacted, Damage, DamageKind, Mark, Mended, OpenError, ReadError, Report,
     Section, SectionVisit, Segments, SegmentsConfig, StoreError, Torn,
 };
-pub use store::{QUEUE_BYTES_MAX, Store};
+pub use store::{PreparedCompaction, QUEUE_BYTES_MAX, Store};
 
 /// Where a block lies in the segments.
 pub use rhizome_log::BlockLocation;

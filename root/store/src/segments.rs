@@ -14,7 +14,7 @@ mod scan;
 mod window;
 
 pub use compact::{CompactError, Compacted, Mended};
-pub(crate) use compact::{check_first, rewrite};
+pub(crate) use compact::{Rewritten, check_first, rewrite};
 pub(crate) use layout::{Layout, remove};
 pub use read::ReadError;
 pub(crate) use read::{Span, read};

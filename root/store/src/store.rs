@@ -4,9 +4,11 @@
 //! that finds the disk free writes for all (leader and followers). Reads take no part in that.
 //! Segments are left to [`crate::Segments`]; which thread blocks is the caller's choice.
 
-use crate::segments::{
-    Base, Encoded, Layout, Span, check_first, check_sizes, read, remove, rewrite, scan,
-};
+mod prepared;
+
+pub use prepared::PreparedCompaction;
+
+use crate::segments::{Base, Encoded, Layout, Span, check_sizes, read, scan};
 use crate::{
     BlockLocation, CompactError, Compacted, Disk, Mark, Mended, OpenError, ReadError, Report,
     Section, SectionVisit, Segments, SegmentsConfig, StoreError,
@@ -29,6 +31,8 @@ pub struct Store {
     shared: Arc<Shared>,
     /// The generation of the marks it gives: they go into an index whose places are of that one.
     generation: u32,
+    /// The end and the layout of a [`Store::frozen`] handle.
+    frozen: Option<(Mark, Arc<Layout>)>,
 }
 
 struct Shared {
@@ -91,7 +95,7 @@ impl Store {
             visiting: RwLock::default(),
             met_damage: AtomicBool::default(),
         };
-        let store = Self { shared: Arc::new(shared), generation: 0 };
+        let store = Self { shared: Arc::new(shared), generation: 0, frozen: None };
         Ok((store.renewed(), report))
     }
 
@@ -155,9 +159,7 @@ impl Store {
         visit: &mut SectionVisit<'_>,
     ) -> io::Result<(Mark, Report)> {
         let _visiting = self.shared.visiting.read().unwrap_or_else(PoisonError::into_inner);
-        let queue = self.queue();
-        let (end, layout) = (queue.end, Arc::clone(&queue.layout));
-        drop(queue);
+        let (end, layout) = self.extent();
         let scanned = scan(&*self.shared.disk, &layout, mark, Some(end), visit)?;
         Ok((Mark { generation: self.generation, ..end }, scanned.report))
     }
@@ -189,20 +191,9 @@ impl Store {
         mended: &Mended,
         keep: &mut dyn FnMut(BlockLocation, &Cid, &[u8]) -> bool,
     ) -> Result<Compacted, CompactError> {
-        check_first(first)?;
-        let shared = &*self.shared;
-        let _alone = shared.compacting.lock().unwrap_or_else(PoisonError::into_inner);
-        let ended = self.change(|segments| segments.end_active(first))?;
-        let limit = shared.segment_bytes_max;
-        let rewritten = rewrite(&*shared.disk, limit, ended, first, mended, keep)?;
-        let left = self.change(|segments| segments.switch(&rewritten))?;
-        let visited = shared.visiting.write().unwrap_or_else(PoisonError::into_inner);
-        remove(&*shared.disk, &left);
-        drop(visited);
-        let compacted = rewritten.compacted();
-        metrics::counter!("rhizome_store_compactions_total").increment(1);
-        tracing::info!(?compacted, "segments compacted");
-        Ok(compacted)
+        let _alone = self.shared.compacting.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut prepared = self.prepare_compaction(first, mended, keep)?;
+        Ok(prepared.commit()?)
     }
 
     /// Lets the files end with what is in them, as whoever opens them with other programs expects.
@@ -216,7 +207,7 @@ impl Store {
     #[must_use]
     pub fn renewed(&self) -> Self {
         let generation = self.queue().layout.generation();
-        Self { shared: Arc::clone(&self.shared), generation }
+        Self { shared: Arc::clone(&self.shared), generation, frozen: None }
     }
 
     /// Whether a replica has asked for a block that is damaged, since this was opened.
@@ -228,14 +219,14 @@ impl Store {
     /// Where the first block lies.
     #[must_use]
     pub fn start(&self) -> Mark {
-        let segment = self.queue().layout.first();
+        let segment = self.extent().1.first();
         Mark { generation: self.generation, segment, offset: 0 }
     }
 
     /// How far the durable part reaches.
     #[must_use]
     pub fn end(&self) -> Mark {
-        Mark { generation: self.generation, ..self.queue().end }
+        Mark { generation: self.generation, ..self.extent().0 }
     }
 
     /// Why the store takes no more appends, if so. Reads go on; opening it again looks what the
@@ -249,6 +240,14 @@ impl Store {
     #[must_use]
     pub fn is_full(&self) -> bool {
         self.queue().refused_bytes > 0
+    }
+
+    /// The end and the layout that this handle sees.
+    fn extent(&self) -> (Mark, Arc<Layout>) {
+        self.frozen.clone().unwrap_or_else(|| {
+            let queue = self.queue();
+            (queue.end, Arc::clone(&queue.layout))
+        })
     }
 
     /// Writes the open batch for all that are in it.

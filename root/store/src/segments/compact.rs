@@ -112,6 +112,16 @@ impl Ended {
 }
 
 impl Rewritten {
+    /// The files that were written.
+    pub(crate) fn names(&self) -> Vec<String> {
+        (self.ended.set_aside.first..=self.last).map(car::segment_name).collect()
+    }
+
+    /// `layout` after the switch to these segments.
+    pub(crate) fn applied_to(&self, layout: &Layout) -> Layout {
+        layout.compacted(self.ended.set_aside, self.last)
+    }
+
     /// What it came to.
     pub(crate) const fn compacted(&self) -> Compacted {
         self.compacted
@@ -195,7 +205,7 @@ impl Segments {
             });
         }
         self.disk.sync_dir().map_err(|error| self.fail(&format!("cannot sync {name}: {error}")))?;
-        self.layout = Arc::new(self.layout.compacted(*set_aside, *last));
+        self.layout = Arc::new(rewritten.applied_to(&self.layout));
         self.active = Mark { generation: self.layout.generation(), ..self.active };
         Ok(self.disk.list().map_or_else(|_| Vec::new(), |names| Layout::read(&names).1))
     }
