@@ -11,7 +11,7 @@ pub const VIEW: u8 = 0x10;
 /// Committed records of documents with something pending.
 pub const COMMITTED: u8 = 0x11;
 /// Pending events, bodies included.
-pub(crate) const PENDING: u8 = 0x12;
+pub const PENDING: u8 = 0x12;
 /// Which pending events touch a document, in folding order.
 pub(crate) const PENDING_OF: u8 = 0x13;
 /// Committed events that changed documents, each with the change before it.
@@ -25,6 +25,9 @@ pub const ENTRY: u8 = 0x17;
 
 /// Documents of event streams in commit order.
 pub(crate) const COMMIT_ORDER: u8 = 0x20;
+
+/// The spaces that pruning leaves unchanged: documents, pending events and field indexes.
+pub const STATE_SPACES: [u8; 6] = [VIEW, COMMITTED, PENDING, PENDING_OF, FIELD_INDEX, ENTRY];
 
 /// Bytes of a stamp in a key.
 const STAMP_BYTES: usize = 68;

@@ -72,7 +72,10 @@ pub use filter::{Filter, Operator};
 pub use fold::{MERGED_BYTES_MAX, Refusal, find};
 pub use index_damage::WantedIndex;
 pub use index_maintenance::{Building, UNUSED_DAYS_MAX};
-pub use keys::{COMMITTED as COMMITTED_SPACE, ENTRY as ENTRY_SPACE, VIEW as VIEW_SPACE};
+pub use keys::{
+    COMMITTED as COMMITTED_SPACE, ENTRY as ENTRY_SPACE, PENDING as PENDING_SPACE, STATE_SPACES,
+    VIEW as VIEW_SPACE,
+};
 pub use list::{List, ListSplice};
 pub use listen::{DocChange, Kind, Listener, Snapshot, Target};
 pub use lost_edits::LostEdits;

@@ -74,7 +74,11 @@ impl Engine {
     }
 
     /// Must precede a rewrite: quarantined writes are derived from events that it may drop.
-    pub(crate) fn save_lost_branches(
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index or the journal cannot be accessed.
+    pub fn save_lost_branches(
         &self,
         index: &dyn Index,
         journal: &dyn Journal,

@@ -72,7 +72,20 @@ impl Collector {
     }
 
     pub(crate) fn is_importing(&self) -> bool {
-        Arc::strong_count(&self.imports) > 1
+        self.imports().are_running()
+    }
+
+    pub(crate) fn imports(&self) -> Imports {
+        Imports(Arc::downgrade(&self.imports))
+    }
+}
+
+/// Lets a queued request check for attachment imports when it runs.
+pub struct Imports(std::sync::Weak<()>);
+
+impl Imports {
+    pub(crate) fn are_running(&self) -> bool {
+        self.0.strong_count() > 1
     }
 }
 
@@ -116,7 +129,8 @@ async fn sweep(identity: &Identity, due: &[ReleaseStatus], is_full: bool) -> Res
     let due = due.iter().map(|one| one.id).collect();
     let _permit = identity.handle.while_open(REWRITES.acquire()).await?;
     let failed = |why| ApiError::new(Problem::DISK, format!("cannot delete released data: {why}"));
-    match identity.handle.collect(Sweep { due, start: None, checkpoint_bytes_min }).await? {
+    let sweep = Sweep { due, start: None, checkpoint_bytes_min };
+    match identity.handle.collect(sweep, identity.collector.imports()).await? {
         PruneOutcome::Pruned(done) => Ok(done.bytes_before.saturating_sub(done.bytes_after)),
         PruneOutcome::Needed(_) => Ok(0),
         PruneOutcome::NoRoom => Err(failed("not enough disk space to copy the live data".into())),

@@ -9,6 +9,7 @@
 //! - `backlog`: bounding what waits for a tenant's devices
 //! - `reopen`: going on after the disk refused
 //! - `prune`: writing the segments anew, from a checkpoint on
+//! - `background_prune`: the same on a worker thread, while writes continue
 //! - `collect`: deleting released data
 //! - `sealing`: deriving the state at a place, while writes go on
 //! - `compaction`: saving texts that are left alone
@@ -16,6 +17,7 @@
 //! - `block_on`: waiting on its own thread
 
 mod ask;
+mod background_prune;
 mod backlog;
 mod block_on;
 mod collect;
@@ -37,6 +39,8 @@ use crate::identity::resilient_index::{Renewal, ResilientIndex, let_go};
 use crate::listeners::echo::Echo;
 use crate::listeners::registry::Publisher;
 use ask::Reply;
+use background_prune::Pruner;
+use collect::Collect;
 use compaction::Compaction;
 use rhizome_block::Cid;
 use rhizome_engine::{Done, Engine, EngineError, Work};
@@ -102,7 +106,7 @@ pub struct Parts {
 }
 
 /// Opens an engine from the rows of its index and what the segments hold beyond it.
-pub type Reopen = Box<dyn Fn(&dyn Index, &Segments) -> Result<Engine, EngineError> + Send>;
+pub type Reopen = Arc<dyn Fn(&dyn Index, &Segments) -> Result<Engine, EngineError> + Send + Sync>;
 
 struct Actor {
     engine: Engine,
@@ -126,6 +130,7 @@ struct Actor {
     pulse: watch::Sender<Pulse>,
     notices: NoticeSender,
     sealer: Sealer,
+    pruner: Pruner,
 }
 
 /// An actor with work to do. While there is any it keeps one thread, because handing each batch
@@ -152,7 +157,8 @@ impl ActiveActor {
             let closing = self.batch.iter().any(|ask| matches!(ask, Ask::Close));
             let moves = self.batch.iter().any(|ask| !matches!(ask, Ask::Look(_) | Ask::Until(_)));
             let writes = self.batch.iter().any(|ask| matches!(ask, Ask::Write(..)));
-            if let Err(error) = self.actor.turn(std::mem::replace(&mut self.batch, later)) {
+            let turned = self.actor.turn(std::mem::replace(&mut self.batch, later));
+            if let Err(error) = turned.and_then(|()| self.actor.advance_prunes()) {
                 tracing::error!(
                     error = &error as &dyn std::error::Error,
                     "the identity has failed"
@@ -211,6 +217,7 @@ pub fn start(parts: Parts, tasks: &crate::Tasks) -> (Handle, NoticeReceiver) {
     let (notices, heard) = notices();
     let shown = ResilientIndex::new(Arc::clone(&parts.index), parts.renewal.is_some());
     let (shown, sealer) = (Arc::new(shown), Sealer::new(ask.downgrade(), tasks.clone()));
+    let pruner = Pruner::new(ask.downgrade());
     let handle = Handle {
         identity: parts.identity,
         device: parts.engine.replica().device(),
@@ -248,6 +255,7 @@ pub fn start(parts: Parts, tasks: &crate::Tasks) -> (Handle, NoticeReceiver) {
         pulse,
         notices,
         sealer,
+        pruner,
     };
     tasks.spawn_graceful(actor.run(asks).instrument(handle.span.clone()));
     (handle, heard)
@@ -278,12 +286,17 @@ impl Actor {
                 break why;
             }
         };
-        let ActiveActor { actor, mut asks, .. } = active;
+        let ActiveActor { mut actor, mut asks, .. } = active;
         // Senders learn that the queue is closed before they learn why. What is being sent just now
         // would stay in a queue that is merely dropped, and whoever waits for its answer for ever.
         asks.close();
         while asks.recv().await.is_some() {}
         drop(asks);
+        let interrupted = on_thread(move || {
+            actor.interrupt_prune();
+            actor
+        });
+        let Some(actor) = interrupted.await else { return };
         let journal = actor.journal;
         on_thread(move || journal.close()).await;
         match &*why {
@@ -307,13 +320,15 @@ impl Actor {
             self.sealer.is_paused = false;
             asks.push(Ask::Command(Command::Seal, oneshot::channel().0));
         }
-        self.batch(asks, opened).or_else(|error| {
-            self.recover(error)?;
-            // What it has to say itself waits, too, while its disk takes nothing.
-            self.batch(Vec::new(), Some(Input::Opened)).or_else(|error| self.recover(error))
-        })?;
+        self.batch(asks, opened).or_else(|error| self.resume_after(error))?;
         self.look(looks);
         Ok(())
+    }
+
+    fn resume_after(&mut self, error: EngineError) -> Result<(), EngineError> {
+        self.recover(error)?;
+        // What it has to say itself waits, too, while its disk takes nothing.
+        self.batch(Vec::new(), Some(Input::Opened)).or_else(|error| self.recover(error))
     }
 
     fn look(&mut self, looks: Vec<Ask>) {
@@ -343,8 +358,7 @@ impl Actor {
 
     fn batch(&mut self, asks: Vec<Ask>, first: Option<Input>) -> Result<(), EngineError> {
         let mut work: Vec<Work> = first.into_iter().map(Work::Input).collect();
-        let (mut prunes, mut derived, mut rooms) = (Vec::new(), Vec::new(), Vec::new());
-        let mut collections = Vec::new();
+        let (mut derived, mut rooms) = (Vec::new(), Vec::new());
         let failed = self.journal.store().failed();
         for ask in asks {
             match ask {
@@ -359,8 +373,10 @@ impl Actor {
                     rooms.push(room);
                 }
                 Ask::Until(waiter) => self.waiters.add(waiter),
-                Ask::Prune(forget, reply) => prunes.push((forget, reply)),
-                Ask::Collect(request) => collections.push(request),
+                Ask::Prune(forget, reply) => {
+                    self.pruner.queue.push_back(Collect::Prune(forget, reply));
+                }
+                Ask::Collect(request) => self.pruner.queue.push_back(request),
                 Ask::Derived(one) => derived.push(one),
                 Ask::Edit(edit) => work.push(Work::Edit(edit)),
                 Ask::Close => {}
@@ -387,12 +403,7 @@ impl Actor {
                 self.batch(Vec::new(), Some(Input::Resume))?;
             }
         }
-        derived.into_iter().try_for_each(|one| self.end_seal(one))?;
-        for (forget, reply) in prunes {
-            let outcome = self.prune(forget)?;
-            let _ = reply.send(Ok(outcome));
-        }
-        collections.into_iter().try_for_each(|request| self.collect(request))
+        derived.into_iter().try_for_each(|one| self.end_seal(one))
     }
 
     /// Turns an ask into an input, and notes who waits for it.
@@ -442,7 +453,7 @@ impl Actor {
             }
             Ask::Order(news) => Some(Input::Order(news)),
             Ask::Graft(run) => Some(Input::Graft(run)),
-            Ask::Look(_) | Ask::Seal(_) | Ask::Derived(_) | Ask::Until(_) => None,
+            Ask::Look(_) | Ask::Seal(_) | Ask::Derived(_) | Ask::Until(_) | Ask::PruneStep => None,
             Ask::Write(..) | Ask::Prune(..) | Ask::Collect(_) | Ask::Edit(_) | Ask::Close => None,
         }
     }

@@ -98,7 +98,7 @@ impl Rewrite for Segments {
     }
 }
 
-fn sections(blocks: &[Block]) -> Vec<Section<'_>> {
+pub(super) fn sections(blocks: &[Block]) -> Vec<Section<'_>> {
     blocks.iter().map(|block| Section { cid: block.cid, bytes: &block.bytes }).collect()
 }
 

@@ -256,7 +256,7 @@ fn start_writing(
 
 /// Opens the engine again, over what is on the disk by then.
 fn reopening(home: IdentityHome, hosted: bool, first_incarnation: u32) -> actor::Reopen {
-    Box::new(move |index, journal| {
+    Arc::new(move |index, journal| {
         let open = || opened(&home, hosted, index, journal);
         let mut engine = open()?;
         engine.rewind_to_end(index, open)?;

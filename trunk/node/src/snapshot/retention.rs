@@ -49,7 +49,7 @@ pub async fn prune(caller: &Caller, request: PruneRequest) -> Result<PruneAnswer
     } else {
         snapshot::refuse_half_restored(&identity)?;
         collection::rescue(&identity).await?;
-        let forgotten = identity.handle.forget_history().await?;
+        let forgotten = identity.handle.forget_history(identity.collector.imports()).await?;
         count_if_pruned(&identity, &forgotten.0);
         forgotten
     };

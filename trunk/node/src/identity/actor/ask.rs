@@ -87,6 +87,8 @@ pub enum Ask {
     Begin(Box<Base>, Option<Box<Certificate>>, Reply<Outcome>),
     /// Drop the history below a checkpoint; whether it may be gone for good.
     Prune(bool, Reply<PruneOutcome>),
+    /// The pruning worker has finished a step.
+    PruneStep,
     /// Delete released data.
     Collect(super::collect::Collect),
     /// Get good copies of what is not whole.

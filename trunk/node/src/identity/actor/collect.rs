@@ -3,71 +3,116 @@
 
 use super::ask::Reply;
 use super::{Actor, Ask, PruneOutcome};
+use crate::collection::Imports;
 use crate::identity::handle::{AskError, Handle};
 use crate::order;
 use rhizome_engine::{EngineError, PruneHooks, Sweep, release_history};
 use rhizome_log::Overlay;
 use rhizome_replica::{
-    Access, Command, JournalBase, JournalStart, PruneObstacle, ReleaseObstacle, Replica,
+    Access, Command, JournalBase, JournalStart, PruneObstacle, Release, ReleaseObstacle, Replica,
 };
 use tokio::sync::oneshot;
 
 /// A request that may rewrite the journal.
 pub enum Collect {
+    /// Prunes this device's history. With `true`, no cloud peer needs to have it.
+    Prune(bool, Reply<PruneOutcome>),
     /// Applies releases.
-    Sweep(Box<Sweep>, Reply<PruneOutcome>),
+    Sweep(Box<Sweep>, Imports, Reply<PruneOutcome>),
     /// Releases the history before a checkpoint, prunes it, and applies all releases.
-    Forget(Reply<Forgotten>),
+    Forget(Imports, Reply<Forgotten>),
+    /// The rest of a `Forget`, after its release.
+    Released(Released, Imports, Reply<Forgotten>),
 }
 
+impl Collect {
+    pub(super) fn after_release(self, released: Released) -> Self {
+        match self {
+            Self::Forget(imports, reply) => Self::Released(released, imports, reply),
+            other => other,
+        }
+    }
+
+    pub(super) fn respond(self, outcome: PruneOutcome) {
+        match self {
+            Self::Prune(_, reply) | Self::Sweep(.., reply) => drop(reply.send(Ok(outcome))),
+            Self::Forget(_, reply) => drop(reply.send(Ok((outcome, Ok(false))))),
+            Self::Released(released, _, reply) => drop(reply.send(Ok((outcome, released)))),
+        }
+    }
+}
+
+/// The releases to sign.
+pub(super) type Releases = Result<Vec<Release>, ReleaseObstacle>;
+
+/// Whether a release was signed.
+type Released = Result<bool, ReleaseObstacle>;
+
 /// The local result of forgetting history, and whether a release was signed.
-pub type Forgotten = (PruneOutcome, Result<bool, ReleaseObstacle>);
+pub type Forgotten = (PruneOutcome, Released);
 
 impl Handle {
-    pub(crate) async fn collect(&self, sweep: Sweep) -> Result<PruneOutcome, AskError> {
+    pub(crate) async fn collect(
+        &self,
+        sweep: Sweep,
+        imports: Imports,
+    ) -> Result<PruneOutcome, AskError> {
         let (reply, response) = oneshot::channel();
-        self.send(Ask::Collect(Collect::Sweep(Box::new(sweep), reply))).await?;
+        self.send(Ask::Collect(Collect::Sweep(Box::new(sweep), imports, reply))).await?;
         response.await.map_err(|_| self.closed())?
     }
 
-    pub(crate) async fn forget_history(&self) -> Result<Forgotten, AskError> {
+    pub(crate) async fn forget_history(&self, imports: Imports) -> Result<Forgotten, AskError> {
         let (reply, response) = oneshot::channel();
-        self.send(Ask::Collect(Collect::Forget(reply))).await?;
+        self.send(Ask::Collect(Collect::Forget(imports, reply))).await?;
         response.await.map_err(|_| self.closed())?
     }
 }
 
 impl Actor {
+    /// Handles a request on the actor, while writes wait.
     pub(super) fn collect(&mut self, request: Collect) -> Result<(), EngineError> {
-        match request {
-            Collect::Sweep(sweep, reply) => drop(reply.send(Ok(self.sweep(&sweep)?))),
-            Collect::Forget(reply) => drop(reply.send(Ok(self.forget_history()?))),
-        }
+        let (outcome, released) = match &request {
+            Collect::Prune(forget, _) => (self.prune(*forget)?, Ok(false)),
+            Collect::Sweep(_, imports, _) if imports.are_running() => {
+                (PruneOutcome::Refused(ReleaseObstacle::Importing.to_string().into()), Ok(false))
+            }
+            Collect::Sweep(sweep, ..) => (self.sweep(sweep)?, Ok(false)),
+            Collect::Forget(imports, _) | Collect::Released(_, imports, _)
+                if imports.are_running() =>
+            {
+                (self.prune(true)?, Err(ReleaseObstacle::Importing))
+            }
+            Collect::Forget(..) => self.forget_history(true)?,
+            Collect::Released(..) => self.forget_history(false)?,
+        };
+        request.after_release(released).respond(outcome);
         Ok(())
     }
 
-    fn forget_history(&mut self) -> Result<Forgotten, EngineError> {
+    fn forget_history(&mut self, releases: bool) -> Result<Forgotten, EngineError> {
         let start = match self.engine.prunable(&*self.index, &self.journal, true)? {
             Ok(start) => Some(start),
             Err(PruneObstacle::Nothing) => None,
             Err(obstacle) => return Ok((PruneOutcome::Needed(obstacle), Ok(false))),
         };
-        let released = self.release(start.as_ref())?;
+        let released = if releases { self.release(start.as_ref())? } else { Ok(false) };
         let due = self.engine.replica().release_ids().into_iter().collect();
         Ok((self.sweep(&Sweep { due, start, checkpoint_bytes_min: 0 })?, released))
     }
 
     /// Releases the data before `start`, or before the start of an already pruned journal.
-    fn release(
-        &mut self,
-        start: Option<&JournalStart>,
-    ) -> Result<Result<bool, ReleaseObstacle>, EngineError> {
+    fn release(&mut self, start: Option<&JournalStart>) -> Result<Released, EngineError> {
         let checkpoint = match start.map(|start| &start.journal_base) {
             Some(JournalBase::Checkpoint(manifest)) => Some(*manifest),
             _ => self.read(Replica::standing)?.and_then(|base| base.manifest),
         };
         let Some(checkpoint) = checkpoint else { return Ok(Ok(false)) };
-        let releases = match self.read(|it, access| release_history(it, access, checkpoint))? {
+        self.sign_releases(self.read(|it, access| release_history(it, access, checkpoint))?)
+    }
+
+    pub(super) fn sign_releases(&mut self, releases: Releases) -> Result<Released, EngineError> {
+        let releases = match releases {
             Ok(releases) if !releases.is_empty() => releases.into_iter(),
             other => return Ok(other.map(|_| false)),
         };

@@ -3,6 +3,7 @@
 //!
 //! Writers and readers wait meanwhile, some seconds for a large identity. A crash leaves the old
 //! segments or the new ones; the index is folded anew either way (`rhizome_engine::forget`).
+//! Ordinary prunes use `background_prune` instead.
 
 use super::Actor;
 use crate::order;
@@ -38,6 +39,7 @@ impl Actor {
         &mut self,
         journal_start: &JournalStart,
     ) -> Result<PruneOutcome, EngineError> {
+        self.interrupt_prune();
         let generation = self.engine.replica().control().committed_state().generation();
         let is_obsolete = &order::needless(&*self.index, generation)?;
         let hooks = PruneHooks { is_obsolete, ..PruneHooks::default() };

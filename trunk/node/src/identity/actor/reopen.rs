@@ -23,6 +23,7 @@ impl Actor {
             return Err(error);
         }
         tracing::error!(error = &error as &dyn std::error::Error, "disk write failed");
+        self.interrupt_prune();
         if is_journal && !self.shown.is_broken() {
             // Whoever reads at a moment is not to see what is folded now.
             let opened =
@@ -49,6 +50,7 @@ impl Actor {
         let may_go_back = self.renewal.as_ref().is_some_and(Renewal::may_go_back);
         let renews = self.shown.is_broken() || may_go_back;
         if renews {
+            self.interrupt_prune();
             self.renew_index()?;
             self.begin_anew();
         }
@@ -86,6 +88,7 @@ impl Actor {
     /// What was ordered here does not count any more: folds the segments into the emptied index.
     pub(super) fn rewind(&mut self) -> Result<(), EngineError> {
         tracing::warn!("history was rolled back; rebuilding state from the segments");
+        self.interrupt_prune();
         self.shown.hide();
         let index = Arc::clone(&self.index);
         let folded =

@@ -1,0 +1,216 @@
+//! Pruning on a worker thread, while the actor serves writes. See `docs/decision/compaction.md`.
+//!
+//! The actor starts each step between two batches. Any error or unusual state before the
+//! switch-over discards the work, and the blocking path handles the request instead.
+//!
+//! In this folder:
+//!
+//! - `snapshot`: planning and copying, from a snapshot of the index
+//! - `draft`: folding the new segments, and comparing the result with the live state
+//! - `split_index`: serving the new rows until they are on disk
+
+mod draft;
+mod snapshot;
+mod split_index;
+
+use super::collect::{Collect, Releases};
+use super::{Actor, Ask, PruneOutcome};
+use draft::{Draft, check_ordinary};
+use rhizome_engine::{Engine, EngineError};
+use rhizome_replica::{Input, JournalStart};
+use rhizome_store::Compacted;
+use snapshot::Snapshot;
+use split_index::SplitIndex;
+use std::collections::VecDeque;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::{Arc, mpsc};
+use tokio::sync::mpsc::WeakSender;
+
+const THREAD_NAME: &str = "prune";
+
+/// Why a request needs the blocking path.
+type Fallback = Box<dyn std::error::Error + Send + Sync>;
+
+/// The requests that rewrite the journal. They run one at a time.
+pub(super) struct Pruner {
+    asks: WeakSender<Ask>,
+    pub(super) queue: VecDeque<Collect>,
+    running: Option<(Collect, mpsc::Receiver<Result<Step, Fallback>>)>,
+    /// A request whose background work was discarded.
+    blocking: Option<Collect>,
+}
+
+/// The result of a step on the worker.
+enum Step {
+    /// The documents were scanned for references.
+    Scanned(Releases),
+    /// The new segments are folded, except for the latest appends.
+    Folded(Box<Draft>),
+    /// The old segments are deleted. The index is absent if its rows could not be saved.
+    Merged(Compacted, Option<Arc<SplitIndex>>),
+}
+
+impl Pruner {
+    pub(super) const fn new(asks: WeakSender<Ask>) -> Self {
+        Self { asks, queue: VecDeque::new(), running: None, blocking: None }
+    }
+
+    fn spawn(
+        &mut self,
+        request: Collect,
+        step: impl FnOnce() -> Result<Step, Fallback> + Send + 'static,
+    ) {
+        let (sender, result) = mpsc::channel();
+        let (asks, span) = (self.asks.clone(), tracing::Span::current());
+        // Not tokio's pool: the actor may wait for the step while that pool is exhausted.
+        let spawned = std::thread::Builder::new().name(THREAD_NAME.into()).spawn(move || {
+            let result = catch_unwind(AssertUnwindSafe(|| span.in_scope(step)));
+            let _ = sender.send(result.unwrap_or_else(|_| Err("the worker panicked".into())));
+            // A full queue wakes the actor anyway.
+            if let Some(asks) = asks.upgrade() {
+                let _ = asks.try_send(Ask::PruneStep);
+            }
+        });
+        match spawned {
+            Ok(_) => self.running = Some((request, result)),
+            Err(error) => self.fall_back(request, &error.into()),
+        }
+    }
+
+    fn fall_back(&mut self, request: Collect, reason: &Fallback) {
+        tracing::info!(%reason, "cannot prune in the background");
+        self.blocking = Some(request);
+    }
+}
+
+impl Actor {
+    /// Advances the requests as far as possible without waiting for the worker.
+    pub(super) fn advance_prunes(&mut self) -> Result<(), EngineError> {
+        loop {
+            let advanced = if let Some((request, result)) = self.pruner.running.take() {
+                let Ok(step) = result.try_recv() else {
+                    self.pruner.running = Some((request, result));
+                    return Ok(());
+                };
+                self.after_step(request, step)
+            } else if let Some(request) = self.pruner.blocking.take() {
+                self.collect(request)
+            } else if let Some(request) = self.pruner.queue.pop_front() {
+                self.start_prune(request)
+            } else {
+                return Ok(());
+            };
+            advanced.or_else(|error| self.resume_after(error))?;
+        }
+    }
+
+    /// Waits for the worker and discards uncommitted work. It must precede any other replacement of
+    /// the engine, the index or the segments.
+    pub(super) fn interrupt_prune(&mut self) {
+        let Some((request, result)) = self.pruner.running.take() else { return };
+        match result.recv() {
+            Ok(Ok(Step::Merged(compacted, index))) => self.finish_prune(request, compacted, index),
+            _ => self.pruner.fall_back(request, &"the identity is reopening or closing".into()),
+        }
+    }
+
+    fn start_prune(&mut self, request: Collect) -> Result<(), EngineError> {
+        let Some(start) = self.background_start(&request)? else { return self.collect(request) };
+        if let Err(reason) = check_ordinary(&*self.index) {
+            self.pruner.fall_back(request, &reason);
+            return Ok(());
+        }
+        let snapshot = Snapshot::take(self, start);
+        if let Collect::Forget(..) = request {
+            self.pruner.spawn(request, move || snapshot.releases().map(Step::Scanned));
+        } else {
+            let sweeps = matches!(request, Collect::Released(..));
+            self.pruner.spawn(request, move || snapshot.copy(sweeps).map(Step::Folded));
+        }
+        Ok(())
+    }
+
+    /// The checkpoint to prune at, if the request can run in the background. Readers of a shared
+    /// index do not wait for a switch-over.
+    fn background_start(&self, request: &Collect) -> Result<Option<JournalStart>, EngineError> {
+        if self.renewal.is_none() || matches!(request, Collect::Sweep(..)) {
+            return Ok(None);
+        }
+        let forget = !matches!(request, Collect::Prune(false, _));
+        Ok(self.engine.prunable(&*self.index, &self.journal, forget)?.ok())
+    }
+
+    fn after_step(
+        &mut self,
+        request: Collect,
+        step: Result<Step, Fallback>,
+    ) -> Result<(), EngineError> {
+        match step {
+            Ok(Step::Scanned(releases)) => {
+                let released = self.sign_releases(releases)?;
+                self.pruner.queue.push_front(request.after_release(released));
+            }
+            Ok(Step::Folded(mut draft)) if draft.should_catch_up() => {
+                let journal = draft.preview();
+                let step = move || draft.fold(&journal).map(|_| Step::Folded(draft));
+                self.pruner.spawn(request, step);
+            }
+            Ok(Step::Folded(draft)) => return self.switch_over(request, draft),
+            Ok(Step::Merged(compacted, index)) => self.finish_prune(request, compacted, index),
+            Err(reason) => self.pruner.fall_back(request, &reason),
+        }
+        Ok(())
+    }
+
+    fn switch_over(&mut self, request: Collect, mut draft: Box<Draft>) -> Result<(), EngineError> {
+        // Raft writes its own rows: each record is folded now, or its row waits for the new index.
+        self.shown.hide();
+        let (engine, compacted) = match self.commit_draft(&request, &mut draft) {
+            Ok(committed) => committed,
+            Err(reason) => {
+                self.shown.show(Arc::clone(&self.index));
+                self.pruner.fall_back(request, &reason);
+                return Ok(());
+            }
+        };
+        let index = Arc::new(draft.index.over(Arc::clone(&self.index)));
+        self.index = Arc::<SplitIndex>::clone(&index);
+        (self.engine, self.journal) = (engine, self.journal.renewed());
+        self.show_index();
+        self.begin_anew();
+        self.pruner.spawn(request, move || {
+            drop(draft);
+            let merged = index.merge().inspect_err(warn_unsaved);
+            Ok(Step::Merged(compacted, merged.is_ok().then_some(index)))
+        });
+        self.batch(Vec::new(), Some(Input::Opened))
+    }
+
+    fn commit_draft(
+        &self,
+        request: &Collect,
+        draft: &mut Draft,
+    ) -> Result<(Engine, Compacted), Fallback> {
+        if self.background_start(request)?.is_none_or(|start| start.seen < draft.plan.seen) {
+            return Err("the history is needed again".into());
+        }
+        self.engine.save_lost_branches(&*self.index, &self.journal)?;
+        draft.commit(self.engine.replica(), &*self.index)
+    }
+
+    fn finish_prune(&mut self, request: Collect, done: Compacted, index: Option<Arc<SplitIndex>>) {
+        if let Some(Ok(disk)) = index.map(|index| index.finish().inspect_err(warn_unsaved)) {
+            self.index = disk;
+            self.shown.show(Arc::clone(&self.index));
+        }
+        request.respond(PruneOutcome::Pruned(done));
+    }
+}
+
+/// The split index stays in use, and the stale mark on disk causes a rebuild at the next open.
+fn warn_unsaved(error: &rhizome_log::IndexError) {
+    tracing::warn!(%error, "cannot save the index after pruning");
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,163 @@
+//! The slow parts of a prune, which a second engine runs on a snapshot of the index.
+
+use super::Fallback;
+use super::draft::{Draft, Plan};
+use crate::identity::actor::collect::Releases;
+use crate::identity::actor::{Actor, Reopen};
+use crate::identity::journal::{Fence, Segments, sections};
+use crate::order;
+use rhizome_block::{Block, Cid};
+use rhizome_engine::{
+    BlockFilter, BlockVisitor, Journal, JournalError, PruneHooks, Rewrite, Sweep, release_history,
+};
+use rhizome_log::{
+    BlockLocation, Blocks, Gap, Index, IndexError, Overlay, ReadError, Visit, WriteBatch,
+};
+use rhizome_replica::{Access, JournalBase, JournalStart, Mends, PinPurpose, known_sets, space};
+use rhizome_store::{CompactError, Mark, Mended, Moment, PointInTime, PreparedCompaction};
+use std::ops::Bound;
+use std::sync::Arc;
+
+/// A write that follows the snapshot could refer to them.
+const DELETES_ATTACHMENTS: &str = "attachments may be deleted";
+
+/// An identity between two batches.
+pub(super) struct Snapshot {
+    start: JournalStart,
+    index: Arc<dyn Index>,
+    moment: Moment,
+    frozen: Segments,
+    live: Segments,
+    reopen: Reopen,
+}
+
+impl Snapshot {
+    pub(super) fn take(actor: &Actor, start: JournalStart) -> Self {
+        Self {
+            start,
+            index: actor.shown.as_it_is(),
+            moment: actor.listeners.registry().barrier.all_rows(&*actor.index).into_moment(),
+            frozen: Segments::new(actor.journal.store().frozen(), Fence::default()),
+            live: actor.journal.clone(),
+            reopen: Arc::clone(&actor.reopen),
+        }
+    }
+
+    /// Chooses the releases for the history before the checkpoint.
+    pub(super) fn releases(self) -> Result<Releases, Fallback> {
+        let JournalBase::Checkpoint(checkpoint) = self.start.journal_base else {
+            return Err("the journal would not start at a checkpoint".into());
+        };
+        let index = ReadOnly { rows: self.moment.of(&*self.index), end: self.frozen.store().end() };
+        let engine = (self.reopen)(&index, &self.frozen)?;
+        let access = Access { index: &mut Overlay::new(&index), blocks: &self.live };
+        let releases = release_history(engine.replica(), &access, checkpoint)?;
+        let mut checkpoints = known_sets(access.index)?;
+        checkpoints.retain(|_, (manifest, _)| manifest.purpose == PinPurpose::Snapshot);
+        let mut sets = releases.iter().flatten().flat_map(|release| &release.sets);
+        if sets.any(|set| !checkpoints.contains_key(set)) {
+            return Err(DELETES_ATTACHMENTS.into());
+        }
+        Ok(releases)
+    }
+
+    /// Writes and folds the new segments. With `sweeps`, released checkpoints are dropped too.
+    pub(super) fn copy(self, sweeps: bool) -> Result<Box<Draft>, Fallback> {
+        tracing::info!(at = self.start.seen.i, "pruning history");
+        let end = self.frozen.store().end();
+        let index = ReadOnly { rows: self.moment.of(&*self.index), end };
+        let engine = (self.reopen)(&index, &self.frozen)?;
+        let (replica, journal) = (engine.replica(), Uncommitted { live: self.live, end });
+        let plan = Plan::new(self.start.seen, replica, &index)?;
+        let generation = replica.control().committed_state().generation();
+        let is_obsolete = &order::needless(&index, generation)?;
+        let hooks = PruneHooks { is_obsolete, ..PruneHooks::default() };
+        let compaction = if sweeps {
+            let due = replica.release_ids().into_iter().collect();
+            let access = Access { index: &mut Overlay::new(&index), blocks: &journal };
+            let garbage = replica.garbage(&access, &due)?;
+            if garbage.sets.values().any(|set| set.purpose != PinPurpose::Snapshot) {
+                return Err(DELETES_ATTACHMENTS.into());
+            }
+            let sweep = Sweep { due, start: Some(self.start), checkpoint_bytes_min: 0 };
+            engine.collect(&index, &journal, &sweep, hooks)?.ok_or("nothing to delete")??
+        } else {
+            engine.prune(&index, &journal, &self.start, hooks)??
+        };
+        let mut draft = Box::new(Draft::new(plan, compaction, self.reopen));
+        draft.carry_rows(&index)?;
+        drop(index);
+        draft.fold(&draft.preview())?;
+        Ok(draft)
+    }
+}
+
+/// An index snapshot that counts as folded up to `end`, and ignores writes.
+struct ReadOnly<'a> {
+    rows: PointInTime<'a>,
+    end: Mark,
+}
+
+impl Index for ReadOnly<'_> {
+    fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, IndexError> {
+        if key == [space::MARK] { Ok(Some(self.end.to_bytes())) } else { self.rows.get(key) }
+    }
+
+    fn scan(
+        &self,
+        from: Bound<&[u8]>,
+        to: Bound<&[u8]>,
+        reverse: bool,
+        visit: &mut Visit<'_>,
+    ) -> Result<(), IndexError> {
+        self.rows.scan(from, to, reverse, visit)
+    }
+
+    fn write(&self, _: WriteBatch) -> Result<(), IndexError> {
+        Ok(())
+    }
+}
+
+/// A journal whose rewrite is only prepared. Blocks from `end` on postdate the plan, and stay.
+struct Uncommitted {
+    live: Segments,
+    end: Mark,
+}
+
+impl Blocks for Uncommitted {
+    fn read(&self, location: BlockLocation, cid: &Cid) -> Result<Vec<u8>, ReadError> {
+        self.live.read(location, cid)
+    }
+}
+
+impl Journal for Uncommitted {
+    fn append(&self, _: &[Block]) -> Result<Vec<BlockLocation>, JournalError> {
+        Err(JournalError { what: "a snapshot is read-only".into() })
+    }
+
+    fn mark(&self) -> Vec<u8> {
+        self.end.to_bytes()
+    }
+}
+
+impl Rewrite for Uncommitted {
+    type Summary = PreparedCompaction;
+    type Error = CompactError;
+
+    fn scan(&self, visit: &mut BlockVisitor<'_>) -> Result<Vec<Gap>, CompactError> {
+        self.live.scan(visit)
+    }
+
+    /// Ignores repairs, so that any corrupt range fails the rewrite.
+    fn rewrite(
+        &self,
+        first: &[Block],
+        _: Mends,
+        keep: &mut BlockFilter<'_>,
+    ) -> Result<PreparedCompaction, CompactError> {
+        let keep = &mut |at: BlockLocation, cid: &Cid, bytes: &[u8]| {
+            (at.segment, at.offset) >= (self.end.segment, self.end.offset) || keep(at, cid, bytes)
+        };
+        self.live.store().prepare_compaction(&sections(first), &Mended::default(), keep)
+    }
+}
