@@ -3,20 +3,14 @@
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { request } from 'node:http';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Pod, TIMEOUT_MS } from '../../console/test/pod.js';
+import { freeAddress } from '../../console/test/ports.js';
+
+export { freeAddress };
 
 export const CONFIRMED = ['--wait', 'confirmed', '--timeout', `${TIMEOUT_MS}ms`];
-
-/** Below the ephemeral range, so that no connection takes it while the host is stopped. */
-export async function freeAddress() {
-  const [server, port] = [createServer(), 20_000 + Math.floor(Math.random() * 10_000)];
-  if (!(await once(server.listen(port, '127.0.0.1'), 'listening').catch(() => false))) return freeAddress();
-  await once(server.close(), 'close');
-  return `127.0.0.1:${port}`;
-}
 
 export async function startHost(t, settings = {}) {
   const listen = await freeAddress();

@@ -1,10 +1,11 @@
 // A real cloud peer that serves HTTPS with a throwaway certificate.
 
 import { execFileSync, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { Pod, ROOT, folderWith } from './pod.js';
+import { freePort } from './ports.js';
+
+export { freePort };
 
 export const skip = Boolean(spawnSync('openssl', ['version']).error) && 'OpenSSL is not installed';
 
@@ -30,12 +31,4 @@ export async function startHost(t, app) {
   const settings = { host: true, browsers: `127.0.0.1:${port}`, advertise: ['wss://pods.test'], app_dir: app };
   const host = await Pod.configured(t, settings, '--tls-cert', cert, '--tls-key', key);
   return Object.assign(host, { cert, key, port, invitation: (await host.run('admin', 'invite', 'create')).url });
-}
-
-/** Below the ephemeral range, so that no connection takes it while the host is stopped. */
-export async function freePort() {
-  const [server, port] = [createServer(), 10_000 + Math.floor(Math.random() * 10_000)];
-  if (!(await once(server.listen(port, '127.0.0.1'), 'listening').catch(() => false))) return freePort();
-  await once(server.close(), 'close');
-  return port;
 }

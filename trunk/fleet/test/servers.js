@@ -8,6 +8,9 @@ import { createServer, request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { freePort } from '../../console/test/ports.js';
+
+export { freePort };
 
 export const CREDENTIALS = { AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: 'testtest' };
 export const hasMinio = !spawnSync('minio', ['--version']).error;
@@ -44,15 +47,6 @@ export async function until(what, look) {
     }
   }
   throw new Error(`timed out: ${what}`, { cause });
-}
-
-/** A port that is free for TCP and UDP, below those that the system assigns. */
-export async function freePort() {
-  const port = 12_000 + Math.floor(Math.random() * 7_000);
-  const sockets = [createServer().listen(port, '127.0.0.1'), createSocket('udp4').bind(port, '127.0.0.1')];
-  const results = await Promise.allSettled(sockets.map((socket) => once(socket, 'listening')));
-  await Promise.all(sockets.map((socket) => new Promise((done) => socket.close(done))));
-  return results.every(({ status }) => status === 'fulfilled') ? port : freePort();
 }
 
 export class Minio {

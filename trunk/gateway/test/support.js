@@ -7,24 +7,18 @@ import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readdir } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { PROGRAM, Pod, folderWith, until } from '../../console/test/pod.js';
+import { freeAddress } from '../../console/test/ports.js';
+
+export { freeAddress };
 
 export const MIB = 1 << 20;
 
 export const missing = (tool) => Boolean(spawnSync(tool, ['--version']).error) && `${tool} is not installed`;
 export const cidOf = (bytes, codec = 0x55) => CID.createV1(codec, sha256.digest(Buffer.from(bytes)));
 export const bytesOf = async (response) => Buffer.from(await response.arrayBuffer());
-
-/** Below the ephemeral range, so that no connection takes it while the host is stopped. */
-export async function freeAddress() {
-  const [server, port] = [createServer(), 10_000 + Math.floor(Math.random() * 20_000)];
-  if (!(await once(server.listen(port, '127.0.0.1'), 'listening').catch(() => false))) return freeAddress();
-  await once(server.close(), 'close');
-  return `127.0.0.1:${port}`;
-}
 
 export async function startHost(t) {
   const browsers = await freeAddress();

@@ -5,23 +5,15 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { folderWith, until } from '../../console/test/pod.js';
+import { freeAddress } from '../../console/test/ports.js';
+
+export { freeAddress };
 
 const missing = ['openssl', 'pebble', 'pebble-challtestsrv'].find((tool) => spawnSync(tool, ['-help']).error);
 export const skip = missing !== undefined && `${missing} is not installed`;
-
-/** Below the ephemeral range, so that no connection takes a port while its host restarts. */
-let nextPort = 20_000 + Math.floor(Math.random() * 10_000);
-
-export async function freeAddress() {
-  const [server, port] = [createServer(), nextPort++];
-  if (!(await once(server.listen(port, '127.0.0.1'), 'listening').catch(() => false))) return freeAddress();
-  await once(server.close(), 'close');
-  return `127.0.0.1:${port}`;
-}
 
 export const portOf = (address) => Number(address.split(':')[1]);
 
