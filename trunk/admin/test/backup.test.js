@@ -78,6 +78,27 @@ for (const [kind, voters] of [['phone', 1], ['desktop', 3]]) {
   });
 }
 
+test('health warns until the Raft log of a restored host has caught up', async (t) => {
+  const [host, backups] = [await startHost(t), await folderWith('backups')];
+  const current = await addTenant(t, host, 'Ana');
+  const stale = await linkDevice(t, current, 'desktop');
+  await until('the voters are planned', async () => (await order(stale)).voters.length === 3);
+  await stale.run('data', 'set', 'notes/a', 'n=1', ...CONFIRMED);
+  await stale.stop();
+  await host.run('admin', 'backup', 'create', '--to', backups);
+  await current.run('data', 'set', 'notes/b', 'n=2', ...CONFIRMED);
+  await replaceFromBackup(host, backups);
+  await current.run('data', 'set', 'notes/c', 'n=3', ...CONFIRMED.with(1, 'copied'));
+  await current.stop();
+
+  await stale.start();
+  await stale.run('data', 'set', 'notes/d', 'n=4', ...CONFIRMED.with(1, 'copied'));
+  assert.equal((await check(host, 'confirmation')).level, 'warning');
+  await current.start();
+  await stale.run('data', 'set', 'notes/e', 'n=5', ...CONFIRMED);
+  await until('the host stops waiting', async () => (await check(host, 'confirmation')).level === 'ok');
+});
+
 test('removing a lost voter ends the wait after a restore', async (t) => {
   const [host, backups] = [await startHost(t), await folderWith('backups')];
   const first = await addTenant(t, host, 'Ana');

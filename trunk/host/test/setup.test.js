@@ -90,5 +90,5 @@ test("behind a proxy, the unit runs the host as the folder's owner", async (t) =
   assert.deepEqual((await server.setup('--behind-proxy', '--dry-run')).data.settings, data.settings);
 
   await server.run('stop');
-  assert.match((await server.run('admin', 'tenant', 'list')).error.hint, /start its service/);
+  assert.match((await server.run('admin', 'tenant', 'list')).error.message, /no host is running/);
 });
