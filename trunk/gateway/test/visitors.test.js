@@ -14,7 +14,7 @@ test('a busy host', async (t) => {
   await publish(ana, 'blog', { 'index.html': 'blog' });
   await publish(ana, 'films', { 'index.html': 'films' });
   const home = await Mirror.start(t, (await ana.run('mirror', 'invite', 'films', '--home')).invite);
-  await ana.run('mirror', 'cache', 'films', '1');
+  await ana.run('mirror', 'cache', 'films', '1B');
   const visit = (site, agent = false) => get(host.url, { agent, headers: { host: `${site}.localhost` } });
   const body = async (request) => text((await once(request, 'response'))[0]);
 
