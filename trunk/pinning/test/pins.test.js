@@ -1,12 +1,14 @@
 // `rhizome pin` with real pods and real storage servers.
 
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { promisify } from 'node:util';
 import { PHONE, Tab, launch, skip as noBrowser } from '../../console/test/browser.js';
-import { Pod, folderWith, until } from '../../console/test/pod.js';
+import { PROGRAM, Pod, folderWith, until } from '../../console/test/pod.js';
 import { lacks, startKubo, startMinio, startPinningService } from './servers.js';
 
 const PHOTO = randomBytes(1_500_000);
@@ -58,7 +60,9 @@ async function loseAndRestore(t, lost, ...target) {
   await lost.stop();
   rmSync(lost.dir, { recursive: true });
   const pod = await Pod.empty(t);
-  await pod.run('pin', 'restore', ...target, '--words-file', lost.words, '--offline', ...retire);
+  const restore = ['pin', 'restore', ...target, '--words-file', lost.words, '--offline', ...retire];
+  const { stderr } = await promisify(execFile)(PROGRAM, [...restore, '--json', '--no-start', '--dir', pod.dir]);
+  assert.match(stderr, /pins are not restored/);
   assert.equal(await pod.output(['data', 'export']), documents);
   const folder = await folderWith('files');
   await pod.run('data', 'files', '--to', folder);
