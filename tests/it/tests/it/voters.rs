@@ -203,6 +203,39 @@ async fn a_leader_that_drops_its_history_goes_on_leading() {
     agree(&[&desktop, &laptop]).await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn voters_prune_in_the_background_while_writes_commit() {
+    let world = World::new();
+    let (mut desktop, mut laptop) = (world.node("desktop").await, world.node("laptop").await);
+    let mut cloud = world.host("cloud").await;
+    grow(&mut desktop, &mut laptop, &mut cloud).await;
+    for (pruner, writer) in [(&desktop, &laptop), (&laptop, &desktop)] {
+        agree(&[pruner, writer]).await;
+        pruner.ask::<SnapshotCreate>(&Empty {}).await;
+        pruner.settle(Durability::Pinned).await;
+        let writes = async {
+            for n in 0..20 {
+                writer.commit(&format!("{}/{n}", writer.name), json!({ "n": n })).await;
+            }
+        };
+        tokio::join!(pruner.prune(false), writes);
+        let log = std::fs::read_to_string(&pruner.log).unwrap();
+        assert!(log.contains("segments compacted") && !log.contains("cannot prune"), "{log}");
+    }
+    // Both must load their Raft logs to form a quorum.
+    for node in [&mut cloud, &mut desktop, &mut laptop] {
+        node.kill();
+    }
+    desktop.start().await;
+    laptop.start().await;
+    desktop.commit("notes/after", json!({})).await;
+    agree(&[&desktop, &laptop]).await;
+    for node in [&desktop, &laptop] {
+        node.hears("desktop/19").await;
+        node.hears("laptop/19").await;
+    }
+}
+
 /// Links three steady devices and waits until all vote.
 pub async fn grow(desktop: &mut Node, laptop: &mut Node, cloud: &mut Node) {
     desktop.start().await;
