@@ -102,7 +102,10 @@ fn command(node: &Node, words: &[&str]) -> String {
 }
 
 fn damage_largest(node: &Node) {
-    damage(node, sections(node).into_iter().max_by_key(Range::len).unwrap(), flip);
+    let bytes = std::fs::read(segment(node)).unwrap();
+    // A manifest may be larger than all of its blocks, and is repaired from the index.
+    let is_data = |one: &Range<usize>| peek_kind(&bytes[one.start + 38..]) != Some("manifest");
+    damage(node, sections(node).into_iter().filter(is_data).max_by_key(Range::len).unwrap(), flip);
 }
 
 async fn is_told_damaged(node: &Node) -> bool {
