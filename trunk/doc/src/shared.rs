@@ -13,6 +13,7 @@ mod edit;
 mod guard;
 mod recent;
 mod stored;
+mod string_cache;
 
 use crate::record::Record;
 use crate::{list, text};
@@ -31,6 +32,7 @@ use std::collections::HashSet;
 use std::fmt;
 use std::str::FromStr;
 pub(crate) use stored::{Header, is_loose, upgrade};
+use string_cache::StringCache;
 
 /// Most operations of one edit: a character is one, and an element of a list.
 pub const EDIT_OPS_MAX: usize = 250_000;
@@ -78,6 +80,7 @@ impl Shape {
 pub(crate) struct Shared {
     pub(crate) doc: AutoCommit,
     pub(crate) at: ObjId,
+    pub(crate) string: StringCache,
     shape: Shape,
     stored: Vec<u8>,
 }
@@ -187,7 +190,7 @@ impl Shared {
         }
         .expect("a new object takes its first value");
         doc.commit_with(at_no_time());
-        Some(Self { stored: stored::begin(&mut doc), doc, at, shape })
+        Some(Self { stored: stored::begin(&mut doc), doc, at, shape, string: StringCache::new() })
     }
 
     /// Reads stored bytes.
@@ -201,7 +204,7 @@ impl Shared {
             }
         });
         let (shape, at) = found.ok_or(SharedError::Stored)?;
-        Ok(Self { doc, at, shape, stored: bytes.to_vec() })
+        Ok(Self { doc, at, shape, stored: bytes.to_vec(), string: StringCache::new() })
     }
 
     /// What is stored: all changes there ever were.
@@ -236,6 +239,9 @@ impl Shared {
             return Err(SharedError::Replaced);
         }
         self.doc.set_actor(ActorId::from(actor));
+        if *seen != now {
+            self.string.clear();
+        }
         let made = match *seen == now {
             true => self.commit(change)?,
             false if seeks > SEEKS_MAX => self.commit_apart(actor, seen, change)?,
@@ -257,6 +263,7 @@ impl Shared {
         }
         if done.is_err() {
             self.doc.rollback();
+            self.string.clear();
         }
         // An edit to an older version is made in another name: it is found by its hash alone.
         let hash = self.doc.commit_with(at_no_time());
@@ -295,7 +302,8 @@ impl Shared {
         }
         let doc = guarded(|| self.doc.fork_at(&seen.0).ok()).ok_or(SharedError::Stored)?;
         let (doc, at) = (doc.with_actor(ActorId::from(unused)), self.at.clone());
-        let made = Self { doc, at, shape: self.shape, stored: Vec::new() }.commit(change)?;
+        let (stored, string) = (Vec::new(), StringCache::new());
+        let made = Self { doc, at, shape: self.shape, stored, string }.commit(change)?;
         self.doc.apply_changes(made.clone()).map_err(|_| SharedError::Stored)?;
         Ok(made)
     }
@@ -346,6 +354,7 @@ impl Shared {
         if changes.len() > 1 && edit::refer_ahead(&changes) {
             return Err(SharedError::Edit);
         }
+        self.string.clear();
         guarded(|| self.doc.apply_changes(changes).ok()).ok_or(SharedError::Edit)?;
         // A mark that ends before it begins would merge, but nothing could read the text again once
         // it is saved.

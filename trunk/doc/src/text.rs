@@ -30,12 +30,9 @@ pub struct Splice {
 impl Splice {
     /// Does the same to a string that is the text it was made to.
     pub fn apply(&self, text: &mut String) {
-        let ascii = text.is_ascii();
-        let byte = |at: usize| match ascii {
-            true => at.min(text.len()),
-            false => text.char_indices().nth(at).map_or(text.len(), |(byte, _)| byte),
-        };
-        text.replace_range(byte(self.at)..byte(self.at + self.delete), &self.insert);
+        let start = byte_offset(text, self.at);
+        let end = start + byte_offset(&text[start..], self.delete);
+        text.replace_range(start..end, &self.insert);
     }
 
     /// Where a cursor stands after this: behind the letter that it stood behind, or behind what
@@ -129,6 +126,7 @@ impl Text {
             return Err(SharedError::Long);
         }
         let seeks = splices.iter().map(|one| one.delete).fold(splices.len(), usize::saturating_add);
+        self.0.string.prepare(splices.len());
         self.0.change(actor, (version, seeks), &|text| {
             splices.iter().try_for_each(|one| splice(text, one))
         })
@@ -210,15 +208,26 @@ impl Record {
     }
 }
 
-fn splice(text: &mut Shared, Splice { at, delete, insert }: &Splice) -> Result<(), SharedError> {
-    let places = text.deleting(*at, *delete)?;
-    let done = text.doc.splice_text(&text.at, *at, places, insert);
+fn splice(text: &mut Shared, splice: &Splice) -> Result<(), SharedError> {
+    let places = text.deleting(splice.at, splice.delete)?;
+    text.string.splice(&text.doc, &text.at, splice);
+    let done = text.doc.splice_text(&text.at, splice.at, places, &splice.insert);
     done.map_err(|_| SharedError::Stored)
+}
+
+/// The byte offset of code point `at`, or the length of `text` if it has fewer.
+fn byte_offset(text: &str, at: usize) -> usize {
+    if text.as_bytes().get(..at).is_some_and(<[u8]>::is_ascii) {
+        return at;
+    }
+    // `Chars::nth` skips whole chunks, which `CharIndices::nth` does not.
+    let mut rest = text.chars();
+    rest.nth(at).map_or(text.len(), |found| text.len() - rest.as_str().len() - found.len_utf8())
 }
 
 /// The string of a text.
 pub(crate) fn string(text: &Shared) -> String {
-    text.doc.text(&text.at).unwrap_or_default()
+    text.string.get(&text.doc, &text.at).to_owned()
 }
 
 /// The value of a mark, if it is one that a mark may have.
