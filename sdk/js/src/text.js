@@ -13,6 +13,8 @@ import { TAGS, decode, encode } from './values.js';
 /** Most units that are gathered into one edit: minutes of typing, and far below any limit. */
 const GATHERED_MAX = 4096;
 
+const SURROGATE_PAIRS = /[\ud800-\udbff][\udc00-\udfff]/g;
+
 /** A text as somebody sees it. What they do to it merges with what others write meanwhile. */
 export class Text {
   static {
@@ -141,7 +143,7 @@ export function difference(before, after, caret = after.length) {
 
 /** How many code points lie between two positions. */
 function pointsOf(text, from, to) {
-  return [...text.slice(from, to)].length;
+  return to - from - (text.slice(from, to).match(SURROGATE_PAIRS)?.length ?? 0);
 }
 
 /** How many units `count` code points have from a position on. */
