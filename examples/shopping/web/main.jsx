@@ -97,7 +97,7 @@ function Thing({ doc: { ref, data } }) {
 }
 
 createRoot(document.querySelector('main')).render(
-  <Suspense>
+  <Suspense fallback={<header><h1>Shopping</h1><small>opening…</small></header>}>
     <App />
   </Suspense>,
 );
