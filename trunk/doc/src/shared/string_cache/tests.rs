@@ -1,3 +1,5 @@
+//! The cached string against a freshly loaded text, after every kind of change.
+
 use crate::shared::{Shared, at_no_time};
 use crate::{Mark, MarkEnd, Splice, Text};
 use automerge::ActorId;
