@@ -111,12 +111,14 @@ fn secrets_are_never_flags() {
             "join code_file",
             "lost words_file",
             "reform words_file",
+            "move words_file",
             "remove words_file",
             "leave words_file",
             "rescue words_file",
             "connect code_file",
             "verify kit",
             "verify words_file",
+            "restore words_file",
             "restore words_file",
             "test words_file",
             "restore words_file",
@@ -187,11 +189,15 @@ const MAIN_HELP: Expect = expect![[r#"
       cluster      Recover from a lost quorum of voters
       peer         Add, list, test and remove cloud peers
       admin        Manage a host's invitations, tenants and quotas
+      serve        Set up this server as a host for others
       identity     Create, list and switch identities
       data         Read, write, query and watch documents
       space        Share documents with other people
       proposal     Propose changes to a space, and review them
       app          Authorize, install and revoke apps
+      site         Publish, roll back and clone public sites
+      mirror       Run a mirror of a site, or manage the mirrors of your own
+      gateway      Manage access to your cloud peer's IPFS gateway
       schema       Install, check and export schemas and lenses
       reducer      Emit events and fold them into state
       dev          Preview a web app on several devices during development
@@ -201,11 +207,14 @@ const MAIN_HELP: Expect = expect![[r#"
       alarm        Inspect evidence that a device signed conflicting records
       snapshot     Manage checkpoints and prune history
       backup       Create, schedule, verify and restore encrypted backups
+      pin          Keep audited backups in a folder, an S3 bucket or IPFS
       recovery     Show the recovery kit, test it, or restore an identity
       import       Import notes, tables, contacts, mail and more
       export       Export all data as Markdown, CSV, JSON and attachments
+      mount        Mount notes and attachments, or a site, as a folder
       demo         Run a demo of sync, offline edits and recovery
       doctor       Check the pod's health, or rebuild its index
+      netcheck     Check whether this network allows UDP, WebSockets and direct connections
       config       Show and change the pod's settings
       service      Start the pod automatically at login
       uninstall    Remove the service and the program; your data is kept
