@@ -188,6 +188,7 @@ pub(crate) enum Command {
     /// Check the pod's health, or rebuild its index.
     Doctor(doctor::DoctorArgs),
     /// Check whether this network allows UDP, WebSockets and direct connections.
+    #[command(before_help = netcheck::EXAMPLES)]
     Netcheck(netcheck::NetcheckArgs),
     /// Show and change the pod's settings.
     #[command(subcommand, arg_required_else_help = true, before_help = config::EXAMPLES)]

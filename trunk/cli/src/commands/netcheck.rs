@@ -6,6 +6,12 @@ use clap::Args;
 use rhizome_api::net::NetCheckRequest;
 use rhizome_api::{ApiError, Exit, NetCheck};
 
+/// Shown before the flags.
+pub(crate) const EXAMPLES: &str = "Examples:
+  rhizome netcheck
+  rhizome netcheck wss://pods.example.org
+";
+
 /// Arguments of `netcheck`.
 #[derive(Args, Debug)]
 pub(crate) struct NetcheckArgs {
