@@ -39,7 +39,7 @@ pub fn prepare(checks: &[&Check], root: &Path) {
     for program @ (name, ..) in CONDA.into_iter().filter(|(name, ..)| is_missing(name)) {
         match conda.map(|conda| install(conda, program, root)) {
             None => {
-                println!("Tests that need {name} are skipped. To run them, install micromamba.")
+                println!("Tests that need {name} are skipped. To run them, install micromamba.");
             }
             Some(Outcome::Failed { output }) => println!("{output}"),
             Some(_) => {}
