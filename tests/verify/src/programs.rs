@@ -11,11 +11,10 @@ use std::path::{Path, PathBuf};
 const CHECKS: [&str; 4] = ["unit", "it", "browsers", "hosting"];
 
 /// The name that tests use, the conda-forge package, and the executable in it.
-const CONDA: [(&str, &str, &str); 4] = [
+const CONDA: [(&str, &str, &str); 3] = [
     ("ipfs", "kubo>=0.40", "ipfs"),
     ("minio", "minio-server>=2025", "minio"),
     ("node22", "nodejs=22", "node"),
-    ("promtool", "prometheus", "promtool"),
 ];
 
 /// The executable and its Debian package. `.ci/run` installs these.
@@ -28,7 +27,12 @@ const DEBIAN: [(&str, &str); 6] = [
     ("rsync", "rsync"),
 ];
 
-/// Installs the missing conda-forge programs in the target directory, and reports the rest.
+/// Extracts promtool into the folder `$0`. Installing its package would start a Prometheus server.
+const UNPACK_PROMTOOL: &str = r#"set -e; mkdir -p "$0"; cd "$0"; apt-get -qq download prometheus
+dpkg-deb --fsys-tarfile prometheus_*.deb | tar -x --strip-components=3 ./usr/bin/promtool
+rm prometheus_*.deb"#;
+
+/// Installs the programs that need no root in the target directory, and reports the rest.
 pub fn prepare(checks: &[&Check], root: &Path) {
     if !checks.iter().any(|check| CHECKS.contains(&check.name)) {
         return;
@@ -43,6 +47,13 @@ pub fn prepare(checks: &[&Check], root: &Path) {
             }
             Some(Outcome::Failed { output }) => println!("{output}"),
             Some(_) => {}
+        }
+    }
+    if is_missing("promtool") {
+        println!("Installing promtool");
+        let arguments = ["-c", UNPACK_PROMTOOL, &folder(root).to_string_lossy()];
+        if let Outcome::Failed { output } = Step::program("sh").with(&arguments).run(root, false) {
+            println!("{output}Tests that need promtool are skipped.");
         }
     }
     let missing = DEBIAN.into_iter().filter(|(name, _)| is_missing(name));
