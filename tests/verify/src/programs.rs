@@ -51,7 +51,7 @@ pub fn prepare(checks: &[&Check], root: &Path) {
     }
     if is_missing("promtool") {
         println!("Installing promtool");
-        let arguments = ["-c", UNPACK_PROMTOOL, &folder(root).to_string_lossy()];
+        let arguments = ["-c", UNPACK_PROMTOOL, &folder(root).display().to_string()];
         if let Outcome::Failed { output } = Step::program("sh").with(&arguments).run(root, false) {
             println!("{output}Tests that need promtool are skipped.");
         }
