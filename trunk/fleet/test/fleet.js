@@ -114,7 +114,8 @@ export class Fleet {
   static async start(t, endpoint) {
     const fleet = await Fleet.create(t, endpoint);
     await fleet.migrate(await fleet.host());
-    return [fleet, ...(await Promise.all([fleet.node(), fleet.node()]))];
+    // In turn, so that the second node knows the first without waiting for its next heartbeat.
+    return [fleet, await fleet.node(), await fleet.node()];
   }
 
   async host(settings) {
