@@ -132,6 +132,43 @@ fn a_support_statement_reads_back() {
 }
 
 #[test]
+fn every_checkpoint_sync_frame_of_version_1_reads_back() {
+    use crate::checkpoint_sync::{CertifiedCheckpoint, Offer, Request, Response};
+    let (certificate, items) = (Certificate::new(SEEN, Vec::new()), vec![b"item".to_vec().into()]);
+    let manifest = b"manifest".to_vec().into();
+    let checkpoint = CertifiedCheckpoint { manifest, certificate: certificate.clone() };
+    let offer = Offer { origin: Some(checkpoint.clone()), checkpoint };
+    let order = Response::Order { records: items.clone(), entries: items.clone(), certificate };
+    let requests = [
+        ("offer", Request::Offer),
+        ("control", Request::Control { after: 2 }),
+        ("blocks", Request::Blocks { cids: vec![cid(b"block")] }),
+        ("order", Request::Order { after: 3 }),
+        ("run", Request::Run { log: log(), after: 4, until: 9 }),
+    ];
+    for (name, request) in requests {
+        let name = format!("checkpoint-sync-request-{name}-v1.cbor");
+        let bytes = stored(&name, &request.to_bytes().unwrap());
+        assert_eq!(Request::from_bytes(&bytes).unwrap(), request);
+        let newer = Request::from_bytes(&version_2(&bytes, 1));
+        assert!(matches!(newer, Err(MessageError::Version { version: 2 })), "{newer:?}");
+    }
+    let responses = [
+        ("unavailable", Response::Unavailable),
+        ("offer", Response::Offer(Box::new(offer))),
+        ("control", Response::Control { records: items.clone() }),
+        ("blocks", Response::Blocks { blocks: items }),
+        ("order", order),
+        ("run", Response::Run(Box::new(run()))),
+    ];
+    for (name, response) in responses {
+        let name = format!("checkpoint-sync-response-{name}-v1.cbor");
+        let bytes = stored(&name, &response.to_bytes().unwrap());
+        assert_eq!(Response::from_bytes(&bytes).unwrap(), response);
+    }
+}
+
+#[test]
 fn every_message_of_version_1_reads_back() {
     for (name, message) in messages() {
         let bytes = message.to_bytes().unwrap();

@@ -25,6 +25,7 @@
 //! `knowledge` what authors knew. `status`, `queues` and `disk_usage` tell how it is.
 
 mod access;
+pub mod checkpoint_sync;
 mod checkpoints;
 mod clock_skew;
 mod collection;

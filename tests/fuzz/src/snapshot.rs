@@ -10,6 +10,7 @@ use rhizome_block::prolly::{Reader, Root, build, node_links};
 use rhizome_block::tree::{CHUNK_BYTES, TreeRef, Walk};
 use rhizome_block::{Block, Cid, Codec, Link, decode, encode};
 use rhizome_identity::SigningKeys;
+use rhizome_replica::checkpoint_sync::{Request, Response};
 use rhizome_replica::{Base, Manifest, ManifestNode};
 use rhizome_seal::{EpochSecret, open_block, seal_block, sealed_block_bytes};
 use serde_bytes::ByteBuf;
@@ -37,6 +38,8 @@ pub fn run(bytes: &[u8]) -> u32 {
     let blocks = decode::<Vec<ByteBuf>>(bytes).unwrap_or_else(|_| vec![bytes.to_vec().into()]);
     let release = u32::from(rhizome_replica::Release::read(bytes).is_ok());
     release
+        + u32::from(Request::from_bytes(bytes).is_ok())
+        + u32::from(Response::from_bytes(bytes).is_ok())
         + node(bytes)
         + base(bytes)
         + manifest(bytes)

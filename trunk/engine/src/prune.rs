@@ -10,6 +10,7 @@ use crate::journal::{Journal, Rewrite};
 use crate::remove_rows::remove_rows;
 use rhizome_block::{Cid, Codec};
 use rhizome_log::{Gap, Index, IndexError, Overlay};
+use rhizome_replica::checkpoint_sync::History;
 use rhizome_replica::{
     Access, Base, Inventory, JournalBase, JournalStart, Keep, Mend, Mends, PruneObstacle, Pruned,
     Repair, outlasts_prune, space,
@@ -70,6 +71,25 @@ impl Engine {
             None => Err(PruneRefusal::Incomplete),
             Some(plan) if !(hooks.approve)(&plan) => Err(PruneRefusal::Rejected),
             Some(plan) => self.rewrite(index, journal, plan, hooks.is_obsolete),
+        })
+    }
+
+    /// Rewrites the journal so that `history` replaces the checkpoint at which it starts. The
+    /// caller must then reopen the engine, as after [`Self::prune`].
+    ///
+    /// # Errors
+    ///
+    /// The outer error means that the index or the checkpoint list could not be read.
+    pub fn add_history<J: Rewrite>(
+        &self,
+        index: &dyn Index,
+        journal: &J,
+        history: History,
+    ) -> Result<Result<J::Summary, PruneRefusal<J::Error>>, EngineError> {
+        let access = Access { index: &mut Overlay::new(index), blocks: journal };
+        Ok(match self.replica().backfilled(&access, history)? {
+            None => Err(PruneRefusal::Incomplete),
+            Some(plan) => self.rewrite(index, journal, plan, &|_| false),
         })
     }
 

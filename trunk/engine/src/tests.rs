@@ -1,5 +1,6 @@
 //! One engine over a journal in memory that can refuse.
 
+mod checkpoint_sync;
 mod collection;
 mod convergence;
 mod large_batch;

@@ -13,6 +13,7 @@
 
 pub mod api_error;
 mod caller;
+pub mod checkpoint_sync;
 pub mod collection;
 pub mod device_kind;
 pub mod documents;

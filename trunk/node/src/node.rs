@@ -130,6 +130,7 @@ impl Node {
         let mut features = Features::default();
         register(&mut features, &options);
         crate::limits::register(&mut features, &options);
+        crate::checkpoint_sync::register(&mut features);
         features.protocol_names().for_each(|name| ring.add(name, &transport));
         // Who is not known by then would count as gone for those who dial.
         let Known { names, own, unread } = ring.add_all(&home)?;

@@ -98,7 +98,7 @@ impl Replica {
     }
 
     /// A removed device could forge a checkpoint for a host, and an app controls a browser.
-    fn vouches_for_checkpoints(&self, author: &DeviceId) -> bool {
+    pub(crate) fn vouches_for_checkpoints(&self, author: &DeviceId) -> bool {
         self.control.state().is_custodian(author) && !self.is_browser(author)
     }
 
@@ -145,11 +145,21 @@ impl Replica {
         if !self.forks.checkpointed.is_empty() {
             return Ok(true);
         }
+        let base = self.checkpoint_base(access, checkpoint)?;
+        Ok(base.map(|base| self.forks.checkpointed = base.logs).is_some())
+    }
+
+    /// The base in the encrypted root of a complete checkpoint, if its control record is known.
+    pub(crate) fn checkpoint_base(
+        &self,
+        access: &Access<'_, '_>,
+        checkpoint: &Cid,
+    ) -> Result<Option<Base>, ReplicaError> {
         let stored = self.checkpoints(access)?.into_iter().find(|(cid, _)| cid == checkpoint);
         let root = stored.and_then(|(_, manifest)| self.keys.open_root(&manifest.root));
         let root = root.and_then(|root| decode_own::<CheckpointRoot>(&root).ok());
         let root = root.filter(|root| self.height_of(&root.base.control).is_some());
-        Ok(root.map(|root| self.forks.checkpointed = root.base.logs).is_some())
+        Ok(root.map(|root| Base { manifest: Some(*checkpoint), ..root.base }))
     }
 
     /// A host's claim to have pruned is not enough: it could erase the history of every device.

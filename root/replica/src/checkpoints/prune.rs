@@ -102,6 +102,11 @@ impl Keep {
         self.discarded = blocks;
     }
 
+    /// Also drops these blocks, whatever their kind.
+    pub(crate) fn omit(&mut self, blocks: impl Iterator<Item = Cid>) {
+        self.front.extend(blocks);
+    }
+
     /// Whether something that is needed above the checkpoint is known to the index alone. Segments
     /// that were cut between two sections look whole.
     #[must_use]
@@ -273,17 +278,7 @@ impl Replica {
         base: &Base,
         certificate: Option<&Certificate>,
     ) -> Result<Option<Pruned>, ReplicaError> {
-        if !self.has_placed(&base.control) {
-            return Ok(None);
-        }
-        let mut first = self.records(access, &base.control)?;
-        if let Some(manifest) = base.manifest
-            && !self.add_set(access, manifest, &mut first)?
-        {
-            return Ok(None);
-        }
-        first.extend(base.journal_blocks());
-        first.extend(certificate.map(Certificate::block));
+        let Some(first) = self.front(access, base, certificate)? else { return Ok(None) };
         let behind = self.order.end.i < base.seen.i && !self.behind_gap.has_entries();
         let floors = base.logs.iter().filter_map(|one| Some((one.log, one.head?.seq)));
         let keep = Keep {
@@ -295,6 +290,27 @@ impl Replica {
             ..Keep::default()
         };
         Ok(Some(Pruned { first, keep, is_mended: is_mended(access)? }))
+    }
+
+    /// The first blocks of a journal that starts at `base`. `None` if one of them is missing.
+    pub(crate) fn front(
+        &self,
+        access: &Access<'_, '_>,
+        base: &Base,
+        certificate: Option<&Certificate>,
+    ) -> Result<Option<Vec<Block>>, ReplicaError> {
+        if !self.has_placed(&base.control) {
+            return Ok(None);
+        }
+        let mut first = self.records(access, &base.control)?;
+        if let Some(manifest) = base.manifest
+            && !self.add_set(access, manifest, &mut first)?
+        {
+            return Ok(None);
+        }
+        first.extend(base.journal_blocks());
+        first.extend(certificate.map(Certificate::block));
+        Ok(Some(first))
     }
 
     /// The journal with all of its history, for a rewrite that only [discards](Keep::discard) sets.
@@ -339,7 +355,11 @@ impl Replica {
     /// All control records, those that lead to `head` first: few others have room beside them.
     /// Those that lost, too: events may be sealed under their keys. And those that came later: they
     /// may be what let this device read the checkpoint.
-    fn records(&self, access: &Access<'_, '_>, head: &Cid) -> Result<Vec<Block>, ReplicaError> {
+    pub(crate) fn records(
+        &self,
+        access: &Access<'_, '_>,
+        head: &Cid,
+    ) -> Result<Vec<Block>, ReplicaError> {
         let before = |record: &&ControlRecord| self.control.record(&record.prev());
         let chain = std::iter::successors(self.control.record(head), before);
         // And what counts behind it: keys are first taken from what is read first.

@@ -116,6 +116,11 @@ impl Forks {
         self.known.contains_key(log)
     }
 
+    /// Whether any log is known to be forked.
+    pub(crate) fn has_any(&self) -> bool {
+        !self.known.is_empty() || !self.dropped.is_empty()
+    }
+
     /// The proof of each known fork.
     pub(super) fn proofs(&self) -> impl Iterator<Item = &Fork> {
         self.known.values().map(|fork| &**fork)

@@ -372,6 +372,18 @@ impl Replica {
         self.agreed(&self.voices(), seen.i).filter(|(at, _)| at == seen).map(|(_, state)| state)
     }
 
+    /// Whether a position is attested by a majority of the devices that were enrolled before it.
+    /// Later devices would otherwise count against the checkpoint that they are about to fetch.
+    pub(crate) fn is_attested_by_earlier_devices(&self, seen: &ChainPosition) -> bool {
+        let state = self.control.committed_state();
+        let enrolled_at = |id: &DeviceId| {
+            self.control.record(&state.device(id)?.admitted.record)?.seen().map(|at| at.i)
+        };
+        let mut voices = self.voices();
+        voices.retain(|id| enrolled_at(id).is_none_or(|i| i < seen.i));
+        self.agreed(&voices, seen.i).is_some_and(|(at, _)| at == *seen)
+    }
+
     /// Whose word counts and is missing at a place.
     #[must_use]
     pub fn silent_at(&self, seen: &ChainPosition) -> BTreeSet<DeviceId> {

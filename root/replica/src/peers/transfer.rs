@@ -43,7 +43,7 @@ impl Replica {
         log: &LogId,
         after: u64,
     ) -> Result<Option<Run>, ReplicaError> {
-        self.pack_about(access, log, after, RUN_BYTES_MAX)
+        self.pack_about(access, log, after, (RUN_BYTES_MAX, u64::MAX))
     }
 
     /// The next run of a session. Of a forked log it is a long one: which branch it is may only
@@ -55,16 +55,16 @@ impl Replica {
         after: u64,
     ) -> Result<Option<Run>, ReplicaError> {
         let enough = if self.forks.is_known(log) { RUN_BYTES_MAX } else { BYTES_SHIPPED };
-        self.pack_about(access, log, after, enough)
+        self.pack_about(access, log, after, (enough, u64::MAX))
     }
 
-    /// A run that ends as soon as it can behind `enough` bytes.
-    fn pack_about(
+    /// A run that ends at the first signature after `enough` bytes or after the event `until`.
+    pub(crate) fn pack_about(
         &self,
         access: &Access<'_, '_>,
         log: &LogId,
         after: u64,
-        enough: usize,
+        (enough, until): (usize, u64),
     ) -> Result<Option<Run>, ReplicaError> {
         let floor = self.logs.get(log).map_or(0, |state| state.row.floor);
         if after < floor {
@@ -87,8 +87,9 @@ impl Replica {
                 break;
             }
             events.append(&mut stretch);
+            let is_enough = bytes >= enough || signature.head.seq >= until;
             packed = Some(signature);
-            if bytes >= enough {
+            if is_enough {
                 break;
             }
         }

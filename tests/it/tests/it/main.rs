@@ -12,6 +12,7 @@ mod attack;
 mod beside;
 mod bucket;
 mod canary;
+mod checkpoint_sync;
 mod collection;
 mod compat;
 mod converge;

@@ -36,6 +36,11 @@ const FORMATS: &[(&str, &str, &str)] = &[
     ("manifest", "manifest.md", "root/replica/fixtures/manifest-snapshot-v1.cbor"),
     ("manifest-node", "manifest.md", "root/replica/fixtures/manifest-node-v1.cbor"),
     ("mend", "mend.md", "root/replica/fixtures/mend-v1.cbor"),
+    (
+        "checkpoint-sync",
+        "checkpoint-sync.md",
+        "root/replica/fixtures/checkpoint-sync-request-offer-v1.cbor",
+    ),
     ("message", "session.md", "root/replica/fixtures/message-hello-v1.cbor"),
     ("payload", "event.md", "root/log/fixtures/payload-v1.cbor"),
     ("pin", "pins.md", "trunk/pinning/fixtures/pin-v1.cbor"),

@@ -17,9 +17,9 @@ const ORDERS: usize = 5;
 const HISTORIES: (u64, u64) = (20, 1_000);
 
 /// A run of events or a stretch of the order, and who sent it.
-type Sent = (DeviceId, Message);
+pub(super) type Sent = (DeviceId, Message);
 
-fn keys(number: u8) -> DeviceKeys {
+pub(super) fn keys(number: u8) -> DeviceKeys {
     DeviceKeys::from_bytes(&[number; 64])
 }
 
@@ -40,7 +40,7 @@ impl Device {
     }
 
     /// A device that this one admitted, with the control log and nothing else.
-    fn newcomer(&self, keys: DeviceKeys) -> Self {
+    pub(super) fn newcomer(&self, keys: DeviceKeys) -> Self {
         let mut device = Self::of(self.genesis.clone(), keys);
         for record in self.engine.replica().control().chain_from(1) {
             let take = Command::Take(Box::new(record.clone()));
@@ -50,7 +50,7 @@ impl Device {
     }
 
     /// Writes, and returns a run that ends with that; some begin with earlier events.
-    fn write_any(&mut self, dice: &mut Dice) -> Sent {
+    pub(super) fn write_any(&mut self, dice: &mut Dice) -> Sent {
         let body = random_writes::batch(self, dice).to_body().unwrap();
         let write = Write { ticket: Ticket(1), app: APP.to_owned(), schema: None, body };
         let effects = self.work(Input::Write(write)).unwrap();
@@ -62,14 +62,14 @@ impl Device {
         (log.author, Message::Run { run })
     }
 
-    fn order_after(&self, place: u64) -> Option<Sent> {
+    pub(super) fn order_after(&self, place: u64) -> Option<Sent> {
         let access = Access { index: &mut Overlay::new(&self.index), blocks: &self.shelf };
         let (entries, certificate) = self.engine.replica().pack_order(&access, place).unwrap()?;
         Some((self.keys.device_id(), Message::Order { entries, certificate }))
     }
 
     /// Takes messages as one batch.
-    fn hear(&mut self, sent: &[Sent]) {
+    pub(super) fn hear(&mut self, sent: &[Sent]) {
         let status = self.engine.replica().status();
         let mut peers: BTreeSet<_> = status.peers.iter().map(|peer| peer.device).collect();
         let mut inputs = Vec::new();

@@ -32,6 +32,7 @@ pub use backlog::{Backlog, Brake};
 pub use prune::PruneOutcome;
 pub use waiters::Waiter;
 
+use crate::checkpoint_sync::CheckpointSync;
 use crate::identity::handle::{AskError, Handle, Pulse, WriteDone};
 use crate::identity::journal::Segments;
 use crate::identity::notices::{Notice, NoticeReceiver, NoticeSender, notices};
@@ -131,6 +132,7 @@ struct Actor {
     notices: NoticeSender,
     sealer: Sealer,
     pruner: Pruner,
+    checkpoint_sync: Arc<CheckpointSync>,
 }
 
 /// An actor with work to do. While there is any it keeps one thread, because handing each batch
@@ -210,7 +212,8 @@ async fn on_thread<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static)
 }
 
 /// Starts an actor.
-pub fn start(parts: Parts, tasks: &crate::Tasks) -> (Handle, NoticeReceiver) {
+pub fn start(parts: Parts, sync: CheckpointSync, tasks: &crate::Tasks) -> (Handle, NoticeReceiver) {
+    let checkpoint_sync = Arc::new(sync);
     let (ask, asks) = mpsc::channel(QUEUE_MAX);
     let listeners = Publisher::default();
     let (pulse, pulses) = watch::channel(Pulse::default());
@@ -232,6 +235,7 @@ pub fn start(parts: Parts, tasks: &crate::Tasks) -> (Handle, NoticeReceiver) {
         runtime: tokio::runtime::Handle::current(),
         tasks: tasks.clone(),
         moved: Arc::default(),
+        checkpoint_sync: Arc::clone(&checkpoint_sync),
         // At the level of errors, or a usual log would have those without it.
         span: tracing::error_span!(parent: None, "identity", id = %parts.identity),
     };
@@ -256,6 +260,7 @@ pub fn start(parts: Parts, tasks: &crate::Tasks) -> (Handle, NoticeReceiver) {
         notices,
         sealer,
         pruner,
+        checkpoint_sync,
     };
     tasks.spawn_graceful(actor.run(asks).instrument(handle.span.clone()));
     (handle, heard)
@@ -519,6 +524,8 @@ impl Actor {
                     }
                 }
                 Effect::Rejected(ticket, error) => self.reject(ticket, error),
+                // The peer would drop its history, which this device is about to have too.
+                Effect::Send(_, Message::Begin { .. }) if self.awaits_history() => {}
                 Effect::Send(device, message) => self.send(device, message),
                 Effect::Arrived(cids) => self.arrived(&cids),
                 Effect::Close(device, reason) => {
@@ -536,6 +543,10 @@ impl Actor {
                 Effect::Append(_) | Effect::Deliver(_) => {}
             }
         }
+    }
+
+    fn awaits_history(&self) -> bool {
+        self.checkpoint_sync.awaits_history(self.engine.replica())
     }
 
     fn reject(&mut self, ticket: Ticket, error: rhizome_replica::CommandError) {

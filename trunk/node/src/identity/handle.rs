@@ -102,6 +102,8 @@ pub struct Handle {
     pub(crate) tasks: crate::Tasks,
     /// The documents live on in another identity.
     pub(crate) moved: Arc<AtomicBool>,
+    /// Shared with the actor.
+    pub(crate) checkpoint_sync: Arc<crate::checkpoint_sync::CheckpointSync>,
     /// Says in the log whom a line is about: a host has thousands.
     pub(crate) span: tracing::Span,
 }

@@ -1,5 +1,6 @@
 //! Opening one identity: its store, its index, the replay of what the index lacks, its actor.
 
+use crate::checkpoint_sync::CheckpointSync;
 use crate::documents::attachments::Patience;
 use crate::documents::linearizable_read::Latest;
 use crate::identity::Identity;
@@ -178,7 +179,7 @@ fn open_over(
     let reopen = start_writing(&mut engine, (&home, &meta), arrival, hosted);
     note_begun(&home, &meta, &*index)?;
     let parts = Parts { identity, engine, index, renewal, journal, reopen };
-    let (handle, notices) = actor::start(parts, tasks);
+    let (handle, notices) = actor::start(parts, CheckpointSync::open(&home), tasks);
     handle.refuse_writes(meta.adopted_by.is_some());
     let open = Arc::new(Identity {
         collector: crate::collection::Collector::open(&home),

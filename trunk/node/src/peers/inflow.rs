@@ -21,7 +21,7 @@ pub struct Inflow(Mutex<Option<Instant>>);
 
 impl Inflow {
     /// The next frame of a stream, noted as it arrives.
-    pub(super) async fn receive(
+    pub(crate) async fn receive(
         &self,
         receiver: &mut FrameReceiver,
     ) -> Result<Option<Bytes>, FrameError> {

@@ -4,6 +4,7 @@
 //! identity.
 
 use crate::Node;
+use crate::checkpoint_sync;
 use crate::identity::Identity;
 use crate::identity::repair;
 use crate::limits::{self, Metered};
@@ -188,8 +189,7 @@ pub async fn serve(node: Node, identity: Arc<Identity>, link: Link, dialled: boo
             // One only: each may hold an unfinished frame.
             Ok((SESSION_STREAM, sender, receiver)) if !has_begun => {
                 has_begun = true;
-                begin(&node, &identity, &link, connection, (sender, receiver)).await;
-                tasks.spawn(voters::plan_in_place_of(Arc::clone(&identity), device));
+                accept_session(&node, &identity, &link, connection, (sender, receiver)).await;
             }
             Ok((ORDER_STREAM, sender, receiver)) => {
                 if standing.holds(&identity, device).await {
@@ -222,6 +222,8 @@ pub async fn serve(node: Node, identity: Arc<Identity>, link: Link, dialled: boo
                     tasks.spawn(other_hosts::hear(identity, device, told, Arc::clone(&hosts)));
                 }
             }
+            // A new device asks before its session has introduced it.
+            Ok((checkpoint_sync::STREAM, ..)) if !standing.holds(&identity, device).await => {}
             Ok(_) if !standing.holds_or_parts(&identity, device).await => session = false,
             Ok(stream) => features.serve(&node, &identity, device, stream),
             Err(error) => {
@@ -237,11 +239,25 @@ pub async fn serve(node: Node, identity: Arc<Identity>, link: Link, dialled: boo
 
 /// Starts the session on a connection that this device dialled. Returns whether that succeeded.
 async fn open_session(node: &Node, identity: &Arc<Identity>, link: &Link, connection: u64) -> bool {
+    checkpoint_sync::before_session(node, identity, link, true).await;
     let Ok(stream) = link.open(SESSION_STREAM).await else { return false };
     begin(node, identity, link, connection, stream).await;
     let identity = Arc::clone(identity);
     node.tasks().spawn(async move { voters::plan_voters(&identity).await });
     true
+}
+
+/// Starts the session on a connection that the peer dialled.
+async fn accept_session(
+    node: &Node,
+    identity: &Arc<Identity>,
+    link: &Link,
+    connection: u64,
+    stream: (FrameSender, FrameReceiver),
+) {
+    checkpoint_sync::before_session(node, identity, link, false).await;
+    begin(node, identity, link, connection, stream).await;
+    node.tasks().spawn(voters::plan_in_place_of(Arc::clone(identity), link.peer()));
 }
 
 /// Ends the session of a link, and notes why that ended.

@@ -1,7 +1,8 @@
 //! Pruning on a worker thread, while the actor serves writes. See `docs/decision/compaction.md`.
 //!
 //! The actor starts each step between two batches. Any error or unusual state before the
-//! switch-over discards the work, and the blocking path handles the request instead.
+//! switch-over discards the work, and the blocking path handles the request instead. A backfill
+//! uses the same steps to add history.
 //!
 //! In this folder:
 //!
@@ -15,8 +16,8 @@ mod split_index;
 
 use super::collect::{Collect, Releases};
 use super::{Actor, Ask, PruneOutcome};
-use draft::{Draft, check_ordinary};
-use rhizome_engine::{Engine, EngineError};
+use draft::{Documents, Draft, check_ordinary};
+use rhizome_engine::{Engine, EngineError, Sealing};
 use rhizome_replica::{Input, JournalStart};
 use rhizome_store::Compacted;
 use snapshot::Snapshot;
@@ -78,7 +79,7 @@ impl Pruner {
     }
 
     fn fall_back(&mut self, request: Collect, reason: &Fallback) {
-        tracing::info!(%reason, "cannot prune in the background");
+        tracing::info!(%reason, "cannot rewrite the journal in the background");
         self.blocking = Some(request);
     }
 }
@@ -114,18 +115,25 @@ impl Actor {
         }
     }
 
-    fn start_prune(&mut self, request: Collect) -> Result<(), EngineError> {
+    fn start_prune(&mut self, mut request: Collect) -> Result<(), EngineError> {
+        if let Collect::Backfill(history, _) = &mut request
+            && let Some(history) = history.take()
+        {
+            let snapshot = Snapshot::take(self);
+            self.pruner.spawn(request, move || snapshot.add_history(*history).map(Step::Folded));
+            return Ok(());
+        }
         let Some(start) = self.background_start(&request)? else { return self.collect(request) };
         if let Err(reason) = check_ordinary(&*self.index) {
             self.pruner.fall_back(request, &reason);
             return Ok(());
         }
-        let snapshot = Snapshot::take(self, start);
+        let snapshot = Snapshot::take(self);
         if let Collect::Forget(..) = request {
-            self.pruner.spawn(request, move || snapshot.releases().map(Step::Scanned));
+            self.pruner.spawn(request, move || snapshot.releases(&start).map(Step::Scanned));
         } else {
             let sweeps = matches!(request, Collect::Released(..));
-            self.pruner.spawn(request, move || snapshot.copy(sweeps).map(Step::Folded));
+            self.pruner.spawn(request, move || snapshot.copy(start, sweeps).map(Step::Folded));
         }
         Ok(())
     }
@@ -133,7 +141,7 @@ impl Actor {
     /// The checkpoint to prune at, if the request can run in the background. Readers of a shared
     /// index do not wait for a switch-over.
     fn background_start(&self, request: &Collect) -> Result<Option<JournalStart>, EngineError> {
-        if self.renewal.is_none() || matches!(request, Collect::Sweep(..)) {
+        if self.renewal.is_none() || matches!(request, Collect::Sweep(..) | Collect::Start(..)) {
             return Ok(None);
         }
         let forget = !matches!(request, Collect::Prune(false, _));
@@ -149,6 +157,16 @@ impl Actor {
             Ok(Step::Scanned(releases)) => {
                 let released = self.sign_releases(releases)?;
                 self.pruner.queue.push_front(request.after_release(released));
+            }
+            Ok(Step::Folded(mut draft)) if draft.documents == Documents::Unverified => {
+                let live = self.listeners.registry().barrier.committed(&*self.index);
+                let (index, sealing) = (self.shown.as_it_is(), Sealing::of(self.engine.replica()));
+                let journal = draft.preview();
+                self.pruner.spawn(request, move || {
+                    let sealing = sealing.ok_or("this device has no keys")?;
+                    draft.verify(&journal, &sealing, &live.of(&*index))?;
+                    Ok(Step::Folded(draft))
+                });
             }
             Ok(Step::Folded(mut draft)) if draft.should_catch_up() => {
                 let journal = draft.preview();
@@ -173,6 +191,12 @@ impl Actor {
                 return Ok(());
             }
         };
+        if draft.documents == Documents::Different {
+            tracing::error!("the checkpoint does not match its history; rebuilding the documents");
+            drop(draft);
+            request.respond(self.reopen_after(Ok(compacted))?);
+            return Ok(());
+        }
         let index = Arc::new(draft.index.over(Arc::clone(&self.index)));
         self.index = Arc::<SplitIndex>::clone(&index);
         (self.engine, self.journal) = (engine, self.journal.renewed());
@@ -191,7 +215,11 @@ impl Actor {
         request: &Collect,
         draft: &mut Draft,
     ) -> Result<(Engine, Compacted), Fallback> {
-        if self.background_start(request)?.is_none_or(|start| start.seen < draft.plan.seen) {
+        if let Collect::Backfill(..) = request {
+            if !self.awaits_history() {
+                return Err("the history was released".into());
+            }
+        } else if self.background_start(request)?.is_none_or(|start| start.seen < draft.plan.seen) {
             return Err("the history is needed again".into());
         }
         self.engine.save_lost_branches(&*self.index, &self.journal)?;

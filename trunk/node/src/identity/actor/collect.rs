@@ -8,6 +8,7 @@ use crate::identity::handle::{AskError, Handle};
 use crate::order;
 use rhizome_engine::{EngineError, PruneHooks, Sweep, release_history};
 use rhizome_log::Overlay;
+use rhizome_replica::checkpoint_sync::{CertifiedCheckpoint, History};
 use rhizome_replica::{
     Access, Command, JournalBase, JournalStart, PruneObstacle, Release, ReleaseObstacle, Replica,
 };
@@ -23,6 +24,10 @@ pub enum Collect {
     Forget(Imports, Reply<Forgotten>),
     /// The rest of a `Forget`, after its release.
     Released(Released, Imports, Reply<Forgotten>),
+    /// Starts a new device's journal at a downloaded checkpoint.
+    Start(Box<CertifiedCheckpoint>, Reply<PruneOutcome>),
+    /// Replaces that checkpoint with the history before it, which the worker takes out.
+    Backfill(Option<Box<History>>, Reply<PruneOutcome>),
 }
 
 impl Collect {
@@ -35,7 +40,10 @@ impl Collect {
 
     pub(super) fn respond(self, outcome: PruneOutcome) {
         match self {
-            Self::Prune(_, reply) | Self::Sweep(.., reply) => drop(reply.send(Ok(outcome))),
+            Self::Prune(_, reply)
+            | Self::Sweep(.., reply)
+            | Self::Start(_, reply)
+            | Self::Backfill(_, reply) => drop(reply.send(Ok(outcome))),
             Self::Forget(_, reply) => drop(reply.send(Ok((outcome, Ok(false))))),
             Self::Released(released, _, reply) => drop(reply.send(Ok((outcome, released)))),
         }
@@ -57,14 +65,27 @@ impl Handle {
         sweep: Sweep,
         imports: Imports,
     ) -> Result<PruneOutcome, AskError> {
-        let (reply, response) = oneshot::channel();
-        self.send(Ask::Collect(Collect::Sweep(Box::new(sweep), imports, reply))).await?;
-        response.await.map_err(|_| self.closed())?
+        self.rewrite(|reply| Collect::Sweep(Box::new(sweep), imports, reply)).await
     }
 
     pub(crate) async fn forget_history(&self, imports: Imports) -> Result<Forgotten, AskError> {
+        self.rewrite(|reply| Collect::Forget(imports, reply)).await
+    }
+
+    pub(crate) async fn start_at(
+        &self,
+        checkpoint: CertifiedCheckpoint,
+    ) -> Result<PruneOutcome, AskError> {
+        self.rewrite(|reply| Collect::Start(Box::new(checkpoint), reply)).await
+    }
+
+    pub(crate) async fn add_history(&self, history: History) -> Result<PruneOutcome, AskError> {
+        self.rewrite(|reply| Collect::Backfill(Some(Box::new(history)), reply)).await
+    }
+
+    async fn rewrite<T>(&self, request: impl FnOnce(Reply<T>) -> Collect) -> Result<T, AskError> {
         let (reply, response) = oneshot::channel();
-        self.send(Ask::Collect(Collect::Forget(imports, reply))).await?;
+        self.send(Ask::Collect(request(reply))).await?;
         response.await.map_err(|_| self.closed())?
     }
 }
@@ -85,9 +106,21 @@ impl Actor {
             }
             Collect::Forget(..) => self.forget_history(true)?,
             Collect::Released(..) => self.forget_history(false)?,
+            Collect::Start(checkpoint, _) => (self.start_at(checkpoint)?, Ok(false)),
+            // Only the background path checks the result before it replaces the journal.
+            Collect::Backfill(..) => {
+                (PruneOutcome::Refused("the background rewrite failed".into()), Ok(false))
+            }
         };
         request.after_release(released).respond(outcome);
         Ok(())
+    }
+
+    fn start_at(&mut self, checkpoint: &CertifiedCheckpoint) -> Result<PruneOutcome, EngineError> {
+        match self.read(|replica, access| replica.start_at(access, checkpoint))? {
+            Some(start) => self.begin(&start),
+            None => Ok(PruneOutcome::Refused("the checkpoint no longer applies".into())),
+        }
     }
 
     fn forget_history(&mut self, releases: bool) -> Result<Forgotten, EngineError> {

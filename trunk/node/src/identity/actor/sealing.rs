@@ -38,7 +38,7 @@ pub struct Derived {
 impl Actor {
     /// Begins to derive the state where the replica stands, if it is to seal that place.
     pub(super) fn begin_seal(&mut self) {
-        if self.sealer.is_paused {
+        if self.sealer.is_paused || self.awaits_history() {
             return;
         }
         let Some(sealing) = self.engine.begin_seal() else { return };

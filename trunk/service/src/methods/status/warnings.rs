@@ -6,7 +6,7 @@ use rhizome_api::status::Finding;
 use rhizome_enroll::backup::schedule;
 use rhizome_node::identity::facts::Facts;
 use rhizome_node::snapshot::health;
-use rhizome_node::{Identity, Node, limits};
+use rhizome_node::{Identity, Node, checkpoint_sync, limits};
 use rhizome_request::api_error::command_for;
 
 /// The name of the conflict check.
@@ -20,6 +20,7 @@ pub async fn recovery(node: &Node, identity: &Identity, facts: &Facts) -> Vec<Fi
         .into_iter()
         .chain(rhizome_pinning::warnings(node, identity))
         .chain(checkpoints)
+        .chain(checkpoint_sync::notice(identity))
         .chain(limits::warnings(node, identity, facts))
         .chain(limits::host_warning(node))
         .chain(rhizome_sharing::warnings(node, identity))

@@ -6,7 +6,7 @@ use crate::identity::actor::Reopen;
 use crate::identity::journal::{Fence, Segments};
 use rhizome_block::Cid;
 use rhizome_doc::PENDING_SPACE;
-use rhizome_engine::Engine;
+use rhizome_engine::{Engine, Sealing};
 use rhizome_log::{ChainPosition, Index, IndexError, LogId, WriteBatch, scan_prefix};
 use rhizome_replica::{Manifest, Replica, block_bytes, order_rows, outlasts_prune, space};
 use rhizome_store::{Compacted, Mark, PreparedCompaction};
@@ -49,9 +49,21 @@ impl Plan {
     }
 }
 
+/// How the documents of a draft relate to the live ones.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum Documents {
+    /// They are equal, so the live rows can stay.
+    Same,
+    /// The live ones come from another device's checkpoint.
+    Unverified,
+    /// That checkpoint was wrong.
+    Different,
+}
+
 /// Prepared segments and their index.
 pub(super) struct Draft {
     pub(super) plan: Plan,
+    pub(super) documents: Documents,
     pub(super) index: SplitIndex,
     compaction: PreparedCompaction,
     reopen: Reopen,
@@ -61,8 +73,8 @@ pub(super) struct Draft {
 
 impl Draft {
     pub(super) fn new(plan: Plan, compaction: PreparedCompaction, reopen: Reopen) -> Self {
-        let index = SplitIndex::in_memory();
-        Self { plan, index, compaction, reopen, folded_to: Mark::default(), folds: 0 }
+        let (index, documents) = (SplitIndex::in_memory(), Documents::Same);
+        Self { plan, documents, index, compaction, reopen, folded_to: Mark::default(), folds: 0 }
     }
 
     /// The new journal, with everything appended so far.
@@ -74,6 +86,21 @@ impl Draft {
     pub(super) fn fold(&mut self, preview: &Segments) -> Result<Engine, Fallback> {
         (self.folded_to, self.folds) = (preview.store().end(), self.folds + 1);
         Ok((self.reopen)(&self.index, preview)?)
+    }
+
+    /// Folds a preview, and compares the documents with the live ones of the same moment.
+    pub(super) fn verify(
+        &mut self,
+        preview: &Segments,
+        sealing: &Sealing,
+        live: &dyn Index,
+    ) -> Result<(), Fallback> {
+        if self.fold(preview)?.replica().applied() != sealing.seen {
+            return Err("the history folds to a different position".into());
+        }
+        let is_same = sealing.state(live)? == sealing.state(&self.index)?;
+        self.documents = if is_same { Documents::Same } else { Documents::Different };
+        Ok(())
     }
 
     /// Whether the worker should fold again before the switch-over.

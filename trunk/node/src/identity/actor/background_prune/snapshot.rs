@@ -1,18 +1,21 @@
 //! The slow parts of a prune, which a second engine runs on a snapshot of the index.
 
 use super::Fallback;
-use super::draft::{Draft, Plan};
+use super::draft::{Documents, Draft, Plan, check_ordinary};
 use crate::identity::actor::collect::Releases;
 use crate::identity::actor::{Actor, Reopen};
 use crate::identity::journal::{Fence, Segments, sections};
 use crate::order;
 use rhizome_block::{Block, Cid};
 use rhizome_engine::{
-    BlockFilter, BlockVisitor, Journal, JournalError, PruneHooks, Rewrite, Sweep, release_history,
+    BlockFilter, BlockVisitor, Engine, Journal, JournalError, PruneHooks, Rewrite, Sweep,
+    release_history,
 };
 use rhizome_log::{
-    BlockLocation, Blocks, Gap, Index, IndexError, Overlay, ReadError, Visit, WriteBatch,
+    BlockLocation, Blocks, ChainPosition, Gap, Index, IndexError, Overlay, ReadError, Visit,
+    WriteBatch,
 };
+use rhizome_replica::checkpoint_sync::History;
 use rhizome_replica::{Access, JournalBase, JournalStart, Mends, PinPurpose, known_sets, space};
 use rhizome_store::{CompactError, Mark, Mended, Moment, PointInTime, PreparedCompaction};
 use std::ops::Bound;
@@ -23,7 +26,6 @@ const DELETES_ATTACHMENTS: &str = "attachments may be deleted";
 
 /// An identity between two batches.
 pub(super) struct Snapshot {
-    start: JournalStart,
     index: Arc<dyn Index>,
     moment: Moment,
     frozen: Segments,
@@ -32,9 +34,8 @@ pub(super) struct Snapshot {
 }
 
 impl Snapshot {
-    pub(super) fn take(actor: &Actor, start: JournalStart) -> Self {
+    pub(super) fn take(actor: &Actor) -> Self {
         Self {
-            start,
             index: actor.shown.as_it_is(),
             moment: actor.listeners.registry().barrier.all_rows(&*actor.index).into_moment(),
             frozen: Segments::new(actor.journal.store().frozen(), Fence::default()),
@@ -44,8 +45,8 @@ impl Snapshot {
     }
 
     /// Chooses the releases for the history before the checkpoint.
-    pub(super) fn releases(self) -> Result<Releases, Fallback> {
-        let JournalBase::Checkpoint(checkpoint) = self.start.journal_base else {
+    pub(super) fn releases(self, start: &JournalStart) -> Result<Releases, Fallback> {
+        let JournalBase::Checkpoint(checkpoint) = start.journal_base else {
             return Err("the journal would not start at a checkpoint".into());
         };
         let index = ReadOnly { rows: self.moment.of(&*self.index), end: self.frozen.store().end() };
@@ -62,28 +63,49 @@ impl Snapshot {
     }
 
     /// Writes and folds the new segments. With `sweeps`, released checkpoints are dropped too.
-    pub(super) fn copy(self, sweeps: bool) -> Result<Box<Draft>, Fallback> {
-        tracing::info!(at = self.start.seen.i, "pruning history");
-        let end = self.frozen.store().end();
-        let index = ReadOnly { rows: self.moment.of(&*self.index), end };
-        let engine = (self.reopen)(&index, &self.frozen)?;
-        let (replica, journal) = (engine.replica(), Uncommitted { live: self.live, end });
-        let plan = Plan::new(self.start.seen, replica, &index)?;
-        let generation = replica.control().committed_state().generation();
-        let is_obsolete = &order::needless(&index, generation)?;
-        let hooks = PruneHooks { is_obsolete, ..PruneHooks::default() };
-        let compaction = if sweeps {
+    pub(super) fn copy(self, start: JournalStart, sweeps: bool) -> Result<Box<Draft>, Fallback> {
+        tracing::info!(at = start.seen.i, "pruning history");
+        self.draft(start.seen, |engine, index, journal| {
+            let replica = engine.replica();
+            let generation = replica.control().committed_state().generation();
+            let is_obsolete = &order::needless(index, generation)?;
+            let hooks = PruneHooks { is_obsolete, ..PruneHooks::default() };
+            if !sweeps {
+                return Ok(engine.prune(index, journal, &start, hooks)??);
+            }
             let due = replica.release_ids().into_iter().collect();
-            let access = Access { index: &mut Overlay::new(&index), blocks: &journal };
+            let access = Access { index: &mut Overlay::new(index), blocks: journal };
             let garbage = replica.garbage(&access, &due)?;
             if garbage.sets.values().any(|set| set.purpose != PinPurpose::Snapshot) {
                 return Err(DELETES_ATTACHMENTS.into());
             }
-            let sweep = Sweep { due, start: Some(self.start), checkpoint_bytes_min: 0 };
-            engine.collect(&index, &journal, &sweep, hooks)?.ok_or("nothing to delete")??
-        } else {
-            engine.prune(&index, &journal, &self.start, hooks)??
-        };
+            let sweep = Sweep { due, start: Some(start), checkpoint_bytes_min: 0 };
+            Ok(engine.collect(index, journal, &sweep, hooks)?.ok_or("nothing to delete")??)
+        })
+    }
+
+    /// Writes and folds new segments that start with `history`.
+    pub(super) fn add_history(self, history: History) -> Result<Box<Draft>, Fallback> {
+        let seen = history.offer.checkpoint.certificate.seen;
+        tracing::info!(before = seen.i, "adding history");
+        let mut draft = self.draft(seen, |engine, index, journal| {
+            check_ordinary(index)?;
+            Ok(engine.add_history(index, journal, history)??)
+        })?;
+        draft.documents = Documents::Unverified;
+        Ok(draft)
+    }
+
+    fn draft(
+        self,
+        seen: ChainPosition,
+        rewrite: impl FnOnce(&Engine, &dyn Index, &Uncommitted) -> Result<PreparedCompaction, Fallback>,
+    ) -> Result<Box<Draft>, Fallback> {
+        let end = self.frozen.store().end();
+        let index = ReadOnly { rows: self.moment.of(&*self.index), end };
+        let engine = (self.reopen)(&index, &self.frozen)?;
+        let plan = Plan::new(seen, engine.replica(), &index)?;
+        let compaction = rewrite(&engine, &index, &Uncommitted { live: self.live, end })?;
         let mut draft = Box::new(Draft::new(plan, compaction, self.reopen));
         draft.carry_rows(&index)?;
         drop(index);

@@ -1,0 +1,104 @@
+//! Drives [checkpoint sync](rhizome_replica::checkpoint_sync) over pod connections.
+//!
+//! In this folder:
+//!
+//! - `source`: the stream to one peer, and the download of a checkpoint
+//! - `start`: the attempt that precedes a new device's first sync session
+//! - `backfill`: the background download of the history
+//! - `spool`: the file that holds the downloaded history until it is complete
+
+mod backfill;
+mod source;
+mod spool;
+mod start;
+
+pub(crate) use backfill::run as backfill;
+pub(crate) use start::before_session;
+
+use crate::{Features, Identity, PeerStream};
+use rhizome_api::status::Finding;
+use rhizome_home::IdentityHome;
+use rhizome_replica::Replica;
+use rhizome_replica::checkpoint_sync::{Offer, OfferPolicy, Request, Response};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+/// The stream kind.
+pub(crate) const STREAM: u8 = 29;
+
+/// An identity's progress in checkpoint sync.
+#[derive(Default)]
+pub struct CheckpointSync {
+    attempts: start::Attempts,
+    pending: Mutex<Option<Pending>>,
+}
+
+/// The history that a device still lacks.
+struct Pending {
+    offer: Offer,
+    /// Events downloaded, and the total once it is known.
+    progress: (u64, u64),
+}
+
+impl CheckpointSync {
+    /// Loads the state that an earlier run left.
+    pub(crate) fn open(home: &IdentityHome) -> Self {
+        let state = Self::default();
+        state.set_pending(spool::read_offer(home));
+        state
+    }
+
+    /// Whether the replica's documents come from a checkpoint that a backfill has yet to verify.
+    /// Until then, the device neither attests states nor starts other peers from that checkpoint.
+    pub(crate) fn awaits_history(&self, replica: &Replica) -> bool {
+        self.pending().as_ref().is_some_and(|pending| replica.wants_history(&pending.offer))
+    }
+
+    fn set_pending(&self, offer: Option<Offer>) {
+        *self.pending() = offer.map(|offer| Pending { offer, progress: (0, 0) });
+    }
+
+    fn pending(&self) -> MutexGuard<'_, Option<Pending>> {
+        self.pending.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The number of older changes downloaded and their total, while a device fetches its history.
+#[must_use]
+pub fn progress(identity: &Identity) -> Option<(u64, u64)> {
+    identity.handle.checkpoint_sync.pending().as_ref().map(|pending| pending.progress)
+}
+
+/// Tells the user that older versions of the documents are still missing.
+#[must_use]
+pub fn notice(identity: &Identity) -> Option<Finding> {
+    let detail = match progress(identity)? {
+        (_, 0) => "older versions of your documents are not on this device yet".to_owned(),
+        (done, total) => format!("downloaded {done} of {total} older changes"),
+    };
+    let action = "keep this device connected to your other devices or your cloud peer";
+    Some(Finding::warning("history", detail, action))
+}
+
+pub(crate) fn register(features: &mut Features) {
+    features.add_stream(STREAM, |_, stream| {
+        Box::pin(async { serve(stream).await.unwrap_or_default() })
+    });
+}
+
+/// Responds to a device's requests, one at a time, until the stream ends or fails.
+async fn serve(mut stream: PeerStream) -> Option<()> {
+    let device = stream.device;
+    loop {
+        let request = Request::from_bytes(&stream.receiver.receive().await.ok()??).ok()?;
+        let response = stream.identity.handle.look(move |replica, access| {
+            replica.serve_checkpoint_sync(access, device, &request, OfferPolicy::default())
+        });
+        let frame = response.await.ok()?.ok()?.to_bytes();
+        let frame = frame.or_else(|_| Response::Unavailable.to_bytes()).ok()?;
+        stream.sender.send_bytes(frame.into()).await.ok()?;
+        stream.sender.flush().await.ok()?;
+    }
+}
+
+#[cfg(test)]
+mod tests;
