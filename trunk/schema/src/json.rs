@@ -6,12 +6,14 @@
 //! `$double` (`NaN`, `Infinity`, `-Infinity`, `-0`). A map whose only key starts with `$` is
 //! wrapped in `$map`. Keys are sorted, so that equal values give equal text.
 
+mod reader;
 mod whole;
 
 use crate::path::{DocPath, PathError};
 use crate::time::TimestampError;
 use crate::value::{Fields, READ_DEPTH_MAX, Timestamp, Value};
 use data_encoding::BASE64;
+pub use reader::Reader;
 use rhizome_block::Gather;
 use serde_json::Value as Json;
 pub use whole::check as check_numbers;
