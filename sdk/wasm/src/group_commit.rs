@@ -12,6 +12,7 @@ use rhizome_api::data::{
 };
 use rhizome_api::{self as api, ApiError, Method};
 use rhizome_doc::{Batch, Documents};
+use rhizome_request::plain_batch;
 use rhizome_schema::DocPath;
 use std::collections::BTreeSet;
 
@@ -54,6 +55,9 @@ impl BlindWrite {
                 let asked: DeleteRequest = parsed(request)?;
                 let delete = rhizome_request::delete(&asked.path)?;
                 (asked.app, vec![delete], envelope::<api::DataDelete>)
+            }
+            api::DataBatch::NAME if let Some((app, ops)) = plain_batch(request) => {
+                (Some(app), ops, envelope::<api::DataBatch>)
             }
             api::DataBatch::NAME => {
                 let asked: BatchRequest = parsed(request)?;
@@ -100,8 +104,11 @@ impl Group<'_> {
         has_room && !write.paths().any(|path| self.paths.contains(path))
     }
 
-    fn add(&mut self, write: Checked, asker: (usize, Tell)) {
-        self.paths.extend(write.paths.iter().cloned());
+    /// Paths are only compared with later requests, so those of the last one are not recorded.
+    fn add(&mut self, write: Checked, asker: (usize, Tell), is_last: bool) {
+        if !is_last {
+            self.paths.extend(write.paths.iter().cloned());
+        }
         self.bytes += write.body.len();
         self.writes.push(write);
         self.askers.push(asker);
@@ -127,8 +134,9 @@ impl Replica {
                         self.commit(clock, &mut group, &mut answers);
                         appends += 1;
                     }
+                    let is_last = at + 1 == requests.len();
                     match self.check_asked(write.documents, &write.batch) {
-                        Ok(checked) => group.add(checked, (at, write.tell)),
+                        Ok(checked) => group.add(checked, (at, write.tell), is_last),
                         Err(error) => answers[at] = refusal(method, error),
                     }
                 }
