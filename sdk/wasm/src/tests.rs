@@ -1,5 +1,6 @@
 //! A replica on a disk in memory, asked as JavaScript asks it.
 
+mod dry_run;
 mod forged_edit;
 
 use crate::{Clock, EarlierData, Founded, LinkId, Outgoing, Replica, SavedIndex};

@@ -5,7 +5,7 @@ use crate::replica::{Clock, Replica};
 use rhizome_api::data::{Read, WriteAnswer};
 use rhizome_api::text::EditAnswer;
 use rhizome_api::{ApiError, DataBatch, Durability, Problem};
-use rhizome_doc::{Batch, Documents, Mutation, Record, Terms};
+use rhizome_doc::{Batch, Documents, Merge, Mutation, Op, Record, Terms};
 use rhizome_engine::Work;
 use rhizome_log::{EventId, LogId, Overlay, Position};
 use rhizome_replica::{Effect, Input, Ticket, Write};
@@ -111,8 +111,34 @@ impl Replica {
         documents: Documents,
         batch: &Batch,
     ) -> Result<Checked, ApiError> {
+        if self.is_always_allowed(&documents, batch) {
+            let body = batch.to_large_body().map_err(|error| api_error::write(&error.into()))?;
+            return Ok(Checked::of(documents, batch, body));
+        }
         self.check_references(&documents, batch)?;
         self.check(documents, batch)
+    }
+
+    /// Whether the dry run of [`Documents::check`] can be skipped because it cannot fail.
+    ///
+    /// A document that is replaced or deleted unconditionally becomes exactly the validated value.
+    /// The exception is a collaborative text or list: its history survives a replacement with the
+    /// same content and counts towards the size limit.
+    pub(crate) fn is_always_allowed(&self, documents: &Documents, batch: &Batch) -> bool {
+        let replaces = |mutation: &Mutation| match &mutation.op {
+            _ if mutation.exists.is_some() => false,
+            Op::Set { merge, ops, .. } => matches!(merge, Merge::None) && ops.is_empty(),
+            Op::Update(_) => false,
+            Op::Delete => true,
+        };
+        let has_no_history = |mutation: &Mutation| {
+            let record = documents.record(&self.index, &mutation.path);
+            record.is_ok_and(|record| record.is_none_or(|record| record.shared.is_empty()))
+        };
+        batch.terms.is_none()
+            && batch.ops.iter().all(replaces)
+            && batch.validate().is_ok()
+            && batch.ops.iter().all(has_no_history)
     }
 
     /// Checks what was made here.
