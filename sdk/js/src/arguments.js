@@ -12,7 +12,7 @@ export function nameOf(what, name, more = []) {
 }
 
 /** Whether the options of a `set` ask for a merge. */
-export function merges(options = {}) {
+export function merges(options = false) {
   // As in `isKnown && { merge: true }`.
   if (options === false) return false;
   if (typeof options !== 'object' || options === null) {

@@ -84,13 +84,18 @@ export function encodeSet(fields, merge) {
   return `"fields":${encodeFields(fields)},"merge":${merge}`;
 }
 
+/** Short ASCII text that needs no escaping, such as most field names. */
+const VERBATIM = /^[ !#-[\]-~]{0,32}$/;
+
 function text(value, at) {
+  if (VERBATIM.test(value)) return `"${value}"`;
   // Older browsers do not know; there the pod refuses it, in other words.
   if (value.isWellFormed?.() ?? true) return JSON.stringify(value);
   throw RhizomeError.invalid(`${named(at)} contains an unpaired surrogate; repair the string with toWellFormed()`);
 }
 
 function number(value) {
+  if (Number.isSafeInteger(value) && value !== 0) return String(value);
   if (Number.isNaN(value)) return '{"$double":"NaN"}';
   if (!Number.isFinite(value)) return `{"$double":"${value}"}`;
   if (Object.is(value, -0)) return '{"$double":"-0"}';
@@ -120,7 +125,9 @@ function special(value, at) {
 }
 
 function array(values, at) {
-  return `[${Array.from(values, (value, n) => encode(value, `${at}[${n}]`)).join()}]`;
+  let [items, n] = ['', 0];
+  for (const value of values) items += `${items && ','}${encode(value, `${at}[${n++}]`)}`;
+  return `[${items}]`;
 }
 
 /** Whether a value is a map, and no object of some class. */
@@ -133,11 +140,12 @@ export function isMap(value) {
 function map(fields, at) {
   if (!isMap(fields)) throw refused(fields, at);
   const names = Object.keys(fields);
-  const field = (name) => {
+  let members = '';
+  for (const name of names) {
     const path = at ? `${at}.${name}` : name;
-    return `${text(name, path)}:${encode(fields[name], path)}`;
-  };
-  const all = `{${names.map(field).join()}}`;
+    members += `${members && ','}${text(name, path)}:${encode(fields[name], path)}`;
+  }
+  const all = `{${members}}`;
   // A document is never taken for a tag; a map in it would be.
   return at && names.length === 1 && names[0].startsWith('$') ? `{"$map":${all}}` : all;
 }
