@@ -161,7 +161,8 @@ impl Client {
             None if is_purged => ChainPosition::default(),
             None => return Err(CallError::Deposed),
         };
-        let certificate = Shared::news_for(&mut state, device);
+        // With entries, it would bypass the pacing of certificates.
+        let certificate = Shared::news_for(&mut state, device).filter(|_| entries.is_empty());
         state.peers.entry(device).or_default().rests = false;
         drop(state);
         let commit = call.leader_commit.as_ref().map(log_at);

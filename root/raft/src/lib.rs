@@ -36,6 +36,7 @@ mod keeper;
 mod late;
 mod log_storage;
 mod node;
+mod pacing;
 mod payload;
 mod raft_log;
 mod record;

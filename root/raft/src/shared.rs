@@ -6,6 +6,7 @@
 use crate::bounds::{ANNOUNCE_PATIENCE, EVENTS_WAITING_MAX};
 use crate::client::call;
 use crate::log_storage::Job;
+use crate::pacing;
 use crate::rest::Rest;
 use crate::state::State;
 use crate::types::Raft;
@@ -131,14 +132,24 @@ impl Shared {
 
     /// Certifies what can be certified, hands out what is due, and tells the others.
     pub(crate) fn progress(self: &Arc<Self>) {
-        let untold = {
+        let (untold, starts_timer) = {
             let mut state = self.state();
             state.certify();
-            self.pump(&mut state);
-            self.untold(&mut state)
+            if state.is_emission_due(self.now_ms()) {
+                self.pump(&mut state);
+            }
+            (self.untold(&mut state), state.pacing.starts_timer())
         };
-        for device in untold {
-            tokio::spawn(Arc::clone(self).tell(device));
+        for (device, certificate) in untold {
+            tokio::spawn(Arc::clone(self).tell(device, certificate));
+        }
+        if starts_timer {
+            let shared = Arc::clone(self);
+            tokio::spawn(async move {
+                tokio::time::sleep(Duration::from_millis(pacing::INTERVAL_MS)).await;
+                shared.state().pacing.timer_fired();
+                shared.progress();
+            });
         }
     }
 
@@ -154,53 +165,41 @@ impl Shared {
         }
     }
 
-    /// The voters that do not know the newest certificate and are not being told. Only a leader
-    /// tells, so that a message is not sent by everybody.
-    fn untold(&self, state: &mut State) -> Vec<DeviceId> {
+    /// The voters to which the newest certificate is sent now. Only a leader sends it, and only one
+    /// to each voter at a time.
+    fn untold(&self, state: &mut State) -> Vec<(DeviceId, Certificate)> {
+        let Some(certificate) = state.certificate.clone() else { return Vec::new() };
         if !state.leads() || self.is_stopped() {
             return Vec::new();
         }
-        let Some(i) = state.certificate.as_ref().map(|certificate| certificate.seen.i) else {
-            return Vec::new();
-        };
-        let mut untold = state.voters.peers();
-        untold.remove(&self.me);
-        untold.retain(|device| {
-            let peer = state.peers.entry(*device).or_default();
-            let tell = peer.certificate_sent.is_none() && peer.certificate_confirmed < i;
-            if tell {
-                peer.certificate_sent = Some(i);
+        let mut untold = Vec::new();
+        for device in state.voters.peers().into_iter().filter(|device| *device != self.me) {
+            let peer = state.peers.entry(device).or_default();
+            let known = peer.certificate_confirmed;
+            let is_new = peer.certificate_sent.is_none() && known < certificate.seen.i;
+            if is_new && state.is_certificate_due(self.now_ms(), device, known) {
+                state.peers.entry(device).or_default().certificate_sent = Some(certificate.seen.i);
+                untold.push((device, certificate.clone()));
             }
-            tell
-        });
-        untold.into_iter().collect()
+        }
+        untold
     }
 
-    /// Tells one voter what is certified, until it knows the newest or does not answer.
-    async fn tell(self: Arc<Self>, device: DeviceId) {
-        loop {
-            let certificate = {
-                let mut state = self.state();
-                let newest = state.certificate.clone();
-                let leads = state.leads() && !self.is_stopped();
-                let peer = state.peers.entry(device).or_default();
-                let newest = newest
-                    .filter(|certificate| leads && certificate.seen.i > peer.certificate_confirmed);
-                peer.certificate_sent = newest.as_ref().map(|certificate| certificate.seen.i);
-                newest
-            };
-            let Some(certificate) = certificate else { return };
-            let i = certificate.seen.i;
-            let envelope = self.envelope(Some(certificate), Request::Certified);
-            let reply = call(&self, device, &envelope, ANNOUNCE_PATIENCE).await;
+    /// Sends a certificate to one voter. After a failure, the keeper's next round retries.
+    async fn tell(self: Arc<Self>, device: DeviceId, certificate: Certificate) {
+        let i = certificate.seen.i;
+        let envelope = self.envelope(Some(certificate), Request::Certified);
+        let reply = call(&self, device, &envelope, ANNOUNCE_PATIENCE).await;
+        {
             let mut state = self.state();
             let peer = state.peers.entry(device).or_default();
+            peer.certificate_sent = None;
             if !reply.is_ok_and(|reply| reply.answer == Answer::Noted) {
-                peer.certificate_sent = None;
                 return;
             }
             peer.certificate_confirmed = peer.certificate_confirmed.max(i);
         }
+        self.progress();
     }
 
     /// The newest certificate, unless `device` knows it or is being told.

@@ -11,6 +11,7 @@ use crate::bounds::{
 use crate::bucket::TokenBucket;
 use crate::elections::Elections;
 use crate::guard::{self, GuardError};
+use crate::pacing::{self, Pacing};
 use crate::raft_log::RaftLog;
 use crate::tally::Tally;
 use crate::voters::Voters;
@@ -107,6 +108,7 @@ pub(crate) struct State {
     /// A voter holds the last position but may not sign it: something must follow.
     pub(crate) nudge: bool,
     pub(crate) elections: Elections,
+    pub(crate) pacing: Pacing,
 }
 
 impl State {
@@ -145,6 +147,7 @@ impl State {
             in_flight: 0,
             nudge: false,
             elections: Elections::new(),
+            pacing: Pacing::default(),
         }
     }
 
@@ -384,6 +387,18 @@ impl State {
         let to = certificate.seen.i;
         let entries = self.raft_log.placed(self.emitted, to, ENTRIES_PER_EVENT_MAX);
         if entries.is_empty() { None } else { Some((entries, certificate.clone())) }
+    }
+
+    /// Whether a voter that knows the order up to `known` gets the newest certificate now.
+    pub(crate) fn is_certificate_due(&mut self, now_ms: u64, voter: DeviceId, known: u64) -> bool {
+        let new = self.raft_log.placed(known, self.certified_seen.i, pacing::ENTRIES_MAX);
+        self.pacing.admits(now_ms, (voter, &self.voters.wanted().devices), &new)
+    }
+
+    /// The same for the leader's own replica. A follower has already waited for its certificate.
+    pub(crate) fn is_emission_due(&mut self, now_ms: u64) -> bool {
+        let (me, is_new) = (self.keys.device_id(), self.certified_seen.i > self.emitted);
+        !self.leads() || !is_new || self.is_certificate_due(now_ms, me, self.emitted)
     }
 
     /// Notes that the order up to `i` was handed out.
