@@ -189,7 +189,10 @@ fn apply(record: &mut Record, mutation: &Mutation, writer: Writer<'_>) -> Result
         Op::Update(ops) => fold.update(record, ops),
         Op::Set { value, merge: Merge::None, ops } => {
             fold.root(record, Some(value));
-            fold.fields(record, ops.iter().map(|(at, op)| (at.names(), op.into())));
+            // Without operations, this would only copy the document.
+            if !ops.is_empty() || record.value.is_none() {
+                fold.fields(record, ops.iter().map(|(at, op)| (at.names(), op.into())));
+            }
         }
         Op::Set { value, merge: Merge::All, ops } => {
             let mut leaves = Vec::new();

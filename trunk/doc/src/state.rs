@@ -169,18 +169,11 @@ impl Documents {
         path_key: &[u8],
         bytes: &[u8],
     ) -> Result<Vec<Change>, DocumentError> {
-        let wrong = |what| damaged("snapshot entry")(BinaryError { what });
         if let [REFUSED_KEY, event @ ..] = path_key {
             self.import_refused(overlay, event, bytes).map_err(damaged("snapshot entry"))?;
             return Ok(Vec::new());
         }
-        let path = DocPath::from_key(path_key).ok_or_else(|| wrong("path"))?;
-        let record = Record::from_bytes(bytes).map_err(damaged("snapshot entry"))?;
-        let is_earlier = bytes.first().is_some_and(|version| VERSIONS_EARLIER.contains(version));
-        let same = is_earlier || record.to_bytes() == bytes;
-        if record.pending != 0 || record.pending_last.is_some() || !same {
-            return Err(wrong("record"));
-        }
+        let (path, record) = checked_entry(path_key, bytes)?;
         let mut work = Work::new(&self.keys, overlay);
         if work.view(&path)?.pending == 0 {
             work.store(&path, record, None)?;
@@ -188,6 +181,30 @@ impl Documents {
             work.stale.insert(path, Some(record));
         }
         work.finish()
+    }
+
+    /// [`Self::import_committed`] for many entries, without reporting changes. The record of a new
+    /// document is stored as it is, which saves most of the work.
+    ///
+    /// # Errors
+    ///
+    /// Fails if an entry is malformed or the index cannot be read.
+    pub fn import_all<'e>(
+        &self,
+        overlay: &mut Overlay<'_>,
+        entries: impl Iterator<Item = (&'e [u8], &'e [u8])>,
+    ) -> Result<(), DocumentError> {
+        let (mut work, mut others) = (Work::new(&self.keys, overlay), Vec::new());
+        for (path_key, bytes) in entries {
+            let is_inserted = !path_key.starts_with(&[REFUSED_KEY]) && !is_earlier(bytes) && {
+                let (path, record) = checked_entry(path_key, bytes)?;
+                work.insert_new(&path, &record, bytes)?
+            };
+            others.extend((!is_inserted).then_some((path_key, bytes)));
+        }
+        others
+            .into_iter()
+            .try_for_each(|(key, bytes)| self.import_committed(overlay, key, bytes).map(drop))
     }
 
     /// Compares every field index with what the documents say it should hold.
@@ -270,4 +287,20 @@ impl Documents {
         })?;
         wrong
     }
+}
+
+/// Decodes a checkpoint's entry, which must be a committed record in its canonical encoding.
+fn checked_entry(path_key: &[u8], bytes: &[u8]) -> Result<(DocPath, Record), DocumentError> {
+    let wrong = |what| damaged("snapshot entry")(BinaryError { what });
+    let path = DocPath::from_key(path_key).ok_or_else(|| wrong("path"))?;
+    let record = Record::from_bytes(bytes).map_err(damaged("snapshot entry"))?;
+    let same = is_earlier(bytes) || record.to_bytes() == bytes;
+    if record.pending != 0 || record.pending_last.is_some() || !same {
+        return Err(wrong("record"));
+    }
+    Ok((path, record))
+}
+
+fn is_earlier(record: &[u8]) -> bool {
+    record.first().is_some_and(|version| VERSIONS_EARLIER.contains(version))
 }

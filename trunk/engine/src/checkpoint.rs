@@ -13,7 +13,7 @@ use rhizome_block::{
     BLOCK_BYTES_MAX, Block, CborError, Cid, Gather, Link, Version, decode, encode, kind,
 };
 use rhizome_doc::{DocumentError, Documents, REFUSED_KEY, Record};
-use rhizome_log::{Index, LogId};
+use rhizome_log::{Index, LogId, Overlay};
 use rhizome_replica::{
     Access, Base, Manifest, PIN_BLOCKS_MAX, PinPurpose, PinSet, Replica, ReplicaError, ReplicaKeys,
     is_app_name,
@@ -324,9 +324,13 @@ pub enum TakeInError {
 
 /// Takes the documents of a checkpoint into an index that is built anew. Where a block is missing,
 /// those of all others are taken before that is said.
+///
+/// They are written to `index` in steps, which bounds the memory and lets the index flush
+/// meanwhile. After a crash the fold starts again and imports them again.
 pub(crate) fn take_in(
     replica: &Replica,
-    access: &mut Access<'_, '_>,
+    access: &Access<'_, '_>,
+    index: &dyn Index,
     manifest: Cid,
 ) -> Result<(), TakeInError> {
     let missing = |cid| TakeInError::Missing { cid };
@@ -338,6 +342,7 @@ pub(crate) fn take_in(
         let documents = Documents::new(&app);
         let mut reader = Reader::new(root, DOCUMENTS_MAX)?;
         while !reader.is_done() {
+            let mut overlay = Overlay::new(index);
             for cid in reader.wanted(BLOCKS_AT_ONCE) {
                 // It may be of a long value that was skipped just now.
                 if !reader.wants(&cid) {
@@ -348,10 +353,11 @@ pub(crate) fn take_in(
                     outcome = Err(missing(cid));
                     continue;
                 };
-                for found in supply(&mut reader, &cid, &bytes)? {
-                    documents.import_committed(access.index, &found.key, &found.value)?;
-                }
+                let found = supply(&mut reader, &cid, &bytes)?;
+                let entries = found.iter().map(|it| (&it.key[..], &it.value[..]));
+                documents.import_all(&mut overlay, entries)?;
             }
+            index.write(overlay.into_batch()).map_err(DocumentError::from)?;
         }
     }
     outcome

@@ -83,7 +83,7 @@ impl Engine {
             if matches!(peek_kind(bytes), Some("base" | "base-part"))
                 && self.replica.keys().can_read()
             {
-                take_base(&mut self.replica, &mut access, bytes)?;
+                take_base(&mut self.replica, &mut access, index, bytes)?;
             }
             others(&self.replica, &mut access, *place, bytes);
         }
@@ -98,6 +98,7 @@ impl Engine {
 fn take_base(
     replica: &mut Replica,
     access: &mut Access<'_, '_>,
+    index: &dyn Index,
     bytes: &[u8],
 ) -> Result<(), EngineError> {
     let base = match peek_kind(bytes) {
@@ -107,7 +108,7 @@ fn take_base(
     };
     let base = base.filter(|base| base.seen == replica.applied());
     let Some(manifest) = base.and_then(|base| base.manifest) else { return Ok(()) };
-    match checkpoint::take_in(replica, access, manifest) {
+    match checkpoint::take_in(replica, access, index, manifest) {
         Ok(()) => {}
         // That is no damage that a repair would find: the next fold reads it again.
         Err(TakeInError::Replica(error)) => return Err(error.into()),

@@ -82,6 +82,25 @@ impl Work<'_, '_> {
         Ok(())
     }
 
+    /// Stores the committed `record` of a document that has no row, bypassing the cache. `bytes`
+    /// is its encoding. Returns `false`, and changes nothing, if there is a row.
+    pub(crate) fn insert_new(
+        &mut self,
+        path: &DocPath,
+        record: &Record,
+        bytes: &[u8],
+    ) -> Result<bool, DocumentError> {
+        let key = self.keys.view(path);
+        if is_nothing(record) || self.overlay.get(&key)?.is_some() {
+            return Ok(false);
+        }
+        commit_order::set_listed(self.keys, self.overlay, path, false)?;
+        self.overlay.put(key, bytes);
+        commit_order::set_listed(self.keys, self.overlay, path, true)?;
+        self.index(path, None, record.value.as_deref())?;
+        Ok(true)
+    }
+
     fn cached(&mut self, path: &DocPath) -> Result<&mut Cached, DocumentError> {
         let Cache { all, places } = &mut self.cache;
         if let Some(place) = places.get(path) {
