@@ -8,11 +8,22 @@ use rhizome_lens::{Chain, Schema, View, check, json_schema};
 
 /// How many forms the bytes have.
 pub fn run(bytes: &[u8]) -> u32 {
+    json_reader(bytes);
     let merges = edit(bytes) || mended(bytes).is_some_and(|bytes| edit(&bytes));
     u32::from(batch(bytes))
         + u32::from(record(bytes))
         + u32::from(merges)
         + u32::from(schema(bytes))
+}
+
+/// The fast JSON reader may decline any text, but must agree with `serde_json` on the rest.
+fn json_reader(bytes: &[u8]) {
+    let Ok(text) = std::str::from_utf8(bytes) else { return };
+    let mut reader = rhizome_schema::json::Reader::new(text);
+    if let Some(fields) = reader.fields().filter(|_| reader.is_finished()) {
+        let tree = serde_json::from_str(text).expect("the reader accepts only JSON");
+        assert_eq!(rhizome_schema::json::fields_from_tree(&tree).ok(), Some(fields));
+    }
 }
 
 fn batch(bytes: &[u8]) -> bool {
