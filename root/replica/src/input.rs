@@ -81,6 +81,8 @@ pub enum Input {
     NoRoom,
     /// The peer said something.
     PeerSaid(DeviceId, Message),
+    /// The peer sent a run, which the driver has verified.
+    PeerSentRun(DeviceId, Box<crate::VerifiedRun>),
     /// The group of voters said something.
     Order(OrderNews),
     /// Events of a log that this identity adopted, from the same installation.
@@ -99,7 +101,8 @@ pub enum Input {
     /// The state at a place that [`crate::Replica::begin_seal`] named, unless the driver could not
     /// derive it.
     Seal(ChainPosition, Option<[u8; 32]>),
-    /// Ends a [pause](crate::Replica::is_paused_for_seal) of the order.
+    /// Ends a [pause](crate::Replica::is_paused_for_seal) of the order, or applies the next slice
+    /// of a [backlog](crate::Replica::has_backlog).
     Resume,
     /// The layer above wants blocks that are not here.
     Want(Vec<Cid>),

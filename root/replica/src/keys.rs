@@ -454,12 +454,17 @@ impl ReplicaKeys {
         if let Some(key) = self.event_keys.get(&(*epoch, *tag)) {
             return Some(key.clone());
         }
-        let key = EventKey::derive(self.secrets.get(epoch)?, &tag.0);
+        let key = self.derive_event_key(epoch, tag)?;
         if self.event_keys.len() >= EVENT_KEYS_MAX {
             self.event_keys.clear();
         }
         self.event_keys.insert((*epoch, *tag), key.clone());
         Some(key)
+    }
+
+    /// [`Self::event_key`] without the cache.
+    pub(crate) fn derive_event_key(&self, epoch: &EpochId, tag: &LogTag) -> Option<EventKey> {
+        Some(EventKey::derive(self.secrets.get(epoch)?, &tag.0))
     }
 
     /// Wraps the secret of the epoch that counts to `recipients`.

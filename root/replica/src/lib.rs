@@ -87,6 +87,7 @@ pub use peers::message::{
     ControlHead, Hello, MESSAGE_BYTES_MAX, Message, MessageError, MessageKind, Part,
 };
 pub use peers::support::{Feature, SUPPORT_LEVEL};
+pub use peers::verified_run::{RunKey, VerifiedRun};
 pub use pins::manifest::{Manifest, ManifestError, ManifestKind, PIN_BLOCKS_MAX, PinPurpose};
 pub use pins::tree::{Listing, ManifestNode};
 pub use pins::{KnownSets, PinSet, WANT_MAX, known_sets};

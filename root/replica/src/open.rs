@@ -23,6 +23,7 @@ impl OrderState {
     fn of(row: &OrderRow, control: &ControlLog) -> Self {
         Self {
             chain: Chain::from(row.end),
+            slices: crate::order::slices::Slices::default(),
             end: row.end,
             applied: row.applied,
             role: Role::Follower,

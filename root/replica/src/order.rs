@@ -7,6 +7,7 @@
 //! - `intermittent`: devices that lose their vote too often to get it back
 //! - `late_seal`: how a device that was offline attests that place
 //! - `reform`: how the order goes on when its voters are lost for good
+//! - `slices`: applying a large backlog in bounded steps
 //! - `voters`: who votes, and which part this device takes
 
 mod intermittent;
@@ -14,6 +15,7 @@ mod late_seal;
 pub(crate) mod reform;
 pub(crate) mod seal;
 pub(crate) mod seal_call;
+pub(crate) mod slices;
 pub(crate) mod voters;
 
 use crate::access::{Access, ReplicaError};
@@ -52,10 +54,10 @@ impl Replica {
             return Ok(());
         }
         match self.order.role {
-            Role::Sequencer if self.may_place_alone(access)? => self.place_alone(),
+            Role::Sequencer if self.may_place_alone(access)? => self.place_alone(access)?,
             Role::Voter { leading: true } if !self.awaits_inherited() => {
                 let held = self.held_by_needed_voters(access)?;
-                let bodies = self.unplaced(held.as_ref());
+                let bodies = self.unplaced(access, held.as_ref())?;
                 if !bodies.is_empty() {
                     effects.push(Effect::Order(OrderCommand::Propose(bodies)));
                 }
@@ -171,10 +173,10 @@ impl Replica {
         Ok(Some(heads))
     }
 
-    fn place_alone(&mut self) {
-        let bodies = self.unplaced(None);
+    fn place_alone(&mut self, access: &Access<'_, '_>) -> Result<(), ReplicaError> {
+        let bodies = self.unplaced(access, None)?;
         if bodies.is_empty() {
-            return;
+            return Ok(());
         }
         let mut sequencer = Sequencer::new(self.order.chain.end(), self.order.generation);
         // A place that this device may have signed for a reform that lost is not signed again.
@@ -196,14 +198,19 @@ impl Replica {
         self.order.chain = Chain::from(sequencer.end());
         let certificate = sequencer.certify(self.keys.signing());
         self.stage_certificate(certificate);
+        Ok(())
     }
 
     /// What may be placed next: control records first, nothing after one that changes the voters.
     /// Of events no more than `up_to` names, if that is given.
-    fn unplaced(&mut self, up_to: Option<&BTreeMap<LogId, Head>>) -> Vec<EntryBody> {
+    fn unplaced(
+        &mut self,
+        access: &Access<'_, '_>,
+        up_to: Option<&BTreeMap<LogId, Head>>,
+    ) -> Result<Vec<EntryBody>, ReplicaError> {
         let mut bodies = Vec::new();
         if self.order.closing {
-            return bodies;
+            return Ok(bodies);
         }
         let committed = self.control.committed_state().height().max(self.proposed_height());
         // What leads to a reform is placed in one go: whoever begins that generation at that place
@@ -214,7 +221,7 @@ impl Replica {
             self.order.proposed_control = Some(record.cid());
             if changes_voters(record) && record.height() >= governs {
                 self.order.closing = true;
-                return bodies;
+                return Ok(bodies);
             }
         }
         self.place_repeated(&mut bodies);
@@ -230,11 +237,11 @@ impl Replica {
                 continue;
             }
             if head.seq >= from && bodies.len() < ENTRIES_MAX {
-                bodies.push(EntryBody::Range { log: *log, from, head });
+                slices::push_ranges((access, &self.staged), &mut bodies, (*log, from, head))?;
                 state.proposed = head.seq;
             }
         }
-        bodies
+        Ok(bodies)
     }
 
     /// How far the control log is on its way into the order. Nothing of it is if what was proposed
@@ -450,6 +457,7 @@ impl Replica {
         effects: &mut Vec<Effect>,
     ) -> Result<Vec<(Ready, Position)>, ReplicaError> {
         let mut ready = Vec::new();
+        self.order.slices.begin();
         if self.waits_for_copy || self.lacks_base_record() {
             // What takes effect depends on the order alone, not on which disk is damaged.
             return Ok(ready);
@@ -463,7 +471,9 @@ impl Replica {
             if self.folds_otherwise() || self.pauses_for_seal() {
                 break;
             }
-            if !self.may_apply(access, &row.body, effects)? {
+            if !self.may_apply(access, &row.body, effects)?
+                || self.order.slices.ends_after(ready.len(), self.fresh.len())
+            {
                 break;
             }
             self.apply(access, &row, effects)?;

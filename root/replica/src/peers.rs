@@ -11,6 +11,7 @@
 //! - `log_sources`: which peer brings which log, so that news is sent once
 //! - `reach`: which devices are reached through which peer
 //! - `support`: which optional formats each device can read
+//! - `verified_run`: runs that the driver verified on another thread
 
 pub(crate) mod hello;
 pub(crate) mod log_sources;
@@ -18,12 +19,14 @@ pub(crate) mod message;
 pub(crate) mod reach;
 pub(crate) mod support;
 pub(crate) mod transfer;
+pub(crate) mod verified_run;
 
 use crate::access::{Access, ReplicaError};
 use crate::checkpoints::older_peers::Probe;
-use crate::input::{CloseReason, Effect};
+use crate::input::{CloseReason, Effect, Tick};
 use crate::order::ENTRIES_MAX;
 use crate::peers::message::{ControlHead, Hello, Message};
+use crate::peers::verified_run::Contents;
 use crate::pins::fetch::Pace;
 use crate::pins::offers::{NAMES_MAX, Offers};
 use crate::replica::{Replica, Role};
@@ -175,11 +178,28 @@ impl Replica {
         ControlHead { height: state.height(), record: state.record() }
     }
 
-    pub(crate) fn peer_said(
+    /// Handles a message. A run may come with its verified contents.
+    pub(crate) fn receive(
+        &mut self,
+        tick: Tick,
+        access: &mut Access<'_, '_>,
+        device: DeviceId,
+        received: (Message, Option<Contents>),
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), ReplicaError> {
+        if let Some(peer) = self.peers.get_mut(&device) {
+            peer.session.heard_at(tick.now_ms);
+        }
+        self.peer_said(access, device, received, effects)?;
+        self.save_branch(tick, access)?;
+        self.mend_restored_backup(tick, access, effects)
+    }
+
+    fn peer_said(
         &mut self,
         access: &mut Access<'_, '_>,
         device: DeviceId,
-        message: Message,
+        (message, contents): (Message, Option<Contents>),
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
         let Some(peer) = self.peers.get_mut(&device) else { return Ok(()) };
@@ -199,7 +219,7 @@ impl Replica {
             }
             Message::OrderAt { seen } => self.order_at(access, device, seen, effects),
             Message::Heads { heads } => self.heads_moved(access, device, heads, effects),
-            Message::Run { run } => self.run_said(access, device, run, effects),
+            Message::Run { run } => self.run_said(access, device, (run, contents), effects),
             Message::Enough { log } => {
                 self.session_step(access, device, SessionInput::Enough(log), effects)
             }
@@ -311,7 +331,7 @@ impl Replica {
         &mut self,
         access: &mut Access<'_, '_>,
         device: DeviceId,
-        run: Run,
+        (run, contents): (Run, Option<Contents>),
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
         let (log, head) = (run.log, run.signature.head);
@@ -324,7 +344,7 @@ impl Replica {
             self.note_forgotten(&heads, Some(&run.signature));
         }
         if !self.has_already(access, device, log, head, effects)? {
-            self.take_run(access, device, run, effects)?;
+            self.take_run(access, device, (run, contents), effects)?;
         }
         if self.forks.is_known(&log) && self.event_id(access, &log, head.seq)? != Some(head.id) {
             return Ok(());

@@ -79,6 +79,8 @@ pub(crate) struct OrderState {
     pub inherited: Option<(u64, Cid)>,
     /// What the voter on this device handed over last, having checked its signatures.
     pub checked: Option<Certificate>,
+    /// How much of a backlog one batch applies.
+    pub slices: crate::order::slices::Slices,
 }
 
 /// One whole replica.
@@ -221,17 +223,16 @@ impl Replica {
             Input::PeerUp(device) => self.peer_up(access, device, &mut effects)?,
             Input::PeerDown(device) => self.peer_down(access, device, &mut effects)?,
             Input::PeerSaid(device, message) => {
-                if let Some(peer) = self.peers.get_mut(&device) {
-                    peer.session.heard_at(tick.now_ms);
-                }
-                self.peer_said(access, device, message, &mut effects)?;
-                self.save_branch(tick, access)?;
-                self.mend_restored_backup(tick, access, &mut effects)?;
+                self.receive(tick, access, device, (message, None), &mut effects)?;
+            }
+            Input::PeerSentRun(device, verified) => {
+                let received = (crate::Message::Run { run: verified.run }, verified.contents);
+                self.receive(tick, access, device, received, &mut effects)?;
             }
             Input::Order(news) => self.order_news(access, news, &mut effects)?,
             Input::Graft(run) => {
                 let me = self.device();
-                self.take_run(access, me, *run, &mut effects)?;
+                self.take_run(access, me, (*run, None), &mut effects)?;
             }
             Input::Keep(ticket, blocks) => self.keep(access, ticket, blocks, &mut effects)?,
             Input::Begin(ticket, base, proof) => {

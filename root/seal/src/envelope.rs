@@ -56,7 +56,7 @@ pub enum EnvelopeError {
 
 /// The key to the events of one app in one epoch. Deriving it costs as much as sealing a small
 /// event, so it is worth keeping.
-#[derive(Clone)]
+#[derive(Clone, Eq, PartialEq)]
 pub struct EventKey {
     cipher: Zeroizing<[u8; 32]>,
     commitment: Zeroizing<[u8; 32]>,

@@ -350,6 +350,15 @@ impl Segments {
 
     /// Writes and syncs `buffer`; tells where it lies.
     pub(crate) fn write(&mut self, buffer: &Encoded) -> Result<Base, StoreError> {
+        self.write_and_report(buffer, &mut |_| {})
+    }
+
+    /// The same, calling `written` between the write and the sync.
+    pub(crate) fn write_and_report(
+        &mut self,
+        buffer: &Encoded,
+        written: &mut dyn FnMut(Base),
+    ) -> Result<Base, StoreError> {
         self.check_alive()?;
         let base = self.base();
         if buffer.sections == 0 {
@@ -369,6 +378,7 @@ impl Segments {
             self.preallocate(&name, next.offset + bytes.len() as u64);
         }
         self.put(&name, next.offset, create, bytes)?;
+        written(base);
         let synced = match planted(Bug::SyncSkipped) {
             true => Ok(()),
             false => self.disk.sync(&name),

@@ -105,6 +105,20 @@ impl Store {
         &self,
         sections: &[Section<'_>],
     ) -> Result<Vec<BlockLocation>, StoreError> {
+        self.append_and_report(sections, &mut |_| {})
+    }
+
+    /// [`Self::append_durable`], which may also call `written` before the sync. The blocks can be
+    /// read from then on, but are lost if this fails. `written` must not use the store.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the blocks could not be made durable.
+    pub fn append_and_report(
+        &self,
+        sections: &[Section<'_>],
+        written: &mut dyn FnMut(Vec<BlockLocation>),
+    ) -> Result<Vec<BlockLocation>, StoreError> {
         check_sizes(sections)?;
         if sections.is_empty() {
             return Ok(Vec::new());
@@ -121,7 +135,12 @@ impl Store {
                 outcome.clone()?.settle(&mut locations);
                 return Ok(locations);
             }
-            queue = if queue.writing { self.wait(queue) } else { self.write_open(queue) };
+            let report = &mut |base: Base| {
+                let mut settled = locations.clone();
+                base.settle(&mut settled);
+                written(settled);
+            };
+            queue = if queue.writing { self.wait(queue) } else { self.write_open(queue, report) };
         }
     }
 
@@ -251,7 +270,11 @@ impl Store {
     }
 
     /// Writes the open batch for all that are in it.
-    fn write_open<'a>(&'a self, mut queue: MutexGuard<'a, Queue>) -> MutexGuard<'a, Queue> {
+    fn write_open<'a>(
+        &'a self,
+        mut queue: MutexGuard<'a, Queue>,
+        report: &mut dyn FnMut(Base),
+    ) -> MutexGuard<'a, Queue> {
         let spare = std::mem::take(&mut queue.spare);
         let mut batch = std::mem::replace(&mut queue.open, spare);
         let outcome = std::mem::take(&mut queue.outcome);
@@ -259,7 +282,7 @@ impl Store {
         drop(queue);
 
         let bytes = batch.len();
-        let written = self.change(|segments| segments.write(&batch));
+        let written = self.change(|segments| segments.write_and_report(&batch, report));
         batch.clear(SPARE_BYTES_MAX);
 
         let mut queue = self.queue();

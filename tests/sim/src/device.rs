@@ -4,6 +4,7 @@
 //! that survive a crash or do not, and a clock that is wrong.
 
 use crate::dice::Dice;
+use crate::pipelined;
 use rhizome_block::{Block, Cid};
 use rhizome_engine::{
     BlockFilter, BlockVisitor, Done, Engine, EngineError, Journal, JournalError, PruneHooks,
@@ -53,6 +54,8 @@ pub struct Device {
     pub first_incarnation: u32,
     /// Whether it switches to the newest merge rules, as pods do.
     pub upgrades_fold: bool,
+    /// Whether it is [pipelined](crate::pipelined).
+    pub is_pipelined: bool,
     genesis: Genesis,
     memory: MemoryDisk,
     index: MemoryIndex,
@@ -133,6 +136,7 @@ impl Device {
             skew_ms,
             engine: None,
             upgrades_fold: false,
+            is_pipelined: false,
             disk,
             peers: BTreeMap::new(),
             met: BTreeSet::new(),
@@ -154,6 +158,7 @@ impl Device {
         let disk = Arc::new(FaultDisk::new(Arc::new(memory.clone())));
         let mut twin = Self {
             upgrades_fold: false,
+            is_pipelined: false,
             kind: self.kind,
             keys: self.keys.clone(),
             skew_ms: self.skew_ms,
@@ -282,13 +287,18 @@ impl Device {
         &mut self,
         now_ms: u64,
         dice: &mut Dice,
-        inputs: Vec<Input>,
+        mut inputs: Vec<Input>,
     ) -> Result<Done, Vec<Effect>> {
         let now_ms = now_ms.saturating_add_signed(self.skew_ms);
         let mut tick = || Tick { now_ms, entropy: dice.bytes32() };
         let engine = self.engine.as_mut().expect("only a device that is on does something");
         let store = self.store.as_ref().expect("a device that is on has a store");
         engine.write_from(self.first_incarnation);
+        if self.is_pipelined {
+            engine.apply_in_slices(pipelined::SLICE_EVENTS);
+            let verify = |input| pipelined::verify_ahead(engine.replica(), input);
+            inputs = inputs.into_iter().map(verify).collect();
+        }
         let work = inputs.into_iter().map(Work::Input).collect();
         if !self.upgrades_fold {
             engine.keep_fold_version();

@@ -18,6 +18,7 @@ pub mod join;
 mod listed;
 pub mod lost;
 pub mod network;
+pub mod pipelined;
 pub mod planted;
 pub mod prune;
 pub mod put_back;

@@ -53,6 +53,8 @@ pub struct World {
     pub is_unsteady: bool,
     /// Whether devices switch to the newest merge rules.
     pub upgrades_fold: bool,
+    /// Whether devices are [pipelined](crate::pipelined).
+    pub is_pipelined: bool,
     /// What happens by chance.
     pub dice: Dice,
     /// The true time.
@@ -125,6 +127,7 @@ impl World {
             kind: Kind::Plain,
             load: Load::of(seed),
             upgrades_fold: crate::upgrades_fold(seed),
+            is_pipelined: seed >= crate::pipelined::PIPELINED_SEEDS,
             is_unsteady: seed >= UNSTEADY_SEEDS,
             dice,
             now_ms: BEGIN_MS,
@@ -287,7 +290,7 @@ impl World {
         let inputs = busy::batch(self, at, inputs);
         invariants::begins(self, at, inputs.len());
         let device = &mut self.devices[at];
-        device.upgrades_fold = self.upgrades_fold;
+        (device.upgrades_fold, device.is_pipelined) = (self.upgrades_fold, self.is_pipelined);
         let done = device.batch(self.now_ms, &mut self.dice, inputs);
         let id = device.id();
         self.note("step", &id.0);
@@ -303,6 +306,9 @@ impl World {
                     self.step(at, vec![Input::Opened]);
                 }
                 invariants::stepped(self, at);
+                if self.devices[at].replica().is_some_and(rhizome_replica::Replica::has_backlog) {
+                    self.step(at, vec![Input::Resume]);
+                }
                 true
             }
             Err(effects) => {

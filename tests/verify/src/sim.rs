@@ -43,8 +43,8 @@ const WORLDS: &[Worlds] = &[
 ];
 
 /// From these seeds on devices are busy (`tests/sim/src/busy.rs`), and voters unsteady besides
-/// (`tests/sim/src/unsteady.rs`).
-const HARDER_SEEDS: [u64; 2] = [2_000_000, 3_000_000];
+/// (`tests/sim/src/unsteady.rs`), and then also pipelined (`tests/sim/src/pipelined.rs`).
+const HARDER_SEEDS: [u64; 3] = [2_000_000, 3_000_000, 4_000_000];
 
 const PROGRAM: &str = "rhizome-sim";
 

@@ -145,6 +145,19 @@ impl Documents {
         overlay: &mut Overlay<'_>,
         deliveries: &[Delivery],
     ) -> Result<Vec<Change>, DocumentError> {
+        self.deliver_and_count(overlay, deliveries).map(|(changes, _)| changes)
+    }
+
+    /// [`Self::deliver`], which also returns the number of pending events that it refolded.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index is unreadable or corrupt.
+    pub fn deliver_and_count(
+        &self,
+        overlay: &mut Overlay<'_>,
+        deliveries: &[Delivery],
+    ) -> Result<(Vec<Change>, usize), DocumentError> {
         let mut work = Work::new(&self.keys, overlay);
         let mut one_by_one = 0;
         let mut rest = deliveries;
@@ -168,7 +181,8 @@ impl Documents {
                 Delivery::Pending(_) | Delivery::Effective { .. } => {}
             }
         }
-        work.finish()
+        let refolded = work.refold()?;
+        Ok((work.finish()?, refolded))
     }
 
     /// Checks a batch that is about to be written: its form, and whether the documents as seen

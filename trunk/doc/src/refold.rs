@@ -48,17 +48,19 @@ struct Refold {
 
 impl Work<'_, '_> {
     /// Folds pending events on top of the committed records, wherever views are out of date.
-    pub(crate) fn refold(&mut self) -> Result<(), DocumentError> {
+    /// Returns the number of those events.
+    pub(crate) fn refold(&mut self) -> Result<usize, DocumentError> {
         let mut refold = Refold::default();
         while !self.stale.is_empty() {
             self.gather(&mut refold)?;
             let (records, verdicts) = self.fold(&refold)?;
             self.stale = refold.left_out(&verdicts);
             if self.stale.is_empty() {
-                return self.write(refold, records, verdicts);
+                let events = refold.events.len();
+                return self.write(refold, records, verdicts).map(|()| events);
             }
         }
-        Ok(())
+        Ok(0)
     }
 
     /// Takes in the stale documents, what is pending on them, and the others of refused batches.

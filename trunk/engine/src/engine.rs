@@ -3,14 +3,14 @@
 use crate::journal::{Journal, JournalError};
 use crate::remove_rows::remove_rows;
 use crate::sealing::Sealing;
+use crate::turn::Turn;
 use rhizome_block::Gather;
-use rhizome_block::planted::{Bug, planted};
-use rhizome_doc::{Change, DocumentError, Documents, Rules};
+use rhizome_doc::{Change, DocumentError, Documents};
 use rhizome_identity::{DeviceId, Genesis};
 use rhizome_log::{BlockLocation, Delivery, Index, IndexError, Overlay, ReadError, WriteBatch};
 use rhizome_replica::{
-    Access, CloseReason, CommandError, Effect, Input, Message, Replica, ReplicaError, ReplicaKeys,
-    Tick, order_rows, outlasts_rewind, space,
+    Access, Effect, Input, Replica, ReplicaError, ReplicaKeys, Tick, order_rows, outlasts_rewind,
+    space,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -100,7 +100,7 @@ impl EngineError {
     }
 
     /// The same, with the answers among what was decided before it and is in the journal.
-    fn after(self, decided: Vec<Effect>) -> Self {
+    pub(crate) fn after(self, decided: Vec<Effect>) -> Self {
         let mut answers: Vec<Effect> = decided.into_iter().filter(is_answer).collect();
         match self {
             Self::Journal { why, answers: later } => {
@@ -127,7 +127,8 @@ impl From<JournalError> for EngineError {
 pub struct Engine {
     pub(crate) replica: Replica,
     pub(crate) documents: BTreeMap<Arc<str>, Documents>,
-    upgrades_fold: bool,
+    pub(crate) upgrades_fold: bool,
+    refolded: usize,
 }
 
 impl Engine {
@@ -147,7 +148,7 @@ impl Engine {
         let apps: BTreeSet<String> =
             replica.status().logs.into_iter().filter_map(|log| log.app).gather();
         let documents = apps.iter().map(|app| (Arc::from(app.as_str()), Documents::new(app)));
-        Ok(Self { documents: documents.gather(), replica, upgrades_fold: true })
+        Ok(Self { documents: documents.gather(), replica, upgrades_fold: true, refolded: 0 })
     }
 
     /// Whether what was ordered does not count any more ([`Replica::rewinds`]): call
@@ -188,6 +189,17 @@ impl Engine {
     /// Turns off the automatic switch to the newest merge rules, to test the older ones.
     pub const fn keep_fold_version(&mut self) {
         self.upgrades_fold = false;
+    }
+
+    /// Bounds the events that take effect in one batch ([`Replica::apply_in_slices`]).
+    pub const fn apply_in_slices(&mut self, events_max: usize) {
+        self.replica.apply_in_slices(events_max);
+    }
+
+    /// An estimate of how many pending events the next batch refolds, from the recent ones.
+    #[must_use]
+    pub const fn refolded(&self) -> usize {
+        self.refolded
     }
 
     /// Says whether it drops the history that peers have dropped, as a page does.
@@ -242,16 +254,20 @@ impl Engine {
     ) -> Result<Done, EngineError> {
         let mut overlay = Overlay::new(index);
         let mut edited = Vec::new();
-        let mut turn = Turn { engine: self, tick, journal, effects: Vec::new() };
-        for one in work {
-            match one {
-                Work::Input(input) => turn.take(&mut overlay, input)?,
-                Work::Edit(edit) => edited.push(edit(&mut overlay)),
+        let mut turn = Turn::new(self, tick, journal);
+        let stepped = work.into_iter().try_for_each(|one| match one {
+            Work::Input(input) => turn.take(&mut overlay, input),
+            Work::Edit(edit) => {
+                edited.push(edit(&mut overlay));
+                Ok(())
             }
-        }
-        let effects = turn.finish(&mut overlay)?;
-        let (deliveries, effects) = split(effects);
-        let changes = match self.deliver(&mut overlay, &deliveries) {
+        });
+        let delivered = stepped
+            .and_then(|()| turn.finish(&mut overlay))
+            .map(|deliveries| turn.engine.deliver(&mut overlay, &deliveries));
+        turn.await_sync()?;
+        let effects = turn.effects;
+        let changes = match delivered? {
             Ok(changes) => changes,
             Err(error) => return Err(EngineError::from(error).after(effects)),
         };
@@ -294,147 +310,21 @@ impl Engine {
         for app in apps_in(deliveries) {
             self.documents.entry(Arc::clone(&app)).or_insert_with(|| Documents::new(&app));
         }
-        let mut changed = Vec::new();
+        let (mut changed, mut refolded) = (Vec::new(), 0);
         for (app, documents) in &self.documents {
-            let changes = documents.deliver(overlay, deliveries)?;
+            let (changes, events) = documents.deliver_and_count(overlay, deliveries)?;
+            refolded += events;
             changed.extend(changes.into_iter().map(|change| (Arc::clone(app), change)));
+        }
+        if !deliveries.is_empty() {
+            self.refolded = refolded.max(self.refolded / 2);
         }
         Ok(changed)
     }
 }
 
-/// One batch under way.
-struct Turn<'a> {
-    engine: &'a mut Engine,
-    tick: &'a mut dyn FnMut() -> Tick,
-    journal: &'a dyn Journal,
-    effects: Vec<Effect>,
-}
-
-impl Turn<'_> {
-    /// Steps the replica with one of several inputs.
-    fn take(&mut self, overlay: &mut Overlay<'_>, mut input: Input) -> Result<(), EngineError> {
-        match &input {
-            // What was meant for the connection before it would be said over this one.
-            Input::PeerUp(device) => self.effects.retain(|effect| !is_for(effect, device)),
-            Input::Write(_) | Input::BringBack(_) if self.engine.replica.has_staged_keys() => {
-                self.settle(overlay)?;
-            }
-            _ => {}
-        }
-        let (ticket, bodies) = match &mut input {
-            Input::Write(write) => (write.ticket, vec![&mut write.body]),
-            Input::BringBack(wanted) => {
-                (wanted.ticket, wanted.events.iter_mut().map(|(_, body)| body).collect())
-            }
-            _ => return self.step(overlay, input),
-        };
-        let mut rules = if self.engine.replica.uses_newest_fold() { Rules::V2 } else { Rules::V1 };
-        if bodies.iter().any(|body| Rules::required_by(body) > rules) {
-            if let Err(error) = self.upgrade_fold(overlay)? {
-                self.effects.push(Effect::Rejected(ticket, error));
-                return Ok(());
-            }
-            rules = Rules::V2;
-        }
-        bodies.into_iter().for_each(|body| rules.mark(body));
-        self.step(overlay, input)
-    }
-
-    /// Switches the identity to the newest merge rules, durably, if it can.
-    fn upgrade_fold(
-        &mut self,
-        overlay: &mut Overlay<'_>,
-    ) -> Result<Result<(), CommandError>, EngineError> {
-        let mut access = Access { index: overlay, blocks: self.journal };
-        let staged =
-            self.engine.replica.upgrade_fold((self.tick)(), &mut access, &mut self.effects);
-        if staged.is_ok() {
-            self.settle(overlay)?;
-        }
-        Ok(staged)
-    }
-
-    fn step(&mut self, overlay: &mut Overlay<'_>, input: Input) -> Result<(), EngineError> {
-        let mut access = Access { index: overlay, blocks: self.journal };
-        let effects = self.engine.replica.step((self.tick)(), &mut access, input)?;
-        self.effects.extend(effects);
-        Ok(())
-    }
-
-    /// Ends the batch; returns all effects but its appends.
-    fn finish(mut self, overlay: &mut Overlay<'_>) -> Result<Vec<Effect>, EngineError> {
-        self.settle(overlay)?;
-        if self.engine.upgrades_fold && self.engine.replica.is_fold_upgrade_due() {
-            // After a refusal, the next batch tries again.
-            let _refused = self.upgrade_fold(overlay)?;
-        }
-        self.part_from_closed(overlay)?;
-        spare_removed(&mut self.effects);
-        Ok(self.effects)
-    }
-
-    /// Whoever is hung up on is gone, whether the driver says so later or not: the replica would
-    /// wait for what that one brings.
-    fn part_from_closed(&mut self, overlay: &mut Overlay<'_>) -> Result<(), EngineError> {
-        let closed = self.effects.iter().filter_map(|effect| match effect {
-            Effect::Close(device, _) => Some(*device),
-            _ => None,
-        });
-        for device in closed.collect::<Vec<DeviceId>>() {
-            self.step(overlay, Input::PeerDown(device))?;
-            self.settle(overlay)?;
-        }
-        Ok(())
-    }
-
-    /// Makes what is staged durable, until nothing is; all other effects stay in their order.
-    fn settle(&mut self, overlay: &mut Overlay<'_>) -> Result<(), EngineError> {
-        loop {
-            self.step(overlay, Input::Flush)?;
-            let is_append = |effect: &mut Effect| matches!(effect, Effect::Append(_));
-            let Some(Effect::Append(blocks)) = self.effects.pop_if(is_append) else {
-                return Ok(());
-            };
-            let places = match self.journal.append(&blocks) {
-                Ok(places) => places,
-                Err(_) if planted(Bug::AckedNotStored) => {
-                    vec![BlockLocation::default(); blocks.len()]
-                }
-                // What was appended before is written: whoever asked for it must not ask again.
-                Err(error) => {
-                    return Err(EngineError::from(error).after(std::mem::take(&mut self.effects)));
-                }
-            };
-            self.step(overlay, Input::Durable(places))?;
-        }
-    }
-}
-
-/// Whether it happens on the connection to a device.
-fn is_for(effect: &Effect, device: &DeviceId) -> bool {
-    matches!(effect, Effect::Send(to, _) | Effect::Close(to, _) if to == device)
-}
-
-/// Who turned out to be removed hears that, and nothing else that was meant for it before.
-fn spare_removed(effects: &mut Vec<Effect>) {
-    let removed: BTreeSet<DeviceId> = effects
-        .iter()
-        .filter_map(|effect| match effect {
-            Effect::Close(device, CloseReason::Revoked) => Some(*device),
-            _ => None,
-        })
-        .gather();
-    effects.retain(|effect| match effect {
-        Effect::Send(device, message) => {
-            matches!(message, Message::Control { .. }) || !removed.contains(device)
-        }
-        _ => true,
-    });
-}
-
 /// Whether somebody on this device is told what became of what it asked for.
-fn is_answer(effect: &Effect) -> bool {
+pub(crate) fn is_answer(effect: &Effect) -> bool {
     matches!(effect, Effect::Written { .. } | Effect::Done(..) | Effect::Rejected(..))
 }
 

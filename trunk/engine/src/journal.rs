@@ -14,10 +14,31 @@ pub struct JournalError {
     pub what: Arc<str>,
 }
 
+/// Waits until an append is durable.
+pub type PendingSync = Box<dyn FnOnce() -> Result<(), JournalError>>;
+
+/// An append that is written.
+pub struct Appending {
+    /// The location of each block.
+    pub locations: Vec<BlockLocation>,
+    /// `None` if it is durable.
+    pub sync: Option<PendingSync>,
+}
+
 /// An append-only sequence of blocks on one disk.
 pub trait Journal: Blocks {
     /// Appends blocks, all or none, and returns where they lie once they are durable.
     fn append(&self, blocks: &[Block]) -> Result<Vec<BlockLocation>, JournalError>;
+
+    /// Starts an append, and returns once the blocks can be read. The engine applies them while
+    /// the disk syncs. By default, they are already durable.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the blocks could not be written.
+    fn begin_append(&self, blocks: Vec<Block>) -> Result<Appending, JournalError> {
+        Ok(Appending { locations: self.append(&blocks)?, sync: None })
+    }
 
     /// Up to where the index is folded once everything appended so far has its rows, in the
     /// journal's own bytes. They are kept in the index and come back when the journal is opened.

@@ -20,6 +20,7 @@ mod prune;
 mod remove_rows;
 mod rewind;
 mod sealing;
+mod turn;
 
 #[cfg(test)]
 mod tests;
@@ -33,6 +34,8 @@ pub use device_name::{device_name, member_name, short_device_name};
 pub use engine::{Done, Edit, Edited, Engine, EngineError, Work};
 pub use fold::Others;
 pub use history::{Opened, said, taken_in};
-pub use journal::{BlockFilter, BlockVisitor, Journal, JournalError, Rewrite};
+pub use journal::{
+    Appending, BlockFilter, BlockVisitor, Journal, JournalError, PendingSync, Rewrite,
+};
 pub use prune::{PruneHooks, PruneRefusal, forget, wipe};
 pub use sealing::Sealing;

@@ -4,6 +4,7 @@ mod checkpoint_sync;
 mod collection;
 mod convergence;
 mod large_batch;
+mod pipelining;
 mod random_writes;
 
 use crate::fold::Fold;

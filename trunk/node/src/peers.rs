@@ -14,6 +14,7 @@
 //! - `former_hosts`: asking a removed one for its successor
 //! - `connection`: a connection, over QUIC or a WebSocket
 //! - `session`: reading and writing its frames
+//! - `run_verifier`: verifying large runs before they reach the actor
 //! - `side_streams`: those that travel on streams of their own
 //! - `presence`: short-lived values in a space
 //! - `inflow`: whether a long one is arriving
@@ -36,6 +37,7 @@ pub mod last_seen;
 mod other_hosts;
 pub mod presence;
 mod punch;
+mod run_verifier;
 pub mod session;
 mod side_streams;
 

@@ -250,7 +250,7 @@ impl Replica {
         for event in &events {
             access.index.remove(rows::event_behind_gap_key(&log, event.header.seq));
         }
-        self.take_events(access, self.device(), events, signature, effects)
+        self.take_events(access, self.device(), (events, signature).into(), effects)
     }
 
     fn take_entries_behind_gap(

@@ -4,6 +4,7 @@ use crate::access::{Access, ReplicaError};
 use crate::input::{CloseReason, Effect};
 use crate::order::{ENTRIES_MAX, changes_voters};
 use crate::peers::message::Message;
+use crate::peers::verified_run::Contents;
 use crate::replica::Replica;
 use crate::rows::{self, EntryRow, EventRow, space};
 use crate::stage::StagedEvent;
@@ -196,7 +197,7 @@ impl Replica {
         &mut self,
         access: &mut Access<'_, '_>,
         from: DeviceId,
-        run: Run,
+        (run, contents): (Run, Option<Contents>),
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
         let (log, first) = (run.log, run.first);
@@ -216,8 +217,8 @@ impl Replica {
             effects.push(Effect::Send(from, Message::Refused { log, held }));
             return Ok(());
         }
-        match run.unpack() {
-            Ok((events, signature)) => self.take_events(access, from, events, signature, effects),
+        match contents.map_or_else(|| run.unpack().map(Contents::from), Ok) {
+            Ok(contents) => self.take_events(access, from, contents, effects),
             Err(error) => {
                 tracing::warn!(peer = %from.short(), %error, "refused a run");
                 effects.push(Effect::Close(from, CloseReason::Misbehaved));
@@ -230,8 +231,7 @@ impl Replica {
         &mut self,
         access: &mut Access<'_, '_>,
         from: DeviceId,
-        events: Vec<Event>,
-        signature: RunSignature,
+        Contents { events, signature, decrypted }: Contents,
         effects: &mut Vec<Effect>,
     ) -> Result<(), ReplicaError> {
         let log = signature.log;
@@ -248,8 +248,9 @@ impl Replica {
         }
         assert!(events.len() <= BATCH_EVENTS_MAX, "runs are bounded where they are read");
         self.note_log_source(from, log);
-        for event in events.into_iter().filter(|event| event.header.seq > held_seq) {
-            let payload = self.open_event(&event);
+        let events = events.into_iter().zip(self.current_payloads(decrypted));
+        for (event, payload) in events.filter(|(event, _)| event.header.seq > held_seq) {
+            let payload = payload.or_else(|| self.open_event(&event));
             let (seq, id) = (event.header.seq, event.id);
             let staged = StagedEvent { log, seq, id, payload, lacks_secret: false, ticket: None };
             self.stage_event(event, staged, Some(from));

@@ -6,6 +6,7 @@
 //! In this folder:
 //!
 //! - `ask`: what it can be asked
+//! - `schedule`: which requests form the next batch
 //! - `backlog`: bounding what waits for a tenant's devices
 //! - `reopen`: going on after the disk refused
 //! - `prune`: writing the segments anew, from a checkpoint on
@@ -24,6 +25,7 @@ mod collect;
 mod compaction;
 mod prune;
 mod reopen;
+mod schedule;
 mod sealing;
 mod waiters;
 
@@ -66,10 +68,6 @@ pub const QUEUE_MAX: usize = 4096;
 
 /// Most asks of one batch, so that a batch stays within the bounds of a run and of one write.
 const BATCH_MAX: usize = 1024;
-
-/// With so many events of peers a batch is full. Whoever catches up acknowledges them while the
-/// next are on their way, holds few in memory, and keeps no write of its own waiting for long.
-const EVENTS_OF_PEERS_MAX: usize = 1024;
 
 /// How long an actor keeps its thread without work: longer than a caller or a peer takes to hear an
 /// answer and to ask again.
@@ -155,11 +153,11 @@ impl ActiveActor {
     /// Does what is asked until nothing was for a while, or for good: then says why.
     fn work(mut self) -> (Self, Option<Arc<str>>) {
         loop {
-            let later = self.batch.split_off(at_once(&self.batch));
-            let closing = self.batch.iter().any(|ask| matches!(ask, Ask::Close));
-            let moves = self.batch.iter().any(|ask| !matches!(ask, Ask::Look(_) | Ask::Until(_)));
-            let writes = self.batch.iter().any(|ask| matches!(ask, Ask::Write(..)));
-            let turned = self.actor.turn(std::mem::replace(&mut self.batch, later));
+            let batch = schedule::next_batch(&mut self.batch, self.actor.engine.refolded());
+            let closing = batch.iter().any(|ask| matches!(ask, Ask::Close));
+            let moves = batch.iter().any(|ask| !matches!(ask, Ask::Look(_) | Ask::Until(_)));
+            let writes = batch.iter().any(|ask| matches!(ask, Ask::Write(..)));
+            let turned = self.actor.turn(batch);
             if let Err(error) = turned.and_then(|()| self.actor.advance_prunes()) {
                 tracing::error!(
                     error = &error as &dyn std::error::Error,
@@ -180,7 +178,7 @@ impl ActiveActor {
             if closing {
                 return (self, Some(CLOSING.into()));
             }
-            if !self.batch.is_empty() {
+            if self.has_more_work() {
                 continue;
             }
             let awake = if writes { AWAKE } else { Duration::ZERO };
@@ -192,16 +190,22 @@ impl ActiveActor {
             }
         }
     }
-}
 
-/// How many of the asks that wait make the next batch.
-fn at_once(asks: &[Ask]) -> usize {
-    let mut events = 0;
-    let fills = |ask: &Ask| {
-        events += ask.events_of_peer();
-        events >= EVENTS_OF_PEERS_MAX || ask.brings_seals()
-    };
-    asks.iter().position(fills).map_or(asks.len(), |last| last + 1)
+    /// Whether requests or slices of a backlog are left. New requests then join them at once.
+    fn has_more_work(&mut self) -> bool {
+        let has_backlog = self.actor.engine.replica().has_backlog();
+        if self.batch.is_empty() && !has_backlog {
+            return false;
+        }
+        let free = BATCH_MAX.saturating_sub(self.batch.len());
+        self.batch.extend(std::iter::from_fn(|| self.asks.try_recv().ok()).take(free));
+        // A batch that appends applies the next slice anyway.
+        if has_backlog && !self.batch.iter().any(|it| matches!(it, Ask::Write(..) | Ask::NextSlice))
+        {
+            self.batch.push(Ask::NextSlice);
+        }
+        true
+    }
 }
 
 /// Runs `work` on a thread that may block; nothing comes of it if that panicked.
@@ -393,6 +397,7 @@ impl Actor {
             let index = self.listeners.begin(Arc::clone(&self.index));
             let mut ticks = Ticks::default();
             let tick = &mut || ticks.tick();
+            self.engine.apply_in_slices(schedule::slice_events(self.engine.refolded()));
             let done = self.engine.batch_without_seal(tick, &index, &self.journal, work)?;
             self.sealer.is_paused &= done.changes.is_empty();
             self.perform(done);
@@ -446,6 +451,10 @@ impl Actor {
             Ask::PeerSaid { device, connection, message } => {
                 self.said(device, connection, *message)
             }
+            Ask::PeerSentRun { device, connection, run } => {
+                self.line(&device, connection).map(|_| Input::PeerSentRun(device, run))
+            }
+            Ask::NextSlice => Some(Input::Resume),
             Ask::PeerHasRoom { device, connection, cids } => {
                 self.line(&device, connection)?;
                 Some(Input::PeerSaid(device, Message::WantBlocks { cids }))
@@ -625,18 +634,8 @@ fn refuse<T>(reply: Reply<T>, why: Option<&Arc<str>>) {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use crate::{Node, PodOptions};
     use rhizome_identity::DeviceKind;
-
-    #[test]
-    fn a_batch_ends_where_a_peer_may_call_for_seals() {
-        let device = DeviceId([1; 32]);
-        let said = |message| Ask::PeerSaid { device, connection: 1, message: Box::new(message) };
-        let heads = || said(Message::Heads { heads: Vec::new() });
-        assert_eq!(at_once(&[heads(), heads(), heads()]), 3);
-        assert_eq!(at_once(&[heads(), said(Message::Seals { seals: Vec::new() }), heads()]), 2);
-    }
 
     #[tokio::test(flavor = "multi_thread")]
     async fn looking_wakes_nobody_who_waits_for_news() {

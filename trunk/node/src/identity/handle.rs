@@ -477,7 +477,7 @@ impl Handle {
         answer.await.map_err(|_| self.closed())
     }
 
-    pub(super) async fn send(&self, ask: Ask) -> Result<(), AskError> {
+    pub(crate) async fn send(&self, ask: Ask) -> Result<(), AskError> {
         self.ask.send(ask).await.map_err(|_| self.closed())
     }
 

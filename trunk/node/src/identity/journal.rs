@@ -1,7 +1,9 @@
 //! The segments as the engine's journal, and the fence that holds its mark back.
 
+mod overlap;
+
 use rhizome_block::{Block, Cid};
-use rhizome_engine::{BlockFilter, BlockVisitor, Journal, JournalError, Rewrite};
+use rhizome_engine::{Appending, BlockFilter, BlockVisitor, Journal, JournalError, Rewrite};
 use rhizome_home::error_chain::error_chain;
 use rhizome_log::{BlockLocation, Blocks, Gap, ReadError};
 use rhizome_replica::Mends;
@@ -16,12 +18,19 @@ pub struct Segments {
     fence: Fence,
     /// A block was read that is damaged.
     damaged: Arc<AtomicBool>,
+    /// The runtime whose pool syncs the appends, unless the caller does.
+    pool: Option<tokio::runtime::Handle>,
 }
 
 impl Segments {
     /// The segments in `store`, whose mark stays behind what `fence` holds.
     pub fn new(store: Store, fence: Fence) -> Self {
-        Self { store, fence, damaged: Arc::default() }
+        Self { store, fence, damaged: Arc::default(), pool: None }
+    }
+
+    /// Lets the engine apply a batch while the runtime's pool syncs it.
+    pub(super) fn with_overlapped_syncs(self) -> Self {
+        Self { pool: tokio::runtime::Handle::try_current().ok(), ..self }
     }
 
     /// Whether a block that is damaged was read since this was asked last.
@@ -67,8 +76,14 @@ impl Blocks for Segments {
 
 impl Journal for Segments {
     fn append(&self, blocks: &[Block]) -> Result<Vec<BlockLocation>, JournalError> {
-        let appended = self.store.append_durable(&sections(blocks));
-        appended.map_err(|error| JournalError { what: error_chain(&error).into() })
+        append(&self.store, blocks, &mut |_| {})
+    }
+
+    fn begin_append(&self, blocks: Vec<Block>) -> Result<Appending, JournalError> {
+        match &self.pool {
+            Some(runtime) => overlap::begin(runtime, &self.store, blocks),
+            None => Ok(Appending { locations: self.append(&blocks)?, sync: None }),
+        }
     }
 
     fn mark(&self) -> Vec<u8> {
@@ -96,6 +111,15 @@ impl Rewrite for Segments {
             Mended { copies: repairs.copies(), passed: repairs.passed(), gaps: repairs.gaps };
         self.store.compact_mended(&sections(first), &mended, keep)
     }
+}
+
+fn append(
+    store: &Store,
+    blocks: &[Block],
+    written: &mut dyn FnMut(Vec<BlockLocation>),
+) -> Result<Vec<BlockLocation>, JournalError> {
+    let appended = store.append_and_report(&sections(blocks), written);
+    appended.map_err(|error| JournalError { what: error_chain(&error).into() })
 }
 
 pub(super) fn sections(blocks: &[Block]) -> Vec<Section<'_>> {

@@ -14,6 +14,7 @@ use crate::peers::connection::Connection;
 use crate::peers::feature_streams::FeatureStreams;
 use crate::peers::inflow::Inflow;
 use crate::peers::last_seen::{self, Missed};
+use crate::peers::run_verifier::RunVerifier;
 use crate::peers::side_streams::{self, SideStreams};
 use crate::peers::{
     BLOCKS_STREAM, HOSTS_STREAM, ORDER_STREAM, dial, is_live, other_hosts, presence,
@@ -409,6 +410,7 @@ pub(super) async fn hear_frame(
     node: &Node,
     identity: &Arc<Identity>,
     (device, connection): (DeviceId, u64),
+    verifier: &mut RunVerifier,
     frame: &[u8],
 ) -> bool {
     match Message::from_bytes(frame) {
@@ -418,7 +420,7 @@ pub(super) async fn hear_frame(
                 return false;
             }
             !takes(node, identity, device, sized).await
-                || identity.handle.peer_said(device, connection, message).await.is_ok()
+                || verifier.deliver(identity, (device, connection), message).await.is_ok()
         }
         Err(error) => {
             tracing::warn!(peer = %device.short(), %error, "malformed message");
@@ -438,8 +440,9 @@ async fn read_frames(
     // A stranger keeps nobody waiting.
     let unheeded = Inflow::default();
     let inflow = if is_live(&identity, device).await { &identity.inflow } else { &unheeded };
+    let mut verifier = RunVerifier::default();
     while let Ok(Some(frame)) = inflow.receive(&mut receiver).await {
-        if !hear_frame(&node, &identity, (device, connection), &frame).await {
+        if !hear_frame(&node, &identity, (device, connection), &mut verifier, &frame).await {
             return;
         }
     }

@@ -10,6 +10,7 @@ use crate::Node;
 use crate::identity::Identity;
 use crate::identity::actor::Backlog;
 use crate::peers::BLOCKS_STREAM;
+use crate::peers::run_verifier::RunVerifier;
 use crate::peers::session::{OUTBOX_MAX, hear_frame};
 use rhizome_channel::REACH_STREAM;
 use rhizome_identity::DeviceId;
@@ -96,8 +97,9 @@ pub(super) async fn read(
     (device, connection): (DeviceId, u64),
     mut receiver: FrameReceiver,
 ) {
+    let mut verifier = RunVerifier::default();
     while let Ok(Some(frame)) = identity.inflow.receive(&mut receiver).await {
-        if !hear_frame(&node, &identity, (device, connection), &frame).await {
+        if !hear_frame(&node, &identity, (device, connection), &mut verifier, &frame).await {
             return;
         }
     }

@@ -70,6 +70,17 @@ pub enum Ask {
         /// What.
         message: Box<Message>,
     },
+    /// A peer sent a run, which its connection's task has verified.
+    PeerSentRun {
+        /// The peer.
+        device: DeviceId,
+        /// The number of the connection.
+        connection: u64,
+        /// The run.
+        run: Box<rhizome_replica::VerifiedRun>,
+    },
+    /// Apply the next slice of a backlog.
+    NextSlice,
     /// A connection is gone.
     PeerDown {
         /// Whose.
@@ -114,6 +125,9 @@ impl Ask {
 
     /// How many events of a peer it brings.
     pub(super) fn events_of_peer(&self) -> usize {
+        if let Self::PeerSentRun { run, .. } = self {
+            return run.events();
+        }
         let Self::PeerSaid { message, .. } = self else { return 0 };
         if let Message::Run { run } = &**message { run.events() } else { 0 }
     }
