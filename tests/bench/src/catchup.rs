@@ -2,12 +2,14 @@
 
 use crate::documents;
 use crate::library::{Library, Made};
-use crate::measure::{Process, count, size, time};
+use crate::measure::{count, size, time};
 use crate::table::Table;
-use crate::world::Node;
+use crate::world::{Node, options, until};
 use crate::{Outcome, Run};
 use rhizome_identity::DeviceKind;
 use rhizome_log::LogId;
+use rhizome_node::{checkpoint_sync, snapshot};
+use rhizome_pod::PodOptions;
 use std::time::{Duration, Instant};
 
 /// Edits that follow.
@@ -44,10 +46,11 @@ pub async fn run(run: &Run) -> Outcome<()> {
     let columns = ["measurement", "time", "per second", "traffic", "traffic per event"];
     let mut table =
         Table::new(&format!("Syncing {} documents to a new device", count(all as f64)), &columns);
-    let (newcomer, log, took) = join(made, dir.path()).await?;
-    let taken = Taken { events: all, took, wire_bytes: newcomer.wire_bytes() };
-    table.row(taken.row("initial sync"));
-    let memory = Process::own()?.rss;
+    let (quick, backfill) = from_checkpoint(run, made).await?;
+    let (newcomer, log, full) =
+        join(made, PodOptions { keep_history: true, ..options(dir.path(), false) }).await?;
+    table.row(quick.row("first sync, from a checkpoint"));
+    table.row(full.row("first sync, replaying the history"));
     let founder = &made.node().await?.handle;
 
     let edits = documents::write(founder, EDITS, 0, EDITS, |n| documents::edit([n], -1));
@@ -74,8 +77,10 @@ pub async fn run(run: &Run) -> Outcome<()> {
     table.row(taken.row("500 edits of one 300 kB document"));
     table.print();
     println!(
-        "\nBoth pods in one process: {} resident after the initial sync.",
-        size(memory as f64)
+        "\nFrom a checkpoint: {} of the time and {} of the traffic. The history follows in {}.",
+        count(quick.took.as_secs_f64() / full.took.as_secs_f64()),
+        count(quick.wire_bytes as f64 / full.wire_bytes as f64),
+        time(backfill)
     );
     newcomer.pod.stop().await;
     made.documents += LONE;
@@ -111,18 +116,32 @@ async fn settle(newcomer: &Node) {
     }
 }
 
+/// Starts a new device from a checkpoint. Also returns how much later its history is complete.
+async fn from_checkpoint(run: &Run, made: &mut Made) -> Outcome<(Taken, Duration)> {
+    snapshot::cut(&*made.node().await?.pod.current()?).await?;
+    let dir = run.folder()?;
+    let (newcomer, _, taken) = join(made, options(dir.path(), false)).await?;
+    let (identity, started) = (newcomer.pod.current()?, Instant::now());
+    until("the history is complete", async || Ok(checkpoint_sync::progress(&identity).is_none()))
+        .await?;
+    let backfill = started.elapsed();
+    drop(identity);
+    newcomer.pod.stop().await;
+    Ok((taken, backfill))
+}
+
 /// Links a newcomer to the library; returns it with the log, once all of it took effect there.
-async fn join(made: &mut Made, dir: &std::path::Path) -> Outcome<(Node, LogId, Duration)> {
+async fn join(made: &mut Made, options: PodOptions) -> Outcome<(Node, LogId, Taken)> {
     let founder = made.node().await?;
     let (log, all) = documents::effective(&founder.handle).await?.ok_or("no log")?;
-    founder.admit(dir, DeviceKind::Phone, founder.address()).await?;
+    founder.admit(&options.dir, DeviceKind::Phone, founder.address()).await?;
     let started = Instant::now();
-    let newcomer = Node::open(dir).await?;
+    let newcomer = Node::open_with(options).await?;
     newcomer.belong().await?;
     documents::reach(&newcomer.handle, log, all).await?;
-    let took = started.elapsed();
+    let taken = Taken { events: all, took: started.elapsed(), wire_bytes: newcomer.wire_bytes() };
     let last = documents::path(all - 1);
     let there = newcomer.handle.documents(documents::APP).get(newcomer.handle.index(), &last)?;
     there.ok_or("the last document is missing")?;
-    Ok((newcomer, log, took))
+    Ok((newcomer, log, taken))
 }

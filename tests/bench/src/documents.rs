@@ -83,7 +83,12 @@ pub fn json_bytes(n: u64) -> u64 {
 
 /// The body of the event that writes document `n`.
 pub fn set(n: u64) -> Vec<u8> {
-    body(vec![Mutation::set(path(n), fields(n))])
+    set_all([n])
+}
+
+/// The body of the event that writes these documents.
+pub fn set_all(documents: impl IntoIterator<Item = u64>) -> Vec<u8> {
+    body(documents.into_iter().map(|n| Mutation::set(path(n), fields(n))).collect())
 }
 
 /// The body of an event that changes one field of these documents.

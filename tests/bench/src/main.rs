@@ -6,6 +6,7 @@
 //! is often busy with something else. Results of a whole run are in `docs/benchmarks.md`.
 #![expect(clippy::disallowed_methods, reason = "measures time, starts children, reads /proc")]
 
+mod backlog;
 mod bucket;
 mod budget;
 mod catchup;
@@ -13,6 +14,7 @@ mod cbor;
 mod child;
 mod commit;
 mod comparison;
+mod disk;
 mod documents;
 mod etcd;
 mod floor;
@@ -52,8 +54,8 @@ type Outcome<T> = Result<T, Box<dyn Error + Send + Sync>>;
 #[command(name = "cargo bench-all")]
 struct Arguments {
     /// Benchmarks to run (default: all):
-    /// budget, write, commit, catchup, reconnect, idle, open, read, text, history, upkeep,
-    /// spaces, tenants, flood, views, import, bucket, cbor.
+    /// budget, write, commit, catchup, backlog, reconnect, idle, open, disk, read, text, history,
+    /// upkeep, spaces, tenants, flood, views, import, bucket, cbor.
     names: Vec<String>,
     /// Use small sizes, as a smoke test.
     #[arg(long)]
@@ -96,12 +98,14 @@ const NAMES: &[&str] = &[
     "commit",
     "bucket",
     "catchup",
+    "backlog",
     "reconnect",
     "idle",
     "tenants",
     "flood",
     "spaces",
     "open",
+    "disk",
     "read",
     "text",
     "views",
@@ -137,12 +141,14 @@ async fn main() -> Outcome<()> {
             "commit" => commit::run(&run).await?,
             "bucket" => bucket::run(&run).await?,
             "catchup" => catchup::run(&run).await?,
+            "backlog" => backlog::run(&run).await?,
             "reconnect" => reconnect::run(&run).await?,
             "idle" => idle::run(&run).await?,
             "tenants" => tenants::run(&run).await?,
             "flood" => tenants::flood(&run).await?,
             "spaces" => spaces::run(&run).await?,
             "open" => open::run(&run).await?,
+            "disk" => disk::run(&run).await?,
             "read" => read::run(&run).await?,
             "views" => views::run(&run).await?,
             "text" => text::run(&run).await?,

@@ -1,9 +1,8 @@
-//! Opening a pod, and what its documents take on disk.
+//! Opening a pod.
 
 use crate::child::Child;
-use crate::documents;
 use crate::library::Library;
-use crate::measure::{count, folder_bytes, size, time};
+use crate::measure::{count, size, time};
 use crate::table::Table;
 use crate::world::Node;
 use crate::{Outcome, Run};
@@ -73,26 +72,9 @@ pub async fn run(run: &Run) -> Outcome<()> {
     std::fs::remove_dir_all(index)?;
     add(format!("{many} documents, rebuilding the index"), &open(&copy)?);
     table.print();
-    disk(made.documents, &store)
+    Ok(())
 }
 
 fn find_index(store: &Path) -> Outcome<std::path::PathBuf> {
     Ok(rhizome_store::StoreFolder::open(store)?.index_path())
-}
-
-/// Bytes on disk against bytes of documents.
-fn disk(many: u64, store: &Path) -> Outcome<()> {
-    let columns = ["measurement", "bytes", "per document", "× JSON"];
-    let mut table = Table::new("Disk usage", &columns);
-    let documents: u64 = (0..many).map(documents::json_bytes).sum();
-    let index = folder_bytes(&find_index(store)?)?;
-    let all = folder_bytes(store)?;
-    let rows = [("documents as JSON", documents), ("segments", all - index), ("index", index)];
-    for (what, bytes) in rows.into_iter().chain([("segments and index", all)]) {
-        let ratio = bytes as f64 / documents as f64;
-        let each = size(bytes as f64 / many as f64);
-        table.row(vec![what.to_owned(), size(bytes as f64), each, count(ratio)]);
-    }
-    table.print();
-    Ok(())
 }

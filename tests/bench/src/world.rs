@@ -45,7 +45,12 @@ impl Node {
 
     /// Opens a pod that was made before.
     pub async fn open(dir: &Path) -> Outcome<Self> {
-        let pod = Pod::start(options(dir, false)).await?;
+        Self::open_with(options(dir, false)).await
+    }
+
+    /// The same with other options.
+    pub async fn open_with(options: PodOptions) -> Outcome<Self> {
+        let pod = Pod::start(options).await?;
         let handle = pod.current()?.handle.clone();
         Ok(Self { pod, handle })
     }
