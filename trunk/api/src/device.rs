@@ -233,6 +233,9 @@ pub struct JoinAnswer {
     /// Whether the initial sync is incomplete. It resumes when another device connects.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub incomplete: bool,
+    /// Whether older versions of the documents are still downloading in the background.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub history_pending: bool,
     /// Number of attachments not yet received.
     #[serde(default, skip_serializing_if = "crate::log::is_zero")]
     pub attachments_missing: u64,

@@ -12,7 +12,7 @@ mod source;
 mod spool;
 mod start;
 
-pub(crate) use backfill::run as backfill;
+pub(crate) use backfill::spawn as spawn_backfill;
 pub(crate) use start::before_session;
 
 use crate::{Features, Identity, PeerStream};
@@ -20,7 +20,7 @@ use rhizome_api::status::Finding;
 use rhizome_home::IdentityHome;
 use rhizome_replica::Replica;
 use rhizome_replica::checkpoint_sync::{Offer, OfferPolicy, Request, Response};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// The stream kind.
 pub(crate) const STREAM: u8 = 29;
@@ -40,10 +40,14 @@ struct Pending {
 }
 
 impl CheckpointSync {
-    /// Loads the state that an earlier run left.
-    pub(crate) fn open(home: &IdentityHome) -> Self {
-        let state = Self::default();
-        state.set_pending(spool::read_offer(home));
+    /// Loads the state that an earlier run left, unless a crash made it obsolete.
+    pub(crate) fn open(home: &IdentityHome, replica: &Replica) -> Self {
+        let (state, offer) = (Self::default(), spool::read_offer(home));
+        match offer {
+            Some(offer) if replica.wants_history(&offer) => state.set_pending(Some(offer)),
+            Some(_) => spool::remove(home),
+            None => {}
+        }
         state
     }
 
@@ -90,7 +94,11 @@ async fn serve(mut stream: PeerStream) -> Option<()> {
     let device = stream.device;
     loop {
         let request = Request::from_bytes(&stream.receiver.receive().await.ok()??).ok()?;
+        let state = Arc::clone(&stream.identity.handle.checkpoint_sync);
         let response = stream.identity.handle.look(move |replica, access| {
+            if request == Request::Offer && state.awaits_history(replica) {
+                return Ok(Response::Unavailable);
+            }
             replica.serve_checkpoint_sync(access, device, &request, OfferPolicy::default())
         });
         let frame = response.await.ok()?.ok()?.to_bytes();

@@ -132,19 +132,15 @@ impl Backfill {
         certificate: &Certificate,
     ) -> Result<Vec<Block>, BackfillError> {
         let mut blocks = Vec::new();
-        for bytes in records {
-            // A replay verifies the signature.
-            ControlRecord::from_bytes(&bytes).map_err(|_| BackfillError::Order)?;
-            blocks.push(Block { cid: Cid::of(Codec::DagCbor, &bytes), bytes: bytes.into_vec() });
-        }
-        let (mut chain, mut ranges) = (self.chain, Vec::new());
+        let (mut chain, mut ranges, mut named) = (self.chain, Vec::new(), Vec::new());
         // The source may have no certificate exactly at the checkpoint.
         let wanted = usize::try_from(self.end.seen.i - chain.end().i).unwrap_or(usize::MAX);
         for bytes in entries.iter().take(wanted) {
             let ordered = Entry::read(bytes).and_then(|entry| chain.extend(entry));
             let ordered = ordered.map_err(|_| BackfillError::Order)?;
-            if let EntryBody::Range { log, head, .. } = ordered.entry.body {
-                ranges.push((log, head.seq));
+            match ordered.entry.body {
+                EntryBody::Range { log, head, .. } => ranges.push((log, head.seq)),
+                EntryBody::Control { record } => named.push(record),
             }
             blocks.push(ordered.block);
         }
@@ -158,7 +154,7 @@ impl Backfill {
         blocks.push(if is_last { &self.end } else { certificate }.block());
         self.chain = chain;
         self.ranges.extend(ranges);
-        Ok(blocks)
+        Ok(named_records(records, named).into_iter().chain(blocks).collect())
     }
 
     fn take_run(&mut self, run: Run) -> Result<Vec<Block>, BackfillError> {
@@ -186,4 +182,21 @@ impl Backfill {
         blocks.push(signature.block());
         Ok(blocks)
     }
+}
+
+/// The `records` that entries name, and their ancestors, oldest first. The order's hash
+/// authenticates these. Any other could be forged, and a replica trusts the records in its journal.
+fn named_records(records: Vec<ByteBuf>, mut named: Vec<Cid>) -> Vec<Block> {
+    let with_cid = |bytes: ByteBuf| (Cid::of(Codec::DagCbor, &bytes), bytes.into_vec());
+    let mut unnamed: BTreeMap<Cid, Vec<u8>> = records.into_iter().map(with_cid).gather();
+    let mut found = BTreeMap::new();
+    while let Some(cid) = named.pop() {
+        if let Some(bytes) = unnamed.remove(&cid)
+            && let Ok(record) = ControlRecord::from_bytes(&bytes)
+        {
+            named.push(record.prev());
+            found.insert((record.height(), cid), Block { cid, bytes });
+        }
+    }
+    found.into_values().collect()
 }

@@ -57,6 +57,15 @@ impl Replica {
         })
     }
 
+    /// Whether both checkpoints of an offer are trusted, and there is history between them.
+    #[must_use]
+    pub fn trusts_offer(&self, Offer { checkpoint, origin }: &Offer) -> bool {
+        let is_older =
+            |it: &CertifiedCheckpoint| it.certificate.seen.i < checkpoint.certificate.seen.i;
+        origin.iter().all(is_older)
+            && origin.iter().chain([checkpoint]).all(|it| self.trusted_manifest(it).is_some())
+    }
+
     /// The start of the journal at a downloaded checkpoint. `None` if it is not trusted, is no
     /// longer ahead, or has events of this device, which only a sync session can reconcile.
     ///

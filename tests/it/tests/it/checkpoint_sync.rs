@@ -52,7 +52,7 @@ async fn ends_backfill(node: &Node, expected_versions: u64) {
 async fn link_slowly(laptop: &Node, phone: &Node, others: &[&Node]) {
     [laptop, phone].iter().chain(others).for_each(|it| it.cable.rate(SLOW_BYTES_PER_SECOND));
     let joined = link(laptop, phone, DeviceKind::Phone).await;
-    assert!(!joined.incomplete);
+    assert!(!joined.incomplete && joined.history_pending);
     assert_eq!(phone.get("notes/long").await.unwrap()["n"], VERSIONS - 1);
     assert!(notice(phone).await.is_some());
     assert_eq!(versions(phone).await, 0);
@@ -111,6 +111,8 @@ async fn the_documents_stay_when_the_only_copy_of_the_history_is_lost() {
     let device = "laptop".to_owned();
     let request =
         LostRequest { confirm: Some(device.clone()), device, words, ..LostRequest::default() };
+    let plan = phone.ask::<DeviceLost>(&LostRequest { dry_run: true, ..request.clone() }).await;
+    assert!(plan.steps.iter().any(|step| step.contains("still downloading")), "{plan:?}");
     phone.ask::<DeviceLost>(&request).await;
     ends_backfill(&phone, 0).await;
     assert_eq!(phone.get("notes/long").await.unwrap()["n"], VERSIONS - 1);

@@ -188,6 +188,9 @@ pub(crate) fn join_done(answer: &JoinAnswer, look: &Look) -> String {
     if answer.incomplete {
         out += "  Sync is incomplete and resumes when another device is online: rhizome status\n";
     }
+    if answer.history_pending {
+        out += "  History is still syncing; keep the other device until it ends: rhizome status\n";
+    }
     if answer.attachments_missing > 0 {
         let files = counted(answer.attachments_missing, "attachment is", "attachments are");
         out += &format!(

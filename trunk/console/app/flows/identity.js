@@ -75,6 +75,8 @@ export function joinIdentity({ backend, monitor }) {
       modal.finish(
         notice('good', `Linked to ${joined.identity.name}. ${count(joined.documents, 'document')} copied.`),
         joined.incomplete && notice('warn', 'The rest arrives when your other device is online again.'),
+        joined.history_pending &&
+          notice('plain', 'Older versions are still being copied. Keep your other device until that ends.'),
         joined.apart &&
           notice('plain', `Your earlier documents are in the identity “${joined.apart}”, under Settings.`),
         joined.waits && notice('warn', `Your earlier documents have not been moved yet: ${joined.waits}`),

@@ -227,6 +227,9 @@ fn a_checkpoint_without_a_matching_certificate_is_not_trusted() {
     let moved = CertifiedCheckpoint { certificate: later.unwrap().unwrap(), ..good.clone() };
     let is_trusted = |it| new.engine.replica().trusted_manifest(it).is_some();
     assert_eq!([&good, &unsigned, &moved].map(is_trusted), [true, false, false]);
+    let from = |origin| Offer { checkpoint: good.clone(), origin };
+    let offers = [from(None), from(Some(good.clone())), from(Some(unsigned.clone()))];
+    assert_eq!(offers.map(|it| new.engine.replica().trusts_offer(&it)), [true, false, false]);
 }
 
 #[test]
@@ -255,6 +258,23 @@ fn altered_responses_and_those_of_another_branch_are_rejected() {
         backfill.take(source.serve(&request)).unwrap();
     }
     assert!(kinds.contains(&BackfillError::Diverged.to_string()), "{kinds:?}");
+}
+
+#[test]
+fn only_control_records_that_the_order_names_enter_the_history() {
+    let mut source = Source::new(1);
+    source.write(5);
+    source.laptop.checkpoint();
+    let mut new = source.enroll();
+    let (_, mut backfill) = new.start_from(&source);
+    let chain = source.laptop.engine.replica().control().chain_from(1);
+    // The last one, which enrolls the new device, was sequenced after the checkpoint.
+    let (unnamed, named) = (chain[chain.len() - 1].cid(), chain[0].cid());
+    let mut response = source.serve(&backfill.request().unwrap());
+    let Response::Order { records, .. } = &mut response else { panic!("{response:?}") };
+    records.extend(chain.iter().rev().map(|record| record.to_bytes().into()));
+    let cids: Vec<Cid> = backfill.take(response).unwrap().iter().map(|block| block.cid).collect();
+    assert!(cids[0] == named && !cids.contains(&unnamed));
 }
 
 #[test]

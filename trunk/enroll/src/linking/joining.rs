@@ -266,6 +266,7 @@ async fn arrive(
         outdated_kit,
         quarantined,
         incomplete,
+        history_pending: rhizome_node::checkpoint_sync::progress(&identity).is_some(),
     })
 }
 

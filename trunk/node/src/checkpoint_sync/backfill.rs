@@ -14,27 +14,34 @@ use rhizome_replica::checkpoint_sync::{
 use rhizome_replica::{CloseReason, Command, Replica};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
-use std::sync::Weak;
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 use tokio::task::block_in_place;
+use tracing::Instrument;
 
 /// The delay before each attempt. The first lets the changes after the checkpoint arrive first.
 const DELAY: Duration = Duration::from_secs(1);
 
-/// A peer without the history is asked again after this time; it may have been catching up.
-const ASK_AGAIN: Duration = Duration::from_secs(60);
+/// A peer that does not serve the history may be catching up or rebuilding its index. It is asked
+/// again after a delay that doubles each time, and counts as lacking it after this many refusals,
+/// which take about half an hour.
+const REFUSALS_MAX: u32 = 10;
 
 /// The delay doubles with each failure, so the backfill is abandoned after about half an hour.
 /// Lost connections do not count.
 const FAILURES_MAX: u32 = 10;
 
+/// Starts the backfill if the identity awaits its history.
+pub(crate) fn spawn(identity: &Arc<Identity>) {
+    let pending = identity.handle.checkpoint_sync.pending();
+    let Some(offer) = pending.as_ref().map(|pending| pending.offer.clone()) else { return };
+    let task = Task { offer, refusals: BTreeMap::new(), failures: 0, attempts: 0 };
+    let span = identity.handle.span.clone();
+    identity.tasks().spawn(run(task, Arc::downgrade(identity)).instrument(span));
+}
+
 /// Runs until the history is in the journal, or cannot be obtained.
-pub(crate) async fn run(identity: Weak<Identity>) {
-    let offer = |identity: &Identity| {
-        identity.handle.checkpoint_sync.pending().as_ref().map(|pending| pending.offer.clone())
-    };
-    let Some(offer) = identity.upgrade().and_then(|identity| offer(&identity)) else { return };
-    let mut task = Task { offer, lacking: BTreeMap::new(), failures: 0, attempts: 0 };
+async fn run(mut task: Task, identity: Weak<Identity>) {
     loop {
         tokio::time::sleep(DELAY * (1 << task.failures)).await;
         let Some(identity) = identity.upgrade().filter(|it| !it.is_closed()) else { return };
@@ -46,10 +53,16 @@ pub(crate) async fn run(identity: Weak<Identity>) {
 
 struct Task {
     offer: Offer,
-    /// When each peer last reported that it lacks the history.
-    lacking: BTreeMap<DeviceId, Instant>,
+    refusals: BTreeMap<DeviceId, Refusals>,
     failures: u32,
     attempts: usize,
+}
+
+/// How often a peer did not serve the history, and when it may be asked again.
+#[derive(Clone, Copy)]
+struct Refusals {
+    count: u32,
+    next: Instant,
 }
 
 /// Another pod or host of the identity.
@@ -69,18 +82,18 @@ impl Task {
             Ok(None) => return ControlFlow::Break(()),
             Err(_) => return ControlFlow::Continue(()),
         };
+        if candidates.iter().all(|it| self.is_exhausted(it, identity)) {
+            tracing::warn!("no device has the history before this device's checkpoint");
+            return ControlFlow::Break(());
+        }
         let Some(link) = self.choose_source(identity, &candidates) else {
-            if candidates.iter().all(|it| it.is_dormant || self.lacking.contains_key(&it.device)) {
-                tracing::warn!("no device has the history before this device's checkpoint");
-                return ControlFlow::Break(());
-            }
             return ControlFlow::Continue(());
         };
         self.attempts += 1;
         match fetch(identity, &link, &self.offer).await {
             Ok(()) => return ControlFlow::Break(()),
             Err(SyncError::Disconnected) => {}
-            Err(SyncError::Unavailable) => drop(self.lacking.insert(link.peer(), Instant::now())),
+            Err(SyncError::Unavailable) => self.note_refusal(link.peer()),
             Err(_) if identity.is_closed() => {}
             Err(error) => {
                 self.failures += 1;
@@ -94,10 +107,22 @@ impl Task {
         }
     }
 
+    /// Whether waiting for this peer is pointless.
+    fn is_exhausted(&self, peer: &Candidate, identity: &Identity) -> bool {
+        let has_refused = self.refusals.get(&peer.device).is_some_and(|it| it.count > REFUSALS_MAX);
+        has_refused || peer.is_dormant && identity.link(&peer.device).is_none()
+    }
+
+    fn note_refusal(&mut self, peer: DeviceId) {
+        let count = self.refusals.get(&peer).map_or(1, |it| it.count.saturating_add(1));
+        let next = Instant::now() + DELAY * (1 << count.min(REFUSALS_MAX));
+        self.refusals.insert(peer, Refusals { count, next });
+    }
+
     /// The connected peers take turns, starting with a trusted device.
     fn choose_source(&self, identity: &Identity, candidates: &[Candidate]) -> Option<Link> {
         let is_due = |it: &&Candidate| {
-            self.lacking.get(&it.device).is_none_or(|asked| asked.elapsed() > ASK_AGAIN)
+            self.refusals.get(&it.device).is_none_or(|it| it.next <= Instant::now())
         };
         let mut due: Vec<&Candidate> = candidates.iter().filter(is_due).collect();
         due.sort_by_key(|it| it.is_host);
@@ -183,7 +208,7 @@ impl Download<'_> {
 
 /// Lifts the restrictions of a device that awaits its history.
 async fn finish(identity: &Identity) {
-    let state = std::sync::Arc::clone(&identity.handle.checkpoint_sync);
+    let state = Arc::clone(&identity.handle.checkpoint_sync);
     let look = identity.handle.look(move |replica, _| state.awaits_history(replica));
     let Ok(is_abandoned) = look.await else { return };
     identity.handle.checkpoint_sync.set_pending(None);

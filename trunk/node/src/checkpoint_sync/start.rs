@@ -13,7 +13,6 @@ use std::sync::Arc;
 use tokio::sync::Mutex;
 use tokio::task::block_in_place;
 use tokio_util::sync::CancellationToken;
-use tracing::Instrument;
 
 /// Lets one connection at a time ask for a checkpoint.
 #[derive(Default)]
@@ -34,7 +33,7 @@ pub(crate) async fn before_session(
     let (peer, attempts) = (link.peer(), &identity.handle.checkpoint_sync.attempts);
     let is_new = async || {
         let look = identity.handle.look(|replica, _| replica.is_before_first_sync());
-        look.await.unwrap_or(false)
+        look.await.unwrap_or(false) && super::progress(identity).is_none()
     };
     if identity.hosted
         || node.options().keep_history
@@ -57,7 +56,7 @@ pub(crate) async fn before_session(
         let mut may_resume = false;
         let downloaded = preempted.run_until_cancelled(download(identity, link, &mut may_resume));
         let started = match downloaded.await {
-            Some(Ok(offer)) => start(node, identity, offer).await,
+            Some(Ok(offer)) => start(identity, offer).await,
             Some(Err(error)) => Err(error),
             None => Ok(()),
         };
@@ -85,13 +84,17 @@ async fn download(
         return Err(SyncError::Invalid);
     };
     source.update_control_log().await?;
+    let offered = offer.clone();
+    if !identity.handle.look(move |replica, _| replica.trusts_offer(&offered)).await? {
+        return Err(SyncError::Invalid);
+    }
     let downloaded = source.download(&offer.checkpoint).await;
     *may_resume = source.has_progressed && matches!(downloaded, Err(SyncError::Disconnected));
     downloaded.map(|()| *offer)
 }
 
 /// Rewrites the journal to start at the checkpoint, and starts the backfill.
-async fn start(node: &Node, identity: &Arc<Identity>, offer: Offer) -> Result<(), SyncError> {
+async fn start(identity: &Arc<Identity>, offer: Offer) -> Result<(), SyncError> {
     let (state, checkpoint) = (&identity.handle.checkpoint_sync, offer.checkpoint.clone());
     // First, or a crash would leave a device that never fetches its history.
     block_in_place(|| Spool::create(&identity.home, &offer))?;
@@ -105,7 +108,6 @@ async fn start(node: &Node, identity: &Arc<Identity>, offer: Offer) -> Result<()
         spool::remove(&identity.home);
         return Err(SyncError::Rewrite(format!("{outcome:?}")));
     }
-    let backfill = super::backfill(Arc::downgrade(identity));
-    node.tasks().spawn(backfill.instrument(identity.handle.span.clone()));
+    super::spawn_backfill(identity);
     Ok(outcome.map(drop)?)
 }

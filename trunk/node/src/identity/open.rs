@@ -178,10 +178,11 @@ fn open_over(
     take_care(&mut engine, &*index, &home, &report, doubts)?;
     let reopen = start_writing(&mut engine, (&home, &meta), arrival, hosted);
     note_begun(&home, &meta, &*index)?;
+    let checkpoint_sync = CheckpointSync::open(&home, engine.replica());
     // A host has no documents to apply meanwhile.
     let journal = if hosted { journal } else { journal.with_overlapped_syncs() };
     let parts = Parts { identity, engine, index, renewal, journal, reopen };
-    let (handle, notices) = actor::start(parts, CheckpointSync::open(&home), tasks);
+    let (handle, notices) = actor::start(parts, checkpoint_sync, tasks);
     handle.refuse_writes(meta.adopted_by.is_some());
     let open = Arc::new(Identity {
         collector: crate::collection::Collector::open(&home),

@@ -321,6 +321,12 @@ async fn cautions(
     }
     cautions.extend(may_be_cut_off(facts, leaving));
     cautions.extend(block_in_place(|| may_have_attachments(identity, facts, leaving)));
+    if rhizome_node::checkpoint_sync::progress(identity).is_some() {
+        cautions.push(format!(
+            "this device is still downloading older versions of your documents, and {name} may \
+             have the only copy"
+        ));
+    }
     Ok(cautions)
 }
 
