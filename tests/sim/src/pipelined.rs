@@ -1,4 +1,4 @@
-//! Pipelined devices: they apply the order in slices and verify runs ahead of the batch, as pods do.
+//! Pipelined devices apply the order in slices and verify runs ahead of the batch, as pods do.
 
 use rhizome_replica::{Input, Message, Replica, RunKey, VerifiedRun};
 

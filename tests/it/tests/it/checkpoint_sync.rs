@@ -112,7 +112,7 @@ async fn the_documents_stay_when_the_only_copy_of_the_history_is_lost() {
     let request =
         LostRequest { confirm: Some(device.clone()), device, words, ..LostRequest::default() };
     let plan = phone.ask::<DeviceLost>(&LostRequest { dry_run: true, ..request.clone() }).await;
-    assert!(plan.steps.iter().any(|step| step.contains("still downloading")), "{plan:?}");
+    assert!(plan.cautions.iter().any(|text| text.contains("still downloading")), "{plan:?}");
     phone.ask::<DeviceLost>(&request).await;
     ends_backfill(&phone, 0).await;
     assert_eq!(phone.get("notes/long").await.unwrap()["n"], VERSIONS - 1);

@@ -1,3 +1,5 @@
+//! Checkpoint sync between two nodes in one process.
+
 use crate::{Identity, Node, PodOptions, snapshot};
 use rhizome_doc::{Batch, Mutation};
 use rhizome_home::{Home, IdentityMeta, clock};

@@ -163,10 +163,9 @@ fn open_over(
     let (index, renewal) = open_index(rows, &folder, failures)?;
     go_on_doubting(handover.and_then(|one| one.missing_tail.clone()), &*index)?;
     let mut engine = Engine::open(keys, genesis, &*index)?;
-    let (mark, fence) = (index.get(&[space::MARK])?, Fence::default());
-    let (since, has_mark) = (mark.as_deref().and_then(Mark::from_bytes), mark.is_some());
+    let ((since, has_mark), fence) = (read_mark(&*index)?, Fence::default());
     let Segmented { journal, report, blocks, had_damage } =
-        open_segments(&folder, disk, since, &fence)?;
+        open_segments(&folder, disk, since, &fence, hosted)?;
     match Some(blocks).filter(|_| !report.restarted) {
         Some(blocks) => fold(blocks, since, &*index, &mut engine, &journal)?,
         None => engine = opened(&home, hosted, &*index, &journal)?,
@@ -179,8 +178,6 @@ fn open_over(
     let reopen = start_writing(&mut engine, (&home, &meta), arrival, hosted);
     note_begun(&home, &meta, &*index)?;
     let checkpoint_sync = CheckpointSync::open(&home, engine.replica());
-    // A host has no documents to apply meanwhile.
-    let journal = if hosted { journal } else { journal.with_overlapped_syncs() };
     let parts = Parts { identity, engine, index, renewal, journal, reopen };
     let (handle, notices) = actor::start(parts, checkpoint_sync, tasks);
     handle.refuse_writes(meta.adopted_by.is_some());
@@ -218,6 +215,12 @@ fn open_over(
     });
     crate::listeners::durability::start(&open);
     Ok((open, notices))
+}
+
+/// The index's mark if it can be decoded, and whether the index has one at all.
+fn read_mark(index: &dyn Index) -> Result<(Option<Mark>, bool), IndexError> {
+    let row = index.get(&[space::MARK])?;
+    Ok((row.as_deref().and_then(Mark::from_bytes), row.is_some()))
 }
 
 /// Keeps an engine from signing twice what its disk may have forgotten.
@@ -408,6 +411,7 @@ fn open_segments(
     disk: Option<&Arc<dyn Disk>>,
     since: Option<Mark>,
     fence: &Fence,
+    hosted: bool,
 ) -> Result<Segmented, OpenIdentityError> {
     let disk = match disk {
         Some(disk) => Arc::clone(disk),
@@ -420,6 +424,8 @@ fn open_segments(
         })?;
     let (journal, had_damage) = (Segments::new(store, fence.clone()), report.damages_count > 0);
     forget_mended(&mut report, &found.blocks);
+    // A host has no documents to apply during a sync.
+    let journal = if hosted { journal } else { journal.with_overlapped_syncs() };
     Ok(Segmented { journal, report, blocks: found.blocks, had_damage })
 }
 

@@ -96,11 +96,10 @@ impl Snapshot {
         Ok(draft)
     }
 
-    fn draft(
-        self,
-        seen: ChainPosition,
-        rewrite: impl FnOnce(&Engine, &dyn Index, &Uncommitted) -> Result<PreparedCompaction, Fallback>,
-    ) -> Result<Box<Draft>, Fallback> {
+    fn draft<F>(self, seen: ChainPosition, rewrite: F) -> Result<Box<Draft>, Fallback>
+    where
+        F: FnOnce(&Engine, &dyn Index, &Uncommitted) -> Result<PreparedCompaction, Fallback>,
+    {
         let end = self.frozen.store().end();
         let index = ReadOnly { rows: self.moment.of(&*self.index), end };
         let engine = (self.reopen)(&index, &self.frozen)?;
