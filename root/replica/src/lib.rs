@@ -90,7 +90,7 @@ pub use peers::support::{Feature, SUPPORT_LEVEL};
 pub use peers::verified_run::{RunKey, VerifiedRun};
 pub use pins::manifest::{Manifest, ManifestError, ManifestKind, PIN_BLOCKS_MAX, PinPurpose};
 pub use pins::tree::{Listing, ManifestNode};
-pub use pins::{KnownSets, PinSet, WANT_MAX, known_sets};
+pub use pins::{KnownSets, PinSet, WANT_MAX, has_block, known_sets};
 pub use queues::Queue;
 pub use removed::bring_back::{BringBack, QuarantinedRange, REWRITE_EVENTS_MAX};
 pub use replay::Replay;

@@ -497,7 +497,12 @@ fn is_whole(access: &Access<'_, '_>, set: &PinSet) -> Result<bool, ReplicaError>
     Ok(true)
 }
 
-fn has_block(access: &Access<'_, '_>, cid: &Cid) -> Result<bool, ReplicaError> {
+/// Whether a block of an attachment or a checkpoint is stored.
+///
+/// # Errors
+///
+/// Fails if the index is unreadable.
+pub fn has_block(access: &Access<'_, '_>, cid: &Cid) -> Result<bool, ReplicaError> {
     Ok(access.index.get(&rows::block_key(cid))?.is_some())
 }
 

@@ -10,8 +10,10 @@
 //! quota are not to keep the notes out.
 
 mod account;
+mod duplicates;
 
 pub use account::{charged_bytes, set_site_bytes, site_bytes};
+pub(crate) use duplicates::duplicate_bytes;
 
 use rhizome_block::{Cid, Codec};
 use rhizome_home::disk_space::folder_bytes;

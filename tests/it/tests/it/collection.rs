@@ -219,6 +219,25 @@ async fn other_devices_and_a_host_with_space_delete_after_the_grace_period() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_attachment_that_two_devices_upload_counts_once_against_the_quota() {
+    let world = World::new();
+    let (laptop, phone, cloud) = hosted(&world, 3 * MIB / 2).await;
+    link(&laptop, &phone, DeviceKind::Phone).await;
+    phone.meets("cloud").await;
+    // The phone has the attachment long before the host, which then requests it from both.
+    cloud.cable.rate(500_000);
+    import(&world, &laptop, "photos", MIB).await;
+    laptop.is_copied_to("cloud").await;
+    cloud.cable.rate(0);
+    // On each connection, these blocks follow the first attachment's.
+    for node in [&laptop, &phone] {
+        import(&world, node, &format!("by-{}", node.name), MIB / 16).await;
+        node.is_copied_to("cloud").await;
+    }
+    laptop.ordered_by(&["cloud"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_device_returns_through_a_pruned_host_with_a_reference_to_a_released_attachment() {
     let world = World::new();
     let (mut laptop, mut phone, mut cloud) = hosted(&world, 2 * MIB).await;

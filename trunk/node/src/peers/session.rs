@@ -19,6 +19,7 @@ use crate::peers::side_streams::{self, SideStreams};
 use crate::peers::{
     BLOCKS_STREAM, HOSTS_STREAM, ORDER_STREAM, dial, is_live, other_hosts, presence,
 };
+use crate::quota::duplicate_bytes;
 use rhizome_channel::{ADDRESS_STREAM, PRESENCE_STREAM, REACH_STREAM, SESSION_STREAM};
 use rhizome_home::clock::Moment;
 use rhizome_identity::DeviceId;
@@ -386,7 +387,8 @@ pub async fn takes(
         // Nothing of it is stored but records that the identity signed.
         return !matches!(message, Message::Control { .. }) || quota.takes_records();
     }
-    let fit = quota.fit(message, bytes);
+    let duplicates = duplicate_bytes(&identity.handle, message).await;
+    let fit = quota.fit(message, bytes.saturating_sub(duplicates));
     if fit.is_news {
         tell_all(node, identity);
     }
