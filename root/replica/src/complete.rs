@@ -59,12 +59,18 @@ impl Replica {
             self.control_changed(effects);
         }
         // The order may have chosen another branch than the one that peers were sent.
-        let control = news.control || committed != self.control.committed_head();
+        let applied_control = committed != self.control.committed_head();
+        let control = news.control || applied_control;
         if control {
             self.greet_again(access, effects)?;
             self.greet_known(access, effects)?;
         }
         self.tell_peers(access, &news.moved, before, control, effects)?;
+        // A change of voters can apply batches after its entry arrived. The entry was left to Raft
+        // then, but this device or the peer may no longer be in the group.
+        if applied_control && self.order.end == before && !self.is_rewinding() {
+            self.sync_order(access, effects)?;
+        }
         self.tell_kept(access, &news.kept, effects)?;
         self.sync_releases(access, &news, effects)?;
         if news.mended || news.control {

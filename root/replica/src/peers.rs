@@ -483,6 +483,15 @@ impl Replica {
         }
         // What is not durable yet follows when it is.
         self.order.spread_to = self.order.chain.end().i;
+        self.sync_order(access, effects)
+    }
+
+    /// Sends each peer the entries that it lacks and will not receive through Raft.
+    pub(crate) fn sync_order(
+        &mut self,
+        access: &mut Access<'_, '_>,
+        effects: &mut Vec<Effect>,
+    ) -> Result<(), ReplicaError> {
         for device in self.greeted() {
             self.keep_in_step(access, device, effects)?;
             self.tell_order(device, effects);
