@@ -2,7 +2,10 @@
 //! figures of `RHIZOME_LONG=1 cargo test -p rhizome-raft --release measure -- --nocapture`.
 
 use super::world::{FileDisk, World, config};
-use crate::testing::{body, voter_set};
+use crate::testing::{device, voter_set};
+use rhizome_block::{Cid, Codec};
+use rhizome_cluster::EntryBody;
+use rhizome_log::{EventId, Head, LogId, LogTag};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -17,6 +20,13 @@ async fn world() -> World {
     }
     world.commit(1).await;
     world
+}
+
+/// An ordinary write. Control records would measure the leader's search for duplicates instead.
+fn write(seq: u64) -> EntryBody {
+    let log = LogId { author: device(1), tag: LogTag([0; 16]), incarnation: 0 };
+    let id = EventId(Cid::of(Codec::DagCbor, &seq.to_be_bytes()));
+    EntryBody::Range { log, from: seq, head: Head { seq, id } }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -40,7 +50,7 @@ async fn measure() {
     let start = Instant::now();
     let mut n = 0;
     while n < count {
-        let bodies = (n..n + 64).map(|n| body(2_000_000 + n)).collect();
+        let bodies = (n + 1..=n + 64).map(write).collect();
         let leader = world.leader().await;
         if world.voter(leader).order.propose(bodies).await.is_ok() {
             n += 64;
