@@ -54,7 +54,7 @@ pub struct Device {
     pub first_incarnation: u32,
     /// Whether it switches to the newest merge rules, as pods do.
     pub upgrades_fold: bool,
-    /// Whether it is [pipelined](crate::pipelined).
+    /// Whether it is [pipelined].
     pub is_pipelined: bool,
     genesis: Genesis,
     memory: MemoryDisk,

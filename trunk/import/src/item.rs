@@ -20,7 +20,7 @@ const PROVENANCE_VERSION: i64 = 1;
 pub struct ItemKey {
     /// The kind of source.
     pub importer: Importer,
-    /// Keeps apart two sources whose items have the same names; see [`crate::Options::scope`].
+    /// Keeps apart two sources whose items have the same names.
     pub scope: String,
     /// The item's own name: a path, a creation time, a row's id.
     pub original_id: String,
