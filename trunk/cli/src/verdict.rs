@@ -90,6 +90,9 @@ fn doubt(status: &StatusAnswer) -> Option<String> {
         let missing = format::counted(missing, "attachment is", "attachments are");
         return Some(format!("Saved here; {missing} not on this device."));
     }
+    if status.warnings.iter().any(|warning| warning.what == "history") {
+        return Some("Saved here; older versions are not on this device yet.".to_owned());
+    }
     if others.clone().count() == 0 {
         return Some("Saved on this device only; no other device has a copy.".to_owned());
     }

@@ -2,7 +2,7 @@
 
 use super::*;
 use rhizome_api::identity::Identity;
-use rhizome_api::status::{DurabilitySummary, Order, State, Waiting};
+use rhizome_api::status::{DurabilitySummary, Finding, Order, State, Waiting};
 
 /// A pod of which everything is confirmed and copied.
 fn safe() -> StatusAnswer {
@@ -210,4 +210,13 @@ fn the_name_of_a_device_moves_no_cursor() {
     let verdict = Verdict { level: Level::Waiting, sentence: "a\u{1b}[2K\nb is away".to_owned() };
     let shown = line(&verdict, &Look::bare());
     assert!(!shown.contains(char::is_control), "{shown:?}");
+}
+
+#[test]
+fn a_new_device_is_not_complete_before_its_history_arrives() {
+    check(
+        |status| status.warnings.push(Finding::warning("history", "downloading", "wait")),
+        Level::Waiting,
+        "Saved here; older versions are not on this device yet.",
+    );
 }

@@ -2,6 +2,7 @@
 
 /** @import { Api, Context, Ref } from '../types.js' */
 import { count, dateTime } from '../model/format.js';
+import { isHistoryPending } from '../model/safety.js';
 import { fieldNames, fieldsOf } from '../model/values.js';
 import { badge, durabilityBadge } from '../ui/blocks.js';
 import { button } from '../ui/controls.js';
@@ -44,16 +45,19 @@ export function versions(context, ref, onRestored, before) {
       item.addEventListener('toggle', expand, { once: true });
       return item;
     });
-    if (entries.length <= PAGE)
-      return [
-        items,
-        earlier > 0 && h('small', `This device does not keep the ${count(earlier, 'earlier change')}.`),
-      ];
+    if (entries.length <= PAGE) return [items, earlier > 0 && h('small', whyMissing(context, earlier))];
     const older = button('Show older', () =>
       older.replaceWith(versions(context, ref, onRestored, entries[PAGE - 1].event)),
     );
     return [items, older];
   });
+}
+
+/** @type {(context: Context, earlier: number) => string} */
+function whyMissing({ monitor, space }, earlier) {
+  return !space && isHistoryPending(monitor.status)
+    ? 'Older versions are still being copied to this device.'
+    : `This device does not keep the ${count(earlier, 'earlier change')}.`;
 }
 
 /** @type {(context: Context, entry: Api['HistoryEntry'], isFirst: boolean) => Node} */

@@ -46,6 +46,12 @@ export function assess(status) {
 export const durableDevices = (status) =>
   status.devices.filter((device) => !device.this && device.kind !== 'browser');
 
+/**
+ * Whether this device started from a checkpoint and still lacks the history before it.
+ * @param {Status} status
+ */
+export const isHistoryPending = ({ warnings = [] }) => warnings.some(({ what }) => what === 'history');
+
 /** @param {Device} device */
 export const lastSeenMs = (device) => Math.max(device.last_heard_ms ?? 0, device.heard_of?.at_ms ?? 0);
 
@@ -59,6 +65,9 @@ function assessCopies(status) {
       'Files missing',
       `This device is missing ${count(storage.attachments_missing, 'attachment')}.`,
     );
+  }
+  if (isHistoryPending(status)) {
+    return waiting('Copying history', 'Older versions of your documents are not on this device yet.');
   }
   if (others.length === 0) {
     return waiting(
