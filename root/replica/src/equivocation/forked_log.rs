@@ -22,7 +22,7 @@ use crate::rows;
 use crate::stage::Staged;
 use rhizome_block::{BLOCK_BYTES_READ_MAX, Gather};
 use rhizome_identity::DeviceId;
-use rhizome_log::{Dep, Event, EventId, Head, LogId, Run, RunSignature};
+use rhizome_log::{BodyPart, Dep, Event, EventId, Head, LogId, Payload, Run, RunSignature};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -453,17 +453,21 @@ impl Replica {
         Ok(())
     }
 
-    /// Whether that was done before a crash: a clock of this device comes once.
+    /// Whether that was done before a crash. An equal clock is not enough: while a peer's clock is
+    /// far ahead, all writes of one millisecond get the same one.
     fn was_saved(&self, access: &Access<'_, '_>, log: &LogId, first: u64) -> bool {
-        let clock = |log: &LogId, seq: u64| {
-            let payload = self.payload(access, log, seq).ok().flatten();
-            payload.map(|payload| payload.hlc)
+        let payload = |log: &LogId, seq: u64| self.payload(access, log, seq).ok().flatten();
+        let Some(lost) = payload(log, first) else { return false };
+        let parts = BodyPart::split(lost.body.clone());
+        let is_rewrite = |again: Payload| {
+            again.hlc == lost.hlc
+                && (again.body == lost.body || parts.first() == Some(&again.body))
+                && again.deps.iter().all(|dep| dep.log != *log || dep.seq < first)
         };
-        let lost = clock(log, first);
         let later = self.tags.get(&log.tag).into_iter().flatten();
-        let mut later =
+        let later =
             later.filter(|one| one.author == log.author && one.incarnation > log.incarnation);
-        lost.is_some() && later.any(|one| clock(one, 1) == lost)
+        later.filter_map(|one| payload(one, 1)).any(is_rewrite)
     }
 
     /// What the order names is here.
