@@ -94,7 +94,8 @@ impl Replica {
                 // What is of nobody who belongs is not waited for, nor another branch of a log.
                 .filter(|(log, seq)| self.may_keep(log, **seq) && !self.forks.is_known(log))
                 .map(|(log, seq)| seq.saturating_sub(self.held(log)))
-                .sum(),
+                // A peer can announce any number.
+                .fold(0, u64::saturating_add),
             order_at: peer.order_at,
         });
         let control = &self.control;

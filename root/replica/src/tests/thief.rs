@@ -387,3 +387,16 @@ fn a_host_makes_a_device_begin_only_so_many_logs() {
     world.write(LAPTOP, "notes", b"last");
     assert_eq!(own(&world), logs);
 }
+
+#[test]
+fn maximal_announced_heads_do_not_overflow_the_status() {
+    let (mut world, other, _, cloud) = four();
+    world.write(other, "notes", b"one");
+    world.write(other, "todos", b"two");
+    let logs = world.nodes[other].replica.status().logs;
+    let heads = logs.iter().map(|one| (one.log, u64::MAX)).collect();
+    let from = world.nodes[cloud].replica.device();
+    world.step(LAPTOP, Input::PeerSaid(from, Message::Heads { heads }));
+    let peers = world.nodes[LAPTOP].replica.status().peers;
+    assert_eq!(peers.iter().find(|peer| peer.device == from).unwrap().ahead, u64::MAX);
+}

@@ -300,7 +300,8 @@ pub async fn first_sync(identity: &Identity, told: &mpsc::Sender<JoinEvent>) {
         (since, before) = (Instant::now(), changes);
         let ahead = status.peers.iter().map(|peer| peer.ahead).max().unwrap_or_default();
         // Whoever asked may have gone away, or be slow; the next one says more.
-        let _ = told.try_send(JoinEvent::Progress { changes, total: changes + ahead });
+        let _ =
+            told.try_send(JoinEvent::Progress { changes, total: ahead.saturating_add(changes) });
     }
     tracing::info!("initial sync continues in the background");
 }

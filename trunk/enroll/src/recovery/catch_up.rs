@@ -56,10 +56,10 @@ fn behind(replica: &Replica, host: &DeviceId) -> Behind {
     };
     let (coming, waiting) =
         (peer.order_at.saturating_sub(status.end.i), status.end.i - status.applied.i);
-    if waiting > 0 && coming + peer.ahead == 0 && !replica.waits_for_words() {
+    if waiting > 0 && coming == 0 && peer.ahead == 0 && !replica.waits_for_words() {
         return Behind::Lacking;
     }
-    Behind::By((coming + waiting).max(peer.ahead))
+    Behind::By(coming.saturating_add(waiting).max(peer.ahead))
 }
 
 async fn removed(identity: &Identity, address: &str) -> Result<(), ApiError> {
