@@ -2,6 +2,8 @@
 #![no_main]
 #![expect(clippy::disallowed_methods, reason = "libFuzzer may write down what it was given")]
 
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
+// libFuzzer's panic hook would abort before `rhizome-doc` can catch a panic in Automerge. An
+// uncaught panic still aborts.
+libfuzzer_sys::fuzz_target!(init: drop(std::panic::take_hook()), |bytes: &[u8]| {
     rhizome_fuzz::document::run(bytes);
 });
