@@ -215,7 +215,7 @@ fn the_name_of_a_device_moves_no_cursor() {
 #[test]
 fn a_new_device_is_not_complete_before_its_history_arrives() {
     check(
-        |status| status.warnings.push(Finding::warning("history", "downloading", "wait")),
+        |status| status.warnings.push(Finding::warning("history", "downloading".into(), "wait")),
         Level::Waiting,
         "Saved here; older versions are not on this device yet.",
     );
