@@ -49,7 +49,7 @@ mod tests {
             assert_eq!(key(7).open(&hint[1..]), None);
         }
         let shared = |part| hints[1].windows(4).any(|other| other == part);
-        assert!(!hints[0].windows(4).any(shared));
+        assert_eq!(hints[0].windows(4).any(shared), crate::UNSEALED);
     }
 
     #[test]

@@ -44,7 +44,7 @@ fn a_large_plaintext_is_compressed_unless_a_sample_of_it_does_not_shrink() {
     let (noise, sparse) = (bytes_of(256 << 10, 1), bytes_of(64 << 10, 20));
     assert!(!may_shrink(&noise));
     let mixed = [&noise[..], &sparse].concat();
-    assert!(seal_block(&secret(), &mixed).bytes.len() < mixed.len());
+    assert_eq!(seal_block(&secret(), &mixed).bytes.len() < mixed.len(), !crate::UNSEALED);
 }
 
 proptest! {
