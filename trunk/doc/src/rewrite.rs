@@ -16,11 +16,11 @@ use similar::DiffOp;
 use similar::algorithms::{Capture, Compact, Replace, myers};
 use std::ops::Range;
 
-/// Most lines, or words of one part, that are compared with each other. The time grows with their
-/// square. More are cut at their [`anchors()`]; where there are none, they count as written anew.
+/// Maximum number of lines, or words of one part, in a diff, which takes quadratic time. Longer
+/// input is split at its [`anchors()`], or treated as replaced if it has none.
 const COMPARED_MAX: usize = 8_000;
 
-/// Most bytes, in all of a text, of changed lines among which [`pairs()`] are looked for.
+/// Maximum bytes of changed lines per text that are searched for [`pairs()`].
 const PAIRED_BYTES_MAX: usize = 16 << 10;
 
 /// A part of the old text, in bytes, and what stands there in the new one.
@@ -83,7 +83,7 @@ fn within(texts: (&str, &str), block: &Part, budget: &mut usize) -> Vec<Part> {
     if deleted(&by_lines) > 2 * deleted(&at_once) { at_once } else { by_lines }
 }
 
-/// Changed lines, cut before and behind each of their [`pairs()`]. Their bytes are taken from
+/// Changed lines, split before and after each of their [`pairs()`]. Their bytes are taken from
 /// `budget`; none if that is too small, or there is nothing to choose.
 fn paired((old, new): (&str, &str), block: &Part, budget: &mut usize) -> Option<Vec<Part>> {
     let (old, new) = (lines(&old[block.old.clone()]), lines(&new[block.new.clone()]));
