@@ -27,6 +27,7 @@ pub mod file;
 #[doc(hidden)]
 pub mod format;
 pub mod gateway;
+pub mod holding;
 pub mod identity;
 pub mod import;
 mod known;

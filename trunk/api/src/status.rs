@@ -46,7 +46,10 @@ pub struct StatusAnswer {
     /// This device's pins.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub pins: Vec<crate::pin::PinStatus>,
-    /// Number of documents with unresolved conflicts, in all apps.
+    /// The identity's private data, then its spaces and sites.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub holdings: Vec<crate::holding::HoldingStatus>,
+    /// Number of documents with unresolved conflicts, in all apps and spaces.
     #[serde(default, skip_serializing_if = "crate::log::is_zero")]
     pub conflicts: u64,
     /// Conflicts, approaching limits, and failed automatic checkpoints or backups.
@@ -302,6 +305,11 @@ pub struct Finding {
 }
 
 impl Finding {
+    /// A failure of the check `what`, which needs the user's action.
+    pub fn problem(what: &str, detail: String, action: impl Into<String>) -> Self {
+        Self { level: FindingLevel::Problem, ..Self::warning(what, detail, action) }
+    }
+
     /// A warning from the check `what`.
     pub fn warning(what: &str, detail: String, action: impl Into<String>) -> Self {
         let (what, action) = (what.to_owned(), Some(action.into()));

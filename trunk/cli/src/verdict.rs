@@ -4,6 +4,7 @@ use crate::format;
 use crate::look::{Look, Tone, clean_line};
 use rhizome_api::DeviceKind;
 use rhizome_api::device::Device;
+use rhizome_api::holding::{CopyState, IDENTITY};
 use rhizome_api::status::{StateWord, StatusAnswer};
 
 /// A copy that was heard of within this time needs no word about it.
@@ -111,6 +112,9 @@ fn doubt(status: &StatusAnswer) -> Option<String> {
             "Saved here; the only other copy is in a browser, which may delete it.".to_owned(),
         );
     }
+    if let Some(doubt) = holding_in_doubt(status) {
+        return Some(doubt);
+    }
     if let Some(why) = kit_in_doubt(status) {
         return Some(format!("Saved and copied, but restoring needs the recovery kit, {why}"));
     }
@@ -120,6 +124,17 @@ fn doubt(status: &StatusAnswer) -> Option<String> {
         None => "has never been seen by this device".to_owned(),
     };
     Some(format!("Saved here; another device with a complete copy {heard}."))
+}
+
+/// The first space or site that has a warning, or is not known to be stored elsewhere.
+fn holding_in_doubt(status: &StatusAnswer) -> Option<String> {
+    let mut others = status.holdings.iter().filter(|holding| holding.kind != IDENTITY);
+    let mut warnings = status.warnings.iter();
+    if let Some(warning) = warnings.find(|it| others.clone().any(|one| one.kind == it.what)) {
+        return Some(format!("Check {} {}.", warning.what, warning.detail));
+    }
+    let holding = others.find(|holding| holding.copies != CopyState::Elsewhere)?;
+    Some(format!("No other copy of {} {} is known.", holding.kind, holding.name))
 }
 
 /// The other devices, without browsers: those delete what a site keeps when they see fit, and are

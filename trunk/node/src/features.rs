@@ -1,5 +1,6 @@
-//! How crates above the node plug into it: state, protocols and identity hooks.
+//! How crates above the node plug into it: state, protocols, holdings and identity hooks.
 
+use crate::holdings::ListHoldings;
 use crate::{Identity, Node, PodSettings};
 use async_trait::async_trait;
 use futures_util::future::BoxFuture;
@@ -89,6 +90,7 @@ pub struct Features {
     states: Vec<Box<dyn Any + Send + Sync>>,
     protocols: BTreeMap<&'static str, Box<dyn Protocol>>,
     hooks: Vec<Box<dyn IdentityHook>>,
+    holdings: Vec<(&'static str, ListHoldings)>,
     streams: BTreeMap<u8, StreamHandler>,
     /// The hook that [`Node::storage`] returns.
     pub storage: Option<Arc<dyn crate::storage::SharedStorage>>,
@@ -122,6 +124,19 @@ impl Features {
 
     pub(crate) fn stream_handler(&self, kind: u8) -> Option<StreamHandler> {
         self.streams.get(&kind).copied()
+    }
+
+    /// Registers a kind of user data. The life-cycle test fails until it has a row for the kind.
+    pub fn add_holdings(&mut self, kind: &'static str, list: ListHoldings) {
+        assert!(
+            self.holdings.iter().all(|(other, _)| *other != kind),
+            "{kind} is registered twice"
+        );
+        self.holdings.push((kind, list));
+    }
+
+    pub(crate) fn holdings(&self) -> &[(&'static str, ListHoldings)] {
+        &self.holdings
     }
 
     /// Adds a hook after the existing ones.

@@ -20,6 +20,7 @@ pub mod documents;
 mod features;
 #[cfg(test)]
 mod fixture;
+pub mod holdings;
 pub mod identity;
 pub mod limits;
 pub mod listeners;

@@ -144,6 +144,12 @@ impl Pod {
         self.node.browser_addresses()
     }
 
+    /// The kinds of user data that features have registered, as `status` names them.
+    #[must_use]
+    pub fn holding_kinds(&self) -> Vec<&'static str> {
+        self.node.holding_kinds()
+    }
+
     /// The open identities.
     #[must_use]
     pub fn identities(&self) -> Vec<Arc<Identity>> {

@@ -10,6 +10,7 @@ pub mod binding;
 mod client;
 pub mod contacts;
 mod folder;
+mod holdings;
 mod hosting;
 mod joining;
 mod keyring;
@@ -27,7 +28,6 @@ pub use hosting::host;
 pub use joining::{create, join};
 pub use leaving::{leave, rescue};
 pub use manage::{invite, list, remove, rename, role, show, uninvite};
-pub use membership::warnings;
 pub use moving::{MovedSpaces, move_spaces};
 pub use responder::Responder;
 pub use takeover::{reform, restore};
@@ -45,6 +45,9 @@ pub fn register(features: &mut Features) {
     features.add_state(Keyrings::default());
     features.add_state(Slots::default());
     features.add_protocol(SPACE_PREFIX, responder::accept);
+    features.add_holdings(rhizome_node::holdings::SPACE, |node, identity| {
+        Box::pin(holdings::list(node, identity))
+    });
     features.add_hook(Hook);
 }
 

@@ -2,7 +2,6 @@
 
 use crate::keyring;
 use rhizome_api::space::{SpaceInfo, SpaceState};
-use rhizome_api::status::Finding;
 use rhizome_api::{ApiError, Durability, Problem};
 use rhizome_home::{addresses_of, clock};
 use rhizome_identity::{DeviceId, DeviceKeys, IdentityId};
@@ -138,18 +137,6 @@ impl Membership {
             None => (space.handle.device(), self.node.told_addresses()),
         })
     }
-}
-
-/// A warning for each space that this device cannot open, enroll in, rekey or have hosted.
-#[must_use]
-pub fn warnings(node: &Node, identity: &Identity) -> Vec<Finding> {
-    let entries = keyring::cached(node, identity).unwrap_or_default();
-    let slots = node.state::<Slots>().0.lock().unwrap_or_else(PoisonError::into_inner);
-    let warning = |entry: &Entry| {
-        let failure = slots.get(&[identity.id(), entry.space()])?.failure.borrow().clone()?;
-        Some(Finding::warning("space", format!("{}: {failure}", entry.name), "rhizome space list"))
-    };
-    entries.iter().filter(|entry| entry.is_listed()).filter_map(warning).collect()
 }
 
 /// Reads the identity. Fails if this device was removed from it.

@@ -211,6 +211,7 @@ impl Membership {
         let space = self.ready()?;
         self.cancel_retirement();
         self.add_addresses(&space, entry)?;
+        self.record_role(&space, entry).await?;
         if !entry.is_rescuable(person) {
             self.rewrap_rescue_key(person, entry).await?;
         }

@@ -2,6 +2,7 @@
 
 pub(crate) mod client;
 pub(crate) mod clone;
+pub(crate) mod holdings;
 mod keyring;
 pub(crate) mod manage;
 mod progress;

@@ -36,6 +36,9 @@ pub fn register(features: &mut Features) {
     features.add_stream(protocol::STREAM, |node, stream| {
         Box::pin(host::responder::serve(node, stream))
     });
+    features.add_holdings(rhizome_node::holdings::SITE, |_, identity| {
+        Box::pin(device::holdings::list(identity))
+    });
     features.add_hook(Hook);
 }
 

@@ -8,6 +8,7 @@ use crate::link::ADDRESSES_MAX;
 use crate::{KEYRING_APP, Person, derive_keys};
 use data_encoding::HEXLOWER;
 use rhizome_api::data::Merge;
+use rhizome_api::space::Role;
 use rhizome_api::{ApiError, Problem};
 use rhizome_doc::Mutation;
 use rhizome_identity::{
@@ -45,6 +46,9 @@ pub struct Entry {
     pub sponsor: bool,
     /// Whether the member left.
     pub left: bool,
+    /// The member's role, or none after a removal, and the control log height at which it was seen.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    role: Option<(Option<Role>, u64)>,
     /// Member keys, current and retired, by public signing key.
     keys: BTreeMap<String, MemberKey>,
     /// The rescue key, by the recovery key that it is wrapped to.
@@ -148,6 +152,21 @@ impl Entry {
     #[must_use]
     pub fn is_listed(&self) -> bool {
         !self.left && !self.is_pending()
+    }
+
+    /// Whether the member owns the space, for a device without its replica. An unrecorded role
+    /// counts as owner, so that backups do not silently omit the space.
+    #[must_use]
+    pub fn may_be_owner(&self) -> bool {
+        self.role.is_none_or(|(role, _)| role == Some(Role::Owner))
+    }
+
+    /// Records the role that a replica shows at a control log height. A replica that is behind
+    /// changes nothing, or two devices would keep overwriting each other.
+    pub fn note_role(&mut self, role: Option<Role>, height: u64) {
+        if self.role.is_none_or(|(known, seen_at)| known != role && seen_at < height) {
+            self.role = Some((role, height));
+        }
     }
 
     /// The member key with this public key.
@@ -334,6 +353,19 @@ pub fn free_name(entries: &[Entry], name: &str) -> Result<String, ApiError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_role_counts_as_owner_until_recorded_and_never_goes_back() {
+        let mut entry = Entry::default();
+        assert!(entry.may_be_owner());
+        let seen =
+            [(Some(Role::Writer), 3), (Some(Role::Owner), 5), (Some(Role::Writer), 4), (None, 6)];
+        let owns = seen.map(|(role, height)| {
+            entry.note_role(role, height);
+            entry.may_be_owner()
+        });
+        assert_eq!(owns, [false, true, true, false]);
+    }
 
     #[test]
     fn a_websocket_address_is_added_once_and_kept() {

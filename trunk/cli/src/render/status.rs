@@ -5,6 +5,7 @@ use crate::look::{Look, Tone, clean_line};
 use crate::render::device;
 use crate::table::Table;
 use crate::verdict;
+use rhizome_api::holding::{BackupCoverage, CopyState, IDENTITY};
 use rhizome_api::status::{
     DoctorAnswer, Finding, FindingLevel, Linked, StatusAnswer, Storage, Troubled,
 };
@@ -36,6 +37,7 @@ pub(crate) fn status(status: &StatusAnswer, look: &Look) -> String {
     if status.identity.is_some() {
         out += &("\n".to_owned() + &travelled(status, look));
         out += &("\n".to_owned() + &places(status, look));
+        out += &holdings(status, look);
         out += &waiting(status, look);
         out += &("\n".to_owned() + &facts(status, look));
     }
@@ -81,6 +83,29 @@ fn places(status: &StatusAnswer, look: &Look) -> String {
         table.row(&[&one.name, device::sort(one), &holds, role, &heard, path][..columns]);
     }
     table.text(look)
+}
+
+/// Spaces and sites. `--plain` omits them, because scripts read its table rows as devices.
+fn holdings(status: &StatusAnswer, look: &Look) -> String {
+    let others: Vec<_> = status.holdings.iter().filter(|it| it.kind != IDENTITY).collect();
+    if others.is_empty() || look.plain {
+        return String::new();
+    }
+    let mut table = Table::new(&["name", "type", "other copy", "in backups"]);
+    for holding in others {
+        let copy = match holding.copies {
+            CopyState::Elsewhere => "yes",
+            CopyState::Single => "none or incomplete",
+            CopyState::Unknown => "unknown",
+        };
+        let backup = match holding.backup {
+            BackupCoverage::Included => "included",
+            BackupCoverage::Excluded => "not included",
+            BackupCoverage::Missing => "missing",
+        };
+        table.row(&[holding.name.as_str(), holding.kind.as_str(), copy, backup]);
+    }
+    format!("\n{}", table.text(look))
 }
 
 fn waiting(status: &StatusAnswer, look: &Look) -> String {

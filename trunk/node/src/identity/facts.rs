@@ -216,7 +216,9 @@ impl Facts {
             let held = pins::acknowledged(index, &device)?;
             let lacking = here.difference(&held).count() as u64;
             self.attachments_lacking.insert(device, lacking);
-            elsewhere.extend(held);
+            if self.keeps_copy(&self.members[&device]) {
+                elsewhere.extend(held);
+            }
         }
         self.attachments_only_here = here.difference(&elsewhere).count() as u64;
         Ok(())
@@ -573,7 +575,7 @@ impl Facts {
 
     /// Whether those who vote now have signed a place: before that, they may hold nothing. Who does
     /// holds everything before it, too.
-    fn have_signed(&self) -> bool {
+    pub(crate) fn have_signed(&self) -> bool {
         self.status.applied.g >= self.generation
     }
 

@@ -1,7 +1,7 @@
 //! A check-up: what is wrong, and what to do about it.
 
 use crate::methods::log;
-use crate::methods::status::{counted, warnings};
+use crate::methods::status::{counted, holdings, warnings};
 use rhizome_api::log::VerifyAnswer;
 use rhizome_api::status::{DoctorAnswer, DoctorRequest, Finding, FindingLevel};
 use rhizome_api::{ApiError, Problem};
@@ -45,7 +45,11 @@ pub async fn doctor(caller: &Caller, request: DoctorRequest) -> Result<DoctorAns
         findings.push(indexes(identity, &facts)?);
         findings.extend(writing(identity));
         findings.extend(warnings::recovery(node, identity, &facts).await);
-        findings.extend(warnings::conflicts(identity, &facts).await.1);
+        let (holdings, found) = holdings::Report::of(node, identity, &facts).await.into_parts();
+        findings.extend(found);
+        if request.rebuild && holdings.iter().any(|it| it.kind == rhizome_api::holding::SPACE) {
+            findings.push(ok("rebuild", "covers private data, not the indexes of spaces"));
+        }
         findings.extend(super::status::clocks::warnings(identity, &facts).await);
     }
     findings.extend(permissions(node, identity.as_ref().map(|identity| &identity.home)));

@@ -5,6 +5,7 @@
 //! looks after the identities that are not in use.
 
 pub(super) mod clocks;
+pub(super) mod holdings;
 mod newcomers;
 mod unused;
 mod waiting;
@@ -110,10 +111,12 @@ async fn status_of(
     // An unreadable schedule is among the warnings.
     answer.backup = rhizome_enroll::backup::schedule::of(caller.node(), &identity).unwrap_or(None);
     answer.pins = rhizome_pinning::statuses(caller.node(), &identity).unwrap_or_default();
-    (answer.conflicts, answer.warnings) = warnings::conflicts(&identity, &facts).await;
+    let report = holdings::Report::of(caller.node(), &identity, &facts).await;
+    answer.state = report.worst(state(&identity, &facts, &answer));
+    (answer.holdings, answer.warnings) = report.into_parts();
+    answer.conflicts = answer.holdings.iter().map(|holding| holding.conflicts).sum();
     answer.warnings.extend(warnings::recovery(caller.node(), &identity, &facts).await);
     answer.warnings.extend(clocks::warnings(&identity, &facts).await);
-    answer.state = state(&identity, &facts, &answer);
     Ok(answer)
 }
 

@@ -74,6 +74,15 @@ pub(super) fn all(identity: &Identity) -> Result<Vec<SiteKey>, ApiError> {
     Ok(all)
 }
 
+/// The current key of each published site, sorted by name.
+pub(super) fn published(identity: &Identity) -> Result<Vec<SiteKey>, ApiError> {
+    let mut keys = all(identity)?;
+    keys.sort_by(|a, b| (&a.name, b.sequence).cmp(&(&b.name, a.sequence)));
+    keys.dedup_by(|a, b| a.name == b.name);
+    keys.retain(|key| key.published);
+    Ok(keys)
+}
+
 /// The current and retired keys of one site.
 pub(super) struct Keys {
     pub(super) binding: Binding,
@@ -93,6 +102,15 @@ impl Keys {
 
     pub(super) fn sequence(&self) -> u64 {
         self.latest().map_or(0, |key| key.sequence)
+    }
+
+    /// Records that the site is no longer published.
+    pub(super) async fn mark_unpublished(&mut self, identity: &Identity) -> Result<(), ApiError> {
+        for key in self.all.iter_mut().filter(|key| key.published) {
+            key.published = false;
+            key.save(identity).await?;
+        }
+        Ok(())
     }
 
     /// The key that signed a release. A device never signs or trusts a root on the host's word.

@@ -5,7 +5,7 @@ use super::keyring;
 use crate::protocol::{Action, Request, Response, Status};
 use crate::release::Release;
 use rhizome_api::site::{
-    Site, SiteHistoryAnswer, SiteRequest, SiteRollbackRequest, SiteVersion, SitesAnswer,
+    Site, SiteHistoryAnswer, SiteRequest, SiteRollbackRequest, SiteState, SiteVersion, SitesAnswer,
 };
 use rhizome_api::{ApiError, Problem};
 use rhizome_identity::DeviceId;
@@ -64,18 +64,24 @@ pub async fn rollback(caller: &Caller, request: SiteRollbackRequest) -> Result<S
     Ok(client.describe(status))
 }
 
-/// Deletes a site's versions from its cloud peer, and stops renewing its record.
+/// Deletes a site's versions from its cloud peer, and stops renewing its record. If that peer
+/// was removed from the identity, only the renewal stops.
 ///
 /// # Errors
 ///
 /// Fails if the site is unknown, or its cloud peer is unreachable.
 pub async fn unpublish(caller: &Caller, request: SiteRequest) -> Result<Site, ApiError> {
-    let mut client = open(caller, &request.name).await?;
-    let status = client.status(Action::Unpublish).await?;
-    for key in client.keys.all.iter_mut().filter(|key| key.published) {
-        key.published = false;
-        key.save(&client.identity).await?;
+    let identity = caller.person()?;
+    let (mut keys, hosts) =
+        (keyring::Keys::read(&identity, &request.name)?, hosts(&identity).await?);
+    let is_removed = |host: &str| hosts.iter().all(|it| it.id.to_string() != host);
+    if keys.latest().is_some_and(|key| key.published && is_removed(&key.host)) {
+        keys.mark_unpublished(&identity).await?;
+        return Ok(Site { name: request.name, state: SiteState::Unpublished, ..Site::default() });
     }
+    let client = open(caller, &request.name).await?;
+    let status = client.status(Action::Unpublish).await?;
+    keys.mark_unpublished(&identity).await?;
     Ok(client.describe(status))
 }
 

@@ -1,4 +1,4 @@
-//! Everything whose segments lie here: the identity in use, and those that are hosted for others.
+//! Every replica with segments here: the identity in use, its spaces, and hosted tenants.
 
 use rhizome_api::log::{Damage, VerifyAnswer};
 use rhizome_api::{ApiError, Problem};
@@ -21,7 +21,7 @@ where
     let node = caller.node();
     let hosted = hosted(node)?;
     let mut all = match caller.identity().map_err(ApiError::from) {
-        Ok(identity) => look(identity).await?,
+        Ok(identity) => with_holdings(node, identity, &mut look).await?,
         Err(error) if error.id == Problem::NO_IDENTITY.id && node.options().host => {
             VerifyAnswer::default()
         }
@@ -37,6 +37,32 @@ where
             Err(error) => {
                 let damage = Damage { segment: whose, what: error.message, ..Damage::default() };
                 all.damage.push(damage);
+            }
+        }
+    }
+    Ok(all)
+}
+
+/// Examines the identity first, because its holdings are listed from its documents.
+async fn with_holdings<F>(
+    node: &Node,
+    identity: Arc<Identity>,
+    look: &mut impl FnMut(Arc<Identity>) -> F,
+) -> Result<VerifyAnswer, ApiError>
+where
+    F: Future<Output = Result<VerifyAnswer, ApiError>>,
+{
+    let home = identity.home.clone();
+    let mut all = look(identity).await?;
+    // A repair may have reopened it.
+    let identity = node.open(&home)?;
+    for holding in node.holdings(&identity).await {
+        let Some(replica) = holding.replica() else { continue };
+        let segment = holding.to_string();
+        match look(Arc::clone(replica)).await {
+            Ok(found) => add(&mut all, found, &segment),
+            Err(error) => {
+                all.damage.push(Damage { segment, what: error.message, ..Damage::default() })
             }
         }
     }

@@ -12,7 +12,7 @@ use rhizome_request::api_error::command_for;
 /// The name of the conflict check.
 pub const CONFLICTS: &str = "conflicts";
 
-/// Warnings about backups, checkpoints and spaces.
+/// Warnings about backups, checkpoints and limits.
 pub async fn recovery(node: &Node, identity: &Identity, facts: &Facts) -> Vec<Finding> {
     let checkpoints = health::warnings(identity, facts).await;
     let checkpoints = checkpoints.unwrap_or_else(|error| vec![unchecked("checkpoint", &error)]);
@@ -23,7 +23,6 @@ pub async fn recovery(node: &Node, identity: &Identity, facts: &Facts) -> Vec<Fi
         .chain(checkpoint_sync::notice(identity))
         .chain(limits::warnings(node, identity, facts))
         .chain(limits::host_warning(node))
-        .chain(rhizome_sharing::warnings(node, identity))
         .collect()
 }
 

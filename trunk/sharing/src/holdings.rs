@@ -1,0 +1,108 @@
+//! Lists the identity's spaces as holdings, from the keyring.
+
+use crate::membership::Membership;
+use crate::{binding, keyring};
+use rhizome_api::space::{Role, SpaceInfo, SpaceState};
+use rhizome_api::status::Finding;
+use rhizome_api::{ApiError, word};
+use rhizome_node::api_error::with_causes;
+use rhizome_node::holdings::{Backup, Copies, Holding, SPACE};
+use rhizome_node::{Identity, Node};
+use rhizome_space::describe;
+use rhizome_space::keyring::Entry;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+const NOT_OWNED: &str = "you do not own it; its owners back it up";
+
+/// One holding for each space, including those that this device lacks or cannot open.
+pub(crate) async fn list(node: &Node, identity: &Arc<Identity>) -> Result<Vec<Holding>, ApiError> {
+    let (entries, bindings) = (keyring::read(node, identity)?, binding::refresh(node, identity)?);
+    let mut holdings = Vec::new();
+    for entry in entries.iter().filter(|entry| entry.is_listed()) {
+        let is_bound = bindings.iter().any(|binding| binding.space == entry.id());
+        let membership = Membership::new(node, identity, entry.space());
+        holdings.push(membership.holding(entry, is_bound).await.unwrap_or_else(|error| {
+            let reason = with_causes(&error);
+            let detail = format!("{}: {reason}", entry.name);
+            let finding = Finding::problem(SPACE, detail, "rhizome space list");
+            unavailable(entry, is_bound, reason).with_findings([finding])
+        }));
+    }
+    Ok(holdings)
+}
+
+impl Membership {
+    /// Copies the member's role to the keyring, for devices that lack the replica.
+    pub(crate) async fn record_role(
+        &self,
+        space: &Identity,
+        entry: &Entry,
+    ) -> Result<(), ApiError> {
+        let (info, height) = read_membership(space, entry).await?;
+        self.update(|entry| entry.note_role(info.role, height)).await
+    }
+
+    async fn holding(&self, entry: &Entry, is_bound: bool) -> Result<Holding, ApiError> {
+        let name = &entry.name;
+        let warning =
+            |text: &str, action: &str| Finding::warning(SPACE, format!("{name}: {text}"), action);
+        let failure = self.slot.failure.borrow().clone();
+        let is_installed = !self.slot.is_installing.load(Ordering::Relaxed);
+        let Some(space) = self.replica()?.filter(|_| is_installed) else {
+            let reason = "this device has no copy of it";
+            let finding = match failure {
+                Some(failure) => warning(&format!("{reason}: {failure}"), how_to_fetch(entry)),
+                None => warning(&format!("{reason} yet"), "no action needed; connecting"),
+            };
+            let holding = unavailable(entry, is_bound, reason.to_owned());
+            return Ok(holding.with_host(self.hosting_peer().await?).with_findings([finding]));
+        };
+        let (info, _) = read_membership(&space, entry).await?;
+        let is_owner = info.role.map_or_else(|| entry.may_be_owner(), |role| role == Role::Owner);
+        let is_removed = info.state == SpaceState::Removed;
+        let backup = match is_bound || is_owner && !is_removed {
+            true => Backup::Replica(Arc::clone(&space)),
+            false => Backup::Excluded(NOT_OWNED.to_owned()),
+        };
+        let findings = if is_removed {
+            let action = format!(
+                "keep its documents with rhizome export FOLDER, then: rhizome space leave {}",
+                word(name)
+            );
+            vec![warning("you were removed, so it no longer syncs", &action)]
+        } else {
+            self.diagnose(&space).await?
+        };
+        let copies = Copies::of(&space).await;
+        Ok(Holding::new(SPACE, entry.id().to_owned(), name.clone(), copies, backup)
+            .with_host(self.hosting_peer().await?)
+            .with_replica(space)
+            .with_findings(findings)
+            .with_findings(failure.map(|failure| warning(&failure, "rhizome space list"))))
+    }
+}
+
+/// The membership as the replica shows it, and the height of its control log.
+async fn read_membership(space: &Identity, entry: &Entry) -> Result<(SpaceInfo, u64), ApiError> {
+    let entry = entry.clone();
+    let read = space.handle.look(move |replica, _| {
+        (describe(&entry, Some(replica), 0), replica.control().state().height())
+    });
+    Ok(read.await?)
+}
+
+fn unavailable(entry: &Entry, is_bound: bool, reason: String) -> Holding {
+    let backup = match is_bound || entry.may_be_owner() {
+        true => Backup::Missing(reason.clone()),
+        false => Backup::Excluded(NOT_OWNED.to_owned()),
+    };
+    Holding::new(SPACE, entry.id().to_owned(), entry.name.clone(), Copies::Unknown(reason), backup)
+}
+
+fn how_to_fetch(entry: &Entry) -> &'static str {
+    match entry.may_be_owner() {
+        true => "bring its host online, or restore a backup: rhizome space restore FILE",
+        false => "wait for its host, or ask an owner for a new link: rhizome space join LINK",
+    }
+}
