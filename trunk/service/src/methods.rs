@@ -30,6 +30,7 @@ mod process;
 mod reducer;
 mod route;
 mod schema;
+mod settle;
 mod status;
 mod text;
 mod text_or_list;
@@ -187,7 +188,7 @@ table! {
     stream DataWatch => watch::watch;
     plain DataHistory => data::history;
     stream DataExport => data::export;
-    plain DataSettle => data::settle;
+    plain DataSettle => settle::settle;
     plain DataWait => data::wait;
     bare DataHash => data::hash;
     stream LogTail => log::tail;

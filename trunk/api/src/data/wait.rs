@@ -27,7 +27,8 @@ pub struct WaitAnswer {
     pub level: Durability,
 }
 
-/// Waits until all writes on this device reach a durability level.
+/// Waits until all writes on this device reach a durability level. Without `app` and `own`, this
+/// includes attachments and all spaces; with them, the spaces that hold bound documents.
 #[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
 pub struct SettleRequest {
     /// Wait only for this app's writes. Defaults to all apps.
@@ -55,4 +56,7 @@ pub struct SettleAnswer {
     /// Whether too few voters are reachable to confirm further changes.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub is_cut_off: bool,
+    /// The spaces that the result does not cover, each with the reason.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub omitted: Vec<String>,
 }

@@ -237,7 +237,11 @@ pub(crate) fn saved(answer: &SaveAnswer, look: &Look) -> String {
 pub(crate) fn settled(answer: &SettleAnswer, look: &Look) -> String {
     let changes = counted(answer.events, "change", "changes");
     let (level, waited) = (durability(answer.level), span(answer.waited_ms));
-    done(&format!("{changes} {level}, after {waited}"), look)
+    let mut out = done(&format!("{changes} {level}, after {waited}"), look);
+    for space in &answer.omitted {
+        out += &format!("Not included: {}\n", clean_line(space));
+    }
+    out
 }
 
 /// The answer to `data hash`.

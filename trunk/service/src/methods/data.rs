@@ -5,8 +5,8 @@ use rhizome_api::data::{
     AggregateAnswer, AggregateRequest, BatchRequest, DeleteRequest, DeletedAnswer, DeletedRequest,
     Document, ExportAnswer, ExportEvent, ExportRequest, GetAnswer, GetRequest, HashAnswer,
     HistoryAnswer, HistoryRequest, LsAnswer, LsRequest, QueryAnswer, QueryRequest, RestoreRequest,
-    SearchAnswer, SearchRequest, SetRequest, SettleAnswer, SettleRequest, UpdateRequest,
-    VersionAnswer, VersionRequest, WaitAnswer, WaitRequest, WriteAnswer,
+    SearchAnswer, SearchRequest, SetRequest, UpdateRequest, VersionAnswer, VersionRequest,
+    WaitAnswer, WaitRequest, WriteAnswer,
 };
 use rhizome_api::{ApiError, Durability, Problem, ReadLevel};
 use rhizome_doc::{Batch, Doc, Record};
@@ -19,13 +19,12 @@ use rhizome_node::documents::receipt;
 use rhizome_node::documents::writes::{self, WAIT_DEFAULT, Wait};
 use rhizome_node::identity::Identity;
 use rhizome_node::identity::facts::Facts;
-use rhizome_replica::{Access, LogStatus, Replica};
+use rhizome_replica::{Access, Replica};
 use rhizome_request::hash::{self, ExportHash, Held};
 use rhizome_request::walk::{self, Walk};
 use rhizome_request::{aggregates_of, document_json, query_of, value_json};
 use rhizome_schema::DocPath;
 use std::sync::Arc;
-use std::time::Instant;
 use tokio::sync::mpsc;
 use tokio::task::block_in_place;
 
@@ -264,54 +263,6 @@ async fn apps(identity: &Identity, named: Option<String>) -> Result<Vec<String>,
             Ok(apps.filter(|app| app != rhizome_request::KEYRING_APP).collect())
         }
     }
-}
-
-/// Waits until everything known here has travelled far enough.
-pub async fn settle(caller: &Caller, request: SettleRequest) -> Result<SettleAnswer, ApiError> {
-    let identity = caller.identity()?;
-    let since = Instant::now();
-    let wait = Wait::of(Some(request.level), request.timeout_ms);
-    let app = request.app.map(|app| rhizome_request::app(Some(app))).transpose()?;
-    let (own, me) = (request.own, identity.handle.device());
-    let is_all = app.is_none() && !own;
-    let is_meant =
-        |log: &&LogStatus| (app.is_none() || log.app == app) && (!own || log.log.author == me);
-    // Nobody waits for what is written meanwhile: that may never end.
-    let then = identity.handle.look(|replica, _| replica.status()).await?;
-    let heads: Vec<_> = then.logs.iter().filter(is_meant).map(|one| (one.log, one.held)).collect();
-    let near = heads.clone();
-    let is_near =
-        move |replica: &Replica| near.iter().all(|(log, seq)| replica.is_committed(log, *seq));
-    let mut certified = None;
-    let far_enough = |facts: &Facts| {
-        let status = &facts.status;
-        // What was held then may have been set aside since.
-        let heads = || {
-            let left = |(log, seq): &(LogId, u64)| Some((*log, facts.log(log)?.held.min(*seq)));
-            heads.iter().filter_map(left)
-        };
-        let in_effect = heads().all(|(log, seq)| facts.is_committed(&log, seq));
-        let committed = match is_all {
-            false => in_effect,
-            true => {
-                let has_all = facts.all_committed || in_effect && status.applied.i >= then.end.i;
-                has_all && status.control_waiting == 0
-            }
-        };
-        certified = certified.or(committed.then_some(status.applied.i));
-        let is_copied = heads().all(|(log, seq)| facts.copies(&log, seq) > 0);
-        writes::has_reached(request.level, facts, is_copied, certified)
-    };
-    let facts = writes::wait_until(&identity, wait, is_near, far_enough).await?;
-    // Changes of a device that is not known here are held, and nobody waits for their place.
-    let is_ordered = request.level >= Durability::Committed;
-    let reached = |log: &LogStatus| if is_ordered { log.placed } else { log.held };
-    Ok(SettleAnswer {
-        is_cut_off: !identity.handle.look(|replica, _| replica.may_order()).await?,
-        level: request.level,
-        events: facts.status.logs.iter().filter(is_meant).map(reached).sum(),
-        waited_ms: u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX),
-    })
 }
 
 /// Waits until one write has travelled far enough.

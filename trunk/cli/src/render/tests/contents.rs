@@ -79,7 +79,8 @@ fn documents_and_writes() {
         &expect!["collection scan: 1 284 scanned, 2 matched, 310 µs"],
     );
     let (level, is_cut_off) = (Durability::Committed, false);
-    let settled = SettleAnswer { level, events: 84, waited_ms: 1_234, is_cut_off };
+    let settled =
+        SettleAnswer { level, events: 84, waited_ms: 1_234, is_cut_off, omitted: Vec::new() };
     check(
         &render::data::settled(&settled, &LOOK),
         &expect![[r#"
