@@ -3,6 +3,7 @@
 mod attachment;
 mod routing;
 
+pub use rhizome_space::binding::is_within;
 pub(crate) use routing::{Bindings, refresh};
 pub use routing::{holder, moved, route};
 
@@ -17,7 +18,7 @@ use rhizome_home::clock;
 use rhizome_node::documents::writes;
 use rhizome_node::{Caller, Identity, api_error};
 use rhizome_space::KEYRING_APP;
-use rhizome_space::binding::{Step, Transfer, canonical, is_within, remove, save};
+use rhizome_space::binding::{Step, Transfer, canonical, remove, save};
 
 /// Documents in flight. Their writes share disk syncs.
 const CONCURRENCY: usize = 32;

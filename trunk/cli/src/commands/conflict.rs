@@ -6,7 +6,10 @@ use crate::render;
 use clap::{Args, Subcommand};
 use rhizome_api::conflict::{ListRequest, ResolveRequest};
 use rhizome_api::data::LsRequest;
-use rhizome_api::{ApiError, ConflictList, ConflictResolve, DataLs, Exit, Method, word};
+use rhizome_api::holding::{CopyState, HoldingStatus, SPACE};
+use rhizome_api::{
+    ApiError, ConflictList, ConflictResolve, DataLs, Empty, Exit, Method, Status, word,
+};
 
 /// Shown before the verbs.
 pub(crate) const EXAMPLES: &str = "Examples:
@@ -61,7 +64,11 @@ impl ConflictCommand {
 }
 
 /// Nothing was listed. That says nothing of the documents of other apps, so these are looked at.
-async fn tell_of_other_apps(asked: &ListRequest, context: &Context) -> Result<(), ApiError> {
+async fn tell_of_other_apps(
+    asked: &ListRequest,
+    is_complete: bool,
+    context: &Context,
+) -> Result<(), ApiError> {
     let client = context.client().await?;
     let mut others = Vec::new();
     if asked.app.is_none() && asked.path.is_none() && !context.json {
@@ -74,7 +81,8 @@ async fn tell_of_other_apps(asked: &ListRequest, context: &Context) -> Result<()
         }
     }
     match others.first() {
-        None => context.say("No conflicts."),
+        None if is_complete => context.say("No conflicts."),
+        None => context.say("Your private documents have no conflicts."),
         Some(first) => {
             let apps = clean_line(&others.join(", "));
             context.say(&format!("Other apps have conflicts: {apps}"));
@@ -85,6 +93,25 @@ async fn tell_of_other_apps(asked: &ListRequest, context: &Context) -> Result<()
     Ok(())
 }
 
+/// Names the spaces that have conflicts or cannot be checked, unless the list is restricted.
+async fn space_warnings(asked: &ListRequest, context: &Context) -> Result<Vec<String>, ApiError> {
+    if context.space.is_some() || asked.app.is_some() || asked.path.is_some() {
+        return Ok(Vec::new());
+    }
+    let (status, _) = context.client().await?.call::<Status>(&Empty {}).await?;
+    let warning = |space: &HoldingStatus| match (&space.name, space.conflicts) {
+        (name, 1..) => Some(format!(
+            "space {name} has conflicts: rhizome conflict list --space {}",
+            word(name)
+        )),
+        (name, 0) if space.copies == CopyState::Unknown => {
+            Some(format!("space {name} was not checked: it is not available on this device"))
+        }
+        _ => None,
+    };
+    Ok(status.holdings.iter().filter(|it| it.kind == SPACE).filter_map(warning).collect())
+}
+
 /// Does what was asked for.
 pub(super) async fn perform(command: ConflictCommand, context: &Context) -> Result<Exit, ApiError> {
     match command {
@@ -92,10 +119,13 @@ pub(super) async fn perform(command: ConflictCommand, context: &Context) -> Resu
             let of =
                 args.app.as_ref().map(|app| format!(" --app {}", word(app))).unwrap_or_default();
             let request = ListRequest { app: args.app, path: args.path, limit: args.limit };
-            let answer = context.answer::<ConflictList>(&request, render::conflict::list).await?;
+            let (answer, mut warnings) =
+                context.client().await?.call::<ConflictList>(&request).await?;
+            warnings.extend(space_warnings(&request, context).await?);
+            context.show::<ConflictList>(&answer, &warnings, render::conflict::list);
             match render::conflict::rows(&answer, &context.data).first() {
                 None if answer.more => {}
-                None => tell_of_other_apps(&request, context).await?,
+                None => tell_of_other_apps(&request, warnings.is_empty(), context).await?,
                 Some((document, lost)) => {
                     let keep = format!("rhizome conflict resolve {}{of}", word(&document.path));
                     let take = format!("{keep} --take {}", lost.id);
