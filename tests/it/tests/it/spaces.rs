@@ -4,10 +4,12 @@ mod bindings;
 mod contacts;
 mod devices;
 mod isolation;
+mod life_cycle;
 mod members;
 mod proposals;
 mod reducers;
 mod sdk;
+mod status;
 
 use crate::support::{Node, PATIENCE, World, add_peer, rhizome, until};
 use rhizome_api::DeviceKind;

@@ -439,7 +439,7 @@ async fn documents_that_are_gone_on_both_sides_are_no_conflict() {
             "data":{"collections":[],"documents":[],"apps":["org.example.notes"]}}"#],
     );
     check(
-        &[PING, GONE, APPS],
+        &[PING, GONE, STATUS, APPS],
         &["conflict", "list"],
         &expect![[r#"
             DOCUMENT  FIELD  CURRENT  LOSING  WRITTEN  BY  ID

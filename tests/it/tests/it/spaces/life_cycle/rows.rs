@@ -1,0 +1,164 @@
+//! The kinds of data: how to plant and read each one, and what each event does to it.
+
+use super::super::{attempt, refused, run};
+use super::{Event, Scene};
+
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Row {
+    Document,
+    Attachment,
+    DeletedDocument,
+    OwnedSpace,
+    SpaceAttachment,
+    LocalSpace,
+    JoinedSpace,
+    BoundDocument,
+    Site,
+}
+
+pub const ROWS: [Row; 9] = [
+    Row::Document,
+    Row::Attachment,
+    Row::DeletedDocument,
+    Row::OwnedSpace,
+    Row::SpaceAttachment,
+    Row::LocalSpace,
+    Row::JoinedSpace,
+    Row::BoundDocument,
+    Row::Site,
+];
+
+#[derive(Clone, Copy, Eq, PartialEq)]
+pub enum Outcome {
+    /// It can be read afterwards.
+    Survives,
+    /// A command named its holding as not covered.
+    Reported,
+    /// The copy holds only current documents, and must not revive a deleted one.
+    StaysDeleted,
+}
+
+const PICTURE: [u8; 5_000] = [7; 5_000];
+
+impl Row {
+    /// The kind and name of its holding.
+    pub fn holding(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Document | Self::Attachment | Self::DeletedDocument => ("identity", "Ana"),
+            Self::OwnedSpace | Self::SpaceAttachment => ("space", "Trip"),
+            Self::LocalSpace => ("space", "Diary"),
+            Self::JoinedSpace => ("space", "Club"),
+            Self::BoundDocument => ("space", "Family"),
+            Self::Site => ("site", "blog"),
+        }
+    }
+
+    /// A cell of the table. Data survives every event that is not listed for it.
+    pub fn outcome(self, event: Event) -> Outcome {
+        use Event::{
+            BackupRestore, ExportImport, HostLost, KitRestore, LocalCopyMissing, PinRestore,
+        };
+        match (self, event) {
+            (Self::DeletedDocument, BackupRestore | PinRestore | ExportImport) => {
+                Outcome::StaysDeleted
+            }
+            (Self::LocalSpace, KitRestore | LocalCopyMissing)
+            | (Self::JoinedSpace, BackupRestore | PinRestore)
+            | (Self::Site, BackupRestore | PinRestore | ExportImport | HostLost) => {
+                Outcome::Reported
+            }
+            _ => Outcome::Survives,
+        }
+    }
+
+    pub fn plant(self, scene: &Scene) {
+        let name = self.holding().1;
+        let import = |flags| {
+            let vault =
+                folder(scene, "vault", &[("map.md", b"![](map.png)"), ("map.png", &PICTURE)]);
+            format!("import markdown {vault}{flags}")
+        };
+        let join = || {
+            run(&scene.ben, &format!("space create {name} --local"));
+            join_command(scene, name)
+        };
+        let write = format!("data set plans/1 v=new --space {name}");
+        let script = match self {
+            Self::Document => "data set plans/1 v=new".to_owned(),
+            Self::Attachment => import(""),
+            Self::DeletedDocument => "data set gone/1 v=new\ndata delete gone/1".to_owned(),
+            Self::OwnedSpace => format!("space create {name}\n{write}"),
+            Self::SpaceAttachment => import(" --space Trip"),
+            Self::LocalSpace => format!("space create {name} --local\n{write}"),
+            Self::JoinedSpace => format!("{}\n{write}", join()),
+            Self::BoundDocument => format!(
+                "{}\ndata set mine/1 v=old\nspace bind {name} mine\ndata set mine/1 v=new",
+                join()
+            ),
+            Self::Site => {
+                let site = folder(scene, name, &[("index.html", b"<p>Hello")]);
+                format!("site publish {site}")
+            }
+        };
+        script.lines().for_each(|line| drop(run(&scene.ana, line)));
+    }
+
+    pub fn read(self, scene: &Scene) -> Result<(), String> {
+        let command = |line: &str| attempt(&scene.ana, line).map_err(|error| error.to_string());
+        let document = |path: &str| {
+            let found = command(&format!("data get {path}"))?;
+            (found["document"]["fields"]["v"] == "new").then_some(()).ok_or(found.to_string())
+        };
+        let attachment = |flags: &str| {
+            let to = tempfile::tempdir_in(scene.world.dir()).unwrap();
+            let saved = command(&format!("data files notes --to {}{flags}", to.path().display()))?;
+            let files = crate::support::folder::files(to.path());
+            files.values().any(|bytes| *bytes == PICTURE).then_some(()).ok_or(saved.to_string())
+        };
+        match self {
+            Self::Document => document("plans/1"),
+            Self::Attachment => attachment(""),
+            Self::DeletedDocument => {
+                command("data undelete gone --since 1h").and_then(|_| document("gone/1"))
+            }
+            Self::SpaceAttachment => attachment(" --space Trip"),
+            Self::OwnedSpace | Self::LocalSpace | Self::JoinedSpace => {
+                document(&format!("plans/1 --space {}", self.holding().1))
+            }
+            Self::BoundDocument => document("mine/1"),
+            // Fails unless the host has a published version.
+            Self::Site => command("site history blog").map(drop),
+        }
+    }
+
+    /// The arguments that name a new document in its holding, for one row of each replica.
+    pub fn new_document(self) -> Option<String> {
+        match self {
+            Self::Document => Some("later/1".to_owned()),
+            Self::OwnedSpace | Self::LocalSpace | Self::JoinedSpace => {
+                Some(format!("later/1 --space {}", self.holding().1))
+            }
+            Self::BoundDocument => Some("mine/later".to_owned()),
+            Self::Attachment | Self::DeletedDocument | Self::SpaceAttachment | Self::Site => None,
+        }
+    }
+}
+
+pub fn assert_deleted(scene: &Scene) {
+    refused(&scene.ana, "data get gone/1", 3, "gone/1");
+}
+
+/// The command that joins one of Ben's spaces.
+pub fn join_command(scene: &Scene, space: &str) -> String {
+    let invite = run(&scene.ben, &format!("space invite {space}"));
+    format!("space join {}", invite["link"].as_str().unwrap())
+}
+
+fn folder(scene: &Scene, name: &str, files: &[(&str, &[u8])]) -> String {
+    let folder = scene.path(name);
+    std::fs::create_dir_all(&folder).unwrap();
+    for (file, bytes) in files {
+        std::fs::write(format!("{folder}/{file}"), bytes).unwrap();
+    }
+    folder
+}
