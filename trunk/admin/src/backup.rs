@@ -1,13 +1,15 @@
 //! Backups of a host's folder, as specified in `docs/format/host-backup.md`.
 //!
-//! They are made by the operator's process, which only reads the folder and takes none of the
-//! host's locks. All functions block.
+//! They are made by the operator's process, which changes none of the host's files and takes none
+//! of its locks. All functions block.
 
 mod copy;
+mod destination;
 mod manifest;
 mod restore;
 mod segments;
 
+pub use destination::check_destination;
 pub use restore::restore;
 
 use manifest::{DATA, Manifest};
@@ -68,6 +70,7 @@ pub fn create(
     fs::rename(&staging.0, &path)
         .and_then(|()| sync_folder(to))
         .map_err(failed("create", &path))?;
+    destination::remember(dir, to);
     if let Some(keep) = keep {
         let mut older = backups_in(to)?;
         older.retain(|one| {

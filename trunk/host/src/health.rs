@@ -89,6 +89,15 @@ pub fn last_backup(node: &Node) -> Result<Option<HostBackup>, ApiError> {
     records::read(node, LAST_BACKUP)
 }
 
+/// Like [`last_backup`], for the host in `dir`, which need not be running.
+///
+/// # Errors
+///
+/// Fails if the record cannot be read.
+pub fn last_backup_in(dir: &Path) -> Result<Option<HostBackup>, ApiError> {
+    records::read_in(&rhizome_records::FileRecords::open(dir), LAST_BACKUP)
+}
+
 /// The ACME certificates, and the one in `tls_cert` under that name.
 ///
 /// # Errors

@@ -166,5 +166,6 @@ fn is_skipped(name: &str) -> bool {
     let is_temporary = last.ends_with(".new") || last == "store.dropped";
     let is_rebuilt = parent.ends_with("/store") && SKIPPED_IN_STORE.contains(&last);
     SKIPPED.contains(&name.trim_end_matches(".dropped"))
+        || name.starts_with(super::destination::MARKER)
         || is_in_identity(parent) && (is_temporary || is_rebuilt)
 }

@@ -25,6 +25,9 @@ pub(crate) enum HostBackupCommand {
         /// Keep only this many of the host's backups in that folder [default: all].
         #[arg(long, value_name = "COUNT")]
         keep: Option<NonZeroUsize>,
+        /// Use the folder although its earlier backups are gone, for example on a new disk.
+        #[arg(long)]
+        new_folder: bool,
     },
     /// Check every file of a backup.
     Verify {
@@ -53,7 +56,12 @@ impl HostBackupCommand {
             bar.set(files, None, bytes);
         };
         match self {
-            Self::Create { to, keep } => backup::create(dir, to, *keep, progress),
+            Self::Create { to, keep, new_folder } => {
+                if !new_folder {
+                    backup::check_destination(dir, to)?;
+                }
+                backup::create(dir, to, *keep, progress)
+            }
             Self::Verify { backup } => backup::verify(backup, progress),
             Self::Restore { backup } => backup::restore(backup, dir, progress),
         }
