@@ -6,6 +6,7 @@
 
 mod archive;
 pub(crate) mod attachments;
+mod documents;
 pub(super) mod fields;
 mod notes;
 mod origins;
@@ -21,13 +22,14 @@ use crate::platform::asked_to_end;
 use crate::progress::Progress;
 use crate::render;
 use clap::Args;
+use documents::Documents;
 use notes::Notes;
 use origins::Origins;
 use records::Records;
-use rhizome_api::data::{ExportDocument, ExportEvent, ExportRequest};
+use rhizome_api::data::{ExportDocument, ExportRequest};
 use rhizome_api::import::Item;
-use rhizome_api::{ApiError, DataExport, Empty, Envelope, Exit, Problem, Status, schema_name};
-use rhizome_pod::{Client, Next};
+use rhizome_api::{ApiError, Empty, Envelope, Exit, Problem, Status, schema_name};
+use rhizome_pod::Client;
 use serde::Serialize;
 use std::fs::File;
 use std::io::{BufWriter, Read, Seek, SeekFrom, Write};
@@ -81,6 +83,12 @@ pub(crate) struct Exported {
     pub(crate) documents: u64,
     /// Shared spaces, each exported to a folder in `spaces`.
     pub(crate) spaces: Vec<Exported>,
+    /// The names of the spaces that could not be exported.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) spaces_omitted: Vec<String>,
+    /// Bound paths that were exported from their private copy, because the space is unavailable.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) outdated: Vec<String>,
     /// What could not have the name it had.
     pub(crate) renamed: Vec<Renamed>,
     /// Documents whose files are not here, and why.
@@ -106,10 +114,20 @@ async fn export(args: ExportArgs, context: &Context) -> Result<Exit, ApiError> {
     let mut warnings = warn_if_partial(&client, context).await;
     let request = ExportRequest { app: args.app, collection: args.collection };
     let is_everything = request == ExportRequest::default() && context.space.is_none();
-    let mut done = write(&mut target, client.clone(), request, context).await?;
+    let documents = match context.space {
+        Some(_) => Documents::of_space(&client, &request),
+        None => Documents::of_identity(&client, &request).await?,
+    };
+    let mut done = write(&mut target, &client, documents, request, context).await?;
     if is_everything {
-        done.spaces = spaces::write(&target, &client, context, &mut warnings).await?;
+        spaces::write(&target, &client, context, &mut done, &mut warnings).await?;
     }
+    for path in &done.outdated {
+        let warning = format!("`{path}` may be outdated: it is bound to an unavailable space");
+        context.warn(&clean_line(&warning));
+        warnings.push(warning);
+    }
+    readme::write(&mut target, &done)?;
     target.finish().await?;
     Ok(tell(&done, warnings, context))
 }
@@ -117,22 +135,22 @@ async fn export(args: ExportArgs, context: &Context) -> Result<Exit, ApiError> {
 /// Writes the documents of one identity or space.
 async fn write(
     target: &mut Target,
-    client: Client,
+    client: &Client,
+    mut documents: Documents,
     request: ExportRequest,
     context: &Context,
 ) -> Result<Exported, ApiError> {
-    let origins = Origins::read(&client).await?;
-    let files = spaces::file_client(&client, &request).await;
+    let origins = Origins::read(client).await?;
     let mut tables = Tables::default();
     let mut done = Exported { to: target.shown(), ..Exported::default() };
-    let mut events = client.stream::<DataExport>(&request).await?;
+    done.outdated = documents.outdated();
     let progress = Progress::new(context, "documents");
     let (file, _) = target.create(DOCUMENTS)?;
     let mut lines = BufWriter::new(file);
     let failed = |error| unwritten(DOCUMENTS.as_ref(), &error);
     // The sort key, offset and length of each line that holds a document of the user.
     let (mut index, mut offset) = (Vec::new(), 0);
-    while let Next::Event(ExportEvent::Document(document)) = events.next().await? {
+    while let Some(document) = documents.next().await? {
         let line = document.line();
         writeln!(lines, "{line}").map_err(failed)?;
         if !origins.is_of_ledger(&document.app, &document.path) {
@@ -150,7 +168,7 @@ async fn write(
     }
 
     let mut lines = File::open(target.place(DOCUMENTS)).map_err(failed)?;
-    let (mut notes, mut records) = (Notes::new(files, origins), Records::default());
+    let (mut notes, mut records) = (Notes::new(documents, origins), Records::default());
     index.sort_unstable();
     for (at, (_, offset, length)) in (1..).zip(index) {
         let document = read_line(&mut lines, offset, length).map_err(failed)?;
@@ -170,7 +188,6 @@ async fn write(
     done.tables = tables.finish()?;
     records.write(target)?;
     notes.attachments.write(target)?;
-    readme::write(target, &done)?;
     progress.finish();
     done.renamed = std::mem::take(&mut target.renamed);
     Ok(done)

@@ -102,7 +102,7 @@ async fn an_attachment_that_is_added_after_binding_is_stored_in_the_space() {
     assert_eq!(std::fs::read(saved.join("map.png")).unwrap(), [7; 5000]);
     assert_eq!(run(&ana, &format!("export {} --collection notes", one.display()))["files"], 1);
 
-    // The private copy keeps its attachment in an export.
+    // A full export has the attachments of the current bound documents.
     run(&ana, "space bind Trip drafts");
     run(&ana, &format!("data delete {}", draft["path"].as_str().unwrap()));
     let exported = run(&ana, &format!("export {}", all.display()));

@@ -2,6 +2,7 @@
 
 use super::Exported;
 use super::attachments::Attachments;
+use super::documents::Documents;
 use super::fields;
 use super::origins::Origins;
 use super::target::{Target, unwritten};
@@ -10,7 +11,7 @@ use rhizome_api::file::{Contents, SaveEvent, SaveRequest};
 use rhizome_api::import::Item;
 use rhizome_api::{ApiError, FileSave, Problem};
 use rhizome_import::{Field, Fields, NOTE_BYTES_MAX, disk_name, note_path, note_text, safe_path};
-use rhizome_pod::{Client, Next};
+use rhizome_pod::Next;
 use rhizome_schema::{BlobRef, Value, json};
 use std::collections::{BTreeSet, HashMap};
 use std::fs::{self, File};
@@ -27,7 +28,7 @@ const ARRIVED: &str = "arrived";
 
 /// Writes notes.
 pub(super) struct Notes {
-    client: Client,
+    documents: Documents,
     pub(super) origins: Origins,
     /// The files that have their places. Many notes show one picture.
     placed: HashMap<String, Vec<BlobRef>>,
@@ -44,8 +45,8 @@ struct Arrived {
 }
 
 impl Notes {
-    pub(super) fn new(client: Client, origins: Origins) -> Self {
-        Self { client, origins, placed: HashMap::new(), attachments: Attachments::default() }
+    pub(super) fn new(documents: Documents, origins: Origins) -> Self {
+        Self { documents, origins, placed: HashMap::new(), attachments: Attachments::default() }
     }
 
     /// Writes whatever a document is beside its line of JSON.
@@ -123,7 +124,7 @@ impl Notes {
         let to = target.place(ARRIVED);
         let (app, path) = (Some(document.app.clone()), Some(document.path.clone()));
         let request = SaveRequest { app, path, to: to.display().to_string() };
-        let mut events = self.client.stream::<FileSave>(&request).await?;
+        let mut events = self.documents.client(document).stream::<FileSave>(&request).await?;
         let mut arrived = Vec::new();
         loop {
             let next = match events.next().await {

@@ -6,12 +6,19 @@ use super::records::FOLDERS;
 use super::tables::FOLDER as TABLES;
 use super::target::{Target, unwritten};
 use super::{DOCUMENTS, Exported};
+use crate::format::counted;
+use crate::look::clean_line;
 use rhizome_api::{ApiError, word};
 use std::fs;
 use std::io::Write;
 
 /// Its name.
 const NAME: &str = "README.md";
+
+const SPACES: &str = "
+Each space becomes a new one without members; skip its two commands if you can rejoin it.
+Bound documents are also in the top-level `documents.jsonl`, and return as private documents.
+";
 
 /// Writes it.
 pub(super) fn write(target: &mut Target, done: &Exported) -> Result<(), ApiError> {
@@ -57,10 +64,25 @@ fn text(
     let all = format!("all {} documents and the import history, as JSON Lines", done.documents);
     row(true, DOCUMENTS, &all);
     row(has(ATTACHMENTS), ATTACHMENTS, "the file and checksum of each attachment");
+    for space in &done.spaces {
+        let documents = counted(space.documents, "document", "documents");
+        row(true, &format!("{}/", space.to), &format!("a shared space with {documents}"));
+    }
+    out += &omissions(done);
     let import = |kind: &str, path: &str| format!("rhizome import {kind} {}\n", word(path));
     out += "\n## Import into Rhizome\n\nTo restore everything as exported, ignoring later edits\n\
             to the other files, run this in this folder:\n\n```sh\n";
-    out += &format!("rhizome data import {DOCUMENTS}\n```\n");
+    out += &format!("rhizome data import {DOCUMENTS}\n");
+    for space in &done.spaces {
+        let name = word(space.to.trim_start_matches("spaces/"));
+        let file = format!("{}/{DOCUMENTS}", space.to);
+        out += &format!("rhizome space create {name}\n");
+        out += &format!("rhizome data import {} --space {name}\n", word(&file));
+    }
+    out += "```\n";
+    if !done.spaces.is_empty() {
+        out += SPACES;
+    }
     let mut parts: String = notes.iter().map(|folder| import("markdown", folder)).collect();
     parts.extend(tables.iter().map(|table| import("csv", table)));
     parts.extend(
@@ -71,6 +93,20 @@ fn text(
     );
     if !parts.is_empty() {
         out += &format!("\nTo import only a part, as new documents:\n\n```sh\n{parts}```\n");
+    }
+    out
+}
+
+/// Other people chose the names, so they go in a code block.
+fn omissions(done: &Exported) -> String {
+    let lists = [
+        ("These spaces were unavailable and are not included", &done.spaces_omitted),
+        ("These paths are bound to an unavailable space and may be outdated", &done.outdated),
+    ];
+    let mut out = String::new();
+    for (title, names) in lists.into_iter().filter(|(_, names)| !names.is_empty()) {
+        out += &format!("\n{title}:\n\n");
+        out.extend(names.iter().map(|name| format!("    {}\n", clean_line(name))));
     }
     out
 }
