@@ -222,6 +222,7 @@ async fn found(identity: &Identity) -> Result<RecoverMessage, ApiError> {
     let base = identity.handle.look(Replica::standing).await?;
     let base = base.map_err(|error| api_error::internal(&error))?;
     manifests.extend(base.map(|base| ByteBuf::from(base.blinded().block().bytes)));
+    manifests.extend(rhizome_node::peers::identity_name::stored(identity));
     for (_, cid, _) in snapshots {
         let block = identity.handle.block(cid).await?;
         manifests.extend(block.map(ByteBuf::from));

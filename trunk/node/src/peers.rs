@@ -31,6 +31,7 @@ mod feature_streams;
 mod former_hosts;
 pub mod handshakes;
 pub mod hosts;
+pub mod identity_name;
 pub mod inflow;
 pub mod lan;
 pub mod last_seen;
@@ -38,6 +39,7 @@ mod other_hosts;
 pub mod presence;
 mod punch;
 mod run_verifier;
+pub mod sealed_record;
 pub mod session;
 mod side_streams;
 

@@ -6,7 +6,7 @@
 
 use crate::identity::Identity;
 use crate::peers::addresses::{DEVICES_MAX, is_portable, take_hearsay};
-use crate::peers::{HOSTS_STREAM, hosts, is_live, is_trusted};
+use crate::peers::{HOSTS_STREAM, hosts, identity_name, is_live, is_trusted};
 use rhizome_block::{decode, encode};
 use rhizome_identity::{Device, DeviceId};
 use rhizome_net::{FrameReceiver, FrameSender, Link};
@@ -42,10 +42,16 @@ pub(super) async fn tell(identity: &Identity, link: &Link) {
     }
 }
 
-/// Leaves with a host where the cloud peers are, if it is one of several.
+/// Leaves with a host the identity's name, and the cloud peers' addresses if it is one of several.
 async fn leave(identity: &Identity, link: &Link) {
     let all = identity.handle.look(|replica, _| cloud_peers(replica)).await.unwrap_or_default();
-    if all.len() < 2 || !all.contains(&link.peer()) {
+    if !all.contains(&link.peer()) {
+        return;
+    }
+    if let Some(name) = identity_name::seal(identity).await {
+        send(link, &[name.bytes]).await;
+    }
+    if all.len() < 2 {
         return;
     }
     let Ok(known) = hosts::known(identity).await else { return };
@@ -98,7 +104,7 @@ async fn hand_on(identity: &Identity, from: DeviceId, block: Option<ByteBuf>) {
 }
 
 /// What was left here. What does not read is left again when its device connects.
-fn left(identity: &Identity) -> Vec<ByteBuf> {
+pub(super) fn left(identity: &Identity) -> Vec<ByteBuf> {
     identity.home.note(LEFT).and_then(|bytes| decode(&bytes).ok()).unwrap_or_default()
 }
 
