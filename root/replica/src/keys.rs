@@ -57,6 +57,8 @@ pub struct ReplicaKeys {
     sealing: Option<DeviceKeys>,
     /// What this device had when it was another one of the identity.
     earlier: Option<DeviceKeys>,
+    /// See [`Self::and_backup_key`].
+    backup: Option<DeviceKeys>,
     secrets: BTreeMap<EpochId, EpochSecret>,
     newest: Option<EpochId>,
     fixed: Option<Secret>,
@@ -129,6 +131,13 @@ impl ReplicaKeys {
         self
     }
 
+    /// Adds the member key that decrypts a space's backup before this device is enrolled.
+    #[must_use]
+    pub fn and_backup_key(mut self, keys: Option<DeviceKeys>) -> Self {
+        self.backup = keys;
+        self
+    }
+
     /// Keys of a cloud peer: it signs and opens nothing.
     #[must_use]
     pub fn blind(root: SigningPublic, signing: SigningKeys) -> Self {
@@ -138,6 +147,7 @@ impl ReplicaKeys {
             signing,
             sealing: None,
             earlier: None,
+            backup: None,
             secrets: BTreeMap::new(),
             newest: None,
             fixed: None,
@@ -224,7 +234,8 @@ impl ReplicaKeys {
         if self.sealing.is_none() {
             return;
         }
-        let own: Vec<DeviceKeys> = self.sealing.iter().chain(&self.earlier).cloned().collect();
+        let own: Vec<DeviceKeys> =
+            self.sealing.iter().chain(&self.earlier).chain(&self.backup).cloned().collect();
         let info = epoch_info(&self.root);
         let epochs: Vec<_> = state.epochs().collect();
         for pair in epochs.windows(2) {

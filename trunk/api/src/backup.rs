@@ -51,6 +51,70 @@ pub struct VerifyAnswer {
     pub attachments_missing: u64,
     /// Whether any part of the file is truncated or damaged.
     pub file_damaged: bool,
+    /// The result for each space, and anything else that is not in the file itself.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub holdings: Vec<HoldingReport>,
+}
+
+/// What a backup, verification or restore did with a space or another holding.
+#[derive(Clone, Debug, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct HoldingReport {
+    /// The kind of holding, such as `space`.
+    pub kind: String,
+    /// Its id. Empty if the holdings of this kind could not be listed.
+    pub id: String,
+    /// Its name.
+    pub name: String,
+    /// The result.
+    pub state: HoldingState,
+    /// Number of documents verified or restored.
+    #[serde(default, skip_serializing_if = "crate::log::is_zero")]
+    pub documents: u64,
+    /// The reason for the result, or a warning.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detail: Option<String>,
+    /// The next step.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hint: Option<String>,
+}
+
+/// The result for one holding.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum HoldingState {
+    /// The backup has it.
+    Included,
+    /// Its voter accepts the member's key, so a restored device can fetch it.
+    Available,
+    /// It was restored from its voter.
+    Synced,
+    /// It was restored from the backup, and accepts writes once this device is enrolled.
+    ReadOnly,
+    /// Backups do not cover it, such as another person's space without bound documents.
+    Excluded,
+    /// Some of its documents, changes or attachments are absent.
+    Incomplete,
+    /// All of it is absent.
+    Missing,
+    /// Its file is damaged.
+    Damaged,
+}
+
+impl HoldingReport {
+    /// Whether data is absent that should be present.
+    #[must_use]
+    pub const fn is_failure(&self) -> bool {
+        matches!(
+            self.state,
+            HoldingState::Incomplete | HoldingState::Missing | HoldingState::Damaged
+        )
+    }
+
+    /// Sets the state, and adds a clause to the detail.
+    pub fn mark(&mut self, state: HoldingState, detail: impl Into<String>) {
+        let earlier = self.detail.take().map(|earlier| earlier + "; ").unwrap_or_default();
+        (self.state, self.detail) = (state, Some(earlier + &detail.into()));
+    }
 }
 
 /// Sets this device's backup schedule for the current identity.
@@ -102,6 +166,9 @@ pub struct BackupFile {
     pub bytes: u64,
     /// Number of attachments omitted because they were damaged or missing on this device.
     pub left_out: u64,
+    /// The spaces and other holdings that it omits.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub holdings: Vec<HoldingReport>,
 }
 
 /// A failed scheduled backup.

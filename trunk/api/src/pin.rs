@@ -118,6 +118,9 @@ pub struct PinRun {
     pub bytes_uploaded: u64,
     /// Number of attachments and spaces omitted because they are damaged or missing on this device.
     pub left_out: u64,
+    /// The result for each space, and anything else that is not in the identity's backup.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub holdings: Vec<crate::backup::HoldingReport>,
 }
 
 /// Downloads a backup. Give either `name`, or `location` and `words`.
@@ -132,7 +135,7 @@ pub struct PinExportRequest {
     /// The recovery words, which identify the backups at `location`.
     #[serde(default)]
     pub words: Option<Secret>,
-    /// The backup's root. Defaults to the newest backup from any device.
+    /// The backup's root. Defaults to the backup with the newest data.
     #[serde(default)]
     pub root: Option<String>,
     /// The absolute path of a new file.
@@ -147,9 +150,9 @@ pub struct PinExportRequest {
 pub struct PinExportAnswer {
     /// The backup that was downloaded.
     pub backup: PinnedBackup,
-    /// The identity's other backups at the target, newest first.
+    /// The identity's other backups at the target, in order of preference.
     pub others: Vec<PinnedBackup>,
-    /// The identity's file, then one for each owned space.
+    /// The identity's file, then one for each space.
     pub files: Vec<PinCar>,
     /// Number of blocks skipped.
     pub blocks_damaged: u64,
@@ -165,6 +168,15 @@ pub struct PinnedBackup {
     /// Creation time, in Unix milliseconds. Absent if the root block is unreadable.
     #[serde(default)]
     pub created_ms: Option<u64>,
+    /// Its position in the identity's order. Absent if the backup is unreadable.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub position: Option<u64>,
+    /// Number of unconfirmed changes that it has after that position.
+    #[serde(default, skip_serializing_if = "crate::log::is_zero")]
+    pub unconfirmed: u64,
+    /// Whether a backup at the target shows that its device was removed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub removed: bool,
 }
 
 /// A CAR file, with the values that a Filecoin deal needs.

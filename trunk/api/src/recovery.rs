@@ -6,7 +6,7 @@ use crate::secret::Secret;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// What an identity is called that was restored without a checkpoint: its name stands nowhere else.
+/// What an identity is called that was restored from a copy without its name.
 pub const UNNAMED: &str = "recovered";
 
 /// The recovery kit. Anyone who has it can decrypt all of the identity's data.
@@ -94,6 +94,9 @@ pub struct TestAnswer {
     /// Results for any other peers. The fields above describe the peer with the worst result.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub others: Vec<TestedPeer>,
+    /// Whether a restore would bring back each space.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub holdings: Vec<crate::backup::HoldingReport>,
 }
 
 /// The recovery test result for an additional peer.
@@ -136,8 +139,8 @@ pub struct RestoreRequest {
     /// Use only the file, and do not contact the cloud peers listed in it, now or later.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub offline: bool,
-    /// Allow a partial restore: from a truncated file that may lack attachments, or from a removed
-    /// or full cloud peer that lacks recent changes.
+    /// Allow a partial restore: from a truncated or damaged file, or from a removed or
+    /// full cloud peer that lacks recent changes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub incomplete: bool,
     /// A name for this device. Defaults to the hostname.
@@ -224,8 +227,20 @@ pub struct RestoreAnswer {
     /// unreachable.
     #[serde(default, skip_serializing_if = "crate::log::is_zero")]
     pub attachments_missing: u64,
-    /// Whether the file is truncated or damaged. Its documents are intact, because it stores them
-    /// twice.
+    /// Number of unreadable documents that `incomplete` skipped. It may include deleted ones.
+    #[serde(default, skip_serializing_if = "crate::log::is_zero")]
+    pub documents_missing: u64,
+    /// Number of other unreadable records that it skipped, such as runs of unconfirmed changes.
+    #[serde(default, skip_serializing_if = "crate::log::is_zero")]
+    pub records_missing: u64,
+    /// Present if later changes deleted most of the file's documents, or all of a peer's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deleted: Option<MassDeletion>,
+    /// The result for each space, and anything else that is stored outside the identity.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub holdings: Vec<crate::backup::HoldingReport>,
+    /// Whether the file is truncated or damaged. It stores its documents twice, so they are intact
+    /// unless `documents_missing` is set.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub file_damaged: bool,
     /// Checkpoint bytes received, excluding later changes and attachments.
@@ -249,4 +264,21 @@ pub struct RestoreAnswer {
     pub newest_ms: Option<u64>,
     /// Duration, in milliseconds.
     pub took_ms: u64,
+}
+
+/// Deletions that a restore replayed. `data.undelete` reverts them.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct MassDeletion {
+    /// Number of deleted documents.
+    pub documents: u64,
+    /// Time of the first deletion, in Unix milliseconds.
+    pub since_ms: u64,
+}
+
+impl MassDeletion {
+    /// The command that reverts it.
+    #[must_use]
+    pub fn command(&self) -> String {
+        format!("rhizome data undelete --since {}", crate::format::moment(self.since_ms))
+    }
 }

@@ -117,12 +117,15 @@ pub struct ExportAnswer {
     /// Number of quarantined changes, which the backup does not include.
     #[serde(default, skip_serializing_if = "crate::data::is_none")]
     pub set_aside: u64,
-    /// The backup files of the spaces that the identity owns.
+    /// The backup files of the spaces that the identity owns or has bound documents in.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub spaces: Vec<String>,
     /// An error message for each space that could not be backed up.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub spaces_failed: Vec<String>,
+    /// The result for each space, and anything else that is not in the file itself.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub holdings: Vec<crate::backup::HoldingReport>,
     /// Whether the recovery kit that decrypts the backup has not been written down yet.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub kit_unwritten: bool,

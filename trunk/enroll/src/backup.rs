@@ -5,44 +5,47 @@
 //! - `dag`: the root block and its link lists
 //! - `unconfirmed`: the events after the checkpoint
 //! - `write`, `read`: the CAR file
-//! - `live`: the same DAG without a file, for pins
+//! - `live`: its blocks on this device, which files and pins copy
 //! - `check`: verification without the recovery kit
-//! - `spaces`: the backups of owned spaces, in a folder next to the file
+//! - `spaces`: the backups of spaces, in a folder next to the file
+//! - `listing`: the record that names those spaces
+//! - `rank`: which of several backups has the newest data
 //! - `schedule`: periodic backups and their retention
 
 mod check;
 mod dag;
+pub(crate) mod listing;
 mod live;
+pub mod rank;
 mod read;
 pub mod schedule;
-mod spaces;
+pub(crate) mod spaces;
 pub(crate) mod unconfirmed;
 mod write;
 
 pub use dag::Contents;
 pub use live::LiveBackup;
 pub use read::Backup;
+pub use spaces::{Plan, mark_absent, misses};
 pub use write::write_error;
 
 use rhizome_api::backup::{BackupEvent, CreateRequest, VerifyAnswer, VerifyRequest};
 use rhizome_api::snapshot::{ExportAnswer, ExportRequest};
 use rhizome_api::{ApiError, Problem, word};
-use rhizome_block::{Cid, car};
+use rhizome_block::car;
 use rhizome_home::clock;
 use rhizome_log::Run;
 use rhizome_node::documents::quarantine::review;
-use rhizome_node::documents::totals::Totals;
 use rhizome_node::identity::facts::Facts;
-use rhizome_node::identity::pins;
 use rhizome_node::peers::hosts;
 use rhizome_node::{Caller, Identity, api_error, snapshot};
-use rhizome_replica::{Manifest, Replica};
+use rhizome_replica::Replica;
 use rhizome_schema::Timestamp;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
-use tokio::task::block_in_place;
 
 /// Starts the trailer, which holds the offset of the second copy of everything but attachments.
 const AGAIN: &[u8; 8] = b"rzagain\0";
@@ -93,10 +96,12 @@ pub async fn export(caller: &Caller, request: ExportRequest) -> Result<ExportAns
         return spaces::back_up_all(caller.node(), &identity, path, &no_events()).await;
     };
     check_preconditions(&identity, path)?;
-    write_checkpoint(&identity, id, Vec::new(), path, &no_events()).await
+    let plan = Plan::of(caller.node(), &identity).await?;
+    let written = write_checkpoint(&identity, id, (Vec::new(), None), path, &no_events()).await?;
+    Ok(ExportAnswer { holdings: plan.exclude_all("--id exports only that checkpoint"), ..written })
 }
 
-/// Verifies a backup of the caller's identity.
+/// Verifies a backup of the caller's identity, and its spaces.
 ///
 /// # Errors
 ///
@@ -109,18 +114,29 @@ pub async fn verify(
     let identity = caller.identity().map_err(|error| {
         ApiError::from(error).hint(format!("rhizome backup verify {} --kit", word(&request.file)))
     })?;
-    check::verify(&identity, absolute(&request.file)?, &events).await
+    let path = absolute(&request.file)?;
+    let mut answer = check::verify(&identity, path, &events).await?;
+    if !identity.is_space() {
+        let file = tokio::task::block_in_place(|| Backup::open(path, true))?;
+        let listing = identity.handle.look(|it, _| listing::decrypt(file, it.keys())).await??;
+        answer.holdings = crate::recovery::check_spaces(path, &listing).await;
+    }
+    Ok(answer)
 }
 
 async fn back_up(
-    identity: &Identity,
+    identity: &Arc<Identity>,
+    listing: Option<&[u8]>,
     path: &Path,
     events: &Events,
 ) -> Result<ExportAnswer, ApiError> {
     check_preconditions(identity, path)?;
+    if !may_publish_checkpoint(identity).await? {
+        return write_file(identity, LiveBackup::of(identity, listing).await?, path, events).await;
+    }
     let runs = settled_runs(identity).await?;
     if let Some(id) = snapshot::current(identity).await? {
-        match write_checkpoint(identity, id, runs.clone(), path, events).await {
+        match write_checkpoint(identity, id, (runs.clone(), listing), path, events).await {
             Err(error) if error.id == Problem::DAMAGED.id => {
                 tracing::warn!(%error, "retrying the backup with a new checkpoint");
             }
@@ -128,7 +144,7 @@ async fn back_up(
         }
     }
     match snapshot::cut_confirmed(identity).await {
-        Ok(cut) => write_checkpoint(identity, cut.snapshot.id, runs, path, events).await,
+        Ok(cut) => write_checkpoint(identity, cut.snapshot.id, (runs, listing), path, events).await,
         Err(error) => Err(match snapshot::newest_own(identity).await {
             Ok(Some(last)) => error.hint(format!(
                 "to back up the last checkpoint instead: rhizome snapshot export {} --id {last}",
@@ -153,22 +169,31 @@ fn check_preconditions(identity: &Identity, path: &Path) -> Result<(), ApiError>
 
 /// Writes the checkpoint `id`, the events of `runs` that follow it, and the attachments.
 async fn write_checkpoint(
-    identity: &Identity,
+    identity: &Arc<Identity>,
     id: String,
-    runs: Vec<Run>,
+    (runs, listing): (Vec<Run>, Option<&[u8]>),
     path: &Path,
     events: &Events,
 ) -> Result<ExportAnswer, ApiError> {
-    let (contents, manifest, missing) = contents(identity, id, runs).await?;
-    let facts = Facts::of(identity).await?;
-    let unconfirmed = unconfirmed::count(&contents.unconfirmed);
-    let written = write::write(identity, contents, path, events).await;
+    let (backup, manifest) = LiveBackup::at(identity, id, runs, listing).await?;
+    let written = write_file(identity, backup, path, events).await;
     let is_damaged = written.as_ref().is_err_and(|error| error.id == Problem::DAMAGED.id);
     if is_damaged && snapshot::is_outlived(identity, &manifest).await? {
         let message = "cannot export the checkpoint: it was pruned from this device";
         return Err(ApiError::new(Problem::PRECONDITION, message).hint("retry without --id"));
     }
-    let written = written?;
+    written
+}
+
+async fn write_file(
+    identity: &Identity,
+    backup: LiveBackup,
+    path: &Path,
+    events: &Events,
+) -> Result<ExportAnswer, ApiError> {
+    let facts = Facts::of(identity).await?;
+    let (unconfirmed, missing) = (unconfirmed::count(&backup.contents.unconfirmed), backup.missing);
+    let written = write::write(identity, backup, path, events).await?;
     Ok(ExportAnswer {
         unconfirmed,
         left_out: written.left_out + missing,
@@ -186,22 +211,10 @@ async fn settled_runs(identity: &Identity) -> Result<Vec<Run>, ApiError> {
     identity.handle.look(unconfirmed::collect).await?
 }
 
-/// Also returns the checkpoint's manifest, and the number of attachments that this device lacks.
-async fn contents(
-    identity: &Identity,
-    id: String,
-    runs: Vec<Run>,
-) -> Result<(Contents, Manifest, u64), ApiError> {
-    let (facts, index) = (Facts::of(identity).await?, identity.handle.index());
-    let missing = block_in_place(|| Totals::of(identity, &facts)?.missing(index))?;
-    let (snapshot, manifest, checkpoint) = snapshot::find(identity, Some(id)).await?;
-    let contents = Contents {
-        records: records(identity, checkpoint.base.seen.i).await?,
-        checkpoint: snapshot.id.parse::<Cid>().map_err(|error| api_error::internal(&error))?,
-        unconfirmed: block_in_place(|| unconfirmed::after(&checkpoint.base, runs))?,
-        attachments: block_in_place(|| pins::attachments(index))?.into_iter().collect(),
-    };
-    Ok((contents, manifest, missing))
+/// False in a space, unless this device belongs to an owner.
+async fn may_publish_checkpoint(identity: &Identity) -> Result<bool, ApiError> {
+    let is_owner = identity.handle.look(|it, _| it.control().state().is_custodian(&it.device()));
+    Ok(!identity.is_space() || is_owner.await?)
 }
 
 /// The control log, the cloud peers' addresses, and the certificate for the order index `at`.

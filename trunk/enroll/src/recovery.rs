@@ -18,6 +18,9 @@
 //! - `catch_up`: fetching what came after it
 //! - `attachments`: waiting for those that a host sends, and adding those of a backup
 //! - `lost_devices`: who belongs to the identity afterwards
+//! - `partial`: continuing without the unreadable documents of a checkpoint
+//! - `deletions`: noticing that the restore replayed a mass deletion
+//! - `space`, `space_check`, `spaces`: one space's file, verifying all spaces, restoring them
 
 mod apart;
 mod attachments;
@@ -25,18 +28,24 @@ mod backup_check;
 mod catch_up;
 mod checkpoint;
 mod copies;
+mod deletions;
 mod folder;
 mod lost_devices;
+mod partial;
 mod rehearsal;
 mod restore;
 mod source;
 mod space;
+mod space_check;
+mod spaces;
 
 pub(crate) use checkpoint::Came;
 pub(crate) use copies::replay_control;
 pub use rehearsal::test;
 pub use restore::{restore, take};
 pub use space::SpaceBackup;
+pub(crate) use space_check::check_spaces;
+pub use spaces::SpaceAccess;
 
 use rhizome_api::recovery::{ConfirmAnswer, ConfirmRequest, KitAnswer};
 use rhizome_api::{ApiError, Problem, Secret};

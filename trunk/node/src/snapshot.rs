@@ -7,10 +7,12 @@
 //! In this folder:
 //!
 //! - `cutting`: reading, sealing and keeping one, of which no step holds writes up for long
+//! - `detached`: one that exists only in a backup
 //! - `health`: warnings about limits and failed automatic checkpoints
 //! - `retention`: checkpoints that are cut by themselves, and history that is dropped below them
 
 mod cutting;
+pub mod detached;
 pub mod health;
 pub mod retention;
 

@@ -134,7 +134,7 @@ pub(crate) async fn fetch_head(target: &dyn Target, root: Cid) -> Result<Option<
     fetch(target, root).await?.1.map_or(Ok(None), |bytes| Head::read(&bytes))
 }
 
-async fn fetch(target: &dyn Target, cid: Cid) -> Result<Fetched, ApiError> {
+pub(crate) async fn fetch(target: &dyn Target, cid: Cid) -> Result<Fetched, ApiError> {
     Ok((cid, target.get(cid).await?.filter(|bytes| cid.names(bytes))))
 }
 

@@ -1,14 +1,12 @@
 //! Downloads a pinned backup as ordinary backup files, with their Filecoin piece CIDs.
 
-use crate::audit::{Walk, fetch_all, fetch_head, links};
-use crate::head::Head;
-use crate::targets::{self, Committed, Namespace, Target, redact};
+use crate::audit::{Walk, fetch_all, links};
+use crate::choice::{self, Candidate, candidates, damaged};
+use crate::targets::{Namespace, Target, redact};
 use crate::{Events, schedule};
 use futures_util::TryStreamExt;
 use futures_util::future::BoxFuture;
-use rhizome_api::pin::{
-    PinCar, PinEvent, PinExportAnswer, PinExportRequest, PinLocation, PinnedBackup,
-};
+use rhizome_api::pin::{PinCar, PinEvent, PinExportAnswer, PinExportRequest, PinLocation};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Cid, car};
 use rhizome_enroll::backup::write_error;
@@ -16,12 +14,11 @@ use rhizome_enroll::recovery::parse_kit;
 use rhizome_home::atomic_file::Draft;
 use rhizome_node::Caller;
 use rhizome_pin::PieceHasher;
-use std::cmp::Reverse;
 use std::io::{ErrorKind, Write};
 use std::path::Path;
 use tokio::task::block_in_place;
 
-/// Writes the identity's backup to a file, and each owned space to `FILE.spaces/ID.car`.
+/// Writes the identity's backup to a file, and each space to `FILE.spaces/ID.car`.
 ///
 /// # Errors
 ///
@@ -56,40 +53,13 @@ pub fn export(
     })
 }
 
-struct Candidate {
-    backup: PinnedBackup,
-    head: Result<Head, ApiError>,
-    target: Box<dyn Target>,
-}
-
-/// The owner's backups: the unreadable ones, which could be the newest, then the newest first.
-async fn candidates(
-    location: &PinLocation,
-    namespace: Namespace,
-) -> Result<Vec<Candidate>, ApiError> {
-    let mut found = Vec::new();
-    let backups = targets::open(location, namespace.clone())?.backups().await?;
-    for Committed { device, root, gateway } in backups {
-        let mut location = location.clone();
-        location.gateway = location.gateway.or(gateway);
-        let namespace = Namespace { device: device.clone(), ..namespace.clone() };
-        let target = targets::open(&location, namespace)?;
-        let head = fetch_head(&*target, root).await.and_then(|it| it.ok_or_else(|| damaged(root)));
-        let created_ms = head.as_ref().ok().map(|head| head.created_ms);
-        let backup = PinnedBackup { root: root.to_string(), device, created_ms };
-        found.push(Candidate { backup, head, target });
-    }
-    found.sort_by_key(|it| it.backup.created_ms.map(Reverse));
-    Ok(found)
-}
-
 async fn download(
     location: &PinLocation,
     namespace: Namespace,
     request: &PinExportRequest,
     events: &Events,
 ) -> Result<PinExportAnswer, ApiError> {
-    let mut found = candidates(location, namespace).await?;
+    let mut found = candidates(location, namespace, request.incomplete).await?;
     let wanted = request.root.as_ref();
     let Some(at) = found.iter().position(|it| wanted.is_none_or(|root| *root == it.backup.root))
     else {
@@ -97,22 +67,24 @@ async fn download(
         let message = format!("{} has no backup {which}", location.address);
         return Err(ApiError::new(Problem::KIT_OTHER, message));
     };
-    let Candidate { backup, head, target } = found.remove(at);
-    let others: Vec<_> = found.into_iter().map(|it| it.backup).collect();
-    let suggest_other = |error: ApiError| match others.iter().find(|it| it.created_ms.is_some()) {
+    let mut others: Vec<_> = found.iter().map(|it| it.backup.clone()).collect();
+    let backup = others.remove(at);
+    if wanted.is_some() {
+        found = vec![found.swap_remove(at)];
+    }
+    let suggest_other = |error: ApiError| match others.iter().find(|it| it.position.is_some()) {
         Some(other) if error.id == Problem::PIN_DAMAGED.id => {
             let skip = error.hint.as_ref().map(|hint| format!(", or {hint}")).unwrap_or_default();
             error.hint(format!("choose another backup with --root {}{skip}", other.root))
         }
         _ => error,
     };
-    let mut download = Download { target, request, events, blocks: 0, bytes: 0, damaged: 0 };
-    let files = download.all(head.map_err(suggest_other)?).await.map_err(suggest_other)?;
+    let mut download = Download { request, events, blocks: 0, bytes: 0, damaged: 0 };
+    let files = download.all(&found).await.map_err(suggest_other)?;
     Ok(PinExportAnswer { backup, others, files, blocks_damaged: download.damaged })
 }
 
 struct Download<'a> {
-    target: Box<dyn Target>,
     request: &'a PinExportRequest,
     events: &'a Events,
     blocks: u64,
@@ -121,14 +93,16 @@ struct Download<'a> {
 }
 
 impl Download<'_> {
+    /// Takes the identity from the first candidate.
     /// The files get their names only after all are downloaded.
-    async fn all(&mut self, head: Head) -> Result<Vec<PinCar>, ApiError> {
+    async fn all(&mut self, found: &[Candidate]) -> Result<Vec<PinCar>, ApiError> {
+        let head = found[0].head.clone()?;
         let path = Path::new(&self.request.to);
-        let mut drafts = vec![self.car(head.backup, path).await?];
+        let mut drafts = vec![self.car(&*found[0].target, head.backup, path).await?];
         let folder = path.with_added_extension("spaces");
-        for (id, root) in head.spaces {
+        for (id, root, target) in choice::spaces(&head, found)? {
             std::fs::create_dir_all(&folder).map_err(|error| write_error(&folder, &error))?;
-            drafts.push(self.car(root, &folder.join(id + ".car")).await?);
+            drafts.push(self.car(target, root, &folder.join(format!("{id}.car"))).await?);
         }
         let keep = |(draft, car): (Draft, PinCar)| {
             let path = Path::new(&car.path);
@@ -139,7 +113,12 @@ impl Download<'_> {
     }
 
     /// The block order depends only on the DAG, so a backup always has the same piece CID.
-    async fn car(&mut self, root: Cid, path: &Path) -> Result<(Draft, PinCar), ApiError> {
+    async fn car(
+        &mut self,
+        target: &dyn Target,
+        root: Cid,
+        path: &Path,
+    ) -> Result<(Draft, PinCar), ApiError> {
         let failed = |error| write_error(path, &error);
         let mut draft = Draft::begin(path.parent().unwrap_or(path)).map_err(failed)?;
         let (mut hasher, mut file_bytes) = (PieceHasher::default(), 0);
@@ -151,7 +130,7 @@ impl Download<'_> {
         append(&car::header(&[root]))?;
         let mut walk = Walk::new(root);
         while let Some(level) = walk.next_level() {
-            let mut fetched = fetch_all(&*self.target, level);
+            let mut fetched = fetch_all(target, level);
             while let Some((cid, block)) = fetched.try_next().await? {
                 let Some(block) = block else {
                     if !self.request.incomplete {
@@ -181,8 +160,4 @@ impl Download<'_> {
         };
         Ok((draft, car))
     }
-}
-
-fn damaged(cid: Cid) -> ApiError {
-    ApiError::new(Problem::PIN_DAMAGED, format!("block {cid} is missing or corrupt at the target"))
 }

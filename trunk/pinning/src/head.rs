@@ -19,7 +19,7 @@ pub(crate) struct Head {
     pub left_out: u64,
     /// The root of the identity's backup.
     pub backup: Cid,
-    /// The roots of the owned spaces' backups, by space id.
+    /// The roots of the spaces' backups, by space id.
     pub spaces: BTreeMap<String, Cid>,
 }
 
@@ -54,6 +54,27 @@ impl Head {
         let better = earlier.iter().filter(|head| head.left_out < self.left_out);
         better.min_by_key(|head| (head.left_out, std::cmp::Reverse(head.created_ms)))
     }
+
+    /// All earlier backups to keep: the [fallback](Self::fallback), and one for each space that
+    /// this backup `misses`. That is the newest if the space is absent, and otherwise the oldest,
+    /// which still has its attachments.
+    pub fn retained<'a>(
+        &self,
+        earlier: &'a [Self],
+        misses: impl Fn(&str) -> bool,
+    ) -> Vec<&'a Self> {
+        let mut oldest_first: Vec<_> = earlier.iter().collect();
+        oldest_first.sort_by_key(|head| head.created_ms);
+        let mut holders = BTreeMap::new();
+        for head in oldest_first {
+            for id in head.spaces.keys().filter(|id| misses(id)) {
+                if !self.spaces.contains_key(id) || !holders.contains_key(id) {
+                    holders.insert(id, head);
+                }
+            }
+        }
+        holders.into_values().chain(self.fallback(earlier)).collect()
+    }
 }
 
 /// Whether an id from a target is safe to use as a file name.
@@ -83,6 +104,13 @@ mod tests {
     #[test]
     fn a_space_id_cannot_be_a_path() {
         assert_eq!(Head::read(&head(7, 0, "../x").to_block().bytes).unwrap(), None);
+    }
+
+    #[test]
+    fn a_missing_space_keeps_its_backup_even_if_the_counts_are_equal() {
+        let earlier = [head(2, 1, "a"), head(1, 1, "a"), head(3, 1, "left")];
+        assert_eq!(head(4, 1, "b").retained(&earlier, |id| id == "a"), [&earlier[0]]);
+        assert_eq!(head(4, 1, "a").retained(&earlier, |id| id == "a"), [&earlier[1]]);
     }
 
     #[test]

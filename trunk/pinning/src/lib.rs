@@ -4,10 +4,12 @@
 //! - `head`: the root block of a pinned backup
 //! - `audit`, `upload`: the two halves of a `run`
 //! - `schedule`: the stored pins, and when they run
+//! - `choice`: which of the backups at a target a restore takes
 //! - `methods`, `export`: the local API
 #![expect(clippy::disallowed_methods, reason = "IO shell: owns HTTP clients, files and timers")]
 
 mod audit;
+mod choice;
 mod export;
 mod head;
 mod methods;

@@ -9,6 +9,7 @@ use crate::upload::Uploader;
 use rhizome_api::pin::PinRun;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::Cid;
+use rhizome_enroll::backup::misses;
 use rhizome_home::clock;
 use rhizome_node::{Identity, Node};
 use std::collections::BTreeSet;
@@ -16,6 +17,9 @@ use std::sync::Arc;
 
 /// The second attempt repairs the damage that the audit of the first one found.
 const ATTEMPTS: usize = 2;
+
+/// Backup times keep increasing across clock adjustments up to this size.
+const CLOCK_SKEW_MS_MAX: u64 = 60_000;
 
 pub(crate) async fn run(
     node: &Node,
@@ -30,8 +34,11 @@ pub(crate) async fn run(
     let mut uploader = Uploader::new(target, stored, events);
     for _ in 0..ATTEMPTS {
         uploader.stored.retain(|cid| !audit.needs_repair(cid));
-        let mut head = uploader.add_identity(node, identity).await?;
-        let newest = heads.iter().max_by_key(|head| head.created_ms);
+        let (mut head, holdings) = uploader.add_identity(node, identity).await?;
+        // A time in the future comes from a clock that has been corrected since.
+        let latest_ms = clock::now_ms().saturating_add(CLOCK_SKEW_MS_MAX);
+        let past = heads.iter().filter(|head| head.created_ms <= latest_ms);
+        let newest = past.max_by_key(|head| head.created_ms);
         // After damage, a new root makes a pinning service fetch the missing blocks again.
         match newest.filter(|it| it.has_contents_of(&head) && audit.damaged.is_empty()) {
             Some(unchanged) => head.created_ms = unchanged.created_ms,
@@ -57,9 +64,10 @@ pub(crate) async fn run(
             blocks_damaged: audit.damaged.len() as u64,
             bytes_uploaded: uploader.bytes,
             left_out: head.left_out,
+            holdings,
         };
-        if let Some(fallback) = head.fallback(&heads) {
-            live.extend(audit.check(target, fallback.to_block().cid, None, events).await?);
+        for earlier in head.retained(&heads, |id| misses(&run.holdings, id)) {
+            live.extend(audit.check(target, earlier.to_block().cid, None, events).await?);
         }
         // An unreadable node of an earlier backup may lead to the only copy of an omitted file.
         if head.left_out == 0 || !audit.damaged.iter().any(|cid| audit.needs_repair(cid)) {

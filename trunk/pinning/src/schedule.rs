@@ -60,10 +60,12 @@ impl Entry {
             (_, Some(last)) if now_ms.saturating_sub(last.at_ms) > overdue_ms => {
                 ("is overdue; pins run only while the pod is running".to_owned(), "")
             }
-            (_, Some(PinRun { left_out: count @ 1.., .. })) => (
-                format!("omits {count} of the attachments and spaces"),
-                "run rhizome doctor, then ",
-            ),
+            (_, Some(PinRun { left_out: count @ 1.., holdings, .. })) => {
+                let failed = holdings.iter().filter(|it| it.is_failure());
+                let mut parts = vec![format!("omits {count} of the attachments and spaces")];
+                parts.extend(failed.map(|it| format!("{} {} is affected", it.kind, it.name)));
+                (parts.join("; "), "run rhizome doctor, then ")
+            }
             (_, Some(PinRun { blocks_damaged: count @ 1.., .. })) => (
                 format!("lost at least {count} of its blocks and was repaired"),
                 "check the target, then ",

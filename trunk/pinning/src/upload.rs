@@ -3,10 +3,12 @@
 use crate::Events;
 use crate::head::Head;
 use crate::targets::Target;
+use rhizome_api::backup::{HoldingReport, HoldingState};
 use rhizome_api::pin::PinEvent;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, Cid};
-use rhizome_enroll::backup::LiveBackup;
+use rhizome_enroll::backup::{LiveBackup, Plan, mark_absent};
+use rhizome_node::api_error::with_causes;
 use rhizome_node::{Identity, Node};
 use rhizome_pin::PUT_BYTES_MAX;
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,28 +33,33 @@ impl<'a> Uploader<'a> {
         Self { target, events, stored, batch: Vec::new(), blocks: 0, bytes: 0 }
     }
 
-    /// Adds the identity and its owned spaces. Returns their head, without a time.
+    /// Adds the identity and its spaces. Returns their head, without a time, and their reports.
     pub async fn add_identity(
         &mut self,
         node: &Node,
         identity: &Arc<Identity>,
-    ) -> Result<Head, ApiError> {
-        let (root, mut left_out) = self.add_backup(LiveBackup::of(identity).await?).await?;
-        let mut spaces = BTreeMap::new();
-        for (space, backup) in LiveBackup::of_spaces(node, identity).await? {
-            match backup {
-                Ok(backup) => {
-                    let (root, missing) = self.add_backup(backup).await?;
-                    spaces.insert(space, root);
-                    left_out += missing;
-                }
-                Err(error) => {
-                    tracing::warn!(%error, space, "omitting a space from the pinned backup");
-                    left_out += 1;
+    ) -> Result<(Head, Vec<HoldingReport>), ApiError> {
+        let plan = Plan::of(node, identity).await?;
+        let (root, mut left_out) =
+            self.add_backup(LiveBackup::of(identity, plan.listing()).await?).await?;
+        let (mut spaces, mut reports) = (BTreeMap::new(), Vec::new());
+        for (mut report, replica) in plan.steps().await {
+            let before = left_out;
+            if let Some(space) = replica {
+                match LiveBackup::of(&space, None).await {
+                    Ok(backup) => {
+                        let (root, missing) = self.add_backup(backup).await?;
+                        spaces.insert(report.id.clone(), root);
+                        mark_absent(&mut report, missing, "attachment");
+                        left_out += missing;
+                    }
+                    Err(error) => report.mark(HoldingState::Missing, with_causes(&error)),
                 }
             }
+            left_out += u64::from(report.is_failure() && left_out == before);
+            reports.push(report);
         }
-        Ok(Head::new(root, spaces, left_out))
+        Ok((Head::new(root, spaces, left_out), reports))
     }
 
     pub async fn add(&mut self, block: Block) -> Result<(), ApiError> {

@@ -21,6 +21,7 @@ mod moving;
 pub mod proposal;
 mod reconcile;
 mod responder;
+mod restore;
 mod takeover;
 
 pub use access::{enter, id_of, open, open_now};
@@ -30,7 +31,8 @@ pub use leaving::{leave, rescue};
 pub use manage::{invite, list, remove, rename, role, show, uninvite};
 pub use moving::{MovedSpaces, move_spaces};
 pub use responder::Responder;
-pub use takeover::{reform, restore};
+pub use restore::restore;
+pub use takeover::reform;
 
 use keyring::Keyrings;
 use membership::Slots;
@@ -44,6 +46,7 @@ pub fn register(features: &mut Features) {
     features.add_state(binding::TransferLock::default());
     features.add_state(Keyrings::default());
     features.add_state(Slots::default());
+    features.add_state::<Box<dyn rhizome_enroll::recovery::SpaceAccess>>(Box::new(restore::Access));
     features.add_protocol(SPACE_PREFIX, responder::accept);
     features.add_holdings(rhizome_node::holdings::SPACE, |node, identity| {
         Box::pin(holdings::list(node, identity))

@@ -38,6 +38,7 @@ const PENDING_MS_MAX: u64 = 24 * 60 * 60 * 1000;
 /// Starts and wakes a task for each entry of the keyring, until the identity closes.
 pub(crate) async fn follow_keyring(node: Node, identity: Arc<Identity>) {
     let following = async {
+        crate::restore::until_restored(&identity).await;
         let (mut pulse, mut started) = (identity.handle.pulse(), BTreeSet::new());
         let mut seen: Option<Arc<[Entry]>> = None;
         loop {
@@ -123,6 +124,7 @@ impl Membership {
             if entry.left {
                 return self.retire();
             }
+            self.promote_copy().await?;
             let person = person(&self.identity).await?;
             match self.next_step(person.clone(), entry.clone()).await? {
                 None => return self.tidy(&person, &entry).await,
@@ -162,7 +164,7 @@ impl Membership {
         Ok(step.await?)
     }
 
-    async fn enroll(&self, entry: &Entry, device: Device) -> Result<(), ApiError> {
+    pub(crate) async fn enroll(&self, entry: &Entry, device: Device) -> Result<(), ApiError> {
         for key in entry.keys() {
             match self.petition(&key, &Intent::Enroll(device.clone())).await {
                 Err(error) if error.id == Problem::NOT_PERMITTED.id => {}

@@ -130,7 +130,7 @@ impl Manifest {
     }
 
     /// Converts a large checkpoint's manifest to version 2, and returns the blocks that this adds.
-    pub(crate) fn split_if_large(&mut self) -> Vec<Block> {
+    pub fn split_if_large(&mut self) -> Vec<Block> {
         let (mut added, is_root_long) = (Vec::new(), self.root.len() > ROOT_CHUNK_BYTES);
         let is_large = is_root_long || self.blocks.len() > FLAT_BLOCKS_MAX;
         let is_readable = self.root.len() <= ROOT_CHUNKS_MAX * ROOT_CHUNK_BYTES;

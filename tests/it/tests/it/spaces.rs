@@ -1,11 +1,13 @@
 //! Shared spaces between several people's pods, driven through the command line.
 
+mod backups;
 mod bindings;
 mod contacts;
 mod devices;
 mod isolation;
 mod life_cycle;
 mod members;
+mod pins;
 mod proposals;
 mod reducers;
 mod sdk;

@@ -7,7 +7,9 @@ use crate::look::Look;
 use crate::progress::Progress;
 use crate::{format, prompt, render};
 use clap::{Args, Subcommand};
-use rhizome_api::backup::{BackupEvent, CreateRequest, ScheduleRequest, VerifyRequest};
+use rhizome_api::backup::{
+    BackupEvent, CreateRequest, HoldingReport, HoldingState, ScheduleRequest, VerifyRequest,
+};
 use rhizome_api::recovery::RestoreRequest;
 use rhizome_api::{
     ApiError, BackupCreate, BackupList, BackupSchedule, BackupUnschedule, BackupVerify, Empty,
@@ -121,7 +123,7 @@ async fn create(to: Option<PathBuf>, context: &Context) -> Result<Exit, ApiError
     let restore = format!("rhizome backup restore {}", word(&answer.path));
     let step = (restore.as_str(), "restore it on any computer");
     recovery::next_steps_and_kit(context, step, WRITE_DOWN_KIT).await;
-    Ok(exit(false, answer.left_out + answer.spaces_failed.len() as u64))
+    Ok(exit(false, answer.left_out + answer.spaces_failed.len() as u64, &answer.holdings))
 }
 
 async fn schedule(args: ScheduleArgs, context: &Context) -> Result<Exit, ApiError> {
@@ -131,7 +133,7 @@ async fn schedule(args: ScheduleArgs, context: &Context) -> Result<Exit, ApiErro
     let step = ("rhizome backup list", "show the retained backups");
     recovery::next_steps_and_kit(context, step, WRITE_DOWN_KIT).await;
     let first = answer.schedule.and_then(|mut schedule| schedule.files.pop());
-    Ok(exit(false, first.map_or(0, |file| file.left_out)))
+    Ok(first.map_or(Exit::Ok, |file| exit(false, file.left_out, &file.holdings)))
 }
 
 async fn verify(args: VerifyArgs, context: &Context) -> Result<Exit, ApiError> {
@@ -139,7 +141,7 @@ async fn verify(args: VerifyArgs, context: &Context) -> Result<Exit, ApiError> {
     if !args.kit && words_file.is_none() {
         let request = VerifyRequest { file };
         let answer = call::<BackupVerify>(&request, render::backup::verified, context).await?;
-        return Ok(exit(answer.file_damaged, answer.attachments_missing));
+        return Ok(exit(answer.file_damaged, answer.attachments_missing, &answer.holdings));
     }
     let question = prompt::secret(context, words_file, prompt::KIT_QUESTION, "--words-file FILE");
     let request = RestoreRequest {
@@ -155,14 +157,16 @@ async fn verify(args: VerifyArgs, context: &Context) -> Result<Exit, ApiError> {
     if !context.json {
         context.print(&render::recovery::restored(&answer, true, &context.data));
     }
-    Ok(exit(answer.file_damaged, answer.attachments_missing))
+    Ok(exit(answer.file_damaged, answer.attachments_missing, &answer.holdings))
 }
 
-const fn exit(is_damaged: bool, attachments_missing: u64) -> Exit {
-    match (is_damaged, attachments_missing) {
-        (true, _) => Exit::Damaged,
-        (false, 0) => Exit::Ok,
-        (false, _) => Exit::Partial,
+fn exit(is_damaged: bool, missing: u64, holdings: &[HoldingReport]) -> Exit {
+    if is_damaged || holdings.iter().any(|it| it.state == HoldingState::Damaged) {
+        Exit::Damaged
+    } else if missing > 0 || holdings.iter().any(HoldingReport::is_failure) {
+        Exit::Partial
+    } else {
+        Exit::Ok
     }
 }
 

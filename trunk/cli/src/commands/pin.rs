@@ -6,6 +6,7 @@ use crate::context::Context;
 use crate::progress::Progress;
 use crate::{format, prompt, render};
 use clap::{Args, Subcommand};
+use rhizome_api::backup::HoldingState;
 use rhizome_api::pin::{
     PinAddRequest, PinEvent, PinExportRequest, PinListAnswer, PinLocation, PinRemoveRequest,
     PinRunRequest,
@@ -106,7 +107,7 @@ pub(crate) struct TargetArgs {
 pub(crate) struct PinRestoreArgs {
     #[command(flatten)]
     target: TargetArgs,
-    /// The backup to restore [default: the newest from any device].
+    /// The backup to restore [default: the one with the newest data].
     #[arg(long, value_name = "CID")]
     root: Option<String>,
     #[command(flatten)]
@@ -228,19 +229,23 @@ async fn restore(args: PinRestoreArgs, context: &Context) -> Result<Exit, ApiErr
     let download = call::<PinExport>(&request, context).await?;
     context.say(render::pin::downloaded(&download, &context.errors).trim_end());
     let args = RestoreArgs { peer: None, file: Some(file.clone()), options };
-    let exit = recovery::restore_with(words, args, context).await?;
+    let answer = recovery::restore_with(words, args, context).await?;
     if !dry_run {
         context.warn("pins are not restored; to resume backups, run rhizome pin add NAME ADDRESS");
     }
-    if download.files.len() > 1 && !dry_run {
+    let mut spaces = download.files[1..].to_vec();
+    for synced in answer.holdings.iter().filter(|it| it.state == HoldingState::Synced) {
+        spaces.retain(|file| !file.path.contains(&synced.id));
+    }
+    if !spaces.is_empty() && !dry_run {
         folder.disable_cleanup(true);
         let _ = std::fs::remove_file(file);
-        context.say("If one of your spaces does not sync, restore it from its downloaded backup:");
-        for space in &download.files[1..] {
+        context.say("If a space's host is permanently lost, continue from its downloaded backup:");
+        for space in &spaces {
             context.say(&format!("  rhizome space restore {}", word(&space.path)));
         }
     }
-    Ok(if download.blocks_damaged == 0 { exit } else { Exit::Partial })
+    Ok(if download.blocks_damaged == 0 { recovery::exit(&answer) } else { Exit::Partial })
 }
 
 /// Calls a method and shows its progress.

@@ -7,6 +7,7 @@ use crate::context::Context;
 use crate::progress::Progress;
 use crate::{parse, prompt, render};
 use clap::{ArgGroup, Args, Subcommand};
+use rhizome_api::backup::HoldingReport;
 use rhizome_api::recovery::{
     ConfirmRequest, KitAnswer, KitWord, RestoreAnswer, RestoreEvent, RestoreRequest, TestAnswer,
     TestEvent, TestRequest, UNNAMED,
@@ -82,7 +83,7 @@ pub(crate) struct RestoreOptions {
     /// Use only the file; do not contact the cloud peers listed in it, now or later.
     #[arg(long, requires = "file")]
     offline: bool,
-    /// Allow a partial restore from a truncated file, or from a removed or full cloud peer.
+    /// Allow a partial restore from a damaged backup, or from a removed or full cloud peer.
     #[arg(long)]
     pub(super) incomplete: bool,
     /// Read the recovery words from a file, or - for standard input [default: prompt].
@@ -227,6 +228,10 @@ async fn rehearse(args: TestArgs, context: &Context) -> Result<Exit, ApiError> {
         context.next_steps(&[("rhizome status", "check which copies are up to date")]);
         return Ok(Exit::Partial);
     }
+    if answer.complete && answer.holdings.iter().any(HoldingReport::is_failure) {
+        context.warn("a restore would not bring back all of your spaces");
+        return Ok(Exit::Partial);
+    }
     Ok(if answer.complete { Exit::Ok } else { Exit::Damaged })
 }
 
@@ -249,7 +254,14 @@ async fn run_test(
 
 /// Looks first and asks, where there is somebody to ask; then brings everything back.
 pub(super) async fn restore(args: RestoreArgs, context: &Context) -> Result<Exit, ApiError> {
-    restore_with(args.options.words(context).await?, args, context).await
+    Ok(exit(&restore_with(args.options.words(context).await?, args, context).await?))
+}
+
+/// The exit code of a restore.
+pub(super) fn exit(answer: &RestoreAnswer) -> Exit {
+    let missing = answer.attachments_missing + answer.documents_missing + answer.records_missing;
+    let is_partial = missing > 0 || answer.holdings.iter().any(HoldingReport::is_failure);
+    if is_partial { Exit::Partial } else { Exit::Ok }
 }
 
 /// Like [`restore`], with words that the caller has already read.
@@ -257,7 +269,7 @@ pub(super) async fn restore_with(
     words: Secret,
     args: RestoreArgs,
     context: &Context,
-) -> Result<Exit, ApiError> {
+) -> Result<RestoreAnswer, ApiError> {
     let RestoreArgs { peer, file: backup, options: args } = args;
     let mut request = RestoreRequest {
         words,
@@ -288,7 +300,7 @@ pub(super) async fn restore_with(
     if !request.dry_run {
         tell_what_next(&answer, &request, context);
     }
-    Ok(if answer.attachments_missing > 0 { Exit::Partial } else { Exit::Ok })
+    Ok(answer)
 }
 
 /// What to do once everything is back.

@@ -4,7 +4,7 @@ use crate::format::{bytes, counted, span};
 use crate::look::{Look, Tone, clean_line};
 use crate::render::done;
 use crate::table::Table;
-use rhizome_api::backup::{Schedule, ScheduleAnswer, VerifyAnswer};
+use rhizome_api::backup::{HoldingReport, HoldingState, Schedule, ScheduleAnswer, VerifyAnswer};
 use rhizome_api::snapshot::ExportAnswer;
 
 /// The response to `backup create`.
@@ -23,10 +23,39 @@ pub(super) fn notes(answer: &ExportAnswer, look: &Look) -> String {
         let spaces = counted(answer.spaces.len() as u64, "space is", "spaces are");
         out += &format!("  {spaces} in {}.spaces; keep both.\n", clean_line(&answer.path));
     }
-    out.extend(answer.spaces_failed.iter().map(|failure| clean_line(failure) + "\n"));
+    out += &holdings(&answer.holdings, look);
+    // A pod of an older version reports only these.
+    if answer.holdings.is_empty() {
+        out.extend(answer.spaces_failed.iter().map(|failure| clean_line(failure) + "\n"));
+    }
     if answer.set_aside > 0 {
         let set_aside = counted(answer.set_aside, "change is", "changes are");
         out += &format!("{set_aside} quarantined and not in the backup: rhizome quarantine list\n");
+    }
+    out
+}
+
+/// A line for each space or other holding, with its next step.
+pub(super) fn holdings(reports: &[HoldingReport], look: &Look) -> String {
+    let mut out = String::new();
+    for report in reports.iter().filter(|it| !look.quiet || it.is_failure()) {
+        let (tone, mark, state) = match report.state {
+            HoldingState::Included => (Tone::Good, "✔", "is in the backup"),
+            HoldingState::Available => (Tone::Good, "✔", "is available from its host or owner"),
+            HoldingState::Synced => (Tone::Good, "✔", "is restored"),
+            HoldingState::ReadOnly => (Tone::Attention, "•", "is restored read-only"),
+            HoldingState::Excluded => (Tone::Attention, "•", "is not included"),
+            HoldingState::Incomplete => (Tone::Bad, "✘", "is incomplete"),
+            HoldingState::Missing => (Tone::Bad, "✘", "is missing"),
+            HoldingState::Damaged => (Tone::Bad, "✘", "is damaged"),
+        };
+        let mut line = format!("The {} {} {state}", report.kind, report.name);
+        if report.documents > 0 {
+            line += &format!(" ({})", counted(report.documents, "document", "documents"));
+        }
+        line.extend(report.detail.iter().map(|detail| format!(": {detail}")));
+        out += &format!("{} {}.\n", look.paint(tone, mark), clean_line(&line));
+        out.extend(report.hint.iter().map(|hint| format!("  hint: {}\n", clean_line(hint))));
     }
     out
 }
@@ -62,7 +91,7 @@ pub(crate) fn verified(answer: &VerifyAnswer, look: &Look) -> String {
         out += &format!("{cross} The file is truncated or damaged. Its documents are intact.\n");
         out += "  Create a new backup: rhizome backup create FILE\n";
     }
-    out
+    out + &holdings(&answer.holdings, look)
 }
 
 /// The response to `backup schedule` and `backup unschedule`.
@@ -71,7 +100,11 @@ pub(crate) fn scheduled(answer: &ScheduleAnswer, look: &Look) -> String {
         return done("Scheduled backups are off. Existing files were kept.", look);
     };
     let first = schedule.files.last();
-    let first = first.map(|file| written(&file.path, file.bytes, look) + &left_out(file.left_out));
+    let first = first.map(|file| {
+        written(&file.path, file.bytes, look)
+            + &left_out(file.left_out)
+            + &holdings(&file.holdings, look)
+    });
     first.unwrap_or_default() + &done(&format!("Backing up {}.", settings(schedule)), look)
 }
 
@@ -85,7 +118,8 @@ pub(crate) fn list(answer: &ScheduleAnswer, look: &Look) -> String {
     let Some(schedule) = &answer.schedule else { return String::new() };
     let mut table = Table::new(&["file", "created", "size", "complete"]);
     for file in &schedule.files {
-        let complete = if file.left_out == 0 { "yes" } else { "no" };
+        let omits_space = file.holdings.iter().any(HoldingReport::is_failure);
+        let complete = if file.left_out == 0 && !omits_space { "yes" } else { "no" };
         table.row(&[&file.path, &look.when(file.created_ms), &bytes(file.bytes), complete]);
     }
     match look.plain || look.quiet {

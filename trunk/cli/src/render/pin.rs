@@ -15,7 +15,10 @@ pub(crate) fn ran(pin: &PinStatus, look: &Look) -> String {
     }
     let Some(run) = &pin.last else { return String::new() };
     let work = format!("uploaded {}, verified {}", bytes(run.bytes_uploaded), audited(run));
-    let mut out = done(&format!("Pin {name} is up to date: {work}."), look);
+    let mut out = match run.left_out {
+        0 => done(&format!("Pin {name} is up to date: {work}."), look),
+        _ => format!("{} Pin {name} is incomplete: {work}.\n", look.paint(Tone::Bad, "✘")),
+    };
     if run.blocks_damaged > 0 {
         let blocks = counted(run.blocks_damaged, "block was", "blocks were");
         out += &format!("  At least {blocks} missing or corrupt. The backup is repaired.\n");
@@ -23,8 +26,9 @@ pub(crate) fn ran(pin: &PinStatus, look: &Look) -> String {
     if run.left_out > 0 {
         let items = counted(run.left_out, "attachment or space is", "attachments or spaces are");
         out += &format!("  {items} missing or damaged and not in the backup: rhizome doctor\n");
+        out += "  Any earlier copy stays at the target.\n";
     }
-    out
+    out + &super::backup::holdings(&run.holdings, look)
 }
 
 /// The response to `pin list`.
@@ -88,8 +92,15 @@ pub(crate) fn exported(answer: &PinExportAnswer, look: &Look) -> String {
 /// Which backup was downloaded, and which others the target has.
 pub(crate) fn downloaded(answer: &PinExportAnswer, look: &Look) -> String {
     let describe = |backup: &PinnedBackup| {
-        let created = backup.created_ms.map(|ms| format!("created {}", look.when(ms)));
-        format!("from device {}, {}", backup.device, created.as_deref().unwrap_or("unreadable"))
+        let removed = if backup.removed { "removed " } else { "" };
+        let mut parts = vec![format!("from {removed}device {}", backup.device)];
+        let position = backup.position.map(|position| format!("at position {}", count(position)));
+        parts.push(position.unwrap_or_else(|| "unreadable".to_owned()));
+        if backup.unconfirmed > 0 {
+            parts.push(counted(backup.unconfirmed, "unconfirmed change", "unconfirmed changes"));
+        }
+        parts.extend(backup.created_ms.map(|ms| format!("uploaded {}", look.when(ms))));
+        parts.join(", ")
     };
     let mut out = done(&format!("Downloaded the backup {}.", describe(&answer.backup)), look);
     for other in &answer.others {

@@ -88,6 +88,7 @@ pub(crate) fn tested(answer: &TestAnswer, look: &Look) -> String {
         out +=
             "  There are changes after that checkpoint; a restore includes those the peer has.\n";
     }
+    out += &super::backup::holdings(&answer.holdings, look);
     out + &answer.others.iter().map(|other| tested_too(other, look)).collect::<String>()
 }
 
@@ -132,8 +133,17 @@ pub(crate) fn waiting(device: &str, changes: u64) -> String {
 
 /// What to know of a backup that is not as it was written.
 fn damaged(answer: &RestoreAnswer, look: &Look) -> String {
-    if !answer.file_damaged {
-        return String::new();
+    let (cross, mut lost) = (look.paint(Tone::Bad, "✘"), String::new());
+    if answer.documents_missing > 0 {
+        let documents = counted(answer.documents_missing, "document is", "documents are");
+        lost += &format!("{cross} {documents} missing, because the copy is damaged.\n");
+    }
+    if answer.records_missing > 0 {
+        let records = counted(answer.records_missing, "backup record is", "backup records are");
+        lost += &format!("{cross} {records} unreadable; unconfirmed changes may be missing.\n");
+    }
+    if !answer.file_damaged || !lost.is_empty() {
+        return lost;
     }
     let mark = look.paint(Tone::Attention, "warning:");
     let whole = "Its documents are intact.";
@@ -164,13 +174,20 @@ pub(crate) fn restored(answer: &RestoreAnswer, dry_run: bool, look: &Look) -> St
         }
         out += &super::backup::unconfirmed(answer.unconfirmed, look);
         out += &damaged(answer, look);
+        out += &super::backup::holdings(&answer.holdings, look);
         return out + &missing(answer, "cannot be restored: missing or damaged in the file", look);
     }
     let mut out = done(
         &format!("Restored {documents} in {} (identity \"{name}\").", span(answer.took_ms)),
         look,
     );
-    if answer.documents == 0 {
+    out += &super::backup::holdings(&answer.holdings, look);
+    if let Some(deleted) = answer.deleted {
+        let mark = look.paint(Tone::Attention, "warning:");
+        let documents = counted(deleted.documents, "document", "documents");
+        out += &format!("{mark} Later changes deleted {documents} that this copy had.\n");
+        out += &format!("  To bring them back: {}\n", deleted.command());
+    } else if answer.documents + answer.documents_missing == 0 && answer.holdings.is_empty() {
         out += "  This copy has no documents: the lost device had not uploaded any yet.\n";
         out += "  Your other devices will sync their data when they are online.\n";
     }

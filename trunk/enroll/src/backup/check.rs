@@ -22,6 +22,9 @@ pub(super) async fn verify(
     events: &Events,
 ) -> Result<VerifyAnswer, ApiError> {
     let mut backup = block_in_place(|| Backup::open(path, true))?;
+    if backup.records_missing > 0 {
+        return Err(damaged(format!("{} is damaged: it has unreadable records", path.display())));
+    }
     let records = std::mem::take(&mut backup.records);
     let fences = block_in_place(|| check_control(identity, path, &records))?;
     let manifests = of_kind(&records, "manifest").map(Manifest::read);

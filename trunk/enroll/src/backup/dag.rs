@@ -36,7 +36,7 @@ struct Root {
 /// Everything that a backup's root links, down to the manifests.
 #[derive(Debug, Eq, PartialEq)]
 pub struct Contents {
-    /// The genesis, the control records in order, cloud peer addresses and the certificate.
+    /// The genesis, the control records in order, cloud peer addresses, certificate and listing.
     pub records: Vec<Vec<u8>>,
     /// The checkpoint's manifest.
     pub checkpoint: Cid,
@@ -47,7 +47,7 @@ pub struct Contents {
 }
 
 /// Returns the verified bytes of a block.
-type Fetch<'a> = dyn FnMut(Cid) -> Result<Vec<u8>, ApiError> + 'a;
+pub(super) type Fetch<'a> = dyn FnMut(Cid) -> Result<Vec<u8>, ApiError> + 'a;
 
 impl Contents {
     /// Encodes the DAG above the manifests. The first block is the root.
@@ -74,6 +74,15 @@ impl Contents {
     ///
     /// Fails if a block is missing, malformed, linked twice, or has a newer version.
     pub fn read(root: Cid, fetch: &mut Fetch<'_>) -> Result<Self, ApiError> {
+        Self::read_with(root, fetch, &mut Err)
+    }
+
+    /// Skips each unreadable record, run or attachment page for which `on_error` returns `Ok`.
+    pub(super) fn read_with(
+        root: Cid,
+        fetch: &mut Fetch<'_>,
+        on_error: &mut dyn FnMut(ApiError) -> Result<(), ApiError>,
+    ) -> Result<Self, ApiError> {
         // Repeated links would let a small file expand without bound.
         let mut seen = BTreeSet::new();
         let fetch = &mut |cid| match seen.insert(cid) {
@@ -81,11 +90,19 @@ impl Contents {
             false => Err(damaged(format!("block {cid} is linked twice"))),
         };
         let root: Root = parse(&fetch(root)?)?;
-        let records = links(&root.records, fetch)?.into_iter().map(&mut *fetch);
-        let records = records.collect::<Result<_, _>>()?;
-        let runs = links(&root.unconfirmed, fetch)?.into_iter().map(|cid| read_run(cid, fetch));
-        let unconfirmed = runs.collect::<Result<_, _>>()?;
-        let attachments = links(&root.attachments, fetch)?;
+        let (mut records, mut runs) = (Vec::new(), Vec::new());
+        let (mut unconfirmed, mut attachments) = (Vec::new(), Vec::new());
+        for cid in links(&root.records, fetch)? {
+            fetch(cid).map(|record| records.push(record)).or_else(&mut *on_error)?;
+        }
+        for (pages, list) in [(root.unconfirmed, &mut runs), (root.attachments, &mut attachments)] {
+            for page in pages {
+                links(&[page], fetch).map(|links| list.extend(links)).or_else(&mut *on_error)?;
+            }
+        }
+        for cid in runs {
+            read_run(cid, fetch).map(|run| unconfirmed.push(run)).or_else(&mut *on_error)?;
+        }
         Ok(Self { records, checkpoint: root.checkpoint, unconfirmed, attachments })
     }
 }

@@ -4,10 +4,13 @@ use super::dag::{Contents, damaged};
 use super::{AGAIN, AGAIN_SECTION_BYTES};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::car::{self, Section};
+use rhizome_block::prolly::{Found, Reader, Root};
 use rhizome_block::{BLOCK_BYTES_READ_MAX, Block, Cid, Codec, peek_kind};
+use rhizome_engine::{Checkpoint, DOCUMENTS_MAX, supply};
 use rhizome_home::regular_file;
 use rhizome_log::Run;
-use rhizome_replica::Manifest;
+use rhizome_node::snapshot;
+use rhizome_replica::{Manifest, PinPurpose, ReplicaKeys};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, ErrorKind, Read, Seek, SeekFrom};
@@ -63,6 +66,8 @@ pub struct Backup {
     pub unconfirmed: Vec<Run>,
     /// Whether something was missing or damaged, as far as it was read.
     pub is_damaged: bool,
+    /// Number of unreadable records and runs. Only an `incomplete` backup opens without them.
+    pub(crate) records_missing: u64,
 }
 
 impl Backup {
@@ -80,7 +85,8 @@ impl Backup {
             ApiError::new(Problem::LOCAL_FILE, message).caused_by(&error)
         })?;
         let (places, records, unconfirmed) = Default::default();
-        let mut backup = Self { file, len, places, records, unconfirmed, is_damaged: false };
+        let mut backup =
+            Self { file, len, places, records, unconfirmed, is_damaged: false, records_missing: 0 };
         match backup.load(incomplete) {
             Err(error) if error.id == Problem::DAMAGED.id => {
                 let message = format!("{} is damaged or is not a backup", path.display());
@@ -112,7 +118,7 @@ impl Backup {
             }
         }
         if let Some(root) = self.find_root(roots.first()) {
-            let is_complete = self.load_dag(root)?;
+            let is_complete = self.load_dag(root, incomplete)?;
             self.is_damaged |= !is_complete;
             return if is_complete || is_end_accepted { Ok(()) } else { Err(truncated()) };
         }
@@ -141,8 +147,14 @@ impl Backup {
     }
 
     /// Follows the links from the root. Returns whether every linked block is in the file.
-    fn load_dag(&mut self, root: Cid) -> Result<bool, ApiError> {
-        let contents = Contents::read(root, &mut |cid| Ok(self.require(cid)?.bytes))?;
+    fn load_dag(&mut self, root: Cid, incomplete: bool) -> Result<bool, ApiError> {
+        let mut skipped = 0;
+        let skip = &mut |error: ApiError| {
+            skipped += 1;
+            if incomplete && error.id == Problem::DAMAGED.id { Ok(()) } else { Err(error) }
+        };
+        let contents = Contents::read_with(root, &mut |cid| Ok(self.require(cid)?.bytes), skip)?;
+        self.records_missing = skipped;
         let attachments = BTreeSet::from_iter(contents.attachments);
         let mut manifests = vec![self.require(contents.checkpoint)?];
         manifests.extend(attachments.iter().filter_map(|cid| self.require(*cid).ok()));
@@ -151,7 +163,7 @@ impl Backup {
         let record = |bytes: Vec<u8>| Block { cid: Cid::of(Codec::DagCbor, &bytes), bytes };
         self.records = contents.records.into_iter().map(record).chain(manifests).collect();
         self.unconfirmed = contents.unconfirmed;
-        Ok(is_complete)
+        Ok(is_complete && skipped == 0)
     }
 
     /// Whether the file has a section for every block below a manifest.
@@ -161,6 +173,37 @@ impl Backup {
         listing.is_some_and(|it| {
             it.unread.is_empty() && it.blocks.iter().all(|cid| self.places.contains_key(cid))
         })
+    }
+
+    /// The records of one kind.
+    pub(crate) fn of_kind<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = &'a Block> {
+        self.records.iter().filter(move |block| peek_kind(&block.bytes) == Some(kind))
+    }
+
+    /// Decrypts the checkpoint's root. Also returns its manifest, encoded and decoded.
+    pub(crate) fn checkpoint(
+        &mut self,
+        keys: &ReplicaKeys,
+    ) -> Result<(Block, Manifest, Checkpoint), ApiError> {
+        let found = self.of_kind("manifest").find_map(|block| {
+            let manifest = Manifest::read(&block.bytes).ok()?;
+            (manifest.purpose == PinPurpose::Snapshot).then(|| (block.clone(), manifest))
+        });
+        let (block, manifest) = found.ok_or_else(|| damaged("the backup has no checkpoint"))?;
+        let whole = manifest.clone().with_root(&mut |cid| self.bytes(cid))?;
+        let checkpoint = Checkpoint::open(keys, &whole).map_err(|it| snapshot::unreadable(&it))?;
+        Ok((block, manifest, checkpoint))
+    }
+
+    /// Visits the readable entries of one of the checkpoint's trees. Verification reports the rest.
+    pub(crate) fn scan(&mut self, root: Root, mut visit: impl FnMut(Found)) {
+        let Ok(mut reader) = Reader::new(root, DOCUMENTS_MAX) else { return };
+        while let Some(cid) = reader.wanted(1).pop() {
+            match self.require(cid).map(|block| supply(&mut reader, &cid, &block.bytes)) {
+                Ok(Ok(entries)) => entries.into_iter().for_each(&mut visit),
+                _ => reader.skip(&cid),
+            }
+        }
     }
 
     /// The contents of [`Self::block`].

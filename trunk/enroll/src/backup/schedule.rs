@@ -4,7 +4,9 @@ mod policy;
 
 use super::write::write_error;
 use super::{Events, absolute, new_file_in, no_events, spaces};
-use rhizome_api::backup::{BackupFailure, BackupFile, Schedule, ScheduleAnswer, ScheduleRequest};
+use rhizome_api::backup::{
+    BackupFailure, BackupFile, HoldingState, Schedule, ScheduleAnswer, ScheduleRequest,
+};
 use rhizome_api::snapshot::ExportAnswer;
 use rhizome_api::status::Finding;
 use rhizome_api::{ApiError, Problem};
@@ -122,7 +124,7 @@ pub fn warning(node: &Node, identity: &Identity) -> Option<Finding> {
 /// Runs the scheduled backup now, and records the result.
 pub(super) async fn run(
     node: &Node,
-    identity: &Identity,
+    identity: &Arc<Identity>,
     events: &Events,
 ) -> Result<ExportAnswer, ApiError> {
     let _running = node.state::<Scheduler>().running.lock().await;
@@ -135,7 +137,7 @@ pub(super) async fn run(
 
 async fn run_locked(
     node: &Node,
-    identity: &Identity,
+    identity: &Arc<Identity>,
     mut schedule: Schedule,
     events: &Events,
 ) -> Result<ExportAnswer, ApiError> {
@@ -152,20 +154,25 @@ async fn run_locked(
 /// Deletes expired backups only after the new one is verified.
 async fn write_and_rotate(
     node: &Node,
-    identity: &Identity,
+    identity: &Arc<Identity>,
     schedule: &mut Schedule,
     events: &Events,
 ) -> Result<ExportAnswer, ApiError> {
     let created_ms = clock::now_ms();
     let path = block_in_place(|| new_file_in(Path::new(&schedule.folder), identity));
     let written = spaces::back_up_all(node, identity, &path, events).await?;
-    let ExportAnswer { path, bytes, left_out, .. } = written.clone();
-    let message = written.spaces_failed.first().cloned();
+    let ExportAnswer { path, bytes, left_out, mut holdings, .. } = written.clone();
+    holdings.retain(|it| it.state != HoldingState::Included);
+    let message = Some(written.spaces_failed.join("; ")).filter(|all| !all.is_empty());
     schedule.failure = message.map(|message| BackupFailure { at_ms: created_ms, message });
     block_in_place(|| {
         schedule.files.retain(|file| file.path != path && Path::new(&file.path).is_file());
-        schedule.files.push(BackupFile { path, created_ms, bytes, left_out });
-        for path in policy::expired(schedule) {
+        schedule.files.push(BackupFile { path, created_ms, bytes, left_out, holdings });
+        let needed = match spaces::last_copies(&schedule.files, &written) {
+            Ok(needed) => needed,
+            Err(error) => return tracing::warn!(%error, "cannot list backups; none is deleted"),
+        };
+        for path in policy::expired(schedule).into_iter().filter(|path| !needed.contains(path)) {
             spaces::expire(Path::new(&path), &written);
             match std::fs::remove_file(&path) {
                 Ok(()) => schedule.files.retain(|file| file.path != path),

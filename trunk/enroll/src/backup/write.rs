@@ -1,38 +1,38 @@
 //! Writes a backup's blocks to a CAR file that gets its name only once it is verified.
 
-use super::dag::{Contents, damaged};
-use super::{AGAIN, Events, check};
+use super::dag::damaged;
+use super::{AGAIN, Events, LiveBackup, check};
 use rhizome_api::backup::BackupEvent;
 use rhizome_api::snapshot::ExportAnswer;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, Cid, car};
 use rhizome_home::atomic_file::Draft;
 use rhizome_node::Identity;
-use rhizome_node::identity::pins::blocks_of;
-use rhizome_replica::Manifest;
 use std::collections::BTreeSet;
 use std::io::{self, BufWriter, ErrorKind, Write};
 use std::path::Path;
 use tokio::task::block_in_place;
 
-/// Writes `contents` to a new file, omitting attachments that are damaged on this device.
+/// Writes `backup` to a new file, omitting attachments that are damaged on this device.
 pub(super) async fn write(
     identity: &Identity,
-    mut contents: Contents,
+    mut backup: LiveBackup,
     path: &Path,
     events: &Events,
 ) -> Result<ExportAnswer, ApiError> {
-    let attachments = contents.attachments.len();
+    let attachments = backup.contents.attachments.len();
     // The root precedes the attachments, so that a truncated file has it. It must not link a
     // damaged attachment, so finding one costs a second pass.
     loop {
+        let contents = &backup.contents;
         let dag = block_in_place(|| contents.to_blocks());
-        let mut writer = Writer::create(identity, path, events)?;
+        let mut writer = Writer::create(&backup, path, events)?;
         writer.append(&car::header(&[dag[0].cid]))?;
         writer.put_essentials(&dag, contents.checkpoint).await?;
         let intact = writer.put_attachments(&contents.attachments).await?;
         if intact.len() < contents.attachments.len() {
-            contents.attachments = intact;
+            drop(writer);
+            backup.contents.attachments = intact;
             continue;
         }
         let blocks = std::mem::take(&mut writer.written).len() as u64;
@@ -40,7 +40,7 @@ pub(super) async fn write(
         writer.put_essentials(&dag, contents.checkpoint).await?;
         writer.put(&trailer.cid, &trailer.bytes)?;
         let (root, bytes) = (dag[0].cid.to_string(), writer.bytes);
-        writer.finish().await?;
+        writer.finish(identity).await?;
         let left_out = (attachments - intact.len()) as u64;
         let path = path.display().to_string();
         return Ok(ExportAnswer { path, root, blocks, bytes, left_out, ..ExportAnswer::default() });
@@ -61,7 +61,7 @@ pub fn write_error(path: &Path, error: &io::Error) -> ApiError {
 }
 
 struct Writer<'a> {
-    identity: &'a Identity,
+    backup: &'a LiveBackup,
     path: &'a Path,
     events: &'a Events,
     file: BufWriter<Draft>,
@@ -73,14 +73,14 @@ struct Writer<'a> {
 
 impl<'a> Writer<'a> {
     fn create(
-        identity: &'a Identity,
+        backup: &'a LiveBackup,
         path: &'a Path,
         events: &'a Events,
     ) -> Result<Self, ApiError> {
         let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
         let draft = block_in_place(|| Draft::begin(folder.unwrap_or(Path::new("."))));
         let file = BufWriter::new(draft.map_err(|error| write_error(path, &error))?);
-        Ok(Self { identity, path, events, file, bytes: 0, sections: 0, written: BTreeSet::new() })
+        Ok(Self { backup, path, events, file, bytes: 0, sections: 0, written: BTreeSet::new() })
     }
 
     /// Writes everything except attachments.
@@ -106,21 +106,12 @@ impl<'a> Writer<'a> {
 
     /// Writes a manifest and its blocks.
     async fn put_set(&mut self, manifest: Cid) -> Result<(), ApiError> {
-        let manifest = Manifest::read(&self.copy(manifest).await?)
-            .map_err(|error| ApiError::from_error(Problem::DAMAGED, &error))?;
-        for cid in block_in_place(|| blocks_of(self.identity.handle.index(), &manifest))? {
-            self.copy(cid).await?;
+        // The set lists it last, but it precedes its blocks in the file.
+        for cid in [manifest].into_iter().chain(self.backup.set(manifest).await?) {
+            let block = self.backup.block(cid).await?;
+            self.put(&cid, &block.bytes)?;
         }
         Ok(())
-    }
-
-    async fn copy(&mut self, cid: Cid) -> Result<Vec<u8>, ApiError> {
-        let bytes = self.identity.handle.block(cid).await?.ok_or_else(|| {
-            damaged(format!("cannot back up block {cid}: it is missing or damaged on this device"))
-                .hint("rhizome log verify")
-        })?;
-        self.put(&cid, &bytes)?;
-        Ok(bytes)
     }
 
     fn put(&mut self, cid: &Cid, block: &[u8]) -> Result<(), ApiError> {
@@ -144,8 +135,8 @@ impl<'a> Writer<'a> {
             .map_err(|error| write_error(self.path, &error))
     }
 
-    async fn finish(self) -> Result<(), ApiError> {
-        let Self { identity, path, events, file, .. } = self;
+    async fn finish(self, identity: &Identity) -> Result<(), ApiError> {
+        let Self { path, events, file, .. } = self;
         let draft = file.into_inner().map_err(|error| write_error(path, error.error()))?;
         let message = format!("the backup for {} failed verification", path.display());
         let failed = damaged(message).hint("check the destination disk, then run rhizome doctor");

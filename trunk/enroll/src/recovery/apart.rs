@@ -76,7 +76,7 @@ pub(super) fn with_way_out(error: ApiError) -> ApiError {
 }
 
 /// Whether a record is among those that count in a control log.
-fn counts(control: &ControlLog, record: Cid) -> bool {
+pub(super) fn counts(control: &ControlLog, record: Cid) -> bool {
     record == control.genesis().identity_id().0
         || control.chain_from(1).iter().any(|one| one.cid() == record)
 }

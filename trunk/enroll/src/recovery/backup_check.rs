@@ -19,6 +19,7 @@ pub(super) async fn check_backup(
     progress: &mut (dyn FnMut(RestoreProgress) + Send),
 ) -> Result<(RestoreAnswer, Found), ApiError> {
     let (mut source, found) = block_in_place(|| Source::in_file(path, kit, incomplete))?;
+    source.skips_damage = incomplete;
     let (manifest, checkpoint) =
         found.newest(&kit_keys(kit, &found.control)).ok_or_else(no_checkpoint)?;
     let came =
@@ -28,6 +29,8 @@ pub(super) async fn check_backup(
     let answer = RestoreAnswer {
         unconfirmed: unconfirmed::count(&found.unconfirmed),
         documents: came.documents,
+        documents_missing: came.missing,
+        records_missing: source.records_missing(),
         bytes: came.bytes,
         attachments_missing: came.attachments.difference(&whole).count() as u64,
         file_damaged: source.is_damaged(),

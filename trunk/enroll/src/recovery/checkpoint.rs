@@ -22,6 +22,8 @@ use std::collections::BTreeSet;
 pub(crate) struct Came {
     /// What it holds: documents, and traces of those that were removed.
     pub(crate) records: u64,
+    /// Number of records in or below unreadable blocks.
+    pub(crate) missing: u64,
     /// The documents alone.
     pub(crate) documents: u64,
     pub(crate) bytes: u64,
@@ -72,7 +74,9 @@ pub(super) async fn read_documents(
         let mut reader = Reader::new(*root, DOCUMENTS_MAX)
             .map_err(|error| ApiError::from_error(Problem::DAMAGED, &error))?;
         while !reader.is_done() {
-            let blocks = fetch(source, target, reader.wanted(BLOCKS_AT_ONCE)).await?;
+            let mut wanted = reader.wanted(BLOCKS_AT_ONCE);
+            let blocks = fetch(source, target, wanted.clone()).await?;
+            wanted.retain(|cid| blocks.iter().all(|block| block.cid != *cid));
             let mut records = Vec::new();
             for block in &blocks {
                 came.bytes += block.bytes.len() as u64;
@@ -80,6 +84,7 @@ pub(super) async fn read_documents(
                     .map_err(|error| ApiError::from_error(Problem::DAMAGED, &error))?;
                 records.extend(found.into_iter().map(|found| (found.key, found.value)));
             }
+            wanted.iter().for_each(|unreadable| reader.skip(unreadable));
             records.iter().for_each(|(key, record)| came.count(app, key, record));
             if let Some(identity) = target {
                 let app = app.clone();
@@ -101,6 +106,10 @@ pub(super) async fn read_documents(
                 newest_ms,
             });
         }
+    }
+    came.missing = checkpoint.documents.saturating_sub(came.records);
+    if came.records == 0 && came.missing > 0 {
+        return Err(ApiError::new(Problem::DAMAGED, "none of the copy's documents is readable"));
     }
     Ok(came)
 }
@@ -160,7 +169,7 @@ async fn fetch(
     }
     let count = missing.len();
     let blocks = source.blocks(missing).await?;
-    if blocks.len() < count {
+    if blocks.len() < count && !source.skips_damage {
         return Err(ApiError::new(Problem::DAMAGED, "the copy is missing checkpoint blocks"));
     }
     if let Some(identity) = target {

@@ -5,6 +5,7 @@
 
 use super::kit_keys;
 use rhizome_api::device::{Device, DeviceKind};
+use rhizome_api::recovery::UNNAMED;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::Cid;
 use rhizome_cluster::Certificate;
@@ -15,6 +16,7 @@ use rhizome_node::api_error;
 use rhizome_node::device_kind;
 use rhizome_node::identity::control::was_lost;
 use rhizome_node::peers::hosts::Hosts;
+use rhizome_node::peers::identity_name;
 use rhizome_replica::{Base, Fences, Manifest, PinPurpose, ReplicaKeys};
 use serde_bytes::ByteBuf;
 use std::collections::BTreeMap;
@@ -61,6 +63,13 @@ impl Found {
         )))
     }
 
+    /// The identity's name: from the checkpoint, or else from the record that a host stores.
+    pub fn name(&self, keys: &ReplicaKeys, checkpoint: Option<&Checkpoint>) -> String {
+        let stored = || self.manifests.iter().find_map(|(_, it)| identity_name::open(keys, it));
+        let name = checkpoint.map(|it| it.name.clone()).filter(|name| !name.is_empty());
+        name.or_else(stored).unwrap_or_else(|| UNNAMED.to_owned())
+    }
+
     /// Whether this is the device that keeps the copy.
     pub fn is_host(&self, device: &DeviceId) -> bool {
         self.host.as_ref().is_some_and(|(host, _)| host == device)
@@ -94,6 +103,11 @@ impl Found {
             |error: &(dyn std::error::Error + 'static)| ApiError::from_error(problem, error);
         let genesis = Genesis::from_bytes(genesis).map_err(|error| refused(&error))?;
         genesis.verify().map_err(|error| refused(&error))?;
+        if genesis.is_space() {
+            let message = "this is the backup of a space, whose keys are in its identity's backup";
+            let hint = "put it in the folder FILE.spaces, then verify or restore FILE";
+            return Err(ApiError::new(Problem::KIT_OTHER, message).hint(hint));
+        }
         if genesis.root() != kit.root().public() {
             return Err(ApiError::new(Problem::KIT_OTHER, "this copy belongs to another identity"));
         }

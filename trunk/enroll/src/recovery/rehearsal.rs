@@ -4,7 +4,7 @@ use super::backup_check::check_backup;
 use super::checkpoint::read_checkpoint;
 use super::copies::Found;
 use super::source::Source;
-use super::{kit_keys, parse_kit};
+use super::{kit_keys, parse_kit, space_check};
 use crate::backup::{schedule, unconfirmed};
 use rhizome_api::recovery::{TestAnswer, TestEvent, TestRequest, TestedAttachments, TestedPeer};
 use rhizome_api::{ApiError, Problem};
@@ -58,9 +58,23 @@ pub async fn test(
             format!("these words are not the recovery kit of {}", identity.home.meta()?.name);
         return Err(ApiError::new(Problem::KIT_OTHER, message).hint("rhizome identity list"));
     }
+    let node = caller.node();
+    let answer = test_identity(node, &identity, &kit, &events).await?;
+    // An unreadable schedule only makes more spaces fail the test.
+    let backup = schedule::of(node, &identity).ok().flatten().and_then(|mut it| it.files.pop());
+    let backup = backup.as_ref().map(|file| Path::new(&file.path));
+    Ok(TestAnswer { holdings: space_check::rehearse(node, &identity, backup).await?, ..answer })
+}
+
+async fn test_identity(
+    node: &Node,
+    identity: &Identity,
+    kit: &RecoveryKit,
+    events: &mpsc::Sender<TestEvent>,
+) -> Result<TestAnswer, ApiError> {
     let (mut tested, mut untested) = (Vec::new(), Vec::new());
-    for addresses in hosts::known(&identity).await?.into_values() {
-        match test_host(caller.node(), &identity, &kit, &addresses, &events).await {
+    for addresses in hosts::known(identity).await?.into_values() {
+        match test_host(node, identity, kit, &addresses, events).await {
             Ok(answer) => tested.push(answer),
             Err(why) => untested.push((addresses.into_iter().next().unwrap_or_default(), why)),
         }
@@ -69,10 +83,10 @@ pub async fn test(
     let Some(worst) = tested.pop() else {
         return match untested.into_iter().map(|(_, why)| why).reduce(more_telling) {
             Some(failure) => Err(failure),
-            None => test_backup(caller.node(), &identity, &kit, &events).await,
+            None => test_backup(node, identity, kit, events).await,
         };
     };
-    note_words(&identity)?;
+    note_words(identity)?;
     let tested = tested.into_iter().map(|one| TestedPeer {
         whole: flaws(&one) == Flaws::default(),
         from: one.from,
@@ -184,7 +198,7 @@ async fn test_backup(
     let lacking = read.attachments_missing;
     let kept = here.attachments().saturating_sub(lacking);
     Ok(TestAnswer {
-        complete: true,
+        complete: read.documents_missing + read.records_missing == 0,
         documents: read.documents,
         documents_here: here.documents,
         from: file.path,

@@ -2,7 +2,6 @@
 //!
 //! What was fetched is durable, so an interrupted restore goes on where it was.
 
-use super::apart;
 use super::attachments::{add_attachments, await_attachments};
 use super::backup_check::{check_backup, no_checkpoint};
 use super::catch_up::catch_up_with;
@@ -13,10 +12,11 @@ use super::folder::{
 };
 use super::lost_devices::{back, named, recall, removed, retire};
 use super::source::Source;
+use super::{apart, deletions, partial, space_check, spaces};
 use super::{kit_keys, parse_kit};
-use crate::backup::unconfirmed;
+use crate::backup::{listing, unconfirmed};
 use rhizome_api::identity::Identity as ApiIdentity;
-use rhizome_api::recovery::{RestoreAnswer, RestoreEvent, RestoreRequest, UNNAMED};
+use rhizome_api::recovery::{RestoreAnswer, RestoreEvent, RestoreRequest};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, Cid};
 use rhizome_cluster::Certificate;
@@ -56,6 +56,9 @@ pub async fn restore(
 ) -> Result<RestoreAnswer, ApiError> {
     let node = caller.node();
     request.name.as_deref().map(checked_name).transpose()?;
+    if let Some(answer) = space_check::check_space_file(&request).await? {
+        return Ok(answer);
+    }
     let may_go_without = request.file.is_some() && !request.offline;
     let of_host = [Problem::PEER_UNREACHABLE, Problem::PEER_REFUSED, Problem::NOT_CONFIRMED];
     let in_use = node.find_chosen().ok().and_then(|home| home.genesis().ok());
@@ -88,8 +91,7 @@ async fn bring_back(
     let (mut source, mut found) = copy(node, &kit, &request, &events).await?;
     let keys = kit_keys(&kit, &found.control);
     let checkpoint = found.newest(&keys);
-    let called = checkpoint.as_ref().map(|(_, checkpoint)| checkpoint.name.clone());
-    let called = called.unwrap_or_else(|| UNNAMED.to_owned());
+    let called = found.name(&keys, checkpoint.as_ref().map(|(_, checkpoint)| checkpoint));
     if request.file.is_none() && !request.incomplete {
         found.distrust_lost(&keys);
     }
@@ -121,7 +123,7 @@ async fn bring_back(
     let (mut bytes, mut base) = (0, None);
     // What is here since an earlier attempt began is newer than any checkpoint.
     if !has_begun(&identity).await? {
-        let copy = (&mut source, &mut found);
+        let copy = (&mut source, &mut found, request.incomplete);
         (identity, bytes, base) = read_newest_whole(node, identity, copy, &keys, &events).await?;
     }
     if base.is_some() {
@@ -139,13 +141,36 @@ async fn bring_back(
     }
     let retired = go_on(&identity, &kit, (&found, gone), request.incomplete, &events).await;
     let retired = if takes_reform { retired.map_err(apart::with_way_out)? } else { retired? };
-    source.read_attachments(Some(&identity)).await?;
-    identity.home.change_meta(|meta| meta.restoring = None)?;
-    let answer = restored(&identity, &kit, &found, &events).await?;
+    let id = identity.id();
+    let answer = finish(node, identity, &kit, (source, &found), &request, &events).await?;
     let took_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
-    let file_damaged = source.is_damaged();
-    let answer = RestoreAnswer { file_damaged, bytes, retired, hosts_not_asked, took_ms, ..answer };
-    Ok((identity.id(), answer))
+    Ok((id, RestoreAnswer { bytes, retired, hosts_not_asked, took_ms, ..answer }))
+}
+
+/// Adds the attachments and spaces, and ends the restore.
+async fn finish(
+    node: &Node,
+    identity: Arc<Identity>,
+    kit: &RecoveryKit,
+    (mut source, found): (Source, &Found),
+    request: &RestoreRequest,
+    events: &mpsc::Sender<RestoreEvent>,
+) -> Result<RestoreAnswer, ApiError> {
+    source.read_attachments(Some(&identity)).await?;
+    let keys = kit_keys(kit, &found.control);
+    let holdings = Box::pin(spaces::restore(node, &identity, &keys, request, events)).await?;
+    identity.home.change_meta(|meta| meta.restoring = None)?;
+    let (identity, documents_missing) = partial::settle(node, identity).await?;
+    let file = source.file().zip(found.of_backup.as_ref());
+    let deleted = block_in_place(|| deletions::find(&identity, file))?;
+    Ok(RestoreAnswer {
+        holdings,
+        deleted,
+        documents_missing,
+        records_missing: source.records_missing(),
+        file_damaged: source.is_damaged(),
+        ..restored(&identity, kit, found, events).await?
+    })
 }
 
 /// What a dry run says of the identity that is `called` so.
@@ -165,7 +190,11 @@ async fn look_into(
     let answer = match request.file.as_ref().filter(|_| request.check) {
         Some(path) => {
             let mut tell = |progress| drop(events.try_send(RestoreEvent::Progress(progress)));
-            check_backup(Path::new(path), kit, request.incomplete, &mut tell).await?.0
+            let path = Path::new(path);
+            let (answer, found) = check_backup(path, kit, request.incomplete, &mut tell).await?;
+            let listing = block_in_place(|| listing::read(path, &kit_keys(kit, &found.control)))?;
+            let holdings = space_check::check_spaces(path, &listing).await;
+            RestoreAnswer { holdings, ..answer }
         }
         None => RestoreAnswer { file_damaged: source.is_damaged(), ..RestoreAnswer::default() },
     };
@@ -208,29 +237,37 @@ async fn go_on(
 async fn read_newest_whole(
     node: &Node,
     mut identity: Arc<Identity>,
-    (source, found): (&mut Source, &mut Found),
+    (source, found, incomplete): (&mut Source, &mut Found, bool),
     keys: &ReplicaKeys,
     events: &mpsc::Sender<RestoreEvent>,
 ) -> Result<(Arc<Identity>, u64, Option<Base>), ApiError> {
     let mut tell = |progress| {
         let _ = events.try_send(RestoreEvent::Progress(progress));
     };
+    partial::record(&identity, 0)?;
     while let Some((manifest, checkpoint)) = found.newest(keys) {
         identity = without_others(node, identity, manifest.to_string())?;
         match read_checkpoint(source, found, (manifest, &checkpoint), Some(&identity), &mut tell)
             .await
         {
             Ok(came) => {
+                partial::record(&identity, came.missing)?;
                 let base = base_of(&identity, found, manifest, &checkpoint).await?;
                 return Ok((identity, came.bytes, Some(base)));
             }
             Err(error) if error.id == Problem::DAMAGED.id => {
+                let all = found.manifests.clone();
                 found.manifests.retain(|(cid, _)| *cid != manifest);
                 let before = found.newest(keys).map_or(0, |(_, older)| older.base.seen.i);
-                if !found.has_history_from(before) {
+                if found.has_history_from(before) {
+                    tracing::warn!(%error, %manifest, "skipping an unreadable checkpoint");
+                } else if !incomplete {
+                    return Err(error.hint("restore the readable documents with --incomplete"));
+                } else if source.skips_damage {
                     return Err(error);
+                } else {
+                    (found.manifests, source.skips_damage) = (all, true);
                 }
-                tracing::warn!(%error, %manifest, "skipping an unreadable checkpoint");
             }
             Err(error) => return Err(error),
         }

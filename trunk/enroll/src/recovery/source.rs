@@ -8,8 +8,8 @@ use rhizome_api::recovery::RestoreEvent;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, Cid, Codec, peek_kind};
 use rhizome_cluster::Certificate;
-use rhizome_engine::BLOCKS_AT_ONCE;
-use rhizome_identity::{ControlRecord, RecoveryKit};
+use rhizome_engine::{BLOCKS_AT_ONCE, Checkpoint};
+use rhizome_identity::{ControlLog, ControlRecord, RecoveryKit};
 use rhizome_net::{ConnectError, FrameReceiver, FrameSender, Link};
 use rhizome_node::identity::Identity;
 use rhizome_node::peers::conversation::{RecoverMessage, hear_unless_silent, say};
@@ -34,6 +34,8 @@ pub(super) struct Source {
     file: Option<Backup>,
     /// The lists of what documents refer to that the file has, and how they stand there.
     attachments: Vec<(Block, Manifest)>,
+    /// Whether to skip unreadable blocks of a checkpoint, with their documents.
+    pub skips_damage: bool,
 }
 
 impl Source {
@@ -44,7 +46,15 @@ impl Source {
         kit: &RecoveryKit,
     ) -> Result<(Self, Found), ApiError> {
         let (conversation, found) = Conversation::open(node, address, kit).await?;
-        Ok((Self { host: Some(conversation), file: None, attachments: Vec::new() }, found))
+        Ok((
+            Self {
+                host: Some(conversation),
+                file: None,
+                attachments: Vec::new(),
+                skips_damage: false,
+            },
+            found,
+        ))
     }
 
     /// Reads a file, which may be `incomplete`.
@@ -62,6 +72,7 @@ impl Source {
                 Some("certificate") => proofs.extend(Certificate::read(&block.bytes)),
                 Some("hosts") => sealed = Some(block.bytes),
                 Some("genesis" | "control") => records.push(ByteBuf::from(block.bytes)),
+                Some("holdings") => {}
                 kind => tracing::warn!(?kind, "skipping an unknown record kind in the backup"),
             }
         }
@@ -75,6 +86,9 @@ impl Source {
             found.root_chunks.extend(backup.bytes(&cid).ok().flatten().map(|bytes| (cid, bytes)));
         }
         found.settle(kit);
+        if let Some(checkpoint) = &found.of_backup {
+            require_control(&backup, &found.control, checkpoint)?;
+        }
         found.unconfirmed = std::mem::take(&mut backup.unconfirmed);
         let keys = kit_keys(kit, &found.control);
         let hosts = sealed.map(|bytes| hosts::open(&keys, &bytes)).unwrap_or_default();
@@ -84,13 +98,13 @@ impl Source {
         });
         let is_attachment = |(_, list): &(_, Manifest)| list.purpose == PinPurpose::Attachment;
         let attachments = lists.filter(is_attachment).collect();
-        let source = Self { host: None, file: Some(backup), attachments };
+        let source = Self::of_file(backup, attachments);
         Ok((source, Found { proofs, hosts, ..found }))
     }
 
     /// Reads the blocks of a backup whose records the caller has parsed.
     pub const fn of_file(file: Backup, attachments: Vec<(Block, Manifest)>) -> Self {
-        Self { host: None, file: Some(file), attachments }
+        Self { host: None, file: Some(file), attachments, skips_damage: false }
     }
 
     /// Asks the hosts that a backup names: one that still runs has what came after it. The one that
@@ -145,13 +159,22 @@ impl Source {
         self.file.as_ref().is_some_and(|file| file.is_damaged)
     }
 
+    /// Number of the file's records and runs that are unreadable.
+    pub fn records_missing(&self) -> u64 {
+        self.file.as_ref().map_or(0, |file| file.records_missing)
+    }
+
+    pub const fn file(&mut self) -> Option<&mut Backup> {
+        self.file.as_mut()
+    }
+
     /// Those of these blocks that it has.
     pub async fn blocks(&mut self, mut wanted: Vec<Cid>) -> Result<Vec<Block>, ApiError> {
         let mut found = Vec::new();
         if let Some(file) = &mut self.file {
             for cid in &wanted {
                 match file.block(*cid) {
-                    Err(error) if self.host.is_none() => return Err(error),
+                    Err(error) if self.host.is_none() && !self.skips_damage => return Err(error),
                     block => found.extend(block.ok().flatten()),
                 }
             }
@@ -223,6 +246,18 @@ impl Source {
         }
         Ok(true)
     }
+}
+
+/// Even a partial restore needs the control records that the checkpoint builds on.
+pub(super) fn require_control(
+    file: &Backup,
+    control: &ControlLog,
+    checkpoint: &Checkpoint,
+) -> Result<(), ApiError> {
+    if file.records_missing == 0 || super::apart::counts(control, checkpoint.base.control) {
+        return Ok(());
+    }
+    Err(ApiError::new(Problem::DAMAGED, "the backup's control log is damaged"))
 }
 
 /// A conversation with a cloud peer that knows the kit.

@@ -1,83 +1,185 @@
-//! Loads the backup of a space into a new replica. A member key decrypts it, instead of a kit.
+//! The backup file of one space. A member key decrypts it, instead of a kit.
 
-use super::checkpoint::{read_documents, read_manifest_tree};
-use super::replay_control;
+use super::checkpoint::{Came, read_documents, read_manifest_tree};
+use super::folder::has_more;
 use super::restore::{enter, take};
-use super::source::Source;
-use crate::backup::{Backup, unconfirmed};
+use super::source::{Source, require_control};
+use super::{deletions, replay_control};
+use crate::backup::{Backup, mark_absent, unconfirmed};
+use rhizome_api::backup::{HoldingReport, HoldingState};
+use rhizome_api::recovery::MassDeletion;
 use rhizome_api::{ApiError, Problem};
-use rhizome_block::{Block, peek_kind};
+use rhizome_block::Block;
 use rhizome_cluster::Certificate;
 use rhizome_engine::Checkpoint;
-use rhizome_identity::{ControlLog, ControlRecord, DeviceKeys, Genesis};
-use rhizome_node::{Identity, snapshot};
+use rhizome_identity::{ControlLog, DeviceKeys, Genesis, IdentityId, SpaceRule};
+use rhizome_log::Run;
+use rhizome_node::Identity;
 use rhizome_replica::{Base, Manifest, PinPurpose, ReplicaKeys};
 use serde_bytes::ByteBuf;
 use std::path::Path;
+use tokio::task::block_in_place;
 
 /// An open backup of a space.
 pub struct SpaceBackup {
-    /// Its verified control log.
-    pub control: ControlLog,
+    control: ControlLog,
     records: Vec<ByteBuf>,
-    file: Backup,
+    key: DeviceKeys,
+    manifest: (Block, Manifest),
+    checkpoint: Checkpoint,
+    proof: Option<Certificate>,
+    runs: Vec<Run>,
+    source: Source,
 }
 
 impl SpaceBackup {
-    /// Opens a file.
+    /// Opens a file with one of the member keys that `keys_of` returns for its space. If it may be
+    /// `incomplete`, unreadable parts are skipped.
     ///
     /// # Errors
     ///
-    /// Fails if the file is unreadable, damaged, or not the backup of a space.
-    pub fn open(path: &Path) -> Result<Self, ApiError> {
-        let file = Backup::open(path, false)?;
-        let genesis = of_kind(&file, "genesis").find_map(|it| Genesis::from_bytes(&it.bytes).ok());
+    /// Fails if the file is unreadable, damaged or not the backup of a space, or no key matches.
+    pub fn open(
+        path: &Path,
+        incomplete: bool,
+        keys_of: impl FnOnce(IdentityId) -> Result<Vec<DeviceKeys>, ApiError>,
+    ) -> Result<Self, ApiError> {
+        let mut file = Backup::open(path, incomplete)?;
+        let genesis = file.of_kind("genesis").find_map(|it| Genesis::from_bytes(&it.bytes).ok());
         let genesis =
             genesis.filter(|it| it.is_space() && it.verify().is_ok()).ok_or_else(|| {
-                ApiError::new(
-                    Problem::INVALID,
-                    format!("{} is not a backup of a space", path.display()),
-                )
+                let message = format!("{} is not a backup of a space", path.display());
+                ApiError::new(Problem::INVALID, message)
             })?;
-        let records: Vec<_> = of_kind(&file, "control").map(|it| it.bytes.clone().into()).collect();
-        Ok(Self { control: replay_control(genesis, &records, Problem::DAMAGED)?, records, file })
+        let records: Vec<_> = file.of_kind("control").map(|it| it.bytes.clone().into()).collect();
+        let control = replay_control(genesis, &records, Problem::DAMAGED)?;
+        let (key, keys) = best_key(&control, &keys_of(control.state().identity())?)?;
+        let (block, manifest, checkpoint) = file.checkpoint(&keys)?;
+        require_control(&file, &control, &checkpoint)?;
+        let attachments = file
+            .of_kind("manifest")
+            .filter_map(|block| Some((block.clone(), Manifest::read(&block.bytes).ok()?)))
+            .filter(|(_, manifest)| manifest.purpose == PinPurpose::Attachment)
+            .collect();
+        let proof = file.of_kind("certificate").find_map(|it| Certificate::read(&it.bytes).ok());
+        let runs = std::mem::take(&mut file.unconfirmed);
+        let mut source = Source::of_file(file, attachments);
+        source.skips_damage = incomplete;
+        let manifest = (block, manifest);
+        Ok(Self { control, records, key, manifest, checkpoint, proof, runs, source })
     }
 
-    /// Fills the empty replica `space`, whose device `enrollment` admits.
+    /// The space's genesis.
+    #[must_use]
+    pub fn genesis(&self) -> &Genesis {
+        self.control.genesis()
+    }
+
+    /// The member key that decrypts the backup.
+    #[must_use]
+    pub const fn key(&self) -> &DeviceKeys {
+        &self.key
+    }
+
+    /// Fills the empty replica `space`, which must have [`Self::key`]. Returns the number of
+    /// unreadable documents.
     ///
     /// # Errors
     ///
-    /// Fails if the backup is damaged, `member` does not decrypt it, or the disk is full.
-    pub async fn load(
-        mut self,
-        space: &Identity,
-        member: DeviceKeys,
-        enrollment: ControlRecord,
-    ) -> Result<(), ApiError> {
-        let mut keys = ReplicaKeys::trusted(self.control.state().root(), member);
-        keys.learn(self.control.state());
-        let (attachments, mut checkpoints): (Vec<_>, Vec<_>) = of_kind(&self.file, "manifest")
-            .filter_map(|block| Some((block.clone(), Manifest::read(&block.bytes).ok()?)))
-            .partition(|(_, manifest)| manifest.purpose == PinPurpose::Attachment);
-        let (block, manifest) = checkpoints.pop().ok_or_else(super::backup_check::no_checkpoint)?;
-        let whole = manifest.clone().with_root(&mut |cid| self.file.bytes(cid))?;
-        let checkpoint = Checkpoint::open(&keys, &whole).map_err(|it| snapshot::unreadable(&it))?;
-        let proof =
-            of_kind(&self.file, "certificate").find_map(|it| Certificate::read(&it.bytes).ok());
-        let runs = std::mem::take(&mut self.file.unconfirmed);
-        let mut source = Source::of_file(self.file, attachments);
-
+    /// Fails if the backup is damaged or the disk is full.
+    pub async fn load(&mut self, space: &Identity) -> Result<u64, ApiError> {
         take(space, &self.records).await?;
-        read_documents(&mut source, &checkpoint, Some(space), &mut |_| ()).await?;
-        read_manifest_tree(&mut source, &manifest, Some(space)).await?;
-        let base = Base { manifest: Some(block.cid), ..checkpoint.base };
+        let missing = self.read(Some(space)).await?.missing;
+        let (mut block, manifest) = self.manifest.clone();
+        if !self.control.state().was_custodian(&manifest.author) {
+            // Peers accept only an owner's checkpoint, and this device may become an owner's.
+            block = manifest.sign(&space.home.keys()?.device.signing);
+        }
+        let base = Base { manifest: Some(block.cid), ..self.checkpoint.base.clone() };
         space.handle.keep(vec![block]).await?;
-        enter(space, Some(enrollment), Some((base, proof))).await?;
-        unconfirmed::restore(space, &runs, false).await?;
-        source.read_attachments(Some(space)).await.map(drop)
+        enter(space, None, Some((base, self.proof.clone()))).await?;
+        self.add_to(space).await.map(|()| missing)
+    }
+
+    /// Adds the attachments and unconfirmed changes that `space` lacks.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the changes do not continue the replica's logs, or the disk is full.
+    pub async fn add_to(&mut self, space: &Identity) -> Result<(), ApiError> {
+        self.source.read_attachments(Some(space)).await?;
+        unconfirmed::restore(space, &self.runs, self.source.skips_damage).await
+    }
+
+    /// Whether the checkpoint has changes that `space` lacks.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the replica is closed.
+    pub async fn is_ahead_of(&self, space: &Identity) -> Result<bool, ApiError> {
+        has_more(&self.checkpoint, space).await
+    }
+
+    /// Decrypts every document.
+    ///
+    /// # Errors
+    ///
+    /// Fails if one is unreadable.
+    pub async fn check_documents(&mut self) -> Result<(), ApiError> {
+        self.read(None).await.map(drop)
+    }
+
+    /// Reads the whole file, and adds the result to `report`.
+    pub(super) async fn verify(&mut self, report: &mut HoldingReport) -> Result<(), ApiError> {
+        let came = self.read(None).await?;
+        let intact = self.source.read_attachments(None).await?;
+        block_in_place(|| self.source.read_spares());
+        report.documents = came.documents;
+        mark_absent(report, came.missing, "document");
+        mark_absent(report, came.attachments.difference(&intact).count() as u64, "attachment");
+        self.report_damage(report);
+        if self.source.is_damaged() {
+            report.state = HoldingState::Damaged;
+        }
+        Ok(())
+    }
+
+    pub(super) fn report_damage(&self, report: &mut HoldingReport) {
+        mark_absent(report, self.source.records_missing(), "backup record");
+        if self.source.is_damaged() {
+            report.mark(report.state, "its file is truncated or damaged");
+        }
+    }
+
+    /// Number of changes that `space` has and the backup lacks.
+    pub(super) async fn lag(&self, space: &Identity) -> Result<u64, ApiError> {
+        let logs = space.handle.look(|replica, _| replica.status().logs).await?;
+        let covered = |log| unconfirmed::last_seq(&self.checkpoint.base, &self.runs, log);
+        Ok(logs.iter().map(|it| it.held.saturating_sub(covered(&it.log))).sum())
+    }
+
+    pub(super) fn deletions(&mut self, space: &Identity) -> Result<Option<MassDeletion>, ApiError> {
+        deletions::find(space, self.source.file().map(|file| (file, &self.checkpoint)))
+    }
+
+    async fn read(&mut self, target: Option<&Identity>) -> Result<Came, ApiError> {
+        let came = read_documents(&mut self.source, &self.checkpoint, target, &mut |_| ()).await?;
+        read_manifest_tree(&mut self.source, &self.manifest.1, target).await?;
+        Ok(came)
     }
 }
 
-fn of_kind<'a>(file: &'a Backup, kind: &'a str) -> impl Iterator<Item = &'a Block> {
-    file.records.iter().filter(move |block| peek_kind(&block.bytes) == Some(kind))
+/// The key that decrypts the most epochs. A removed member has no current key.
+fn best_key(
+    control: &ControlLog,
+    candidates: &[DeviceKeys],
+) -> Result<(DeviceKeys, ReplicaKeys), ApiError> {
+    let state = control.state();
+    let key = state.epochs().rev().find_map(|epoch| {
+        candidates.iter().find(|key| epoch.wraps.contains_key(&key.sealing_public()))
+    });
+    let key = key.ok_or_else(|| rhizome_space::error::rule(SpaceRule::NotMember))?;
+    let mut keys = ReplicaKeys::trusted(state.root(), key.clone());
+    keys.learn(state);
+    Ok((key.clone(), keys))
 }

@@ -372,6 +372,7 @@ fn keys_of(home: &IdentityHome, genesis: &Genesis, hosted: bool) -> Result<Repli
     } else {
         ReplicaKeys::trusted(genesis.root(), device)
             .and_earlier(rhizome_home::earlier_keys::earlier_keys(home))
+            .and_backup_key(rhizome_home::earlier_keys::backup_key(home))
     })
 }
 

@@ -32,11 +32,19 @@ pub(super) async fn cut(
     identity: &Identity,
     held: Arc<[LogStatus]>,
 ) -> Result<(Cid, Checkpoint), ApiError> {
+    let (set, checkpoint) = seal(identity, read_after(identity, held).await?).await?;
+    Ok((keep(identity, set).await?, checkpoint))
+}
+
+/// Reads the confirmed documents once the events in `held` have taken effect.
+pub(super) async fn read_after(
+    identity: &Identity,
+    held: Arc<[LogStatus]>,
+) -> Result<Cut, ApiError> {
     for _ in 0..CUT_TRIES {
         await_order(identity, Arc::clone(&held)).await?;
         if let Some(cut) = read(identity).await? {
-            let (set, checkpoint) = seal(identity, cut).await?;
-            return Ok((keep(identity, set).await?, checkpoint));
+            return Ok(cut);
         }
     }
     let message = "cannot create a checkpoint: a concurrent write interrupted every attempt";

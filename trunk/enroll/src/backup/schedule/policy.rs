@@ -36,7 +36,10 @@ pub(super) fn configure(
 
 /// Uses absolute differences, so that a clock that once ran ahead does not suspend backups.
 pub(super) fn is_due(schedule: &Schedule, now_ms: u64) -> bool {
-    match (&schedule.failure, schedule.files.last()) {
+    let last = schedule.files.last();
+    // A run that omitted a space still wrote a file. Quick retries would expire all dated backups.
+    let failure = schedule.failure.as_ref();
+    match (failure.filter(|it| last.is_none_or(|last| last.created_ms != it.at_ms)), last) {
         (Some(failure), _) => now_ms.abs_diff(failure.at_ms) >= RETRY_MS,
         (None, Some(last)) => now_ms.abs_diff(last.created_ms) >= schedule.interval_ms,
         (None, None) => true,
@@ -79,6 +82,7 @@ mod tests {
             created_ms: day * DAY_MS,
             bytes: 1,
             left_out,
+            holdings: Vec::new(),
         });
         Schedule { interval_ms: DAY_MS, keep: 2, files: files.collect(), ..Schedule::default() }
     }
@@ -89,6 +93,13 @@ mod tests {
         assert_eq!(due, [false, true, true]);
         let failed = Schedule { failure: Some(BackupFailure::default()), ..schedule(&[]) };
         assert_eq!([RETRY_MS - 1, RETRY_MS].map(|now| is_due(&failed, now)), [false, true]);
+    }
+
+    #[test]
+    fn a_backup_that_omits_a_space_is_not_repeated_early() {
+        let failure = Some(BackupFailure { at_ms: 10 * DAY_MS, message: String::new() });
+        let partial = Schedule { failure, ..schedule(&[0]) };
+        assert_eq!([11 * DAY_MS - 1, 11 * DAY_MS].map(|now| is_due(&partial, now)), [false, true]);
     }
 
     #[test]

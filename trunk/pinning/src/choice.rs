@@ -1,0 +1,109 @@
+//! Orders the backups at a target by their data. Upload times only break ties.
+
+use crate::audit::{fetch, fetch_head};
+use crate::head::Head;
+use crate::targets::{self, Committed, Namespace, Target};
+use rhizome_api::pin::{PinLocation, PinnedBackup};
+use rhizome_api::{ApiError, Problem};
+use rhizome_block::Cid;
+use rhizome_enroll::backup::rank::{Summary, rank};
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use tokio::runtime::Handle;
+use tokio::task::block_in_place;
+
+/// One device's backup.
+pub(crate) struct Candidate {
+    pub backup: PinnedBackup,
+    /// The error if the backup cannot be ranked.
+    pub head: Result<Head, ApiError>,
+    pub target: Box<dyn Target>,
+}
+
+/// The owner's backups, best first. Unreadable ones could be the best, so they come first unless
+/// the restore may be `incomplete`.
+pub(crate) async fn candidates(
+    location: &PinLocation,
+    namespace: Namespace,
+    incomplete: bool,
+) -> Result<Vec<Candidate>, ApiError> {
+    let (mut found, mut summaries) = (Vec::new(), Vec::new());
+    let backups = targets::open(location, namespace.clone())?.backups().await?;
+    for Committed { device, root, gateway } in backups {
+        let mut location = location.clone();
+        location.gateway = location.gateway.or(gateway);
+        let namespace = Namespace { device: device.clone(), ..namespace.clone() };
+        let target = targets::open(&location, namespace.clone())?;
+        let head = fetch_head(&*target, root).await.and_then(|it| it.ok_or_else(|| damaged(root)));
+        let created_ms = head.as_ref().ok().map(|head| head.created_ms);
+        let mut summary = None;
+        let head = head.and_then(|head| {
+            let owner = |it: &Summary| Namespace::new(&it.genesis().root(), String::new()).owner;
+            summary = summarize(&*target, head.backup)?.filter(|it| owner(it) == namespace.owner);
+            let message = format!("the pinned backup {root} has unreadable records");
+            summary
+                .as_ref()
+                .map(|_| head)
+                .ok_or_else(|| ApiError::new(Problem::PIN_DAMAGED, message))
+        });
+        let backup =
+            PinnedBackup { root: root.to_string(), device, created_ms, ..Default::default() };
+        found.push(Candidate { backup, head, target });
+        summaries.push(summary);
+    }
+    let mut ranked: Vec<_> = block_in_place(|| rank(&summaries)).into_iter().zip(found).collect();
+    ranked.sort_by_key(|(rank, it)| {
+        let tie = it.head.as_ref().ok().map(|head| (Reverse(head.left_out), head.created_ms));
+        Reverse((rank.is_none() && !incomplete, *rank, tie))
+    });
+    let described = ranked.into_iter().map(|(rank, mut it)| {
+        if let Some(rank) = rank {
+            it.backup.position = Some(rank.position);
+            (it.backup.unconfirmed, it.backup.removed) = (rank.unconfirmed, !rank.is_member);
+        }
+        it
+    });
+    Ok(described.collect())
+}
+
+/// The best backup of each space that `chosen` has or omits. A space has its own order, so that can
+/// be another device's.
+pub(crate) fn spaces<'a>(
+    chosen: &'a Head,
+    among: &'a [Candidate],
+) -> Result<Vec<(&'a str, Cid, &'a dyn Target)>, ApiError> {
+    let heads = || among.iter().filter_map(|it| Some((it, it.head.as_ref().ok()?)));
+    let mut ids: BTreeSet<_> = heads().flat_map(|(_, head)| head.spaces.keys()).collect();
+    ids.retain(|id| chosen.left_out > 0 || chosen.spaces.contains_key(*id));
+    let mut best = Vec::new();
+    for id in ids {
+        let copies: Vec<_> =
+            heads().filter_map(|(it, head)| Some((it, *head.spaces.get(id)?))).collect();
+        let mut summaries = Vec::new();
+        for (it, root) in &copies {
+            let summary = summarize(&*it.target, *root)?;
+            summaries.push(summary.filter(|it| it.genesis().identity_id().to_string() == *id));
+        }
+        let ranked = block_in_place(|| rank(&summaries)).into_iter().zip(copies);
+        let first = ranked
+            .min_by_key(|(rank, (it, _))| (rank.is_none(), it.backup.removed, Reverse(*rank)));
+        best.extend(first.map(|(_, (it, root))| (id.as_str(), root, &*it.target)));
+    }
+    Ok(best)
+}
+
+/// Returns `None` if the backup is too damaged to restore.
+fn summarize(target: &dyn Target, root: Cid) -> Result<Option<Summary>, ApiError> {
+    let read = &mut |cid| {
+        let (_, bytes) = Handle::current().block_on(fetch(target, cid))?;
+        bytes.ok_or_else(|| ApiError::new(Problem::DAMAGED, damaged(cid).message))
+    };
+    match block_in_place(|| Summary::read(root, read)) {
+        Err(error) if error.id == Problem::DAMAGED.id => Ok(None),
+        summary => summary.map(Some),
+    }
+}
+
+pub(crate) fn damaged(cid: Cid) -> ApiError {
+    ApiError::new(Problem::PIN_DAMAGED, format!("block {cid} is missing or corrupt at the target"))
+}

@@ -1,0 +1,243 @@
+//! Restores a space from its backup.
+//!
+//! The backup becomes a read-only copy: a replica that decrypts with the member key, and whose
+//! device is not in the control log. The device enrolls when it reaches the voter. An owner can
+//! instead enroll it without the voter, and take over.
+
+use crate::access::{lookup, manageable};
+use crate::membership::{Membership, command, person, soon};
+use crate::takeover::take_vote;
+use rhizome_api::space::{RestoreRequest, Role, SpaceInfo};
+use rhizome_api::{ApiError, Problem, word};
+use rhizome_enroll::recovery::{SpaceAccess, SpaceBackup};
+use rhizome_home::blocking::block_in_place;
+use rhizome_home::clock;
+use rhizome_home::earlier_keys::BACKUP_KEY_NOTE;
+use rhizome_identity::{DeviceKeys, IdentityId, SpaceRule};
+use rhizome_node::peers::is_live;
+use rhizome_node::{Caller, Identity, Node};
+use rhizome_replica::{Command, Replica, self_signed_record};
+use rhizome_space::keyring::Entry;
+use rhizome_space::{Device, Intent, error};
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+/// Exists while a backup is being loaded.
+const RESTORING_NOTE: &str = "restoring";
+
+/// Exists until the device of a loaded backup is enrolled.
+const READ_ONLY_NOTE: &str = "read-only";
+
+const READ_ONLY: &str = "it accepts writes once this device reaches its cloud peer or owner";
+
+/// How often an identity's unfinished restore is checked.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Restores a space whose voter is unreachable. An owner takes it over, and any other member gets
+/// a read-only copy.
+///
+/// # Errors
+///
+/// Fails if the file is unusable, the identity is not a member, or this device is enrolled.
+pub async fn restore(caller: &Caller, request: RestoreRequest) -> Result<SpaceInfo, ApiError> {
+    let find = |id: IdentityId| {
+        manageable(caller, &id.to_string())
+            .map_err(|error| error.hint("restore the identity first: rhizome backup restore FILE"))
+    };
+    let keys_of = |id| Ok(find(id)?.entry()?.keys());
+    let mut backup =
+        block_in_place(|| SpaceBackup::open(Path::new(&request.file), false, keys_of))?;
+    let membership = find(backup.genesis().identity_id())?;
+    let mut turn = membership.slot.turn.lock().await;
+    match membership.reconcile(&mut turn).await {
+        _ if membership.replica()?.is_some() && !membership.is_read_only_copy() => {
+            let message = "this device already has the space, so the backup was not used";
+            return Err(ApiError::new(Problem::EXISTS, message).hint("rhizome space list"));
+        }
+        Err(error) if error.id == Problem::NOT_PERMITTED.id => return Err(error),
+        _ => {}
+    }
+    membership.load(&mut backup).await?;
+    let mut info = membership.describe().await?;
+    if info.role != Some(Role::Owner) {
+        info.warnings.push(READ_ONLY.to_owned());
+        return Ok(info);
+    }
+    membership.enroll_as_owner().await?;
+    take_vote(&*membership.ready()?).await?;
+    // A failure to host the space again becomes a warning.
+    let _ = membership.reconcile(&mut turn).await;
+    membership.describe_moved().await
+}
+
+/// Waits for an identity's restore to end. An earlier rekey would cut off the lost device before
+/// the backup has delivered its unconfirmed changes.
+pub(crate) async fn until_restored(identity: &Identity) {
+    while identity.is_half_restored() {
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}
+
+impl Membership {
+    /// Whether the replica came from a backup, and this device is not enrolled yet.
+    pub(crate) fn is_read_only_copy(&self) -> bool {
+        self.home().note(READ_ONLY_NOTE).is_some()
+    }
+
+    /// Enrolls the device of a read-only copy without the voter. The caller holds the slot's
+    /// `turn`, and takes the vote next.
+    pub(crate) async fn enroll_as_owner(&self) -> Result<(), ApiError> {
+        if !self.is_read_only_copy() {
+            return Ok(());
+        }
+        let (entry, space) = (self.entry()?, self.ready()?);
+        let control = space.handle.look(|replica, _| replica.control().clone()).await?;
+        let member = control.state().space().and_then(|it| it.member(&entry.member()));
+        let key = member.filter(|it| it.is_owner()).and_then(|it| entry.key(&it.key.signing));
+        let key = key.ok_or_else(|| error::rule(SpaceRule::NotOwner))?;
+        let (keys, kind) = (space.home.keys()?.device, person(&self.identity).await?.kind);
+        let intent = Intent::Enroll(Device { keys, kind });
+        let request = intent.sign(control.state(), &key, clock::tick())?;
+        let record = self_signed_record(&control, request, &key, clock::now_ms());
+        command(&space, Command::Take(Box::new(record))).await?;
+        self.home().remove_note(READ_ONLY_NOTE);
+        Ok(())
+    }
+
+    /// Ends the read-only state after an enrollment. The backup's unconfirmed changes get time to
+    /// be confirmed before a rekey cuts off their author.
+    pub(crate) async fn promote_copy(&self) -> Result<(), ApiError> {
+        if self.is_read_only_copy()
+            && let Some(space) = self.replica()?
+            && is_live(&space, space.handle.device()).await
+        {
+            self.home().remove_note(READ_ONLY_NOTE);
+            soon(&space, Replica::all_committed).await;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn discard_unfinished_restore(&self) -> Result<(), ApiError> {
+        self.home().note(RESTORING_NOTE).map_or(Ok(()), |_| self.close(true))
+    }
+
+    /// Returns the number of unreadable documents. Only a read-only copy is ever replaced, if it is
+    /// older or damaged.
+    async fn load(&self, backup: &mut SpaceBackup) -> Result<u64, ApiError> {
+        self.discard_unfinished_restore()?;
+        if let Some(space) = self.replica()? {
+            let is_whole = space.handle.look(|replica, _| replica.has_applied_all()).await?;
+            if !self.is_read_only_copy() || is_whole && !backup.is_ahead_of(&space).await? {
+                return backup.add_to(&space).await.map(|()| 0);
+            }
+            backup.check_documents().await?;
+            drop(space);
+            self.close(true)?;
+        }
+        self.slot.is_installing.store(true, Ordering::Relaxed);
+        let loaded = self.create_copy(backup).await;
+        self.slot.is_installing.store(false, Ordering::Relaxed);
+        self.discard_unfinished_restore()?;
+        loaded
+    }
+
+    async fn create_copy(&self, backup: &mut SpaceBackup) -> Result<u64, ApiError> {
+        let (home, keys) = (self.home(), DeviceKeys::from_bytes(&clock::random()));
+        block_in_place(|| self.write_folder(&self.entry()?, backup.genesis(), &keys))?;
+        home.write_note(RESTORING_NOTE, &[])?;
+        home.write_note(READ_ONLY_NOTE, &[])?;
+        home.write_note(BACKUP_KEY_NOTE, &*backup.key().to_bytes())?;
+        // A concurrent request may have opened the replica without that key.
+        self.close(false)?;
+        let missing = backup.load(&*self.ready()?).await?;
+        if missing > 0 {
+            // The rebuild marks the replica as damaged, so it publishes no checkpoint.
+            self.close(false)?;
+            self.node.clear_space_index(&self.space)?;
+        }
+        home.remove_note(RESTORING_NOTE);
+        Ok(missing)
+    }
+}
+
+/// Gives recovery access to memberships.
+pub(crate) struct Access;
+
+#[async_trait::async_trait]
+impl SpaceAccess for Access {
+    fn refresh(&self, node: &Node, identity: &Identity) -> Result<(), ApiError> {
+        crate::keyring::read(node, identity)?;
+        crate::binding::refresh(node, identity).map(drop)
+    }
+
+    async fn enroll(
+        &self,
+        node: &Node,
+        identity: &Arc<Identity>,
+        space: &str,
+    ) -> Result<Arc<Identity>, ApiError> {
+        let membership = lookup(node, identity, space, Entry::is_listed)?;
+        let mut turn = membership.slot.turn.lock().await;
+        membership.discard_unfinished_restore()?;
+        if membership.replica()?.is_none() {
+            let keys = turn.get_or_insert_with(|| DeviceKeys::from_bytes(&clock::random())).clone();
+            let device = Device { keys, kind: person(identity).await?.kind };
+            let enrolled = membership.enroll(&membership.entry()?, device).await;
+            membership.slot.is_installing.store(false, Ordering::Relaxed);
+            enrolled?;
+            *turn = None;
+        }
+        membership.ready()
+    }
+
+    async fn load(
+        &self,
+        node: &Node,
+        identity: &Arc<Identity>,
+        backup: &mut SpaceBackup,
+    ) -> Result<(Arc<Identity>, u64), ApiError> {
+        let space = backup.genesis().identity_id().to_string();
+        let membership = lookup(node, identity, &space, Entry::is_listed)?;
+        let _turn = membership.slot.turn.lock().await;
+        let missing = membership.load(backup).await?;
+        Ok((membership.ready()?, missing))
+    }
+
+    async fn next_step(
+        &self,
+        node: &Node,
+        identity: &Arc<Identity>,
+        space: &str,
+    ) -> Result<String, ApiError> {
+        let info = lookup(node, identity, space, Entry::is_listed)?.describe().await?;
+        let voter = if info.hosted { "its cloud peer" } else { "the device that ordered it" };
+        Ok(match info.role {
+            Some(Role::Owner) => {
+                format!("if {voter} is permanently lost: rhizome space reform {}", word(&info.name))
+            }
+            _ => READ_ONLY.to_owned(),
+        })
+    }
+
+    async fn probe(
+        &self,
+        node: &Node,
+        identity: &Arc<Identity>,
+        space: &str,
+    ) -> Result<(), ApiError> {
+        let membership = lookup(node, identity, space, Entry::is_listed)?;
+        let (entry, space) = (membership.entry()?, membership.ready()?);
+        let control = space.handle.look(|replica, _| replica.control().clone()).await?;
+        let state = control.state();
+        if state.voters().iter().any(|voter| state.member_of(voter) == Some(entry.member())) {
+            let name = word(&entry.name);
+            let hint = format!("rhizome space host {name}, or rhizome backup schedule FOLDER");
+            return Err(ApiError::new(Problem::PRECONDITION, "no cloud peer hosts it").hint(hint));
+        }
+        let key = state.space().and_then(|it| entry.key(&it.member(&entry.member())?.key.signing));
+        let key = key.ok_or_else(|| error::rule(SpaceRule::NotMember))?;
+        membership.petition(&key, &Intent::Read).await.map(drop)
+    }
+}
