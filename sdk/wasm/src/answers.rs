@@ -93,6 +93,9 @@ impl Replica {
             api::ConflictResolve::NAME => {
                 tell::<api::ConflictResolve>(request, |asked| self.resolve(clock, asked))
             }
+            api::DataSave::NAME => {
+                tell::<api::DataSave>(request, |asked| self.save_draft(clock, &asked))
+            }
             api::TextEdit::NAME => tell::<api::TextEdit>(request, |mut asked| {
                 let field = Field::of(asked.app.take(), &asked.path, &asked.field)?;
                 let edit = TextEdit::of(asked)?;

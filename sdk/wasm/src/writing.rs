@@ -3,6 +3,7 @@
 use crate::answers::envelope;
 use crate::replica::{Clock, Replica};
 use rhizome_api::data::{Read, WriteAnswer};
+use rhizome_api::draft::{DraftAnswer, DraftRequest};
 use rhizome_api::text::EditAnswer;
 use rhizome_api::{ApiError, DataBatch, Durability, Problem};
 use rhizome_doc::{Batch, Documents, Merge, Mutation, Op, Record, Terms};
@@ -235,6 +236,24 @@ impl Replica {
         let record = record.map_err(|error| api_error::documents(&error))?;
         let record = record.filter(|record| record.value.is_some());
         record.ok_or_else(|| api_error::missing(field.documents.app(), &field.path))
+    }
+
+    /// Merges edited fields into a document, or reports collisions without writing.
+    pub(crate) fn save_draft(
+        &mut self,
+        clock: &mut Clock<'_>,
+        request: &DraftRequest,
+    ) -> Result<DraftAnswer, ApiError> {
+        let documents = Documents::new(&rhizome_request::app(request.app.clone())?);
+        let entropy = clock().entropy;
+        let actor = std::array::from_fn(|at| entropy[at]);
+        let (batch, mut answer) =
+            rhizome_space::plan_save(&self.index, &documents, request, actor)?;
+        if let Some(batch) = batch {
+            let checked = self.check_asked(documents, &batch)?;
+            answer.written = Some(self.write(clock, checked)?);
+        }
+        Ok(answer)
     }
 
     /// Writes an edit of a text or a list.

@@ -3,6 +3,18 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// The default of the top-level `allow_stale` field, if `method` takes it. It lets the owner read
+/// the private copy of bound documents, with a warning, while their space is unavailable.
+#[must_use]
+pub fn allows_stale(method: &str) -> Option<bool> {
+    match method {
+        "data.ls" | "data.search" => Some(true),
+        // Programs act on these results, and may not look at warnings.
+        "data.get" | "data.query" => Some(false),
+        _ => None,
+    }
+}
+
 /// Shares a document or collection, and everything below it, with a space.
 #[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
 pub struct BindRequest {

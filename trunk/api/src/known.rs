@@ -51,6 +51,9 @@ pub fn unknown_field<M: Method>(request: &Value) -> Option<UnknownField> {
             if crate::space::is_routed(M::NAME) {
                 schema["properties"]["space"] = Value::Bool(true);
             }
+            if crate::binding::allows_stale(M::NAME).is_some() {
+                schema["properties"]["allow_stale"] = Value::Bool(true);
+            }
             Arc::new(schema)
         };
         Arc::clone(schemas.entry(M::NAME).or_insert_with(make))

@@ -20,6 +20,7 @@ pub mod contact;
 pub mod data;
 pub mod device;
 pub mod domain;
+pub mod draft;
 mod envelope;
 mod error;
 pub mod events;

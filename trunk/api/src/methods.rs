@@ -3,6 +3,7 @@
 use crate::cache::{CacheContents, CacheReadRequest, CacheWriteRequest, CacheWritten};
 use crate::changes;
 use crate::domain::{AddDomainRequest, Domain, DomainsAnswer, RemoveDomainRequest};
+use crate::draft::{DraftAnswer, DraftRequest};
 use crate::events::{EmitRequest, StreamPage, StreamReadRequest};
 use crate::method::{Empty, Method, NoEvent, Visitor};
 use crate::operations;
@@ -323,6 +324,8 @@ methods! {
     DataRestore = "data.restore": data::RestoreRequest => data::WriteAnswer;
     /// Reads a document as it was after one of its changes.
     DataVersion = "data.version": data::VersionRequest => data::VersionAnswer;
+    /// Saves edited fields, merged with the changes made since they were loaded.
+    DataSave = "data.save": DraftRequest => DraftAnswer;
     /// Reads a collaborative text and its changes since a given version.
     TextRead = "text.read": text::ReadRequest => text::ReadAnswer;
     /// Edits a collaborative text, based on a given version.

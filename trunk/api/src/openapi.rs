@@ -55,6 +55,12 @@ impl Visitor for Paths {
             let space = json!({ "type": "string", "description": "The shared space to act on." });
             request["properties"] = json!({ "space": space });
         }
+        if let Some(default) = crate::binding::allows_stale(M::NAME) {
+            let description = "Read the private copy of bound documents, with a warning, if their \
+                               space is unavailable. Ignored for apps.";
+            request["properties"]["allow_stale"] =
+                json!({ "type": "boolean", "default": default, "description": description });
+        }
         if crate::schema::TRANSLATED.contains(&M::NAME) {
             let description = "The id of an installed schema that translates the request.";
             request["properties"]["schema"] =

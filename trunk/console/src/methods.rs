@@ -63,6 +63,7 @@ const FORWARDED: &[&str] = &[
     "data.get",
     "data.set",
     "data.update",
+    "data.save",
     "data.delete",
     "data.batch",
     "data.query",

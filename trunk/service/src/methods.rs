@@ -227,6 +227,7 @@ table! {
     plain AdminMirrorRequire => rhizome_gateway::operator::require;
     plain DataRestore => data::restore;
     plain DataVersion => data::version;
+    plain DataSave => rhizome_sharing::draft::save;
     plain TextRead => text::read;
     plain TextEdit => text::edit;
     plain ListRead => list::read;
@@ -323,6 +324,11 @@ async fn confine_and_perform(caller: Caller, name: &str, body: Bytes) -> Reply {
         Some(Err(error)) => return Reply::refusal(name, &error),
         None => body,
     };
+    match rhizome_sharing::binding::unread(&caller, name, &body).await {
+        Ok(unread) if unread.is_empty() => {}
+        Ok(unread) => return Box::pin(perform(caller, name, body)).await.stale(name, unread),
+        Err(error) => return Reply::refusal(name, &error),
+    }
     match rhizome_sharing::binding::route(caller, name, &body).await {
         Ok(routed) => perform(routed, name, body).await,
         Err(error) => Reply::refusal(name, &error),

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use futures_util::stream::BoxStream;
-use rhizome_api::{ApiError, Empty, Envelope};
+use rhizome_api::{ApiError, Empty, Envelope, Problem};
 
 /// What a method returns to its transport.
 pub enum Reply {
@@ -22,6 +22,23 @@ impl Reply {
     pub fn envelope<A: serde::Serialize>(envelope: Envelope<A>) -> Self {
         let json = serde_json::to_vec(&envelope).expect("responses serialize to JSON");
         Self::Envelope { json: json.into(), error: envelope.error }
+    }
+
+    /// Marks a response that was read from the private copy of bound documents.
+    pub(crate) fn stale(self, name: &str, warnings: Vec<String>) -> Self {
+        let Self::Envelope { json, error } = &self else { return self };
+        // The document may exist in the space.
+        if error.as_ref().is_some_and(|error| error.id == Problem::NOT_FOUND.id) {
+            let message = "the document's space is unavailable, and there is no private copy";
+            return Self::refusal(name, &ApiError::new(Problem::SPACE_NOT_READY, message));
+        }
+        match serde_json::from_slice::<Envelope<serde_json::Value>>(json) {
+            Ok(mut envelope) => {
+                envelope.warnings.extend(warnings);
+                Self::envelope(envelope)
+            }
+            Err(error) => Self::refusal(name, &ApiError::from_error(Problem::INTERNAL, &error)),
+        }
     }
 
     /// A failure of the method called `name`.

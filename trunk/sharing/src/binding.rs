@@ -5,7 +5,7 @@ mod routing;
 
 pub use rhizome_space::binding::is_within;
 pub(crate) use routing::{Bindings, refresh};
-pub use routing::{holder, moved, route};
+pub use routing::{holder, moved, route, unread};
 
 use crate::access::{manageable, usable};
 use crate::membership::Membership;

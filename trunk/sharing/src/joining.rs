@@ -11,7 +11,6 @@ use rhizome_home::clock;
 use rhizome_identity::{ControlLog, DeviceKeys, PublicKeys};
 use rhizome_node::{Caller, api_error};
 use rhizome_replica::{NewMember, Replica, found_space};
-use rhizome_space::contact::Handle;
 use rhizome_space::error::{checked_name, unexpected};
 use rhizome_space::keyring::{Entry, Secrets, free_name};
 use rhizome_space::{Device, Intent, InviteLink, Person, Petition, Request};
@@ -82,9 +81,7 @@ pub async fn join(caller: &Caller, request: JoinRequest) -> Result<SpaceInfo, Ap
     let (node, identity) = (caller.node(), caller.person()?);
     let link: InviteLink = request.link.expose().parse()?;
     let new = Newcomer::new(caller, request.member_name).await?;
-    // A space that is named like a handle would receive the posts for that friend.
-    let is_handle = link.name.trim().parse::<Handle>().is_ok();
-    let suggested = if is_handle { link.name.replace('@', "_") } else { link.name.clone() };
+    let suggested = link.suggested_name();
     let name = checked_name(request.name.as_ref().unwrap_or(&suggested))?;
     let membership = Membership::new(node, &identity, link.space);
     let mut turn = membership.slot.turn.lock().await;

@@ -9,6 +9,7 @@ mod access;
 pub mod binding;
 mod client;
 pub mod contacts;
+pub mod draft;
 mod folder;
 mod holdings;
 mod hosting;

@@ -1,6 +1,10 @@
 //! Bindings redirect a private path to a space. They are stored in the keyring app, with the base
 //! version of each document for merging back. See `docs/format/proposal.md`.
 
+mod stale;
+
+pub use stale::{covered, stale_warnings};
+
 use crate::KEYRING_APP;
 use crate::merge::{Versions, mutation};
 use data_encoding::HEXLOWER;

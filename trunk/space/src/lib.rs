@@ -23,6 +23,7 @@ mod tests;
 
 pub use describe::describe;
 pub use link::InviteLink;
+pub use merge::plan_save;
 pub use message::{Request, Response};
 pub use petition::{Device, Intent, Petition};
 pub use presence::{PRESENCE_INTERVAL_MS, Presence};

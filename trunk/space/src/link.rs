@@ -1,5 +1,6 @@
 //! Invite links. The secret is in the URL fragment, which browsers do not send to servers.
 
+use crate::contact::Handle;
 use crate::error::checked_name;
 use data_encoding::BASE64URL_NOPAD;
 use rhizome_api::{ApiError, Problem};
@@ -48,6 +49,14 @@ impl InviteLink {
     ) -> Self {
         addresses.truncate(ADDRESSES_MAX);
         Self { k: LinkKind, v: Version, space, name: name.to_owned(), voter, addresses, secret }
+    }
+
+    /// The new member's default name for the space. It is never a handle: such a space would
+    /// receive the posts for that friend.
+    #[must_use]
+    pub fn suggested_name(&self) -> String {
+        let is_handle = self.name.trim().parse::<Handle>().is_ok();
+        if is_handle { self.name.replace('@', "_") } else { self.name.clone() }
     }
 
     /// The invite key.

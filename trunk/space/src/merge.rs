@@ -1,6 +1,10 @@
-//! Three-way merge of documents that share no history: a binding's two sides, or a proposal.
+//! Three-way merge of documents that share no history: a binding's two sides, a proposal, or the
+//! draft in a form.
 
+mod draft;
 mod text;
+
+pub use draft::plan_save;
 
 use rhizome_api::proposal::Prefer;
 use rhizome_doc::{FIELD_OPS_MAX, FieldOp, Mutation, Record};
@@ -24,7 +28,7 @@ pub(crate) struct Merged {
 impl Versions<'_> {
     pub(crate) fn merge(self, prefer: Prefer) -> Merged {
         let sides = [self.base, self.current, self.proposed].map(|it| it.cloned().map(Value::Map));
-        let mut merger = Merger { prefer, at: Vec::new(), collisions: Vec::new() };
+        let mut merger = Merger::new(prefer, text::merge);
         let fields = match merger.merge(sides.each_ref().map(Option::as_ref)) {
             Some(Value::Map(fields)) => Some(fields),
             _ => None,
@@ -33,13 +37,21 @@ impl Versions<'_> {
     }
 }
 
+/// Merges the base, current and proposed version of a string. `None` is a collision.
+type MergeText = fn(&str, &str, &str) -> Option<String>;
+
 struct Merger {
+    text: MergeText,
     prefer: Prefer,
     at: Vec<String>,
     collisions: Vec<String>,
 }
 
 impl Merger {
+    const fn new(prefer: Prefer, text: MergeText) -> Self {
+        Self { text, prefer, at: Vec::new(), collisions: Vec::new() }
+    }
+
     fn merge(&mut self, [base, current, proposed]: [Option<&Value>; 3]) -> Option<Value> {
         if proposed == base || proposed == current {
             return current.cloned();
@@ -56,7 +68,7 @@ impl Merger {
             };
             return Some(Value::Map(names(current, proposed).filter_map(field).collect()));
         }
-        combine([base, current, proposed]).or_else(|| {
+        combine([base, current, proposed], self.text).or_else(|| {
             let path = FieldPath::new(self.at.clone()).map(|path| path.to_string());
             self.collisions.push(path.unwrap_or_default());
             if self.prefer == Prefer::Current { current } else { proposed }.cloned()
@@ -65,10 +77,10 @@ impl Merger {
 }
 
 /// Combines changes to separate parts of a text, and elements appended to an array.
-fn combine([base, current, proposed]: [Option<&Value>; 3]) -> Option<Value> {
+fn combine([base, current, proposed]: [Option<&Value>; 3], text: MergeText) -> Option<Value> {
     match (base?, current?, proposed?) {
-        (Value::Text(base), Value::Text(current), Value::Text(proposed)) if is_prose(base) => {
-            text::merge(base, current, proposed).map(Value::Text)
+        (Value::Text(base), Value::Text(current), Value::Text(proposed)) => {
+            text(base, current, proposed).map(Value::Text)
         }
         (Value::Array(base), Value::Array(current), Value::Array(proposed)) => {
             let (ours, theirs) =
@@ -105,12 +117,32 @@ pub(crate) fn mutation(
     fields: Option<Fields>,
     actor: [u8; 16],
 ) -> Option<Mutation> {
+    mutation_with(path, record, fields, &|field, old, new| {
+        let is_text = is_prose(old) || record.shared.contains_key(field.names());
+        is_text.then(|| text_edit(record, field, actor, new))?
+    })
+}
+
+/// Turns a field's old and new string into an edit. `None` assigns the new string.
+type EditText<'a> = &'a dyn Fn(&FieldPath, &str, &str) -> Option<FieldOp>;
+
+fn text_edit(record: &Record, field: &FieldPath, actor: [u8; 16], new: &str) -> Option<FieldOp> {
+    let edit = record.text(field).and_then(|mut it| it.rewrite(actor, None, new)).ok()??;
+    Some(FieldOp::Edit(edit.change))
+}
+
+fn mutation_with(
+    path: &DocPath,
+    record: &Record,
+    fields: Option<Fields>,
+    edit_text: EditText<'_>,
+) -> Option<Mutation> {
     let path = path.clone();
     Some(match (record.value.as_deref(), fields) {
         (old, new) if old == new.as_ref() => return None,
         (_, None) => Mutation::delete(path),
         (None, Some(new)) => Mutation::merge(path, new),
-        (Some(old), Some(new)) => match differences(record, actor, &[], old, &new) {
+        (Some(old), Some(new)) => match differences(edit_text, &[], old, &new) {
             Some(ops) if ops.len() <= FIELD_OPS_MAX => Mutation::update(path, ops),
             _ => Mutation::set(path, new),
         },
@@ -119,8 +151,7 @@ pub(crate) fn mutation(
 
 /// `None` if a changed field has no valid path.
 fn differences(
-    record: &Record,
-    actor: [u8; 16],
+    edit_text: EditText<'_>,
     at: &[String],
     old: &Fields,
     new: &Fields,
@@ -130,19 +161,15 @@ fn differences(
         let (old, new) = (old.get(name), new.get(name));
         let field = FieldPath::new(at.iter().chain([name]).cloned().collect()).ok()?;
         if let (Some(old), Some(new)) = (map(old), map(new)) {
-            ops.extend(differences(record, actor, field.names(), old, new)?);
+            ops.extend(differences(edit_text, field.names(), old, new)?);
             continue;
         }
         let edit = match (old, new) {
-            (Some(Value::Text(old)), Some(Value::Text(new)))
-                if is_prose(old) || record.shared.contains_key(field.names()) =>
-            {
-                record.text(&field).and_then(|mut it| it.rewrite(actor, None, new)).ok().flatten()
-            }
+            (Some(Value::Text(old)), Some(Value::Text(new))) => edit_text(&field, old, new),
             _ => None,
         };
         let assign = || new.cloned().map_or(FieldOp::DeleteField, FieldOp::Assign);
-        ops.push((field, edit.map_or_else(assign, |edit| FieldOp::Edit(edit.change))));
+        ops.push((field, edit.unwrap_or_else(assign)));
     }
     Some(ops)
 }

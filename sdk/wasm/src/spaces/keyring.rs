@@ -84,6 +84,14 @@ impl Replica {
             "rewrap" => self.rewrap_rescue_keys(clock, &arguments.bytes("keyFile")?)?,
             "isRouted" => rhizome_api::space::is_routed(arguments.text("method")?).into(),
             "route" => self.route(arguments.text("method")?, arguments.text("request")?)?,
+            "unread" => {
+                let (all, request) =
+                    (binding::all(&self.index)?, parsed(arguments.text("request")?)?);
+                let mut covered = binding::covered(&all, arguments.text("method")?, &request);
+                let unavailable = arguments.list("unavailable");
+                covered.retain(|it| unavailable.contains(&it.space));
+                binding::stale_warnings(&self.index, &covered)?.into()
+            }
             _ => return Err(invalid(verb)),
         })
     }
@@ -123,7 +131,7 @@ impl Replica {
 fn describe_link(link: &InviteLink) -> Json {
     json!({
         "space": link.space.to_string(),
-        "name": link.name,
+        "name": link.suggested_name(),
         "peer": link.voter.to_string(),
         "addresses": link.addresses,
         "key": hex(&*link.keys().to_bytes()),

@@ -1,19 +1,24 @@
 //! Directs requests and listeners for bound paths to their spaces.
 
 use super::attachment;
-use crate::access::{open, open_now};
-use rhizome_api::binding::Binding;
+use crate::access::{lookup, open, open_now};
+use rhizome_api::binding::{Binding, allows_stale};
 use rhizome_api::{ApiError, DataWait, DataWatch, FileSave, Method, Problem, word};
 use rhizome_identity::IdentityId;
 use rhizome_node::documents::receipt;
 use rhizome_node::{Caller, Identity, Node};
 use rhizome_space::binding::{self, all, space_of};
+use rhizome_space::keyring::Entry;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::watch;
 
 /// The methods that can add an attachment reference to a document.
 const WRITE_METHODS: &[&str] = &["data.batch", "data.set", "data.update", "list.edit"];
+
+/// How long a read that can use the private copy waits for this device's first enrollment.
+const ENROLLMENT_WAIT: Duration = Duration::from_secs(3);
 
 /// The bindings of each identity, cached because every request consults them.
 #[derive(Default)]
@@ -76,6 +81,38 @@ pub async fn route(caller: Caller, method: &str, body: &[u8]) -> Result<Caller, 
         Some(space) => caller.in_space(space),
         None => caller,
     })
+}
+
+/// One warning for each unavailable space that a read covers. If there are any, the request must
+/// be answered from the private copy instead of being routed.
+///
+/// # Errors
+///
+/// Fails if the identity's index cannot be read.
+pub async fn unread(caller: &Caller, method: &str, body: &[u8]) -> Result<Vec<String>, ApiError> {
+    if allows_stale(method).is_none() || caller.grant().is_some() {
+        return Ok(Vec::new());
+    }
+    let Some(person) = caller.identity().ok().filter(|it| !it.is_space()) else {
+        return Ok(Vec::new());
+    };
+    let (node, bindings) = (caller.node(), cached(caller.node(), &person)?);
+    if bindings.is_empty() {
+        return Ok(Vec::new());
+    }
+    let request: serde_json::Value = serde_json::from_slice(body).unwrap_or_default();
+    let mut covered = binding::covered(&bindings, method, &request);
+    if !covered.is_empty()
+        && let Some(id) = binding::route(&bindings, &request)?
+        && let Ok(membership) = lookup(node, &person, id, Entry::is_listed)
+    {
+        let has_failed = membership.slot.failure.borrow().is_some();
+        if !has_failed {
+            let _ = Box::pin(tokio::time::timeout(ENROLLMENT_WAIT, membership.when_ready())).await;
+        }
+    }
+    covered.retain(|it| open_now(node, &person, &it.space).is_err());
+    binding::stale_warnings(person.handle.index(), &covered)
 }
 
 /// The replica that holds an app's `paths`: the space that they are bound to, or else `identity`.

@@ -1,6 +1,9 @@
 //! Three-way merge of strings.
 
+use super::is_prose;
 use rhizome_doc::splices;
+
+const BREAKS: [char; 2] = ['\r', '\n'];
 
 /// Replaces the code points `start..end` of the base.
 #[derive(PartialEq)]
@@ -12,6 +15,9 @@ struct Hunk {
 
 /// Applies both sides' changes to `base`. `None` if they overlap.
 pub(super) fn merge(base: &str, current: &str, proposed: &str) -> Option<String> {
+    if !is_prose(base) {
+        return None;
+    }
     let (mut all, mut theirs) = (hunks(base, current), hunks(base, proposed));
     // Skipping what is already there lets an interrupted merge be repeated.
     theirs.retain(|hunk| {
@@ -20,7 +26,38 @@ pub(super) fn merge(base: &str, current: &str, proposed: &str) -> Option<String>
     });
     all.append(&mut theirs);
     all.sort_by_key(|hunk| (hunk.start, hunk.end));
+    apply(&base.chars().collect::<Vec<_>>(), all)
+}
+
+/// Like [`merge`], for typed text. It keeps every insertion that is not an exact repeat, and never
+/// joins two insertions into one word.
+pub(super) fn merge_typed(base: &str, current: &str, proposed: &str) -> Option<String> {
+    if !(is_prose(base) || current.contains('\n') || proposed.contains('\n')) {
+        return None;
+    }
+    let mut all = hunks(base, current);
+    all.append(&mut hunks(base, proposed));
+    // At one position, a new line must not separate the other insertion from its own line.
+    all.sort_by_key(|it| {
+        (it.start, it.end, it.insert.starts_with(BREAKS), !it.insert.ends_with(BREAKS))
+    });
+    all.dedup();
     let base: Vec<char> = base.chars().collect();
+    for next in 1..all.len() {
+        let (first, second) = (&all[next - 1], &all[next]);
+        let is_separated = first.insert.ends_with(char::is_whitespace)
+            || second.insert.starts_with(char::is_whitespace);
+        if first.start == second.end && !is_separated {
+            if !base.get(..first.start)?.ends_with(&['\n']) {
+                return None;
+            }
+            all[next - 1].insert.push('\n');
+        }
+    }
+    apply(&base, all)
+}
+
+fn apply(base: &[char], all: Vec<Hunk>) -> Option<String> {
     let (mut merged, mut copied) = (String::new(), 0);
     for hunk in all {
         merged.extend(base.get(copied..hunk.start)?);
