@@ -23,6 +23,15 @@ pub struct Alarm {
     pub devices: Vec<String>,
     /// Whether all of those devices have since been removed.
     pub removed: bool,
+    /// The name of the space, unless the alarm is about the identity.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub space: Option<String>,
+    /// The id of that space.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub space_id: Option<String>,
+    /// The next step for an unresolved alarm in a space: a command or a sentence.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub action: Option<String>,
 }
 
 /// The kind of equivocation.

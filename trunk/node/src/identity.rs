@@ -18,6 +18,7 @@
 //! - `salvage`: going on without what nobody has a copy of
 //! - `facts`: what is known at one moment: who belongs, who holds what, how far the order is
 //! - `device`: what is known of one device
+//! - `diagnosis`: alarms, forks and the preconditions of a reform
 //! - `control`: shared reads of the control log
 //! - `membership`: changing who belongs and who orders, with or without the recovery kit
 //! - `pins`: which sets of blocks are kept where
@@ -27,6 +28,7 @@ pub mod close;
 pub mod control;
 mod copied;
 pub mod device;
+pub mod diagnosis;
 pub mod facts;
 pub mod handle;
 pub mod journal;

@@ -1,11 +1,11 @@
 //! Who orders: a reform, when the devices that ordered are lost for good.
 
-use super::alarm::host_forks;
 use super::status::wants_catching_up;
 use rhizome_api::cluster::{ReformAnswer, ReformRequest};
 use rhizome_api::{ApiError, Problem, word};
 use rhizome_enroll::recovery;
 use rhizome_node::Caller;
+use rhizome_node::identity::diagnosis::{ReformRefusal, check_reform};
 use rhizome_node::identity::facts::{Facts, Member};
 use rhizome_node::identity::membership::{SUCCEEDS, may_reform_alone, reform_by_kit};
 use rhizome_replica::{Command, ReformPlan, RevokeReason};
@@ -30,22 +30,8 @@ pub async fn reform(caller: &Caller, request: ReformRequest) -> Result<ReformAns
     if request.dry_run {
         return Ok(answer);
     }
-    // After a fork, reachable voters confirm nothing, and a longer order is the other branch.
-    let is_forked = host_forks(&identity, &facts).iter().any(|fork| !fork.is_reformed);
-    let anyway = request.anyway || is_forked;
-    if !facts.lacks_quorum() && !anyway {
-        let message = "no reform is needed: a quorum of voters is reachable";
-        let hint = "rhizome status. If changes still are not confirmed, add --anyway";
-        return Err(ApiError::new(Problem::PRECONDITION, message).hint(hint));
-    }
-    if let Some(ahead) = facts.ahead().filter(|one| !anyway && !plan.revoked.contains(&one.id)) {
-        let message = format!(
-            "cannot reform: {} has confirmed changes that this device is missing",
-            ahead.name
-        );
-        let hint =
-            format!("{}. To continue without them, add --anyway", wants_catching_up(&facts, ahead));
-        return Err(ApiError::new(Problem::PRECONDITION, message).hint(hint));
+    if !request.anyway {
+        check_reform(&identity, &facts, &plan.revoked).map_err(|why| refusal(&facts, &why))?;
     }
     let name = facts.name(&plan.voter);
     if request.confirm.as_deref().map(str::trim) != Some(name.as_str()) {
@@ -68,6 +54,16 @@ pub async fn reform(caller: &Caller, request: ReformRequest) -> Result<ReformAns
     answer.committed = matches!(tokio::time::timeout(PLACE_WAIT, placed).await, Ok(Ok(())));
     answer.done = true;
     Ok(answer)
+}
+
+fn refusal(facts: &Facts, why: &ReformRefusal<'_>) -> ApiError {
+    let hint = match why {
+        ReformRefusal::NotNeeded => "rhizome status. If changes still are not confirmed".to_owned(),
+        ReformRefusal::Behind(ahead) => {
+            format!("{}. To continue without them", wants_catching_up(facts, ahead))
+        }
+    };
+    ApiError::new(Problem::PRECONDITION, why.to_string()).hint(format!("{hint}, add --anyway"))
 }
 
 fn plan(facts: &Facts, request: &ReformRequest) -> Result<ReformPlan, ApiError> {

@@ -13,8 +13,7 @@ pub(super) mod warnings;
 
 pub(super) use waiting::wants_catching_up;
 
-use crate::methods::{alarm, identity, process};
-use rhizome_api::alarm::{Alarm, LieKind};
+use crate::methods::{identity, process};
 use rhizome_api::status::{
     DurabilitySummary, Hosting, Order, State, StateWord, StatusAnswer, Storage, Waiting,
 };
@@ -32,9 +31,10 @@ use rhizome_node::Node;
 use rhizome_node::documents::quarantine::review;
 use rhizome_node::documents::totals::Totals;
 use rhizome_node::identity::Identity;
+use rhizome_node::identity::diagnosis::{Remedy, worst_alarm};
 use rhizome_node::identity::facts::{Facts, Member, Removed};
 use rhizome_node::peers::last_seen::Instead;
-use rhizome_replica::{Alarm as Unproven, Replica};
+use rhizome_replica::Replica;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::task::block_in_place;
@@ -255,10 +255,6 @@ fn durability(identity: IdentityId, facts: &Facts) -> DurabilitySummary {
     summary.full_copies = facts.others().filter(holds_all).count() as u64;
     summary
 }
-
-/// How long a device that lied is told of first: one that was put back from an old copy is mended
-/// by then, and stays.
-const LIE_TOLD_MS: u64 = 7 * 24 * 60 * 60 * 1000;
 
 /// How long a device that is always on may be away before that is told: a restart takes less.
 const ABSENT_MS: u64 = 60 * 60 * 1000;
@@ -521,47 +517,14 @@ fn trouble(identity: &Identity, facts: &Facts, free_bytes: Option<u64>) -> Optio
     if identity.is_damaged() {
         return Some(attention("segments are corrupt".to_owned(), "rhizome log verify"));
     }
-    let since = clock::now_ms().saturating_sub(LIE_TOLD_MS);
-    // Two orders do not become one by waiting.
-    let lasts = |one: &Alarm| alarm::is_of_generation(identity, one, facts.status.generation);
-    let forks = alarm::host_forks(identity, facts);
-    if let Some(fork) = forks.iter().find(|fork| !fork.is_reformed) {
-        let reason = format!(
-            "{} confirmed two conflicting histories: it was rolled back to an earlier copy, or is \
-             compromised (see rhizome alarm list); a reform merges them",
-            fork.hosts
-        );
-        return Some(attention(reason, "rhizome cluster reform"));
-    }
-    let is_over = |one: &Alarm| one.removed || forks.iter().any(|fork| fork.alarm == one.id);
-    let is_told = |one: &Alarm| !is_over(one) && (one.at_ms > since || lasts(one));
-    if let Some(lie) = alarm::alarms(identity, facts).into_iter().find(is_told) {
-        let who = lie.devices.join(" and ");
-        let what = match lie.lie {
-            LieKind::Order => "confirmed two conflicting histories",
-            LieKind::Log => "signed two different changes at one log position",
-        };
-        let why = "it was rolled back to an earlier copy, is running twice, or is compromised";
-        return Some(attention(format!("{who} {what}: {why}"), "rhizome alarm list"));
-    }
-    let alarms = identity.alarms.lock().unwrap_or_else(PoisonError::into_inner);
-    alarms.last().map(|alarm| match alarm {
-        Unproven::Equivocation { .. } => {
-            attention("two conflicting histories were confirmed".to_owned(), "rhizome device list")
-        }
-        Unproven::Misplaced { .. } => attention(
-            "a confirmed event does not match its author's log".to_owned(),
-            "rhizome device list",
-        ),
-        Unproven::ForkedLog { .. } => attention(
-            "a device signed two different events at one log position".to_owned(),
-            "rhizome device list",
-        ),
-        Unproven::SealsDiffer { .. } => attention(
-            "two devices derived different documents from the same history".to_owned(),
-            "rhizome doctor --rebuild",
-        ),
-    })
+    let (reason, remedy) = worst_alarm(identity, facts)?;
+    let action = match remedy {
+        Remedy::Reform => "rhizome cluster reform",
+        Remedy::ListAlarms => "rhizome alarm list",
+        Remedy::ListDevices => "rhizome device list",
+        Remedy::Rebuild => "rhizome doctor --rebuild",
+    };
+    Some(attention(reason, action))
 }
 
 fn attention(reason: String, action: &str) -> State {
