@@ -74,9 +74,9 @@ impl World {
         let log = self.dir().join(format!("{name}.log"));
         let (name, filter) = (name.to_owned(), "info,quinn=warn".to_owned());
         let running = Running::No;
-        let inside = None;
+        let (inside, program) = (None, None);
         let (host, lan) = (false, false);
-        Node { name, dir, log, listen, cable, host, lan, inside, filter, client, running }
+        Node { name, dir, log, listen, cable, host, lan, inside, filter, program, client, running }
     }
 
     /// A pod that listens to the whole local network and tells no address of itself.
@@ -145,6 +145,8 @@ pub struct Node {
     pub cable: Cable,
     /// What it says into its log.
     pub filter: String,
+    /// The binary to run instead of this build's, from the next start on.
+    pub program: Option<PathBuf>,
     pub client: Client,
     host: bool,
     lan: bool,
@@ -181,8 +183,8 @@ impl Node {
     pub fn spawn(&mut self) {
         let log = OpenOptions::new().create(true).append(true).open(&self.log).unwrap();
         let mut command = match &self.inside {
-            None => Command::new(binary()),
-            Some(disk) => disk.command(&binary()),
+            None => Command::new(self.program()),
+            Some(disk) => disk.command(&self.program()),
         };
         command.arg("--dir").arg(&self.dir).arg("run");
         command.arg("--listen").arg(self.listen.to_string());
@@ -195,6 +197,15 @@ impl Node {
         command.env("RHIZOME_LOG", &self.filter).env("NO_COLOR", "1").stdin(Stdio::null());
         command.stdout(log.try_clone().unwrap()).stderr(log);
         self.running = Running::Process(Arc::new(Mutex::new(command.spawn().unwrap())));
+    }
+
+    /// A command for this pod, run by the pod's own binary.
+    pub fn command(&self, words: &[&str]) -> Command {
+        command_of(&self.program(), &self.dir, words)
+    }
+
+    fn program(&self) -> PathBuf {
+        self.program.clone().unwrap_or_else(binary)
     }
 
     /// Starts it inside this process and waits until it answers.
@@ -337,7 +348,11 @@ pub fn binary() -> PathBuf {
 
 /// A command for the pod that runs in a folder; what it says to people is kept.
 pub fn rhizome(dir: &Path, words: &[&str]) -> Command {
-    let mut command = Command::new(binary());
+    command_of(&binary(), dir, words)
+}
+
+fn command_of(program: &Path, dir: &Path, words: &[&str]) -> Command {
+    let mut command = Command::new(program);
     command.arg("--no-start").arg("--dir").arg(dir).args(words).stderr(Stdio::piped());
     command
 }
