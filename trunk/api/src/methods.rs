@@ -154,8 +154,8 @@ methods! {
     ProposalAccept = "proposal.accept": proposal::AcceptRequest => proposal::Proposal;
     /// Closes a proposal without applying it.
     ProposalReject = "proposal.reject": proposal::ProposalRequest => proposal::Proposal;
-    /// Makes this device the voter of a space whose voter is lost.
-    SpaceReform = "space.reform": space::SpaceRequest => space::SpaceInfo;
+    /// Recovers a space whose voter is lost, rolled back or stalled.
+    SpaceReform = "space.reform": space::SpaceReformRequest => space::SpaceInfo;
     /// Restores a space from its backup file, with this device as the voter.
     SpaceRestore = "space.restore": space::RestoreRequest => space::SpaceInfo;
     /// Publishes a short-lived value to the connected members of a space.

@@ -7,6 +7,9 @@ use serde::{Deserialize, Serialize};
 /// In a grant's `spaces`: the app may create and join spaces, and manage those spaces.
 pub const OWN_SPACES: &str = "own";
 
+/// The warning in a [`SpaceInfo`] when the space's voter has not confirmed the requested change.
+pub const UNCONFIRMED: &str = "the change is saved here, and takes effect when this device syncs";
+
 const ROUTED_NOUNS: &[&str] = &[
     "alarm",
     "cache",
@@ -252,9 +255,20 @@ pub struct LeaveRequest {
     /// The 24 recovery words. Only the most senior owner needs them.
     #[serde(default)]
     pub words: Option<Secret>,
-    /// Drop the space without telling the other members, who keep listing this member.
+    /// Drop the space without telling the other members, who keep listing this member. Changes and
+    /// attachments that exist only on this device are lost.
     #[serde(default)]
     pub force: bool,
+}
+
+/// Continues a space from this device's copy, without the agreement of its voter.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct SpaceReformRequest {
+    /// The name or id of the space.
+    pub space: String,
+    /// Proceed even if the voter seems to work, or a connected device has newer data.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub anyway: bool,
 }
 
 /// Restores an owned space whose voter is lost.

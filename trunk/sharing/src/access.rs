@@ -63,6 +63,11 @@ pub(crate) fn usable(caller: &Caller, space: &str) -> Result<Membership, ApiErro
         (Err(error), Some(grant)) if error.id == Problem::UNKNOWN_NAME.id => {
             Err(refused(grant, &format!("use space `{space}`")))
         }
+        // The user can still read and delete a copy that was kept for its unsent data.
+        (Err(error), None) if error.id == Problem::UNKNOWN_NAME.id => {
+            let left = lookup(caller.node(), &caller.person()?, space, |entry| entry.left);
+            left.ok().filter(Membership::is_kept).ok_or(error)
+        }
         (found, _) => found,
     }
 }

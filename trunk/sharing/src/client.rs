@@ -38,10 +38,25 @@ impl Connection {
             return Err(unreachable(&[]));
         }
         let name = space_name(id);
-        let dials =
-            peers.iter().map(|(peer, at)| Box::pin(dial(node, &name, credential, *peer, at)));
+        let dials = peers
+            .iter()
+            .map(|(peer, at)| Box::pin(dial(node, &name, credential, Expect::Key(*peer), at)));
         let dials: Vec<_> = dials.collect();
-        let (link, _) = select_ok(dials).await?;
+        Self::over(select_ok(dials).await?.0).await
+    }
+
+    /// Connects to the pod at `addresses`, whose key may be unknown.
+    pub(crate) async fn open_at(
+        node: &Node,
+        id: &IdentityId,
+        credential: &SigningKeys,
+        expect: Expect,
+        addresses: &[String],
+    ) -> Result<Self, ApiError> {
+        Self::over(dial(node, &space_name(id), credential, expect, addresses).await?).await
+    }
+
+    async fn over(link: Link) -> Result<Self, ApiError> {
         let (sender, receiver) = link.open(SPACE_STREAM).await.map_err(|_| lost())?;
         Ok(Self { link, sender, receiver })
     }
@@ -113,10 +128,10 @@ async fn dial(
     node: &Node,
     name: &str,
     credential: &SigningKeys,
-    peer: DeviceId,
+    expect: Expect,
     addresses: &[String],
 ) -> Result<Link, ApiError> {
-    let dial = Dial::new(node, name, Expect::Key(peer)).with_key(*credential.secret());
+    let dial = Dial::new(node, name, expect).with_key(*credential.secret());
     dial.connect(addresses).await.map_err(|error| match error.0.first() {
         Some(ConnectError::UnknownName { address: at, .. }) => {
             let message = format!("the peer at {at} does not serve this space, or needs an update");

@@ -29,6 +29,15 @@ pub(crate) async fn list(node: &Node, identity: &Arc<Identity>) -> Result<Vec<Ho
             unavailable(entry, is_bound, reason).with_findings([finding])
         }));
     }
+    for entry in entries.iter().filter(|entry| entry.left) {
+        if let Some((copies, finding)) =
+            Membership::new(node, identity, entry.space()).kept_copy()?
+        {
+            let (id, backup) = (entry.id().to_owned(), Backup::Excluded("you left it".to_owned()));
+            let holding = Holding::new(SPACE, id, entry.name.clone(), copies, backup);
+            holdings.push(holding.with_findings([finding]));
+        }
+    }
     Ok(holdings)
 }
 

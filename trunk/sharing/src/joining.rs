@@ -5,7 +5,7 @@ use crate::client::Connection;
 use crate::folder::take;
 use crate::keyring;
 use crate::membership::{Membership, person, soon};
-use rhizome_api::space::{CreateRequest, JoinRequest, SpaceInfo, SpaceState};
+use rhizome_api::space::{CreateRequest, JoinRequest, SpaceInfo, SpaceState, UNCONFIRMED};
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::clock;
 use rhizome_identity::{ControlLog, DeviceKeys, PublicKeys};
@@ -14,6 +14,8 @@ use rhizome_replica::{NewMember, Replica, found_space};
 use rhizome_space::error::{checked_name, unexpected};
 use rhizome_space::keyring::{Entry, Secrets, free_name};
 use rhizome_space::{Device, Intent, InviteLink, Person, Petition, Request};
+
+const DOWNLOADING: &str = "its documents are still downloading";
 
 /// The keys and name of a member who is about to create or join a space.
 struct Newcomer {
@@ -106,10 +108,12 @@ pub async fn join(caller: &Caller, request: JoinRequest) -> Result<SpaceInfo, Ap
     let log = redeem(&membership, &link, &new, &entry).await?;
     let space = membership.install(&entry, &log, &new.device.keys).await?;
     *turn = None;
-    soon(&space, Replica::is_current).await;
+    let is_current = soon(&space, Replica::is_current).await;
     drop(space);
     membership.reconcile(&mut turn).await?;
-    membership.describe().await
+    let mut info = membership.describe().await?;
+    info.warnings.extend((!is_current).then(|| DOWNLOADING.to_owned()));
+    Ok(info)
 }
 
 /// Returns the space if the identity is still a member.
@@ -119,17 +123,30 @@ async fn resume(
     turn: &mut Option<DeviceKeys>,
 ) -> Result<Option<SpaceInfo>, ApiError> {
     let before = membership.describe().await?;
-    if !before.connected
-        && before.state != SpaceState::Removed
-        && let Err(error) = follow_link(membership, link).await
-    {
-        tracing::debug!(%error, "the link gives no newer address for the space");
+    // A connection to a former host does not show that the space works.
+    let is_new = !membership.entry()?.voters().contains_key(&link.voter);
+    let mut is_reached = before.connected;
+    if (!before.connected || is_new) && before.state != SpaceState::Removed {
+        match follow_link(membership, link).await {
+            Ok(()) => is_reached = true,
+            Err(error) => tracing::debug!(%error, "the link gives no newer address for the space"),
+        }
     }
     match membership.reconcile(turn).await {
         Err(error) if error.id == Problem::NOT_PERMITTED.id => return Ok(None),
         outcome => outcome?,
     }
-    Ok(membership.describe().await.ok().filter(|info| info.state != SpaceState::Removed))
+    if membership.describe().await?.state == SpaceState::Removed {
+        return Ok(None);
+    }
+    let space = membership.ready()?;
+    let is_synced = match is_reached {
+        true => soon(&space, Replica::may_order).await,
+        false => space.handle.look(|it, _| it.may_order()).await?,
+    };
+    let mut info = membership.describe().await?;
+    info.warnings.extend((!is_synced).then(|| UNCONFIRMED.to_owned()));
+    Ok(Some(info).filter(|info| info.state != SpaceState::Removed))
 }
 
 /// Adopts the link's voter, if the control log that it serves confirms it. This reconnects a member

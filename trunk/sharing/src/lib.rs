@@ -9,8 +9,13 @@ mod access;
 pub mod binding;
 mod client;
 pub mod contacts;
+mod departed;
+mod diagnosis;
 pub mod draft;
 mod folder;
+mod following;
+mod forwarding;
+mod health;
 mod holdings;
 mod hosting;
 mod joining;
@@ -23,9 +28,11 @@ pub mod proposal;
 mod reconcile;
 mod responder;
 mod restore;
+mod reupload;
 mod takeover;
 
 pub use access::{enter, id_of, open, open_now};
+pub use diagnosis::alarms;
 pub use hosting::host;
 pub use joining::{create, join};
 pub use leaving::{leave, rescue};
@@ -37,7 +44,7 @@ pub use takeover::reform;
 
 use keyring::Keyrings;
 use membership::Slots;
-use rhizome_channel::SPACE_PREFIX;
+use rhizome_channel::{SPACE_PREFIX, SPACE_STREAM};
 use rhizome_node::{Features, Identity, IdentityHook, Node};
 use std::sync::Arc;
 
@@ -52,6 +59,7 @@ pub fn register(features: &mut Features) {
     features.add_holdings(rhizome_node::holdings::SPACE, |node, identity| {
         Box::pin(holdings::list(node, identity))
     });
+    features.add_stream(SPACE_STREAM, |_, stream| Box::pin(forwarding::serve(stream)));
     features.add_hook(Hook);
 }
 

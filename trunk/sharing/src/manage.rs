@@ -5,7 +5,7 @@ use crate::keyring;
 use crate::membership::{Membership, command, is_confirmed, soon};
 use rhizome_api::space::{
     InviteAnswer, InviteRequest, ListAnswer, RemoveRequest, RenameRequest, RoleRequest, SpaceInfo,
-    SpaceRequest, UninviteRequest,
+    SpaceRequest, UNCONFIRMED, UninviteRequest,
 };
 use rhizome_api::{ApiError, Problem, Secret};
 use rhizome_home::clock;
@@ -14,8 +14,6 @@ use rhizome_node::Caller;
 use rhizome_replica::{Command, Replica, SpaceCommand};
 use rhizome_space::error::{self, checked_name};
 use rhizome_space::{InviteLink, owner};
-
-const UNCONFIRMED: &str = "the change is saved here, and takes effect when this device syncs";
 
 /// Lists the spaces that the caller may use.
 ///
@@ -38,7 +36,14 @@ pub async fn list(caller: &Caller) -> Result<ListAnswer, ApiError> {
 ///
 /// Fails if the caller has no such space.
 pub async fn show(caller: &Caller, request: SpaceRequest) -> Result<SpaceInfo, ApiError> {
-    usable(caller, &request.space)?.describe().await
+    let membership = usable(caller, &request.space)?;
+    let mut info = membership.describe().await?;
+    if info.members.iter().any(|member| !member.me) {
+        let unsent = membership.unsent(&*membership.ready()?).await;
+        let warning = unsent.map(|unsent| unsent.map(|it| it.to_string()));
+        info.warnings.extend(warning.unwrap_or_else(|error| Some(error.message)));
+    }
+    Ok(info)
 }
 
 /// Renames a space for this member.

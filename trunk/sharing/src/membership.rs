@@ -120,9 +120,9 @@ impl Membership {
         let info = space.handle.look(move |it, _| describe(&entry, Some(it), clock::now_ms()));
         let mut info = info.await?;
         info.connected = !space.links().is_empty();
-        if space.full_hosts().values().any(|is_full| *is_full) {
-            info.warnings.push("the space's quota on its cloud peer is used up".to_owned());
-        }
+        let advice = self.advice(&space).await?.into_iter();
+        info.warnings
+            .extend(advice.map(|it| format!("{} ({})", it.detail, it.action.unwrap_or_default())));
         Ok(info)
     }
 
@@ -160,6 +160,15 @@ pub(crate) async fn soon(
     done: impl Fn(&Replica) -> bool + Send + 'static,
 ) -> bool {
     matches!(timeout(SYNC_TIMEOUT, space.handle.until(done)).await, Ok(Ok(())))
+}
+
+/// Waits until the voter has confirmed all control records, the last of which is `change`.
+pub(crate) async fn confirmation(space: &Identity, change: &str) -> Result<(), ApiError> {
+    if soon(space, is_confirmed).await {
+        return Ok(());
+    }
+    let message = format!("{change} is saved, but not confirmed yet");
+    Err(ApiError::new(Problem::NOT_CONFIRMED, message).hint("rhizome status"))
 }
 
 /// Whether the voter has confirmed all control records.

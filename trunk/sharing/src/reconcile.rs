@@ -93,6 +93,7 @@ async fn maintain(membership: Membership) {
         loop {
             // Boxed, so that an idle task does not keep the memory of a whole enrollment.
             let outcome = Box::pin(membership.reconcile(&mut *slot.turn.lock().await)).await;
+            let outcome = outcome.and(Box::pin(membership.follow_voter()).await);
             let pause = if outcome.is_ok() { IDLE_INTERVAL } else { retry };
             retry = if outcome.is_ok() { RETRY_MIN } else { (retry * 2).min(RETRY_MAX) };
             let _ = timeout(pause, slot.wake.notified()).await;
@@ -122,7 +123,7 @@ impl Membership {
             let entry = self.find_entry()?.filter(|_| !self.identity.handle.has_moved());
             let Some(entry) = entry else { return Ok(()) };
             if entry.left {
-                return self.retire();
+                return self.retire().await;
             }
             self.promote_copy().await?;
             let person = person(&self.identity).await?;
@@ -212,6 +213,7 @@ impl Membership {
     async fn tidy(&self, person: &Person, entry: &Entry) -> Result<(), ApiError> {
         let space = self.ready()?;
         self.cancel_retirement();
+        crate::reupload::sign_again(&space).await?;
         self.add_addresses(&space, entry)?;
         self.record_role(&space, entry).await?;
         if !entry.is_rescuable(person) {

@@ -89,23 +89,38 @@ impl Responder {
             return Ok(Response::Refused(rule));
         }
         admission::check_room_for_records(space)?;
-        match space.handle.command(Command::Space(SpaceCommand::Submit(request.clone()))).await {
-            Err(AskError::Refused(refusal)) => {
-                let rule = refusal.space_rule();
-                return rule.map(Response::Refused).ok_or_else(|| error::command(&refusal));
-            }
-            outcome => outcome?,
-        };
-        let is_committed = move |replica: &Replica| {
-            replica.control().committed_state().space().is_some_and(|it| it.has_applied(&request))
-        };
-        if !soon(space, is_committed).await {
-            let message = "the space's voter has not confirmed the request yet; try again";
-            return Err(ApiError::new(Problem::ALONE, message));
+        let mut response = record(space, request.clone()).await?;
+        if space.hosted && response == Response::Refused(SpaceRule::NotVoter) {
+            response = crate::forwarding::forward(space, request).await.unwrap_or(response);
+        }
+        if response != Response::Done {
+            return Ok(response);
         }
         self.has_submitted = true;
         self.fetch(space, from).await
     }
+}
+
+/// Records a member's request. The response is [`Response::Done`] once it is confirmed.
+pub(crate) async fn record(
+    space: &Identity,
+    request: Box<SpaceRequest>,
+) -> Result<Response, ApiError> {
+    match space.handle.command(Command::Space(SpaceCommand::Submit(request.clone()))).await {
+        Err(AskError::Refused(refusal)) => {
+            let rule = refusal.space_rule();
+            return rule.map(Response::Refused).ok_or_else(|| error::command(&refusal));
+        }
+        outcome => outcome?,
+    };
+    let is_committed = move |replica: &Replica| {
+        replica.control().committed_state().space().is_some_and(|it| it.has_applied(&request))
+    };
+    if !soon(space, is_committed).await {
+        let message = "the space's voter has not confirmed the request yet; try again";
+        return Err(ApiError::new(Problem::ALONE, message));
+    }
+    Ok(Response::Done)
 }
 
 fn check_key(replica: &Replica, key: DeviceId) -> Result<(), SpaceRule> {

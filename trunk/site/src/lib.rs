@@ -15,7 +15,7 @@ mod release;
 
 pub use device::client::link_to_host;
 pub use device::clone::clone;
-pub use device::manage::{history, list, published_on, rollback, unpublish};
+pub use device::manage::{history, list, rollback, unpublish};
 pub use device::publish::publish;
 pub use host::address::is_site_host;
 pub use host::origin::router;

@@ -31,6 +31,8 @@ pub fn rule(rule: SpaceRule) -> ApiError {
         }
         R::RescueKeyNeeded => error(Problem::NEEDS_KIT),
         R::LastOwner => error(Problem::PRECONDITION).hint("rhizome space role SPACE MEMBER owner"),
+        R::NotVoter => error(Problem::PRECONDITION)
+            .hint("try again when an owner is online, or ask one to run: rhizome space host SPACE"),
         R::RemovesVoter => error(Problem::PRECONDITION).hint("rhizome space host SPACE"),
         _ => error(Problem::PRECONDITION),
     }

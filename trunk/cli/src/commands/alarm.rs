@@ -2,10 +2,12 @@
 
 use super::snapshot::absolute;
 use crate::context::Context;
+use crate::look::clean_line;
 use crate::render;
 use clap::{Args, Subcommand};
-use rhizome_api::alarm::{CheckRequest, ExportRequest, LieKind};
+use rhizome_api::alarm::{Alarm, CheckRequest, ExportRequest, LieKind};
 use rhizome_api::{AlarmCheck, AlarmExport, AlarmList, ApiError, Empty, Exit, Method, word};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 /// Shown before the verbs.
@@ -18,7 +20,7 @@ pub(crate) const EXAMPLES: &str = "Examples:
 /// The verbs of `alarm`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum AlarmCommand {
-    /// List devices that signed conflicting records.
+    /// List devices that signed conflicting records, also in your spaces.
     List,
     /// Write an alarm's evidence to a file; it reveals no document contents.
     Export(ExportArgs),
@@ -58,7 +60,9 @@ pub(super) async fn perform(command: AlarmCommand, context: &Context) -> Result<
     match command {
         AlarmCommand::List => {
             let answer = context.answer::<AlarmList>(&Empty {}, render::alarm::list).await?;
-            match answer.alarms.iter().find(|alarm| !alarm.removed) {
+            advise_on_spaces(context, &answer.alarms);
+            let mut own = answer.alarms.iter().filter(|it| it.space.is_none() && !it.removed);
+            match own.clone().next() {
                 None if answer.alarms.is_empty() => context.say("No alarms."),
                 None => {}
                 Some(alarm) => {
@@ -75,7 +79,7 @@ pub(super) async fn perform(command: AlarmCommand, context: &Context) -> Result<
                         (lost.as_str(), "if neither applies, remove the device"),
                         (&export, "export the evidence"),
                     ];
-                    if answer.alarms.iter().any(|one| !one.removed && one.lie == LieKind::Order) {
+                    if own.any(|one| one.lie == LieKind::Order) {
                         let why = "run on another device if data differs or nothing is confirmed";
                         steps.insert(0, ("rhizome cluster reform --anyway", why));
                     }
@@ -96,4 +100,19 @@ pub(super) async fn perform(command: AlarmCommand, context: &Context) -> Result<
         }
     }
     Ok(Exit::Ok)
+}
+
+/// Prints each space's own step. The commands for an identity would not affect it.
+fn advise_on_spaces(context: &Context, alarms: &[Alarm]) {
+    let step = |alarm: &Alarm| {
+        let why = match alarm.lie {
+            LieKind::Order => "merge the two histories",
+            LieKind::Log => "review the members, unless that device was restored from a backup",
+        };
+        Some((clean_line(alarm.action.as_ref()?), why))
+    };
+    let steps: BTreeMap<_, _> = alarms.iter().filter_map(step).collect();
+    if !steps.is_empty() {
+        context.next_steps(&Vec::from_iter(steps.iter().map(|(step, why)| (step.as_str(), *why))));
+    }
 }

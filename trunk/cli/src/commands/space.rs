@@ -10,8 +10,8 @@ use crate::{prompt, render};
 use clap::{Args, Subcommand, ValueEnum};
 use rhizome_api::space::{
     CreateRequest, InviteRequest, JoinRequest, LeaveRequest, RemoveRequest, RenameRequest,
-    RescueRequest, RestoreRequest, Role, RoleRequest, SpaceInfo, SpaceRequest, UninviteRequest,
-    is_routed,
+    RescueRequest, RestoreRequest, Role, RoleRequest, SpaceInfo, SpaceReformRequest, SpaceRequest,
+    UninviteRequest, is_routed,
 };
 use rhizome_api::{self as api, ApiError, Empty, Exit, Method, Problem, Secret, word};
 use std::path::{Path, PathBuf};
@@ -102,7 +102,7 @@ pub(crate) enum SpaceCommand {
     Leave {
         #[command(flatten)]
         target: Target,
-        /// Do not tell the other members, for example if the space is unreachable.
+        /// Do not tell the other members, and discard what this device has not uploaded.
         #[arg(long)]
         force: bool,
         /// Read the recovery words from a file, or - for standard input [default: prompt].
@@ -118,8 +118,15 @@ pub(crate) enum SpaceCommand {
     },
     /// Host a space on your cloud peer.
     Host(Target),
-    /// Continue a space from this device after losing its cloud peer or founding device.
-    Reform(Target),
+    /// Continue a space from this device after its cloud peer or founding device was lost or
+    /// rolled back.
+    Reform {
+        #[command(flatten)]
+        target: Target,
+        /// Proceed even if the space seems to work, or a connected device has newer data.
+        #[arg(long)]
+        anyway: bool,
+    },
     /// Restore a space from a backup, after restoring your identity.
     Restore {
         /// A file in the backup's `.spaces` folder.
@@ -206,7 +213,7 @@ impl SpaceCommand {
             Self::Leave { .. } => api::SpaceLeave::NAME,
             Self::Rename { .. } => api::SpaceRename::NAME,
             Self::Host(_) => api::SpaceHost::NAME,
-            Self::Reform(_) => api::SpaceReform::NAME,
+            Self::Reform { .. } => api::SpaceReform::NAME,
             Self::Restore { .. } => api::SpaceRestore::NAME,
             Self::Rescue { .. } => api::SpaceRescue::NAME,
         }
@@ -219,7 +226,10 @@ pub(super) fn check_flag(method: &str, context: &Context) -> Result<(), ApiError
         return Ok(());
     }
     let error = ApiError::new(Problem::USAGE, "this command does not take --space");
-    Err(error.hint("rhizome space --help"))
+    Err(match context.space.as_deref().filter(|_| method == api::ClusterReform::NAME) {
+        Some(space) => error.hint(format!("rhizome space reform {}", word(space))),
+        None => error.hint("rhizome space --help"),
+    })
 }
 
 /// Runs a verb.
@@ -237,27 +247,25 @@ pub(super) async fn perform(command: SpaceCommand, context: &Context) -> Result<
             let request = SpaceRequest { space };
             warn(context, &context.answer::<api::SpaceShow>(&request, render::space::show).await?);
         }
-        C::Contact(command) => contact::perform(command, context).await?,
-        C::Invite(args) => invite(context, args).await?,
+        C::Contact(command) => return contact::perform(command, context).await,
+        C::Invite(args) => return invite(context, args).await,
         C::Bind(args) => binding::bind(context, args).await?,
         C::Unbind { binding, no_merge } => binding::unbind(context, binding, no_merge).await?,
         C::Bindings => binding::list(context).await?,
         C::Uninvite { target: Target { space }, invite } => {
             let request = UninviteRequest { space, invite };
-            change::<api::SpaceUninvite>(context, &request, "Revoked the invite to").await?;
+            return confirm::<api::SpaceUninvite>(context, &request, "Revoked the invite to").await;
         }
         C::Join { link, member_name, name } => {
-            join(context, JoinRequest { link: Secret(link), member_name, name }).await?;
+            return join(context, JoinRequest { link: Secret(link), member_name, name }).await;
         }
         C::Role { target: Target { space }, member, role } => {
             let done = format!("{member} is now {} in", render::space::role(role.into()));
             let request = RoleRequest { space, member, role: role.into() };
-            change::<api::SpaceRole>(context, &request, &done).await?;
+            return confirm::<api::SpaceRole>(context, &request, &done).await;
         }
         C::Remove { target: Target { space }, member } => {
-            let done = format!("Removed {member} from");
-            change::<api::SpaceRemove>(context, &RemoveRequest { space, member }, &done).await?;
-            context.say("They keep what they have read. All invite links are revoked.");
+            return remove(context, RemoveRequest { space, member }).await;
         }
         C::Leave { target: Target { space }, force, words_file } => {
             leave(context, LeaveRequest { space, force, words: None }, words_file).await?;
@@ -270,10 +278,10 @@ pub(super) async fn perform(command: SpaceCommand, context: &Context) -> Result<
             let request = SpaceRequest { space };
             change::<api::SpaceHost>(context, &request, "Your cloud peer now hosts").await?;
         }
-        C::Reform(Target { space }) => {
+        C::Reform { target: Target { space }, anyway } => {
             prompt::confirm(context, TAKEOVER_QUESTION).await?;
-            let request = SpaceRequest { space };
-            change::<api::SpaceReform>(context, &request, "This device now orders").await?;
+            let request = SpaceReformRequest { space, anyway };
+            change::<api::SpaceReform>(context, &request, "Changes are confirmed again in").await?;
         }
         C::Restore { file } => {
             prompt::confirm(context, TAKEOVER_QUESTION).await?;
@@ -282,7 +290,7 @@ pub(super) async fn perform(command: SpaceCommand, context: &Context) -> Result<
         }
         C::Rescue { target: Target { space }, words_file } => {
             let request = RescueRequest { space, words: words(context, words_file).await? };
-            change::<api::SpaceRescue>(context, &request, "Replaced your key in").await?;
+            return confirm::<api::SpaceRescue>(context, &request, "Replaced your key in").await;
         }
     }
     Ok(Exit::Ok)
@@ -298,7 +306,7 @@ async fn create(context: &Context, request: CreateRequest) -> Result<(), ApiErro
     Ok(())
 }
 
-async fn invite(context: &Context, args: InviteArgs) -> Result<(), ApiError> {
+async fn invite(context: &Context, args: InviteArgs) -> Result<Exit, ApiError> {
     let request = InviteRequest {
         space: args.target.space,
         role: Some(args.role.into()),
@@ -311,14 +319,30 @@ async fn invite(context: &Context, args: InviteArgs) -> Result<(), ApiError> {
     }
     let answer = context.answer::<api::SpaceInvite>(&request, render::space::link).await?;
     context.say(&render::space::terms(&answer.invite));
-    if !answer.confirmed {
-        context.warn(UNCONFIRMED);
-    }
+    let exit = invite_exit(context, answer.confirmed);
     context.next_steps(&[("rhizome space join 'LINK'", "on the other person's computer")]);
-    Ok(())
+    Ok(exit)
 }
 
-async fn join(context: &Context, mut request: JoinRequest) -> Result<(), ApiError> {
+fn invite_exit(context: &Context, confirmed: bool) -> Exit {
+    if confirmed {
+        return Exit::Ok;
+    }
+    context.warn(UNCONFIRMED);
+    Exit::Unconfirmed
+}
+
+async fn remove(context: &Context, request: RemoveRequest) -> Result<Exit, ApiError> {
+    let done = format!("Removed {} from", request.member);
+    let exit = confirm::<api::SpaceRemove>(context, &request, &done).await?;
+    context.say(match exit {
+        Exit::Ok => "They keep what they have read. All invite links are revoked.",
+        _ => "Until then, they keep their access and the invite links work.",
+    });
+    Ok(exit)
+}
+
+async fn join(context: &Context, mut request: JoinRequest) -> Result<Exit, ApiError> {
     if request.link.expose() == "-" {
         request.link =
             prompt::secret(context, Some(Path::new("-")), "Paste the link:", "LINK").await?;
@@ -326,7 +350,7 @@ async fn join(context: &Context, mut request: JoinRequest) -> Result<(), ApiErro
     let space = change::<api::SpaceJoin>(context, &request, "Joined").await?;
     let list = format!("rhizome data ls --space {}", word(&space.name));
     context.next_steps(&[(&list, "list its documents")]);
-    Ok(())
+    Ok(exit(&space))
 }
 
 async fn leave(
@@ -340,8 +364,10 @@ async fn leave(
     let name = clean_line(&space.name);
     let question = match &space.members[..] {
         [only] if only.me => format!("You are the only member. Delete {name} and its documents?"),
-        _ => format!("Leave {name} and delete your copy?"),
+        _ if request.force => format!("Leave {name} and lose what only this device has?"),
+        _ => format!("Leave {name} and delete your copy, once everything is uploaded?"),
     };
+    warn(context, &space);
     prompt::confirm(context, &question).await?;
     let left = |_: &Empty, look: &_| render::done(&format!("Left {name}."), look);
     match context.answer::<api::SpaceLeave>(&request, left).await {
@@ -357,13 +383,30 @@ async fn words(context: &Context, file: Option<PathBuf>) -> Result<Secret, ApiEr
     prompt::secret(context, file.as_deref(), prompt::KIT_QUESTION, "--words-file FILE").await
 }
 
-/// Calls a method, then prints `done` followed by the space's name.
+/// Like [`change`], for a change that can stay unconfirmed.
+async fn confirm<M: Method<Answer = SpaceInfo>>(
+    context: &Context,
+    request: &M::Request,
+    done: &str,
+) -> Result<Exit, ApiError> {
+    Ok(exit(&change::<M>(context, request, done).await?))
+}
+
+fn exit(space: &SpaceInfo) -> Exit {
+    let is_pending = space.warnings.iter().any(|warning| warning == api::space::UNCONFIRMED);
+    if is_pending { Exit::Unconfirmed } else { Exit::Ok }
+}
+
+/// Calls a method. If the result is confirmed, prints `done` followed by the space's name.
 async fn change<M: Method<Answer = SpaceInfo>>(
     context: &Context,
     request: &M::Request,
     done: &str,
 ) -> Result<SpaceInfo, ApiError> {
-    let line = |space: &SpaceInfo, look: &_| render::done(&format!("{done} {}.", space.name), look);
+    let line = |space: &SpaceInfo, look: &_| match exit(space) {
+        Exit::Ok => render::done(&format!("{done} {}.", space.name), look),
+        _ => format!("Not confirmed yet in {}.\n", clean_line(&space.name)),
+    };
     context.answer::<M>(request, line).await.inspect(|space| warn(context, space))
 }
 

@@ -16,12 +16,17 @@ const fn did(lie: LieKind, look: &Look) -> &'static str {
 
 /// The answer to `alarm list`.
 pub(crate) fn list(answer: &ListAnswer, look: &Look) -> String {
-    let mut table = Table::new(&["id", "detected", "device", "problem", "status"]);
+    let headings = ["id", "detected", "device", "problem", "status", "space"];
+    let has_spaces = answer.alarms.iter().any(|alarm| alarm.space.is_some());
+    let columns = headings.len() - usize::from(!has_spaces);
+    let mut table = Table::new(&headings[..columns]);
     for alarm in &answer.alarms {
         let since =
             if alarm.removed { "removed" } else { look.cell("still linked", "still belongs") };
         let device = alarm.devices.join(", ");
-        table.row(&[&alarm.id, &look.when(alarm.at_ms), &device, did(alarm.lie, look), since]);
+        let (when, space) = (look.when(alarm.at_ms), alarm.space.as_deref().unwrap_or_default());
+        let cells = [alarm.id.as_str(), &when, &device, did(alarm.lie, look), since, space];
+        table.row(&cells[..columns]);
     }
     table.text(look)
 }

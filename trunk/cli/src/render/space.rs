@@ -27,8 +27,9 @@ pub(crate) fn show(space: &SpaceInfo, look: &Look) -> String {
     if look.plain {
         return members.text(look);
     }
-    let mut text =
-        format!("{} ({})\n\n", clean_line(&space.name), state(space)) + &members.text(look);
+    let caveat = if space.warnings.is_empty() { "" } else { ", with warnings" };
+    let mut text = format!("{} ({}{caveat})\n\n", clean_line(&space.name), state(space));
+    text += &members.text(look);
     let mut invites = Table::new(&["invite", "role", "uses left", "expires"]);
     for one in &space.invites {
         let (uses, expires) = (one.uses_left.to_string(), moment(one.expires_ms));

@@ -2,11 +2,12 @@
 
 use crate::Identity;
 use crate::api_error::with_causes;
-use crate::identity::facts::Facts;
+use crate::identity::facts::{Facts, Member};
 use rhizome_api::{ApiError, DeviceKind};
 use rhizome_home::blocking::block_in_place;
 use rhizome_identity::DeviceId;
 use rhizome_replica::LogStatus;
+use std::collections::BTreeSet;
 
 /// Whether a holding survives the loss of this device.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -27,11 +28,21 @@ pub enum Copies {
 impl Copies {
     /// Examines the replica of an identity or a space.
     pub async fn of(replica: &Identity) -> Self {
-        Self::count(replica).await.unwrap_or_else(|error| Self::Unknown(with_causes(&error)))
+        Self::without(replica, &BTreeSet::new()).await
     }
 
-    async fn count(replica: &Identity) -> Result<Self, ApiError> {
+    /// Like [`Self::of`], but the copies on the `ignored` devices do not count.
+    pub async fn without(replica: &Identity, ignored: &BTreeSet<DeviceId>) -> Self {
+        Self::count(replica, ignored)
+            .await
+            .unwrap_or_else(|error| Self::Unknown(with_causes(&error)))
+    }
+
+    async fn count(replica: &Identity, ignored: &BTreeSet<DeviceId>) -> Result<Self, ApiError> {
         let mut facts = Facts::of(replica).await?;
+        let is_lost = |device: &&Member| ignored.contains(&device.id) || !facts.keeps_copy(device);
+        let lost = BTreeSet::from_iter(facts.others().filter(is_lost).map(|device| device.id));
+        facts.members.retain(|id, _| !lost.contains(id));
         block_in_place(|| facts.count_attachments(replica.handle.index()))?;
         let changes = facts.status.logs.iter().map(|log| log.held - stored_elsewhere(&facts, log));
         Ok(match (changes.sum(), facts.attachments_only_here) {

@@ -210,6 +210,7 @@ impl Facts {
         let released = rhizome_replica::released_sets(&rhizome_log::Overlay::new(index), is_live);
         let released = released.map_err(|error| crate::api_error::replica(&error))?;
         let here = &pins::attachments(index)? - &released;
+        let here = &here - &pins::Orphans::among(index, &here, self).superseded;
         let mut elsewhere = BTreeSet::new();
         let others: Vec<DeviceId> = self.others().map(|one| one.id).collect();
         for device in others.into_iter().filter(|_| !here.is_empty()) {

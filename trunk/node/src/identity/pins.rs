@@ -3,7 +3,7 @@
 use crate::api_error;
 use crate::identity::facts::Facts;
 use rhizome_api::{ApiError, Problem};
-use rhizome_block::Cid;
+use rhizome_block::{Cid, Codec};
 use rhizome_identity::DeviceId;
 use rhizome_log::{ChainPosition, Index, WriteBatch, scan_prefix};
 use rhizome_replica::{
@@ -23,6 +23,9 @@ struct About {
     purpose: PinPurpose,
     seen: ChainPosition,
     prev: Option<Cid>,
+    author: DeviceId,
+    /// A hash of the block list.
+    contents: Cid,
 }
 
 /// Manifests read before. A name is the hash of what it names, so this can never be wrong; `None`
@@ -38,6 +41,11 @@ fn about(cid: &Cid, bytes: impl FnOnce() -> Option<Vec<u8>>) -> Option<About> {
         purpose: manifest.purpose,
         seen: manifest.seen,
         prev: manifest.prev,
+        author: manifest.author,
+        contents: Cid::of(
+            Codec::Raw,
+            &Vec::from_iter(manifest.blocks.iter().flat_map(Cid::to_bytes)),
+        ),
     });
     let mut known = known();
     if known.len() >= KNOWN_MAX {
@@ -226,6 +234,38 @@ pub fn attachments(index: &dyn Index) -> Result<BTreeSet<Cid>, ApiError> {
     });
     scanned.map_err(|error| api_error::index(&error))?;
     Ok(found)
+}
+
+/// Sets whose authors are no longer members.
+pub struct Orphans {
+    /// Those whose blocks a current device has signed in another set.
+    pub superseded: BTreeSet<Cid>,
+    /// The others.
+    pub unsigned: BTreeSet<Cid>,
+}
+
+impl Orphans {
+    /// Finds them among `sets`.
+    #[must_use]
+    pub fn among(index: &dyn Index, sets: &BTreeSet<Cid>, facts: &Facts) -> Self {
+        let known = sets.iter().filter_map(|set| Some((*set, look(index, set)?)));
+        let (current, orphans): (BTreeMap<_, _>, BTreeMap<_, _>) =
+            known.partition(|(_, set)| facts.members.get(&set.author).is_some_and(|it| it.live));
+        let signed = BTreeSet::from_iter(current.values().map(|set| set.contents));
+        let (superseded, unsigned) =
+            orphans.keys().copied().partition(|set| signed.contains(&orphans[set].contents));
+        Self { superseded, unsigned }
+    }
+}
+
+/// The manifest of a set that is stored here.
+///
+/// # Errors
+///
+/// Fails if the index is unreadable.
+pub fn manifest(index: &dyn Index, set: &Cid) -> Result<Option<Manifest>, ApiError> {
+    let row = index.get(&[&[space::PIN], set.to_bytes().as_slice()].concat());
+    Ok(row.map_err(|error| api_error::index(&error))?.and_then(|row| Manifest::of_row(&row)))
 }
 
 /// Which of these files are kept here, each named by its first block: they are here as a whole, and

@@ -130,16 +130,21 @@ pub async fn hear_room(identity: &Arc<Identity>, device: DeviceId, is_full: bool
         return;
     }
     if is_full {
-        let noted = identity.home.change_meta(|meta| {
-            meta.full_ms.insert(device.to_string(), clock::now_ms());
-        });
-        if let Err(error) = noted {
-            tracing::warn!(%error, "cannot record that a host is full");
-        }
+        withhold_vote(identity, device);
     }
     // What the host says next ends the hearing of this.
     let identity = Arc::clone(identity);
     identity.tasks().spawn(async move { plan_voters(&identity).await });
+}
+
+/// Keeps the planner from making a host the voter for a day, because it cannot confirm changes.
+pub fn withhold_vote(identity: &Identity, host: DeviceId) {
+    let noted = identity.home.change_meta(|meta| {
+        meta.full_ms.insert(host.to_string(), clock::now_ms());
+    });
+    if let Err(error) = noted {
+        tracing::warn!(%error, "cannot record that a host must not vote");
+    }
 }
 
 /// Lets others vote than a host that is full: when it said so, another change may have been under

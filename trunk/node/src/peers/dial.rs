@@ -175,7 +175,7 @@ pub async fn keep_connected(node: Node, identity: Arc<Identity>) {
                     }
                     Err(missed) => {
                         pause.failed(now, pause_max(&identity, device).await);
-                        identity.missed().insert(device, missed);
+                        note_missed(&node, &identity, device, missed);
                     }
                 }
             }
@@ -187,6 +187,15 @@ pub async fn keep_connected(node: Node, identity: Arc<Identity>) {
                 }
             }
         }
+    }
+}
+
+/// Records a failed dial. A new kind of failure in a space can mean that the space has moved.
+fn note_missed(node: &Node, identity: &Arc<Identity>, device: DeviceId, missed: Missed) {
+    let instead = missed.instead;
+    let before = identity.missed().insert(device, missed);
+    if identity.is_space() && before.is_none_or(|before| before.instead != instead) {
+        node.hooks().for_each(|hook| hook.space_changed(node, identity));
     }
 }
 

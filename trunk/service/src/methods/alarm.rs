@@ -5,21 +5,42 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_home::atomic_file::Draft;
 use rhizome_identity::DeviceId;
 use rhizome_node::Caller;
+use rhizome_node::holdings::Holding;
 use rhizome_node::identity::Identity;
 use rhizome_node::identity::diagnosis::{alarm_id, alarms, lie_kind};
 use rhizome_node::identity::facts::Facts;
 use rhizome_replica::{Evidence, MESSAGE_BYTES_MAX};
 use std::io::{ErrorKind, Read, Write};
 use std::path::Path;
+use std::sync::Arc;
 
 /// Longest file that is read: two runs or two stretches of an order, each of which fits a message.
 const FILE_BYTES_MAX: u64 = 2 * MESSAGE_BYTES_MAX as u64;
 
-/// Lists what was noticed here.
+/// Lists the alarms of the named space, or of the identity and all its spaces.
 pub async fn list(caller: &Caller) -> Result<ListAnswer, ApiError> {
-    let identity = caller.identity()?;
-    let facts = Facts::of(&identity).await?;
-    Ok(ListAnswer { alarms: alarms(&identity, &facts).into_iter().map(|it| it.0).collect() })
+    let mut all = Vec::new();
+    for replica in replicas(caller).await? {
+        if replica.is_space() {
+            all.extend(rhizome_sharing::alarms(caller, &replica).await?);
+        } else {
+            let facts = Facts::of(&replica).await?;
+            all.extend(alarms(&replica, &facts).into_iter().map(|(alarm, _)| alarm));
+        }
+    }
+    all.sort_by_key(|alarm| std::cmp::Reverse(alarm.at_ms));
+    Ok(ListAnswer { alarms: all })
+}
+
+/// The replicas that a request covers. Status reports spaces that do not open.
+async fn replicas(caller: &Caller) -> Result<Vec<Arc<Identity>>, ApiError> {
+    let mut all = vec![caller.identity()?];
+    if !all[0].is_space() && caller.grant().is_none() {
+        let holdings = caller.node().holdings(&all[0]).await;
+        let replicas = holdings.iter().filter_map(Holding::replica);
+        all.extend(replicas.filter(|replica| replica.is_space()).cloned());
+    }
+    Ok(all)
 }
 
 /// Whether it is proven that a device confirmed two different orders of a generation.
@@ -31,7 +52,8 @@ pub fn confirmed_two_orders(identity: &Identity, generation: u64, device: &Devic
 /// Writes the evidence of one alarm to a file.
 pub async fn export(caller: &Caller, request: ExportRequest) -> Result<ExportAnswer, ApiError> {
     let wanted = request.id.trim().to_lowercase();
-    let kept = caller.identity()?.home.evidence().into_iter().map(|(_, evidence)| evidence);
+    let replicas = replicas(caller).await?;
+    let kept = replicas.iter().flat_map(|it| it.home.evidence()).map(|(_, evidence)| evidence);
     let mut found: Vec<Evidence> = kept
         .filter(|evidence| !wanted.is_empty() && alarm_id(evidence).starts_with(&wanted))
         .collect();

@@ -137,6 +137,7 @@ pub async fn lost(caller: &Caller, request: LostRequest) -> Result<LostAnswer, A
     let mut cautions = cautions(&identity, &facts, &member).await?;
     cautions.extend(waits_for_voters(&facts, &member).filter(|_| reform.is_none()));
     cautions.extend(may_stay_in_others(node, &identity, &member).await);
+    cautions.extend(super::peer::left_on(node, &identity, &member).await);
     let mut answer = LostAnswer {
         steps,
         cautions,

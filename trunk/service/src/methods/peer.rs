@@ -3,12 +3,13 @@
 use rhizome_api::peer::{
     AddAnswer, AddRequest, ListAnswer, Peer, TestAnswer, TestRequest, TestStep,
 };
-use rhizome_api::{ApiError, DeviceKind, Problem};
+use rhizome_api::{ApiError, DeviceKind, Problem, word};
 use rhizome_channel::{LINK_NAME, server_name};
 use rhizome_enroll::add_host::Way;
 use rhizome_home::addresses_of;
 use rhizome_net::{ConnectError, Expect, Link, PeerAddress};
 use rhizome_node::Caller;
+use rhizome_node::holdings::{Holding, IDENTITY, SPACE};
 use rhizome_node::identity::Identity;
 use rhizome_node::identity::facts::{Facts, Member};
 use rhizome_node::identity::pins;
@@ -61,6 +62,29 @@ pub async fn list(caller: &Caller) -> Result<ListAnswer, ApiError> {
     }
     peers.sort_by(|a, b| (&a.device.name, &a.device.id).cmp(&(&b.device.name, &b.device.id)));
     Ok(ListAnswer { peers })
+}
+
+/// A sentence for each holding, besides the identity, that a removed cloud peer keeps.
+pub(super) async fn left_on(node: &Node, identity: &Identity, peer: &Member) -> Vec<String> {
+    if peer.trusted {
+        return Vec::new();
+    }
+    let holdings = node.holdings(identity).await;
+    holdings.iter().filter_map(|holding| stays_on(holding, peer)).collect()
+}
+
+/// Describes a holding that is, or may be, on `peer`, with the way to move it.
+pub(super) fn stays_on(holding: &Holding, peer: &Member) -> Option<String> {
+    let (host, name) = (&peer.name, word(holding.name()));
+    Some(match holding.kind() {
+        IDENTITY => return None,
+        kind if holding.id().is_empty() => format!("cannot check whether any {kind} is on {host}"),
+        _ if holding.host() != Some(peer.id) => return None,
+        SPACE => format!(
+            "{holding} stays on {host}; an owner can move it with rhizome space host {name}"
+        ),
+        _ => format!("{holding} is published on {host}; see docs/guide/move.md"),
+    })
 }
 
 /// How a peer is dialled.

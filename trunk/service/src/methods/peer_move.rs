@@ -1,6 +1,7 @@
 //! `peer.move`: enrolls a new cloud peer, copies everything to it, and removes the old one.
 
 use super::device;
+use super::peer::stays_on;
 use rhizome_api::device::LostRequest;
 use rhizome_api::peer::{PeerMoveEvent, PeerMoveRequest, PeerMoved};
 use rhizome_api::{ApiError, DeviceKind, Problem, word};
@@ -8,6 +9,7 @@ use rhizome_enroll::add_host;
 use rhizome_enroll::move_host::{Transfer, connected};
 use rhizome_home::addresses_of;
 use rhizome_identity::DeviceId;
+use rhizome_node::holdings::SPACE;
 use rhizome_node::identity::facts::{Facts, Member};
 use rhizome_node::identity::membership::{may_remove_alone, only_admins};
 use rhizome_node::{Caller, Identity, PodError, api_error};
@@ -40,7 +42,7 @@ pub async fn run(
     let (node, identity, addresses, progress) = (caller.node(), &identity, &addresses, &progress);
     let transfer = Transfer { node, identity, old: old.id, new, addresses, progress };
     let moving = async {
-        let moved = copy(caller, &transfer, request.force).await?;
+        let moved = copy(caller, &transfer, &old, request.force).await?;
         let _ = progress.send(PeerMoveEvent::Removing).await;
         let facts = hand_over(identity, old.id).await?;
         let (device, confirm) = (old.id.to_string(), Some(old.name.clone()));
@@ -119,20 +121,20 @@ async fn enroll(
 async fn copy(
     caller: &Caller,
     transfer: &Transfer<'_>,
+    old: &Member,
     force: bool,
 ) -> Result<PeerMoved, ApiError> {
     let mut left_behind = Vec::new();
     if !transfer.run().await? {
         left_behind.push("history from before the new peer's first checkpoint".to_owned());
     }
-    let sites = rhizome_site::published_on(transfer.identity, &transfer.old)?;
-    left_behind.extend(
-        sites.iter().map(|name| {
-            format!("site {name} is published on the old peer; see docs/guide/move.md")
-        }),
-    );
     let spaces = rhizome_sharing::move_spaces(transfer, force).await?;
     left_behind.extend(spaces.failures);
+    // Spaces that another member sponsors do not depend on this account, so they stop no move.
+    let holdings = transfer.node.holdings(transfer.identity).await;
+    let (unmoved_spaces, others): (Vec<_>, Vec<_>) =
+        holdings.iter().partition(|holding| holding.kind() == SPACE);
+    left_behind.extend(others.into_iter().filter_map(|holding| stays_on(holding, old)));
     let handle = rhizome_sharing::contacts::move_handle(caller, transfer, force).await;
     let handle = handle.unwrap_or_else(|error| {
         left_behind.push(format!("your handle did not move: {}", error.message));
@@ -143,10 +145,7 @@ async fn copy(
         let hint = "resolve them and repeat the command, or add --force to leave them";
         return Err(ApiError { causes: left_behind, ..error }.hint(hint));
     }
-    left_behind.extend(spaces.foreign.iter().map(|name| {
-        let host = format!("rhizome space host {}", word(name));
-        format!("space {name} stays with the old provider; an owner can move it with {host}")
-    }));
+    left_behind.extend(unmoved_spaces.into_iter().filter_map(|holding| stays_on(holding, old)));
     Ok(PeerMoved { spaces: spaces.moved, handle, left_behind, ..PeerMoved::default() })
 }
 

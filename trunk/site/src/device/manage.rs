@@ -8,8 +8,7 @@ use rhizome_api::site::{
     Site, SiteHistoryAnswer, SiteRequest, SiteRollbackRequest, SiteState, SiteVersion, SitesAnswer,
 };
 use rhizome_api::{ApiError, Problem};
-use rhizome_identity::DeviceId;
-use rhizome_node::{Caller, Identity};
+use rhizome_node::Caller;
 
 /// Lists the sites on all cloud peers of the identity.
 ///
@@ -83,19 +82,6 @@ pub async fn unpublish(caller: &Caller, request: SiteRequest) -> Result<Site, Ap
     let status = client.status(Action::Unpublish).await?;
     keys.mark_unpublished(&identity).await?;
     Ok(client.describe(status))
-}
-
-/// The names of the identity's sites on a cloud peer, according to the keyring.
-///
-/// # Errors
-///
-/// Fails if the identity's index cannot be read.
-pub fn published_on(identity: &Identity, host: &DeviceId) -> Result<Vec<String>, ApiError> {
-    let mut keys = keyring::all(identity)?;
-    keys.sort_by(|a, b| (&a.name, b.sequence).cmp(&(&b.name, a.sequence)));
-    keys.dedup_by(|a, b| a.name == b.name);
-    keys.retain(|key| key.published && key.host == host.to_string());
-    Ok(keys.into_iter().map(|key| key.name).collect())
 }
 
 pub(super) async fn open(caller: &Caller, name: &str) -> Result<SiteClient, ApiError> {

@@ -7,7 +7,7 @@ use rhizome_api::contact::{
     AcceptRequest, DismissRequest, FriendRequest, HandleRequest, SendRequest,
 };
 use rhizome_api::space::InviteRequest;
-use rhizome_api::{self as api, ApiError, Empty, Method};
+use rhizome_api::{self as api, ApiError, Empty, Exit, Method};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ContactCommand {
@@ -63,7 +63,7 @@ impl ContactCommand {
     }
 }
 
-pub(super) async fn perform(command: ContactCommand, context: &Context) -> Result<(), ApiError> {
+pub(super) async fn perform(command: ContactCommand, context: &Context) -> Result<Exit, ApiError> {
     match command {
         ContactCommand::Handle { name, new_key, remove } => {
             let request = HandleRequest { name, new_key, remove };
@@ -77,7 +77,7 @@ pub(super) async fn perform(command: ContactCommand, context: &Context) -> Resul
         }
         ContactCommand::Accept { id, member_name, trust_new_key } => {
             let request = AcceptRequest { id, member_name, trust_new_key };
-            super::change::<api::SpaceAccept>(context, &request, "Joined").await?;
+            return super::confirm::<api::SpaceAccept>(context, &request, "Joined").await;
         }
         ContactCommand::Dismiss { id } => {
             let deleted = |_: &_, look: &_| done("Deleted the invite.", look);
@@ -91,7 +91,7 @@ pub(super) async fn perform(command: ContactCommand, context: &Context) -> Resul
             context.answer::<api::SpaceFriends>(&Empty {}, render::friends).await?;
         }
     }
-    Ok(())
+    Ok(Exit::Ok)
 }
 
 pub(super) async fn send(
@@ -99,11 +99,9 @@ pub(super) async fn send(
     invite: InviteRequest,
     to: String,
     trust_new_key: bool,
-) -> Result<(), ApiError> {
+) -> Result<Exit, ApiError> {
     let request = SendRequest { to, invite, trust_new_key };
     let sent = |_: &_, look: &_| done(&format!("Sent the invite to {}.", request.to), look);
-    if !context.answer::<api::SpaceSend>(&request, sent).await?.confirmed {
-        context.warn(super::UNCONFIRMED);
-    }
-    Ok(())
+    let answer = context.answer::<api::SpaceSend>(&request, sent).await?;
+    Ok(super::invite_exit(context, answer.confirmed))
 }
