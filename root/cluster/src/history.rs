@@ -45,6 +45,13 @@ pub struct History {
     pub attached_bytes: u64,
 }
 
+impl History {
+    /// The space that pruning at the newest checkpoint would free.
+    pub(crate) const fn prunable_bytes(&self) -> u64 {
+        self.bytes_then.saturating_sub(self.checkpoint_bytes + self.attached_bytes)
+    }
+}
+
 impl HistoryPolicy {
     /// Whether the next checkpoint is due.
     #[must_use]
@@ -58,9 +65,7 @@ impl HistoryPolicy {
     /// Whether dropping what lies below the newest checkpoint gives enough space back.
     #[must_use]
     pub fn wants_pruning(&self, history: &History) -> bool {
-        let stays = history.checkpoint_bytes + history.attached_bytes;
-        let below = history.bytes_then.saturating_sub(stays);
-        below >= self.freed_bytes_min.max(history.bytes / 2)
+        history.prunable_bytes() >= self.freed_bytes_min.max(history.bytes / 2)
     }
 }
 

@@ -10,8 +10,10 @@
 //! - `serve`: the peer's side
 //! - `start`: whether the new device accepts an offer, and its journal once the history is complete
 //! - `backfill`: which part of the history to request next, and verification of the responses
+//! - `gap`: the history that a pruned or restored device can request later
 
 mod backfill;
+mod gap;
 mod message;
 mod serve;
 mod start;

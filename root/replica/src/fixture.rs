@@ -145,6 +145,7 @@ fn every_checkpoint_sync_frame_of_version_1_reads_back() {
         ("blocks", Request::Blocks { cids: vec![cid(b"block")] }),
         ("order", Request::Order { after: 3 }),
         ("run", Request::Run { log: log(), after: 4, until: 9 }),
+        ("origin", Request::Origin { from: 5 }),
     ];
     for (name, request) in requests {
         let name = format!("checkpoint-sync-request-{name}-v1.cbor");

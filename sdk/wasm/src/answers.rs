@@ -49,8 +49,9 @@ impl Replica {
                 tell::<api::DataVersion>(request, |asked| self.version(asked))
             }
             api::DataDeleted::NAME => {
-                tell::<api::DataDeleted>(request, |asked| self.deleted(&asked))
+                tell::<api::DataDeleted>(request, |asked| Ok(self.trash(&asked.into())?.into()))
             }
+            api::DataTrash::NAME => tell::<api::DataTrash>(request, |asked| self.trash(&asked)),
             api::DataSearch::NAME => tell::<api::DataSearch>(request, |asked| self.search(&asked)),
             api::ConflictList::NAME => {
                 tell::<api::ConflictList>(request, |asked| self.conflicts(asked))

@@ -3,15 +3,14 @@
 use crate::replica::{Clock, Replica};
 use rhizome_api::conflict::{self, ResolveRequest};
 use rhizome_api::data::{
-    CHECKPOINT, DeletedAnswer, DeletedRequest, HistoryAnswer, HistoryEntry, HistoryRequest,
-    LsAnswer, LsRequest, RestoreRequest, VersionAnswer, VersionRequest, WriteAnswer,
+    HistoryAnswer, HistoryEntry, HistoryRequest, LsAnswer, LsRequest, RestoreRequest, TrashAnswer,
+    TrashRequest, VersionAnswer, VersionRequest, WriteAnswer,
 };
 use rhizome_api::{ApiError, Durability, Problem};
-use rhizome_doc::{Doc, Documents, HistoryEntry as Change, Mutation, Summary};
-use rhizome_engine::{Opened, device_name, record_at_start, said, taken_in};
+use rhizome_doc::{Doc, Documents, HistoryEntry as Change, Mutation};
+use rhizome_engine::{HistoryReader, Opened, device_name, record_at_start, said};
 use rhizome_log::{LogId, OpenEvent};
-use rhizome_replica::Known;
-use rhizome_request::{Left, Past, fields_json};
+use rhizome_request::{Left, Past, TrashPage, fields_json};
 
 impl Replica {
     /// Lists collections, or the documents of one.
@@ -52,23 +51,18 @@ impl Replica {
     }
 
     /// Lists deleted documents, with their last contents if the history here has them.
-    pub(crate) fn deleted(&self, asked: &DeletedRequest) -> Result<DeletedAnswer, ApiError> {
-        let mut answer = rhizome_request::deleted(&self.index, asked)?;
+    pub(crate) fn trash(&self, asked: &TrashRequest) -> Result<TrashAnswer, ApiError> {
+        let (app, mut page) = (rhizome_request::app(asked.app.clone())?, TrashPage::new(asked)?);
+        page.scan(&self.index, &|_| true)?;
+        let (mut answer, mut reader) = (page.finish(), HistoryReader::default());
         for deleted in &mut answer.documents {
             let past = Past::of(&self.index, asked.app.clone(), &deleted.path)?;
-            let newest = past.asked(&HistoryRequest::default())?.into_iter();
-            let mut changes = newest.skip_while(|change| change.summary != Summary::Delete);
-            let Some(deletion) = changes.next() else { continue };
+            let Some(deletion) = past.deletion() else { continue };
             deleted.by = self.writer(&deletion.log);
-            let checkpoint = (past.earlier() > 0).then(|| CHECKPOINT.to_owned());
-            for event in changes.map(|change| change.id.to_string()).chain(checkpoint) {
-                let (app, path) = (asked.app.clone(), deleted.path.clone());
-                let request = VersionRequest { app, path, event: event.clone() };
-                let Ok(VersionAnswer { fields }) = self.version(request) else { break };
-                if !fields.is_null() {
-                    (deleted.change, deleted.fields) = (Some(event), fields);
-                    break;
-                }
+            let changes = past.before_deletion().to_vec();
+            // One damaged document must not hide the others.
+            if let Ok((past, events)) = self.read_changes(&app, past, &changes, &mut reader) {
+                past.describe_deleted(&events, deleted);
             }
         }
         Ok(answer)
@@ -89,18 +83,29 @@ impl Replica {
     fn until(&self, asked: &RestoreRequest) -> Result<(Past, Vec<OpenEvent>), ApiError> {
         let app = rhizome_request::app(asked.app.clone())?;
         let past = Past::of(&self.index, Some(app.clone()), &asked.path)?;
-        let until = past.until(asked)?;
+        let changes = past.until(asked)?.to_vec();
+        self.read_changes(&app, past, &changes, &mut HistoryReader::default())
+    }
+
+    /// Reads the events of a document's changes, and its version in the base checkpoint.
+    fn read_changes(
+        &self,
+        app: &str,
+        past: Past,
+        changes: &[Change],
+        reader: &mut HistoryReader,
+    ) -> Result<(Past, Vec<OpenEvent>), ApiError> {
         let replica = self.engine().replica();
         let changes = self.look(|_, access| {
-            let mut known = Known::new();
-            let taken = until.iter();
-            taken.map(|change| taken_in(replica, access, &mut known, &app, change)).collect()
+            changes
+                .iter()
+                .map(|it| reader.read(replica, access, (app, past.path().as_str()), it))
+                .collect()
         });
         let gone =
             || ApiError::new(Problem::DAMAGED, "cannot read a change in the document's history");
         let changes = Option::ok_or_else(changes, gone)?;
-        let start =
-            self.look(|_, access| record_at_start(replica, access, &app, past.path().key()));
+        let start = self.look(|_, access| record_at_start(replica, access, app, past.path().key()));
         Ok((past.starting_with(start), changes))
     }
 

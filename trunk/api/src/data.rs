@@ -1,9 +1,14 @@
 //! Documents: reading, writing, finding, watching. Values are JSON in the loss-free form of
 //! `rhizome_schema::json`.
 
+mod undelete;
 mod version;
 mod wait;
 
+pub use undelete::{
+    FetchHistoryAnswer, FetchHistoryEvent, TrashAnswer, TrashRequest, UndeleteAnswer,
+    UndeleteEvent, UndeleteRequest,
+};
 pub use version::{VersionAnswer, VersionRequest};
 pub use wait::{SettleAnswer, SettleRequest, WaitAnswer, WaitRequest};
 

@@ -213,6 +213,14 @@ methods! {
     DataChanges = "data.changes": changes::ChangesRequest => changes::ChangesAnswer;
     /// Lists deleted documents with their last contents.
     DataDeleted = "data.deleted": data::DeletedRequest => data::DeletedAnswer;
+    /// Lists deleted documents like `data.deleted`, a page at a time.
+    DataTrash = "data.trash": data::TrashRequest => data::TrashAnswer;
+    /// Restores the deleted documents of a collection, or all that were deleted since a time.
+    DataUndelete = "data.undelete":
+        data::UndeleteRequest => data::UndeleteAnswer, data::UndeleteEvent;
+    /// Downloads the history that this device lacks from a cloud peer or another device.
+    DataFetchHistory = "data.history.fetch":
+        Empty => data::FetchHistoryAnswer, data::FetchHistoryEvent;
     /// Reads one document.
     DataGet = "data.get": data::GetRequest => data::GetAnswer;
     /// Creates or replaces a document, or merges fields into it.

@@ -40,6 +40,22 @@ impl Record {
         (vec![update((field.clone(), FieldOp::Edit(edit.change)))], edit.version)
     }
 
+    /// The mutations that create a document with this record's fields and text marks, provided that
+    /// it does not exist. `actor` must be random. `None` if it has no fields or a text is damaged.
+    #[must_use]
+    pub fn recreate_mutations(&self, path: &DocPath, actor: [u8; 16]) -> Option<Vec<Mutation>> {
+        let fields = self.value.as_deref()?;
+        let mut mutations = vec![Mutation::set(path.clone(), fields.clone()).if_exists(false)];
+        for (names, _) in self.shared.iter().filter(|(_, stored)| Header::of(stored).marked > 0) {
+            let Some(value @ Value::Text(_)) = find(fields, names) else { continue };
+            let field = FieldPath::new(names.clone()).ok()?;
+            let (edits, _) = remark(value, self.text(&field).ok()?.marks(), actor)?;
+            let update = |edit| Mutation::update(path.clone(), vec![(field.clone(), edit)]);
+            mutations.extend(edits.into_iter().map(update));
+        }
+        Some(mutations)
+    }
+
     /// Operations that apply `edit` and restart the longest history, if that is due.
     fn restart(
         &self,

@@ -33,6 +33,8 @@ pub struct Sweep {
     pub start: Option<JournalStart>,
     /// Old checkpoints alone justify a rewrite only if they use this many bytes.
     pub checkpoint_bytes_min: u64,
+    /// A checkpoint that stays even if it is released, because a prune at it is scheduled.
+    pub spared: Option<Cid>,
 }
 
 /// The result of a rewrite, or `None` if there was nothing to delete.
@@ -55,6 +57,7 @@ impl Engine {
         let mut overlay = Overlay::new(index);
         let access = Access { index: &mut overlay, blocks: journal };
         let mut garbage = self.replica.garbage(&access, &sweep.due)?;
+        garbage.sets.retain(|cid, _| Some(*cid) != sweep.spared);
         self.spare_referenced(&access, &mut garbage)?;
         let start = sweep.start.as_ref().or(garbage.start.as_ref());
         let blocks = self.replica.exclusive_blocks(&access, &garbage.sets)?.unwrap_or_default();

@@ -1,11 +1,16 @@
 //! Events as they were written: read back from the journal and opened with the keys at hand, for
 //! whoever asks what happened.
 
-use rhizome_doc::{Batch, HistoryEntry, Said};
+use rhizome_doc::{Batch, HistoryEntry, Mutation, Said};
 use rhizome_log::{BodyPart, Event, LogId, OpenEvent, Payload};
 use rhizome_replica::{Access, Known, Replica};
 use rhizome_seal::EventKey;
+use std::collections::VecDeque;
 use std::sync::Arc;
+
+/// The most encoded bytes, and the most events, that a [`HistoryReader`] caches.
+const CACHE_BYTES_MAX: usize = 16 << 20;
+const CACHE_EVENTS_MAX: usize = 256;
 
 /// An event and what it says.
 #[derive(Clone, Debug)]
@@ -49,29 +54,89 @@ pub fn said(replica: &Replica, access: &Access<'_, '_>, log: &LogId, seq: u64) -
     Some(Said { at_ms: payload.hlc.ms(), body: payload.body })
 }
 
-/// A change as the documents of `app` took it in, to be folded again by
-/// [`rhizome_doc::Record::after`]. `None`: it cannot be read. `known` is kept from change to
-/// change, oldest first, so that no log is read from its start for each.
-#[must_use]
-pub fn taken_in(
-    replica: &Replica,
-    access: &Access<'_, '_>,
-    known: &mut Known,
-    app: &str,
-    change: &HistoryEntry,
-) -> Option<OpenEvent> {
-    let opened = Opened::read(replica, access, &change.log, change.seq)?;
-    let knows = replica.knew_since(access, known, &change.log, change.seq);
-    let knows = knows.cloned().unwrap_or_default();
-    Some(OpenEvent {
-        id: change.id,
-        log: change.log,
-        seq: change.seq,
-        app: app.into(),
-        hlc: change.hlc,
-        clock: change.clock,
-        knows: Arc::new(knows),
-        schema: None,
-        body: opened.batch?.to_body().ok()?,
-    })
+/// Reads changes for [`rhizome_doc::Record::after`] to fold again. Reading older changes first is
+/// fastest. It caches batches, since one import or mass deletion changes many documents.
+#[derive(Default)]
+pub struct HistoryReader {
+    known: Known,
+    /// Oldest first.
+    cache: VecDeque<Decoded>,
+}
+
+/// An event whose body is split into an empty batch and its mutations.
+struct Decoded {
+    event: OpenEvent,
+    batch: Batch,
+    mutations: Vec<Mutation>,
+    bytes: usize,
+}
+
+impl HistoryReader {
+    /// Does a bounded part of the work of [`Self::read`]. Returns whether the rest is short.
+    pub fn prepare(
+        &mut self,
+        replica: &Replica,
+        access: &Access<'_, '_>,
+        change: &HistoryEntry,
+    ) -> bool {
+        self.position(change).is_some()
+            || replica
+                .learn_towards(access, &mut self.known, &change.log, change.seq)
+                .unwrap_or(true)
+    }
+
+    /// The part of a change that affects one document of `app`. `None` if it cannot be read.
+    pub fn read(
+        &mut self,
+        replica: &Replica,
+        access: &Access<'_, '_>,
+        (app, path): (&str, &str),
+        change: &HistoryEntry,
+    ) -> Option<OpenEvent> {
+        let decoded = match self.position(change) {
+            Some(at) => self.cache.remove(at)?,
+            None => self.decode(replica, access, app, change)?,
+        };
+        let mut batch = decoded.batch.clone();
+        batch.ops.extend(decoded.mutations.iter().filter(|it| it.path.as_str() == path).cloned());
+        let event = OpenEvent { body: batch.to_body().ok()?, ..decoded.event.clone() };
+        if batch.ops.len() < decoded.mutations.len() {
+            self.cache.push_back(decoded);
+        }
+        while self.cache.len() > CACHE_EVENTS_MAX
+            || self.cache.iter().map(|it| it.bytes).sum::<usize>() > CACHE_BYTES_MAX
+        {
+            self.cache.pop_front();
+        }
+        Some(event)
+    }
+
+    fn position(&self, change: &HistoryEntry) -> Option<usize> {
+        self.cache.iter().rposition(|it| it.event.id == change.id)
+    }
+
+    fn decode(
+        &mut self,
+        replica: &Replica,
+        access: &Access<'_, '_>,
+        app: &str,
+        change: &HistoryEntry,
+    ) -> Option<Decoded> {
+        let body = said(replica, access, &change.log, change.seq)?.body;
+        let mut batch = Batch::from_body(&body).ok()?;
+        let knows = replica.knew_since(access, &mut self.known, &change.log, change.seq);
+        let event = OpenEvent {
+            id: change.id,
+            log: change.log,
+            seq: change.seq,
+            app: app.into(),
+            hlc: change.hlc,
+            clock: change.clock,
+            knows: Arc::new(knows.cloned().unwrap_or_default()),
+            schema: None,
+            body: Vec::new(),
+        };
+        let mutations = std::mem::take(&mut batch.ops);
+        Some(Decoded { event, batch, mutations, bytes: body.len() })
+    }
 }

@@ -33,9 +33,9 @@ pub use collect::{Rescuer, Sweep, Swept, release_checkpoints, release_history};
 pub use device_name::{device_name, member_name, short_device_name};
 pub use engine::{Done, Edit, Edited, Engine, EngineError, Work};
 pub use fold::Others;
-pub use history::{Opened, said, taken_in};
+pub use history::{HistoryReader, Opened, said};
 pub use journal::{
     Appending, BlockFilter, BlockVisitor, Journal, JournalError, PendingSync, Rewrite,
 };
-pub use prune::{PruneHooks, PruneRefusal, forget, wipe};
+pub use prune::{PruneAt, PruneHooks, PruneRefusal, forget, prune_start, wipe};
 pub use sealing::Sealing;

@@ -13,7 +13,7 @@ use rhizome_log::{Gap, Index, IndexError, Overlay};
 use rhizome_replica::checkpoint_sync::History;
 use rhizome_replica::{
     Access, Base, Inventory, JournalBase, JournalStart, Keep, Mend, Mends, PruneObstacle, Pruned,
-    Repair, outlasts_prune, space,
+    Repair, Replica, ReplicaError, outlasts_prune, space,
 };
 use std::collections::BTreeSet;
 
@@ -141,28 +141,7 @@ impl Engine {
     ) -> Result<Result<JournalStart, PruneObstacle>, EngineError> {
         let mut overlay = Overlay::new(index);
         let access = Access { index: &mut overlay, blocks: journal };
-        let mut newest = Err(PruneObstacle::Nothing);
-        for (manifest, list) in self.replica().checkpoints(&access)?.into_iter().rev() {
-            // That of another device may be here because it was offered in place of a history.
-            let is_own = list.author == self.replica().device();
-            let checkpoint = Checkpoint::open(self.replica().keys(), &list).ok();
-            let Some(checkpoint) = checkpoint.filter(|_| is_own) else { continue };
-            let base = Base { manifest: Some(manifest), ..checkpoint.base };
-            match self.replica().may_prune(&access, &base, forget)? {
-                Err(PruneObstacle::Nothing) => break,
-                Err(obstacle) if newest == Err(PruneObstacle::Nothing) => newest = Err(obstacle),
-                Err(_) => {}
-                Ok(()) => {
-                    let certificate = self.replica().certificate_at(&access, base.seen.i)?;
-                    if certificate.is_none() {
-                        continue;
-                    }
-                    let journal_base = JournalBase::Checkpoint(manifest);
-                    return Ok(Ok(JournalStart { journal_base, seen: base.seen, certificate }));
-                }
-            }
-        }
-        Ok(newest)
+        Ok(prune_start(self.replica(), &access, PruneAt::Newest { forget })?)
     }
 
     /// The gaps of a damaged journal of which nothing is needed where it begins at a checkpoint.
@@ -204,6 +183,57 @@ impl Engine {
         }
         Ok(self.replica().pruned(&access, &base, journal_start.certificate.as_ref())?)
     }
+}
+
+/// Selects the checkpoint of a prune.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum PruneAt {
+    /// The newest one that allows it.
+    Newest {
+        /// Whether no cloud peer needs to have the history.
+        forget: bool,
+    },
+    /// The one with this manifest, which was selected as the newest before a delay.
+    Scheduled(Cid),
+}
+
+/// Where the journal starts after pruning at one of this device's checkpoints, or why it may not.
+///
+/// # Errors
+///
+/// The outer error means that the index or the checkpoint list could not be read.
+pub fn prune_start(
+    replica: &Replica,
+    access: &Access<'_, '_>,
+    at: PruneAt,
+) -> Result<Result<JournalStart, PruneObstacle>, ReplicaError> {
+    let mut newest = Err(PruneObstacle::Nothing);
+    for (manifest, list) in replica.checkpoints(access)?.into_iter().rev() {
+        // Another device's checkpoint may be here because it was offered in place of history.
+        let is_own = list.author == replica.device();
+        let checkpoint = Checkpoint::open(replica.keys(), &list).ok();
+        let Some(checkpoint) = checkpoint.filter(|_| is_own) else { continue };
+        let base = Base { manifest: Some(manifest), ..checkpoint.base };
+        let allowed = match at {
+            PruneAt::Newest { forget } => replica.may_prune(access, &base, forget)?,
+            PruneAt::Scheduled(cid) if cid == manifest => replica.may_still_prune(access, &base)?,
+            PruneAt::Scheduled(_) => continue,
+        };
+        match allowed {
+            Err(PruneObstacle::Nothing) => break,
+            Err(obstacle) if newest == Err(PruneObstacle::Nothing) => newest = Err(obstacle),
+            Err(_) => {}
+            Ok(()) => {
+                let certificate = replica.certificate_at(access, base.seen.i)?;
+                if certificate.is_none() {
+                    continue;
+                }
+                let journal_base = JournalBase::Checkpoint(manifest);
+                return Ok(Ok(JournalStart { journal_base, seen: base.seen, certificate }));
+            }
+        }
+    }
+    Ok(newest)
 }
 
 /// The indexed blocks that the journal has lost, and the corrupt ranges that no repair covers.

@@ -5,14 +5,17 @@
 //! - `source`: the stream to one peer, and the download of a checkpoint
 //! - `start`: the attempt that precedes a new device's first sync session
 //! - `backfill`: the background download of the history
+//! - `on_demand`: the same download when the user asks for pruned history
 //! - `spool`: the file that holds the downloaded history until it is complete
 
 mod backfill;
+mod on_demand;
 mod source;
 mod spool;
 mod start;
 
 pub(crate) use backfill::spawn as spawn_backfill;
+pub use on_demand::fetch_history;
 pub(crate) use start::before_session;
 
 use crate::{Features, Identity, PeerStream};
@@ -30,6 +33,8 @@ pub(crate) const STREAM: u8 = 29;
 pub struct CheckpointSync {
     attempts: start::Attempts,
     pending: Mutex<Option<Pending>>,
+    /// Held during an on-demand download, since a connection serves one stream at a time.
+    fetching: tokio::sync::Mutex<()>,
 }
 
 /// The history that a device still lacks.

@@ -20,6 +20,7 @@ use crate::identity::Identity;
 use crate::identity::actor::PruneOutcome;
 use crate::peers::session;
 use crate::quota::Quota;
+use crate::snapshot::scheduled_prune::ScheduledPrune;
 use rhizome_api::{ApiError, Problem};
 use rhizome_engine::{Rescuer, Sweep};
 use rhizome_home::disk_space::folder_bytes;
@@ -129,7 +130,8 @@ async fn sweep(identity: &Identity, due: &[ReleaseStatus], is_full: bool) -> Res
     let due = due.iter().map(|one| one.id).collect();
     let _permit = identity.handle.while_open(REWRITES.acquire()).await?;
     let failed = |why| ApiError::new(Problem::DISK, format!("cannot delete released data: {why}"));
-    let sweep = Sweep { due, start: None, checkpoint_bytes_min };
+    let spared = ScheduledPrune::load(&identity.home).map(|it| it.checkpoint());
+    let sweep = Sweep { due, start: None, checkpoint_bytes_min, spared };
     match identity.handle.collect(sweep, identity.collector.imports()).await? {
         PruneOutcome::Pruned(done) => Ok(done.bytes_before.saturating_sub(done.bytes_after)),
         PruneOutcome::Needed(_) => Ok(0),

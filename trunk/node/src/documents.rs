@@ -8,6 +8,7 @@
 //! - `linearizable_read`: reads that must know all that was confirmed before
 //! - `history`: who changed a document, what lost, and going back
 //! - `deleted`: documents that were deleted, as they were before
+//! - `undelete`: restoring them in bulk
 //! - `quarantine`: changes of removed devices, about which people decide
 //! - `attachments`: saving them as files
 //! - `import`: files of other programs become documents
@@ -29,4 +30,5 @@ pub mod linearizable_read;
 pub mod quarantine;
 pub mod receipt;
 pub mod totals;
+pub mod undelete;
 pub mod writes;

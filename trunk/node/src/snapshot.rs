@@ -10,11 +10,13 @@
 //! - `detached`: one that exists only in a backup
 //! - `health`: warnings about limits and failed automatic checkpoints
 //! - `retention`: checkpoints that are cut by themselves, and history that is dropped below them
+//! - `scheduled_prune`: the stored delay before an automatic prune
 
 mod cutting;
 pub mod detached;
 pub mod health;
 pub mod retention;
+pub(crate) mod scheduled_prune;
 
 use crate::Caller;
 use crate::api_error;

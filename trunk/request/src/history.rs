@@ -4,13 +4,14 @@ use crate::api_error::{self, command_for, missing};
 use crate::conflict::{adrift, id_of, last_like};
 use crate::{fields_json, operation_json, position, value_json};
 use rhizome_api::data::{
-    CHECKPOINT, HISTORY_DEFAULT, HISTORY_MAX, HistoryEntry as Told, HistoryRequest, RestoreRequest,
+    CHECKPOINT, Deleted, HISTORY_DEFAULT, HISTORY_MAX, HistoryEntry as Told, HistoryRequest,
+    RestoreRequest,
 };
 use rhizome_api::{ApiError, Problem, word};
 use rhizome_block::SharedSort;
 use rhizome_doc::{
     Batch, Conflict, Documents, FieldOp, HistoryEntry, LostEdits, Merge, Mutation, Op, Record,
-    Stamp, Why, find,
+    Stamp, Summary, Why, find,
 };
 use rhizome_log::{Index, OpenEvent};
 use rhizome_schema::{DocPath, FieldPath, Fields, Value};
@@ -19,6 +20,26 @@ use std::sync::Arc;
 
 /// The shortest end of a name that is taken for a change.
 const NAME_MIN: usize = 6;
+
+/// The command that downloads pruned history.
+pub const FETCH_HISTORY: &str = "rhizome data fetch-history";
+
+/// What a deleted document was before its deletion.
+pub enum LastVersion {
+    /// Its contents.
+    Found {
+        /// The document.
+        record: Box<Record>,
+        /// How many of the changes on this device produced it.
+        changes: usize,
+        /// The time of the change that deleted it. Repeated deletions do not count.
+        deleted_ms: u64,
+    },
+    /// It was already deleted in the checkpoint at which this device's history starts.
+    Pruned,
+    /// It never had contents.
+    Empty,
+}
 
 /// The past of one document.
 pub struct Past {
@@ -101,6 +122,48 @@ impl Past {
         Ok(&self.changes[..=self.place(&request.event)?])
     }
 
+    /// The latest deletion, unless it precedes this device's history.
+    #[must_use]
+    pub fn deletion(&self) -> Option<&HistoryEntry> {
+        self.changes.iter().rfind(|change| change.summary == Summary::Delete)
+    }
+
+    /// The changes before the latest deletion, oldest first.
+    #[must_use]
+    pub fn before_deletion(&self) -> &[HistoryEntry] {
+        let deletion = self.changes.iter().rposition(|change| change.summary == Summary::Delete);
+        &self.changes[..deletion.unwrap_or(0)]
+    }
+
+    /// The last contents of a deleted document, given the events of [`Self::before_deletion`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if an event or the checkpoint cannot be read.
+    pub fn last_version(&self, events: &[OpenEvent]) -> Result<LastVersion, ApiError> {
+        let candidates = self.changes.iter().enumerate().take(events.len() + 1).rev();
+        for (changes, deletion) in candidates.filter(|(_, it)| it.summary == Summary::Delete) {
+            let record = Box::new(self.after(&events[..changes])?);
+            if record.value.is_some() {
+                return Ok(LastVersion::Found { record, changes, deleted_ms: deletion.hlc.ms() });
+            }
+        }
+        Ok(if self.earlier() > 0 { LastVersion::Pruned } else { LastVersion::Empty })
+    }
+
+    /// Adds the version that `data.restore` can bring back to a list entry, if there is one.
+    /// `events` are those of [`Self::before_deletion`].
+    pub fn describe_deleted(&self, events: &[OpenEvent], entry: &mut Deleted) {
+        if let Ok(LastVersion::Found { changes, .. }) = self.last_version(events) {
+            // The last change may be a deletion that lost, which its author saw as applied.
+            let version = |count: usize| Some((count, self.version(&events[..count]).ok()??));
+            let Some((count, fields)) = (0..=changes).rev().find_map(version) else { return };
+            let last = events[..count].last();
+            entry.change = Some(last.map_or_else(|| CHECKPOINT.to_owned(), |it| it.id.to_string()));
+            entry.fields = fields_json(&fields);
+        }
+    }
+
     /// Where a change stands, named by the end of its event.
     fn place(&self, event: &str) -> Result<usize, ApiError> {
         let is_meant =
@@ -108,6 +171,10 @@ impl Past {
         self.changes.iter().position(is_meant).ok_or_else(|| {
             let path = self.path.as_str();
             let message = format!("`{path}` has no change `{event}`");
+            if self.earlier() > 0 {
+                let message = format!("{message} on this device, which lacks its older history");
+                return ApiError::new(Problem::NOT_FOUND, message).hint(FETCH_HISTORY);
+            }
             let hint = command_for(&self.app, &format!("rhizome data history {}", word(path)));
             ApiError::new(Problem::NOT_FOUND, message).hint(hint)
         })
@@ -126,7 +193,9 @@ impl Past {
                 Problem::PRECONDITION,
                 "cannot restore that version: the document was deleted at that point",
             );
-            return Err(nothing.hint("rhizome data ls --deleted"));
+            let is_pruned = self.earlier() > 0 && self.start.value.is_none();
+            let hint = if is_pruned { FETCH_HISTORY } else { "rhizome data ls --deleted" };
+            return Err(nothing.hint(hint));
         }
         Ok(self.writing(was))
     }
@@ -258,7 +327,7 @@ impl Past {
 
 fn gone() -> ApiError {
     let message = "cannot restore that version: the history before it was pruned to a checkpoint";
-    ApiError::new(Problem::PRECONDITION, message)
+    ApiError::new(Problem::PRECONDITION, message).hint(FETCH_HISTORY)
 }
 
 /// Whether something that a change wrote lost in a document.

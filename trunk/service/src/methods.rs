@@ -34,6 +34,7 @@ mod settle;
 mod status;
 mod text;
 mod text_or_list;
+mod undelete;
 mod watch;
 
 use crate::apps::confine;
@@ -176,7 +177,10 @@ table! {
     plain AdminBackupRecord => operations::record_backup;
     plain DataLs => data::ls;
     plain DataChanges => data::changes;
-    plain DataDeleted => data::deleted;
+    plain DataDeleted => undelete::deleted;
+    plain DataTrash => undelete::trash;
+    stream DataUndelete => undelete::undelete;
+    events DataFetchHistory => undelete::fetch_history;
     plain DataGet => data::get;
     plain DataSet => data::set;
     plain DataUpdate => data::update;

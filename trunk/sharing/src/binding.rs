@@ -4,6 +4,7 @@ mod attachment;
 mod routing;
 
 pub use rhizome_space::binding::is_within;
+pub use rhizome_space::binding::is_within;
 pub(crate) use routing::{Bindings, refresh};
 pub use routing::{holder, moved, route, unread};
 

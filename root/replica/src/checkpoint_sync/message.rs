@@ -62,6 +62,11 @@ pub enum Request {
         /// The run ends no later than the first signature that covers this event.
         until: u64,
     },
+    /// The oldest checkpoint after which the peer has all history. The response is an offer.
+    Origin {
+        /// The lowest acceptable order index.
+        from: u64,
+    },
 }
 
 /// The response to one [`Request`].

@@ -1,4 +1,4 @@
-//! Responds to the requests of a new device.
+//! Responds to the requests of a device that is new or lacks history.
 
 use super::{CertifiedCheckpoint, Offer, Request, Response};
 use crate::access::{Access, ReplicaError};
@@ -53,10 +53,12 @@ impl Replica {
         policy: OfferPolicy,
     ) -> Result<Response, ReplicaError> {
         let state = self.control.state();
-        if state.is_space() || !state.is_live(&device) || self.is_keyless(&device) {
+        if !state.is_live(&device) || self.is_keyless(&device) {
             return Ok(Response::Unavailable);
         }
         let response = match request {
+            Request::Offer | Request::Control { .. } if state.is_space() => None,
+            Request::Origin { from } => self.origin_from(access, *from)?,
             Request::Offer => self.make_offer(access, policy)?.map(Box::new).map(Response::Offer),
             Request::Control { after } => Some(self.control_after(*after)),
             Request::Blocks { cids } => self.leading_blocks(access, cids)?,
@@ -83,7 +85,8 @@ impl Replica {
         else {
             return Ok(None);
         };
-        let usable = self.usable_checkpoints(access)?;
+        let mut usable = self.covered_checkpoints(access)?;
+        usable.retain(|(manifest, _)| self.vouches_for_checkpoints(&manifest.author));
         let (origin, newer) = match (self.base_place(), usable.split_first()) {
             (Some(_), Some(((_, oldest), newer))) => (Some(oldest.clone()), newer),
             _ => (None, &usable[..]),
@@ -100,8 +103,19 @@ impl Replica {
         Ok(None)
     }
 
-    /// The checkpoints that a device would accept and that this journal covers, oldest first.
-    fn usable_checkpoints(
+    fn origin_from(
+        &self,
+        access: &Access<'_, '_>,
+        from: u64,
+    ) -> Result<Option<Response>, ReplicaError> {
+        let mut covered = self.covered_checkpoints(access)?.into_iter().map(|(_, it)| it);
+        let oldest =
+            covered.find(|it| it.certificate.seen.i >= from && self.origin_manifest(it).is_some());
+        Ok(oldest.map(|checkpoint| Response::Offer(Box::new(Offer { checkpoint, origin: None }))))
+    }
+
+    /// The certified checkpoints that this journal covers, oldest first.
+    pub(super) fn covered_checkpoints(
         &self,
         access: &Access<'_, '_>,
     ) -> Result<Vec<(Manifest, CertifiedCheckpoint)>, ReplicaError> {
@@ -109,7 +123,6 @@ impl Replica {
         let mut usable = Vec::new();
         for (cid, manifest) in self.checkpoints(access)? {
             if manifest.seen.i >= first
-                && self.vouches_for_checkpoints(&manifest.author)
                 && let Some(certificate) = self.certificate_at(access, manifest.seen.i)?
                 && certificate.seen == manifest.seen
                 && let Some(bytes) = access.index.get(&rows::pin_key(&cid))?

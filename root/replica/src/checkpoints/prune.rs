@@ -226,15 +226,8 @@ impl Replica {
         base: &Base,
         forget: bool,
     ) -> Result<Result<(), PruneObstacle>, ReplicaError> {
-        let stands = self.standing(access)?.is_some_and(|old| old.seen.i >= base.seen.i);
-        if stands || base.seen.i == 0 || base.seen.i > self.order.applied.i {
-            return Ok(Err(PruneObstacle::Nothing));
-        }
-        if !self.is_certain_above(base.seen.i) {
-            return Ok(Err(PruneObstacle::Uncertain));
-        }
-        if self.has_two_orders() {
-            return Ok(Err(PruneObstacle::TwoOrders));
+        if let Some(obstacle) = self.local_obstacle(access, base)? {
+            return Ok(Err(obstacle));
         }
         if self.sealed_at(&base.seen).is_none() {
             return Ok(Err(PruneObstacle::Unsealed { missing: self.silent_at(&base.seen) }));
@@ -243,8 +236,50 @@ impl Replica {
         if !devices.is_empty() {
             return Ok(Err(PruneObstacle::Behind { devices }));
         }
-        let kept = forget || self.peers.keys().any(|device| self.holds_below(device, base));
+        let kept = forget || self.peers.keys().any(|device| self.holds_below(device, base, false));
         Ok(if kept { Ok(()) } else { Err(PruneObstacle::Unkept) })
+    }
+
+    /// Repeats the checks for a checkpoint that [`Self::may_prune`] accepted weeks ago. Since then,
+    /// newer attestations may have evicted its own, and a release may have superseded it.
+    ///
+    /// # Errors
+    ///
+    /// The outer error means that the index cannot be read.
+    pub fn may_still_prune(
+        &self,
+        access: &Access<'_, '_>,
+        base: &Base,
+    ) -> Result<Result<(), PruneObstacle>, ReplicaError> {
+        if let Some(obstacle) = self.local_obstacle(access, base)? {
+            return Ok(Err(obstacle));
+        }
+        if self.place(access, base.seen.i)? != Some(base.seen) {
+            return Ok(Err(PruneObstacle::Nothing));
+        }
+        let devices = self.not_sealed_since(access, &base.seen)?;
+        if !devices.is_empty() {
+            return Ok(Err(PruneObstacle::Behind { devices }));
+        }
+        let is_released = base.manifest.is_some_and(|manifest| self.is_released(&manifest));
+        let kept = self.peers.keys().any(|device| self.holds_below(device, base, is_released));
+        Ok(if kept { Ok(()) } else { Err(PruneObstacle::Unkept) })
+    }
+
+    /// The obstacle in this replica's own journal or order, if there is one.
+    fn local_obstacle(
+        &self,
+        access: &Access<'_, '_>,
+        base: &Base,
+    ) -> Result<Option<PruneObstacle>, ReplicaError> {
+        let stands = self.standing(access)?.is_some_and(|old| old.seen.i >= base.seen.i);
+        Ok(if stands || base.seen.i == 0 || base.seen.i > self.order.applied.i {
+            Some(PruneObstacle::Nothing)
+        } else if !self.is_certain_above(base.seen.i) {
+            Some(PruneObstacle::Uncertain)
+        } else {
+            self.has_two_orders().then_some(PruneObstacle::TwoOrders)
+        })
     }
 
     /// Whether the disk has forgotten nothing, and no reform left void places above `i`.
@@ -255,15 +290,16 @@ impl Replica {
             && !self.reforms.is_void_above(i)
     }
 
-    /// Whether a connected cloud peer holds a checkpoint and all history below it.
-    fn holds_below(&self, device: &DeviceId, base: &Base) -> bool {
+    /// Whether a connected cloud peer holds all history below a checkpoint, and the checkpoint
+    /// itself unless it `is_released`.
+    fn holds_below(&self, device: &DeviceId, base: &Base, is_released: bool) -> bool {
         let Some(peer) = self.peers.get(device).filter(|_| self.is_cloud_peer(device)) else {
             return false;
         };
         let mut heads = base.logs.iter().filter_map(|one| Some((one.log, one.head?.seq)));
         peer.greeted
             && !self.is_left_behind(device)
-            && base.manifest.is_some_and(|manifest| peer.kept.contains(&manifest))
+            && base.manifest.is_some_and(|manifest| is_released || peer.kept.contains(&manifest))
             && peer.order_at >= base.seen.i
             && heads.all(|(log, seq)| peer.session.theirs(&log) >= seq)
     }

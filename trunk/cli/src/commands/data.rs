@@ -1,6 +1,7 @@
 //! `rhizome data`: documents.
 
 mod arguments;
+mod deleted;
 mod edit;
 pub(crate) mod import;
 mod nothing_found;
@@ -17,16 +18,16 @@ use arguments::{
     WatchArgs, WriteFlags,
 };
 use rhizome_api::data::{
-    Aggregate, AggregateAnswer, AggregateRequest, DeleteRequest, DeletedRequest, ExportEvent,
-    ExportRequest, GetRequest, HISTORY_DEFAULT, HISTORY_MAX, HistoryRequest, LsRequest, Merge,
-    QueryRequest, RestoreRequest, SearchRequest, SetRequest, SettleRequest, UpdateRequest,
+    Aggregate, AggregateAnswer, AggregateRequest, DeleteRequest, ExportEvent, ExportRequest,
+    GetRequest, HISTORY_DEFAULT, HISTORY_MAX, HistoryRequest, LsRequest, Merge, QueryRequest,
+    RestoreRequest, SearchRequest, SetRequest, SettleRequest, TrashRequest, UpdateRequest,
     WatchEvent, WatchRequest,
 };
 use rhizome_api::file::{SaveEvent, SaveRequest};
 use rhizome_api::{
-    ApiError, DataAggregate, DataDelete, DataDeleted, DataExport, DataGet, DataHash, DataHistory,
-    DataLs, DataQuery, DataRestore, DataSearch, DataSet, DataSettle, DataUpdate, DataWatch,
-    Durability, Empty, Exit, FileSave, Problem, ReadLevel, word,
+    ApiError, DataAggregate, DataDelete, DataExport, DataGet, DataHash, DataHistory, DataLs,
+    DataQuery, DataRestore, DataSearch, DataSet, DataSettle, DataUpdate, DataWatch, Durability,
+    Empty, Exit, FileSave, Problem, ReadLevel, word,
 };
 use rhizome_pod::Next;
 use serde_json::{Value, json};
@@ -70,6 +71,8 @@ pub(super) async fn perform(command: DataCommand, context: &Context) -> Result<E
             let request = RestoreRequest { app, path, event, wait, timeout_ms };
             context.answer::<DataRestore>(&request, render::data::written).await?;
         }
+        DataCommand::Undelete(args) => return deleted::undelete(args, context).await,
+        DataCommand::FetchHistory => return deleted::fetch_history(context).await,
         DataCommand::Export(args) => return export(args, context).await,
         DataCommand::Import(args) => return import::import(args, context).await,
         DataCommand::Files(args) => return files(args, context).await,
@@ -98,6 +101,8 @@ async fn history(args: HistoryArgs, context: &Context) -> Result<(), ApiError> {
     if let Some(last) = answer.entries.last().filter(|_| is_full) {
         let last = render::data::short(&last.event);
         context.say(&format!("For older changes, add --before {last}"));
+    } else if answer.earlier > 0 {
+        context.next_steps(&[deleted::FETCH_STEP]);
     }
     Ok(())
 }
@@ -105,7 +110,8 @@ async fn history(args: HistoryArgs, context: &Context) -> Result<(), ApiError> {
 async fn ls(args: LsArgs, context: &Context) -> Result<(), ApiError> {
     let LsArgs { collection, limit, after, deleted, app } = args;
     if deleted {
-        return ls_deleted(DeletedRequest { app: app.app, collection, limit }, context).await;
+        return deleted::list(TrashRequest { app: app.app, collection, limit, after }, context)
+            .await;
     }
     let request = LsRequest { app: app.app, collection, limit, after };
     let answer = context.answer::<DataLs>(&request, render::data::ls).await?;
@@ -122,19 +128,6 @@ async fn ls(args: LsArgs, context: &Context) -> Result<(), ApiError> {
         context.say(&format!("Other apps with documents: {apps}"));
         let command = format!("rhizome data ls --app {}", word(one));
         context.next_steps(&[(&command, "list that app's collections")]);
-    }
-    Ok(())
-}
-
-async fn ls_deleted(request: DeletedRequest, context: &Context) -> Result<(), ApiError> {
-    let answer = context.answer::<DataDeleted>(&request, render::data::deleted).await?;
-    say_more(answer.found, answer.documents.len() as u64, request.limit, context);
-    let first = answer.documents.iter().find_map(|one| Some((&one.path, one.change.as_ref()?)));
-    if let Some((path, change)) = first {
-        let of = request.app.map(|app| format!(" --app {}", word(&app))).unwrap_or_default();
-        let change = render::data::short(change);
-        let command = format!("rhizome data restore {} {change}{of}", word(path));
-        context.next_steps(&[(&command, "restore the first document")]);
     }
     Ok(())
 }

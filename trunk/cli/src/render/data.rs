@@ -6,8 +6,9 @@ use crate::look::{Look, Tone, clean_json, clean_line};
 use crate::render::{ROW_CHARACTERS, done, durability, fields_line, one_line};
 use crate::table::Table;
 use rhizome_api::data::{
-    Aggregate, Change, ChangeKind, DeletedAnswer, Document, Explain, ExportAnswer, GetAnswer,
-    HashAnswer, HistoryAnswer, LsAnswer, QueryAnswer, SearchAnswer, SettleAnswer, WriteAnswer,
+    Aggregate, Change, ChangeKind, Document, Explain, ExportAnswer, FetchHistoryAnswer, GetAnswer,
+    HashAnswer, HistoryAnswer, LsAnswer, QueryAnswer, SearchAnswer, SettleAnswer, TrashAnswer,
+    UndeleteAnswer, WriteAnswer,
 };
 use rhizome_api::file::{MendAnswer, SaveAnswer};
 use rhizome_api::text::EditAnswer;
@@ -36,7 +37,7 @@ fn documents(documents: &[Document], look: &Look) -> String {
 }
 
 /// The answer to `data ls --deleted`.
-pub(crate) fn deleted(answer: &DeletedAnswer, look: &Look) -> String {
+pub(crate) fn deleted(answer: &TrashAnswer, look: &Look) -> String {
     let mut table = Table::new(&["path", "deleted", "by", "last version", "fields"]);
     for one in &answer.documents {
         let (when, change) = (look.when(one.deleted_ms), one.change.as_deref());
@@ -47,6 +48,31 @@ pub(crate) fn deleted(answer: &DeletedAnswer, look: &Look) -> String {
         table.row(&[&one.path, &when, &one.by, change.map_or("–", short), &fields]);
     }
     table.text(look)
+}
+
+/// The summary of `data undelete`.
+pub(crate) fn undeleted(answer: &UndeleteAnswer) -> String {
+    let verb = if answer.dry_run { "Would restore" } else { "Restored" };
+    let mut out = format!("{verb} {}.", counted(answer.restored, "document", "documents"));
+    for (number, one, many) in [
+        (answer.failed, "cannot be restored", "cannot be restored"),
+        (answer.incomplete, "lacks an attachment", "lack attachments"),
+        (answer.older, "was deleted before that time", "were deleted before that time"),
+    ] {
+        if number > 0 {
+            out += &format!(" {}.", counted(number, one, many));
+        }
+    }
+    out + "\n"
+}
+
+/// The summary of `data fetch-history`.
+pub(crate) fn fetched(answer: &FetchHistoryAnswer) -> String {
+    let rest = match answer.complete {
+        true => "This device has all history that was not deleted permanently.",
+        false => "No connected device or cloud peer provides the rest; connect or update them.",
+    };
+    format!("Fetched {}. {rest}\n", counted(answer.changes, "older change", "older changes"))
 }
 
 /// The answer to `data get`: the fields, as JSON.
@@ -174,9 +200,8 @@ pub(crate) fn history(answer: &HistoryAnswer, look: &Look) -> String {
     let mut out = table.text(look);
     if answer.earlier > 0 && !look.plain {
         let changes = counted(answer.earlier, "earlier change is", "earlier changes are");
-        out += &format!(
-            "{changes} not on this device; use `checkpoint` to restore the latest of them.\n"
-        );
+        out +=
+            &format!("{changes} not on this device; `checkpoint` stands for the latest of them.\n");
     }
     out
 }

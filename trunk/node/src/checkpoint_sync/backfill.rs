@@ -31,6 +31,9 @@ const REFUSALS_MAX: u32 = 10;
 /// Lost connections do not count.
 const FAILURES_MAX: u32 = 10;
 
+/// Receives the number of events downloaded, and the total.
+pub(super) type Progress<'a> = &'a (dyn Fn(u64, u64) + Sync);
+
 /// Starts the backfill if the identity awaits its history.
 pub(crate) fn spawn(identity: &Arc<Identity>) {
     let pending = identity.handle.checkpoint_sync.pending();
@@ -66,9 +69,9 @@ struct Refusals {
 }
 
 /// Another pod or host of the identity.
-struct Candidate {
-    device: DeviceId,
-    is_host: bool,
+pub(super) struct Candidate {
+    pub(super) device: DeviceId,
+    pub(super) is_host: bool,
     is_dormant: bool,
 }
 
@@ -93,7 +96,7 @@ impl Task {
         match fetch(identity, &link, &self.offer).await {
             Ok(()) => return ControlFlow::Break(()),
             Err(SyncError::Disconnected) => {}
-            Err(SyncError::Unavailable) => self.note_refusal(link.peer()),
+            Err(SyncError::Unavailable | SyncError::TooLarge) => self.note_refusal(link.peer()),
             Err(_) if identity.is_closed() => {}
             Err(error) => {
                 self.failures += 1;
@@ -131,7 +134,7 @@ impl Task {
     }
 }
 
-fn candidates(replica: &Replica) -> Vec<Candidate> {
+pub(super) fn candidates(replica: &Replica) -> Vec<Candidate> {
     let devices = replica.control().state().devices().filter(|(id, device)| {
         let is_browser = device.certificate.body().kind == DeviceKind::Browser;
         *id != replica.device() && device.is_live() && !is_browser
@@ -150,11 +153,28 @@ async fn fetch(identity: &Identity, link: &Link, offer: &Offer) -> Result<(), Sy
     if let Some(origin) = &offer.origin {
         source.download(origin).await?;
     }
+    let progress = |done, total| {
+        if let Some(pending) = &mut *handle.checkpoint_sync.pending() {
+            pending.progress = (done, total);
+        }
+    };
+    let spool = block_in_place(|| Spool::open(&identity.home))?;
+    add_history(handle, &mut source, offer, spool, &progress).await.map(drop)
+}
+
+/// Downloads the part of the history that `spool` lacks, and adds all of it to the journal. The
+/// offer's checkpoints must be stored. Returns the number of events.
+pub(super) async fn add_history(
+    handle: &Handle,
+    source: &mut Source<'_>,
+    offer: &Offer,
+    mut spool: Spool,
+    progress: Progress<'_>,
+) -> Result<u64, SyncError> {
     let offered = offer.clone();
     let backfill = handle.look(move |replica, access| replica.backfill(access, &offered)).await??;
     let backfill = backfill.ok_or(SyncError::Invalid)?;
-    let mut download = Download { handle, backfill, blocks: Vec::new(), bytes: 0 };
-    let mut spool = block_in_place(|| Spool::open(&identity.home))?;
+    let mut download = Download { handle, backfill, blocks: Vec::new(), bytes: 0, progress };
     while let Some(response) = block_in_place(|| spool.next_response())? {
         if download.take(response).await.is_err() {
             break;
@@ -171,7 +191,8 @@ async fn fetch(identity: &Identity, link: &Link, offer: &Offer) -> Result<(), Sy
         block_in_place(|| spool.append(&frame))?;
     }
     match handle.add_history(History { offer: offer.clone(), blocks: download.blocks }).await? {
-        PruneOutcome::Pruned(_) => Ok(()),
+        PruneOutcome::Pruned(_) => Ok(download.backfill.progress().1),
+        PruneOutcome::Refused(why) => Err(SyncError::Rewrite(why.to_string())),
         outcome => Err(SyncError::Rewrite(format!("{outcome:?}"))),
     }
 }
@@ -182,13 +203,14 @@ struct Download<'a> {
     backfill: Backfill,
     blocks: Vec<Block>,
     bytes: u64,
+    progress: Progress<'a>,
 }
 
 impl Download<'_> {
     async fn take(&mut self, response: Response) -> Result<(), SyncError> {
         // The offer's limit counts only events; signatures and the order can add as much again.
         if self.bytes > 2 * OfferPolicy::default().history_bytes_max {
-            return Err(SyncError::Unavailable);
+            return Err(SyncError::TooLarge);
         }
         if let Response::Order { certificate, .. } = &response {
             let certificate = certificate.clone();
@@ -199,9 +221,8 @@ impl Download<'_> {
         let blocks = block_in_place(|| self.backfill.take(response))?;
         self.bytes += blocks.iter().map(|block| block.bytes.len() as u64).sum::<u64>();
         self.blocks.extend(blocks);
-        if let Some(pending) = &mut *self.handle.checkpoint_sync.pending() {
-            pending.progress = self.backfill.progress();
-        }
+        let (done, total) = self.backfill.progress();
+        (self.progress)(done, total);
         Ok(())
     }
 }

@@ -10,7 +10,7 @@ use rhizome_net::{FrameReceiver, FrameSender, Link};
 use rhizome_replica::checkpoint_sync::{
     BLOCKS_PER_REQUEST, BackfillError, CertifiedCheckpoint, Request, Response, missing_blocks,
 };
-use rhizome_replica::{MessageError, ReplicaError};
+use rhizome_replica::{Manifest, MessageError, ReplicaError};
 use std::time::Duration;
 use tokio::task::block_in_place;
 
@@ -27,6 +27,8 @@ pub(super) enum SyncError {
     Disconnected,
     #[error("the peer sent an invalid response")]
     Invalid,
+    #[error("the history is too large to verify in memory")]
+    TooLarge,
     #[error(transparent)]
     Frame(#[from] MessageError),
     #[error(transparent)]
@@ -111,8 +113,16 @@ impl<'a> Source<'a> {
     ) -> Result<(), SyncError> {
         let (handle, offered) = (&self.identity.handle, checkpoint.clone());
         let manifest = handle.look(move |replica, _| replica.trusted_manifest(&offered)).await?;
-        let manifest = manifest.ok_or(SyncError::Invalid)?;
-        let mut requested = Vec::new();
+        self.download_checked(checkpoint, manifest.ok_or(SyncError::Invalid)?).await
+    }
+
+    /// Like [`Self::download`], for a checkpoint whose author the caller has checked.
+    pub(super) async fn download_checked(
+        &mut self,
+        checkpoint: &CertifiedCheckpoint,
+        manifest: Manifest,
+    ) -> Result<(), SyncError> {
+        let (handle, mut requested) = (&self.identity.handle, Vec::new());
         loop {
             let missing = block_in_place(|| missing_blocks(handle.index(), &manifest))?;
             if missing.is_empty() {

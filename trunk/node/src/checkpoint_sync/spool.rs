@@ -1,4 +1,5 @@
-//! The file `history` in an identity's folder: the offer, then each verified response.
+//! The file `history` in an identity's folder: the offer, then each verified response. An on-demand
+//! download uses `history-fetch`, which does not resume by itself.
 //!
 //! Only the offer is synced. The responses are verified again when they are read, and the file is
 //! truncated at the first invalid one.
@@ -10,6 +11,7 @@ use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
 
 const FILE_NAME: &str = "history";
+const ON_DEMAND_FILE_NAME: &str = "history-fetch";
 
 /// An open spool, positioned after the last frame that was read or appended.
 pub(super) struct Spool {
@@ -21,7 +23,11 @@ pub(super) struct Spool {
 
 /// The offer of an unfinished backfill.
 pub(super) fn read_offer(home: &IdentityHome) -> Option<Offer> {
-    match read_frame(&mut File::open(home.dir().join(FILE_NAME)).ok()?).ok()?? {
+    offer_in(home, FILE_NAME)
+}
+
+fn offer_in(home: &IdentityHome, name: &str) -> Option<Offer> {
+    match read_frame(&mut File::open(home.dir().join(name)).ok()?).ok()?? {
         Response::Offer(offer) => Some(*offer),
         _ => None,
     }
@@ -31,18 +37,37 @@ pub(super) fn remove(home: &IdentityHome) {
     home.remove_note(FILE_NAME);
 }
 
+pub(super) fn remove_on_demand(home: &IdentityHome) {
+    home.remove_note(ON_DEMAND_FILE_NAME);
+}
+
 impl Spool {
     /// Atomically replaces the file with one that holds only `offer`.
     pub(super) fn create(home: &IdentityHome, offer: &Offer) -> io::Result<()> {
-        let frame =
-            Response::Offer(Box::new(offer.clone())).to_bytes().map_err(io::Error::other)?;
-        home.write_note(FILE_NAME, &with_length(&frame)).map_err(io::Error::other)
+        Self::create_named(home, FILE_NAME, offer)
     }
 
     /// Opens the file, positioned after the offer.
     pub(super) fn open(home: &IdentityHome) -> io::Result<Self> {
-        let mut file =
-            OpenOptions::new().read(true).write(true).open(home.dir().join(FILE_NAME))?;
+        Self::open_named(home, FILE_NAME)
+    }
+
+    /// Opens the file of an on-demand download, keeping the responses for the same `offer`.
+    pub(super) fn on_demand(home: &IdentityHome, offer: &Offer) -> io::Result<Self> {
+        if offer_in(home, ON_DEMAND_FILE_NAME).as_ref() != Some(offer) {
+            Self::create_named(home, ON_DEMAND_FILE_NAME, offer)?;
+        }
+        Self::open_named(home, ON_DEMAND_FILE_NAME)
+    }
+
+    fn create_named(home: &IdentityHome, name: &str, offer: &Offer) -> io::Result<()> {
+        let frame =
+            Response::Offer(Box::new(offer.clone())).to_bytes().map_err(io::Error::other)?;
+        home.write_note(name, &with_length(&frame)).map_err(io::Error::other)
+    }
+
+    fn open_named(home: &IdentityHome, name: &str) -> io::Result<Self> {
+        let mut file = OpenOptions::new().read(true).write(true).open(home.dir().join(name))?;
         read_frame(&mut file)?.ok_or(io::ErrorKind::InvalidData)?;
         let offer_end = file.stream_position()?;
         Ok(Self { file, offer_end, valid_end: offer_end })

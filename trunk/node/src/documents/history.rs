@@ -14,11 +14,12 @@ use rhizome_api::data::{
 };
 use rhizome_api::{ApiError, Durability, Problem};
 use rhizome_doc::{Batch, HistoryEntry as Change, Mutation};
-use rhizome_engine::{Opened, record_at_start, said, taken_in};
+use rhizome_engine::{HistoryReader, Opened, record_at_start, said};
 use rhizome_home::blocking::block_in_place;
 use rhizome_log::{LogId, OpenEvent};
-use rhizome_replica::{Access, Known, Replica};
+use rhizome_replica::{Access, Replica};
 use rhizome_request::{Left, Past};
+use rhizome_schema::DocPath;
 
 /// Most events that are read in one look at the replica, so that writers wait for a few only.
 const LOOK_EVENTS: usize = 16;
@@ -76,7 +77,19 @@ impl Identity {
     ) -> Result<(Past, Vec<OpenEvent>), ApiError> {
         let app = rhizome_request::app(request.app.clone())?;
         let past = self.past(Some(app.clone()), &request.path)?;
-        let changes = self.taken_in(&app, past.until(request)?.to_vec()).await?;
+        let changes = past.until(request)?.to_vec();
+        self.read_changes(app, past, changes, &mut HistoryReader::default()).await
+    }
+
+    /// Reads the events of a document's changes, and its version in the base checkpoint.
+    pub(super) async fn read_changes(
+        &self,
+        app: String,
+        past: Past,
+        changes: Vec<Change>,
+        reader: &mut HistoryReader,
+    ) -> Result<(Past, Vec<OpenEvent>), ApiError> {
+        let changes = self.taken_in((&app, past.path()), changes, reader).await?;
         if past.earlier() == 0 {
             // Writers would wait for a look into the checkpoint, which has nothing of it.
             return Ok((past, changes));
@@ -89,29 +102,33 @@ impl Identity {
     }
 
     /// Changes as the documents took them in, read in looks of which each is short.
-    async fn taken_in(&self, app: &str, changes: Vec<Change>) -> Result<Vec<OpenEvent>, ApiError> {
-        let (mut events, mut known) = (Vec::new(), Known::new());
+    async fn taken_in(
+        &self,
+        (app, path): (&str, &DocPath),
+        changes: Vec<Change>,
+        reader: &mut HistoryReader,
+    ) -> Result<Vec<OpenEvent>, ApiError> {
+        let mut events = Vec::new();
         while events.len() < changes.len() {
             let portion: Vec<Change> =
                 changes[events.len()..].iter().take(LOOK_EVENTS).cloned().collect();
-            let app = app.to_owned();
+            let (app, path, mut lent) = (app.to_owned(), path.clone(), std::mem::take(reader));
             let look = move |replica: &Replica, access: &Access<'_, '_>| {
                 let mut taken = Vec::new();
                 for one in &portion {
                     // A change far into a log takes several looks.
-                    if !replica.learn_towards(access, &mut known, &one.log, one.seq).unwrap_or(true)
-                    {
+                    if !lent.prepare(replica, access, one) {
                         break;
                     }
-                    taken.push(taken_in(replica, access, &mut known, &app, one)?);
+                    taken.push(lent.read(replica, access, (&app, path.as_str()), one)?);
                 }
-                Some((taken, known))
+                Some((taken, lent))
             };
             let gone = || ApiError::new(Problem::DAMAGED, "cannot read a change in the history");
             let (taken, learned) =
                 self.handle.look(look).await?.ok_or_else(|| gone().hint("rhizome doctor"))?;
             events.extend(taken);
-            known = learned;
+            *reader = learned;
         }
         Ok(events)
     }

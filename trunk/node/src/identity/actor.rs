@@ -383,7 +383,8 @@ impl Actor {
                 }
                 Ask::Until(waiter) => self.waiters.add(waiter),
                 Ask::Prune(forget, reply) => {
-                    self.pruner.queue.push_back(Collect::Prune(forget, reply));
+                    let at = rhizome_engine::PruneAt::Newest { forget };
+                    self.pruner.queue.push_back(Collect::Prune(at, reply));
                 }
                 Ask::Collect(request) => self.pruner.queue.push_back(request),
                 Ask::Derived(one) => derived.push(one),

@@ -55,6 +55,7 @@ pub async fn warnings(identity: &Identity, facts: &Facts) -> Result<Vec<Finding>
     });
     let (height, older, blocked) = look.await?;
     let mut warnings = Vec::from_iter(identity.checkpoint_failure.warning());
+    warnings.extend(super::retention::disk_warning(identity));
     warnings.extend(identity_limits(facts.status.logs.len() as u64, height));
     if !older.is_empty() {
         warnings.extend(flat_limit(identity, facts, &older).await?);

@@ -1,9 +1,10 @@
 //! History on this disk: checkpoints by themselves, and space that comes back.
 //!
 //! Now and then the pod looks how much lies above the newest checkpoint of each of its identities.
-//! Where it pays (`rhizome_cluster::HistoryPolicy`), it cuts the next one, and drops what lies
-//! below one that everybody sealed and a cloud peer keeps with all its history. A person may ask
-//! for the latter at any time. What may be dropped is the replica's to say, not this file's.
+//! Where it pays (`rhizome_cluster::HistoryPolicy`), it cuts the next one, and schedules a prune at
+//! one that everybody sealed and a cloud peer keeps with all its history. The prune waits for 30
+//! days (`rhizome_cluster::PruneDelay`), unless the user requests it. The replica decides what may
+//! be dropped.
 //! Changed data also gets a checkpoint every day, with or without a cloud peer.
 
 use crate::Caller;
@@ -14,14 +15,17 @@ use crate::identity::device::describe;
 use crate::identity::membership::give_up;
 use crate::identity::repair;
 use crate::peers::dial::is_removed;
-use crate::snapshot;
+use crate::snapshot::scheduled_prune::ScheduledPrune;
+use crate::{api_error, snapshot};
 use rhizome_api::snapshot::{PruneAnswer, PruneRequest};
+use rhizome_api::status::Finding;
 use rhizome_api::{ApiError, Problem};
-use rhizome_cluster::{History, HistoryPolicy};
+use rhizome_cluster::{History, HistoryPolicy, PruneDelay};
+use rhizome_engine::{PruneAt, prune_start};
 use rhizome_home::clock;
 use rhizome_home::disk_space::folder_bytes;
 use rhizome_identity::DeviceId;
-use rhizome_replica::{LogStatus, PruneObstacle, ReleaseObstacle};
+use rhizome_replica::{JournalBase, JournalStart, LogStatus, PruneObstacle, ReleaseObstacle};
 use std::collections::BTreeSet;
 use std::sync::Weak;
 use std::time::Duration;
@@ -117,8 +121,21 @@ async fn drop_history(identity: &Identity, forget: bool) -> Result<PruneOutcome,
 
 fn count_if_pruned(identity: &Identity, outcome: &PruneOutcome) {
     if matches!(outcome, PruneOutcome::Pruned(_)) {
-        count_from_here(identity);
+        restart_schedule(identity);
     }
+}
+
+/// Forgets the sizes and the scheduled prune, after the start of the journal has moved.
+pub(crate) fn restart_schedule(identity: &Identity) {
+    ScheduledPrune::cancel(&identity.home);
+    count_from_here(identity);
+}
+
+/// Warns if the disk may fill up while an automatic prune waits.
+#[must_use]
+pub fn disk_warning(identity: &Identity) -> Option<Finding> {
+    let scheduled = ScheduledPrune::load(&identity.home)?;
+    scheduled.warning(segment_bytes(identity), fs4::available_space(identity.home.dir()).ok()?)
 }
 
 /// Notes the size from which growth makes the next checkpoint due. It outlasts the process: a
@@ -161,6 +178,23 @@ pub async fn keep(identity: Weak<Identity>, keeps_all: bool) {
         if let Err(error) = tidier.look_after(&identity, keeps_all, clock::now_ms()).await {
             tracing::info!(%error, "automatic checkpoint skipped");
         }
+    }
+}
+
+impl Identity {
+    /// Runs the periodic checkpoint and pruning step at a given time, without waiting for a pause
+    /// in writes.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the identity is closed, or a checkpoint or the schedule cannot be stored.
+    #[doc(hidden)]
+    pub async fn maintain_history(
+        &self,
+        policy: HistoryPolicy,
+        now_ms: u64,
+    ) -> Result<(), ApiError> {
+        Tidier { policy, put_off: PUT_OFF_MAX }.look_after(self, false, now_ms).await
     }
 }
 
@@ -211,18 +245,45 @@ impl Tidier {
             devices.any(|(_, one)| one.is_live() && !one.holds_keys())
         });
         // Without a cloud peer nobody keeps a checkpoint, nor what lies below it.
-        if !keeps_all && keeper.await? { self.tidy(identity).await } else { Ok(()) }
+        if !keeps_all && keeper.await? {
+            return self.tidy(identity, now_ms).await;
+        }
+        ScheduledPrune::cancel(&identity.home);
+        Ok(())
     }
 
-    /// Cuts a checkpoint and drops history, where that pays.
-    async fn tidy(&mut self, identity: &Identity) -> Result<(), ApiError> {
+    /// Cuts a checkpoint and schedules a prune, where that pays.
+    async fn tidy(&mut self, identity: &Identity, now_ms: u64) -> Result<(), ApiError> {
+        self.prune_if_due(identity, now_ms).await?;
         let mut history = measure(identity).await?;
         if self.policy.wants_checkpoint(&history) && may_cut(identity).await {
             snapshot::cut(identity).await.inspect_err(|error| report(identity, error))?;
             history = measure(identity).await?;
         }
-        if self.policy.wants_pruning(&history) && !self.puts_off(identity) {
-            let outcome = drop_history(identity, false).await?;
+        if self.policy.wants_pruning(&history)
+            && ScheduledPrune::load(&identity.home).is_none_or(|it| it.delay().is_first_day())
+            && let Ok(start) = plan(identity, PruneAt::Newest { forget: false }).await?
+            && let JournalBase::Checkpoint(checkpoint) = start.journal_base
+        {
+            ScheduledPrune::new(checkpoint, PruneDelay::start(&history, now_ms))
+                .save(&identity.home)?;
+        }
+        Ok(())
+    }
+
+    /// Advances the scheduled prune, and performs it once its delay is over.
+    async fn prune_if_due(&mut self, identity: &Identity, now_ms: u64) -> Result<(), ApiError> {
+        let Some(mut scheduled) = ScheduledPrune::load(&identity.home) else { return Ok(()) };
+        let at = PruneAt::Scheduled(scheduled.checkpoint());
+        if plan(identity, at).await? == Err(PruneObstacle::Nothing) {
+            // A reform voided the checkpoint, or the journal now starts after it.
+            ScheduledPrune::cancel(&identity.home);
+            return Ok(());
+        }
+        scheduled.observe(&identity.home, now_ms)?;
+        if scheduled.delay().days_left() == 0 && !self.puts_off(identity) {
+            let outcome = identity.handle.prune_at(at).await?;
+            count_if_pruned(identity, &outcome);
             tracing::info!(?outcome, "automatic pruning finished");
         }
         Ok(())
@@ -235,6 +296,14 @@ impl Tidier {
         self.put_off = if is_in_use && self.put_off < PUT_OFF_MAX { self.put_off + 1 } else { 0 };
         self.put_off > 0
     }
+}
+
+async fn plan(
+    identity: &Identity,
+    at: PruneAt,
+) -> Result<Result<JournalStart, PruneObstacle>, ApiError> {
+    let look = identity.handle.look(move |replica, access| prune_start(replica, access, at));
+    look.await?.map_err(|error| api_error::replica(&error))
 }
 
 /// Whether data has changed since the newest checkpoint, and that is a day old. Checkpoints that
@@ -303,7 +372,7 @@ mod tests {
         let fields = Fields::from_iter([("noise".to_owned(), Value::Bytes(noise))]);
         let batch = Batch::new(vec![Mutation::set("notes/1".parse().unwrap(), fields)]);
         identity.handle.write(DEFAULT_APP, None, batch.to_body().unwrap()).await.unwrap();
-        Tidier { policy: POLICY, put_off: 0 }.tidy(&identity).await.unwrap();
+        Tidier { policy: POLICY, put_off: 0 }.tidy(&identity, 0).await.unwrap();
         let checkpoints = snapshot::manifests(&identity).await.unwrap().len();
         drop(identity);
         node.stop().await;

@@ -2,11 +2,10 @@
 
 use rhizome_api::changes::{ChangesAnswer, ChangesRequest};
 use rhizome_api::data::{
-    AggregateAnswer, AggregateRequest, BatchRequest, DeleteRequest, DeletedAnswer, DeletedRequest,
-    Document, ExportAnswer, ExportEvent, ExportRequest, GetAnswer, GetRequest, HashAnswer,
-    HistoryAnswer, HistoryRequest, LsAnswer, LsRequest, QueryAnswer, QueryRequest, RestoreRequest,
-    SearchAnswer, SearchRequest, SetRequest, UpdateRequest, VersionAnswer, VersionRequest,
-    WaitAnswer, WaitRequest, WriteAnswer,
+    AggregateAnswer, AggregateRequest, BatchRequest, DeleteRequest, Document, ExportAnswer,
+    ExportEvent, ExportRequest, GetAnswer, GetRequest, HashAnswer, HistoryAnswer, HistoryRequest,
+    LsAnswer, LsRequest, QueryAnswer, QueryRequest, RestoreRequest, SearchAnswer, SearchRequest,
+    SetRequest, UpdateRequest, VersionAnswer, VersionRequest, WaitAnswer, WaitRequest, WriteAnswer,
 };
 use rhizome_api::{ApiError, Durability, Problem, ReadLevel};
 use rhizome_doc::{Batch, Doc, Record};
@@ -199,11 +198,6 @@ pub async fn aggregate(
 /// Says who changed a document, when, and on which device.
 pub async fn history(caller: &Caller, request: HistoryRequest) -> Result<HistoryAnswer, ApiError> {
     caller.identity()?.history(request).await
-}
-
-/// Lists documents that were deleted, as they were before.
-pub async fn deleted(caller: &Caller, request: DeletedRequest) -> Result<DeletedAnswer, ApiError> {
-    caller.identity()?.deleted(request).await
 }
 
 /// Writes a document as it was after one of its changes.

@@ -5,8 +5,9 @@ use clap::{Args, Subcommand, ValueEnum};
 use rhizome_api::data::OrderBy;
 use rhizome_api::select::{Condition, Selection};
 use rhizome_api::{
-    DataDelete, DataExport, DataGet, DataHash, DataHistory, DataLs, DataQuery, DataRestore,
-    DataSearch, DataSet, DataSettle, DataUpdate, DataWatch, Durability, FileSave, Method, TextEdit,
+    DataDelete, DataExport, DataFetchHistory, DataGet, DataHash, DataHistory, DataLs, DataQuery,
+    DataRestore, DataSearch, DataSet, DataSettle, DataUndelete, DataUpdate, DataWatch, Durability,
+    FileSave, Method, TextEdit,
 };
 use std::path::PathBuf;
 use std::time::Duration;
@@ -18,6 +19,7 @@ pub(crate) const EXAMPLES: &str = "Examples:
   rhizome data edit notes/1 body
   rhizome data query todos --where 'done == false' --order text
   rhizome data search oat milk
+  rhizome data undelete todos --since 1h
   rhizome data export > documents.jsonl
   rhizome data import documents.jsonl
 ";
@@ -47,6 +49,10 @@ pub(crate) enum DataCommand {
     History(HistoryArgs),
     /// Restore an earlier version of a document.
     Restore(RestoreArgs),
+    /// Restore deleted documents in bulk.
+    Undelete(super::deleted::UndeleteArgs),
+    /// Download older history from your cloud peer or another device.
+    FetchHistory,
     /// Print all documents as JSON Lines, in canonical order.
     Export(ExportArgs),
     /// Import documents from JSON Lines, keeping existing ones.
@@ -74,6 +80,8 @@ impl DataCommand {
             Self::Watch(_) => DataWatch::NAME,
             Self::History(_) => DataHistory::NAME,
             Self::Restore(_) => DataRestore::NAME,
+            Self::Undelete(_) => DataUndelete::NAME,
+            Self::FetchHistory => DataFetchHistory::NAME,
             Self::Export(_) => DataExport::NAME,
             Self::Import(_) => super::import::NAME,
             Self::Files(_) => FileSave::NAME,
@@ -166,11 +174,11 @@ pub(crate) struct LsArgs {
     /// Maximum number of documents.
     #[arg(long, value_name = "COUNT")]
     pub(crate) limit: Option<u64>,
-    /// Start after this path.
+    /// Start after this path; with --deleted, after the cursor that the previous page printed.
     #[arg(long, value_name = "PATH")]
     pub(crate) after: Option<String>,
     /// List deleted documents with their last contents, newest first.
-    #[arg(long, conflicts_with = "after")]
+    #[arg(long)]
     pub(crate) deleted: bool,
     #[command(flatten)]
     pub(crate) app: AppFlag,

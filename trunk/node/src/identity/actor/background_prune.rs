@@ -17,7 +17,7 @@ mod split_index;
 use super::collect::{Collect, Releases};
 use super::{Actor, Ask, PruneOutcome};
 use draft::{Documents, Draft, check_ordinary};
-use rhizome_engine::{Engine, EngineError, Sealing};
+use rhizome_engine::{Engine, EngineError, PruneAt, Sealing, prune_start};
 use rhizome_replica::{Input, JournalStart};
 use rhizome_store::Compacted;
 use snapshot::Snapshot;
@@ -80,7 +80,12 @@ impl Pruner {
 
     fn fall_back(&mut self, request: Collect, reason: &Fallback) {
         tracing::info!(%reason, "cannot rewrite the journal in the background");
-        self.blocking = Some(request);
+        match request {
+            Collect::Backfill(..) => {
+                request.respond(PruneOutcome::Refused(reason.to_string().into()))
+            }
+            request => self.blocking = Some(request),
+        }
     }
 }
 
@@ -144,8 +149,11 @@ impl Actor {
         if self.renewal.is_none() || matches!(request, Collect::Sweep(..) | Collect::Start(..)) {
             return Ok(None);
         }
-        let forget = !matches!(request, Collect::Prune(false, _));
-        Ok(self.engine.prunable(&*self.index, &self.journal, forget)?.ok())
+        let at = match request {
+            Collect::Prune(at, _) => *at,
+            _ => PruneAt::Newest { forget: true },
+        };
+        Ok(self.read(|replica, access| prune_start(replica, access, at))?.ok())
     }
 
     fn after_step(
@@ -216,8 +224,13 @@ impl Actor {
         draft: &mut Draft,
     ) -> Result<(Engine, Compacted), Fallback> {
         if let Collect::Backfill(..) = request {
-            if !self.awaits_history() {
+            let missing = self.engine.replica().missing_history();
+            if missing.is_empty() || missing.end != draft.plan.seen.i {
                 return Err("the history was released".into());
+            }
+            // Only a new device's first checkpoint is trusted less than the history.
+            if draft.documents == Documents::Different && !self.awaits_history() {
+                return Err("the history does not match this device's documents".into());
             }
         } else if self.background_start(request)?.is_none_or(|start| start.seen < draft.plan.seen) {
             return Err("the history is needed again".into());

@@ -6,7 +6,7 @@ use super::{Actor, Ask, PruneOutcome};
 use crate::collection::Imports;
 use crate::identity::handle::{AskError, Handle};
 use crate::order;
-use rhizome_engine::{EngineError, PruneHooks, Sweep, release_history};
+use rhizome_engine::{EngineError, PruneAt, PruneHooks, Sweep, release_history};
 use rhizome_log::Overlay;
 use rhizome_replica::checkpoint_sync::{CertifiedCheckpoint, History};
 use rhizome_replica::{
@@ -16,8 +16,8 @@ use tokio::sync::oneshot;
 
 /// A request that may rewrite the journal.
 pub enum Collect {
-    /// Prunes this device's history. With `true`, no cloud peer needs to have it.
-    Prune(bool, Reply<PruneOutcome>),
+    /// Prunes this device's history.
+    Prune(PruneAt, Reply<PruneOutcome>),
     /// Applies releases.
     Sweep(Box<Sweep>, Imports, Reply<PruneOutcome>),
     /// Releases the history before a checkpoint, prunes it, and applies all releases.
@@ -68,6 +68,10 @@ impl Handle {
         self.rewrite(|reply| Collect::Sweep(Box::new(sweep), imports, reply)).await
     }
 
+    pub(crate) async fn prune_at(&self, at: PruneAt) -> Result<PruneOutcome, AskError> {
+        self.rewrite(|reply| Collect::Prune(at, reply)).await
+    }
+
     pub(crate) async fn forget_history(&self, imports: Imports) -> Result<Forgotten, AskError> {
         self.rewrite(|reply| Collect::Forget(imports, reply)).await
     }
@@ -94,7 +98,7 @@ impl Actor {
     /// Handles a request on the actor, while writes wait.
     pub(super) fn collect(&mut self, request: Collect) -> Result<(), EngineError> {
         let (outcome, released) = match &request {
-            Collect::Prune(forget, _) => (self.prune(*forget)?, Ok(false)),
+            Collect::Prune(at, _) => (self.prune(*at)?, Ok(false)),
             Collect::Sweep(_, imports, _) if imports.are_running() => {
                 (PruneOutcome::Refused(ReleaseObstacle::Importing.to_string().into()), Ok(false))
             }
@@ -102,7 +106,7 @@ impl Actor {
             Collect::Forget(imports, _) | Collect::Released(_, imports, _)
                 if imports.are_running() =>
             {
-                (self.prune(true)?, Err(ReleaseObstacle::Importing))
+                (self.prune(PruneAt::Newest { forget: true })?, Err(ReleaseObstacle::Importing))
             }
             Collect::Forget(..) => self.forget_history(true)?,
             Collect::Released(..) => self.forget_history(false)?,
@@ -131,7 +135,7 @@ impl Actor {
         };
         let released = if releases { self.release(start.as_ref())? } else { Ok(false) };
         let due = self.engine.replica().release_ids().into_iter().collect();
-        Ok((self.sweep(&Sweep { due, start, checkpoint_bytes_min: 0 })?, released))
+        Ok((self.sweep(&Sweep { due, start, ..Sweep::default() })?, released))
     }
 
     /// Releases the data before `start`, or before the start of an already pruned journal.
@@ -167,7 +171,7 @@ impl Actor {
         }
     }
 
-    fn read<T>(&self, read: impl FnOnce(&Replica, &Access<'_, '_>) -> T) -> T {
+    pub(super) fn read<T>(&self, read: impl FnOnce(&Replica, &Access<'_, '_>) -> T) -> T {
         let mut overlay = Overlay::new(&*self.index);
         read(self.engine.replica(), &Access { index: &mut overlay, blocks: &self.journal })
     }

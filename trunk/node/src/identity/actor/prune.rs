@@ -7,7 +7,7 @@
 
 use super::Actor;
 use crate::order;
-use rhizome_engine::{EngineError, PruneHooks, PruneRefusal};
+use rhizome_engine::{EngineError, PruneAt, PruneHooks, PruneRefusal, prune_start};
 use rhizome_replica::{Input, JournalStart, PruneObstacle};
 use rhizome_store::{CompactError, Compacted, StoreError};
 use std::sync::Arc;
@@ -26,9 +26,9 @@ pub enum PruneOutcome {
 }
 
 impl Actor {
-    /// Drops the history below the newest checkpoint that may stand for it.
-    pub(super) fn prune(&mut self, forget: bool) -> Result<PruneOutcome, EngineError> {
-        match self.engine.prunable(&*self.index, &self.journal, forget)? {
+    /// Drops the history below the selected checkpoint.
+    pub(super) fn prune(&mut self, at: PruneAt) -> Result<PruneOutcome, EngineError> {
+        match self.read(|replica, access| prune_start(replica, access, at))? {
             Ok(journal_start) => self.begin(&journal_start),
             Err(obstacle) => Ok(PruneOutcome::Needed(obstacle)),
         }

@@ -79,7 +79,7 @@ impl Snapshot {
             if garbage.sets.values().any(|set| set.purpose != PinPurpose::Snapshot) {
                 return Err(DELETES_ATTACHMENTS.into());
             }
-            let sweep = Sweep { due, start: Some(start), checkpoint_bytes_min: 0 };
+            let sweep = Sweep { due, start: Some(start), ..Sweep::default() };
             Ok(engine.collect(index, journal, &sweep, hooks)?.ok_or("nothing to delete")??)
         })
     }
