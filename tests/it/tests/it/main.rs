@@ -65,5 +65,6 @@ mod spaces;
 mod stolen;
 mod support;
 mod transact;
+mod undelete;
 mod verify;
 mod voters;
