@@ -25,6 +25,7 @@ use crate::control::command::CommandError;
 use crate::control::newer_version::Heard;
 use crate::control::reissue::lost_epoch;
 use crate::input::{CloseReason, Effect};
+use crate::order::reform::rivals::LOSING_RECORDS_OF_ONE_MAX;
 use crate::peers::message::ControlHead;
 use crate::peers::{CONTROL_RECORDS_MAX, in_messages};
 use crate::replica::Replica;
@@ -121,7 +122,13 @@ impl Replica {
         // Whoever does not belong yet is heard for the records that let it in, not for others.
         let belongs = self.control.state().is_live(&from);
         let mut am_removed = false;
-        for bytes in records.into_iter().take(CONTROL_RECORDS_MAX) {
+        for (count, bytes) in (1..=CONTROL_RECORDS_MAX).zip(records) {
+            if self.control.state().is_space()
+                && count.is_multiple_of(LOSING_RECORDS_OF_ONE_MAX / 2)
+            {
+                // Unverified records of a long losing branch would evict their own parents.
+                self.weigh_losing_branches(access)?;
+            }
             match self.hear_record(&bytes) {
                 Heard::Record(record) if self.is_retired_fork(&from, &record) => {}
                 Heard::Record(record) => {

@@ -9,8 +9,8 @@
 use rhizome_block::planted::{Bug, planted};
 use rhizome_block::{Cid, Version, decode, encode, kind};
 use rhizome_identity::{
-    ControlState, DeviceId, DeviceKeys, Epoch, EpochId, IdentityId, RecoveryKit, SealingPublic,
-    SigningKeys, SigningPublic, SpaceState, Wrap,
+    ControlState, DeviceId, DeviceKeys, Epoch, EpochChange, EpochId, IdentityId, RecoveryKit,
+    SealingPublic, SigningKeys, SigningPublic, SpaceState, Wrap,
 };
 use rhizome_log::LogTag;
 use rhizome_seal::{EpochSecret, EventKey, Secret};
@@ -215,16 +215,14 @@ impl ReplicaKeys {
         }
     }
 
-    /// Encrypts the secret of a losing branch's epoch under the `current` one.
-    pub(crate) fn seal_carried(
-        &self,
-        current: &EpochSecret,
-        epoch: &EpochId,
-        entropy: &[u8; 32],
-    ) -> Option<Vec<u8>> {
-        let nonce = nonce_of(entropy, "rhizome carried nonce v1");
-        let key = EventKey::derive(current, &CARRIED_TAG);
-        Some(key.seal(epoch.record.digest(), nonce, self.secret_of(epoch)?.as_bytes()))
+    /// The secret that a rotation wraps to `key`, if it is the one that the rotation commits to.
+    pub(crate) fn open_epoch(&self, change: &EpochChange, key: &DeviceKeys) -> Option<EpochSecret> {
+        let (info, recipient) = (epoch_info(&self.root), key.sealing_public());
+        let wrap = change.wraps.iter().find(|wrap| wrap.recipient == recipient)?;
+        let bytes = rhizome_seal::unwrap(key.sealing_secret(), &info, &wrap.bytes).ok()?;
+        let (secret, _) = split(&bytes)?;
+        let previous = EventKey::derive(&secret, &PREVIOUS_TAG).open(&info, &change.previous);
+        previous.map(Zeroizing::new).is_ok().then_some(secret)
     }
 
     /// Takes the secrets of a control state, also of one that does not count: what was written
@@ -585,6 +583,17 @@ const NAME_INFO: &[u8] = b"rhizome device name v1";
 pub(crate) fn seal_name(secret: &EpochSecret, name: &str, entropy: &[u8; 32]) -> Vec<u8> {
     let nonce = nonce_of(entropy, "rhizome name nonce v1");
     EventKey::derive(secret, &NAME_TAG).seal(NAME_INFO, nonce, name.as_bytes())
+}
+
+/// Encrypts the `secret` of a losing branch's epoch under the `current` one.
+pub(crate) fn seal_carried(
+    current: &EpochSecret,
+    epoch: &EpochId,
+    secret: &EpochSecret,
+    entropy: &[u8; 32],
+) -> Vec<u8> {
+    let nonce = nonce_of(entropy, "rhizome carried nonce v1");
+    EventKey::derive(current, &CARRIED_TAG).seal(epoch.record.digest(), nonce, secret.as_bytes())
 }
 
 /// Wraps an epoch's secret and the fixed secret to each recipient.

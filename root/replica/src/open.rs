@@ -89,6 +89,7 @@ impl Replica {
             behind_gap: crate::damage::behind_gap::BehindGap::open(access)?,
             restored_backup: None,
             unauthorized_newcomers: crate::removed::newcomers::UnauthorizedNewcomers::default(),
+            stranded: crate::sharing::stranded::Attempts::default(),
             reforms: crate::order::reform::Reforms::open(access)?,
             unread: rows::get(access.index, &rows::unread_key())?,
             forks: crate::equivocation::forked_log::Forks::open(access)?,

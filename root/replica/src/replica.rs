@@ -154,6 +154,8 @@ pub struct Replica {
     pub(crate) restored_backup: Option<crate::equivocation::restored_backup::RestoredBackup>,
     /// Devices that only removed ones let in, and on whose events others built.
     pub(crate) unauthorized_newcomers: crate::removed::newcomers::UnauthorizedNewcomers,
+    /// Attempts to remove a space's stranded devices.
+    pub(crate) stranded: crate::sharing::stranded::Attempts,
     /// What is known of reforms besides the control log.
     pub(crate) reforms: crate::order::reform::Reforms,
     /// The checkpoint at which the journal begins, if its documents could not be read.

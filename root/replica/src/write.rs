@@ -260,7 +260,7 @@ impl Replica {
         self.save_branch(tick, access)?;
         self.pad_forked_logs(tick, access)?;
         if self.control.state().is_space() {
-            self.maintain_space(tick, access, effects);
+            self.maintain_space(tick, access, effects)?;
         } else {
             self.reissue(tick, effects);
             self.settle_unauthorized_newcomers(tick, effects);

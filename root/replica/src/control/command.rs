@@ -489,7 +489,8 @@ impl Replica {
             (current, _) => (current?, along.to_vec()),
         };
         let rotated = self.keys.rotate(&current, recipients, &tick.entropy, &along);
-        let (wraps, previous) = rotated.ok_or(CommandError::NoKeys)?;
+        let (mut wraps, previous) = rotated.ok_or(CommandError::NoKeys)?;
+        crate::sharing::placeholder::withhold_secret(state, &mut wraps);
         Ok(EpochChange { n: state.epoch().id.n + 1, wraps, previous })
     }
 

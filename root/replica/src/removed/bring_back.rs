@@ -75,10 +75,13 @@ impl Replica {
     /// What is set aside here, by log.
     #[must_use]
     pub fn quarantined(&self) -> Vec<QuarantinedRange> {
-        // Whom a live device let in on a branch that lost is let in again.
+        // Whom a live device let in on a branch that lost is let in again. In a space, that needs
+        // an owner and a valid invite, so it may never happen.
         let (state, unauthorized_newcomers) = (self.control.state(), self.unauthorized_newcomers());
         let is_settled = |author: &DeviceId| {
-            state.device(author).is_some() || unauthorized_newcomers.contains(author)
+            state.is_space()
+                || state.device(author).is_some()
+                || unauthorized_newcomers.contains(author)
         };
         let one = |(log, state): (&LogId, &crate::replica::LogState)| {
             let (after, to) = (self.counting(log), state.row.held_seq());

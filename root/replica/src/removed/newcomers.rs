@@ -14,6 +14,7 @@
 use crate::input::{Effect, Tick};
 use crate::replica::Replica;
 use crate::sharing::reissue::is_unsettled;
+use crate::sharing::stranded::strands_author;
 use rhizome_block::{Cid, Gather};
 use rhizome_identity::{
     AddDevice, Author, Capability, CertificateBody, ControlBody, ControlRecord, ControlState,
@@ -146,13 +147,16 @@ impl Replica {
 
     /// Whether one of these records let somebody in who is unknown now: its author says it again,
     /// or, where that is lost or removed, another admin, who may never have seen it. In a space,
-    /// the same applies to every unsettled record.
+    /// the same applies to every record that is unsettled or strands an author.
     pub(crate) fn knows_newcomers<'a>(
         &self,
         lost: impl IntoIterator<Item = &'a ControlRecord>,
     ) -> bool {
         let state = self.control.state();
-        lost.into_iter()
-            .any(|record| newcomer(state, record).is_some() || is_unsettled(state, record))
+        lost.into_iter().any(|record| {
+            newcomer(state, record).is_some()
+                || is_unsettled(state, record)
+                || strands_author(state, record)
+        })
     }
 }

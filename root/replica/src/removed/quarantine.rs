@@ -61,6 +61,7 @@ impl Replica {
     fn removed_any(&self) -> bool {
         self.control.state().devices().any(|(_, one)| !one.is_live())
             || !self.unauthorized_newcomers().is_empty()
+            || self.holds_stranded_events()
     }
 
     /// How far a log takes effect by the committed prefix; `None` if its author was not removed.

@@ -3,13 +3,16 @@
 //! An owner's device reissues its own records at once. The device on duty also reissues requests
 //! and other owners' records, because their authors may be offline or gone.
 
+use super::placeholder;
 use crate::control::lost_removal::removed_by;
 use crate::control::reissue::lost_epoch;
-use crate::{CommandError, Replica, RevokeReason, SpaceCommand, Tick};
+use crate::keys::seal_carried;
+use crate::{Access, CommandError, Replica, RevokeReason, SpaceCommand, Tick};
 use rhizome_identity::{
-    Author, ControlBody, ControlRecord, ControlState, DeviceId, EpochId, Invite, Removal,
-    SpaceChange, SpaceRule,
+    Author, ControlBody, ControlRecord, ControlState, DeviceId, DeviceKeys, EpochId, Invite,
+    Removal, SpaceChange, SpaceRule,
 };
+use rhizome_seal::EpochSecret;
 
 /// How many more epochs than it has begun a space carries for removed devices. A former owner can
 /// sign any number of losing rotations.
@@ -45,7 +48,9 @@ fn may_reissue(state: &ControlState, record: &ControlRecord, device: &DeviceId) 
             !space.has_applied(request) && matches!(key, Ok(()) | Err(SpaceRule::UnknownKey))
         }
         _ if !state.is_custodian(device) => false,
-        ControlBody::Space(SpaceChange::Invite { key, .. }) => space.invite(&key.signing).is_none(),
+        ControlBody::Space(SpaceChange::Invite { key, .. }) => {
+            space.invite(&key.signing).is_none() && !placeholder::is_invite(key)
+        }
         ControlBody::Space(SpaceChange::CloseInvite { key }) => {
             space.invite(key).is_none_or(Invite::is_open)
         }
@@ -99,6 +104,42 @@ impl Replica {
 
     /// Publishes the epochs of losing branches, once no key that they excluded can decrypt them.
     pub(super) fn carry_lost_epochs(&mut self, tick: Tick, is_on_duty: bool) {
+        if !self.may_carry() {
+            return;
+        }
+        for record in self.losing_records_to_handle(is_on_duty) {
+            if let Some(epoch) = uncarried_epoch(self.control.state(), &record)
+                && let Some(secret) = self.keys.secret_of(&epoch).cloned()
+            {
+                self.append_record(tick, &|this, tick| this.carry(tick, epoch, &secret));
+            }
+        }
+    }
+
+    /// A record that publishes a losing epoch which only this owner's member keys decrypt, because
+    /// the losing branch did not know this device, as after a restore. The driver calls this after
+    /// each change of the control log, and passes the record to [`crate::Command::Take`].
+    #[must_use]
+    pub fn carry_with_member_keys(
+        &self,
+        tick: Tick,
+        access: &Access<'_, '_>,
+        keys: &[DeviceKeys],
+    ) -> Option<ControlRecord> {
+        let is_idle = self.control.head() == self.control.committed_head() && !self.is_rewinding();
+        if !is_idle || self.may_decide(access).is_err() || !self.may_carry() {
+            return None;
+        }
+        self.reissues.records().find_map(|record| {
+            let epoch = uncarried_epoch(self.control.state(), record)?;
+            let change = record.body().epoch().filter(|_| !self.keys.has_epoch(&epoch))?;
+            let secret = keys.iter().find_map(|key| self.keys.open_epoch(change, key))?;
+            Some(self.signed(tick, self.carry(tick, epoch, &secret).ok()?))
+        })
+    }
+
+    /// Whether all lost removals are reissued, and only valid keys hold the current secret.
+    fn may_carry(&self) -> bool {
         let state = self.control.state();
         let awaits_removal = |record: &ControlRecord| {
             let is_back = match record.body() {
@@ -110,15 +151,7 @@ impl Replica {
             };
             is_back && is_owed(state, record)
         };
-        if self.is_rotation_due() || self.reissues.records().any(awaits_removal) {
-            return;
-        }
-        for record in self.losing_records_to_handle(is_on_duty) {
-            let epoch = uncarried_epoch(self.control.state(), &record);
-            if let Some(epoch) = epoch.filter(|epoch| self.keys.has_epoch(epoch)) {
-                self.append_record(tick, &|this, tick| this.carry(tick, epoch));
-            }
-        }
+        !self.is_rotation_due() && !self.reissues.records().any(awaits_removal)
     }
 
     /// Whether a `carry` can still lose, because it is tentative or depends on this device's
@@ -130,9 +163,13 @@ impl Replica {
             || count > 0 && self.newest_reform().is_some_and(|reform| self.is_own(reform))
     }
 
-    fn carry(&self, tick: Tick, epoch: EpochId) -> Result<ControlBody, CommandError> {
-        let secret = self.keys.seal_carried(&self.current(None)?, &epoch, &tick.entropy);
-        let secret = secret.ok_or(CommandError::NoKeys)?;
+    fn carry(
+        &self,
+        tick: Tick,
+        epoch: EpochId,
+        secret: &EpochSecret,
+    ) -> Result<ControlBody, CommandError> {
+        let secret = seal_carried(&self.current(None)?, &epoch, secret, &tick.entropy);
         Ok(ControlBody::Space(SpaceChange::Carry { epoch, secret }))
     }
 

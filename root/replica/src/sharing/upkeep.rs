@@ -1,28 +1,31 @@
 //! Records that owners' devices write without a command.
 
-use crate::{Access, CommandError, Effect, ReformPlan, Replica, RevokeReason, Tick};
+use crate::{Access, CommandError, Effect, ReformPlan, Replica, ReplicaError, RevokeReason, Tick};
 use rhizome_identity::{Author, ControlBody, DeviceId, SpaceChange, SpaceState};
 use std::collections::BTreeSet;
 
 impl Replica {
-    /// Reissues lost records, replaces a removed voter, closes expired invites and rotates keys.
+    /// Reissues lost records, replaces a removed voter, removes stranded devices, closes expired
+    /// invites and rotates keys.
     pub(crate) fn maintain_space(
         &mut self,
         tick: Tick,
         access: &Access<'_, '_>,
         effects: &mut Vec<Effect>,
-    ) {
+    ) -> Result<(), ReplicaError> {
         if self.is_rewinding() || self.may_decide(access).is_err() {
-            return;
+            return Ok(());
         }
         let (head, is_on_duty) = (self.control.head(), self.is_on_duty());
         self.reissue_space_records(tick, is_on_duty);
+        self.remove_placeholders(tick, is_on_duty);
         if self.has_removed_voter() {
             let (voter, revoked) = (self.device(), BTreeSet::new());
             let plan = ReformPlan { voter, revoked, reason: RevokeReason::Retired };
             self.append_record(tick, &|this, tick| this.reform_body(tick, access, &plan, None));
         }
         if is_on_duty {
+            self.remove_stranded(tick, access)?;
             for key in self.expired_invites(tick.now_ms) {
                 let body = ControlBody::Space(SpaceChange::CloseInvite { key });
                 self.append_record(tick, &|_, _| Ok(body.clone()));
@@ -37,6 +40,7 @@ impl Replica {
         if self.control.head() != head {
             self.control_changed(effects);
         }
+        Ok(())
     }
 
     /// Signs and stages a record at the head, and returns whether the rules accepted it.

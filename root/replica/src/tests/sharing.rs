@@ -4,6 +4,7 @@ mod formats;
 mod hostile;
 mod membership;
 mod recovery;
+mod stranded;
 
 use super::world::{World, node};
 use crate::*;

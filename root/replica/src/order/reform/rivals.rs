@@ -25,7 +25,7 @@ pub(crate) const LOSING_RECORDS_MAX: usize = 256;
 
 /// Most of them that one sender brought and nothing here leads to yet: an honest one sends parents
 /// first, so a few wait for a moment. Whoever sends more pushes out its own.
-const LOSING_RECORDS_OF_ONE_MAX: usize = LOSING_RECORDS_MAX / 4;
+pub(crate) const LOSING_RECORDS_OF_ONE_MAX: usize = LOSING_RECORDS_MAX / 4;
 
 /// A record that lost to what is committed.
 #[derive(Clone, Debug)]
