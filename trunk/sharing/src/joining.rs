@@ -5,6 +5,7 @@ use crate::client::Connection;
 use crate::folder::take;
 use crate::keyring;
 use crate::membership::{Membership, person, soon};
+use crate::stranded::quarantine_warning;
 use rhizome_api::space::{CreateRequest, JoinRequest, SpaceInfo, SpaceState, UNCONFIRMED};
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::clock;
@@ -82,7 +83,7 @@ pub async fn create(caller: &Caller, request: CreateRequest) -> Result<SpaceInfo
 pub async fn join(caller: &Caller, request: JoinRequest) -> Result<SpaceInfo, ApiError> {
     let (node, identity) = (caller.node(), caller.person()?);
     let link: InviteLink = request.link.expose().parse()?;
-    let new = Newcomer::new(caller, request.member_name).await?;
+    let mut new = Newcomer::new(caller, request.member_name).await?;
     let suggested = link.suggested_name();
     let name = checked_name(request.name.as_ref().unwrap_or(&suggested))?;
     let membership = Membership::new(node, &identity, link.space);
@@ -100,12 +101,16 @@ pub async fn join(caller: &Caller, request: JoinRequest) -> Result<SpaceInfo, Ap
         }
     }
     let mut entry = new.entry(&membership, free_name(&others, &name)?);
+    let is_returning = earlier.is_some();
     // The newest entry counts, whatever the clocks say.
     entry.created_ms =
         entry.created_ms.max(earlier.map_or(0, |it| it.created_ms.saturating_add(1)));
     entry.note_voter(link.voter, &link.addresses);
     *turn = Some(new.device.keys.clone());
-    let log = redeem(&membership, &link, &new, &entry).await?;
+    let log = match redeem_as_stranded(&membership, &link, &mut new, &entry).await? {
+        Some(log) => log,
+        None => redeem(&membership, &link, &new, &entry).await?,
+    };
     let space = membership.install(&entry, &log, &new.device.keys).await?;
     *turn = None;
     let is_current = soon(&space, Replica::is_current).await;
@@ -113,6 +118,9 @@ pub async fn join(caller: &Caller, request: JoinRequest) -> Result<SpaceInfo, Ap
     membership.reconcile(&mut turn).await?;
     let mut info = membership.describe().await?;
     info.warnings.extend((!is_current).then(|| DOWNLOADING.to_owned()));
+    if is_returning {
+        info.warnings.extend(quarantine_warning(&*membership.ready()?, &entry.name).await?);
+    }
     Ok(info)
 }
 
@@ -166,6 +174,25 @@ async fn follow_link(membership: &Membership, link: &InviteLink) -> Result<(), A
         take(&space, &log).await?;
     }
     Ok(())
+}
+
+/// Joins with a stranded device's keys. Returns `None` if the device needs new ones.
+async fn redeem_as_stranded(
+    membership: &Membership,
+    link: &InviteLink,
+    new: &mut Newcomer,
+    entry: &Entry,
+) -> Result<Option<ControlLog>, ApiError> {
+    let Some(keys) = membership.stranded_keys().await? else { return Ok(None) };
+    let fresh = std::mem::replace(&mut new.device.keys, keys);
+    match redeem(membership, link, new, entry).await {
+        // An owner has just recorded these keys as removed.
+        Err(error) if error.id == Problem::PRECONDITION.id => {
+            new.device.keys = fresh;
+            Ok(None)
+        }
+        outcome => outcome.map(Some),
+    }
 }
 
 async fn redeem(

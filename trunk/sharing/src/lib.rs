@@ -29,6 +29,7 @@ mod reconcile;
 mod responder;
 mod restore;
 mod reupload;
+mod stranded;
 mod takeover;
 
 pub use access::{enter, id_of, open, open_now};

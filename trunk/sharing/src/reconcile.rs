@@ -169,6 +169,13 @@ impl Membership {
         for key in entry.keys() {
             match self.petition(&key, &Intent::Enroll(device.clone())).await {
                 Err(error) if error.id == Problem::NOT_PERMITTED.id => {}
+                Err(error) if error.id == Problem::PRECONDITION.id => {
+                    // The voter's log may show that these keys were removed while stranded.
+                    if let Some(space) = self.replica()? {
+                        take(&space, &self.petition(&key, &Intent::Read).await?).await?;
+                    }
+                    return Err(error);
+                }
                 Err(error) => return Err(error),
                 Ok(log) => {
                     self.slot.is_installing.store(true, Ordering::Relaxed);
@@ -181,7 +188,8 @@ impl Membership {
         if entry.is_pending() && clock::now_ms().abs_diff(entry.created_ms) > PENDING_MS_MAX {
             return keyring::write(&self.node, &self.identity, entry.delete()?).await.map(drop);
         }
-        let message = "the space refused this device: you were removed, or your key was replaced";
+        let message = "the space refused this device: you were removed, or your key was replaced; \
+                       if its owner restored an older copy, join again with a new link";
         Err(ApiError::new(Problem::NOT_PERMITTED, message).hint("rhizome space rescue SPACE"))
     }
 
@@ -216,6 +224,7 @@ impl Membership {
         crate::reupload::sign_again(&space).await?;
         self.add_addresses(&space, entry)?;
         self.record_role(&space, entry).await?;
+        crate::stranded::carry_lost_epoch(&space, entry).await?;
         if !entry.is_rescuable(person) {
             self.rewrap_rescue_key(person, entry).await?;
         }

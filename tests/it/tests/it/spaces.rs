@@ -13,6 +13,7 @@ mod pins;
 mod proposals;
 mod reducers;
 mod sdk;
+mod stranded;
 mod status;
 
 use crate::support::{Node, PATIENCE, World, add_peer, rhizome, until};

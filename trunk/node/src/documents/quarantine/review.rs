@@ -158,6 +158,9 @@ async fn told(identity: &Identity, facts: &Facts, entry: &Entry) -> Result<Told,
     let why = match &entry.removed {
         _ if entry.is_lost_branch => format!("{device} was rolled back to an earlier copy"),
         Some(removed) => format!("{device} was removed {}", removed.told(facts)),
+        None if identity.is_space() => {
+            format!("the space continued from a copy in which {device} was not a writer")
+        }
         None => format!("{device} was not enrolled by an admin"),
     };
     let (accepted, discarded) = entry.decided();
