@@ -4,7 +4,6 @@ mod attachment;
 mod routing;
 
 pub use rhizome_space::binding::is_within;
-pub use rhizome_space::binding::is_within;
 pub(crate) use routing::{Bindings, refresh};
 pub use routing::{holder, moved, route, unread};
 
