@@ -72,6 +72,7 @@ impl Membership {
         let is_full = health.hosts().any(|host| facts.is_full(host));
         let all = [
             advisor.replica().or_else(|| advisor.order()).or_else(|| advisor.hosting()),
+            crate::stranded::blocked_changes(facts, &advisor.space),
             is_full
                 .then(|| Finding::problem(SPACE, QUOTA_USED_UP.to_owned(), RAISE_QUOTA.to_owned())),
             alarm.map(|(what, remedy)| Finding::problem(SPACE, what, advisor.remedy(remedy))),

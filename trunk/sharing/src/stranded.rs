@@ -1,11 +1,14 @@
 //! Recovery after an owner has continued a space from a copy that lacks later members and epochs.
 
 use crate::membership::{Membership, command};
+use rhizome_api::status::Finding;
 use rhizome_api::{ApiError, word};
 use rhizome_home::clock;
 use rhizome_identity::DeviceKeys;
 use rhizome_node::Identity;
 use rhizome_node::documents::quarantine;
+use rhizome_node::holdings::SPACE;
+use rhizome_node::identity::facts::Facts;
 use rhizome_replica::Command;
 use rhizome_space::keyring::Entry;
 
@@ -41,4 +44,20 @@ pub(crate) async fn quarantine_warning(
     let is_waiting = quarantine::entries(space).await?.iter().any(|it| !it.waiting().is_empty());
     let review = format!("rhizome quarantine list --space {}", word(name));
     Ok(is_waiting.then(|| format!("some earlier changes are quarantined; review them: {review}")))
+}
+
+/// Reports a member's ordered changes that still wait for a dependency after a reform.
+pub(crate) fn blocked_changes(facts: &Facts, space: &str) -> Option<Finding> {
+    if facts.reformed_generation == 0 || !facts.all_committed || facts.status.control_waiting > 0 {
+        return None;
+    }
+    let blocked = facts.status.logs.iter().filter(|log| log.effective < log.placed);
+    let author = blocked.filter_map(|it| facts.members.get(&it.log.author)).find(|it| it.live)?;
+    let what = format!("changes by {} depend on changes that the space lacks", author.name);
+    let action = format!(
+        "bring an owner's updated device online; if that does not help, the owner runs: rhizome \
+         space remove {space} {}, and invites that member again",
+        word(&author.name)
+    );
+    Some(Finding::warning(SPACE, what, &action))
 }
