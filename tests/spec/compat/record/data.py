@@ -9,6 +9,8 @@ import sys
 from pathlib import Path
 
 sys.dont_write_bytecode = True
+import features
+import hosted
 import household
 from pods import Pod, Pods, add_host, command_tree, link, pack, settle, wait_for
 
@@ -89,7 +91,8 @@ def imports(out, pods):
 
 def main(out):
     out.mkdir(exist_ok=True)
-    recorders = {"household": household.record, "pruned": pruned, "voters": voters, "apps": apps, "import": imports}
+    recorders = {"household": household.record, "pruned": pruned, "voters": voters, "apps": apps, "import": imports,
+                 "features": features.record, "handles": hosted.on_disk, "bucket": hosted.in_bucket}
     for name, record in recorders.items():
         if not (out / name).exists():
             with Pods() as pods:

@@ -23,9 +23,9 @@ def pick(rows, *keys):
     return [{key: row.get(key) for key in keys} for row in rows]
 
 
-def attachments(pod):
+def attachments(pod, *flags):
     with tempfile.TemporaryDirectory() as folder:
-        pod.run("data", "files", "--to", folder)
+        pod.run("data", "files", "--to", folder, *flags)
         return sorted(hashlib.sha256(file.read_bytes()).hexdigest() for file in Path(folder).rglob("*") if file.is_file())
 
 

@@ -204,13 +204,13 @@ def command_tree(pod, path=()):
     return tree
 
 
-def pack(out, *pods):
-    """Archives the folders of stopped pods, without logs, sockets and owners."""
+def pack(out, *pods, also=()):
+    """Archives the folders of stopped pods and the paths `also`, without logs, sockets and owners."""
     def entry_of(entry):
         if Path(entry.name).name == "run" or ".log" in Path(entry.name).suffixes:
             return None
         return entry.replace(uid=0, gid=0, uname="", gname="", deep=False)
 
     with tarfile.open(out / "folders.tar.gz", "w:gz") as archive:
-        for pod in pods:
-            archive.add(pod.folder, pod.name, filter=entry_of)
+        for path in (*(pod.folder for pod in pods), *also):
+            archive.add(path, path.name, filter=entry_of)

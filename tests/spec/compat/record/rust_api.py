@@ -1,8 +1,9 @@
-"""Prints Rust code that uses the public API of a release.  Usage: rust_api.py RUSTDOC_JSON_DIR
+"""Prints Rust code that uses the public API of a release.  Usage: rust_api.py RUSTDOC_JSON_DIR [EARLIER.rs...]
 
 The code compiles only while the exports of rhizome-sdk and rhizome-pod, and the types reachable
 through their fields and return values, keep their members, signatures and trait implementations.
 A type without a public path is represented by a macro that expands to an expression of that type.
+Checks that an earlier release's file already has are omitted.
 """
 
 import json
@@ -194,9 +195,11 @@ def type_params(generics):
 class Writer:
     """Walks from the exports to every reachable type and prints one function per member."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, earlier):
+        self.earlier = "".join(Path(file).read_text() for file in earlier)
         self.names, self.items, self.queue, self.seen, self.missed = {}, {}, [], set(), set()
         crates = [Crate(file, self.names) for file in sorted(folder.glob("rhizome_*.json"))]
+        self.heading = ""
         print(HEADER)
         for crate in sorted(crates, key=lambda crate: crate.name not in ROOTS):
             for id, summary in crate.doc["paths"].items():
@@ -204,7 +207,7 @@ class Writer:
                     self.items[tuple(summary["path"])] = crate, crate.item(id)
             for name, key in crate.exports():
                 if crate.name in ROOTS:
-                    print(f"use {name} as _;")
+                    self.check(f"use {name} as _;")
                     self.queue.append((key, None))
                     self.seen.add(key)
                 if key not in self.names or (key not in self.seen and key[0] == crate.name):
@@ -228,15 +231,20 @@ class Writer:
                 else:
                     self.missed.add(key)
 
+    def check(self, code):
+        if code not in self.earlier:
+            print(self.heading + code)
+            self.heading = ""
+
     def emit(self, body, *generics, inputs=()):
         params, clause = self.crate.generics(*generics)
         # Only the code that awaits is async: it costs more to compile.
         prefix = "async " * (".await" in body or "!()" in body)
-        print(f"const _: () = {{ {prefix}fn f{params}({', '.join(inputs)}){clause} {{ {body} }} }};")
+        self.check(f"const _: () = {{ {prefix}fn f{params}({', '.join(inputs)}){clause} {{ {body} }} }};")
 
     def definition(self, key, item, value):
         crate, name, (kind, inner) = self.crate, self.names.get(key), tagged(item["inner"])
-        print(f"\n// {name or '::'.join(key)}")
+        self.heading = f"\n// {name or '::'.join(key)}\n"
         if kind == "function":
             self.function(name, inner)
         elif kind == "constant":
@@ -371,4 +379,4 @@ def closure(type):
 
 
 if __name__ == "__main__":
-    sys.exit(Writer(Path(sys.argv[1])).run() if len(sys.argv) == 2 else __doc__)
+    sys.exit(Writer(Path(sys.argv[1]), sys.argv[2:]).run() if len(sys.argv) > 1 else __doc__)
