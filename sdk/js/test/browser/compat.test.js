@@ -1,22 +1,39 @@
-// The IndexedDB storage that the release wrote still opens.
+// The IndexedDB storage that each release wrote still opens.
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
+import { HOST, RELEASES, released } from '../compat/releases.js';
+import { NativePod, skip as noPod } from '../native.js';
+import { eventually } from '../spaces-support.js';
 import { Browser, program } from './chromium.js';
 
-const RECORDING = new URL('../../../../tests/spec/compat/d6b3d5f5/js/indexeddb.json.gz', import.meta.url);
+const databases = (release, name) => JSON.parse(gunzipSync(readFileSync(released(release, name))));
 
 const skip = program ? false : 'Chromium is not installed';
 
-test('released storage opens, with and without its saved index, and accepts writes', { skip }, async (t) => {
-  const [recorded] = JSON.parse(gunzipSync(readFileSync(RECORDING)));
+for (const release of RELEASES) {
+  test(`storage of ${release} opens, with and without its saved index, and accepts writes`, { skip }, (t) => checkIdentity(t, release));
+}
+
+for (const release of RELEASES.slice(1)) {
+  test(`a space of ${release} opens offline, and its host confirms the unsent change`, { skip: skip || noPod }, (t) => checkSpace(t, release));
+}
+
+async function tabWith(t, recorded) {
+  const page = await (await Browser.start(t)).tab();
+  await page.evaluate(async (all) => (await import('/test/compat/storage.js')).restore(all), recorded);
+  return page;
+}
+
+async function checkIdentity(t, release) {
+  const [recorded] = databases(release, 'indexeddb.json.gz');
   const identity = recorded.stores.identity.filter(([key]) => key !== 'index');
   assert.equal(identity.length, recorded.stores.identity.length - 1);
   const unindexed = { ...recorded, name: 'rhizome/unindexed', stores: { ...recorded.stores, identity } };
-  const page = await (await Browser.start(t)).tab();
-  await page.evaluate(async (all) => (await import('/test/compat/storage.js')).restore(all), [recorded, unindexed]);
+  const page = await tabWith(t, [recorded, unindexed]);
   for (const name of ['test', 'unindexed']) {
     assert.deepEqual(await page.evaluate(writeAndRead, name), {
       documents: [
@@ -30,7 +47,30 @@ test('released storage opens, with and without its saved index, and accepts writ
       damaged: false,
     });
   }
-});
+}
+
+async function checkSpace(t, release) {
+  const host = await NativePod.empty(t, HOST);
+  await host.stop();
+  rmSync(host.folder, { recursive: true });
+  mkdirSync(host.folder);
+  execFileSync('tar', ['-xmzf', released(release, 'space-host.tar.gz')], { cwd: host.folder });
+  const page = await tabWith(t, databases(release, 'indexeddb-space.json.gz'));
+  const contents = { members: ['Ana', 'Cleo'], notes: [['Rome', undefined], ['confirmed', 'seat 12'], ['offline', 'seat 13']], damaged: false };
+  assert.deepEqual(await page.evaluate(readSpace), { ...contents, settled: false });
+  await host.run();
+  await eventually(() => page.evaluate(readSpace), { ...contents, settled: true });
+}
+
+/** Runs in the page. */
+async function readSpace() {
+  globalThis.space ??= await (await globalThis.sdk.Rhizome.open('test')).spaces.open('Trip');
+  const { space } = globalThis;
+  const read = async ({ data: { body, file } }) => [body, file && (await (await space.downloadAttachment(file)).text())];
+  const notes = await Promise.all((await space.connect('org.example.test').collection('notes').get()).map(read));
+  const { settled, damaged } = await space.status();
+  return { members: (await space.info()).members.map(({ name }) => name), notes, settled, damaged };
+}
 
 /** Runs in the page. */
 async function writeAndRead(name) {

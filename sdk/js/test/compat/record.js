@@ -9,6 +9,9 @@ import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { emptyFolder } from '../browser/build.js';
 import { Browser } from '../browser/chromium.js';
+import { NativePod } from '../native.js';
+import { PLAN, eventually } from '../spaces-support.js';
+import { HOST } from './releases.js';
 import { surface } from './surface.js';
 
 const [released, out] = process.argv.slice(2).map((path) => resolve(path));
@@ -25,23 +28,64 @@ record('exports.json', async () => {
   return `{\n${rows.join(',\n')}\n}\n`;
 });
 
+const load = (file) => import(pathToFileURL(join(released, 'src', file)));
+
+/** Writes a folder with the package's own API, and returns its schema and lens. */
+async function writeNative(folder) {
+  const sdk = await load('index.js');
+  const todo = { app: 'org.example.todo', revision: 1, collections: { todos: { text: 'text!', done: 'bool' } } };
+  const kanban = { app: 'org.example.kanban', revision: 1, collections: { cards: { title: 'text!', status: 'text' } } };
+  const lens = { to: todo, ops: [
+    { rename: ['cards', 'todos'] },
+    { in: 'todos', move: ['title', 'text'] },
+    { in: 'todos', move: ['status', 'done'] },
+    { in: 'todos', map: 'done', values: [['open', false], ['closed', true]] },
+  ] };
+  const rhizome = await sdk.Rhizome.open(folder);
+  const notes = rhizome.connect('org.example.notes');
+  const trip = notes.doc('notes/trip');
+  await trip.set({ body: 'by train', pack: ['tent'], ticket: await rhizome.uploadAttachment(new Blob(['seat 12']), { name: 'ticket.txt' }) });
+  await (await trip.text('body')).mark(3, 2, 'bold');
+  await (await trip.list('pack')).push('stove');
+  await rhizome.connect(kanban.app, { schema: kanban, lenses: [lens] }).doc('cards/milk').set({ title: 'Milk', status: 'open' });
+  const costs = notes.stream('costs');
+  await costs.emit('paid', { cents: 1200 });
+  await rhizome.reduce({ name: 'total', version: 1, from: [costs], init: 0, on: { paid: (sum, { data }) => sum + data.cents } }).compact();
+  await rhizome.forgetHistory();
+  await costs.emit('paid', { cents: 34 });
+  await (await trip.text('body')).splice(8, 0, ', later');
+  await rhizome.close();
+  return { kanban, lens };
+}
+
 record('store.tar.gz', async (t) => {
-  const load = (file) => import(pathToFileURL(join(released, 'src/firestore', file)));
-  const [{ initializeApp }, F, cwd] = [await load('app.js'), await load('index.js'), emptyFolder(t)];
+  const [{ getAuth, signInAnonymously }, S] = [await load('auth/index.js'), await load('storage/index.js')];
+  const [{ initializeApp }, F, cwd] = [await load('firestore/app.js'), await load('firestore/index.js'), emptyFolder(t)];
   const localCache = F.persistentLocalCache({ folder: join(cwd, 'store') });
   const db = F.initializeFirestore(initializeApp({ projectId: 'compat' }), { localCache });
   for (let n = 1; n < 20; n += 1) {
     await F.setDoc(F.doc(db, `items/${n}`), { n, name: `Zoë ${n}`, at: F.Timestamp.fromMillis(n * 1000) });
   }
+  const { user } = await signInAnonymously(getAuth(db.app));
+  await S.uploadString(S.ref(S.getStorage(db.app), 'files/a.txt'), 'a file');
   await F.terminate(db);
-  return execFileSync('tar', ['-czf', '-', 'store'], { cwd });
+  writeFileSync(join(out, 'expected.json'), JSON.stringify({ uid: user.uid, ...(await writeNative(join(cwd, 'native'))) }));
+  return execFileSync('tar', ['-czf', '-', 'store', 'native'], { cwd });
 });
 
-record('indexeddb.json.gz', async (t) => {
+/** A tab with the released package, in which `dump()` returns the site's databases. */
+async function recordingTab(t) {
   const page = await (await Browser.start(t, released)).tab();
-  const databases = await page.evaluate(async (source) => {
+  await page.evaluate(async (source) => {
     const { allowKeyExport, dump } = await import(`data:text/javascript,${encodeURIComponent(source)}`);
     allowKeyExport();
+    globalThis.dump = dump;
+  }, readFileSync(new URL('storage.js', import.meta.url), 'utf8'));
+  return page;
+}
+
+record('indexeddb.json.gz', async (t) => {
+  const databases = await (await recordingTab(t)).evaluate(async () => {
     const rhizome = await globalThis.sdk.Rhizome.open('test');
     const db = rhizome.connect('org.example.test');
     const fields = { n: 1, name: 'Zoë 🌱', large: 2n ** 62n, at: new Date(1000), bytes: Uint8Array.of(0, 255) };
@@ -57,7 +101,34 @@ record('indexeddb.json.gz', async (t) => {
     await db.doc('items/deleted').set({ n: 4 });
     await db.doc('items/deleted').delete();
     await rhizome.close();
+    return globalThis.dump();
+  });
+  return gzipSync(JSON.stringify(databases));
+});
+
+record('indexeddb-space.json.gz', async (t) => {
+  const [host, ana] = [await NativePod.empty(t, HOST), await NativePod.empty(t, ['--listen', '127.0.0.1:24636'])];
+  await ana.ask('identity.create', { name: 'Ana', device_name: 'laptop', kind: 'laptop' });
+  await ana.addHost(host);
+  await ana.ask('space.create', { name: 'Trip' });
+  await ana.ask('data.set', { ...PLAN, fields: { body: 'Rome' }, wait: 'committed' });
+  const page = await recordingTab(t);
+  await page.evaluate(async ({ link }) => {
+    const rhizome = await globalThis.sdk.Rhizome.open('test');
+    const space = await rhizome.spaces.join(link, { memberName: 'Cleo' });
+    const db = space.connect('org.example.test');
+    Object.assign(globalThis, { rhizome, space, db });
+    await db.doc('notes/sent').set({ body: 'confirmed', file: await space.uploadAttachment(new Blob(['seat 12'])) });
+  }, await ana.ask('space.invite', { space: 'Trip' }));
+  await eventually(() => page.evaluate('space.status().then((it) => it.settled && it.current)'), true);
+  await ana.stop();
+  await host.stop();
+  execFileSync('tar', ['-czf', join(out, 'space-host.tar.gz'), '--exclude=./run', '--exclude=./apps.json', '--exclude=*.log', '.'], { cwd: host.folder });
+  const databases = await page.evaluate(async () => {
+    const { rhizome, space, db, dump } = globalThis;
+    await db.doc('notes/unsent').set({ body: 'offline', file: await space.uploadAttachment(new Blob(['seat 13'])) });
+    await rhizome.close();
     return dump();
-  }, readFileSync(new URL('storage.js', import.meta.url), 'utf8'));
+  });
   return gzipSync(JSON.stringify(databases));
 });
