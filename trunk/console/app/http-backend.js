@@ -53,14 +53,15 @@ async function transfer(label) {
  * Returns the data of a single response, or of the last line of a streamed one.
  * @param {string} url
  * @param {unknown} request
- * @param {{ identity?: string, signal?: AbortSignal, onEvent?: (event: never) => void }} options
+ * @param {{ identity?: string, signal?: AbortSignal, onEvent?: (event: never) => void, onWarning?: (warning: string) => void }} options
  */
-async function post(url, request, { identity, signal, onEvent } = {}) {
+async function post(url, request, { identity, signal, onEvent, onWarning } = {}) {
   const headers = { 'content-type': 'application/json', ...(identity && { 'rhizome-identity': identity }) };
   const response = await send(url, { method: 'POST', headers, body: JSON.stringify(request), signal });
   for await (const text of lines(response)) {
     const line = parseExact(text);
     if (line.error) throw new PodError(line.error);
+    for (const warning of line.warnings ?? []) onWarning?.(warning);
     if (line.ok || line.event === 'done') return line.data;
     onEvent?.(/** @type {never} */ (line));
   }

@@ -38,7 +38,7 @@ export class Monitor {
   }
 
   /**
-   * Fires `data` after every poll until `signal` aborts, because the status does not cover spaces.
+   * Fires `data` after every poll until `signal` aborts, because the status omits a space's edits.
    * @param {AbortSignal} signal
    */
   assumeChanges(signal) {
@@ -72,6 +72,6 @@ export class Monitor {
 }
 
 /** @param {Status} status */
-function revision({ identity, storage, order, durability }) {
-  return JSON.stringify([identity?.id, storage.events, storage.documents, order.applied, durability]);
+function revision({ identity, storage, order, durability, holdings }) {
+  return JSON.stringify([identity?.id, storage.events, storage.documents, order.applied, durability, holdings]);
 }

@@ -58,7 +58,11 @@ export interface Backend {
   call<M extends keyof Methods>(
     method: M,
     request: Methods[M]['request'],
-    options?: { signal?: AbortSignal; onEvent?: (event: Methods[M]['event']) => void },
+    options?: {
+      signal?: AbortSignal;
+      onEvent?: (event: Methods[M]['event']) => void;
+      onWarning?: (warning: string) => void;
+    },
   ): Promise<Methods[M]['answer']>;
   /** Creates a transfer. It replaces any earlier one with the same label. */
   transfer(label?: string): Promise<Transfer>;

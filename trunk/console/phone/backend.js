@@ -7,8 +7,8 @@ import { parseMarkdown } from './markdown.js';
 import { statusReader } from './status.js';
 
 /** Methods that the replica answers as a pod does. */
-const FORWARDED = `data.ls data.deleted data.get data.set data.update data.delete data.batch data.query
-  data.search data.history data.version data.restore text.read text.edit conflict.list conflict.resolve
+const FORWARDED = `data.ls data.trash data.get data.set data.update data.delete data.batch data.query
+  data.save data.search data.history data.version data.restore text.read text.edit conflict.list conflict.resolve
   space.create space.join space.list space.show space.invite space.uninvite space.role space.remove space.rename
   space.leave space.host space.bindings proposal.list proposal.show proposal.accept proposal.reject`;
 
@@ -33,8 +33,8 @@ export function replicaBackend(replica) {
     methods: new Set([...FORWARDED.split(/\s+/), ...Object.keys(own)]),
     importKinds: [],
     attachments: replica,
-    async call(method, request, { onEvent } = {}) {
-      if (!(method in own)) return replica.ask(method, JSON.stringify(request));
+    async call(method, request, { onEvent, onWarning } = {}) {
+      if (!(method in own)) return replica.ask(method, JSON.stringify(request), onWarning);
       return own[method](/** @type {never} */ (request), onEvent);
     },
     transfer: () => Promise.reject(new Error('Use the console on your computer for this.')),

@@ -73,10 +73,12 @@ export class Replica {
   /**
    * Unlike the SDK's own parser, this keeps `1.0` a double, so that edits preserve number types.
    * @param {string} method
+   * @param {(warning: string) => void} [onWarning]
    */
-  async ask(method, request = '{}') {
-    const { data, error } = parseExact(await this.#seat.ask(method, request));
+  async ask(method, request = '{}', onWarning = undefined) {
+    const { data, error, warnings = [] } = parseExact(await this.#seat.ask(method, request));
     if (error) throw new PodError(error);
+    for (const warning of warnings) onWarning?.(warning);
     return data;
   }
 

@@ -5,30 +5,42 @@
 /** @import { Backend, Status } from '../app/types.js' */
 /** @import { Replica } from './replica.js' */
 import { listConflicts } from '../app/model/documents.js';
-import { count } from '../app/model/format.js';
+import { assessSpaces, changesAndFiles } from '../app/model/safety.js';
+import { inSpace } from '../app/model/spaces.js';
 
-/** @typedef {SyncState & { unsentFiles: number }} Sync */
+/**
+ * A space on this device. It has no `sync` or counts if its copy is not open.
+ * @typedef {{ id: string, name: string, state: string, reason?: string, changes?: number,
+ *   attachments?: number, revision?: string, sync?: SyncState }} Held
+ */
+/** @typedef {SyncState & { unsentFiles: number, spaces: Held[] }} Sync */
 
 /** @param {Status} status */
 export const syncOf = (status) => /** @type {Status & { sync: Sync }} */ (status).sync;
 
 /** @param {Replica} replica */
 export function statusReader(replica) {
-  let [counted, previous, conflicts] = ['', '', 0];
+  const countConflicts = conflictCounter();
   /** @param {Backend} backend */
   return async (backend) => {
     const { identity, devices, events, applied, unsent, bytes } = await replica.ask('replica.overview');
-    const sync = { ...(await replica.status()), unsentFiles: await replica.ask('attachment.pending') };
-    const revision = `${events} ${applied}`;
-    // Counting reads every document, so it waits for a pause in the changes.
-    if (revision !== counted && revision === previous) {
-      [counted, conflicts] = [revision, (await listConflicts(backend)).length];
+    /** @type {Held[]} */
+    const spaces = await replica.ask('space.holdings');
+    const sync = { ...(await replica.status()), unsentFiles: await replica.ask('attachment.pending'), spaces };
+    let conflicts = await countConflicts(backend, identity, `${events} ${applied}`);
+    for (const space of spaces) {
+      if (!space.revision) continue;
+      try {
+        conflicts += await countConflicts(inSpace(backend, space.id), space.id, space.revision);
+      } catch {
+        Object.assign(space, { sync: undefined, reason: 'its documents cannot be read' });
+      }
     }
-    previous = revision;
     return {
       identity: { id: identity, name: replica.identityName },
       devices,
       conflicts,
+      holdings: spaces.map(holding),
       storage: { events, segment_bytes: bytes },
       order: { applied: { i: applied } },
       durability: { local_only: unsent },
@@ -37,13 +49,62 @@ export function statusReader(replica) {
   };
 }
 
+function conflictCounter() {
+  /** @type {Map<string, { counted?: string, previous?: string, conflicts: number }>} */
+  const replicas = new Map();
+  /** @param {Backend} backend @param {string} id @param {string} revision */
+  return async (backend, id, revision) => {
+    const known = replicas.get(id) ?? { conflicts: 0 };
+    // Counting reads every document, so it waits for a pause in the changes.
+    if (revision !== known.counted && revision === known.previous) {
+      [known.counted, known.conflicts] = [revision, (await listConflicts(backend)).length];
+    }
+    replicas.set(id, { ...known, previous: revision });
+    return known.conflicts;
+  };
+}
+
+/** @param {Held} space */
+const holding = ({ id, name, reason, revision, sync, changes = 0, attachments = 0 }) => ({
+  kind: 'space',
+  id,
+  name,
+  reason,
+  // Makes screens reload when the space's documents change.
+  revision,
+  copies: changes + attachments > 0 ? 'single' : sync ? 'elsewhere' : 'unknown',
+  changes_only_here: changes,
+  attachments_only_here: attachments,
+});
+
 /**
- * What exists only in this browser, as text. Empty if everything was copied.
+ * What exists only in this browser, spaces included, as text. Empty if everything was copied.
  * @param {Status} status
  */
 export function unsentText(status) {
-  const [changes, files] = [status.durability.local_only, syncOf(status).unsentFiles];
-  return [changes && count(changes, 'change'), files && count(files, 'file')].filter(Boolean).join(' and ');
+  const { spaces, unsentFiles } = syncOf(status);
+  return changesAndFiles(
+    spaces.reduce((sum, { changes = 0 }) => sum + changes, status.durability.local_only),
+    spaces.reduce((sum, { attachments = 0 }) => sum + attachments, unsentFiles),
+  );
+}
+
+/** @param {Held} space */
+function spaceAlarm({ name, state: membership, sync }) {
+  if (membership === 'unavailable' || sync?.damaged) return `This browser’s copy of space ${name} is damaged.`;
+  if (sync?.alarms || sync?.overruled) return `Space ${name} has contradictory data. Check Rhizome on your computer.`;
+  return undefined;
+}
+
+/**
+ * What the user should know about a space, if anything.
+ * @param {Held} space
+ */
+export function spaceWarning(space) {
+  const [{ name, sync }, unsent] = [space, changesAndFiles(space.changes, space.attachments)];
+  if (space.state === 'removed') return `You were removed from space ${name}. You can still read your copy.`;
+  if (!sync) return spaceAlarm(space) ?? `Space ${name} is not available on this device.`;
+  return spaceAlarm(space) ?? (unsent && !sync.connected && `Space ${name} has ${unsent} saved only here.`);
 }
 
 /** @type {(status: Status) => Assessment} */
@@ -55,12 +116,17 @@ export function assess(status) {
   if (sync.alarms > 0) {
     return state('bad', 'Needs attention', 'A device sent contradictory data. Check Rhizome on your computer.');
   }
+  const alarm = sync.spaces.map(spaceAlarm).find(Boolean);
+  if (alarm) return state('bad', 'Needs attention', alarm);
   const saved = unsent ? `${unsent} saved only here so far.` : 'You can keep working.';
   if (!status.devices.some((device) => device.connected)) {
     return state('warn', sync.connecting ? 'Connecting' : 'Working offline', saved);
   }
   if (!sync.connected) return state('warn', 'Waiting to sync', `Another device must come online. ${saved}`);
-  if (unsent || !sync.current || !sync.settled) return state('warn', 'Syncing', saved);
+  const space = assessSpaces(status);
+  if (space) return space;
+  const isSettled = sync.settled && sync.spaces.every((one) => one.sync?.settled || one.state === 'removed');
+  if (unsent || !sync.current || !isSettled) return state('warn', 'Syncing', saved);
   const detail = 'Everything on this device is also stored elsewhere.';
   return { tone: 'good', label: 'All changes confirmed', title: 'Your data is safe', detail };
 }

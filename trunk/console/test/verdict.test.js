@@ -17,3 +17,16 @@ test('a new device does not claim to have everything before its history arrives'
   const { tone, label } = assess({ ...synced, warnings: [{ what: 'history' }] });
   assert.deepEqual([tone, label], ['warn', 'Copying history']);
 });
+
+test('data is safe only if every space has another copy and no warning', () => {
+  const trip = { kind: 'space', name: 'Trip', copies: 'elsewhere' };
+  assert.equal(assess({ ...synced, holdings: [trip] }).tone, 'good');
+  for (const [change, warnings, expected] of [
+    [{ copies: 'single', attachments_only_here: 2 }, [], 'Space Trip has 2 files saved only here.'],
+    [{ copies: 'unknown', reason: 'no copy' }, [], 'Space Trip: no copy.'],
+    [{}, [{ what: 'space', detail: 'Trip: you were removed' }], 'Space Trip: you were removed.'],
+  ]) {
+    const { tone, detail } = assess({ ...synced, holdings: [{ ...trip, ...change }], warnings });
+    assert.deepEqual([tone, detail], ['warn', expected]);
+  }
+});

@@ -1,20 +1,21 @@
 // The side drawer in which a document is created, edited or restored.
 
-/** @import { Context, Ref } from '../types.js' */
+/** @import { Api, Context, Fields, Ref } from '../types.js' */
 import { findDocument, newId } from '../model/documents.js';
-import { attachmentsOf, fieldPath, fieldsOf, titleOf } from '../model/values.js';
-import { empty, facts, row, time } from '../ui/blocks.js';
+import { FormDraft } from '../model/drafts.js';
+import { count } from '../model/format.js';
+import { attachmentsOf, fieldsOf, titleOf, valueText } from '../model/values.js';
+import { empty, facts, notice, row, time, warningNotices } from '../ui/blocks.js';
 import { button, field, form, formDialog, input, tabs } from '../ui/controls.js';
 import { dialog, toast } from '../ui/dialog.js';
-import { h } from '../ui/dom.js';
+import { fill, h } from '../ui/dom.js';
 import { live } from '../ui/live.js';
 import { href } from '../ui/route.js';
 import { attachmentList } from './attachments.js';
 import { fieldEditor } from './editor.js';
 import { versions } from './history.js';
 
-/** The most that `data.deleted` returns. */
-const DELETED_MAX = 200;
+const DELETED_PAGE = 50;
 
 /** @type {(context: Context, ref: Ref, tab?: string) => Promise<void>} */
 export async function openDocument(context, ref, tab) {
@@ -23,13 +24,14 @@ export async function openDocument(context, ref, tab) {
   const fields = fieldsOf(found?.fields);
   const [editor, files, title] = [fieldEditor(fields), attachmentsOf(fields), titleOf(fields, ref.path)];
   const drawer = dialog(title, { shape: 'drawer', hasEdits: editor.hasEdits });
+  const [draft, obstacle] = [new FormDraft(backend, ref, fields), h('div.region', { role: 'alert' })];
   const save = async () => {
-    const changes = [
-      ...editor.changed().map(([name, value]) => [fieldPath(name), value]),
-      ...editor.removed().map((name) => [fieldPath(name), { $delete: true }]),
-    ];
-    if (changes.length > 0)
-      await backend.call('data.update', { ...ref, fields: Object.fromEntries(changes) });
+    const edits = [...editor.changed(), ...editor.removed().map((name) => [name, undefined])];
+    const stored = edits.length > 0 && (await draft.save(Object.fromEntries(edits)));
+    if (stored) {
+      fill(obstacle, notSaved(stored));
+      return obstacle.firstElementChild?.scrollIntoView({ block: 'center' });
+    }
     await monitor.refresh();
     drawer.close();
     toast('Saved');
@@ -43,7 +45,7 @@ export async function openDocument(context, ref, tab) {
       {
         ...(found && {
           Fields: () =>
-            form({ submit: 'Save changes', extra }, [facts({ Path: ref.path }), editor.element], save),
+            form({ submit: 'Save changes', extra }, [facts({ Path: ref.path }), editor.element, obstacle], save),
         }),
         History: () => versions(context, ref, drawer.close),
         ...(files.length > 0 && { Files: () => attachmentList(backend, ref, files) }),
@@ -52,6 +54,18 @@ export async function openDocument(context, ref, tab) {
       tab,
     ),
   );
+}
+
+/** @param {'deleted' | Fields} stored */
+function notSaved(stored) {
+  if (stored === 'deleted')
+    return notice('warn', 'Not saved: this document was deleted since you opened it. Save again to bring it back.');
+  return [
+    notice('warn', 'Not saved: these fields changed since you opened them. Save again to replace them with yours.'),
+    Object.entries(stored).map(([name, value]) =>
+      h('div', h('small', `“${name}” is now`), h('p.diff', value === undefined ? 'Removed' : valueText(value))),
+    ),
+  ];
 }
 
 /** @type {(context: Context, ref: Ref, title: string, onDeleted: () => void) => void} */
@@ -101,21 +115,43 @@ export function showDeleted(context, app, collection) {
     await monitor.refresh();
     toast('Restored');
   };
-  const load = () => backend.call('data.deleted', { app, collection, limit: DELETED_MAX });
-  drawer.show(
-    live({ ...context, signal: drawer.signal }, load, ({ documents }) => {
-      if (documents.length === 0) return empty('trash', 'Nothing deleted', 'Deleted documents appear here.');
-      return h(
+  /** @type {(string | undefined)[]} The start of each page up to the current one. */
+  const starts = [undefined];
+  const load = async () => ({
+    ...(await backend.call('data.trash', { app, collection, limit: DELETED_PAGE, after: starts.at(-1) })),
+    page: starts.length,
+  });
+  /** @type {(page: number, ...next: string[]) => unknown} */
+  const turn = (page, ...next) => {
+    starts.splice(page, Infinity, ...next);
+    return list.reload();
+  };
+  const fetchHistory = async () => {
+    const { complete } = await backend.call('data.history.fetch', {}, { signal: drawer.signal });
+    await monitor.refresh();
+    if (!complete) throw new Error('Some history is not on any connected device.');
+  };
+  /** @param {Api['Deleted']} deleted */
+  const action = ({ path, change }) => {
+    if (change) return button('Restore', () => restore(path, change));
+    return backend.methods.has('data.history.fetch') ? button('Fetch history', fetchHistory) : h('small', 'Restore it on a computer');
+  };
+  /** @type {ReturnType<typeof live>} */
+  const list = live({ ...context, signal: drawer.signal }, load, ({ documents, found, next, page, unavailable = [] }) => [
+    warningNotices(unavailable),
+    found === 0 && empty('trash', 'Nothing deleted', 'Deleted documents appear here.'),
+    documents.length > 0 &&
+      h(
         'div.card',
-        documents.map(({ path, fields, change, deleted_ms: at }) =>
-          row(
-            'trash',
-            titleOf(fields, path),
-            ['Deleted ', time(at)],
-            change && button('Restore', () => restore(path, change)),
-          ),
-        ),
-      );
-    }),
-  );
+        documents.map((one) => row('trash', titleOf(one.fields, one.path), ['Deleted ', time(one.deleted_ms)], action(one))),
+      ),
+    (next || page > 1) &&
+      h(
+        'div.pager',
+        h('small.grow', count(found, 'document')),
+        button('Previous', () => turn(page - 1), { disabled: page === 1 }),
+        button('Next', () => next && turn(page, next), { disabled: !next }),
+      ),
+  ]);
+  drawer.show(list);
 }

@@ -1,7 +1,7 @@
 // A form with one control per field. It reports only the fields that the user changed.
 
 /** @import { Fields } from '../types.js' */
-import { attachmentsOf, fieldNames, fieldsOf, isNumber, parseExact, summary } from '../model/values.js';
+import { attachmentsOf, fieldNames, fieldsOf, isNumber, parseExact, summary, withLineBreaksOf } from '../model/values.js';
 import { VERBATIM, button, field, formDialog, input, select } from '../ui/controls.js';
 import { h } from '../ui/dom.js';
 
@@ -75,7 +75,11 @@ function controlFor(value) {
   const rows = (text) => Math.min(text.split('\n').length, 10);
   const [json, { $timestamp: time }] = [JSON.stringify(value, null, 2), fieldsOf(value)];
   if (typeof value === 'string')
-    return { type: 'text', box: h('textarea', { rows: rows(value), dir: 'auto' }, value), parse: String };
+    return {
+      type: 'text',
+      box: h('textarea', { rows: rows(value), dir: 'auto' }, value),
+      parse: (text) => withLineBreaksOf(text, value),
+    };
   if (typeof value === 'boolean')
     return {
       type: 'yes or no',

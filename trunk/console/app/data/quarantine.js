@@ -1,7 +1,8 @@
 // Changes that a device made after it was removed.
 
-/** @import { Api, Context } from '../types.js' */
+/** @import { Api, Context, Space } from '../types.js' */
 import { capitalize, count } from '../model/format.js';
+import { enterSpace, hasCopy, inSpace } from '../model/spaces.js';
 import { valueText } from '../model/values.js';
 import { bullets, card, notice, row } from '../ui/blocks.js';
 import { button, form, formDialog } from '../ui/controls.js';
@@ -11,19 +12,25 @@ import { live } from '../ui/live.js';
 
 /** @param {Context} context */
 export function quarantine(context) {
-  /** @param {Api['QuarantineEntry']} entry */
-  const entryRow = (entry) =>
+  const { backend } = context;
+  /** @param {{ entry: Api['QuarantineEntry'], space?: Space }} found */
+  const entryRow = ({ entry, space }) =>
     row(
       'warn',
       `${count(entry.waiting, 'change')} from ${entry.device}`,
-      entry.why,
-      button('Review', () => review(context, entry.id)),
+      [space && `Space ${space.name} · `, entry.why],
+      button('Review', () => review(space ? enterSpace(context, space.id) : context, entry.id)),
     );
-  return live(
-    context,
-    () => context.backend.call('quarantine.list', {}),
-    ({ entries }) => entries.length > 0 && card('From removed devices', entries.map(entryRow)),
-  );
+  /** @param {Space} [space] */
+  const list = async (space) => {
+    const { entries } = await (space ? inSpace(backend, space.id) : backend).call('quarantine.list', {});
+    return entries.map((entry) => ({ entry, space }));
+  };
+  const load = async () => {
+    const spaces = context.space ? [] : (await backend.call('space.list', {})).spaces;
+    return (await Promise.all([list(), ...spaces.filter(hasCopy).map(list)])).flat();
+  };
+  return live(context, load, (found) => found.length > 0 && card('From removed devices', found.map(entryRow)));
 }
 
 /** @type {(context: Context, id: string) => Promise<void>} */

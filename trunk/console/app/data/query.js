@@ -2,6 +2,7 @@
 
 /** @import { Api, Backend } from '../types.js' */
 import { findDocument } from '../model/documents.js';
+import { allowingStale } from '../model/spaces.js';
 import { valueAt } from '../model/values.js';
 
 export const PAGE = 50;
@@ -49,25 +50,29 @@ export class PagedQuery {
 
   async load() {
     const [selection, offset] = [this.selection, this.#ends.length * PAGE];
-    const found = await (selection.words ? this.#search(offset) : this.#query());
-    return { documents: found.slice(0, PAGE), more: found.length > PAGE, offset, selection };
+    /** @type {string[]} */
+    const warnings = [];
+    const backend = allowingStale(this.#backend, warnings);
+    const found = await (selection.words ? this.#search(backend, offset) : this.#query(backend));
+    return { documents: found.slice(0, PAGE), more: found.length > PAGE, offset, selection, warnings };
   }
 
-  /** @param {number} offset */
-  async #search(offset) {
+  /** @param {Backend} backend @param {number} offset */
+  async #search(backend, offset) {
     const limit = Math.min(offset + PAGE + 1, SEARCH_MAX);
-    const { documents } = await this.#backend.call('data.search', {
+    const { documents } = await backend.call('data.search', {
       ...this.#scope,
       words: this.selection.words,
       limit,
     });
     const whole = await Promise.all(
-      documents.slice(offset).map(({ app, path }) => findDocument(this.#backend, { app, path })),
+      documents.slice(offset).map(({ app, path }) => findDocument(allowingStale(this.#backend), { app, path })),
     );
     return whole.filter((document) => document !== null);
   }
 
-  async #query() {
+  /** @param {Backend} backend */
+  async #query(backend) {
     const { filters, sort } = this.selection;
     const ranged = filters.filter(({ op }) => RANGES.includes(op)).map(({ field }) => field);
     const keys = [...new Set([...(sort ? [sort.field] : []), ...ranged])];
@@ -78,7 +83,7 @@ export class PagedQuery {
       inclusive: false,
     };
     return (
-      await this.#backend.call('data.query', {
+      await backend.call('data.query', {
         ...this.#scope,
         where: filters,
         order,
@@ -89,4 +94,4 @@ export class PagedQuery {
   }
 }
 
-/** @typedef {{ documents: Api['Document'][], more: boolean, offset: number, selection: Selection }} Page */
+/** @typedef {{ documents: Api['Document'][], more: boolean, offset: number, selection: Selection, warnings: string[] }} Page */

@@ -4,7 +4,7 @@
 /** @import { Page, Selection } from './query.js' */
 import { baseName } from '../model/format.js';
 import { fieldNames, fieldPath, fieldsOf, parseExact, summary } from '../model/values.js';
-import { badge, durabilityBadge, empty } from '../ui/blocks.js';
+import { badge, durabilityBadge, empty, warningNotices } from '../ui/blocks.js';
 import { button, field, formDialog, input, searchBox, select, showError } from '../ui/controls.js';
 import { fill, h } from '../ui/dom.js';
 import { live } from '../ui/live.js';
@@ -61,6 +61,7 @@ export function collectionTable(context, app, collection) {
     (page) => {
       if (page.documents.length === 0)
         return [
+          warningNotices(page.warnings),
           empty('search', 'No documents found', 'Change the search or filters, or add a document.'),
           pager(query, page, body.reload),
         ];
@@ -73,6 +74,7 @@ export function collectionTable(context, app, collection) {
       );
       const rows = page.documents.map((document) => documentRow(context, app, document, columns));
       return [
+        warningNotices(page.warnings),
         h('div.table', { 'data-scrolls': true }, h('table', h('thead', head), h('tbody', rows))),
         pager(query, page, body.reload),
       ];

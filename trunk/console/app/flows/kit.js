@@ -7,6 +7,7 @@ import { VERBATIM, button, field, form, input } from '../ui/controls.js';
 import { dialog } from '../ui/dialog.js';
 import { h } from '../ui/dom.js';
 import { qrCode, saveFile } from '../ui/files.js';
+import { holdingNotices } from './holdings.js';
 
 /** After this time the test runs anyway, and reports what the cloud peer lacks. */
 const UPLOAD_WAIT_S = 60;
@@ -110,7 +111,7 @@ export function testRecovery({ backend, monitor }) {
         },
       );
       await monitor.refresh();
-      modal.finish(testResult(result));
+      modal.finish(testResult(result), holdingNotices(result.holdings));
     }),
   );
 }

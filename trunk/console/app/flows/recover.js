@@ -7,6 +7,7 @@ import { notice, progress } from '../ui/blocks.js';
 import { field, form, input, tabs } from '../ui/controls.js';
 import { dialog } from '../ui/dialog.js';
 import { h } from '../ui/dom.js';
+import { holdingNotices } from './holdings.js';
 import { deviceNameField } from './identity.js';
 import { wordsField } from './kit.js';
 
@@ -18,9 +19,13 @@ export function recover(context) {
   const modal = dialog('Recover');
   const { signal } = modal;
   const [words, peer, picker] = [wordsField(), input({ placeholder: 'host:port' }), input({ type: 'file' })];
+  const spaces = input({ type: 'file', multiple: true, required: false });
   const source = tabs({
     'From a cloud peer': () => field('Cloud peer address', peer, 'Its address or invitation.'),
-    'From a backup': () => field('Backup file', picker),
+    'From a backup': () => [
+      field('Backup file', picker),
+      field('Space files', spaces, 'If a folder ending in “.spaces” is beside the backup, choose all its files.'),
+    ],
   });
   modal.show(
     form({ submit: 'Find my data' }, [words.element, source], async (report) => {
@@ -32,6 +37,7 @@ export function recover(context) {
         const transfer = await backend.transfer('backup');
         signal.addEventListener('abort', transfer.discard);
         await transfer.upload('backup.car', file, signal);
+        for (const one of spaces.files ?? []) await transfer.upload(`backup.car.spaces/${one.name}`, one, signal);
         request.file = `${transfer.id}/backup.car`;
       } else {
         request.peer = peer.value.trim();
@@ -82,6 +88,9 @@ function confirmStep({ backend, monitor }, modal, request, found) {
       await monitor.refresh();
       modal.finish(
         notice('good', `Restored ${count(result.documents, 'document')}.`),
+        holdingNotices(result.holdings),
+        result.deleted &&
+          notice('warn', `Later changes deleted ${count(result.deleted.documents, 'document')}. See “Recently deleted”.`),
         missing > 0 && notice('warn', `${count(missing, 'attachment')} could not be restored.`),
         result.file_damaged && notice('warn', 'The backup file is damaged. Make a new one.'),
         waiting.length > 0 &&

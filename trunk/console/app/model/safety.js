@@ -92,9 +92,38 @@ function assessCopies(status) {
   if (!copies.some((device) => device.connected || status.now_ms <= lastSeenMs(device) + COPY_STALE_MS)) {
     return waiting('Copy not seen', `${copies[0].name} has not been seen for over a week.`);
   }
+  const space = assessSpaces(status);
+  if (space) return space;
   const detail = `Everything is on this device and in ${count(durability.full_copies, 'other place')}.`;
   return { tone: 'good', label: 'All changes confirmed', title: 'Your data is safe', detail };
 }
+
+/**
+ * The first holding besides the identity that has a warning, or no known second copy.
+ * @type {(status: Status) => Assessment | undefined}
+ */
+export function assessSpaces({ holdings = [], warnings = [] }) {
+  const others = holdings.filter(({ kind }) => kind !== 'identity');
+  const single = others.find(({ copies }) => copies === 'single');
+  if (single) {
+    const what = changesAndFiles(single.changes_only_here, single.attachments_only_here) || 'data';
+    const detail = `${capitalize(single.kind)} ${single.name} has ${what} saved only here.`;
+    return waiting('Only on this device', detail, 'Some data is on this device only');
+  }
+  const unknown = others.find(({ copies }) => copies !== 'elsewhere');
+  if (unknown) {
+    const detail = `${capitalize(unknown.kind)} ${unknown.name}: ${unknown.reason ?? 'not available'}.`;
+    return waiting('Not checked', detail, 'Some data could not be checked');
+  }
+  const warning = warnings.find(({ what }) => others.some(({ kind }) => kind === what));
+  if (!warning) return undefined;
+  const label = `Check a ${warning.what}`;
+  return waiting(label, `${capitalize(warning.what)} ${warning.detail}.`, label);
+}
+
+/** Such as "2 changes and 1 file". Empty if there are none. */
+export const changesAndFiles = (changes = 0, files = 0) =>
+  [changes && count(changes, 'change'), files && count(files, 'file')].filter(Boolean).join(' and ');
 
 /** @type {(label: string, detail: string) => Assessment} */
 const alarm = (label, detail) => ({ tone: 'bad', label, title: label, detail });

@@ -102,3 +102,10 @@ export function attachmentsOf(value, path = [], parent = {}) {
     },
   ];
 }
+
+/**
+ * Gives `typed` the line breaks of `original`. A textarea reports every line break as LF.
+ * @type {(typed: string, original: string) => string}
+ */
+export const withLineBreaksOf = (typed, original) =>
+  original.includes('\r\n') ? typed.replaceAll('\n', '\r\n') : typed;

@@ -3,9 +3,10 @@
 
 /** @import { Context, Ref } from '../types.js' */
 import { attach } from '../data/attachments.js';
-import { baseName } from '../model/format.js';
-import { titleOf } from '../model/values.js';
-import { errorNotice } from '../ui/blocks.js';
+import { NoteDraft } from '../model/drafts.js';
+import { capitalize } from '../model/format.js';
+import { withLineBreaksOf } from '../model/values.js';
+import { errorNotice, notice } from '../ui/blocks.js';
 import { button, copyButton, field, form } from '../ui/controls.js';
 import { dialog } from '../ui/dialog.js';
 import { fill, h } from '../ui/dom.js';
@@ -19,7 +20,7 @@ const SAVE_DELAY_MS = 1500;
 export async function noteEditor(context, ref) {
   const { backend, signal } = context;
   const draft = await openDraft(context, ref);
-  const { title, body } = draft;
+  const { note, title, body } = draft;
   const [state, failure] = [
     h('small.grow', { role: 'status' }, 'Changes are saved as you type'),
     h('div.stack'),
@@ -27,7 +28,7 @@ export async function noteEditor(context, ref) {
   let timer = 0;
   const save = async () => {
     clearTimeout(timer);
-    fill(failure, await draft.save().then(() => null, errorNotice));
+    fill(failure, await draft.save().then(() => copyNotice(note), errorNotice));
     fill(state, draft.hasEdits() ? 'Not saved yet' : 'Saved');
   };
   title.oninput = body.oninput = () => {
@@ -37,11 +38,11 @@ export async function noteEditor(context, ref) {
   };
   const done = async () => {
     await save();
-    if (!draft.hasEdits() && !signal.aborted) location.hash = href('notes', { id: baseName(ref.path) });
+    if (!draft.hasEdits() && !signal.aborted) location.hash = addressOf(note.ref);
   };
   const addFiles = async () => {
     for (const { file } of await pickFiles('files')) {
-      const link = `[${file.name.replace(/[\\[\]<>*_`]/g, '\\$&')}](${await attach(backend, ref, file)})`;
+      const link = `[${file.name.replace(/[\\[\]<>*_`]/g, '\\$&')}](${await attach(backend, note.ref, file)})`;
       body.setRangeText(
         file.type.startsWith('image/') ? `!${link}` : link,
         body.selectionEnd,
@@ -56,7 +57,10 @@ export async function noteEditor(context, ref) {
   document.addEventListener('visibilitychange', () => draft.hasEdits() && save(), { signal });
   signal.addEventListener('abort', () => {
     clearTimeout(timer);
-    draft.save().catch((error) => rescue(draft, error));
+    draft.save().then(
+      () => note.copyReason && dialog('Saved as a copy').finish(copyNotice(note)),
+      (error) => rescue(draft, error),
+    );
   });
   requestAnimationFrame(
     () => document.activeElement?.matches('input, textarea') || (title.value ? body : title).focus(),
@@ -74,15 +78,28 @@ export async function noteEditor(context, ref) {
   ];
 }
 
+/** @param {Ref} ref */
+function addressOf({ app, path }) {
+  const [collection, id] = path.split('/');
+  return collection === 'notes' ? href('notes', { id }) : href('data', { app, collection });
+}
+
+/** @param {NoteDraft} note */
+function copyNotice({ copyReason, ref }) {
+  const [collection] = ref.path.split('/');
+  const place = collection === 'notes' ? 'in Notes' : `under Data → ${collection}`;
+  return copyReason && notice('warn', `${capitalize(copyReason)}. Your text is saved as a copy ${place}.`);
+}
+
 /**
  * @param {Context} context
  * @param {Ref} ref
  */
 async function openDraft({ backend }, ref) {
-  const { fields } = (await backend.call('data.get', ref)).document;
-  const start = await backend.call('text.read', { ...ref, field: 'body' });
+  const note = await NoteDraft.open(backend, ref);
+  const start = note.saved;
   const title = h('input.note-title', {
-    value: titleOf(fields, ''),
+    value: start.title,
     placeholder: 'Title',
     'aria-label': 'Title',
     dir: 'auto',
@@ -90,28 +107,22 @@ async function openDraft({ backend }, ref) {
   const body = h(
     'textarea.note-body.mono',
     { placeholder: 'Write in Markdown…', 'aria-label': 'Text', dir: 'auto' },
-    start.text,
+    start.body,
   );
-  // A textarea reports every line break as LF.
-  const lineBreak = start.text.includes('\r\n') ? '\r\n' : '\n';
-  const saved = { title: title.value, body: body.value, version: start.version };
+  // The controls normalize line breaks, which is not an edit.
+  const loaded = { title: title.value, body: body.value };
+  let saved = loaded;
   const write = async () => {
     const typed = { title: title.value, body: body.value };
-    if (typed.body !== saved.body) {
-      const { version } = await backend.call('text.edit', {
-        ...ref,
-        field: 'body',
-        version: saved.version,
-        text: typed.body.replaceAll('\n', lineBreak),
-      });
-      [saved.body, saved.version] = [typed.body, version];
-    }
-    if (typed.title !== saved.title)
-      await backend.call('data.update', { ...ref, fields: { title: typed.title } });
-    saved.title = typed.title;
+    await note.save({
+      title: typed.title === loaded.title ? start.title : typed.title,
+      body: typed.body === loaded.body ? start.body : withLineBreaksOf(typed.body, start.body),
+    });
+    saved = typed;
   };
   let writing = Promise.resolve();
   return {
+    note,
     title,
     body,
     save: () => (writing = writing.then(write, write)),
@@ -130,7 +141,7 @@ function rescue(draft, error) {
     form(
       { submit: 'Try again', extra: copyButton('Copy text', text.value) },
       [errorNotice(error), field(draft.title.value || 'Untitled', text)],
-      () => draft.save().then(modal.close),
+      () => draft.save().then(() => (draft.note.copyReason ? modal.finish(copyNotice(draft.note)) : modal.close())),
     ),
   );
 }

@@ -6,8 +6,9 @@ import { attachmentList, downloadAttachment, readAttachments } from '../data/att
 import { deleteDocument, openDocument } from '../data/drawer.js';
 import { findDocument } from '../model/documents.js';
 import { baseName } from '../model/format.js';
+import { allowingStale } from '../model/spaces.js';
 import { attachmentsOf, fieldsOf, summary, titleOf } from '../model/values.js';
-import { badge, durabilityBadge, empty, notice, time } from '../ui/blocks.js';
+import { badge, durabilityBadge, empty, notice, time, warningNotices } from '../ui/blocks.js';
 import { button, linkButton, showError } from '../ui/controls.js';
 import { h } from '../ui/dom.js';
 import { dataUrl } from '../ui/files.js';
@@ -30,7 +31,7 @@ export function noteReader(context, ref) {
     linkButton('All notes', href('notes')),
   );
   const loadContent = async () => {
-    const note = await findDocument(backend, ref);
+    const note = await findDocument(allowingStale(backend), ref);
     const fields = fieldsOf(note?.fields);
     return (
       note && {
@@ -41,12 +42,17 @@ export function noteReader(context, ref) {
       }
     );
   };
+  const loadState = async () => {
+    /** @type {string[]} */
+    const warnings = [];
+    return { note: await findDocument(allowingStale(backend, warnings), ref), warnings };
+  };
   // Two regions, so that a confirmation does not redraw the text and reload its pictures.
   return [
-    live(
-      context,
-      () => findDocument(backend, ref),
-      (note) => note && toolbar(context, ref, note),
+    live(context, loadState, ({ note, warnings }) =>
+      warnings.length > 0
+        ? [h('div.toolbar', backLink('notes', 'All notes'), badge('Read-only', 'warn')), warningNotices(warnings)]
+        : note && toolbar(context, ref, note),
     ),
     live(context, loadContent, (content) =>
       content ? article(context, ref, content.fields, content.tree) : gone,
@@ -122,7 +128,7 @@ function resolver({ backend }, ref, fields) {
     if (file) return downloadAttachment(backend, ref, files, file);
     const [name, section = ''] = target.split('#').map(decode);
     if (!name) return scrollToHeading(section);
-    const path = await findNote(backend, typeof fields.path === 'string' ? fields.path : '', name);
+    const path = await findNote(allowingStale(backend), typeof fields.path === 'string' ? fields.path : '', name);
     if (!path) throw new Error(`There is no note “${name}”.`);
     location.hash = href('notes', { id: baseName(path) });
   };

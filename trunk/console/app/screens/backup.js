@@ -22,15 +22,16 @@ export function backup(context) {
       kit_unwritten: unsaved,
       left_out: missing = 0,
       set_aside: quarantined = 0,
-      spaces = [],
-      spaces_failed: failed = [],
+      holdings = [],
     } = await backend.call('snapshot.export', { to }, { signal });
+    const spaces = holdings.filter(({ kind }) => kind === 'space').map(({ name }) => name);
     return [
       unsaved && 'Save your recovery kit too: nothing else can open this backup.',
       missing > 0 && `The backup lacks ${count(missing, 'missing or damaged attachment')}.`,
       quarantined > 0 && `The backup lacks ${count(quarantined, 'change')} from removed devices.`,
-      spaces.length + failed.length > 0 &&
-        'This file has the keys to your spaces, but not their documents. Scheduled backups have both.',
+      spaces.length > 0 &&
+        `This file has the keys to your spaces, but not their documents: ${spaces.join(', ')}. ` +
+          'Scheduled backups include the spaces that you own or share documents with.',
     ];
   };
   /** @type {Writer} */

@@ -5,8 +5,9 @@ import { compare, diffView } from '../data/diff.js';
 import { openDocument } from '../data/drawer.js';
 import { quarantine } from '../data/quarantine.js';
 import { appName, listConflicts } from '../model/documents.js';
+import { enterSpace, spaceConflicts } from '../model/spaces.js';
 import { titleOf, valueAt } from '../model/values.js';
-import { card, empty, page, time } from '../ui/blocks.js';
+import { card, empty, notice, page, time } from '../ui/blocks.js';
 import { button } from '../ui/controls.js';
 import { toast } from '../ui/dialog.js';
 import { h } from '../ui/dom.js';
@@ -24,18 +25,34 @@ export function conflicts(context) {
 /** @param {Context} context */
 export function conflictList(context) {
   const none = h('div.card', empty('good', 'No conflicts', 'Edits from your devices have merged.'));
+  const { backend } = context;
+  const load = async () => ({
+    own: await listConflicts(backend),
+    spaces: context.space ? [] : await spaceConflicts(backend),
+  });
   return [
-    live(
-      context,
-      () => listConflicts(context.backend),
-      (found) => (found.length > 0 ? found.map((one) => conflictCard(context, one)) : none),
-    ),
-    context.backend.methods.has('quarantine.list') && quarantine(context),
+    live(context, load, ({ own, spaces }) => {
+      // The pod lists a bound document's conflicts both for the identity and for its space.
+      const shared = new Set(spaces.flatMap((space) => space.conflicts ?? []).map(keyOf));
+      const cards = [
+        ...own.filter((one) => !shared.has(keyOf(one))).map((one) => conflictCard(context, one)),
+        ...spaces.flatMap(
+          ({ id, name, conflicts: found }) =>
+            found?.map((one) => conflictCard(enterSpace(context, id), one, `Space ${name}`)) ??
+            notice('warn', `Space ${name} is not available on this device, so its conflicts are not listed.`),
+        ),
+      ];
+      return cards.length > 0 ? cards : none;
+    }),
+    backend.methods.has('quarantine.list') && quarantine(context),
   ];
 }
 
-/** @type {(context: Context, conflict: Api['Contested'] & { app: string }) => Node} */
-function conflictCard(context, { app, path, fields, lost }) {
+/** @param {Api['Contested']} conflict */
+const keyOf = ({ path, lost }) => `${path} ${lost[0]?.id}`;
+
+/** @type {(context: Context, conflict: Api['Contested'] & { app: string }, place?: string) => Node} */
+function conflictCard(context, { app, path, fields, lost }, place = appName(app)) {
   const { backend, monitor } = context;
   /** @param {string} [take] */
   const resolve = async (take) => {
@@ -76,7 +93,7 @@ function conflictCard(context, { app, path, fields, lost }) {
       h(
         'div',
         h('h3', other.field ? `Field “${other.field}”` : 'Whole document'),
-        h('small', `${appName(app)} · ${path}`),
+        h('small', `${place} · ${path}`),
       ),
       deferred(() => sides(other)),
     ]),

@@ -114,7 +114,12 @@ function faults(context, { state, storage, devices, troubled = [], warnings = []
       .map(({ what, detail, action }) =>
         what === 'backup'
           ? row('backup', 'Check your backups', capitalize(detail ?? ''), linkButton('Review backups', href('backup')))
-          : row('warn', capitalize(detail ?? what), action && `Try: ${action}`),
+          : row(
+              'warn',
+              what === 'space' ? `Space ${detail}` : capitalize(detail ?? what),
+              action && `Try: ${action}`,
+              what === 'space' && linkButton('Review spaces', href('spaces')),
+            ),
       ),
     ...troubled.map((other) =>
       row('person', `Identity ${other.name}`, other.reason, linkButton('Switch identity', href('settings'))),

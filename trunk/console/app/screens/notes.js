@@ -1,6 +1,7 @@
 // Notes: the list and its search, beside the open note.
 
 /** @import { Api, Context } from '../types.js' */
+/** @import { Page } from '../data/query.js' */
 import { showDeleted } from '../data/drawer.js';
 import { PAGE, PagedQuery } from '../data/query.js';
 import { pager } from '../data/table.js';
@@ -9,7 +10,7 @@ import { baseName } from '../model/format.js';
 import { fieldsOf, titleOf } from '../model/values.js';
 import { noteEditor } from '../notes/editor.js';
 import { noteReader } from '../notes/reader.js';
-import { empty } from '../ui/blocks.js';
+import { empty, warningNotices } from '../ui/blocks.js';
 import { button, linkButton, searchBox } from '../ui/controls.js';
 import { h } from '../ui/dom.js';
 import { deferred, live } from '../ui/live.js';
@@ -31,8 +32,8 @@ export function notes(context) {
       documents: [...page.documents, ...documents.filter(({ fields }) => !('title' in fieldsOf(fields)))],
     };
   };
-  /** @type {ReturnType<typeof live>} */
-  const list = live(context, load, (page) => {
+  /** @param {Page} page */
+  const items = (page) => {
     if (page.documents.length + page.offset > 0)
       return [page.documents.map(item), pager(query, page, list.reload)];
     if (page.selection.words) return empty('search', 'No notes found', 'Try other words.');
@@ -42,7 +43,9 @@ export function notes(context) {
       'Write one, or bring in the notes you have.',
       backend.methods.has('import.apply') && linkButton('Import notes', href('import')),
     );
-  });
+  };
+  /** @type {ReturnType<typeof live>} */
+  const list = live(context, load, (page) => [warningNotices(page.warnings), items(page)]);
   const search = searchBox('Search notes', (words) => {
     query.select({ words });
     list.reload();

@@ -1,7 +1,8 @@
 // Shared spaces, and the invites sent to the user's handle.
 
-/** @import { Backend, Context, Space } from '../types.js' */
+/** @import { Context, Space } from '../types.js' */
 import { capitalize, count } from '../model/format.js';
+import { enterSpace } from '../model/spaces.js';
 import { bindings } from '../spaces/bindings.js';
 import { documents } from '../spaces/documents.js';
 import { inbox } from '../spaces/inbox.js';
@@ -16,9 +17,6 @@ import { live } from '../ui/live.js';
 import { href } from '../ui/route.js';
 import { backLink, splitView } from '../ui/split.js';
 import { conflictList } from './conflicts.js';
-
-/** Methods that act on the documents of the space that a request names. */
-const ROUTED = /^(data|text|file|conflict|quarantine|proposal)\./;
 
 /** @param {Context} context */
 export function spaces(context) {
@@ -61,7 +59,7 @@ function detail(context, params) {
       'The members of a space can use its documents. Everything else stays private.',
       button('Create a space', () => createSpace(context), { kind: 'primary' }),
     );
-  const inside = { ...context, space, backend: inSpace(context.backend, space) };
+  const inside = enterSpace(context, space);
   return h(
     'div.stack',
     live(
@@ -77,20 +75,6 @@ function detail(context, params) {
     }),
   );
 }
-
-/** @type {(backend: Backend, space: string) => Backend} */
-const inSpace = (backend, space) => ({
-  ...backend,
-  attachments: backend.attachments && attachmentsIn(backend.attachments, space),
-  call: (method, request, options) =>
-    backend.call(method, ROUTED.test(method) ? Object.assign({ space }, request) : request, options),
-});
-
-/** @type {(all: NonNullable<Backend['attachments']>, space: string) => Backend['attachments']} */
-const attachmentsIn = (all, space) => ({
-  read: (reference) => all.read(reference, space),
-  store: (file) => all.store(file, space),
-});
 
 /** @type {(context: Context, space: Space) => Node} */
 function heading(context, space) {

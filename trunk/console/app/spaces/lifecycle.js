@@ -64,7 +64,7 @@ export function leaveSpace({ backend, monitor }, space) {
     } catch (error) {
       const id = (error instanceof PodError && error.id) || '';
       if (id === NEEDS_KIT) fill(extra, field('Recovery words', words));
-      if (UNREACHABLE.includes(id)) fill(extra, h('label.check', force, 'Leave anyway, and lose unsent changes'));
+      if (UNREACHABLE.includes(id)) fill(extra, h('label.check', force, 'Leave anyway, and lose unsent changes and files'));
       throw error;
     }
     location.hash = href('spaces');

@@ -47,7 +47,7 @@ function ownerCards({ backend, monitor }, { id: space, invites, hosted }) {
       'person',
       `For ${count(uses, role)}`,
       `Expires ${dateTime(expiry)}`,
-      button('Revoke', () => backend.call('space.uninvite', { space, invite: id }).then(refresh)),
+      button('Revoke', () => backend.call('space.uninvite', { space, invite: id }).then((changed) => showSaved(monitor, changed))),
     ),
   );
   const hosting = row(
@@ -59,14 +59,17 @@ function ownerCards({ backend, monitor }, { id: space, invites, hosted }) {
   return [open.length > 0 && card('Open invites', open), !hosted && h('div.card', hosting)];
 }
 
+/** @type {(monitor: Context['monitor'], changed: Space) => Promise<void>} */
+async function showSaved(monitor, { warnings }) {
+  await monitor.refresh();
+  if (warnings.length > 0) dialog('Saved').finish(warnings.map((one) => notice('warn', capitalize(one))));
+}
+
 /** @type {(context: Context, space: Space, member: Member) => Node} */
 function memberRow({ backend, monitor }, space, { id, name, role, devices, me }) {
   const target = { space: space.id, member: id };
   /** @param {Space} changed */
-  const finish = async ({ warnings }) => {
-    await monitor.refresh();
-    if (warnings.length > 0) dialog('Saved').finish(warnings.map((one) => notice('warn', capitalize(one))));
-  };
+  const finish = (changed) => showSaved(monitor, changed);
   const changeRole = () => {
     const box = select(ROLES, role);
     formDialog(`Role of ${name}`, { submit: 'Save' }, field('Role', box), () =>

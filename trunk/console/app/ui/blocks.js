@@ -50,6 +50,9 @@ export function durabilityBadge(durability) {
 export const notice = (tone, ...children) =>
   h(`div.notice.${tone}`, { role: tone === 'bad' && 'alert' }, icon(tone), h('div.grow', children));
 
+/** @param {string[]} warnings */
+export const warningNotices = (warnings) => warnings.map((text) => notice('warn', `${capitalize(text)}.`));
+
 /** @param {unknown} error */
 export function errorNotice(error) {
   const hint =

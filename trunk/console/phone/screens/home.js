@@ -10,7 +10,7 @@ import { withStatus } from '../../app/ui/live.js';
 import { href } from '../../app/ui/route.js';
 import { installRow } from '../install.js';
 import { scanCode } from '../linking.js';
-import { assess, syncOf } from '../status.js';
+import { assess, spaceWarning, syncOf } from '../status.js';
 
 /** @param {Context} context */
 export const home = (context) =>
@@ -26,13 +26,17 @@ export const home = (context) =>
 
 /** @param {Status} status */
 function attention(status) {
-  const [{ removed, overruled }, { conflicts = 0 }] = [syncOf(status), status];
+  const [{ removed, overruled, spaces }, { conflicts = 0 }] = [syncOf(status), status];
   const relink = () =>
     void scanCode(notice('warn', 'Use only a code from your own computer: the documents here are copied to it.'));
   const items = [
     removed || overruled
       ? row('devices', 'This device is not linked', 'It keeps its data until you erase it in Settings.', button('Link again', relink))
       : installRow(),
+    ...spaces.map((space) => {
+      const warning = spaceWarning(space);
+      return warning && row('spaces', space.name, warning, linkButton('Review', href('spaces', { id: space.id })));
+    }),
     conflicts > 0 &&
       row(
         'conflicts',

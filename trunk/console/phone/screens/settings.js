@@ -51,6 +51,9 @@ async function confirmErase({ monitor }, replica) {
   const text = [
     h('p', 'This deletes the keys and documents in this browser. Your other devices keep theirs.'),
     unsent && notice('warn', `You will lose ${unsent} saved only here.`),
+    syncOf(monitor.status).spaces.map(
+      ({ name, sync }) => !sync && notice('warn', `Space ${name} could not be checked for unsent changes.`),
+    ),
     syncOf(monitor.status).removed
       ? notice('warn', 'Changes that did not sync before this device was removed will be lost.')
       : h('p', 'Afterwards, remove this device under Devices on your computer.'),

@@ -1,0 +1,28 @@
+// What a backup, a recovery or a recovery test did with each space.
+
+/** @import { Api } from '../types.js' */
+/** @import { Tone } from '../model/safety.js' */
+import { capitalize } from '../model/format.js';
+import { notice } from '../ui/blocks.js';
+import { h } from '../ui/dom.js';
+
+/** @type {Record<Api['HoldingReport']['state'], [Tone, string]>} */
+const STATES = {
+  included: ['good', 'is included'],
+  available: ['good', 'can be restored'],
+  synced: ['good', 'is restored'],
+  syncing: ['plain', 'is still syncing'],
+  'read-only': ['warn', 'is restored read-only'],
+  excluded: ['plain', 'is not included'],
+  incomplete: ['warn', 'is incomplete'],
+  missing: ['warn', 'is missing'],
+  damaged: ['bad', 'is damaged'],
+};
+
+/** @param {Api['HoldingReport'][]} holdings */
+export const holdingNotices = (holdings = []) =>
+  holdings.map(({ kind, name, state, detail, hint }) => {
+    const [tone, outcome] = STATES[state];
+    const text = `${capitalize(kind)} ${name} ${outcome}${detail ? `: ${detail}` : ''}.`;
+    return notice(tone, text, hint && h('div', h('small', `Try: ${hint}`)));
+  });

@@ -1,0 +1,62 @@
+// Requests that involve spaces.
+
+/** @import { Backend, Context, Space } from '../types.js' */
+import { listConflicts } from './documents.js';
+
+/** Methods that act on the documents of the space that a request names. */
+const ROUTED = /^(data|text|file|conflict|quarantine|proposal)\./;
+
+/** Methods that can use the private copy of shared documents. */
+const STALE_READS = /^data\.(get|ls|query|search)$/;
+
+/** @type {(context: Context, space: string) => Context} */
+export const enterSpace = (context, space) => ({ ...context, space, backend: inSpace(context.backend, space) });
+
+/** @type {(backend: Backend, space: string) => Backend} */
+export const inSpace = (backend, space) => ({
+  ...backend,
+  attachments: backend.attachments && attachmentsIn(backend.attachments, space),
+  call: (method, request, options) =>
+    backend.call(method, ROUTED.test(method) ? Object.assign({ space }, request) : request, options),
+});
+
+/** @type {(all: NonNullable<Backend['attachments']>, space: string) => Backend['attachments']} */
+const attachmentsIn = (all, space) => ({
+  read: (reference) => all.read(reference, space),
+  store: (file) => all.store(file, space),
+});
+
+/**
+ * A backend that reads the private copy of shared documents while their space is unavailable, and
+ * then adds to `warnings`.
+ * @type {(backend: Backend, warnings?: string[]) => Backend}
+ */
+export const allowingStale = (backend, warnings = []) => ({
+  ...backend,
+  call: (method, request, options) =>
+    backend.call(method, STALE_READS.test(method) ? Object.assign({ allow_stale: true }, request) : request, {
+      ...options,
+      onWarning: (warning) => warnings.push(warning),
+    }),
+});
+
+/**
+ * Whether this device has a copy of the space. Without one, requests wait for the network.
+ * @param {Space} space
+ */
+export const hasCopy = (space) => space.members.length > 0;
+
+/**
+ * The conflicts of each space, or `null` for one that cannot be read.
+ * @param {Backend} backend
+ */
+export async function spaceConflicts(backend) {
+  const { spaces } = await backend.call('space.list', {});
+  return Promise.all(
+    spaces.map(async (space) => ({
+      id: space.id,
+      name: space.name,
+      conflicts: hasCopy(space) ? await listConflicts(inSpace(backend, space.id)).catch(() => null) : null,
+    })),
+  );
+}

@@ -1,0 +1,187 @@
+// Shared documents on the desktop and the phone: concurrent saves, status, and unavailable spaces.
+
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { Tab, skip } from './browser.js';
+import { buildApp, skip as skipHttps, startHost } from './host.js';
+import { approve, launchFor, newPhone } from './phone.js';
+import { Pod, folderWith, until } from './pod.js';
+
+const TRIP = ['--space', 'Trip'];
+
+const read = (pod, path) => pod.run('data', 'get', path, ...TRIP).then(({ document }) => document.fields, () => ({}));
+const openTab = (tab, name) => tab.top.locator('.tabs').getByRole('button', { name }).click();
+const append = async (tab, label, text) => tab.fill({ [label]: (await tab.field(label).inputValue()) + text });
+
+/** Waits for text in the list or table behind an editor, which shows that a change has arrived. */
+const receives = (tab, text) => tab.page.locator('td, .item').getByText(text).first().waitFor({ state: 'attached' });
+
+test('shared documents are neither overwritten nor overlooked', { skip: skip || skipHttps }, async (t) => {
+  const [host, ana, ben] = [await startHost(t, await buildApp()), await Pod.withIdentity(t), await Pod.withIdentity(t, 'Ben')];
+  await ana.run('peer', 'add', host.invitation);
+  await ana.run('space', 'create', 'Trip');
+  await ana.run('data', 'set', 'notes/list', JSON.stringify({ title: 'Shopping list', body: 'tea\n', people: 2 }));
+  await ana.run('space', 'bind', 'Trip', 'notes/list');
+  await ben.run('space', 'join', (await ana.run('space', 'invite', 'Trip')).link);
+  const browser = await launchFor(t, host);
+  const [laptop, phone] = [await Tab.open(browser, ana), await newPhone(t, browser, { 'pods.test': host.port })];
+  await laptop.go('Devices');
+  await laptop.click('Link a device');
+  await phone.page.goto(await laptop.scanQrCode());
+  await phone.click('Link this device', 'Link');
+  await approve(laptop, phone);
+  const world = { host, ana, ben, laptop, phone };
+  for (const step of [saveForms, saveNotes, conflictOffline, unavailableSpace, recover]) await step(world, t);
+});
+
+async function openForm(tab) {
+  await tab.go('Home');
+  await tab.go('Spaces');
+  await tab.click(/^Trip/);
+  await openTab(tab, 'Data');
+  await tab.click('Open notes', 'list');
+  await tab.field('body').waitFor();
+}
+
+async function openEditor(tab, title) {
+  await tab.go('Notes');
+  await tab.click(title, 'Edit');
+  await tab.field('Text').waitFor();
+}
+
+async function saveForms({ ben, laptop, phone }) {
+  await openForm(phone);
+  await openEditor(laptop, /^Shopping list/);
+  await append(laptop, 'Text', 'eggs');
+  await receives(phone, 'eggs');
+  await append(phone, 'body', 'rice');
+  await phone.click('Save changes');
+  await until('both lines arrive', async () => (await read(ben, 'notes/list')).body === 'tea\neggs\nrice');
+  await laptop.fill({ Text: 'green tea\neggs' });
+  await laptop.click('Done');
+  await laptop.sees(/green tea\s+eggs\s+rice/);
+
+  await openForm(laptop);
+  await ben.run('data', 'update', 'notes/list', 'people=31', ...TRIP);
+  await receives(laptop, '31');
+  await laptop.fill({ people: '4' });
+  await laptop.click('Save changes');
+  await laptop.top.getByRole('alert').getByText('31').waitFor();
+  await laptop.audit('form-collision');
+  await laptop.click('Save changes');
+  await until('the second save replaces it', async () => (await read(ben, 'notes/list')).people === 4);
+}
+
+async function saveNotes({ ana, laptop, phone }) {
+  const replace = (body) => ana.run('data', 'update', 'notes/list', `body=${body}`);
+  await openEditor(laptop, /^Shopping list/);
+  await replace('green tea\neggs\nrice\nsalt');
+  await append(laptop, 'Text', '\nja');
+  await laptop.sees(/^Saved$/);
+  await append(laptop, 'Text', 'm');
+  await laptop.click('Done', 'Edit');
+  assert.equal(await laptop.field('Text').inputValue(), 'green tea\neggs\nrice\nsalt\njam');
+
+  await replace('black tea\neggs');
+  await laptop.fill({ Text: 'mint tea\neggs' });
+  await laptop.sees('saved as a copy');
+  await laptop.audit('note-copy');
+  await append(laptop, 'Text', '\nhoney');
+  await laptop.click('Done');
+  await laptop.page.getByRole('dialog').getByRole('button', { name: 'Done' }).click();
+  await laptop.top.getByRole('article').getByText(/mint tea\s+eggs\s+honey/).waitFor();
+  assert.equal((await read(ana, 'notes/list')).body, 'black tea\neggs');
+
+  await phone.go('Notes');
+  await receives(phone, 'honey');
+  await openEditor(phone, /my copy/);
+  await laptop.click('Delete note', 'Delete');
+  await phone.page.locator('.item', { hasText: 'my copy' }).waitFor({ state: 'detached' });
+  await phone.fill({ Title: 'Private list', Text: 'typed after the deletion' });
+  await phone.click('Done');
+  await phone.page.getByRole('dialog').getByText('The note was deleted').waitFor();
+  await phone.click('Done');
+  await laptop.sees('typed after the deletion');
+}
+
+async function conflictOffline({ host, ana, laptop, phone }) {
+  await openForm(phone);
+  await host.stop();
+  await ana.run('data', 'update', 'notes/list', 'people=5');
+  await phone.fill({ people: '6' });
+  await phone.click('Save changes');
+  await phone.go('Home');
+  await phone.sees('Space Trip has 1 change saved only here');
+  await phone.audit('phone-space-unsent');
+  await host.start();
+  await laptop.go('Home');
+  for (const tab of [laptop, phone]) {
+    await tab.sees('1 document with conflicting edits');
+    await tab.click('Resolve');
+    await tab.sees('Space Trip · notes/list');
+    assert.equal(await tab.top.getByText('Field “people”').count(), 1);
+  }
+  await laptop.audit('space-conflict');
+  await phone.click('Keep current');
+  await laptop.sees('No conflicts');
+}
+
+/** Expects the private match, and a read-only copy of the note in the unavailable space. */
+async function searchWithout(tab, space, title) {
+  await tab.go('Notes');
+  await tab.fill({ 'Search notes': 'no such words' });
+  await tab.sees('No notes found');
+  await tab.fill({ 'Search notes': 'list' });
+  await tab.sees('Private list');
+  await tab.sees(`Space ${space} is not available`);
+  await tab.click(title);
+  await tab.sees('Read-only');
+  await tab.audit(`note-without-${space}`);
+}
+
+/** The phone cannot reach a space that has no cloud peer. */
+async function unavailableSpace({ ana, laptop, phone }) {
+  await ana.run('space', 'create', 'Band', '--local');
+  await ana.run('data', 'set', 'notes/songs', 'title=Set list', 'body=Intro');
+  await ana.run('data', 'set', 'gigs/may', 'town=Bern');
+  for (const path of ['notes/songs', 'gigs']) await ana.run('space', 'bind', 'Band', path);
+  await laptop.go('Home');
+  await laptop.sees(/Space Band has .* saved only here/);
+  await laptop.audit('home-space');
+  await phone.go('Home');
+  await phone.sees('Some data could not be checked');
+  await phone.audit('phone-space-unavailable');
+  await searchWithout(phone, 'Band', /^Set list/);
+}
+
+async function recover({ host, ana, laptop }, t) {
+  await laptop.click('Show kit');
+  const words = (await readFile(await laptop.download('Save as file'), 'utf8')).split('\n')[2];
+  const [file, trip] = [join(await folderWith('backup'), 'b.car'), await ana.run('space', 'show', 'Trip')];
+  await ana.run('backup', 'create', file);
+  await Promise.all([ana.stop(), host.stop()]);
+  const pod = await Pod.empty(t);
+  await laptop.signIn(pod);
+  await laptop.click(/^Recover/, 'From a backup');
+  await laptop.fill({ 'Recovery words': words });
+  await laptop.field('Backup file').setInputFiles(file);
+  await laptop.field('Space files').setInputFiles(`${file}.spaces/${trip.id}.car`);
+  await laptop.click('Find my data');
+  await laptop.fill({ 'Device name': 'new laptop' });
+  await laptop.click('Recover');
+  await laptop.sees('Space Trip is restored read-only');
+  await laptop.sees('Space Band is missing');
+  await laptop.audit('recovered-spaces');
+  await laptop.click('Done');
+  await searchWithout(laptop, 'Band', /^Set list/);
+  await laptop.click(/^Shopping list/);
+  await laptop.sees('black tea');
+
+  for (const command of [['ls', 'gigs'], ['search', 'Bern'], ['search', 'Bern', '--in', 'gigs']]) {
+    const { data, warnings } = JSON.parse(await pod.output(['data', ...command]));
+    assert.deepEqual(data.documents.map(({ path }) => path), ['gigs/may']);
+    assert.match(warnings.join(), /space Band is not available.* gigs/);
+  }
+}
