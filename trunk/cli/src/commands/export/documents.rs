@@ -46,7 +46,7 @@ impl Documents {
                 && request.app.as_ref().is_none_or(|app| *app == it.app)
                 && request.collection.as_ref().is_none_or(overlaps)
         });
-        let mut documents = Self::of_space(&client.clone().in_space(""), request);
+        let mut documents = Self::of_space(client, request);
         let spaces: BTreeMap<_, _> =
             bindings.iter().map(|it| (&it.space, client.clone().in_space(&it.space))).collect();
         for (id, client) in spaces {
@@ -67,8 +67,10 @@ impl Documents {
     }
 
     /// The client that reads a document's attachments.
-    pub(super) fn client(&self, document: &ExportDocument) -> &Client {
-        &self.clients[self.source(document)]
+    pub(super) fn client(&self, document: &ExportDocument) -> Client {
+        let client = self.clients[self.source(document)].clone();
+        // For `file.save`, the empty id selects the private copy of a bound document.
+        if self.bindings.is_empty() { client } else { client.or_in_space("") }
     }
 
     pub(super) async fn next(&mut self) -> Result<Option<ExportDocument>, ApiError> {
