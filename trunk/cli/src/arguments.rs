@@ -2,6 +2,8 @@
 //!
 //! What a verb takes stands in the module of its noun, below `commands`.
 
+mod groups;
+
 use crate::commands::{
     admin, alarm, app, backup, cluster, config, conflict, data, dev, device, doctor, export,
     identity, import, init, log, meta, mount, netcheck, open, peer, pin, quarantine, recovery,
@@ -187,7 +189,7 @@ pub(crate) enum Command {
     Demo(demo::DemoArgs),
     /// Check the pod's health, or rebuild its index.
     Doctor(doctor::DoctorArgs),
-    /// Check whether this network allows UDP, WebSockets and direct connections.
+    /// Check whether UDP, WebSockets and direct connections work here.
     #[command(before_help = netcheck::EXAMPLES)]
     Netcheck(netcheck::NetcheckArgs),
     /// Show and change the pod's settings.
@@ -261,7 +263,9 @@ pub(crate) fn read(words: &[OsString]) -> Result<Cli, clap::Error> {
 
 /// The description of the whole command line, for help, completions and manual.
 pub(crate) fn command() -> ClapCommand {
-    dress(Cli::command())
+    let root = dress(Cli::command());
+    let template = HELP_TEMPLATE.replace("{all-args}", &groups::template(&root));
+    root.help_template(template)
 }
 
 fn dress(command: ClapCommand) -> ClapCommand {

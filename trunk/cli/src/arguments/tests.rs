@@ -180,52 +180,57 @@ const MAIN_HELP: Expect = expect![[r#"
     Usage: rhizome [OPTIONS] <COMMAND>
 
     Commands:
+     Everyday:
       open         Open the console in your browser
       init         Create an identity on this computer
       status       Show sync status and which devices have your data
-      run          Run the pod in the foreground
-      stop         Stop the background pod
-      device       List, link, rename and remove devices
-      cluster      Recover from a lost quorum of voters
-      peer         Add, list, test and remove cloud peers
-      admin        Manage a host's invitations, tenants and quotas
-      serve        Set up this server as a host for others
-      identity     Create, list and switch identities
       data         Read, write, query and watch documents
+      import       Import notes, tables, contacts, mail and more
+      export       Export all data as Markdown, CSV, JSON and attachments
+      conflict     List and resolve conflicting edits
+      mount        Mount notes and attachments, or a site, as a folder
+     Devices and sharing:
+      device       List, link, rename and remove devices
+      peer         Add, list, test and remove cloud peers
+      identity     Create, list and switch identities
       space        Share documents with other people
       proposal     Propose changes to a space, and review them
       app          Authorize, install and revoke apps
       site         Publish, roll back and clone public sites
-      mirror       Run a mirror of a site, or manage the mirrors of your own
-      gateway      Manage access to your cloud peer's IPFS gateway
-      schema       Install, check and export schemas and lenses
-      reducer      Emit events and fold them into state
-      dev          Preview a web app on several devices during development
-      conflict     List and resolve conflicting edits
-      log          Show, verify and repair the event log
-      quarantine   Review changes written by removed devices
-      alarm        Inspect evidence that a device signed conflicting records
-      snapshot     Manage checkpoints and prune history
+     Backup and recovery:
       backup       Create, schedule, verify and restore encrypted backups
       pin          Keep audited backups in a folder, an S3 bucket or IPFS
       recovery     Show the recovery kit, test it, or restore an identity
-      import       Import notes, tables, contacts, mail and more
-      export       Export all data as Markdown, CSV, JSON and attachments
-      mount        Mount notes and attachments, or a site, as a folder
-      demo         Run a demo of sync, offline edits and recovery
-      doctor       Check the pod's health, or rebuild its index
-      netcheck     Check whether this network allows UDP, WebSockets and direct connections
+      snapshot     Manage checkpoints and prune history
+     This computer:
+      run          Run the pod in the foreground
+      stop         Stop the background pod
       config       Show and change the pod's settings
       service      Start the pod automatically at login
-      uninstall    Remove the service and the program; your data is kept
       completions  Print a shell completion script
+      uninstall    Remove the service and the program; your data is kept
+     Troubleshooting:
+      doctor       Check the pod's health, or rebuild its index
+      netcheck     Check whether UDP, WebSockets and direct connections work here
+      log          Show, verify and repair the event log
+      quarantine   Review changes written by removed devices
+      alarm        Inspect evidence that a device signed conflicting records
+      cluster      Recover from a lost quorum of voters
+     App development:
+      dev          Preview a web app on several devices during development
+      schema       Install, check and export schemas and lenses
+      reducer      Emit events and fold them into state
+     Hosting:
+      serve        Set up this server as a host for others
+      admin        Manage a host's invitations, tenants and quotas
+      mirror       Run a mirror of a site, or manage the mirrors of your own
+      gateway      Manage access to your cloud peer's IPFS gateway
+     Learn more:
+      demo         Run a demo of sync, offline edits and recovery
       man          Print the man page, or write all man pages to a folder
-      help         Print this message or the help of the given subcommand(s)
+      help         Print this page, or the help of a command
 
     Options:
-      -V, --version  Print version
-
-    Global options:
           --dir <FOLDER>   Data folder of the pod [env: RHIZOME_DIR]
           --space <SPACE>  Use the documents of a shared space instead of your own
           --json           Print JSON; streams print one object per line
@@ -237,6 +242,7 @@ const MAIN_HELP: Expect = expect![[r#"
       -q, --quiet          Print only data, warnings and errors
       -v, --verbose...     Print more detail; repeat for debug output
       -h, --help           Print help
+      -V, --version        Print version
 
     Exit codes: 0 ok, 1 error, 2 usage, 3 pod not reachable, 4 not permitted or
     locked, 5 not found, 6 conflict or precondition, 7 saved here but not confirmed in time,
