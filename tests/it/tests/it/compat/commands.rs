@@ -1,8 +1,9 @@
 //! Every released command, flag and enumerated value is still accepted.
 
+use super::RELEASES;
 use super::recording::released;
 use crate::support::binary;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 
 /// Hidden aliases and enumerated values, which `cli.json` does not list.
@@ -10,13 +11,23 @@ const VALUES: &[(&str, &[&str])] = &[
     ("data get", &["--committed"]),
     ("data set --wait", &["local", "copied", "confirmed", "committed", "pinned"]),
     ("init --kind", &["desktop", "laptop", "phone", "home-server"]),
+    ("admin tenant list --sort", &["bytes", "full", "name", "seen", "since"]),
+    ("space role Trip Ben", &["reader", "writer", "owner"]),
+    ("proposal accept --prefer", &["current", "proposed"]),
+    ("schema export --format", &["json", "json-schema", "typescript", "cid"]),
     ("completions", &["bash", "elvish", "fish", "powershell", "zsh"]),
 ];
 
 #[test]
 fn every_command_and_flag_exists() {
-    let recorded = std::fs::read(released("cli.json")).unwrap();
-    let recorded: BTreeMap<String, Vec<String>> = serde_json::from_slice(&recorded).unwrap();
+    let mut recorded = BTreeMap::<String, BTreeSet<String>>::new();
+    for release in RELEASES {
+        let file = std::fs::read(released(release, "cli.json")).unwrap();
+        let commands: BTreeMap<String, Vec<String>> = serde_json::from_slice(&file).unwrap();
+        for (command, flags) in commands {
+            recorded.entry(command).or_default().extend(flags);
+        }
+    }
     let mut missing = Vec::new();
     for (command, flags) in recorded {
         let Some(text) = help(&command) else {

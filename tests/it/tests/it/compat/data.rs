@@ -1,17 +1,25 @@
-//! Folders and backups written by the release open with all their contents, and accept writes.
+//! Folders and backups written by a release open with all their contents, and accept writes.
 
 use super::recording::{Recording, assert_contains, run, run_json};
-use crate::support::{Node, agree, folder, link};
-use data_encoding::HEXLOWER;
+use super::views::assert_views;
+use crate::support::{Node, agree, link};
 use rhizome_api::{DeviceKind, Durability, TextEdit, TextRead};
-use rhizome_block::{Cid, Codec};
 use serde_json::{Value, from_value, json};
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn each_device_opens_alone_and_rebuilds_its_index() {
+test_each_release!(
+    each_device_opens_alone_and_rebuilds_its_index,
+    a_backup_restores,
+    a_host_restores_its_tenant,
+    devices_replicate_unsent_and_new_changes,
+    pruned_history_opens_and_reaches_a_new_device,
+    three_voters_resume_and_commit_without_one,
+    an_import_is_listed_and_can_be_undone,
+);
+
+async fn each_device_opens_alone_and_rebuilds_its_index(release: &str) {
     // Alone, so that no peer can supply data that the device fails to read.
     for name in ["laptop", "phone"] {
-        let mut recording = Recording::open("household").await;
+        let mut recording = Recording::open(release, "household").await;
         let node = recording.start(name).await;
         let expected = &recording.expected[name];
         assert_history(&node, expected);
@@ -26,35 +34,32 @@ async fn each_device_opens_alone_and_rebuilds_its_index() {
             assert_contains(listed.find(|one| one["id"] == recorded["id"]).unwrap(), recorded);
         }
         assert_contents(&node, expected).await;
-        assert_intact(&recording, &node, name);
+        recording.assert_intact(&node, name);
         assert_contents(&node, expected).await;
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_backup_restores() {
-    let mut recording = Recording::open("household").await;
+async fn a_backup_restores(release: &str) {
+    let mut recording = Recording::open(release, "household").await;
     let new = recording.start("new").await;
-    restore(&recording, &new, &["--file", &recording.file("backup.car"), "--offline"]);
+    recording.restore(&new, "recovery", &["--file", &recording.file("backup.car"), "--offline"]);
     recording.assert_export(&new, "backup");
     assert!(run(&new, &["backup", "verify", &recording.file("backup.car")]).contains("Verified"));
     assert_contents(&new, &recording.expected["laptop"]).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_host_restores_its_tenant() {
-    let mut recording = Recording::open("household").await;
+async fn a_host_restores_its_tenant(release: &str) {
+    let mut recording = Recording::open(release, "household").await;
     let (host, new) = (recording.start("host").await, recording.start("new").await);
     let listed = run_json(&host, &["admin", "tenant", "list"]);
     assert_contains(&listed["tenants"], &recording.expected["tenants"]);
-    restore(&recording, &new, &["--peer", &host.cable.local_addr().to_string()]);
+    recording.restore(&new, "recovery", &["--peer", &host.cable.local_addr().to_string()]);
     recording.assert_export(&new, "laptop");
     assert_contents(&new, &recording.expected["laptop"]).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn devices_replicate_unsent_and_new_changes() {
-    let mut recording = Recording::open("household").await;
+async fn devices_replicate_unsent_and_new_changes(release: &str) {
+    let mut recording = Recording::open(release, "household").await;
     let _host = recording.start("host").await;
     let (laptop, phone) = (recording.start("laptop").await, recording.start("phone").await);
     laptop.hears("values/unsent").await;
@@ -67,12 +72,11 @@ async fn devices_replicate_unsent_and_new_changes() {
     assert_eq!(text(&phone).await["text"], "written later");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn pruned_history_opens_and_reaches_a_new_device() {
-    let mut recording = Recording::open("pruned").await;
+async fn pruned_history_opens_and_reaches_a_new_device(release: &str) {
+    let mut recording = Recording::open(release, "pruned").await;
     let laptop = recording.start("laptop").await;
     assert_history(&laptop, &recording.expected["laptop"]);
-    assert_intact(&recording, &laptop, "laptop");
+    recording.assert_intact(&laptop, "laptop");
     let (_host, new) = (recording.start("host").await, recording.start("new").await);
     link(&laptop, &new, DeviceKind::Phone).await;
     agree(&[&laptop, &new]).await;
@@ -80,9 +84,8 @@ async fn pruned_history_opens_and_reaches_a_new_device() {
     laptop.commit("notes/new", json!({})).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn three_voters_resume_and_commit_without_one() {
-    let mut recording = Recording::open("voters").await;
+async fn three_voters_resume_and_commit_without_one(release: &str) {
+    let mut recording = Recording::open(release, "voters").await;
     let laptop = recording.start("laptop").await;
     recording.assert_export(&laptop, "laptop");
     let (desk, mut host) = (recording.start("desk").await, recording.start("host").await);
@@ -94,49 +97,25 @@ async fn three_voters_resume_and_commit_without_one() {
     agree(&[&laptop, &desk]).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_import_is_listed_and_can_be_undone() {
-    let mut recording = Recording::open("import").await;
+async fn an_import_is_listed_and_can_be_undone(release: &str) {
+    let mut recording = Recording::open(release, "import").await;
     let laptop = recording.start("laptop").await;
     let expected = &recording.expected;
-    assert_intact(&recording, &laptop, "laptop");
-    assert_attachments(&laptop, &expected["laptop"]);
+    recording.assert_intact(&laptop, "laptop");
+    assert_views(&laptop, &expected["laptop"], &["attachments"]).await;
     assert_contains(&run_json(&laptop, &["import", "list"])["batches"], &expected["batches"]);
     run(&laptop, &["import", "undo", expected["last"].as_str().unwrap(), "--yes"]);
     recording.assert_export(&laptop, "undone");
 }
 
-fn restore(recording: &Recording, node: &Node, source: &[&str]) {
-    let words = recording.file("words.txt");
-    let command = ["recovery", "restore", "--words-file", &words, "--name", "new", "--yes"];
-    run(node, &[&command[..], source].concat());
-}
-
-/// Compares the documents, first from the recorded index and then from the segments alone.
-fn assert_intact(recording: &Recording, node: &Node, export: &str) {
-    recording.assert_export(node, export);
-    run(node, &["log", "verify"]);
-    run(node, &["doctor", "--rebuild"]);
-    recording.assert_export(node, export);
-}
-
 /// Compares the data that an export omits: attachments, conflicts and text marks.
 async fn assert_contents(node: &Node, expected: &Value) {
-    assert_attachments(node, expected);
+    assert_views(node, expected, &["attachments"]).await;
     let listed = run_json(node, &["conflict", "list"]);
     let documents = listed["documents"].as_array().unwrap().iter();
     let conflicts = documents.map(|one| json!([one["path"], one["lost"]])).collect();
     assert_contains(&conflicts, &expected["conflicts"]);
     assert_contains(&text(node).await, &expected["text"][0]);
-}
-
-fn assert_attachments(node: &Node, expected: &Value) {
-    let target = tempfile::tempdir().unwrap();
-    run(node, &["data", "files", "--to", target.path().to_str().unwrap()]);
-    let sha256 = |bytes: &Vec<u8>| HEXLOWER.encode(&Cid::of(Codec::Raw, bytes).digest()[..]);
-    let mut hashes: Vec<_> = folder::files(target.path()).values().map(sha256).collect();
-    hashes.sort();
-    assert_eq!(json!(hashes), expected["attachments"]);
 }
 
 fn assert_history(node: &Node, expected: &Value) {

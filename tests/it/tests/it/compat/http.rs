@@ -1,28 +1,30 @@
 //! Every released HTTP route is still served, and recorded app grants keep their permissions.
 
-use super::recording::{Recording, assert_contains, run_json};
-use crate::support::{Node, PATIENCE, World, rhizome, until};
+use super::recording::{Recording, assert_contains, call, run_json};
+use crate::support::{Node, PATIENCE, World, lone_laptop, rhizome, until};
 use http_body_util::{BodyExt, Full};
 use hyper::body::Bytes;
+use hyper::http::response::Parts;
 use hyper_util::rt::TokioIo;
 use rhizome_api::{AppList, Empty};
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
 /// The origin of the recorded grant `page`.
 const ORIGIN: (&str, &str) = ("origin", "http://localhost:5173");
 
-const WEBSOCKET: &[(&str, &str)] = &[
+pub const WEBSOCKET: &[(&str, &str)] = &[
     ("connection", "upgrade"),
     ("upgrade", "websocket"),
     ("sec-websocket-version", "13"),
     ("sec-websocket-key", "AAAAAAAAAAAAAAAAAAAAAA=="),
 ];
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_app_port_serves_every_route() {
-    let mut recording = Recording::open("apps").await;
+test_each_release!(the_app_port_serves_every_route, app_grants_keep_their_permissions,);
+
+async fn the_app_port_serves_every_route(release: &str) {
+    let mut recording = Recording::open(release, "apps").await;
     let laptop = recording.start("laptop").await;
     let address = app_address(&laptop).await;
     let own_origin = format!("http://{address}");
@@ -42,8 +44,7 @@ async fn the_app_port_serves_every_route() {
         assert_eq!(send(&address, route, headers, "").await.0, status, "{route}");
     }
     let host = address.replace("127.0.0.1", "todo.localhost");
-    let stream = TcpStream::connect(&address).await.unwrap();
-    let installed = exchange(stream, "GET /", &[("host", &host)], "").await;
+    let installed = send(&address, "GET /", &[("host", &host)], "").await;
     assert_eq!(installed, (200, "<!doctype html><title>Installed</title>".to_owned()));
 }
 
@@ -62,13 +63,42 @@ async fn the_metrics_and_browser_ports_serve_their_routes() {
     pod.answers().await;
     let (status, text) = send(&metrics, "GET /metrics", &[], "").await;
     assert!(status == 200 && text.contains("rhizome_identities_open"), "{status}: {text}");
+    assert_eq!(send(&metrics, "GET /v1/health", &[], "").await.0, 200);
     assert_eq!(send(&browsers, "GET /v1/device", WEBSOCKET, "").await.0, 101);
     process.kill().await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn app_grants_keep_their_permissions() {
-    let mut recording = Recording::open("apps").await;
+async fn the_console_serves_every_route() {
+    let world = World::new();
+    let laptop = lone_laptop(&world).await;
+    let opened = call(&laptop, "console.open", json!({})).await;
+    let url = opened["url"].as_str().unwrap().trim_start_matches("http://");
+    let (address, key) = url.split_once("/#key=").unwrap();
+    let field = |(_, body): (u16, String), name: &str| {
+        serde_json::from_str::<Value>(&body).unwrap()["data"][name].as_str().unwrap().to_owned()
+    };
+    let session = send(address, "POST /session", &[], &json!({ "key": key }).to_string()).await;
+    let token = format!("Bearer {}", field(session, "token"));
+    let headers = [("authorization", token.as_str())];
+    let id = field(send(address, "POST /transfers", &headers, "{}").await, "id");
+    for (route, body) in [
+        ("GET /", ""),
+        ("POST /v1/status", "{}"),
+        ("PUT /transfers/ID/a.txt", "a"),
+        ("GET /transfers/ID/a.txt", ""),
+        ("DELETE /transfers/ID", ""),
+    ] {
+        assert_eq!(
+            send(address, &route.replace("ID", &id), &headers, body).await.0,
+            200,
+            "{route}"
+        );
+    }
+}
+
+async fn app_grants_keep_their_permissions(release: &str) {
+    let mut recording = Recording::open(release, "apps").await;
     let laptop = recording.start("laptop").await;
     recording.assert_export(&laptop, "laptop");
     assert_contains(&run_json(&laptop, &["app", "list"])["apps"], &recording.expected["apps"]);
@@ -92,14 +122,21 @@ async fn app_grants_keep_their_permissions() {
 }
 
 /// The `HOST:PORT` of the app port, once it is open.
-async fn app_address(node: &Node) -> String {
+pub async fn app_address(node: &Node) -> String {
     let open = || async { node.ask::<AppList>(&Empty {}).await.address.ok_or_else(String::new) };
     until("the app port opens", PATIENCE, open).await.replace("http://", "")
 }
 
-async fn send(address: &str, route: &str, headers: &[(&str, &str)], body: &str) -> (u16, String) {
+/// Like [`exchange`], over a new connection. The `host` header defaults to `address`.
+pub async fn send(
+    address: &str,
+    route: &str,
+    headers: &[(&str, &str)],
+    body: &str,
+) -> (u16, String) {
     let stream = TcpStream::connect(address).await.unwrap();
-    exchange(stream, route, &[&[("host", address)], headers].concat(), body).await
+    let host = headers.iter().all(|(name, _)| *name != "host").then_some(("host", address));
+    exchange(stream, route, &[host.as_slice(), headers].concat(), body).await
 }
 
 /// Sends one request to `route` (`VERB /path`) and returns the response's status and body.
@@ -109,6 +146,17 @@ pub async fn exchange(
     headers: &[(&str, &str)],
     body: &str,
 ) -> (u16, String) {
+    let (head, body) = response(stream, route, headers, body).await;
+    (head.status.as_u16(), body)
+}
+
+/// Like [`exchange`], with the response's headers.
+pub async fn response(
+    stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
+    route: &str,
+    headers: &[(&str, &str)],
+    body: &str,
+) -> (Parts, String) {
     let handshake = hyper::client::conn::http1::handshake(TokioIo::new(stream));
     let (mut sender, connection) = handshake.await.unwrap();
     tokio::spawn(connection);
@@ -120,5 +168,5 @@ pub async fn exchange(
     let request = request.body(Full::new(Bytes::from(body.to_owned()))).unwrap();
     let (head, body) = sender.send_request(request).await.unwrap().into_parts();
     let body = body.collect().await.unwrap().to_bytes();
-    (head.status.as_u16(), String::from_utf8_lossy(&body).into_owned())
+    (head, String::from_utf8_lossy(&body).into_owned())
 }

@@ -1,5 +1,6 @@
 //! Every released API method is still served, with all fields of its request and response.
 
+use super::RELEASES;
 use super::http::exchange;
 use super::recording::released;
 use crate::support::{World, lone_laptop};
@@ -20,7 +21,8 @@ async fn every_method_is_served() {
         exchange(stream, &format!("POST {path}"), &[("host", "rhizome")], "[").await.0
     };
     assert_eq!(status("/v1/data.unknown").await, 404);
-    for path in released_schema()["paths"].as_object().unwrap().keys() {
+    let schemas = RELEASES.map(released_schema);
+    for path in schemas.iter().flat_map(|schema| schema["paths"].as_object().unwrap().keys()) {
         assert_eq!(status(path).await, 400, "{path}");
     }
 }
@@ -30,14 +32,16 @@ async fn every_method_is_served() {
 fn every_field_and_enumerated_value_exists() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/format/openapi.json");
     let current = fields(&serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap());
-    let released = fields(&released_schema());
-    assert!(released.contains("/v1/data.set request.wait = \"committed\""));
-    let missing: Vec<_> = released.difference(&current).collect();
-    assert!(missing.is_empty(), "no longer in the API: {missing:#?}");
+    for release in RELEASES {
+        let released = fields(&released_schema(release));
+        assert!(released.contains("/v1/data.set request.wait = \"committed\""));
+        let missing: Vec<_> = released.difference(&current).collect();
+        assert!(missing.is_empty(), "in the API of {release}, but missing now: {missing:#?}");
+    }
 }
 
-fn released_schema() -> Value {
-    let file = std::fs::File::open(released("openapi.json.gz")).unwrap();
+fn released_schema(release: &str) -> Value {
+    let file = std::fs::File::open(released(release, "openapi.json.gz")).unwrap();
     serde_json::from_reader(BufReader::new(GzDecoder::new(file))).unwrap()
 }
 

@@ -1,16 +1,18 @@
 //! Unpacks recorded pod folders and compares running pods with the recorded values.
 
-use crate::support::{Node, PATIENCE, World, rhizome, until};
+use super::http::exchange;
+use crate::support::{Node, PATIENCE, World, until};
 use rhizome_net::Cable;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use tokio::net::{TcpSocket, UnixStream};
 
-/// The path of a file that was recorded from the release.
-pub fn released(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../spec/compat/d6b3d5f5").join(name)
+/// The path of a file that was recorded from a release.
+pub fn released(release: &str, name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../spec/compat").join(release).join(name)
 }
 
 /// A temporary copy of the folders of one recording.
@@ -19,14 +21,16 @@ pub struct Recording {
     pub expected: Value,
     folder: PathBuf,
     stopped: BTreeMap<String, Node>,
+    /// Reserves the host's TCP port, which its devices dial too.
+    _web: Option<TcpSocket>,
     world: World,
 }
 
 impl Recording {
     /// Unpacks a recording and binds every port that its pods dial, so that they reach only each
     /// other. Waits while another test uses the same recording.
-    pub async fn open(name: &str) -> Self {
-        let (folder, world) = (released(name), World::new());
+    pub async fn open(release: &str, name: &str) -> Self {
+        let (folder, world) = (released(release, name), World::new());
         let mut tar = Command::new("tar");
         tar.arg("-xmzf").arg(folder.join("folders.tar.gz")).current_dir(world.dir());
         assert!(tar.status().unwrap().success());
@@ -35,14 +39,18 @@ impl Recording {
         let mut stopped = BTreeMap::new();
         for (name, port) in expected["ports"].as_object().into_iter().flatten() {
             let mut node =
-                if name == "host" { world.host(name).await } else { world.node(name).await };
+                if is_host(name) { world.host(name).await } else { world.node(name).await };
             let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port.as_u64().unwrap() as u16));
             let listen = node.listen;
             let bind = || async { Cable::lay(address, listen).await.map_err(|it| it.to_string()) };
             node.cable = until("the recorded port is free", 5 * PATIENCE, bind).await;
             stopped.insert(name.clone(), node);
         }
-        Self { expected, folder, stopped, world }
+        let web = match expected["web"].as_str() {
+            Some(address) => Some(reserve(address.parse().unwrap()).await),
+            None => None,
+        };
+        Self { expected, folder, stopped, _web: web, world }
     }
 
     /// Starts the pod of a folder, which is empty unless it was recorded.
@@ -51,8 +59,31 @@ impl Recording {
             Some(node) => node,
             None => self.world.node(name).await,
         };
+        if let Some(web) = self.expected["web"].as_str().filter(|_| is_host(name)) {
+            let config = format!("[pod]\nbrowsers = '{web}'\n");
+            std::fs::write(node.dir.join("config.toml"), config).unwrap();
+        }
         node.start().await;
         node
+    }
+
+    /// Stops a pod and keeps its port, so that [`Self::start`] can start it again.
+    pub async fn stop(&mut self, mut node: Node) {
+        node.stop().await;
+        self.stopped.insert(node.name.clone(), node);
+    }
+
+    /// Runs `NOUN restore` with the recorded recovery words.
+    #[track_caller]
+    pub fn restore(&self, node: &Node, noun: &str, source: &[&str]) {
+        let words = self.file("words.txt");
+        let command = [noun, "restore", "--words-file", &words, "--name", &node.name, "--yes"];
+        run(node, &[&command[..], source].concat());
+    }
+
+    /// A path in the temporary copy, as a command argument.
+    pub fn unpacked(&self, name: &str) -> String {
+        self.world.dir().join(name).display().to_string()
     }
 
     /// The path of one of its files, as a command argument.
@@ -63,23 +94,74 @@ impl Recording {
     /// Asserts that `node` has exactly the documents of `export-NAME.jsonl`.
     #[track_caller]
     pub fn assert_export(&self, node: &Node, name: &str) {
-        let parse = |text: &str| -> Vec<Value> {
-            text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
-        };
         let recorded = std::fs::read_to_string(self.file(&format!("export-{name}.jsonl")));
-        let (found, recorded) = (parse(&run(node, &["data", "export"])), parse(&recorded.unwrap()));
-        assert_eq!(found.len(), recorded.len(), "documents on {}", node.name);
-        for (found, recorded) in found.iter().zip(&recorded) {
-            assert_contains(found, recorded);
-            assert_eq!(found["fields"], recorded["fields"]);
-        }
+        assert_documents(node, &[], &recorded.unwrap());
     }
+
+    /// Compares the documents, first from the recorded index and then from the segments alone.
+    #[track_caller]
+    pub fn assert_intact(&self, node: &Node, export: &str) {
+        self.assert_export(node, export);
+        run(node, &["log", "verify"]);
+        run(node, &["doctor", "--rebuild"]);
+        self.assert_export(node, export);
+    }
+}
+
+fn is_host(name: &str) -> bool {
+    matches!(name, "host" | "cloud")
+}
+
+/// Binds without listening: connections are refused until the recorded host listens there.
+async fn reserve(address: SocketAddr) -> TcpSocket {
+    let socket = TcpSocket::new_v4().unwrap();
+    socket.set_reuseaddr(true).unwrap();
+    let bind = || async { socket.bind(address).map_err(|error| error.to_string()) };
+    until("the recorded TCP port is free", 5 * PATIENCE, bind).await;
+    socket
+}
+
+/// Asserts that `data export` with `flags` prints exactly the documents in `recorded`.
+#[track_caller]
+pub fn assert_documents(node: &Node, flags: &[&str], recorded: &str) {
+    let parse = |text: &str| -> Vec<Value> {
+        text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    };
+    let found = parse(&run(node, &[&["data", "export"], flags].concat()));
+    let recorded = parse(recorded);
+    assert_eq!(found.len(), recorded.len(), "documents on {}", node.name);
+    for (found, recorded) in found.iter().zip(&recorded) {
+        assert_contains(found, recorded);
+        assert_eq!(found["fields"], recorded["fields"]);
+    }
+}
+
+/// Calls an API method by its released name and returns its `data`.
+pub async fn call(node: &Node, method: &str, request: Value) -> Value {
+    let stream = UnixStream::connect(&node.client.socket).await.unwrap();
+    let (route, request) = (format!("POST /v1/{method}"), request.to_string());
+    let (status, body) = exchange(stream, &route, &[("host", "rhizome")], &request).await;
+    assert_eq!(status, 200, "{}: {method}: {body}", node.name);
+    serde_json::from_str::<Value>(&body).unwrap()["data"].take()
+}
+
+/// Repeats a command until it succeeds and prints `text`.
+pub async fn await_output(node: &Node, arguments: &[&str], text: &str) {
+    let poll = || async {
+        let output = node.command(arguments).output().unwrap();
+        if output.status.success() && String::from_utf8_lossy(&output.stdout).contains(text) {
+            return Ok(());
+        }
+        tokio::time::sleep(std::time::Duration::from_millis(100)).await;
+        Err(format!("{output:?}"))
+    };
+    until(&format!("{}: {arguments:?} prints {text}", node.name), PATIENCE, poll).await;
 }
 
 /// Runs a command that must succeed and returns its output.
 #[track_caller]
 pub fn run(node: &Node, arguments: &[&str]) -> String {
-    let output = rhizome(&node.dir, arguments).output().unwrap();
+    let output = node.command(arguments).output().unwrap();
     assert!(output.status.success(), "{}: {arguments:?}: {output:?}", node.name);
     String::from_utf8(output.stdout).unwrap()
 }
