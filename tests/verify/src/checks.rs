@@ -3,7 +3,7 @@
 use crate::build::{self, workspace};
 use crate::step::{Outcome, Step, all};
 use crate::tool::Tool::{self, Chromium, Node, Packages, WasmTarget};
-use crate::{Options, firestore, fuzz, js, sim, web};
+use crate::{Options, firestore, fuzz, js, mixed, sim, web};
 use std::path::Path;
 
 /// One check.
@@ -153,6 +153,13 @@ pub const CHECKS: &[Check] = &[
         daily: false,
         needs: &[WasmTarget, Node, SDK, CONSOLE],
         run: js::install,
+    },
+    Check {
+        name: "mixed",
+        about: "the latest release, built from Git, syncs with this build",
+        daily: false,
+        needs: &[],
+        run: mixed::run,
     },
     Check {
         name: "planted",

@@ -9,6 +9,7 @@ mod checks;
 mod firestore;
 mod fuzz;
 mod js;
+mod mixed;
 mod output;
 mod programs;
 mod setup;
@@ -226,7 +227,8 @@ mod tests {
         assert_eq!(daily, every_day);
         assert_eq!(options, Options::default());
         let (nightly, options) = names(ask(&["nightly"]).unwrap());
-        assert_eq!(nightly, [&every_day[..], &["engines", "install", "planted", "fuzz"]].concat());
+        let only_nightly = ["engines", "install", "mixed", "planted", "fuzz"];
+        assert_eq!(nightly, [&every_day[..], &only_nightly].concat());
         assert!(options.long);
     }
 
