@@ -5,6 +5,7 @@ use crate::membership::Membership;
 use rhizome_api::status::Finding;
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::clock;
+use rhizome_identity::SpaceState;
 use rhizome_node::Identity;
 use rhizome_node::documents::quarantine::review;
 use rhizome_node::holdings::Copies;
@@ -59,7 +60,7 @@ impl Membership {
         let member = self.entry()?.member();
         let read = space.handle.look(move |replica, _| {
             let state = replica.control().state();
-            let mut members = state.space().into_iter().flat_map(|it| it.members());
+            let mut members = state.space().into_iter().flat_map(SpaceState::members);
             let is_shared = members.any(|(id, it)| id != member && !it.removed);
             let devices = state.devices().map(|(id, _)| id);
             let own = devices.filter(|id| is_shared && state.member_of(id) == Some(member));

@@ -61,7 +61,11 @@ impl Membership {
         if self.is_read_only_copy() {
             let member = self.entry()?.member();
             let is_owner = space.handle.look(move |it, _| {
-                it.control().state().space()?.member(&member).map(|member| member.is_owner())
+                it.control()
+                    .state()
+                    .space()?
+                    .member(&member)
+                    .map(rhizome_identity::Member::is_owner)
             });
             return Ok(vec![advisor.read_only(is_owner.await? == Some(true))]);
         }

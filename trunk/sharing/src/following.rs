@@ -14,6 +14,7 @@ use rhizome_identity::{ControlLog, DeviceId};
 use rhizome_net::Expect;
 use rhizome_node::peers::last_seen::Instead;
 use rhizome_space::error::unexpected;
+use rhizome_space::keyring::Entry;
 use rhizome_space::{Intent, Petition};
 
 impl Membership {
@@ -30,7 +31,7 @@ impl Membership {
     }
 
     async fn successors(&self) -> Result<Vec<(Expect, Vec<String>)>, ApiError> {
-        let Some(entry) = self.find_entry()?.filter(|it| it.is_listed()) else {
+        let Some(entry) = self.find_entry()?.filter(Entry::is_listed) else {
             return Ok(Vec::new());
         };
         let Some(space) = self.replica()?.filter(|space| !space.missed().is_empty()) else {

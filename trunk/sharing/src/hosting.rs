@@ -4,7 +4,7 @@ use crate::access::manageable;
 use crate::client::{Connection, Peers};
 use crate::diagnosis::{QUOTA_USED_UP, RAISE_QUOTA};
 use crate::health::{Fault, SyncWait, overlap};
-use crate::membership::{Membership, command, confirmation, person, soon};
+use crate::membership::{Membership, command, confirmation, is_confirmed, person, soon};
 use crate::takeover::take_vote;
 use rhizome_api::space::{Role, SpaceInfo, SpaceRequest};
 use rhizome_api::{ApiError, Problem};
@@ -54,7 +54,7 @@ pub async fn host(caller: &Caller, request: SpaceRequest) -> Result<SpaceInfo, A
     let host = membership.add_host(&person, &space).await?;
     membership.update(|entry| entry.sponsor = true).await?;
     drop(turn);
-    until_stored(&space, host).await?;
+    membership.verify_host(&space, host).await?;
     membership.describe_since(&health).await
 }
 
@@ -69,7 +69,9 @@ pub(crate) async fn until_stored(space: &Identity, host: DeviceId) -> Result<(),
             return Err(ApiError::new(Problem::QUOTA, QUOTA_USED_UP).hint(RAISE_QUOTA));
         }
         let peer = facts.status.peers.iter().find(|peer| peer.device == host && peer.greeted);
-        if peer.is_some_and(|peer| peer.order_at >= end)
+        // A sole voter acknowledges events, but not the order.
+        let is_voter = facts.deciding == [host];
+        if peer.is_some_and(|peer| peer.order_at >= end || is_voter && peer.lacking == 0)
             && !facts.status.left_behind.contains(&host)
             && facts.lacks_attachments(&host) == 0
         {
@@ -167,6 +169,22 @@ impl Membership {
         }
         moved?;
         let message = "the space's current voter has not confirmed the move";
+        Err(self.needs_reform(Problem::NOT_CONFIRMED, message)?)
+    }
+
+    /// Waits until the voting `host` has the space and has confirmed a key rotation. The handover
+    /// does not show that it works, because the previous voter confirms that.
+    pub(crate) async fn verify_host(
+        &self,
+        space: &Identity,
+        host: DeviceId,
+    ) -> Result<(), ApiError> {
+        until_stored(space, host).await?;
+        command(space, Command::Rotate).await?;
+        if soon(space, is_confirmed).await {
+            return Ok(());
+        }
+        let message = "the cloud peer stores the space, but is not confirming changes";
         Err(self.needs_reform(Problem::NOT_CONFIRMED, message)?)
     }
 

@@ -27,7 +27,15 @@ const MOVED: &str = "the space has a new voter; check the member list, and send 
 pub async fn reform(caller: &Caller, request: SpaceReformRequest) -> Result<SpaceInfo, ApiError> {
     let membership = manageable(caller, &request.space)?;
     membership.when_ready().await?;
-    let _turn = membership.slot.turn.lock().await;
+    let mut turn = membership.slot.turn.lock().await;
+    // A read-only copy has no connections, so only an enrollment shows whether the voter works.
+    if membership.is_read_only_copy()
+        && let Err(error) = membership.reconcile(&mut turn).await
+        && error.id == Problem::NOT_PERMITTED.id
+        && !request.anyway
+    {
+        return Err(error);
+    }
     membership.enroll_as_owner().await?;
     let space = membership.ready()?;
     if !membership.health(&space).await?.is_owner() {
@@ -46,6 +54,8 @@ pub async fn reform(caller: &Caller, request: SpaceReformRequest) -> Result<Spac
         Some(_) => Some("the cloud peer may still be waiting for a member".to_owned()),
         None => membership.host_again(&space, &health).await.err().map(|error| error.message),
     };
+    // If a host took the vote and then failed, the space is still stuck.
+    confirmation(&space, "the move to the cloud peer").await?;
     let (mut info, name) = (membership.describe_since(&health).await?, membership.argument()?);
     info.warnings
         .extend(unhosted.map(|why| format!("{why}; later, run: rhizome space host {name}")));
@@ -86,9 +96,10 @@ impl Membership {
         if let Some(host) = connected {
             until_stored(space, host.id).await?;
             self.make_voter(space, host.id, &addresses_of(&facts.meta, &host.id)).await?;
+            self.verify_host(space, host.id).await?;
         } else if before.reaches_peer() && self.entry()?.sponsor {
             let host = self.add_host(&person(&self.identity).await?, space).await?;
-            until_stored(space, host).await?;
+            self.verify_host(space, host).await?;
         }
         Ok(())
     }

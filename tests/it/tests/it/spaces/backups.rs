@@ -150,6 +150,20 @@ async fn a_restore_leaves_a_space_with_its_host_and_delivers_unconfirmed_changes
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_read_only_copy_does_not_take_over_from_a_host_that_is_back() {
+    let world = World::new();
+    let (mut ana, new, mut cloud) = trip(&world).await;
+    let (file, kit) = (path(&world, "b.car"), words(&world, &ana).await);
+    run(&ana, &format!("backup create {file}"));
+    write(&ana, "late", "hosted");
+    tokio::join!(ana.stop(), cloud.stop());
+    says(&new, &format!("backup restore {file} {kit} --offline"), 0, "restored read-only");
+    cloud.start().await;
+    refused(&new, "space reform Trip", 6, "reachable");
+    reads(&new, "late", "hosted").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn verify_and_restore_name_a_damaged_or_absent_space() {
     let world = World::new();
     let (mut ana, new) = tokio::join!(owner(&world), empty(&world, "new"));
