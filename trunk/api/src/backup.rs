@@ -88,6 +88,8 @@ pub enum HoldingState {
     Available,
     /// It was restored from its voter.
     Synced,
+    /// Its voter has it, but has not confirmed this device yet. The pod keeps trying.
+    Syncing,
     /// It was restored from the backup, and accepts writes once this device is enrolled.
     ReadOnly,
     /// Backups do not cover it, such as another person's space without bound documents.

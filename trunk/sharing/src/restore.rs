@@ -14,6 +14,7 @@ use rhizome_home::blocking::block_in_place;
 use rhizome_home::clock;
 use rhizome_home::earlier_keys::BACKUP_KEY_NOTE;
 use rhizome_identity::{DeviceKeys, IdentityId, SpaceRule};
+use rhizome_node::identity::repair;
 use rhizome_node::peers::is_live;
 use rhizome_node::{Caller, Identity, Node};
 use rhizome_replica::{Command, Replica, self_signed_record};
@@ -153,9 +154,10 @@ impl Membership {
         self.close(false)?;
         let missing = backup.load(&*self.ready()?).await?;
         if missing > 0 {
-            // The rebuild marks the replica as damaged, so it publishes no checkpoint.
+            // A rebuild and a check mark the replica as damaged, so it publishes no checkpoint.
             self.close(false)?;
             self.node.clear_space_index(&self.space)?;
+            repair::heal(&self.ready()?, Duration::ZERO);
         }
         home.remove_note(RESTORING_NOTE);
         Ok(missing)
@@ -186,6 +188,15 @@ impl SpaceAccess for Access {
             let device = Device { keys, kind: person(identity).await?.kind };
             let enrolled = membership.enroll(&membership.entry()?, device).await;
             membership.slot.is_installing.store(false, Ordering::Relaxed);
+            let key = membership.entry()?.keys().into_iter().next();
+            if enrolled.as_ref().is_err_and(|error| error.id == Problem::PEER_REFUSED.id)
+                && let Some(key) = key
+                && membership.petition(&key, &Intent::Read).await.is_ok()
+            {
+                let message = "its cloud peer or owner has it, and the pod keeps trying to enroll";
+                let causes = enrolled.err().map(|error| error.message).into_iter().collect();
+                return Err(ApiError { causes, ..ApiError::new(Problem::NOT_CONFIRMED, message) });
+            }
             enrolled?;
             *turn = None;
         }

@@ -43,6 +43,7 @@ pub(super) fn holdings(reports: &[HoldingReport], look: &Look) -> String {
             HoldingState::Included => (Tone::Good, "✔", "is in the backup"),
             HoldingState::Available => (Tone::Good, "✔", "is available from its host or owner"),
             HoldingState::Synced => (Tone::Good, "✔", "is restored"),
+            HoldingState::Syncing => (Tone::Attention, "•", "is not restored yet"),
             HoldingState::ReadOnly => (Tone::Attention, "•", "is restored read-only"),
             HoldingState::Excluded => (Tone::Attention, "•", "is not included"),
             HoldingState::Incomplete => (Tone::Bad, "✘", "is incomplete"),

@@ -3,6 +3,7 @@
 use rhizome_api::ApiError;
 use rhizome_node::identity::facts::Facts;
 use rhizome_node::identity::rebuild::rebuild_index;
+use rhizome_node::identity::repair;
 use rhizome_node::{Identity, Node, snapshot};
 use std::sync::Arc;
 
@@ -20,8 +21,8 @@ pub(super) fn record(identity: &Identity, missing: u64) -> Result<(), ApiError> 
 /// Returns the identity, possibly reopened, and the number of missing documents.
 ///
 /// The last device accepts the loss and continues from a new checkpoint. Any other must not: it
-/// would diverge from its peers. Rebuilding its index marks it as damaged, so that it publishes no
-/// checkpoint and asks them for the rest.
+/// would diverge from its peers. An index rebuild and a check mark it as damaged, so that it
+/// publishes no checkpoint and asks them for the rest.
 pub(super) async fn settle(
     node: &Node,
     identity: Arc<Identity>,
@@ -31,6 +32,7 @@ pub(super) async fn settle(
         tracing::warn!(%error, "cannot replace the incomplete checkpoint");
     }
     let identity = rebuild_index(node, identity)?;
+    repair::mend(&identity, &mut *identity.checked.lock().await, None).await?;
     identity.home.remove_note(NOTE);
     Ok((identity, note.try_into().map_or(1, u64::from_be_bytes)))
 }

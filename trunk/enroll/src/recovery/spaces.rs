@@ -47,6 +47,7 @@ pub trait SpaceAccess: Send + Sync {
     fn refresh(&self, node: &Node, identity: &Identity) -> Result<(), ApiError>;
 
     /// Returns this device's replica. If it has none, it enrolls with the space's voter.
+    /// `NOT_CONFIRMED` means that the voter has the space, but cannot enroll a device yet.
     async fn enroll(
         &self,
         node: &Node,
@@ -139,6 +140,9 @@ impl Restorer<'_> {
             let state = match report.state {
                 HoldingState::Synced | HoldingState::ReadOnly => HoldingState::Incomplete,
                 _ if error.id == Problem::DAMAGED.id => HoldingState::Damaged,
+                HoldingState::Missing if error.id == Problem::NOT_CONFIRMED.id => {
+                    HoldingState::Syncing
+                }
                 state => state,
             };
             report.mark(state, with_causes(&error));
