@@ -114,7 +114,7 @@ pub(super) async fn fetch_history(context: &Context) -> Result<Exit, ApiError> {
     let answer = loop {
         match context.next(&mut events).await? {
             Next::Event(FetchHistoryEvent::Fetching { done, total }) => {
-                progress.set(done, Some(total), 0)
+                progress.set(done, Some(total), 0);
             }
             Next::Done(answer) => break answer,
         }

@@ -82,7 +82,7 @@ impl Pruner {
         tracing::info!(%reason, "cannot rewrite the journal in the background");
         match request {
             Collect::Backfill(..) => {
-                request.respond(PruneOutcome::Refused(reason.to_string().into()))
+                request.respond(PruneOutcome::Refused(reason.to_string().into()));
             }
             request => self.blocking = Some(request),
         }
