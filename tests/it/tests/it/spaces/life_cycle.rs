@@ -74,7 +74,7 @@ impl Scene {
     /// Writes to the row's holding, and runs at most one suggested step to have that confirmed.
     async fn confirm_write(&self, row: Row) {
         let Some(target) = row.new_document() else { return };
-        let write = format!("data set {target} n=1 --wait committed --timeout 3s");
+        let write = format!("data set {target} n=1 --wait committed --timeout 2s");
         let (started, mut taken) = (std::time::Instant::now(), None);
         while let Err(error) = attempt(&self.ana, &write) {
             let status = self.ana.status().await;

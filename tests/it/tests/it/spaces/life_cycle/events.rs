@@ -115,7 +115,7 @@ async fn lose_laptop(scene: &mut Scene) {
     }
     run(&scene.ana, "data settle");
     drop(laptop);
-    run(&scene.ana, "device lost laptop");
+    run(&scene.ana, "device lost laptop --confirm=laptop");
 }
 
 async fn replace_host(scene: &mut Scene) -> String {
@@ -172,7 +172,7 @@ fn leave(scene: &Scene) {
         let (exit, printed) = transcript(&scene.ana, &format!("space leave {space}"));
         assert!(exit != Some(0) && printed.contains(space), "{printed}");
     }
-    refused(&scene.ana, "space leave Family", 5, "unbind");
+    refused(&scene.ana, "space leave Family", 6, "unbind");
     run(&scene.ana, "space leave Club");
     run(&scene.ana, &join_command(scene, "Club"));
 }

@@ -145,7 +145,7 @@ impl Row {
 }
 
 pub fn assert_deleted(scene: &Scene) {
-    refused(&scene.ana, "data get gone/1", 3, "gone/1");
+    refused(&scene.ana, "data get gone/1", 5, "gone/1");
 }
 
 /// The command that joins one of Ben's spaces.
