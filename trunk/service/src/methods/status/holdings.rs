@@ -139,10 +139,6 @@ async fn examine(
             "rhizome log verify",
         ));
     }
-    if facts.outdated {
-        let detail = "a member runs a newer version; new changes are not shown".to_owned();
-        findings.push(Finding::problem(kind, detail, "update rhizome on this device"));
-    }
     findings.extend(single_copy(status, &facts, person));
     Ok(findings)
 }
