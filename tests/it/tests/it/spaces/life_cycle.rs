@@ -1,8 +1,8 @@
 //! Every kind of user data against every event in the life of a pod.
 //!
-//! `rows.rs` plants and reads each kind, and states what each event does to it. `events.rs` performs
-//! the events. Afterwards a new write must be confirmed, if necessary by the step that `status`
-//! names.
+//! `rows.rs` plants and reads each kind, and states what each event does to it. `events.rs`
+//! performs the events. Afterwards a new write must be confirmed, if necessary by the step that
+//! `status` names.
 
 mod events;
 mod rows;
@@ -109,8 +109,8 @@ async fn every_registered_kind_has_a_row() {
     pod.stop().await;
 }
 
-/// Checks one column. The long variant repeats it after each event that keeps the laptop and changes
-/// what is stored.
+/// Checks one column. The long variant repeats it after each event that keeps the laptop and
+/// changes what is stored.
 async fn check(event: Event) {
     Scene::planted().await.undergo(event, ROWS.to_vec()).await;
     let earlier = [Event::HostLost, Event::HostRolledBack, Event::Prune];

@@ -160,7 +160,8 @@ async fn delete_spaces(scene: &mut Scene) -> String {
 }
 
 async fn prune(scene: &Scene) {
-    for flags in ["", " --space Trip", " --space Diary"] {
+    // A replica prunes only history that a cloud peer holds.
+    for flags in ["", " --space Trip"] {
         run(&scene.ana, &format!("snapshot create{flags}"));
         eventually(&scene.ana, &format!("snapshot prune{flags}"), |it| it["needed"].is_null())
             .await;
