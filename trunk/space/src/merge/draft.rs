@@ -40,7 +40,7 @@ pub fn plan_save(
         mutation_with(&path, &record, Some(merged.clone()), edit_text)
             .map(|it| Batch::new(vec![it]))
     };
-    // A single line is assigned, so that two titles from offline devices conflict instead of mixing.
+    // A single line is assigned, so that titles from offline devices conflict instead of mixing.
     let edits = batch(&|field, old, new| {
         let is_text =
             old.contains('\n') || new.contains('\n') || record.shared.contains_key(field.names());
