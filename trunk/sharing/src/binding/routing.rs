@@ -15,7 +15,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 /// The methods that can add an attachment reference to a document.
-const WRITE_METHODS: &[&str] = &["data.batch", "data.set", "data.update", "list.edit"];
+const WRITE_METHODS: &[&str] = &["data.batch", "data.save", "data.set", "data.update", "list.edit"];
 
 /// How long a read that can use the private copy waits for this device's first enrollment.
 const ENROLLMENT_WAIT: Duration = Duration::from_secs(3);
