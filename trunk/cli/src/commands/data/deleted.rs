@@ -102,7 +102,7 @@ pub(super) async fn undelete(args: UndeleteArgs, context: &Context) -> Result<Ex
         context.print(&render::data::undeleted(&answer));
     }
     if let (Some(level), timeout_ms) = super::how_far(&write) {
-        let request = SettleRequest { app: None, own: false, level, timeout_ms };
+        let request = SettleRequest { app: None, own: true, level, timeout_ms };
         client.call::<DataSettle>(&request).await?;
     }
     Ok(if answer.failed + answer.incomplete == 0 { Exit::Ok } else { Exit::Partial })
