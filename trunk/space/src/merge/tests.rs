@@ -44,6 +44,7 @@ fn edits_to_different_parts_of_a_text_combine() {
     for texts in [
         ["Grüße aus Rom", "Viele Grüße aus Rom", "Grüße aus Oslo", "Viele Grüße aus Oslo"],
         ["tent\n", "tent\nmap\n", "tent\nstove\n", "tent\nmap\nstove\n"],
+        ["a tent", "a tent\nmap", "a tent\nstove", "a tent\nmap\nstove"],
         ["one\ntwo\nsix\n", "two\nsix\n", "one\ntwo\n", "two\n"],
     ] {
         check(&json!(texts.map(|text| json!({"t": text}))), Prefer::Current, &[]);

@@ -76,12 +76,17 @@ impl Hunk {
 }
 
 fn hunks(base: &str, changed: &str) -> Vec<Hunk> {
-    let (mut hunks, mut deleted, mut inserted) = (Vec::new(), 0, 0);
+    let (mut hunks, mut deleted, mut inserted) = (Vec::<Hunk>::new(), 0, 0);
     for splice in splices(base, changed) {
         let start = splice.at + deleted - inserted;
         deleted += splice.delete;
         inserted += splice.insert.chars().count();
-        hunks.push(Hunk { start, end: start + splice.delete, insert: splice.insert });
+        let end = start + splice.delete;
+        // A line appended to the last one comes as two insertions, which must stay together.
+        match hunks.last_mut().filter(|last| last.start == end) {
+            Some(last) => last.insert += &splice.insert,
+            None => hunks.push(Hunk { start, end, insert: splice.insert }),
+        }
     }
     hunks
 }
