@@ -5,6 +5,7 @@
 
 use crate::dice::Dice;
 use crate::pipelined;
+use crate::recorder::Recorder;
 use rhizome_block::{Block, Cid};
 use rhizome_engine::{
     BlockFilter, BlockVisitor, Done, Engine, EngineError, Journal, JournalError, PruneHooks,
@@ -57,6 +58,7 @@ pub struct Device {
     /// Whether it is [pipelined].
     pub is_pipelined: bool,
     genesis: Genesis,
+    recorder: Recorder,
     memory: MemoryDisk,
     index: MemoryIndex,
     /// What the index held at some moment before: a crash may go back to it.
@@ -64,7 +66,7 @@ pub struct Device {
     store: Option<Store>,
 }
 
-struct SimJournal<'a>(&'a Store);
+struct SimJournal<'a>(&'a Store, &'a Recorder);
 
 impl Blocks for SimJournal<'_> {
     fn read(&self, place: BlockLocation, cid: &Cid) -> Result<Vec<u8>, ReadError> {
@@ -78,6 +80,7 @@ impl Blocks for SimJournal<'_> {
 
 impl Journal for SimJournal<'_> {
     fn append(&self, blocks: &[Block]) -> Result<Vec<BlockLocation>, JournalError> {
+        self.1.store(blocks);
         let appended = self.0.append_durable(&sections(blocks));
         appended.map_err(|error| JournalError { what: error.to_string().into() })
     }
@@ -142,6 +145,7 @@ impl Device {
             met: BTreeSet::new(),
             first_incarnation: 0,
             genesis: genesis.clone(),
+            recorder: Recorder::default(),
             memory,
             index: MemoryIndex::default(),
             flushed: Rows::new(),
@@ -168,6 +172,7 @@ impl Device {
             met: self.met.clone(),
             first_incarnation: self.first_incarnation,
             genesis: self.genesis.clone(),
+            recorder: self.recorder.fork(),
             memory,
             index: index_of(&rows(&self.index)),
             flushed: Rows::new(),
@@ -201,6 +206,11 @@ impl Device {
         &self.index
     }
 
+    /// Everything that it has stored and applied.
+    pub(crate) const fn recorder(&self) -> &Recorder {
+        &self.recorder
+    }
+
     /// Whether its store takes writes.
     #[must_use]
     pub fn takes_writes(&self) -> bool {
@@ -211,7 +221,7 @@ impl Device {
     pub fn switch_on(&mut self) {
         self.disk = Arc::new(FaultDisk::new(Arc::new(self.memory.clone())));
         let (store, mut engine, may_lack_end) =
-            open(&self.genesis, &self.keys, self.kind, &self.disk, &self.index);
+            open(&self.genesis, &self.keys, self.kind, &self.disk, &self.index, &self.recorder);
         if may_lack_end {
             engine.suspect_missing_tail(&self.index, self.met.clone()).expect("memory takes rows");
         }
@@ -242,15 +252,15 @@ impl Device {
         let engine = self.engine.take().expect("only a device that is on rewinds");
         let store = self.store.as_ref().expect("a device that is on has a store");
         self.peers.clear();
-        self.engine =
-            Some(rewound(engine, &self.genesis, &self.keys, self.kind, store, &self.index));
+        let Self { genesis, keys, kind, index, recorder, .. } = &*self;
+        self.engine = Some(rewound(engine, genesis, keys, *kind, store, index, recorder));
     }
 
     /// Writes the journal anew, so that it begins there. `false`: that is not possible now.
     pub fn begin(&mut self, journal_start: &JournalStart) -> bool {
         let engine = self.engine.as_ref().expect("only a device that is on begins anew");
         let store = self.store.clone().expect("a device that is on has a store");
-        let (journal, hooks) = (SimJournal(&store), PruneHooks::default());
+        let (journal, hooks) = (SimJournal(&store, &self.recorder), PruneHooks::default());
         let pruned = engine.prune(&self.index, &journal, journal_start, hooks);
         pruned.expect("memory answers").map(|_| self.rebuild(&store)).is_ok()
     }
@@ -259,25 +269,35 @@ impl Device {
     pub fn collect(&mut self, sweep: &Sweep) -> bool {
         let engine = self.engine.as_ref().expect("only a device that is on collects");
         let store = self.store.clone().expect("a device that is on has a store");
-        let swept = engine.collect(&self.index, &SimJournal(&store), sweep, PruneHooks::default());
+        let swept = engine.collect(
+            &self.index,
+            &SimJournal(&store, &self.recorder),
+            sweep,
+            PruneHooks::default(),
+        );
         swept.expect("memory answers").and_then(Result::ok).map(|_| self.rebuild(&store)).is_some()
     }
 
     fn rebuild(&mut self, store: &Store) {
         forget(&self.index).expect("memory takes rows");
         let store = store.renewed();
-        let engine = folded(&self.genesis, &self.keys, self.kind, &store, &self.index);
-        self.engine =
-            Some(rewound(engine, &self.genesis, &self.keys, self.kind, &store, &self.index));
+        self.engine = Some(self.reopened(&store));
         self.store = Some(store);
         self.peers.clear();
+    }
+
+    /// A new engine, with the index brought up to the end of `store`.
+    fn reopened(&self, store: &Store) -> Engine {
+        let Self { genesis, keys, kind, index, recorder, .. } = self;
+        let engine = folded(genesis, keys, *kind, store, index, recorder);
+        rewound(engine, genesis, keys, *kind, store, index, recorder)
     }
 
     /// Looks at the replica and its rows.
     pub fn look<T>(&self, look: impl FnOnce(&Replica, &Access<'_, '_>) -> T) -> Option<T> {
         let (replica, store) = (self.replica()?, self.store.as_ref()?);
         let mut overlay = Overlay::new(&self.index);
-        let journal = SimJournal(store);
+        let journal = SimJournal(store, &self.recorder);
         Some(look(replica, &Access { index: &mut overlay, blocks: &journal }))
     }
 
@@ -303,12 +323,10 @@ impl Device {
         if !self.upgrades_fold {
             engine.keep_fold_version();
         }
-        match engine.batch(&mut tick, &self.index, &SimJournal(store), work) {
+        match engine.batch(&mut tick, &self.index, &SimJournal(store, &self.recorder), work) {
             Ok(done) => Ok(done),
             Err(EngineError::Journal { answers, .. }) => {
-                let engine = folded(&self.genesis, &self.keys, self.kind, store, &self.index);
-                let mut engine =
-                    rewound(engine, &self.genesis, &self.keys, self.kind, store, &self.index);
+                let mut engine = self.reopened(store);
                 engine.start_new_incarnations();
                 self.engine = Some(engine);
                 self.peers.clear();
@@ -322,7 +340,7 @@ impl Device {
     #[must_use]
     pub fn prunable(&self, forget: bool) -> Option<JournalStart> {
         let (engine, store) = (self.engine.as_ref()?, self.store.as_ref()?);
-        let found = engine.prunable(&self.index, &SimJournal(store), forget);
+        let found = engine.prunable(&self.index, &SimJournal(store, &self.recorder), forget);
         found.expect("memory answers").ok()
     }
 
@@ -332,7 +350,8 @@ impl Device {
         let index = MemoryIndex::default();
         let memory = self.memory.fork();
         let disk = Arc::new(FaultDisk::new(Arc::new(memory)));
-        let (_, engine, _) = open(&self.genesis, &self.keys, self.kind, &disk, &index);
+        let (_, engine, _) =
+            open(&self.genesis, &self.keys, self.kind, &disk, &index, &Recorder::default());
         (index, engine)
     }
 
@@ -411,6 +430,7 @@ fn open(
     kind: DeviceKind,
     disk: &Arc<FaultDisk>,
     index: &MemoryIndex,
+    recorder: &Recorder,
 ) -> (Store, Engine, bool) {
     let mine = keys_of(genesis, keys, kind);
     let mut engine =
@@ -430,8 +450,8 @@ fn open(
     }
     let known = Mends::of(&blocks).gaps;
     let is_damaged = report.damages.iter().any(|damage| !known.contains(&damage.gap()));
-    fold(&mut engine, &store, index, since, blocks);
-    let mut engine = rewound(as_kind(engine, kind), genesis, keys, kind, &store, index);
+    fold(&mut engine, &store, index, recorder, since, blocks);
+    let mut engine = rewound(as_kind(engine, kind), genesis, keys, kind, &store, index, recorder);
     if report.torn.is_some() || is_damaged {
         engine.start_new_incarnations();
     }
@@ -448,8 +468,9 @@ fn rewound(
     kind: DeviceKind,
     store: &Store,
     index: &MemoryIndex,
+    recorder: &Recorder,
 ) -> Engine {
-    let again = || Ok::<_, EngineError>(folded(genesis, keys, kind, store, index));
+    let again = || Ok::<_, EngineError>(folded(genesis, keys, kind, store, index, recorder));
     engine.rewind_to_end(index, again).expect("a device stops rewinding");
     engine
 }
@@ -461,6 +482,7 @@ fn folded(
     kind: DeviceKind,
     store: &Store,
     index: &MemoryIndex,
+    recorder: &Recorder,
 ) -> Engine {
     let keys = keys_of(genesis, keys, kind);
     let mut engine =
@@ -472,7 +494,7 @@ fn folded(
         blocks.push((place, cid, bytes.to_vec()));
     });
     visited.expect("segments that were written can be read");
-    fold(&mut engine, store, index, since, blocks);
+    fold(&mut engine, store, index, recorder, since, blocks);
     as_kind(engine, kind)
 }
 
@@ -492,13 +514,16 @@ fn fold(
     engine: &mut Engine,
     store: &Store,
     index: &MemoryIndex,
+    recorder: &Recorder,
     since: Option<Mark>,
     blocks: Vec<Stored>,
 ) {
     let begin = since.unwrap_or_else(|| store.start());
     let begin = Spot { segment: begin.segment, offset: begin.offset };
     let blocks = arranged(blocks, begin, since.is_some());
-    let folded = engine.fold_all(index, &SimJournal(store), &blocks, STRETCH, &mut |_, _, _, _| {});
+    let journal = SimJournal(store, recorder);
+    recorder.attach(engine);
+    let folded = engine.fold_all(index, &journal, &blocks, STRETCH, &mut |_, _, _, _| {});
     folded.expect("blocks that were written can be folded");
 }
 

@@ -41,6 +41,7 @@ pub use writes::answered;
 #[derive(Default)]
 pub struct Watch {
     causes: causes::Causes,
+    histories: edits::Histories,
     nonces: nonces::Nonces,
     states: states::States,
     voters: voters::Ids,
@@ -68,6 +69,11 @@ pub fn said(world: &mut World, at: usize, to: DeviceId, message: &Message) {
 /// A device runs a group of voters: asked with every such command.
 pub fn ordered(world: &mut World, from: DeviceId, command: &OrderCommand) {
     world.watch.voters.run(from, command);
+}
+
+/// A device creates a checkpoint at the position that it has applied.
+pub fn checkpointed(world: &mut World, at: usize) {
+    world.watch.histories.record(&world.devices[at]);
 }
 
 /// A device was put back to an earlier state.

@@ -17,11 +17,13 @@ pub mod invariants;
 pub mod join;
 mod listed;
 pub mod lost;
+pub mod merge_rules;
 pub mod network;
 pub mod pipelined;
 pub mod planted;
 pub mod prune;
 pub mod put_back;
+mod recorder;
 pub mod registers;
 pub mod report;
 pub mod rot;
@@ -50,12 +52,6 @@ const REGISTER_ACTS: u64 = 1_000;
 
 /// The same for spaces, whose runs also contain scripted membership changes.
 const SPACE_ACTS: u64 = 100;
-
-/// In the second half of each million seeds, devices switch to the newest merge rules. The others
-/// keep the first version, as identities with an older device do.
-const fn upgrades_fold(seed: u64) -> bool {
-    seed % 1_000_000 >= 500_000
-}
 
 /// Runs the world of one seed to its end and returns what was done, and a hash over it.
 ///
@@ -86,7 +82,7 @@ pub const fn acts(kind: Kind) -> u64 {
 #[must_use]
 pub fn run_acts(seed: u64, kind: Kind, acts: u64) -> (Counts, blake3::Hash) {
     let kinds = [DeviceKind::Laptop, DeviceKind::Desktop, DeviceKind::Phone];
-    let first = kinds[usize::try_from(seed % 3).unwrap_or(0)];
+    let first = kinds[usize::try_from(seed % merge_rules::FOLD_1_SEEDS % 3).unwrap_or(0)];
     let mut world = World::new(seed, first);
     world.kind = kind;
     if kind == Kind::Spaces {

@@ -6,6 +6,7 @@
 //! worlds or in what is asked of them.
 
 use crate::hostile::{self, Verdict};
+use crate::merge_rules::FOLD_1_SEEDS;
 use crate::sweep::{self, Broken};
 use crate::unsteady::UNSTEADY_SEEDS;
 use crate::{Kind, run};
@@ -67,7 +68,10 @@ pub fn find(bug: Bug, seeds: Range<u64>, jobs: usize) -> Option<Found> {
     if !plant(Some(bug)) {
         return None;
     }
-    let look = |seed| hunts(bug).iter().find_map(|hunt| Some((name(*hunt), show(*hunt, seed)?)));
+    // The seed counts in `docs/planted.md` were measured under fold version 1.
+    let look = |seed: u64| {
+        hunts(bug).iter().find_map(|hunt| Some((name(*hunt), show(*hunt, FOLD_1_SEEDS + seed)?)))
+    };
     let found = sweep::first(seeds, jobs, look);
     plant(None);
     // What does not hold without the bug, either, has not seen it.

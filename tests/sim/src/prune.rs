@@ -2,6 +2,7 @@
 //! waits for them, and others begin at a checkpoint because nothing else is left.
 
 use crate::book::APP;
+use crate::invariants;
 use crate::rot;
 use crate::story::{admin, mend, pass};
 use crate::world::World;
@@ -42,6 +43,7 @@ pub(crate) fn checkpoint_of(world: &mut World, at: usize) {
     let replica = world.devices[at].replica().expect("the device is on");
     let set = checkpoint.pin_set(blocks, replica.keys(), nonce);
     let set = set.expect("whoever cuts a checkpoint holds keys");
+    invariants::checkpointed(world, at);
     let ticket = world.ticket();
     if world.step(at, vec![Input::Pin(ticket, set)]) {
         world.counts.checkpoints += 1;

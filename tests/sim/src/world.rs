@@ -11,6 +11,7 @@ use crate::group::{Groups, Surroundings};
 use crate::hostile::Stage;
 use crate::invariants::{self, Watch};
 use crate::join::Earlier;
+use crate::merge_rules::{FOLD_1_SEEDS, MergeRules};
 use crate::network::{Arrival, Flight, Network};
 use crate::put_back::Backup;
 use crate::registers::{self, Registers};
@@ -51,8 +52,8 @@ pub struct World {
     pub load: Load,
     /// Whether commits wait and leaders fall ([`crate::unsteady`]).
     pub is_unsteady: bool,
-    /// Whether devices switch to the newest merge rules.
-    pub upgrades_fold: bool,
+    /// The merge rules of the identity.
+    pub rules: MergeRules,
     /// Whether devices are [pipelined](crate::pipelined).
     pub is_pipelined: bool,
     /// What happens by chance.
@@ -111,6 +112,7 @@ impl World {
     /// A world with one device.
     #[must_use]
     pub fn new(seed: u64, first: DeviceKind) -> Self {
+        let (rules, seed) = (MergeRules::of(seed), seed % FOLD_1_SEEDS);
         let mut dice = Dice::new(seed);
         let kit = RecoveryKit::from_entropy(dice.bytes32());
         let keys = device_keys(&mut dice);
@@ -126,7 +128,7 @@ impl World {
         let mut world = Self {
             kind: Kind::Plain,
             load: Load::of(seed),
-            upgrades_fold: crate::upgrades_fold(seed),
+            rules,
             is_pipelined: seed >= crate::pipelined::PIPELINED_SEEDS,
             is_unsteady: seed >= UNSTEADY_SEEDS,
             dice,
@@ -290,7 +292,8 @@ impl World {
         let inputs = busy::batch(self, at, inputs);
         invariants::begins(self, at, inputs.len());
         let device = &mut self.devices[at];
-        (device.upgrades_fold, device.is_pipelined) = (self.upgrades_fold, self.is_pipelined);
+        device.upgrades_fold = self.rules != MergeRules::First;
+        device.is_pipelined = self.is_pipelined;
         let done = device.batch(self.now_ms, &mut self.dice, inputs);
         let id = device.id();
         self.note("step", &id.0);

@@ -46,6 +46,17 @@ const WORLDS: &[Worlds] = &[
 /// (`tests/sim/src/unsteady.rs`), and then also pipelined (`tests/sim/src/pipelined.rs`).
 const HARDER_SEEDS: [u64; 3] = [2_000_000, 3_000_000, 4_000_000];
 
+/// From these seeds on, an identity switches its merge rules during the run, or keeps the first
+/// version (`tests/sim/src/merge_rules.rs`). All other sweeps use the current rules.
+const OLDER_RULES_SEEDS: [u64; 2] = [500_000, 10_000_000];
+
+/// Each of those ranges gets one seed for this many under the current rules. By default that leaves
+/// only the plain scenario, but most regression seeds use the first version too.
+const OLDER_RULES_DIVISOR: u64 = 5;
+
+/// The scenarios whose seeds do not select merge rules.
+const FIXED_RULES: [Option<&str>; 2] = [Some("--spaces"), Some("--voters")];
+
 const PROGRAM: &str = "rhizome-sim";
 
 /// How many seeds a planted bug may take to be found.
@@ -99,6 +110,14 @@ fn steps(target: &OsString, options: Options) -> Vec<Step> {
             steps.push(program.clone().with(&["--seeds", &seeds]).with(worlds.flag.as_slice()));
         }
     }
+    for worlds in WORLDS.iter().filter(|worlds| !FIXED_RULES.contains(&worlds.flag)) {
+        let many = if options.long { worlds.long } else { worlds.daily } / OLDER_RULES_DIVISOR;
+        if many > 0 && options.seeds.is_none() {
+            for seeds in OLDER_RULES_SEEDS.map(|from| format!("{from}..{}", from + many)) {
+                steps.push(program.clone().with(&["--seeds", &seeds]).with(worlds.flag.as_slice()));
+            }
+        }
+    }
     steps
 }
 
@@ -109,6 +128,16 @@ mod tests {
     fn lines(options: Options) -> Vec<String> {
         let steps = steps(&OsString::from("there"), options);
         steps.iter().map(ToString::to_string).collect()
+    }
+
+    #[test]
+    fn a_share_of_the_seeds_uses_the_older_merge_rules() {
+        let runs = |long, end: &str| {
+            lines(Options { long, ..Options::default() }).iter().any(|line| line.ends_with(end))
+        };
+        assert!(runs(false, " 500000..500002") && runs(false, " 10000000..10000002"));
+        assert!(runs(true, " 500000..500200 --copied") && runs(true, " 10000000..10000200 --lost"));
+        assert!(!runs(true, " 500000..500200 --spaces"));
     }
 
     #[test]

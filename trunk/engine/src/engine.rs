@@ -25,6 +25,9 @@ pub type Edit = Box<dyn FnOnce(&mut Overlay<'_>) -> Edited + Send>;
 /// Tells whoever asked for an [`Edit`].
 pub type Edited = Box<dyn FnOnce() + Send>;
 
+/// Receives deliveries before they are applied to the documents.
+type Observer = Box<dyn Fn(&[Delivery]) + Send + Sync>;
+
 /// One piece of work of a batch.
 #[expect(clippy::large_enum_variant, reason = "nearly all are inputs; a box each would cost more")]
 pub enum Work {
@@ -129,6 +132,7 @@ pub struct Engine {
     pub(crate) documents: BTreeMap<Arc<str>, Documents>,
     pub(crate) upgrades_fold: bool,
     refolded: usize,
+    observer: Option<Observer>,
 }
 
 impl Engine {
@@ -148,7 +152,8 @@ impl Engine {
         let apps: BTreeSet<String> =
             replica.status().logs.into_iter().filter_map(|log| log.app).gather();
         let documents = apps.iter().map(|app| (Arc::from(app.as_str()), Documents::new(app)));
-        Ok(Self { documents: documents.gather(), replica, upgrades_fold: true, refolded: 0 })
+        let documents = documents.gather();
+        Ok(Self { documents, replica, upgrades_fold: true, refolded: 0, observer: None })
     }
 
     /// Whether what was ordered does not count any more ([`Replica::rewinds`]): call
@@ -189,6 +194,12 @@ impl Engine {
     /// Turns off the automatic switch to the newest merge rules, to test the older ones.
     pub const fn keep_fold_version(&mut self) {
         self.upgrades_fold = false;
+    }
+
+    /// Passes every delivery to `observer`, including those of a replay, so that a test can check
+    /// the documents against a model.
+    pub fn observe(&mut self, observer: impl Fn(&[Delivery]) + Send + Sync + 'static) {
+        self.observer = Some(Box::new(observer));
     }
 
     /// Bounds the events that take effect in one batch ([`Replica::apply_in_slices`]).
@@ -307,6 +318,9 @@ impl Engine {
         overlay: &mut Overlay<'_>,
         deliveries: &[Delivery],
     ) -> Result<Vec<(Arc<str>, Change)>, DocumentError> {
+        if let Some(observer) = &self.observer {
+            observer(deliveries);
+        }
         for app in apps_in(deliveries) {
             self.documents.entry(Arc::clone(&app)).or_insert_with(|| Documents::new(&app));
         }

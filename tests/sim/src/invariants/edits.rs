@@ -1,68 +1,115 @@
-//! The later edit wins, not the later arrival: the documents that devices fight over are worked out
-//! anew from the sealed events, by their clocks and authors alone, in no order, and compared with
-//! what a device that reads has made of them. Asked of the healed world.
+//! The contested documents follow the merge rules: a [model] recomputes them from the encrypted
+//! events of the whole run, including pruned ones. Checked at the end.
 
+mod model;
+
+use self::model::{Document, Edit};
 use super::events::{self, Opened};
 use crate::book::{APP, SHARED, shared};
+use crate::device::Device;
 use crate::world::World;
-use rhizome_doc::{Batch, Documents, Merge, Op, Stamp};
+use rhizome_doc::{Batch, Documents, Stamp};
 use rhizome_identity::DeviceKind;
-use rhizome_log::{Clock, Dep, LogId};
-use rhizome_replica::{Access, Replica};
-use rhizome_schema::{DocPath, Fields, Value};
+use rhizome_log::{ChainPosition, Clock, Dep, EventId, LogId};
+use rhizome_replica::{Base, Replica};
 use std::collections::BTreeMap;
-use std::sync::Arc;
+
+/// The first byte of a batch under fold version 2 (`docs/format/batch.md`).
+const FOLD_2_PREFIX: u8 = 2;
 
 type Event = (LogId, u64);
 
+/// The events that each checkpoint contains, in the order of their effect.
+#[derive(Default)]
+pub struct Histories(BTreeMap<ChainPosition, Vec<EventId>>);
+
+impl Histories {
+    /// Records the history of a checkpoint that `device` creates now.
+    pub fn record(&mut self, device: &Device) {
+        let position = device.replica().expect("the device is on").applied();
+        self.0.insert(position, self.of(device));
+    }
+
+    /// The history of the device's base checkpoint, followed by the events that it applied itself.
+    fn of(&self, device: &Device) -> Vec<EventId> {
+        let base = device.look(Replica::standing).expect("the device is on");
+        let base = base.expect("the index is in memory");
+        let pruned = |base: &Base| self.0.get(&base.seen).expect("checkpoints are recorded");
+        let mut history = base.as_ref().map(pruned).cloned().unwrap_or_default();
+        let floors = base.iter().flat_map(|base| &base.logs);
+        let floors: BTreeMap<_, _> =
+            floors.filter_map(|log| Some((log.log, log.head?.seq))).collect();
+        let logs = device.replica().expect("the device is on").status().logs;
+        let applied = logs.iter().flat_map(|log| {
+            let floor = floors.get(&log.log).copied().unwrap_or(0);
+            (floor + 1..=log.effective).map(|seq| (log.log, seq))
+        });
+        history.extend(device.recorder().in_order(applied));
+        history
+    }
+}
+
 pub fn check(world: &World) {
+    // `agreement` compares the other devices with this one.
     let live = world.live();
     let reader = live.into_iter().find(|at| world.devices[*at].kind != DeviceKind::CloudPeer);
     let Some(reader) = reader else { return };
     let device = &world.devices[reader];
-    let Some(reading) = device.replica() else { return };
-    // This model has the first merge rules; `trunk/doc/src/rules/tests.rs` covers the second.
-    if world.upgrades_fold || reading.control().genesis().fold() > 1 {
-        return;
+    let mut edits = edits(world, &world.watch.histories.of(device));
+    if !edits.iter().any(|(edit, _)| edit.is_fold_2) {
+        // Under version 1 alone, the result must not depend on the agreed order.
+        edits.sort_by_key(|(edit, _)| edit.stamp);
     }
-    // Where a checkpoint stands for the history, somebody else may still hold all of it.
-    let begins = |replica: &Replica, access: &Access<'_, '_>| replica.standing(access);
-    let is_whole = |at: &usize| {
-        let device = &world.devices[*at];
-        let holds_all = matches!(device.look(begins), Some(Ok(None)));
-        // What went bad at a cloud peer may be nowhere else.
-        holds_all && device.survey().is_some_and(|damage| damage.lost.is_empty())
-    };
-    let Some(holder) = world.live().into_iter().find(is_whole) else { return };
-    // Of what a checkpoint stands for a device may have lost the secrets.
-    let keys = world.live().into_iter().filter_map(|at| world.devices[at].replica());
-    let keys: Vec<_> = keys.map(Replica::keys).collect();
-    let events = world.devices[holder].look(|replica, access| {
-        let mut all = BTreeMap::new();
-        for log in reading.status().logs {
-            for event in events::opened_by(&keys, replica, access, &log.log, 0) {
-                if event.seq <= log.effective {
-                    all.insert((log.log, event.seq), event);
-                }
-            }
+    for path in (0..SHARED).map(shared) {
+        let mut expected = Document::default();
+        for (edit, batch) in &edits {
+            let mutations = batch.ops.iter().filter(|mutation| mutation.path == path);
+            mutations.for_each(|mutation| expected.apply(edit, &mutation.op));
         }
-        all
-    });
-    let events = events.unwrap_or_default();
-    let clocks = clocks(&events);
-    let mut edits = BTreeMap::new();
-    for ((log, seq), event) in &events {
-        let stamp = Stamp { clock: clocks[&(*log, *seq)], log: *log, seq: *seq };
-        note(&mut edits, stamp, event);
-    }
-    let documents = Documents::new(APP);
-    for n in 0..SHARED {
-        let path = shared(n);
-        let found = documents.get(device.index(), &path).expect("documents can be read");
+        let found = Documents::new(APP).get(device.index(), &path).expect("documents can be read");
         let found = found.map(|doc| (*doc.fields).clone());
-        let meant = edits.remove(&path).and_then(Edits::outcome);
-        assert_eq!(found, meant, "an earlier edit of {path} won on device {reader}");
+        assert_eq!(found, expected.fields(), "{path} breaks the merge rules on device {reader}");
     }
+}
+
+/// The batches of a history, each with its stamp and its author's knowledge.
+fn edits(world: &World, history: &[EventId]) -> Vec<(Edit, Batch)> {
+    let events = decrypt(world, history);
+    let clocks = clocks(&events);
+    let mut known: BTreeMap<LogId, BTreeMap<LogId, u64>> = BTreeMap::new();
+    let mut edits = BTreeMap::new();
+    for (&(log, seq), event) in &events {
+        let known = known.entry(log).or_default();
+        for (log, seq) in event.deps.iter().map(|dep| (dep.log, dep.seq)).chain([(log, seq)]) {
+            let head = known.entry(log).or_default();
+            *head = seq.max(*head);
+        }
+        let Ok(batch) = Batch::from_body(&event.body) else { continue };
+        let is_fold_2 = event.body.first() == Some(&FOLD_2_PREFIX);
+        let clock = if is_fold_2 { event.hlc } else { clocks[&(log, seq)] };
+        let edit = Edit { stamp: Stamp { clock, log, seq }, known: known.clone(), is_fold_2 };
+        edits.insert(event.id, (edit, batch));
+    }
+    history.iter().filter_map(|id| edits.remove(id)).collect()
+}
+
+/// Decrypts the events of a history and their predecessors.
+fn decrypt(world: &World, history: &[EventId]) -> BTreeMap<Event, Opened> {
+    // A device may lack the secrets of events that precede its checkpoint.
+    let keys: Vec<_> =
+        world.devices.iter().filter_map(Device::replica).map(Replica::keys).collect();
+    let mut events = BTreeMap::new();
+    for id in history {
+        let mut next = Some(*id);
+        while let Some(id) = next {
+            let event = world.devices.iter().find_map(|device| device.recorder().event(id));
+            let event = event.expect("an applied event was stored");
+            let (log, seq) = (event.header.log, event.header.seq);
+            events.insert((log, seq), events::decrypt(&keys, &event));
+            next = event.header.prev.filter(|_| !events.contains_key(&(log, seq - 1)));
+        }
+    }
+    events
 }
 
 /// The effective clock of each event: later than its own log before it and what it depends on. Of
@@ -99,57 +146,4 @@ fn causes(events: &BTreeMap<Event, Opened>, (log, seq): Event) -> (Vec<Event>, O
     let there: Vec<Event> = there.chain((seq > 1).then(|| (log, seq - 1))).collect();
     let is_whole = event.deps.iter().all(|dep| is_there(&dep));
     (there, if is_whole { None } else { event.after })
-}
-
-/// Assignments of one document.
-#[derive(Default)]
-struct Edits {
-    /// The latest set or removal of all of it.
-    whole: Option<(Stamp, Option<Fields>)>,
-    /// The latest assignment of each field.
-    fields: BTreeMap<String, (Stamp, Value)>,
-}
-
-fn note(edits: &mut BTreeMap<DocPath, Edits>, stamp: Stamp, event: &Opened) {
-    let Ok(batch) = Batch::from_body(&event.body) else { return };
-    for mutation in batch.ops {
-        let edits = edits.entry(mutation.path).or_default();
-        match mutation.op {
-            Op::Delete => edits.all(stamp, None),
-            Op::Set { value, merge: Merge::None, .. } => {
-                edits.all(stamp, Some(Arc::unwrap_or_clone(value)));
-            }
-            Op::Set { value, .. } => {
-                for (name, value) in Arc::unwrap_or_clone(value) {
-                    let known = edits.fields.get(&name).is_some_and(|(known, _)| *known > stamp);
-                    if !known {
-                        edits.fields.insert(name, (stamp, value));
-                    }
-                }
-            }
-            Op::Update(_) => {}
-        }
-    }
-}
-
-impl Edits {
-    fn all(&mut self, stamp: Stamp, value: Option<Fields>) {
-        if self.whole.as_ref().is_none_or(|(known, _)| *known < stamp) {
-            self.whole = Some((stamp, value));
-        }
-    }
-
-    /// What is there in the end.
-    fn outcome(self) -> Option<Fields> {
-        let (since, whole) = self.whole.map_or((None, None), |(stamp, all)| (Some(stamp), all));
-        let later = |(stamp, _): &(Stamp, Value)| since.is_none_or(|since| *stamp > since);
-        let later = self.fields.into_iter().filter(|(_, edit)| later(edit));
-        let later: Vec<(String, Value)> = later.map(|(name, (_, value))| (name, value)).collect();
-        if whole.is_none() && later.is_empty() {
-            return None;
-        }
-        let mut fields = whole.unwrap_or_default();
-        fields.extend(later);
-        Some(fields)
-    }
 }

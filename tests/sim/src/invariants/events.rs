@@ -1,7 +1,7 @@
 //! Sealed events, opened apart from the replica, for those invariants that work something out anew.
 
 use rhizome_identity::EpochId;
-use rhizome_log::{Clock, Dep, EventId, LogId};
+use rhizome_log::{Clock, Dep, Event, EventId, LogId};
 use rhizome_replica::{Access, Replica, ReplicaKeys};
 use rhizome_seal::EventKey;
 
@@ -25,13 +25,7 @@ pub struct Opened {
 }
 
 /// The events of a log behind `after` that a device holds, with the secrets it has.
-pub fn behind(replica: &Replica, access: &Access<'_, '_>, log: &LogId, after: u64) -> Vec<Opened> {
-    opened_by(&[replica.keys()], replica, access, log, after)
-}
-
-/// The events of a log behind `after` that a device holds, with the secrets of others.
-pub fn opened_by(
-    keys: &[&ReplicaKeys],
+pub fn behind(
     replica: &Replica,
     access: &Access<'_, '_>,
     log: &LogId,
@@ -40,17 +34,20 @@ pub fn opened_by(
     let mut opened = Vec::new();
     while let Some(run) = replica.pack_run(access, log, after).expect("events can be read") {
         let (events, signature) = run.unpack().expect("a run that was taken holds");
-        for event in events {
-            let (seq, epoch) = (event.header.seq, event.header.epoch);
-            let secret = keys.iter().find_map(|keys| keys.secret_of(&epoch));
-            let key = secret.map(|secret| EventKey::derive(secret, &log.tag.0));
-            let payload = key.and_then(|key| event.open(&key).ok());
-            let (deps, hlc, after, body) = payload
-                .map(|payload| (payload.deps, payload.hlc, payload.after, payload.body))
-                .unwrap_or_default();
-            opened.push(Opened { seq, id: event.id, epoch, deps, hlc, after, body });
-        }
+        opened.extend(events.iter().map(|event| decrypt(&[replica.keys()], event)));
         after = signature.head.seq;
     }
     opened
+}
+
+/// Decrypts an event with the first of `keys` that has its epoch.
+pub fn decrypt(keys: &[&ReplicaKeys], event: &Event) -> Opened {
+    let (seq, epoch) = (event.header.seq, event.header.epoch);
+    let secret = keys.iter().find_map(|keys| keys.secret_of(&epoch));
+    let key = secret.map(|secret| EventKey::derive(secret, &event.header.log.tag.0));
+    let payload = key.and_then(|key| event.open(&key).ok());
+    let (deps, hlc, after, body) = payload
+        .map(|payload| (payload.deps, payload.hlc, payload.after, payload.body))
+        .unwrap_or_default();
+    Opened { seq, id: event.id, epoch, deps, hlc, after, body }
 }
