@@ -11,6 +11,7 @@
 //! - `older_peers`: a flat manifest for a peer that cannot read trees
 //! - `overruled`: a reform that goes on from before one
 //! - `prune`: dropping the history below one
+//! - `side_branch`: one that commits control records which are losing locally
 //!
 //! Cutting a checkpoint is the engine's, which knows the documents; keeping its blocks is `pins`'.
 
@@ -23,3 +24,4 @@ pub(crate) mod log_tail;
 pub(crate) mod older_peers;
 pub(crate) mod overruled;
 pub(crate) mod prune;
+pub(crate) mod side_branch;

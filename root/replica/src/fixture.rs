@@ -7,6 +7,7 @@
 use crate::checkpoints::base_parts::BasePart;
 use crate::checkpoints::log_tail::{LogTail, LogTailKind};
 use crate::keys::{AdoptedKeys, AdoptedKeysKind};
+use crate::order::past_groups::PastGroups;
 use crate::order::seal_call::SealCall;
 use crate::peers::support::Statement;
 use crate::{
@@ -366,6 +367,15 @@ fn a_log_tail_of_version_1_reads_back_and_is_shown_only_to_its_author() {
     assert!(base.shown_with(|_| false).logs[0].knows_whole.is_empty());
     base.logs[0].knows_whole = [vec![1], version_2(&bytes, 1)].concat();
     assert_eq!(base.logs[0].tail(1), None);
+}
+
+#[test]
+fn past_groups_of_version_1_read_back() {
+    let groups = PastGroups::default().with(vec![(9, base().seen)]);
+    let bytes = stored("past-groups-v1.cbor", &encode(&groups).unwrap());
+    assert_eq!(peek_kind(&bytes), Some("past-groups"));
+    assert_eq!(decode::<PastGroups>(&bytes).unwrap(), groups);
+    assert!(decode::<PastGroups>(&version_2(&bytes, 1)).is_err());
 }
 
 #[test]

@@ -6,12 +6,14 @@
 //! - `seal_call`: how they agree on that place while it moves on
 //! - `intermittent`: devices that lose their vote too often to get it back
 //! - `late_seal`: how a device that was offline attests that place
+//! - `past_groups`: Raft groups of orders that this device has left
 //! - `reform`: how the order goes on when its voters are lost for good
 //! - `slices`: applying a large backlog in bounded steps
 //! - `voters`: who votes, and which part this device takes
 
 mod intermittent;
 mod late_seal;
+pub(crate) mod past_groups;
 pub(crate) mod reform;
 pub(crate) mod seal;
 pub(crate) mod seal_call;
@@ -84,15 +86,30 @@ impl Replica {
     fn may_place_alone(&self, access: &Access<'_, '_>) -> Result<bool, ReplicaError> {
         Ok(self.order.chain.end() == self.order.end
             && !self.may_lack_placed_entries()
-            && !self.is_host_told_of_more()
-            && !self.is_isolated_host()
+            && !self.awaits_own_order(access)?
             && !self.has_handed_over(access)?)
     }
 
-    /// Whether a device holds more of the order than this cloud peer, which was put back then. The
-    /// control records come first, and must not be placed before the order that has them is here.
-    /// A device that was put back mends that later; a cloud peer cannot, for it holds no keys.
-    fn is_host_told_of_more(&self) -> bool {
+    /// Whether this sole voter may have been restored from a backup, and peers may hold more of its
+    /// order. A cloud peer always allows for that, because it cannot repair a fork with a reform.
+    fn awaits_own_order(&self, access: &Access<'_, '_>) -> Result<bool, ReplicaError> {
+        let may_be_restored = self.is_cloud_peer(&self.device()) || self.was_overtaken(access)?;
+        Ok(may_be_restored && (self.is_told_of_more() || self.is_isolated()))
+    }
+
+    /// Whether the order ends at another device's checkpoint in this sole voter's own generation.
+    /// It needed that checkpoint only if it had lost entries, and it may have lost later ones too.
+    fn was_overtaken(&self, access: &Access<'_, '_>) -> Result<bool, ReplicaError> {
+        let end = self.order.end;
+        Ok(self.base_place() == Some(end)
+            && end.g == self.order.generation
+            && !self.prunes_with_peers
+            && self.base_author(access)?.is_some_and(|author| author != self.device()))
+    }
+
+    /// Whether a connected device holds more of the order. The control records arrive first, and
+    /// must not be sequenced before the entries that already name them.
+    fn is_told_of_more(&self) -> bool {
         let has_more = |(device, peer): (&DeviceId, &Peer)| {
             let end = peer.hello.as_ref().map_or(&peer.order_end, |hello| &hello.order);
             end.i > self.order.end.i
@@ -101,22 +118,20 @@ impl Replica {
         };
         // Of another order, nothing more would come.
         let is_disputed = || self.has_two_orders() || self.reforms.is_disputed();
-        self.is_cloud_peer(&self.device()) && self.peers.iter().any(has_more) && !is_disputed()
+        self.peers.iter().any(has_more) && !is_disputed()
     }
 
-    /// Whether this is a cloud peer to which no connected member has announced its order.
+    /// Whether no connected member has announced its order.
     ///
-    /// [`Self::is_host_told_of_more`] holds only while the connection lasts. A restored host can
+    /// [`Self::is_told_of_more`] holds only while the connection lasts. A restored host can
     /// lose it before the order arrives, and always does when it starts from a checkpoint. Waiting
     /// delays no commit, because no device could receive the entries. A space's host is exempt: it
     /// must commit a join before the new member connects.
-    fn is_isolated_host(&self) -> bool {
+    fn is_isolated(&self) -> bool {
         let has_announced = |(device, peer): (&DeviceId, &Peer)| {
             peer.greeted || peer.hello.is_some() && self.control.state().is_live(device)
         };
-        self.is_cloud_peer(&self.device())
-            && !self.control.state().is_space()
-            && !self.peers.iter().any(has_announced)
+        !self.control.state().is_space() && !self.peers.iter().any(has_announced)
     }
 
     /// Whether the order that is here has left this one voter, though that has not taken effect:

@@ -117,6 +117,7 @@ impl Replica {
                 }
             }
             Some("base-part") => self.note_base_part(access, bytes.to_vec(), &mut news.done)?,
+            Some("past-groups") => self.reforms.past_groups.replay(access, bytes),
             Some("mend") => {
                 let staged = Staged::Mend(Block { cid, bytes: bytes.to_vec() });
                 self.note(access, staged, location, location, &mut news)?;

@@ -82,6 +82,8 @@ pub mod order_rows {
     pub const UNREAD: u8 = 7;
     /// How far branches of this device went that fell to a checkpoint; no block tells it.
     pub const OVERTAKEN: u8 = 8;
+    /// Raft groups that this device may have joined on an order that it has left.
+    pub const PAST_GROUPS: u8 = 9;
 }
 
 /// A row is not what we wrote: the index is damaged and must be rebuilt.
@@ -280,6 +282,10 @@ pub(crate) fn next_incarnations_key() -> Vec<u8> {
 
 pub(crate) fn void_places_key() -> Vec<u8> {
     vec![space::ORDER, order_rows::VOID_PLACES]
+}
+
+pub(crate) fn past_groups_key() -> Vec<u8> {
+    vec![space::ORDER, order_rows::PAST_GROUPS]
 }
 
 pub(crate) fn dropped_key() -> Vec<u8> {

@@ -4,6 +4,7 @@ mod batches;
 mod bring_back;
 mod clock;
 mod collection;
+mod diverged;
 mod equivocation;
 mod follow;
 mod fork_point;

@@ -104,7 +104,7 @@ impl Replica {
             effects.push(Effect::Close(from, CloseReason::Misbehaved));
             return Ok(());
         };
-        let has_control = self.height_of(&base.control).is_some();
+        let has_control = self.may_commit(&base.control);
         if !self.may_start_at(access, from, &certificate, has_control, effects)? {
             return Ok(());
         }
@@ -145,7 +145,10 @@ impl Replica {
         }
         if self.is_fenced(&certificate.seen) {
             self.show_reform(from, effects);
-        } else if has_control && self.accepts(from, certificate, effects) {
+        } else if has_control
+            && (self.is_certified_on_side_branch(certificate)
+                || self.accepts(from, certificate, effects))
+        {
             return Ok(true);
         }
         // The control log may say more soon.
@@ -246,7 +249,11 @@ impl Replica {
                     && self.load_checkpoint_heads(access, cid)?
             }
         };
-        if is_whole {
+        if is_whole && self.would_lose_pruned_events() {
+            tracing::error!("refused a checkpoint that lacks documents of this device");
+            self.journal_start = None;
+            self.note_dead_end();
+        } else if is_whole {
             effects.push(Effect::Begin(Box::new(journal_start.clone())));
             // Who has applied that place holds the events that the checkpoint has.
             if journal_start.seen.i > self.order.applied.i {

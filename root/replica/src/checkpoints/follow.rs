@@ -32,13 +32,20 @@ impl Replica {
         if kind != Some(DeviceKind::Browser) {
             return Ok(());
         }
-        let manifest = self.standing(access)?.and_then(|base| base.manifest);
-        let row = manifest.map(|cid| access.index.get(&rows::pin_key(&cid))).transpose()?;
-        let list = row.flatten().and_then(|bytes| Manifest::of_row(&bytes));
-        match list.is_some_and(|list| list.author == self.device()) {
+        match self.base_author(access)? == Some(self.device()) {
             true => self.show_base(access, device, effects),
             false => Ok(()),
         }
+    }
+
+    /// The device that created the checkpoint at which this journal starts.
+    pub(crate) fn base_author(
+        &self,
+        access: &Access<'_, '_>,
+    ) -> Result<Option<DeviceId>, ReplicaError> {
+        let manifest = self.standing(access)?.and_then(|base| base.manifest);
+        let row = manifest.map(|cid| access.index.get(&rows::pin_key(&cid))).transpose()?;
+        Ok(row.flatten().and_then(|bytes| Manifest::of_row(&bytes)).map(|list| list.author))
     }
 
     /// Whether this replica begins at a checkpoint that was cut at `seen`, though it has gone

@@ -158,7 +158,7 @@ impl Replica {
         let stored = self.checkpoints(access)?.into_iter().find(|(cid, _)| cid == checkpoint);
         let root = stored.and_then(|(_, manifest)| self.keys.open_root(&manifest.root));
         let root = root.and_then(|root| decode_own::<CheckpointRoot>(&root).ok());
-        let root = root.filter(|root| self.height_of(&root.base.control).is_some());
+        let root = root.filter(|root| self.may_commit(&root.base.control));
         Ok(root.map(|root| Base { manifest: Some(*checkpoint), ..root.base }))
     }
 

@@ -5,13 +5,14 @@
 //! be nowhere else. So it does not follow: it stays as it is, and says so. Taking the documents
 //! over is a person's (`docs/guide/lost.md`).
 
-use crate::checkpoints::base::Base;
+use crate::checkpoints::base::{Base, BaseLog};
 use crate::control::command::CommandError;
 use crate::order::reform::as_reform;
 use crate::replica::Replica;
-use rhizome_block::Cid;
+use rhizome_block::{Cid, Gather};
 use rhizome_identity::{Author, ControlLog, ControlRecord, Device, DeviceId, Inserted};
 use rhizome_log::ChainPosition;
+use std::collections::BTreeMap;
 
 /// What the checkpoint at which a journal begins takes for final.
 #[derive(Clone, Copy, Debug)]
@@ -20,11 +21,13 @@ pub(crate) struct Beginning {
     control: Cid,
     /// Who signed a reform that undoes it, and would count.
     overruled_by: Option<Author>,
+    /// The end of the local order when peers turned out to follow one without this checkpoint.
+    dead_end: Option<ChainPosition>,
 }
 
 impl From<&Base> for Beginning {
     fn from(base: &Base) -> Self {
-        Self { seen: base.seen, control: base.control, overruled_by: None }
+        Self { seen: base.seen, control: base.control, overruled_by: None, dead_end: None }
     }
 }
 
@@ -42,6 +45,9 @@ impl Replica {
     /// Whether others go on from before where this journal begins, as far as this run has heard.
     #[must_use]
     pub fn is_overruled(&self) -> bool {
+        if self.beginning.is_some_and(|beginning| beginning.dead_end == Some(self.order.end)) {
+            return true;
+        }
         self.beginning.and_then(|beginning| beginning.overruled_by).is_some_and(|by| match by {
             // A reform does not undo the removal of who signed it.
             Author::Device(id) => {
@@ -70,7 +76,29 @@ impl Replica {
     /// Whether a record is a reform that makes void the place at which this journal begins.
     fn goes_back_too_far(&self, record: &ControlRecord) -> bool {
         let both = as_reform(record).zip(self.beginning);
-        both.is_some_and(|(one, at)| one.generation > at.seen.g && one.base.i < at.seen.i)
+        both.is_some_and(|(one, at)| {
+            one.generation > at.seen.g && one.base.i <= at.seen.i && one.base != at.seen
+        })
+    }
+
+    /// Notes that the checkpoint is on an order that the peers have abandoned. There is no proof of
+    /// that, so the note lapses if the order advances after all.
+    pub(crate) fn note_dead_end(&mut self) {
+        if let Some(beginning) = &mut self.beginning {
+            beginning.dead_end = Some(self.order.end);
+        }
+    }
+
+    /// Whether the offered checkpoint lacks events that were pruned here and that no connected peer
+    /// holds. It is then on another order, and starting from it would lose their documents.
+    pub(super) fn would_lose_pruned_events(&self) -> bool {
+        let offered: BTreeMap<_, _> = self.forks.checkpointed.iter().map(BaseLog::end).gather();
+        self.keys.can_read()
+            && self.logs.iter().any(|(log, state)| {
+                let floor = state.row.floor;
+                offered.get(log).copied().unwrap_or(0) < floor
+                    && self.peers.values().all(|peer| peer.session.theirs(log) < floor)
+            })
     }
 
     /// Notes that a reform which cannot be followed would count.

@@ -277,9 +277,29 @@ impl Replica {
             Some(PruneObstacle::Nothing)
         } else if !self.is_certain_above(base.seen.i) {
             Some(PruneObstacle::Uncertain)
+        } else if self.has_two_orders() {
+            Some(PruneObstacle::TwoOrders)
         } else {
-            self.has_two_orders().then_some(PruneObstacle::TwoOrders)
+            self.may_have_forked(access, base)?.then_some(PruneObstacle::Uncertain)
         })
+    }
+
+    /// Whether a checkpoint may be on a fork that a restored sole voter made: a connected peer
+    /// announced an order that this replica has not been able to follow. There may be no proof,
+    /// because pruned peers cannot show where the orders diverge.
+    fn may_have_forked(&self, access: &Access<'_, '_>, base: &Base) -> Result<bool, ReplicaError> {
+        let certificate = self.certificate_at(access, base.seen.i)?;
+        if certificate.is_none_or(|certificate| certificate.acks.len() > 1) {
+            return Ok(false);
+        }
+        for (device, peer) in &self.peers {
+            let end = &peer.order_end;
+            let counts = end.g >= self.reformed_generation() && !self.is_untrusted_member(device);
+            if counts && (end.i > self.order.end.i || self.contradicts(access, end)?) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Whether the disk has forgotten nothing, and no reform left void places above `i`.
@@ -314,7 +334,8 @@ impl Replica {
         base: &Base,
         certificate: Option<&Certificate>,
     ) -> Result<Option<Pruned>, ReplicaError> {
-        let Some(first) = self.front(access, base, certificate)? else { return Ok(None) };
+        let Some(mut first) = self.front(access, base, certificate)? else { return Ok(None) };
+        first.extend(self.past_groups_block(access, base)?);
         let behind = self.order.end.i < base.seen.i && !self.behind_gap.has_entries();
         let floors = base.logs.iter().filter_map(|one| Some((one.log, one.head?.seq)));
         let keep = Keep {

@@ -18,6 +18,7 @@ use crate::access::{Access, ReplicaError};
 use crate::checkpoints::prune::outlasts_prune;
 use crate::control::command::CommandError;
 use crate::input::{Effect, Tick};
+use crate::order::past_groups::PastGroups;
 use crate::replica::{Replica, Role};
 use crate::rows::{self, EntryRow, EventRow, space};
 use rhizome_block::{Cid, Gather};
@@ -77,6 +78,8 @@ pub(crate) struct Reforms {
     pub read_at: Option<u64>,
     /// The control head up to which the voters were read.
     pub voters_read_to: Option<Cid>,
+    /// The Raft groups of orders that this device has left.
+    pub past_groups: PastGroups,
     /// Generations that two branches began: voters of both may sign other places honestly.
     contested: BTreeSet<u64>,
     /// Records that lost to what is committed here, or wait for such.
@@ -104,7 +107,8 @@ impl Reforms {
             let last = void.entry(one.seen.c).or_insert(one.location);
             *last = one.location.max(*last);
         }
-        Ok(Self { void_places, void, ..Self::default() })
+        let past_groups = rows::get(access.index, &rows::past_groups_key())?.unwrap_or_default();
+        Ok(Self { void_places, void, past_groups, ..Self::default() })
     }
 
     /// Whether a reform is known besides those that count: somebody may have followed it.
@@ -152,7 +156,10 @@ fn generation_of(record: &ControlRecord) -> Option<u64> {
 /// Whether a row of the index outlasts a rewind: what no block of the segments tells.
 #[must_use]
 pub fn outlasts_rewind(key: &[u8]) -> bool {
-    key == rows::void_places_key() || key == rows::dropped_key() || outlasts_prune(key)
+    key == rows::void_places_key()
+        || key == rows::dropped_key()
+        || key == rows::past_groups_key()
+        || outlasts_prune(key)
 }
 
 impl Replica {
@@ -177,6 +184,7 @@ impl Replica {
         );
         rows::put(access, rows::void_places_key(), &void_places);
         self.forks.keep(access);
+        self.store_past_groups(access);
         Ok(())
     }
 
@@ -233,8 +241,12 @@ impl Replica {
     pub(crate) fn note_stray_order(&mut self) -> bool {
         let end = self.order.end;
         let ahead = |(g, base): (&u64, &ChainPosition)| end.g < *g && base.i > end.i;
+        let is_abandoned = self.reforms.bases.iter().any(ahead);
         // What a checkpoint stands for cannot be taken anew.
-        let strays = end.i >= self.first_place() && self.reforms.bases.iter().any(ahead);
+        let strays = is_abandoned && end.i >= self.first_place();
+        if is_abandoned && !strays {
+            self.note_dead_end();
+        }
         self.reforms.strayed |= strays;
         self.reforms.rewinds |= strays;
         strays

@@ -103,6 +103,7 @@ impl Replica {
         let (_, before) = self.order.voters.get(&generation)?.split_last()?;
         let leaves = self.order.role == Role::Follower
             && self.control.state().is_live(&me)
+            && !self.must_abstain()
             && before.iter().any(|voters| voters.contains(&me))
             && self.order.base_of.contains_key(&generation);
         leaves.then(|| self.run_order(generation))
@@ -111,8 +112,7 @@ impl Replica {
     /// Whether this device orders together with others. Two groups of one generation would share
     /// one log: such a generation is left to others.
     fn is_grouped(&self) -> bool {
-        matches!(self.order.role, Role::Voter { .. })
-            && self.reforms.void_to(self.order.generation).is_none()
+        matches!(self.order.role, Role::Voter { .. }) && !self.must_abstain()
     }
 
     fn run_order(&self, generation: u64) -> OrderCommand {
@@ -191,10 +191,13 @@ impl Replica {
         let current: BTreeSet<DeviceId> = state.voters().iter().copied().gather();
         let voters =
             plan_stable_voters(&candidates, &current, &intermittent(&self.control, now_ms), policy);
-        if voters == current || voters.is_empty() || !self.may_change_voters(&current, present) {
+        // A new generation gives an abstaining voter a fresh Raft id.
+        let abstains = current.len() > 1 && voters.contains(&self.device()) && self.must_abstain();
+        let is_unchanged = voters == current && !abstains;
+        if is_unchanged || voters.is_empty() || !self.may_change_voters(&current, present) {
             return None;
         }
-        let goes_on = self.goes_on(&current, &voters);
+        let goes_on = !abstains && self.goes_on(&current, &voters);
         let generation = state.generation() + u64::from(!goes_on);
         let voters = voters.into_iter().collect();
         let base = self.order.applied;

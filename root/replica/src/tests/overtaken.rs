@@ -8,12 +8,17 @@ use rhizome_log::Overlay;
 
 /// Cuts a checkpoint on node 0, and what that says once it holds nothing below it.
 pub(super) fn checkpoint(world: &mut World) -> (Base, Certificate, Message) {
+    checkpoint_on(world, 0)
+}
+
+/// The same on any node.
+pub(super) fn checkpoint_on(world: &mut World, at: usize) -> (Base, Certificate, Message) {
     let (purpose, root) = (PinPurpose::Snapshot, b"documents".to_vec());
-    world.pin(0, PinSet { purpose, cut_at: None, root, cids: Vec::new(), blocks: Vec::new() });
-    let (cid, _) = world.pins(0).pop_first().unwrap();
-    let manifest = world.fork(0).blocks.into_iter().find(|block| block.cid == cid).unwrap();
-    let base = Base { manifest: Some(cid), ..world.base(0) };
-    let certificate = world.certificates(0).pop().unwrap();
+    world.pin(at, PinSet { purpose, cut_at: None, root, cids: Vec::new(), blocks: Vec::new() });
+    let (cid, _) = world.pins(at).pop_first().unwrap();
+    let manifest = world.fork(at).blocks.into_iter().find(|block| block.cid == cid).unwrap();
+    let base = Base { manifest: Some(cid), ..world.base(at) };
+    let certificate = world.certificates(at).pop().unwrap();
     let begin = Message::Begin {
         base: base.block().bytes.into(),
         manifest: manifest.bytes.into(),
@@ -30,11 +35,20 @@ pub(super) fn begin_at_checkpoint(world: &mut World, at: usize) {
     world.step(at, Input::PeerSaid(laptop, begin));
     world.step(at, Input::PeerDown(laptop));
     world.settle();
+    rewrite_journal(world, at, &base, &certificate);
+}
 
+/// Rewrites a node's journal so that it starts at `base`, as a driver does.
+pub(super) fn rewrite_journal(
+    world: &mut World,
+    at: usize,
+    base: &Base,
+    certificate: &Certificate,
+) {
     let node = &world.nodes[at];
     let mut overlay = Overlay::new(&node.index);
     let access = Access { index: &mut overlay, blocks: &node.shelf };
-    let mut pruned = node.replica.pruned(&access, &base, Some(&certificate)).unwrap().unwrap();
+    let mut pruned = node.replica.pruned(&access, base, Some(certificate)).unwrap().unwrap();
     let mut disk = world.fork(at);
     disk.blocks.retain(|block| pruned.keep.wants(&block.cid, &block.bytes));
     disk.blocks.splice(..0, pruned.first);

@@ -44,6 +44,7 @@ const FORMATS: &[(&str, &str, &str)] = &[
     ),
     ("message", "session.md", "root/replica/fixtures/message-hello-v1.cbor"),
     ("name", "car.md", "trunk/node/fixtures/name-v1.cbor"),
+    ("past-groups", "base.md", "root/replica/fixtures/past-groups-v1.cbor"),
     ("payload", "event.md", "root/log/fixtures/payload-v1.cbor"),
     ("pin", "pins.md", "trunk/pinning/fixtures/pin-v1.cbor"),
     ("presence", "sharing.md", "trunk/space/fixtures/presence-v1.cbor"),
