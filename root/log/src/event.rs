@@ -16,7 +16,7 @@ pub const EVENT_VERSION: u8 = 1;
 /// The one algorithm suite so far: Ed25519, SHA2-256, XChaCha20-Poly1305, BLAKE3 commitment.
 pub const ALGORITHM: u8 = 1;
 
-/// Most bytes of a sealed body: the largest document in one piece (`docs/decision/event-size.md`).
+/// Most bytes of a sealed body: the largest document in one piece (`docs/decision/documents.md`).
 /// Larger values become trees of blocks.
 pub const EVENT_BYTES_MAX: usize = 1536 << 10;
 

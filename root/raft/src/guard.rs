@@ -2,7 +2,7 @@
 //!
 //! openraft believes whatever it is told: one forged message with term `u64::MAX` stops a group for
 //! good. So nothing reaches it that breaks a rule here. Each rule is one small pure function and
-//! one variant of [`GuardError`]; `docs/decision/raft-guard.md` says why each exists. Applying them
+//! one variant of [`GuardError`]; `docs/decision/consensus.md` says why each exists. Applying them
 //! in order is left to `serve` (requests) and `client` (replies).
 
 use crate::bounds::{

@@ -1,5 +1,5 @@
 //! Checkpoint sync: a new device starts from a peer's newest attested checkpoint, and backfills the
-//! history before it afterwards. See `docs/decision/checkpoint-sync.md`.
+//! history before it afterwards. See `docs/decision/history.md`.
 //!
 //! The new device sends requests on a stream of its own, and the peer keeps no state. The driver
 //! moves the frames, stores the responses and rewrites the journal.

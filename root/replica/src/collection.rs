@@ -1,7 +1,7 @@
 //! Garbage collection of attachments, checkpoints and hosted history.
 //!
 //! A host cannot see references, so an admin device signs what may be deleted. The engine checks
-//! references, and the driver chooses when to delete. See `docs/decision/garbage-collection.md`.
+//! references, and the driver chooses when to delete. See `docs/decision/history.md`.
 //!
 //! In this folder:
 //!

@@ -1,7 +1,7 @@
 //! Tools for the operator of a host: server-rendered admin pages, the usage export and backups.
 //!
 //! The pages are forms over the `admin.*` methods. The first `admin.open` binds a loopback port for
-//! them; with `admin_domain`, the public listener serves them too. See `docs/decision/admin.md`.
+//! them; with `admin_domain`, the public listener serves them too. See `docs/decision/hosting.md`.
 #![expect(clippy::disallowed_methods, reason = "IO shell: owns a listener and backup files")]
 
 pub mod backup;

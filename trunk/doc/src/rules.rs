@@ -1,7 +1,7 @@
 //! The version of the merge rules, which each batch names for itself.
 //!
 //! A batch therefore folds the same way whether it is pending, committed or replayed from history.
-//! See `docs/decision/fold-versions.md`.
+//! See `docs/decision/versions.md`.
 
 use crate::mutation::{BATCH_BYTES_MAX, LARGE_BATCH_BYTES_MAX};
 

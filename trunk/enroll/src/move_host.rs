@@ -1,7 +1,7 @@
 //! Copies an identity or a space from one cloud peer to another.
 //!
 //! Every step starts from what the hosts say they hold, so an interrupted copy resumes without any
-//! stored state. See `docs/decision/peer-move.md`.
+//! stored state. See `docs/decision/hosting.md`.
 
 mod bridge;
 mod session;

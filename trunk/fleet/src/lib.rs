@@ -3,7 +3,7 @@
 //! The bucket is the only coordinator. Each tenant has an `entry` in its directory, which every
 //! node keeps a `mirror` of, and a volume, which one node claims (`ownership`) and caches
 //! (`mount`). Other nodes forward connections to that node (`routing`), and take over when its
-//! `heartbeat` stops. See `docs/decision/scale-out.md`.
+//! `heartbeat` stops. See `docs/decision/hosting.md`.
 #![expect(clippy::disallowed_methods, reason = "IO shell: owns connections, files and timers")]
 
 mod config;

@@ -1,7 +1,7 @@
 //! Rate and memory limits of a host, for each tenant and for the process.
 //!
 //! Traffic above a rate is delayed, never dropped. Only a lack of memory closes or refuses a
-//! connection. See `docs/decision/host-limits.md`.
+//! connection. See `docs/decision/hosting.md`.
 //!
 //! - `account`: the budgets of a tenant, an address or the whole host
 //! - `connection`: charges one connection to its account

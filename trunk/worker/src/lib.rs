@@ -1,4 +1,4 @@
-//! The verifying service worker of published sites. See `docs/decision/service-worker.md`.
+//! The verifying service worker of published sites. See `docs/decision/sites.md`.
 //!
 //! The worker is the JavaScript in `js/`, and `page/` registers it. This crate embeds both, and
 //! decides which requests get the bootstrap page.

@@ -1,7 +1,7 @@
 //! Switches an identity to the newest merge rules once all its devices support them.
 //!
 //! The policy record permits writing in the new version, and stops older builds that are enrolled
-//! later. Each event names its own rules. See `docs/decision/fold-versions.md`.
+//! later. Each event names its own rules. See `docs/decision/versions.md`.
 
 use crate::access::Access;
 use crate::control::command::CommandError;

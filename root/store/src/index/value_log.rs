@@ -1,7 +1,7 @@
 //! The value log: large values lie in files that only grow, and pages point to them.
 //!
 //! sled writes, reads and caches some sixteen values at once, so it is given keys and little else
-//! (key-value separation: Lu et al., *WiscKey*, FAST 2016; `docs/decision/value-log.md`). Records
+//! (key-value separation: Lu et al., *WiscKey*, FAST 2016; `docs/decision/storage.md`). Records
 //! are durable before anything points to them, and each is checked when it is read. Which files
 //! count is the [`Manifest`]'s to say; moving live records out of a file is left to `sled`.
 

@@ -211,7 +211,7 @@ fn threads_find_what_they_wrote_while_segments_are_compacted() {
 }
 
 /// `RHIZOME_LONG=1 cargo test -p rhizome-store --release -- --nocapture measure_a_compaction`
-/// prints what one costs; `docs/decision/compaction.md` tells what it cost.
+/// prints what one costs; `docs/decision/storage.md` tells what it cost.
 #[test]
 fn measure_a_compaction() {
     let folder = tempfile::tempdir().unwrap();

@@ -1,7 +1,7 @@
 //! The merge rules for the workload's documents, which are flat and never empty.
 //!
-//! The model shares no merge code with `trunk/doc`. See `docs/decision/ordered-documents.md` and
-//! `docs/decision/fold-versions.md`.
+//! The model shares no merge code with `trunk/doc`. See `docs/decision/documents.md` and
+//! `docs/decision/versions.md`.
 
 use rhizome_doc::{Merge, Op, Stamp};
 use rhizome_log::{Clock, LogId};

@@ -1,4 +1,4 @@
-//! Pruning on a worker thread, while the actor serves writes. See `docs/decision/compaction.md`.
+//! Pruning on a worker thread, while the actor serves writes. See `docs/decision/storage.md`.
 //!
 //! The actor starts each step between two batches. Any error or unusual state before the
 //! switch-over discards the work, and the blocking path handles the request instead. A backfill
