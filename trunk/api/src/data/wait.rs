@@ -56,7 +56,7 @@ pub struct SettleAnswer {
     /// Whether too few voters are reachable to confirm further changes.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub is_cut_off: bool,
-    /// The spaces that the result does not cover, each with the reason.
+    /// The spaces and attachments that the result does not cover, each with the reason.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub omitted: Vec<String>,
 }

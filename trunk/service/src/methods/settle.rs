@@ -20,8 +20,8 @@ const UPLOAD_POLL: Duration = Duration::from_millis(100);
 pub async fn settle(caller: &Caller, request: SettleRequest) -> Result<SettleAnswer, ApiError> {
     let (identity, started) = (caller.identity()?, Instant::now());
     let wait = Wait::of(Some(request.level), request.timeout_ms);
-    let mut events = settle_replica(&identity, &request, wait).await?;
     let mut omitted = Vec::new();
+    let mut events = settle_replica(&identity, &request, wait, &mut omitted).await?;
     for space in spaces(caller, &identity, &request).await? {
         let Some(replica) = space.replica() else {
             omitted.push(format!("{space}: it is not available on this device"));
@@ -39,7 +39,7 @@ pub async fn settle(caller: &Caller, request: SettleRequest) -> Result<SettleAns
         }
         let limit = wait.limit.saturating_sub(started.elapsed());
         let wait = Wait { level: wait.level.min(Durability::Committed), limit };
-        events += settle_replica(replica, &request, wait).await.map_err(|error| {
+        events += settle_replica(replica, &request, wait, &mut omitted).await.map_err(|error| {
             ApiError { message: format!("{space}: {}", error.message), ..error }
                 .hint("rhizome status")
         })?;
@@ -76,6 +76,7 @@ async fn settle_replica(
     identity: &Identity,
     request: &SettleRequest,
     wait: Wait,
+    omitted: &mut Vec<String>,
 ) -> Result<u64, ApiError> {
     let deadline = Instant::now() + wait.limit;
     let app = request.app.clone().map(|app| rhizome_request::app(Some(app))).transpose()?;
@@ -111,7 +112,7 @@ async fn settle_replica(
     };
     let facts = writes::wait_until(identity, wait, is_near, far_enough).await?;
     if is_all && copies_attachments(&facts, wait.level) {
-        await_attachments(identity, deadline).await?;
+        omitted.extend(await_attachments(identity, wait.level, deadline).await?);
     }
     // Events of an unknown author are stored, but never sequenced.
     let is_ordered = wait.level >= Durability::Committed;
@@ -130,15 +131,26 @@ fn copies_attachments(facts: &Facts, level: Durability) -> bool {
     needs_copy && facts.others().any(|device| device.kind != DeviceKind::Browser)
 }
 
-async fn await_attachments(identity: &Identity, deadline: Instant) -> Result<(), ApiError> {
+/// Waits for uploads. Programs expect confirmed private changes to settle while the host is full or
+/// offline, so attachments that cannot be uploaded then are named in the result instead.
+async fn await_attachments(
+    identity: &Identity,
+    level: Durability,
+    deadline: Instant,
+) -> Result<Option<String>, ApiError> {
     loop {
         let mut facts = Facts::of(identity).await?;
         block_in_place(|| facts.count_attachments(identity.handle.index()))?;
         if facts.attachments_only_here == 0 {
-            return Ok(());
+            return Ok(None);
+        }
+        let left = counted(facts.attachments_only_here, "attachment");
+        let is_uploading =
+            facts.others().any(|it| facts.fetches_attachments(it) && !facts.is_full(it));
+        if !is_uploading && level == Durability::Committed && !identity.is_space() {
+            return Ok(Some(format!("{left} on this device only; see rhizome status")));
         }
         if Instant::now() >= deadline {
-            let left = counted(facts.attachments_only_here, "attachment");
             let message = format!("not copied in time: {left} still on this device only");
             return Err(ApiError::new(Problem::NOT_CONFIRMED, message)
                 .saved()
