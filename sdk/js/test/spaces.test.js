@@ -114,3 +114,28 @@ test('a linked replica', { skip }, async (t) => {
     assert.equal(await dataOf(trip.connect(APP), 'notes/later'), undefined);
   });
 });
+
+test('a copy with unsent changes outlives the grace period after the member left elsewhere', { skip }, async (t) => {
+  const [{ ana, host, id }, folder] = [await hostedTrip(t), join(root, 'left')];
+  await ana.ask('space.create', { name: 'Synced' });
+  let phone = await ana.link((options) => Rhizome.join(folder, { ...options, as: 'phone' }));
+  t.after(() => phone.close());
+  for (const name of ['Trip', 'Synced']) await dataOf((await phone.spaces.open(name)).connect(APP));
+  await host.stop();
+  await ana.stop();
+  await (await phone.spaces.open('Trip')).connect(APP).doc('notes/late').set({ n: 1 });
+  await phone.close();
+  await ana.run();
+  for (const space of ['Trip', 'Synced']) await ana.ask('space.leave', { space, force: true });
+  phone = await Rhizome.open(folder);
+  await eventually(() => phone.spaces.list(), []);
+  await phone.close();
+
+  const { now } = Date;
+  t.mock.method(Date, 'now', () => now() + 15 * 24 * 60 * 60 * 1000);
+  phone = await Rhizome.open(folder);
+  const copies = () => readdirSync(join(folder, 'rhizome-spaces'));
+  await eventually(() => copies().length < 2, true);
+  await phone.close();
+  assert.deepEqual(copies(), [id]);
+});

@@ -26,7 +26,9 @@ impl Replica {
             })
         });
         let own = status.logs.iter().filter(|log| log.log.author == self.device());
-        let unsent = own.map(|log| log.held.saturating_sub(log.copied.max(log.placed)));
+        // Removal moves the changes that this device had not sent to quarantine.
+        let unsent =
+            own.map(|log| log.held.saturating_sub(log.copied.max(log.placed)) + log.quarantined);
         json!({
             "identity": self.identity().to_string(),
             "devices": devices.collect::<Json>(),

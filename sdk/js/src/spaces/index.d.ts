@@ -69,7 +69,10 @@ export interface Space extends Pick<Rhizome, 'connect' | 'status' | 'watchStatus
   remove(member: string): Promise<SpaceInfo>;
   /** Changes only this member's name for the space. */
   rename(name: string): Promise<void>;
-  /** Deletes the local copy. With `force`, the others are not told, and unsent changes are lost. */
+  /**
+   * Deletes the local copy. Fails if it has changes or attachments that exist nowhere else. With
+   * `force`, those are lost, and the other members are not told.
+   */
   leave(options?: { force?: boolean }): Promise<void>;
   /** Shares a private document or collection. Needs a pod (`requestAccess`). */
   bind(app: string, path: string): Promise<{ changed: number; collisions: string[] }>;

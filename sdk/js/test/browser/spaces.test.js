@@ -90,6 +90,42 @@ test('a pod, Node and Chromium converge on one text, and the pod and Chromium ar
   });
 });
 
+test('a browser renames a space that is named like a handle, and leaves without losing data', { skip }, async (t) => {
+  const [{ ana, host, id }, browser] = [await hostedTrip(t), await Browser.start(t)];
+  await ana.ask('space.rename', { space: id, name: 'ben@example.org' });
+  const invite = async () => (await ana.ask('space.invite', { space: id })).link;
+  let page = await visit(browser, await invite());
+  assert.equal(await page.evaluate(async () => (await space.info()).name), 'ben_example.org');
+
+  const bytes = 4e6;
+  await page.evaluate(async (bytes) => {
+    const file = await space.uploadAttachment(new Uint32Array(bytes / 4).map((_, at) => at));
+    await db.doc('notes/plan').update({ file });
+    await space.leave();
+  }, bytes);
+  await page.close();
+  page = await visit(browser, await invite());
+  const download = async () => (await space.downloadAttachment((await db.doc('notes/plan').get()).data.file)).size;
+  assert.equal(await page.evaluate(download), bytes);
+
+  const members = async () => (await ana.ask('space.show', { space: id })).members;
+  const { member } = await page.evaluate(() => space.info());
+  await eventually(async () => (await members()).some((one) => one.id === member), true);
+  await host.stop();
+  await page.evaluate(async () => db.doc('notes/late').set({ file: await space.uploadAttachment(new Blob(['map'])) }));
+  await page.close();
+  await host.run();
+  await ana.ask('space.remove', { space: id, member });
+  page = await browser.tab();
+  await page.evaluate(async (id) => {
+    await open();
+    globalThis.space = await rhizome.spaces.open(id);
+  }, id);
+  await eventually(() => page.evaluate(async () => (await space.info()).state), 'removed');
+  await assert.rejects(page.evaluate(() => space.leave()), /only copy of 1 change and 1 attachment/);
+  assert.deepEqual(await page.evaluate(() => space.leave({ force: true }).then(() => rhizome.spaces.list())), []);
+});
+
 const HOOKS = {
   'index.html': '<!doctype html><main></main><script type="module" src="/main.js"></script>',
   'style.css': '',

@@ -19,6 +19,14 @@ export function unreachable(reason, hint = 'try again when it is online') {
   return new RhizomeError({ code: 'unavailable', id: 'RZ-0201', message, hint });
 }
 
+/** @param {{ changes: number, attachments: number }} unsent */
+export function onlyHere({ changes, attachments }) {
+  const counts = Object.entries({ change: changes, attachment: attachments }).filter(([, count]) => count > 0);
+  const what = counts.map(([noun, count]) => `${count} ${noun}${count > 1 ? 's' : ''}`).join(' and ');
+  const message = `cannot leave: this device has the only copy of ${what}`;
+  return new RhizomeError({ code: 'unavailable', id: 'RZ-0201', message, hint: 'try again later, or discard them with `force`' });
+}
+
 /** @param {string} [cause] */
 export function notReady(cause) {
   const message = 'the space is not available on this device yet';

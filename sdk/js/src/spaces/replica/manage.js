@@ -3,7 +3,7 @@
 /** @import { Keyring } from './keyring.js' */
 /** @import { Membership } from './membership.js' */
 import { RhizomeError } from '../../error.js';
-import { nameTaken, needsPod, unreachable } from './errors.js';
+import { nameTaken, needsPod, onlyHere, unreachable } from './errors.js';
 import { addHost, release } from './hosting.js';
 import { create, join } from './joining.js';
 
@@ -20,6 +20,9 @@ export async function manage(keyring, verb, request) {
       return join(keyring, fields);
     case 'list':
       return { spaces: await Promise.all(keyring.listed.map((membership) => membership.describe())) };
+    // Outside the local API, for the phone app's status.
+    case 'holdings':
+      return Promise.all(keyring.listed.map((membership) => membership.holding()));
     case 'bindings':
       return { bindings: keyring.bindings };
     case 'show':
@@ -83,24 +86,28 @@ function leave(keyring, membership, { force, words }) {
     throw RhizomeError.precondition('cannot leave: paths are bound to the space', 'rhizome space unbind SPACE PATH');
   }
   return membership.exclusively(async () => {
-    if (force !== true) await resign(membership);
+    const discard = force === true || (await resign(membership));
     await membership.update({ left: true });
-    await membership.replica.retire(true);
+    await membership.replica.retire(true, discard);
     return {};
   });
 }
 
 /**
- * Tells the other members, or the host if there are none.
+ * Tells the other members, or the host if there are none. Resolves with whether that deleted the space.
  * @param {Membership} membership
  */
 async function resign(membership) {
   const { replica } = membership;
+  await membership.load();
   // Unsent changes would be lost, and a stale list could miss a member who just joined.
   if (replica.pod && !(await replica.until(({ current, settled, removed }) => removed || (current && settled)))) {
     throw unreachable('leaving needs a connection', 'try again later, or leave with `force`');
   }
   const { state, members } = await membership.describe();
-  if (state === 'active' && members.length === 1) await release(membership);
-  else if (state !== 'removed') await membership.petitionAsMember({ intent: 'leave' });
+  if (state === 'active' && members.length === 1) return release(membership).then(() => true);
+  const unsent = replica.pod && (await replica.upload());
+  if (unsent?.changes || unsent?.attachments) throw onlyHere(unsent);
+  if (state !== 'removed') await membership.petitionAsMember({ intent: 'leave' });
+  return false;
 }

@@ -11,6 +11,9 @@ import { SpaceReplica } from './space-replica.js';
 const RETRY_MIN_MS = 1_000;
 const RETRY_MAX_MS = 60_000;
 
+/** How long a read that can use the private copy waits for this device's first enrollment. */
+const ENROLLMENT_WAIT_MS = 3_000;
+
 /** @param {Entry} [entry] */
 export const isListed = (entry) => entry !== undefined && !entry.left && Object.keys(entry.devices).length > 0;
 
@@ -137,6 +140,26 @@ export class Membership {
     if (this.context.isClosed || (this.replica.pod && !this.#isInstalling && this.#waiting.length === 0)) return run();
     this.wake();
     return new Promise((resolve) => this.#waiting.push(() => resolve(run())));
+  }
+
+  /** Waits briefly for the replica, unless opening it has failed before. */
+  settle() {
+    if (this.#failure) return undefined;
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, ENROLLMENT_WAIT_MS);
+      this.use(resolve).catch(resolve).finally(() => clearTimeout(timer));
+    });
+  }
+
+  /** What exists only on this device, and the replica's `sync` status if it is open. */
+  async holding() {
+    const { id, name, state } = await this.describe();
+    const known = { id, name, state, reason: this.#failure };
+    try {
+      return { ...known, ...(await this.replica.unsent()), sync: JSON.parse(await this.replica.ready.standing()) };
+    } catch (error) {
+      return { ...known, reason: this.#failure ?? told(error).message };
+    }
   }
 
   #release() {

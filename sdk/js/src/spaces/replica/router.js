@@ -4,6 +4,7 @@
 /** @import { Membership } from './membership.js' */
 /** @import { Context, LocalNetwork, Storage } from './types.js' */
 import { RhizomeError, told } from '../../error.js';
+import { notReady } from './errors.js';
 import { Keyring } from './keyring.js';
 import { manage } from './manage.js';
 import { isListed } from './membership.js';
@@ -58,6 +59,7 @@ export class Router {
       if (method.startsWith('space.')) {
         return manage(this.#keyring, method.slice('space.'.length), request).then((it) => success(JSON.stringify(it)), failure);
       }
+      if (this.#unread(method, request).length > 0) return this.#askPrivateCopy(method, request).catch(failure);
       const space = this.#route(method, request);
       if (space) return space.use((pod) => this.#askSpace(space, method, request) ?? forward(pod)).catch(failure);
       if (SPACE_METHODS.test(method)) throw RhizomeError.invalid(`\`${method}\` needs a space`);
@@ -65,6 +67,33 @@ export class Router {
       return Promise.resolve(failure(error));
     }
     return forward(this.#identity);
+  }
+
+  /** The ids of the spaces that have bound paths, but no open replica. */
+  get #unavailable() {
+    return this.#keyring.bindings.map(({ space }) => space).filter((id) => !this.#keyring.of(id).replica.pod);
+  }
+
+  /**
+   * One warning for each unavailable space that a read covers, if it accepts stale documents.
+   * @type {(method: string, request: string) => string[]}
+   */
+  #unread(method, request) {
+    const unavailable = this.#unavailable;
+    if (unavailable.length === 0 || spaceOf(request) != null) return [];
+    return this.#identity.read('keyring.unread', { method, request, unavailable });
+  }
+
+  /** @type {(method: string, request: string) => Promise<string>} */
+  async #askPrivateCopy(method, request) {
+    await Promise.all(this.#unavailable.map((id) => this.#keyring.of(id).settle()));
+    const warnings = this.#unread(method, request);
+    if (warnings.length === 0) return this.ask(method, request);
+    const answer = await this.#identity.ask(method, request);
+    // The document may exist in the space.
+    if (JSON.parse(answer).error?.code === 'not-found') throw notReady();
+    // Encoding the parsed response again would round large integers.
+    return answer.replace(/\[\]}$/, () => `${JSON.stringify(warnings)}}`);
   }
 
   /**

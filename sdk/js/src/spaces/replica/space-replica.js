@@ -1,6 +1,7 @@
 // This device's replica of one space. Listeners survive when it reopens with new keys.
 
 /** @import { Context, ControlLog, ControlStatus } from './types.js' */
+import { RhizomeError } from '../../error.js';
 import { soon } from '../../isolated.js';
 import { Pod } from '../../pod.js';
 import { isWebSocket } from './conversation.js';
@@ -10,6 +11,8 @@ import { PresenceTable } from './presence-table.js';
 
 /** How long a request waits for the voter before it continues without it. */
 const SYNC_TIMEOUT_MS = 15_000;
+
+const UPLOAD_POLL_MS = 100;
 
 /** After the member left on another device, the copy stays this long, in case that was a thief. */
 const LEFT_KEPT_MS = 14 * 24 * 60 * 60 * 1000;
@@ -123,16 +126,47 @@ export class SpaceReplica {
     await pod?.close();
   }
 
-  /** Closes a space that the member left, and erases it `now` or after the grace period. */
-  async retire(now = false) {
+  /** How many changes and attachments exist only in this replica, and its `revision`. */
+  async unsent() {
+    /** @param {string} method */
+    const ask = async (method) => {
+      const { data, error } = JSON.parse(await this.ready.ask(method, '{}'));
+      if (error) throw new RhizomeError(error);
+      return data;
+    };
+    const [{ devices, events, applied, unsent }, attachments] = await Promise.all(['replica.overview', 'attachment.pending'].map(ask));
+    // Until a space is hosted, its only device confirms its own changes.
+    const isAlone = devices.length === 1 && devices[0].this;
+    return { changes: isAlone ? events : unsent, attachments, revision: `${events} ${applied}` };
+  }
+
+  /** Like `unsent`, after waiting briefly for uploads. No event reports their acknowledgement. */
+  async upload() {
+    for (let waited = 0; ; waited += UPLOAD_POLL_MS) {
+      const unsent = await this.unsent();
+      const { connected, removed } = this.status;
+      if (!unsent.attachments || !connected || removed || this.#context.isClosed || waited >= SYNC_TIMEOUT_MS) return unsent;
+      await new Promise((resolve) => setTimeout(resolve, UPLOAD_POLL_MS));
+    }
+  }
+
+  /**
+   * Closes a space that the member left, and erases it `now` or after the grace period. A copy with
+   * unsent data is kept for another period, unless the member chose to `discard` it.
+   */
+  async retire(now = false, discard = false) {
     for (const { fail } of this.listeners) soon(() => fail(closed()));
     this.listeners.clear();
-    await this.close();
+    if (!now) await this.close();
     const isDue = now || (await this.#withDisk(async (disk) => {
       const since = await disk.note('left');
       return since ? disk.now() - Number(since) > LEFT_KEPT_MS : disk.keepNote('left', String(disk.now()));
     }, false));
-    if (isDue) await this.#context.storage.erase(this.#id);
+    if (!isDue) return;
+    if (!discard) await this.load();
+    const unsent = !discard && this.pod ? await this.unsent() : undefined;
+    await this.close();
+    if (!unsent?.changes && !unsent?.attachments) await this.#context.storage.erase(this.#id);
   }
 
   /** @type {(use: (disk: Pod['disk']) => unknown, create: boolean) => Promise<unknown>} */
