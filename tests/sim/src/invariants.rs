@@ -9,6 +9,7 @@ pub(crate) mod attachments;
 mod bounds;
 mod causes;
 mod ciphertext;
+mod decided;
 mod edits;
 mod effect;
 mod events;
@@ -34,6 +35,7 @@ use std::collections::BTreeSet;
 pub(crate) use agreement::check as agreed;
 pub use links::check as links_suffice;
 pub use order::check as one_order;
+pub(crate) use revoked::check as cut_offs_hold;
 pub use revoked::newest as newest_keys;
 pub use writes::answered;
 
@@ -107,6 +109,7 @@ pub fn check(world: &World) {
     agreement::check(world);
     generation::check(world);
     effect::check(world);
+    decided::check(world);
     promises::check(world);
     attachments::check(world);
     once::check(world);

@@ -1,8 +1,11 @@
 //! The `--spaces` scenario: membership changes and attacks in a shared space, between the usual
-//! writes and network, power and disk faults.
+//! writes and network, power and disk faults. Pruning and the loss of the voter follow.
 
+mod backup;
+mod loss;
 mod people;
 
+pub(crate) use self::loss::maintain;
 use self::people::{FOUNDER, Person, Space};
 use crate::story::heal;
 use crate::world::{World, device_keys};
@@ -36,6 +39,8 @@ pub(crate) fn run(world: &mut World, acts: u64) {
     }
     space.pause();
     heal(space.world);
+    space.check();
+    loss::run(&mut space);
     space.check();
 }
 

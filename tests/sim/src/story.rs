@@ -541,7 +541,9 @@ pub fn heal(world: &mut World) {
     while world.now_ms < until {
         if world.kind == Kind::Lost {
             lost::mend(world, round);
-        } else if world.kind != Kind::Spaces {
+        } else if world.kind == Kind::Spaces {
+            crate::spaces::maintain(world);
+        } else {
             lost::replace_removed_voters(world, round);
         }
         put_back::mend(world, round);

@@ -72,6 +72,8 @@ pub struct World {
     pub earlier: Vec<Earlier>,
     /// The copy of a device, which may take its place.
     pub backup: Backup,
+    /// The member keys in the keyring of a space's founder, once a copy has taken over.
+    pub(crate) keyring: Vec<DeviceKeys>,
     /// Who let each device in.
     admitters: BTreeMap<DeviceId, DeviceId>,
     /// What is on its way.
@@ -139,6 +141,7 @@ impl World {
             named: BTreeSet::new(),
             earlier: Vec::new(),
             backup: Backup::default(),
+            keyring: Vec::new(),
             admitters: BTreeMap::new(),
             network: Network::default(),
             groups: Groups::default(),

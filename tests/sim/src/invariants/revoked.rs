@@ -15,7 +15,7 @@ use rhizome_cluster::{Entry, EntryBody};
 use rhizome_doc::Documents;
 use rhizome_identity::{DeviceId, DeviceKind, EpochId};
 use rhizome_log::{Dep, LogId, LogTag};
-use rhizome_replica::{Access, Message, Replica};
+use rhizome_replica::{Access, Base, Message, Replica};
 use std::collections::BTreeMap;
 
 /// The newest keys that a device knows and holds.
@@ -110,21 +110,40 @@ fn changes_nothing(world: &World, reader: usize) {
 struct Reckoning {
     placed: BTreeMap<LogId, u64>,
     allowed: BTreeMap<LogId, u64>,
+    /// The last pruned event of each log.
+    floors: BTreeMap<LogId, u64>,
 }
 
 impl Reckoning {
     fn of(replica: &Replica, access: &Access<'_, '_>) -> Self {
         let mut reckoning = Self::default();
         if replica.control().committed_state().devices().any(|(_, one)| !one.is_live()) {
-            reckoning.follow_order(replica, access);
+            let base = replica.standing(access).expect("the base can be read");
+            let from = base.map_or(0, |base| reckoning.start_at(replica, &base));
+            reckoning.follow_order(replica, access, from);
             reckoning.follow_deps(replica, access);
         }
         reckoning
     }
 
+    /// Takes the cut-offs of pruned history from the checkpoint, and returns its position.
+    fn start_at(&mut self, replica: &Replica, base: &Base) -> u64 {
+        let control = replica.control();
+        let height =
+            control.record(&base.control).map_or(0, rhizome_identity::ControlRecord::height);
+        for record in control.chain_from(1).into_iter().filter(|it| it.height() <= height) {
+            self.removal(replica, record.cid());
+        }
+        for log in &base.logs {
+            self.placed.insert(log.log, log.placed);
+            self.floors.extend(log.head.map(|head| (log.log, head.seq)));
+            self.allowed.extend(log.allowed.map(|head| (log.log, head.seq)));
+        }
+        base.seen.i
+    }
+
     /// What a removal names, and what had its place before it.
-    fn follow_order(&mut self, replica: &Replica, access: &Access<'_, '_>) {
-        let mut from = 0;
+    fn follow_order(&mut self, replica: &Replica, access: &Access<'_, '_>, mut from: u64) {
         while let Some((entries, certificate)) =
             replica.pack_order(access, from).expect("the order can be read")
         {
@@ -163,7 +182,8 @@ impl Reckoning {
         let removed = |log: &LogId| state.device(&log.author).is_some_and(|one| !one.is_live());
         let mut deps = Vec::new();
         for log in replica.status().logs {
-            let events = events::behind(replica, access, &log.log, 0).into_iter();
+            let floor = self.floors.get(&log.log).copied().unwrap_or(0);
+            let events = events::behind(replica, access, &log.log, floor).into_iter();
             let named = events.flat_map(|event| {
                 let seq = event.seq;
                 event.deps.into_iter().map(move |dep| (seq, dep))

@@ -12,7 +12,7 @@ use rhizome_replica::{
     enroll_request, found_space, join_request,
 };
 
-/// Index of the founder's device.
+/// Index of the founder's first device.
 pub const FOUNDER: usize = 0;
 
 /// Name of the space and of every member and device. It contains the canary that hosts never see.
@@ -36,6 +36,10 @@ impl Person {
 /// A simulated space, and what must hold for it in the end.
 pub struct Space<'a> {
     pub world: &'a mut World,
+    /// The device that the founder currently uses.
+    pub founder: usize,
+    /// The founder's first member key.
+    pub founder_key: DeviceKeys,
     /// Keys that must not decrypt the final epoch.
     pub retired: Vec<DeviceKeys>,
     /// Keys of removed members, each with the epoch that its removal began.
@@ -52,19 +56,30 @@ impl<'a> Space<'a> {
         world.genesis = genesis.expect("fresh keys found a space");
         world.devices.clear();
         world.add(keys, DeviceKind::Laptop);
-        Self { world, retired: Vec::new(), excluded: Vec::new(), acts_per_pause }
+        Self {
+            world,
+            founder: FOUNDER,
+            founder_key: key,
+            retired: Vec::new(),
+            excluded: Vec::new(),
+            acts_per_pause,
+        }
     }
 
     pub fn add_host(&mut self) {
-        let host = self.world.link(FOUNDER, DeviceKind::CloudPeer).expect("an owner adds a host");
-        self.command(FOUNDER, SpaceCommand::SetVoter { device: self.world.devices[host].id() });
-        self.meet(FOUNDER, host);
+        let host =
+            self.world.link(self.founder, DeviceKind::CloudPeer).expect("an owner adds a host");
+        self.command(
+            self.founder,
+            SpaceCommand::SetVoter { device: self.world.devices[host].id() },
+        );
+        self.meet(self.founder, host);
     }
 
     /// Performs random writes and faults, then restarts the founder's device and the voter.
     pub fn pause(&mut self) {
         story::perform_random(self.world, self.acts_per_pause);
-        story::tend(self.world, FOUNDER);
+        story::tend(self.world, self.founder);
         story::tend(self.world, self.voter());
     }
 
@@ -73,7 +88,9 @@ impl<'a> Space<'a> {
     }
 
     pub fn voter(&self) -> usize {
-        self.world.at(self.state(FOUNDER).voters()[0]).expect("the voter is a simulated device")
+        self.world
+            .at(self.state(self.founder).voters()[0])
+            .expect("the voter is a simulated device")
     }
 
     pub fn command(&mut self, at: usize, command: SpaceCommand) {
@@ -102,15 +119,20 @@ impl<'a> Space<'a> {
 
     pub fn join(&mut self, role: Role) -> Person {
         let [invite, key, rescue, keys] = [(); 4].map(|()| device_keys(&mut self.world.dice));
-        let (public, expires_ms) =
-            (PublicKeys::of(&invite), self.world.now_ms + INVITE_LIFETIME_MS);
-        self.command(FOUNDER, SpaceCommand::Invite { key: public, role, uses: 1, expires_ms });
-        self.meet(FOUNDER, self.voter());
-        let member = NewMember { keys: &key, rescue: PublicKeys::of(&rescue), name: NAME };
-        let request = |state: &_, tick| join_request(state, &invite, &member, &device(&keys), tick);
-        assert!(self.submit(request), "a valid invite was refused");
-        self.retired.push(invite);
+        assert!(self.admit(role, [&invite, &key, &rescue, &keys]), "a valid invite was refused");
         Person { key, rescue, device: self.open(keys) }
+    }
+
+    /// The founder opens an invite, and a device uses it. Returns whether the voter accepts that.
+    pub fn admit(&mut self, role: Role, [invite, key, rescue, keys]: [&DeviceKeys; 4]) -> bool {
+        let (public, expires_ms) = (PublicKeys::of(invite), self.world.now_ms + INVITE_LIFETIME_MS);
+        self.command(self.founder, SpaceCommand::Invite { key: public, role, uses: 1, expires_ms });
+        self.meet(self.founder, self.voter());
+        let member = NewMember { keys: key, rescue: PublicKeys::of(rescue), name: NAME };
+        let request = |state: &_, tick| join_request(state, invite, &member, &device(keys), tick);
+        let has_joined = self.submit(request);
+        self.retired.extend(has_joined.then(|| invite.clone()));
+        has_joined
     }
 
     pub fn enroll(&mut self, member: &DeviceKeys) -> Option<usize> {
@@ -131,10 +153,10 @@ impl<'a> Space<'a> {
 
     /// The founder removes a member, and writes under the new epoch.
     pub fn remove(&mut self, member: &Person) {
-        self.command(FOUNDER, SpaceCommand::Remove { member: member.id() });
-        self.world.write(FOUNDER);
+        self.command(self.founder, SpaceCommand::Remove { member: member.id() });
+        self.world.write(self.founder);
         self.expect_removed(member.device);
-        let epoch = self.state(FOUNDER).epoch().id;
+        let epoch = self.state(self.founder).epoch().id;
         for keys in [&member.key, &member.rescue, &self.world.devices[member.device].keys] {
             self.excluded.push((keys.clone(), epoch));
             self.retired.push(keys.clone());
@@ -158,7 +180,8 @@ impl<'a> Space<'a> {
     /// Checks the membership, and that old keys are useless even with the complete control log.
     pub fn check(&self) {
         crate::invariants::agreed(self.world);
-        let state = self.state(FOUNDER);
+        crate::invariants::cut_offs_hold(self.world);
+        let state = self.state(self.founder);
         for (at, device) in self.world.devices.iter().enumerate() {
             let is_live = state.is_live(&device.id());
             assert_eq!(is_live, !self.world.is_removed(at), "wrong membership of device {at}");
@@ -171,7 +194,7 @@ impl<'a> Space<'a> {
         }
     }
 
-    fn control(&self, at: usize) -> &ControlLog {
+    pub fn control(&self, at: usize) -> &ControlLog {
         self.world.devices[at].replica().expect("the device is on").control()
     }
 
@@ -187,10 +210,10 @@ impl<'a> Space<'a> {
     }
 }
 
-fn device(keys: &DeviceKeys) -> NewDevice<'_> {
+pub fn device(keys: &DeviceKeys) -> NewDevice<'_> {
     NewDevice { keys, kind: DeviceKind::Laptop, name: NAME }
 }
 
-fn tick(world: &mut World) -> Tick {
+pub fn tick(world: &mut World) -> Tick {
     Tick { now_ms: world.now_ms, entropy: world.dice.bytes32() }
 }
