@@ -257,7 +257,7 @@ async fn bound_documents_are_restored_in_their_pruned_space() {
     eventually(&ana, "snapshot prune --space Trip", |it| it["needed"].is_null()).await;
     prints(&ana, "data ls --deleted --space Trip", 0, &["data fetch-history --space Trip"]);
 
-    prints(&ana, "data undelete --since 1h", 0, &["Restored 2 documents."]);
+    prints(&ana, "data undelete --since 1h", 0, &["Restored 2 documents.", "add --space Trip"]);
     let is_current = |it: &Json| it["document"]["fields"] == json!({ "was": "mine/1" });
     eventually(&ben, "data get mine/1 --space Trip", is_current).await;
     prints(&ben, "data undelete --since 1h --space Trip", 0, &["Restored 1 document."]);

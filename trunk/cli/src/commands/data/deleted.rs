@@ -11,7 +11,7 @@ use rhizome_api::data::{
 };
 use rhizome_api::{
     ApiError, DataDeleted, DataFetchHistory, DataSettle, DataTrash, DataUndelete, Empty, Exit,
-    Method, word,
+    Method, SpaceList, word,
 };
 use rhizome_pod::{DEFAULT_APP, Next, now_ms};
 use rhizome_schema::Timestamp;
@@ -100,6 +100,7 @@ pub(super) async fn undelete(args: UndeleteArgs, context: &Context) -> Result<Ex
     progress.finish();
     if !context.json {
         context.print(&render::data::undeleted(&answer));
+        name_omitted_spaces(context).await?;
     }
     if let (Some(level), timeout_ms) = super::how_far(&write) {
         let request = SettleRequest { app: None, own: true, level, timeout_ms };
@@ -124,6 +125,20 @@ pub(super) async fn fetch_history(context: &Context) -> Result<Exit, ApiError> {
         context.print(&render::data::fetched(&answer));
     }
     Ok(if answer.complete { Exit::Ok } else { Exit::Partial })
+}
+
+/// Without `--space`, an undelete covers only private and bound documents.
+async fn name_omitted_spaces(context: &Context) -> Result<(), ApiError> {
+    if context.space.is_some() {
+        return Ok(());
+    }
+    let (list, _) = context.client().await?.call::<SpaceList>(&Empty {}).await?;
+    let flags = Vec::from_iter(list.spaces.iter().map(|it| format!("--space {}", word(&it.name))));
+    if !flags.is_empty() {
+        let flags = clean_line(&flags.join(" or "));
+        context.say(&format!("This covers private and bound documents. For a space, add {flags}"));
+    }
+    Ok(())
 }
 
 /// Names each document with a problem, and in a dry run all others too.
