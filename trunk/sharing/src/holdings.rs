@@ -10,6 +10,7 @@ use rhizome_node::holdings::{Backup, Copies, Holding, SPACE};
 use rhizome_node::{Identity, Node};
 use rhizome_space::describe;
 use rhizome_space::keyring::Entry;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -52,6 +53,22 @@ impl Membership {
         self.update(|entry| entry.note_role(info.role, height)).await
     }
 
+    /// A read-only copy's control log still lists the member's lost devices, so none of the
+    /// member's devices counts.
+    async fn copies(&self, space: &Identity, entry: &Entry) -> Result<Copies, ApiError> {
+        if !self.is_read_only_copy() {
+            return Ok(Copies::of(space).await);
+        }
+        let member = entry.member();
+        let read = space.handle.look(move |replica, _| {
+            let state = replica.control().state();
+            let devices = state.devices().map(|(id, _)| id);
+            BTreeSet::from_iter(devices.filter(|id| state.member_of(id) == Some(member)))
+        });
+        let own = read.await?;
+        Ok(Copies::without(space, &own).await)
+    }
+
     async fn holding(&self, entry: &Entry, is_bound: bool) -> Result<Holding, ApiError> {
         let name = &entry.name;
         let warning =
@@ -83,7 +100,7 @@ impl Membership {
         } else {
             self.diagnose(&space).await?
         };
-        let copies = Copies::of(&space).await;
+        let copies = self.copies(&space, entry).await?;
         Ok(Holding::new(SPACE, entry.id().to_owned(), name.clone(), copies, backup)
             .with_host(self.hosting_peer().await?)
             .with_replica(space)
