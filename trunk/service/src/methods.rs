@@ -334,7 +334,12 @@ async fn confine_and_perform(caller: Caller, name: &str, body: Bytes) -> Reply {
         Err(error) => return Reply::refusal(name, &error),
     }
     match rhizome_sharing::binding::route(caller, name, &body).await {
-        Ok(routed) => perform(routed, name, body).await,
+        Ok(routed) => {
+            let is_space = rhizome_api::space::is_routed(name)
+                && routed.identity().is_ok_and(|it| it.is_space());
+            let reply = perform(routed, name, body).await;
+            if is_space { reply.in_space(name) } else { reply }
+        }
         Err(error) => Reply::refusal(name, &error),
     }
 }

@@ -24,6 +24,17 @@ impl Reply {
         Self::Envelope { json: json.into(), error: envelope.error }
     }
 
+    /// Explains a missing enrollment. In a space, it is normal after a restore.
+    pub(crate) fn in_space(self, name: &str) -> Self {
+        let Self::Envelope { error: Some(error), .. } = &self else { return self };
+        if error.id != Problem::NOT_ADMITTED.id {
+            return self;
+        }
+        let message =
+            "the space is read-only here until its cloud peer or owner admits this device";
+        Self::refusal(name, &ApiError { message: message.to_owned(), ..error.clone() })
+    }
+
     /// Marks a response that was read from the private copy of bound documents.
     pub(crate) fn stale(self, name: &str, warnings: Vec<String>) -> Self {
         let Self::Envelope { json, error } = &self else { return self };

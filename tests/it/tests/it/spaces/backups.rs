@@ -89,6 +89,7 @@ async fn a_member_reads_bound_documents_after_a_restore_without_the_owner_and_ho
 
     let mut new = empty(&world, "new").await;
     says(&new, &format!("backup restore {file} {kit} --retire Ben"), 0, "restored read-only");
+    says(&new, "data set mine/3 v=new", 1, "the space is read-only here");
     assert_current(&new);
     new.stop().await;
     fs::remove_dir_all(new.dir.join("spaces/index")).unwrap();
