@@ -50,6 +50,9 @@ pub async fn reform(caller: &Caller, request: SpaceReformRequest) -> Result<Spac
         withhold_vote(&space, host.id);
     }
     take_vote(&space).await?;
+    // The last failure concerned the old voter. The next reconciliation records any other.
+    membership.slot.failure.send_replace(None);
+    membership.slot.wake.notify_one();
     let unhosted = match stalled {
         Some(_) => Some("the cloud peer may still be waiting for a member".to_owned()),
         None => membership.host_again(&space, &health).await.err().map(|error| error.message),
