@@ -195,6 +195,8 @@ impl Reckoning {
             for (log, deps) in &deps {
                 let counts = match removed(log) {
                     true => self.allowed.get(log).copied().unwrap_or(0),
+                    // A stranded device's events are quarantined, so they make nothing count.
+                    false if state.is_space() && !state.is_author(&log.author) => 0,
                     false => u64::MAX,
                 };
                 let counting = deps.iter().filter(|(seq, _)| *seq <= counts);
