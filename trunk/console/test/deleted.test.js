@@ -28,6 +28,7 @@ test('deleted documents come back from a later page, and from an open form', { s
   await pod.run('data', 'delete', 'notes/old');
   await tab.click('Save changes');
   await tab.sees('was deleted since you opened it');
+  await tab.field('Bring it back').check();
   await tab.click('Save changes');
   await tab.go('Home');
   assert.deepEqual((await pod.run('data', 'get', 'notes/old')).document.fields, { title: 'Oldest', body: 'a\r\nb\r\nc' });

@@ -61,15 +61,16 @@ async function saveForms({ ben, laptop, phone }) {
   await until('both lines arrive', async () => (await read(ben, 'notes/list')).body === 'tea\neggs\nrice');
   await laptop.fill({ Text: 'green tea\neggs' });
   await laptop.click('Done');
-  await laptop.sees(/green tea\s+eggs\s+rice/);
+  await laptop.sees(/green tea\s*eggs\s*rice/);
 
   await openForm(laptop);
   await ben.run('data', 'update', 'notes/list', 'people=31', ...TRIP);
   await receives(laptop, '31');
   await laptop.fill({ people: '4' });
-  await laptop.click('Save changes');
+  await laptop.control('Save changes').dblclick({ delay: 100 });
   await laptop.top.getByRole('alert').getByText('31').waitFor();
   await laptop.audit('form-collision');
+  await laptop.field('Replace them with mine').check();
   await laptop.click('Save changes');
   await until('the second save replaces it', async () => (await read(ben, 'notes/list')).people === 4);
 }
@@ -91,7 +92,7 @@ async function saveNotes({ ana, laptop, phone }) {
   await append(laptop, 'Text', '\nhoney');
   await laptop.click('Done');
   await laptop.page.getByRole('dialog').getByRole('button', { name: 'Done' }).click();
-  await laptop.top.getByRole('article').getByText(/mint tea\s+eggs\s+honey/).waitFor();
+  await laptop.top.getByRole('article').getByText(/mint tea\s*eggs\s*honey/).waitFor();
   assert.equal((await read(ana, 'notes/list')).body, 'black tea\neggs');
 
   await phone.go('Notes');

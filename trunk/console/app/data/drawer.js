@@ -58,13 +58,19 @@ export async function openDocument(context, ref, tab) {
 
 /** @param {'deleted' | Fields} stored */
 function notSaved(stored) {
+  // Without it, a double click on Save would overwrite a change that the user never saw.
+  const consent = h('input', { type: 'checkbox', required: true });
   if (stored === 'deleted')
-    return notice('warn', 'Not saved: this document was deleted since you opened it. Save again to bring it back.');
+    return [
+      notice('warn', 'Not saved: this document was deleted since you opened it.'),
+      h('label.check', consent, 'Bring it back'),
+    ];
   return [
-    notice('warn', 'Not saved: these fields changed since you opened them. Save again to replace them with yours.'),
+    notice('warn', 'Not saved: these fields changed since you opened them.'),
     Object.entries(stored).map(([name, value]) =>
       h('div', h('small', `“${name}” is now`), h('p.diff', value === undefined ? 'Removed' : valueText(value))),
     ),
+    h('label.check', consent, 'Replace them with mine'),
   ];
 }
 

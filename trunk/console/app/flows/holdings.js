@@ -23,6 +23,10 @@ const STATES = {
 export const holdingNotices = (holdings = []) =>
   holdings.map(({ kind, name, state, detail, hint }) => {
     const [tone, outcome] = STATES[state];
-    const text = `${capitalize(kind)} ${name} ${outcome}${detail ? `: ${detail}` : ''}.`;
-    return notice(tone, text, hint && h('div', h('small', `Try: ${hint}`)));
+    return notice(
+      tone,
+      `${capitalize(kind)} ${name} ${outcome}.`,
+      hint && h('div', h('small', `Try: ${hint}`)),
+      detail && h('details', h('summary', 'Details'), h('small', capitalize(detail))),
+    );
   });

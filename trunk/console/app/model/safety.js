@@ -82,6 +82,8 @@ function assessCopies(status) {
   if (copies.length === 0 || durability.full_copies === 0) {
     return waiting('Waiting to sync', `Waiting for ${others[0].name} to confirm that it has everything.`);
   }
+  const space = assessSpaces(status);
+  if (space) return space;
   if (!others.some((device) => device.trusted) && !status.identity?.kit_confirmed) {
     return waiting(
       'Kit not checked',
@@ -92,8 +94,6 @@ function assessCopies(status) {
   if (!copies.some((device) => device.connected || status.now_ms <= lastSeenMs(device) + COPY_STALE_MS)) {
     return waiting('Copy not seen', `${copies[0].name} has not been seen for over a week.`);
   }
-  const space = assessSpaces(status);
-  if (space) return space;
   const detail = `Everything is on this device and in ${count(durability.full_copies, 'other place')}.`;
   return { tone: 'good', label: 'All changes confirmed', title: 'Your data is safe', detail };
 }
