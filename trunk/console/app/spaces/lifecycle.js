@@ -7,6 +7,7 @@ import { fill, h } from '../ui/dom.js';
 import { href } from '../ui/route.js';
 
 const NEEDS_KIT = 'RZ-0211';
+const PRECONDITION = 'RZ-0108';
 const UNREACHABLE = ['RZ-0201', 'RZ-0209'];
 
 /** @type {(context: Context, id: string) => Promise<void>} */
@@ -64,10 +65,17 @@ export function leaveSpace({ backend, monitor }, space) {
     } catch (error) {
       const id = (error instanceof PodError && error.id) || '';
       if (id === NEEDS_KIT) fill(extra, field('Recovery words', words));
-      if (UNREACHABLE.includes(id)) fill(extra, h('label.check', force, 'Leave anyway, and lose unsent changes and files'));
+      // A removed member can never send their changes. Forcing does not help with bound paths.
+      const isStuck = id === PRECONDITION && !(await hasBindings(backend, space));
+      if (isStuck || UNREACHABLE.includes(id))
+        fill(extra, h('label.check', force, 'Leave anyway, and lose unsent changes and files'));
       throw error;
     }
     location.hash = href('spaces');
     await monitor.refresh();
   });
 }
+
+/** @type {(backend: Context['backend'], space: Space) => Promise<boolean>} */
+const hasBindings = async (backend, { id }) =>
+  (await backend.call('space.bindings', {})).bindings.some(({ space }) => space === id);
