@@ -62,7 +62,7 @@ where
         match look(Arc::clone(replica)).await {
             Ok(found) => add(&mut all, found, &segment),
             Err(error) => {
-                all.damage.push(Damage { segment, what: error.message, ..Damage::default() })
+                all.damage.push(Damage { segment, what: error.message, ..Damage::default() });
             }
         }
     }
