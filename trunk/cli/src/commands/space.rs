@@ -367,7 +367,10 @@ async fn leave(
         _ if request.force => format!("Leave {name} and lose what only this device has?"),
         _ => format!("Leave {name} and delete your copy, once everything is uploaded?"),
     };
-    warn(context, &space);
+    // Without --force, the pod uploads unsent data or refuses, so a warning would suggest a loss.
+    if request.force {
+        warn(context, &space);
+    }
     prompt::confirm(context, &question).await?;
     let left = |_: &Empty, look: &_| render::done(&format!("Left {name}."), look);
     match context.answer::<api::SpaceLeave>(&request, left).await {

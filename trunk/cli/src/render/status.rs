@@ -19,7 +19,10 @@ pub(crate) fn status(status: &StatusAnswer, look: &Look) -> String {
     if let Some(action) = &status.state.action {
         out += &format!("  {}\n", clean_line(action));
     }
-    out += &findings(&status.warnings, look);
+    // A space's problem may already be the headline.
+    let mut warnings = status.warnings.clone();
+    warnings.retain(|it| status.state.reason != Some(format!("{} {}", it.what, it.detail)));
+    out += &findings(&warnings, look);
     for Troubled { name, reason, action } in &status.troubled {
         let (sign, name) = (look.paint(Tone::Bad, "✘"), clean_line(name));
         out += &format!(
