@@ -6,10 +6,11 @@ use rhizome_api::holding::SPACE;
 use rhizome_api::{ApiError, DeviceKind, Durability, Problem};
 use rhizome_log::LogId;
 use rhizome_node::documents::writes::{self, Wait};
-use rhizome_node::holdings::Holding;
 use rhizome_node::identity::facts::Facts;
 use rhizome_node::{Caller, Identity};
 use rhizome_replica::{LogStatus, Replica};
+use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::task::block_in_place;
 
@@ -22,8 +23,8 @@ pub async fn settle(caller: &Caller, request: SettleRequest) -> Result<SettleAns
     let wait = Wait::of(Some(request.level), request.timeout_ms);
     let mut omitted = Vec::new();
     let mut events = settle_replica(&identity, &request, wait, &mut omitted).await?;
-    for space in spaces(caller, &identity, &request).await? {
-        let Some(replica) = space.replica() else {
+    for (space, replica) in spaces(caller, &identity, &request).await? {
+        let Some(replica) = &replica else {
             omitted.push(format!("{space}: it is not available on this device"));
             continue;
         };
@@ -53,22 +54,26 @@ pub async fn settle(caller: &Caller, request: SettleRequest) -> Result<SettleAns
     })
 }
 
-/// All spaces; or, if the request selects writes, the spaces that bindings redirect them to.
+/// The label and replica of each space; or, if the request selects writes, of the spaces that
+/// bindings redirect them to. SDKs send the latter before each transaction, so it must be cheap.
 async fn spaces(
     caller: &Caller,
-    identity: &Identity,
+    identity: &Arc<Identity>,
     request: &SettleRequest,
-) -> Result<Vec<Holding>, ApiError> {
-    let is_all = request.app.is_none() && !request.own && caller.grant().is_none();
-    let mut bindings = rhizome_sharing::binding::list(caller).await?.bindings;
-    bindings.retain(|binding| request.app.as_ref().is_none_or(|app| *app == binding.app));
-    if !is_all && bindings.is_empty() {
+) -> Result<Vec<(String, Option<Arc<Identity>>)>, ApiError> {
+    if identity.is_space() {
         return Ok(Vec::new());
     }
-    let is_bound = |holding: &Holding| bindings.iter().any(|binding| binding.space == holding.id());
-    let mut holdings = caller.node().holdings(identity).await;
-    holdings.retain(|holding| holding.kind() == SPACE && (is_all || is_bound(holding)));
-    Ok(holdings)
+    if request.app.is_none() && !request.own && caller.grant().is_none() {
+        let holdings = caller.node().holdings(identity).await;
+        let spaces = holdings.iter().filter(|holding| holding.kind() == SPACE);
+        return Ok(spaces.map(|space| (space.to_string(), space.replica().cloned())).collect());
+    }
+    let mut bindings = rhizome_sharing::binding::list(caller).await?.bindings;
+    bindings.retain(|binding| request.app.as_ref().is_none_or(|app| *app == binding.app));
+    let ids: BTreeSet<_> = bindings.into_iter().map(|binding| binding.space).collect();
+    let open = |id: &str| rhizome_sharing::open_now(caller.node(), identity, id).ok();
+    Ok(ids.iter().map(|id| (format!("{SPACE} {id}"), open(id))).collect())
 }
 
 /// Waits for one replica, and returns the number of its events at that level.
