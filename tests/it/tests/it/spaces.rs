@@ -13,8 +13,8 @@ mod pins;
 mod proposals;
 mod reducers;
 mod sdk;
-mod stranded;
 mod status;
+mod stranded;
 
 use crate::support::{Node, PATIENCE, World, add_peer, rhizome, until};
 use rhizome_api::DeviceKind;
