@@ -86,6 +86,9 @@ pub(crate) struct Exported {
     /// The names of the spaces that could not be exported.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) spaces_omitted: Vec<String>,
+    /// The holdings that an export does not contain, such as `site blog`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) excluded: Vec<String>,
     /// Bound paths that were exported from their private copy, because the space is unavailable.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) outdated: Vec<String>,

@@ -101,6 +101,7 @@ fn text(
 fn omissions(done: &Exported) -> String {
     let lists = [
         ("These spaces were unavailable and are not included", &done.spaces_omitted),
+        ("These are not part of an export", &done.excluded),
         ("These paths are bound to an unavailable space and may be outdated", &done.outdated),
     ];
     let mut out = String::new();

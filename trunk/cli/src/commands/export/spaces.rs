@@ -4,7 +4,9 @@ use super::{Documents, Exported, Target, readme};
 use crate::context::Context;
 use crate::look::clean_line;
 use rhizome_api::data::ExportRequest;
-use rhizome_api::{ApiError, Empty, Problem, SpaceList};
+use rhizome_api::holding::IDENTITY;
+use rhizome_api::space::SpaceInfo;
+use rhizome_api::{ApiError, Empty, Problem, SpaceList, Status};
 use rhizome_pod::Client;
 
 /// Exports the spaces. One that cannot be read adds a warning instead of failing the export.
@@ -20,6 +22,12 @@ pub(super) async fn write(
         Err(error) if error.id == Problem::POD_NOT_UNDERSTOOD.id => Vec::new(),
         listed => listed?.0.spaces,
     };
+    all.excluded = excluded(client, &spaces).await.unwrap_or_else(|error| {
+        vec![format!("any sites, which cannot be listed: {}", error.message)]
+    });
+    for holding in &all.excluded {
+        context.say(&clean_line(&format!("Not included: {holding}")));
+    }
     for space in spaces {
         // Another person chose the name, so it must not act as a path.
         let name = space.name.replace(|one: char| !one.is_alphanumeric() && one != ' ', "_");
@@ -51,4 +59,11 @@ pub(super) async fn write(
         }
     }
     Ok(())
+}
+
+/// The holdings other than the identity and these spaces.
+async fn excluded(client: &Client, spaces: &[SpaceInfo]) -> Result<Vec<String>, ApiError> {
+    let mut holdings = client.call::<Status>(&Empty {}).await?.0.holdings;
+    holdings.retain(|it| it.kind != IDENTITY && spaces.iter().all(|space| space.id != it.id));
+    Ok(holdings.iter().map(|it| format!("{} {}", it.kind, it.name)).collect())
 }

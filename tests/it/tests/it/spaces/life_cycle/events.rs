@@ -103,7 +103,7 @@ async fn export_and_import(scene: &mut Scene) -> String {
             &format!("data import {out}/spaces/{space}/documents.jsonl --space {space}"),
         );
     }
-    excluded(&exported)
+    exported["excluded"].to_string()
 }
 
 async fn lose_laptop(scene: &mut Scene) {
@@ -115,7 +115,10 @@ async fn lose_laptop(scene: &mut Scene) {
     }
     run(&scene.ana, "data settle");
     drop(laptop);
-    run(&scene.ana, "device lost laptop --confirm=laptop");
+    run(
+        &scene.ana,
+        &format!("device lost laptop --confirm=laptop --words-file {}", scene.path("words")),
+    );
 }
 
 async fn replace_host(scene: &mut Scene) -> String {
