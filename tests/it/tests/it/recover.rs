@@ -8,16 +8,16 @@ use crate::support::{
 use rhizome_api::admin::InviteRequest;
 use rhizome_api::cluster::ReformRequest;
 use rhizome_api::device::LostRequest;
-use rhizome_api::peer::TestRequest;
+use rhizome_api::peer::{Peer, TestRequest};
 use rhizome_api::quarantine::{AcceptRequest, ListRequest};
 use rhizome_api::recovery::{
     KitAnswer, RestoreAnswer, RestoreEvent, RestoreRequest, TestRequest as RehearsalRequest,
 };
 use rhizome_api::snapshot::ExportRequest;
 use rhizome_api::{
-    ApiError, ClusterReform, DeviceKind, DeviceLost, Durability, Empty, InviteCreate, PeerTest,
-    Problem, QuarantineAccept, QuarantineList, RecoveryKit, RecoveryRestore, RecoveryTest, Secret,
-    SnapshotCreate, SnapshotExport,
+    ApiError, ClusterReform, DeviceKind, DeviceLost, Durability, Empty, InviteCreate, PeerList,
+    PeerTest, Problem, QuarantineAccept, QuarantineList, RecoveryKit, RecoveryRestore,
+    RecoveryTest, Secret, SnapshotCreate, SnapshotExport,
 };
 use serde_json::json;
 use std::time::Duration;
@@ -520,19 +520,34 @@ async fn what_two_wrote_of_whom_one_removed_the_other_comes_back() {
     }
 }
 
+/// Enrolls a host, and cuts its network before the first sync connection can carry data.
+///
+/// `peer add` returns only after that connection is up. The host's address is saved before the
+/// connection is dialled, so it serves as the signal, a slow handshake ahead of any data.
+async fn add_peer_without_sync(laptop: &Node, cloud: &Node) {
+    cloud.cable.delay(Duration::from_millis(600));
+    let enrolled = until("the host's address is saved", PATIENCE, async || {
+        let peers = laptop.ask::<PeerList>(&Empty {}).await.peers;
+        let is_saved =
+            |peer: &Peer| peer.device.kind == DeviceKind::CloudPeer && !peer.addresses.is_empty();
+        if peers.iter().any(is_saved) { Ok(()) } else { Err(format!("{peers:?}")) }
+    });
+    tokio::select! {
+        _ = add_peer(laptop, cloud) => panic!("the sync connection was established"),
+        () = enrolled => cloud.cable.cut(),
+    }
+    cloud.cable.delay(Duration::ZERO);
+}
+
 /// The host knows who belongs, and nothing else.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_host_that_was_handed_nothing_takes_nothing_from_a_backup() {
     let world = World::new();
     let (mut laptop, _, cloud) = household(&world).await;
     laptop.commit("notes/one", json!({ "n": 1 })).await;
-    // Being hosted takes one link; the next one, which would carry everything, is too slow.
-    cloud.cable.delay(Duration::from_millis(600));
-    add_peer(&laptop, &cloud).await;
-    cloud.cable.cut();
+    add_peer_without_sync(&laptop, &cloud).await;
     let (words, file) = back_up(&world, &laptop).await;
     laptop.kill();
-    cloud.cable.delay(Duration::ZERO);
     cloud.cable.mend();
 
     let mut other = world.node("other").await;
@@ -688,13 +703,9 @@ async fn a_host_that_was_handed_nothing_is_not_waited_for() {
     laptop.create("Ana", DeviceKind::Laptop).await;
     laptop.commit("notes/lost", json!({ "n": 1 })).await;
     let kit = laptop.ask::<RecoveryKit>(&Empty {}).await;
-    // Being hosted takes one link; the next one, which would carry everything, is too slow.
-    cloud.cable.delay(Duration::from_millis(600));
-    add_peer(&laptop, &cloud).await;
-    cloud.cable.cut();
+    add_peer_without_sync(&laptop, &cloud).await;
     laptop.kill();
     std::fs::remove_dir_all(&laptop.dir).unwrap();
-    cloud.cable.delay(Duration::ZERO);
     cloud.cable.mend();
 
     let mut other = world.node("other").await;
