@@ -7,12 +7,7 @@ use serde::{Deserialize, Serialize};
 /// the private copy of bound documents, with a warning, while their space is unavailable.
 #[must_use]
 pub fn allows_stale(method: &str) -> Option<bool> {
-    match method {
-        "data.ls" | "data.search" => Some(true),
-        // Programs act on these results, and may not look at warnings.
-        "data.get" | "data.query" => Some(false),
-        _ => None,
-    }
+    crate::policy::of(method).allows_stale()
 }
 
 /// Shares a document or collection, and everything below it, with a space.

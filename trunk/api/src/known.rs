@@ -48,10 +48,10 @@ pub fn unknown_field<M: Method>(request: &Value) -> Option<UnknownField> {
         let mut schemas = SCHEMAS.lock().unwrap_or_else(PoisonError::into_inner);
         let make = || {
             let mut schema = schemars::schema_for!(M::Request).to_value();
-            if crate::space::is_routed(M::NAME) {
+            if M::POLICY.takes_space() {
                 schema["properties"]["space"] = Value::Bool(true);
             }
-            if crate::binding::allows_stale(M::NAME).is_some() {
+            if M::POLICY.allows_stale().is_some() {
                 schema["properties"]["allow_stale"] = Value::Bool(true);
             }
             Arc::new(schema)

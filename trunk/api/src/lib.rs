@@ -44,6 +44,7 @@ pub mod operations;
 pub mod peer;
 pub mod pin;
 pub mod pod;
+pub mod policy;
 pub mod presence;
 mod problem;
 pub mod proposal;
@@ -62,6 +63,7 @@ pub mod space;
 pub mod status;
 mod stream;
 pub mod text;
+pub mod touch;
 mod word;
 
 pub use data::{Durability, ReadLevel};

@@ -1,5 +1,6 @@
 //! What a method is: a name, and the types of what is asked, answered and streamed.
 
+use crate::policy::Policy;
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -17,6 +18,8 @@ pub trait Method {
     const STREAMS: bool;
     /// The names of the types of request, answer and event, for the documentation.
     const TYPES: (&'static str, &'static str, &'static str);
+    /// Who may call it, and how its request is routed.
+    const POLICY: Policy;
     /// What is asked.
     type Request: JsonSchema + Serialize + DeserializeOwned;
     /// What is answered, or what closes the stream.

@@ -1,6 +1,7 @@
 //! The same contract for programs: `docs/format/openapi.json` is written from the types of this
 //! crate, and must not differ from them. OpenAPI 3.1, because its schemas are those of JSON Schema.
 
+use crate::policy::Lens;
 use crate::{ApiError, Empty, Method, PATH_PREFIX, Visitor, schema_name, visit_methods};
 use schemars::generate::SchemaSettings;
 use schemars::{JsonSchema, SchemaGenerator};
@@ -14,9 +15,9 @@ const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/format/opena
 const SCHEMAS: &str = "#/components/schemas/";
 
 const DESCRIPTION: &str = "The API of a Rhizome pod. Authorized apps (docs/guide/apps.md) use a \
-                           bearer token to call `text.*`, `list.*`, `conflict.*` and `data.*`, \
-                           except `data.export` and `data.hash`. All other methods require the \
-                           pod's local socket (docs/format/local-api.md). Clients must ignore \
+                           bearer token. They cannot call a method whose `x-rhizome-policy` has \
+                           `apps: no`: it requires the pod's local socket \
+                           (docs/format/local-api.md). Clients must ignore \
                            unknown response fields.";
 
 /// Draws each method as a path, and collects the schemas of what travels.
@@ -51,17 +52,17 @@ impl Visitor for Paths {
     fn visit<M: Method>(&mut self) {
         let (request, answer, event) = M::TYPES;
         let mut request = self.schema::<M::Request>(request);
-        if crate::space::is_routed(M::NAME) {
+        if M::POLICY.takes_space() {
             let space = json!({ "type": "string", "description": "The shared space to act on." });
             request["properties"] = json!({ "space": space });
         }
-        if let Some(default) = crate::binding::allows_stale(M::NAME) {
+        if let Some(default) = M::POLICY.allows_stale() {
             let description = "Read the private copy of bound documents, with a warning, if their \
                                space is unavailable. Ignored for apps.";
             request["properties"]["allow_stale"] =
                 json!({ "type": "boolean", "default": default, "description": description });
         }
-        if crate::schema::TRANSLATED.contains(&M::NAME) {
+        if M::POLICY.lens == Lens::Yes {
             let description = "The id of an installed schema that translates the request.";
             request["properties"]["schema"] =
                 json!({ "type": "string", "description": description });
@@ -78,6 +79,7 @@ impl Visitor for Paths {
             "operationId": M::NAME,
             "summary": M::PURPOSE.trim(),
             "tags": [tag],
+            "x-rhizome-policy": M::POLICY,
             "requestBody": {
                 "required": true,
                 "content": { "application/json": { "schema": request } },

@@ -1,28 +1,25 @@
 //! Public schemas and lenses. A document request uses them by passing an installed id as `schema`.
 
+use crate::policy::{ALL, Lens, Policy};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 /// The methods that accept a top-level `schema` field.
-pub const TRANSLATED: &[&str] = &[
-    "data.get",
-    "data.set",
-    "data.update",
-    "data.delete",
-    "data.batch",
-    "data.query",
-    "data.aggregate",
-    "data.watch",
-    "data.changes",
-    "data.history",
-    "text.read",
-    "text.edit",
-    "list.read",
-    "list.edit",
-    "conflict.list",
-    "conflict.resolve",
-];
+pub const TRANSLATED: &[&str] = {
+    const FOUND: ([&str; ALL.len()], usize) = {
+        let (mut names, mut count, mut at) = ([""; ALL.len()], 0, 0);
+        while at < ALL.len() {
+            if let (name, Policy { lens: Lens::Yes, .. }) = ALL[at] {
+                names[count] = name;
+                count += 1;
+            }
+            at += 1;
+        }
+        (names, count)
+    };
+    FOUND.0.split_at(FOUND.1).0
+};
 
 /// Installs a schema and the lenses that lead from it to the stored shape.
 #[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]

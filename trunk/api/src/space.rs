@@ -1,6 +1,6 @@
 //! Spaces: documents shared with other people.
 
-use crate::Secret;
+use crate::{Secret, policy};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -10,35 +10,18 @@ pub const OWN_SPACES: &str = "own";
 /// The warning in a [`SpaceInfo`] when the space's voter has not confirmed the requested change.
 pub const UNCONFIRMED: &str = "the change is saved here, and takes effect when this device syncs";
 
-const ROUTED_NOUNS: &[&str] = &[
-    "alarm",
-    "cache",
-    "conflict",
-    "data",
-    "file",
-    "import",
-    "list",
-    "presence",
-    "proposal",
-    "quarantine",
-    "stream",
-    "text",
-];
-
-const ROUTED_METHODS: &[&str] = &[
-    "backup.verify",
-    "log.tail",
-    "snapshot.create",
-    "snapshot.list",
-    "snapshot.prune",
-    "snapshot.verify",
-];
-
 /// Whether a top-level `space` field makes `method` act on that space instead of the identity.
+///
+/// A name that is not a method, such as the command `data.edit`, is routed if all methods of its
+/// noun are.
 #[must_use]
 pub fn is_routed(method: &str) -> bool {
-    ROUTED_METHODS.contains(&method)
-        || method.split_once('.').is_some_and(|(noun, _)| ROUTED_NOUNS.contains(&noun))
+    if let Some((_, policy)) = policy::ALL.iter().find(|(name, _)| *name == method) {
+        return policy.takes_space();
+    }
+    let Some(noun) = method.find('.').map(|dot| &method[..=dot]) else { return false };
+    let mut of_noun = policy::ALL.iter().filter(|(name, _)| name.starts_with(noun)).peekable();
+    of_noun.peek().is_some() && of_noun.all(|(_, policy)| policy.takes_space())
 }
 
 /// What a member may do.

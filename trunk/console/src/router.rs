@@ -9,12 +9,13 @@ use axum::middleware::from_fn_with_state;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{delete, get, post};
 use rhizome_api::import::ImportKind;
-use rhizome_api::{ApiError, Problem};
+use rhizome_api::{ApiError, Problem, policy};
 use rhizome_home::clock;
 use rhizome_http::owner::caller_of;
 use rhizome_http::wire::{self, METHOD_ROUTE, REQUEST_BYTES_MAX};
 use rhizome_service::request::read_json;
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use tokio::task::block_in_place;
@@ -74,6 +75,7 @@ async fn session(
     Ok(done(json!({
         "token": sessions.token(),
         "methods": methods::names(&site),
+        "policies": BTreeMap::from_iter(policy::for_console()),
         "import_kinds": ImportKind::ALL,
     })))
 }

@@ -8,6 +8,7 @@ use crate::violation;
 use crate::watch::Watch;
 use rhizome_api::conflict::ListAnswer;
 use rhizome_api::data::{Document, HistoryAnswer, QueryAnswer, WatchEvent, Write};
+use rhizome_api::policy::{self, Lens};
 use rhizome_api::select::Selection;
 use rhizome_api::{ApiError, Problem};
 use rhizome_doc::{Aggregate, Doc, Query, Target};
@@ -34,8 +35,7 @@ impl Named {
     /// `None` unless this is a document request with a `schema` field.
     #[must_use]
     pub fn of(method: &str, request: &str) -> Option<Self> {
-        let may_have =
-            rhizome_api::schema::TRANSLATED.contains(&method) || method.starts_with("data.");
+        let may_have = policy::of(method).lens != Lens::No;
         (may_have && request.contains("\"schema\"")).then(|| serde_json::from_str(request).ok())?
     }
 }

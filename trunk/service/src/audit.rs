@@ -6,14 +6,12 @@ use crate::reply::Reply;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use rhizome_api::operations::AuditEntry;
+use rhizome_api::policy::{self, Audit};
 use rhizome_home::blocking::block_in_place;
 use rhizome_host::audit;
 use rhizome_node::Node;
 use serde_json::Value;
 use std::collections::BTreeMap;
-
-/// The last words of read-only methods. Any other method is recorded, so new ones are by default.
-const READ_ONLY: [&str; 7] = ["audit", "check", "health", "list", "show", "status", "usage"];
 
 /// Fields whose name contains one of these are redacted.
 const SECRETS: [&str; 6] = ["code", "key", "password", "secret", "token", "words"];
@@ -32,9 +30,7 @@ pub async fn as_actor<T>(actor: String, work: impl Future<Output = T>) -> T {
 }
 
 pub(crate) fn covers(method: &str) -> bool {
-    method.starts_with("admin.")
-        && rhizome_api::METHOD_NAMES.contains(&method)
-        && method.rsplit('.').next().is_some_and(|verb| !READ_ONLY.contains(&verb))
+    policy::of(method).audit == Audit::Yes
 }
 
 pub(crate) async fn record(

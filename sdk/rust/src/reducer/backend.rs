@@ -51,6 +51,7 @@ impl<M: Method> Method for Untyped<M> {
     const PURPOSE: &'static str = M::PURPOSE;
     const STREAMS: bool = M::STREAMS;
     const TYPES: (&'static str, &'static str, &'static str) = M::TYPES;
+    const POLICY: rhizome_api::policy::Policy = M::POLICY;
     type Request = Json;
     type Answer = Json;
     type Event = Json;
