@@ -20,8 +20,7 @@ use rhizome_home::clock;
 use rhizome_host::domains;
 use rhizome_http::public::PublicSite;
 use rhizome_http::server::{self, Callers};
-use rhizome_node::{Features, Node, PodError, PodOptions, PodSettings};
-use rhizome_service::methods::operations::AdminLauncher;
+use rhizome_node::{Caller, Features, Node, PodError, PodOptions, PodSettings};
 use router::Listener;
 use session::Sessions;
 use std::io;
@@ -46,13 +45,14 @@ impl Admin {
     }
 }
 
-/// Registers the state of the admin pages.
+/// Registers the state of the admin pages, and `admin.open`.
 pub fn register(features: &mut Features) {
     features.add_state(Admin {
         loopback_name: format!("admin-{}.localhost", HEXLOWER.encode(&clock::random::<8>())),
         loopback_port: OnceCell::new(),
         sessions: Mutex::default(),
     });
+    rhizome_node::add_methods! { features; bare AdminOpen => open; }
 }
 
 /// Serves the pages at `admin_domain`, if it is set. Call it before mounting tenants' content.
@@ -81,9 +81,8 @@ pub fn mount(
     Err(PodError::Setting { name: "admin_domain", reason: reason.to_owned() })
 }
 
-/// Enables `admin.open`, and requests a certificate for `admin_domain`.
+/// Requests a certificate for `admin_domain`.
 pub fn start(node: &Node) {
-    node.state::<AdminLauncher>().install(|node| Box::pin(open(node)));
     if let Some(name) = &node.settings().admin_domain
         && let Err(error) = domains::want_certificate(node, name, PURPOSE)
     {
@@ -91,17 +90,19 @@ pub fn start(node: &Node) {
     }
 }
 
-async fn open(node: Node) -> Result<AdminSignIn, ApiError> {
+async fn open(caller: &Caller) -> Result<AdminSignIn, ApiError> {
+    let node = caller.node();
+    rhizome_host::require_host(node)?;
     let (admin, public) = (node.state::<Admin>(), node.settings().admin_domain.as_deref());
     if let Some(name) = public.filter(|name| node.has_domain(name)) {
         let message = format!("admin_domain {name} is also a domain for tenants");
         return Err(ApiError::new(Problem::PRECONDITION, message).hint("choose another name"));
     }
-    let port = *admin.loopback_port.get_or_try_init(|| listen(&node)).await.map_err(|error| {
+    let port = *admin.loopback_port.get_or_try_init(|| listen(node)).await.map_err(|error| {
         ApiError::new(Problem::ADDRESS, "cannot open a port for the admin pages").caused_by(&error)
     })?;
     // Behind a proxy that is not advertised, the listener's own scheme and port do not apply.
-    let public_url = public.map(|name| match domains::origin(&node, name) {
+    let public_url = public.map(|name| match domains::origin(node, name) {
         origin if origin.starts_with("https:") => origin + "/",
         _ => format!("https://{name}/"),
     });

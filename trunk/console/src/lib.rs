@@ -19,8 +19,7 @@ use rhizome_api::console::{OpenAnswer, OpenRequest};
 use rhizome_api::{ApiError, Problem, Secret};
 use rhizome_home::clock;
 use rhizome_http::server::{self, Callers};
-use rhizome_node::{Features, Node};
-use rhizome_service::methods::console::Launcher;
+use rhizome_node::{Caller, Features, Node};
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
@@ -49,19 +48,19 @@ impl Site {
     }
 }
 
-/// Registers the console's state.
+/// Registers the console's state and `console.open`.
 pub fn register(features: &mut Features) {
     features.add_state(Console::default());
+    rhizome_node::add_methods! { features; plain ConsoleOpen => open; }
 }
 
-/// Enables `console.open`, and removes the unencrypted files that a crash may have left behind.
+/// Removes the unencrypted files that a crash may have left behind.
 pub fn start(node: &Node) {
     if let Err(error) = std::fs::remove_dir_all(transfers_dir(node))
         && error.kind() != io::ErrorKind::NotFound
     {
         tracing::warn!(%error, "cannot remove the console's temporary files");
     }
-    node.state::<Launcher>().install(|node, request| Box::pin(open(node, request)));
 }
 
 /// Lets the console offer exports, which it makes by running `PROGRAM export`.
@@ -69,9 +68,10 @@ pub fn enable_export(node: &Node, program: PathBuf) {
     node.state::<Console>().export_program.get_or_init(|| program);
 }
 
-async fn open(node: Node, request: OpenRequest) -> Result<OpenAnswer, ApiError> {
+async fn open(caller: &Caller, request: OpenRequest) -> Result<OpenAnswer, ApiError> {
+    let node = caller.node();
     let console = node.state::<Console>();
-    let address = console.address.get_or_try_init(|| listen(&node)).await.map_err(|error| {
+    let address = console.address.get_or_try_init(|| listen(node)).await.map_err(|error| {
         ApiError::new(Problem::ADDRESS, "cannot open a port for the console").caused_by(&error)
     })?;
     let (key, expires_ms) = console.sessions.issue(clock::now_ms(), request.same_user);

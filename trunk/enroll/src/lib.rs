@@ -14,7 +14,7 @@ use rhizome_node::peers::handshakes::unproven;
 use rhizome_node::{Features, Identity, IdentityHook, Node, PodOptions};
 use std::sync::Arc;
 
-/// Registers the linking protocol, the hook that finishes interrupted enrollments, and backups.
+/// Registers linking, backups, recovery, and the hook that finishes interrupted enrollments.
 pub fn register(features: &mut Features, options: &PodOptions) {
     features.add_state(Linking::default());
     features.add_state(relay::server::Relay::default());
@@ -22,6 +22,22 @@ pub fn register(features: &mut Features, options: &PodOptions) {
     features.add_protocol(LINK_NAME, accept_newcomer);
     features.add_hook(ResumeEnrollment);
     backup::schedule::register(features, options);
+    rhizome_node::add_methods! { features;
+        events DeviceLink => linking::start_link;
+        plain DeviceLinkConfirm => linking::confirm;
+        bare DeviceLinkCancel => linking::cancel;
+        stream DeviceJoin => linking::join;
+        plain SnapshotExport => backup::export;
+        stream BackupCreate => backup::create;
+        stream BackupVerify => backup::verify;
+        stream BackupSchedule => backup::schedule::set;
+        bare BackupUnschedule => backup::schedule::remove;
+        bare BackupList => backup::schedule::list;
+        bare RecoveryKit => recovery::kit;
+        plain RecoveryConfirm => recovery::confirm;
+        stream RecoveryTest => recovery::test;
+        stream RecoveryRestore => recovery::restore;
+    }
 }
 
 async fn accept_newcomer(node: Node, incoming: Incoming) {

@@ -27,13 +27,26 @@ use rhizome_api::ApiError;
 use rhizome_identity::IdentityId;
 use rhizome_node::{Features, IdentityHook, Node, PodOptions};
 
-/// Registers the gateway's state, and on a host the stream for tenants' commands.
+/// Registers the gateway's state and methods, and on a host the stream for tenants' commands.
 pub fn register(features: &mut Features, options: &PodOptions) {
     features.add_state(tenant::StreamLock::default());
     if options.host {
         features.add_state(mirrors::Activity::default());
         features.add_stream(tenant::STREAM, |node, stream| Box::pin(tenant::serve(node, stream)));
         features.add_hook(Cleanup);
+    }
+    rhizome_node::add_methods! { features;
+        plain GatewayTokenCreate => tenant::create_token;
+        plain GatewayTokenList => tenant::list_tokens;
+        plain GatewayTokenRevoke => tenant::revoke_token;
+        plain MirrorInvite => tenant::invite_mirror;
+        plain MirrorList => tenant::list_mirrors;
+        plain MirrorRemove => tenant::remove_mirror;
+        plain MirrorCache => tenant::set_cache;
+        plain AdminMirrorInvite => operator::invite;
+        plain AdminMirrorList => operator::list;
+        plain AdminMirrorRemove => operator::remove;
+        plain AdminMirrorRequire => operator::require;
     }
 }
 

@@ -15,12 +15,14 @@ pub mod handles;
 pub mod health;
 mod idle;
 pub mod invitations;
+mod methods;
 pub mod reconcile;
 pub mod records;
 mod recovery;
 pub mod sponsoring;
 pub mod tenants;
 
+pub use methods::require_host;
 pub use recovery::serve_forwarded as serve_forwarded_recovery;
 
 use invitations::Invitations;
@@ -29,13 +31,14 @@ use rhizome_net::Incoming;
 use rhizome_node::peers::handshakes::unproven;
 use rhizome_node::{Features, HOST_NAME, Node, PodOptions, RECOVER_NAME};
 
-/// Registers the host's state, and the protocols that the options enable.
+/// Registers the host's state and methods, and the protocols that the options enable.
 pub fn register(features: &mut Features, options: &PodOptions) {
     features.add_state(domains::Refreshing::default());
     features.add_state(certificates::Certificates::default());
     features.add_state(reconcile::Reconciler::default());
     features.add_state(handles::Handles::default());
     features.add_state(arrivals::Arrivals::default());
+    methods::register(features);
     // Existing tenants can recover even if the pod was started without `--host`.
     if options.host || rhizome_home::is_host(&options.dir) {
         features.add_protocol(RECOVER_NAME, recovery::answer);

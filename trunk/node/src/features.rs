@@ -1,10 +1,12 @@
-//! How crates above the node plug into it: state, protocols, holdings and identity hooks.
+//! How crates above the node plug into it: state, methods, protocols, holdings and identity hooks.
 
 use crate::holdings::ListHoldings;
+use crate::methods::Methods;
 use crate::{Identity, Node, PodSettings};
 use async_trait::async_trait;
 use futures_util::future::BoxFuture;
 use rhizome_api::ApiError;
+use rhizome_api::status::{Finding, StatusAnswer};
 use rhizome_channel::SPACE_PREFIX;
 use rhizome_identity::{DeviceId, IdentityId};
 use rhizome_net::{FrameReceiver, FrameSender, Incoming};
@@ -82,6 +84,14 @@ pub trait IdentityHook: Send + Sync {
 
     /// This device was removed from `from`, and uses its earlier identity `to` again.
     fn documents_returned(&self, _node: &Node, _from: &IdentityId, _to: &IdentityId) {}
+
+    /// Fills in the feature's part of the identity's status.
+    fn status(&self, _node: &Node, _identity: &Identity, _status: &mut StatusAnswer) {}
+
+    /// The feature's warnings about the identity, for `status` and `doctor`.
+    fn warnings(&self, _node: &Node, _identity: &Identity) -> Vec<Finding> {
+        Vec::new()
+    }
 }
 
 /// Everything that features register when a node starts.
@@ -92,6 +102,8 @@ pub struct Features {
     hooks: Vec<Box<dyn IdentityHook>>,
     holdings: Vec<(&'static str, ListHoldings)>,
     streams: BTreeMap<u8, StreamHandler>,
+    /// The handlers that [`Node::methods`] returns.
+    pub methods: Methods,
     /// The hook that [`Node::storage`] returns.
     pub storage: Option<Arc<dyn crate::storage::SharedStorage>>,
     /// The settings that [`Node::settings`] returns.

@@ -6,7 +6,7 @@
 //! Features such as linking, hosting and the API live in crates above this one. They use:
 //!
 //! - [`Node`]: the folder, the endpoint and the open identities.
-//! - [`Features`]: registration of their state, [`Protocol`]s and [`IdentityHook`]s.
+//! - [`Features`]: registration of their state, methods, [`Protocol`]s and [`IdentityHook`]s.
 //! - [`Caller`]: who makes a request, and for which identity.
 //! - [`Tasks`]: background work that shutdown joins.
 #![expect(clippy::disallowed_methods, reason = "IO shell: owns the runtime, clock, files, sockets")]
@@ -25,6 +25,7 @@ pub mod identity;
 pub mod limits;
 pub mod listeners;
 pub mod local_port;
+pub mod methods;
 mod node;
 mod options;
 pub mod order;

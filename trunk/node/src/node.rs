@@ -298,6 +298,12 @@ impl Node {
         self.inner.features.hooks().iter()
     }
 
+    /// The handlers of the local API.
+    #[must_use]
+    pub fn methods(&self) -> &crate::methods::Methods {
+        &self.inner.features.methods
+    }
+
     pub(crate) fn features(&self) -> &Features {
         &self.inner.features
     }

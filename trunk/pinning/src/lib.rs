@@ -18,8 +18,19 @@ mod schedule;
 mod targets;
 mod upload;
 
-pub use export::export;
-pub use methods::{add, list, remove, sync, verify};
-pub use schedule::{register, statuses, warnings};
+use rhizome_node::{Features, PodOptions};
 
 type Events = tokio::sync::mpsc::Sender<rhizome_api::pin::PinEvent>;
+
+/// Registers the pin schedule and the `pin.*` methods.
+pub fn register(features: &mut Features, options: &PodOptions) {
+    schedule::register(features, options);
+    rhizome_node::add_methods! { features;
+        stream PinAdd => methods::add;
+        bare PinList => methods::list;
+        stream PinSync => methods::sync;
+        stream PinVerify => methods::verify;
+        plain PinRemove => methods::remove;
+        stream PinExport => export::export;
+    }
+}

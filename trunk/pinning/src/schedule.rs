@@ -5,7 +5,7 @@ use crate::{Events, run, targets};
 use futures_util::FutureExt;
 use rhizome_api::backup::BackupFailure;
 use rhizome_api::pin::{PinLocation, PinRun, PinStatus};
-use rhizome_api::status::Finding;
+use rhizome_api::status::{Finding, StatusAnswer};
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::clock;
 use rhizome_home::json_file::{Content, JsonFile};
@@ -227,6 +227,15 @@ async fn run_due(node: &Node, identity: &Arc<Identity>) {
 struct ScheduleHook;
 
 impl IdentityHook for ScheduleHook {
+    fn status(&self, node: &Node, identity: &Identity, status: &mut StatusAnswer) {
+        // An unreadable file is among the warnings.
+        status.pins = statuses(node, identity).unwrap_or_default();
+    }
+
+    fn warnings(&self, node: &Node, identity: &Identity) -> Vec<Finding> {
+        warnings(node, identity)
+    }
+
     fn opened(&self, node: &Node, identity: &Arc<Identity>) {
         if !identity.hosted {
             let id = identity.id().to_string();

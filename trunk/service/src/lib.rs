@@ -8,27 +8,25 @@ pub mod apps;
 pub mod audit;
 pub mod consent;
 pub mod methods;
-pub mod reply;
-pub mod request;
-mod streams;
 pub mod urls;
+
+pub use rhizome_node::methods::{reply, request, streams};
 
 use apps::Apps;
 use rhizome_api::ApiError;
 use rhizome_identity::IdentityId;
 use rhizome_node::{Features, IdentityHook, Node, PodOptions};
 
-/// Registers the API's state, and the hook that moves grants along with their documents.
+/// Registers the API's state and methods, and the hook that moves grants along with their documents.
 pub fn register(features: &mut Features, options: &PodOptions) {
     features.add_protocol(methods::netcheck::PROBE_NAME, methods::netcheck::report_address);
     features.add_state(Apps::open(&options.dir));
     features.add_state(consent::Consent::default());
     features.add_state(methods::doctor::DoctorLock::default());
-    features.add_state(methods::console::Launcher::default());
-    features.add_state(methods::operations::AdminLauncher::default());
     features.add_state(rhizome_lens::registry::Registry::default());
     features.add_state(rhizome_reduce::stream::EventIds::default());
     features.add_hook(MoveGrants);
+    methods::register(features);
 }
 
 struct MoveGrants;

@@ -27,7 +27,7 @@ use rhizome_identity::IdentityId;
 use rhizome_node::{Features, Identity, IdentityHook, Node};
 use std::sync::Arc;
 
-/// Registers the site stream, the catalog and record renewal.
+/// Registers the site stream, the catalog, record renewal and the site methods.
 pub fn register(features: &mut Features) {
     features.add_state(catalog::Catalog::default());
     features.add_state(host::account::Locks::default());
@@ -40,6 +40,18 @@ pub fn register(features: &mut Features) {
         Box::pin(device::holdings::list(identity))
     });
     features.add_hook(Hook);
+    rhizome_node::add_methods! { features;
+        stream SitePublish => publish;
+        bare SiteList => list;
+        plain SiteHistory => history;
+        plain SiteRollback => rollback;
+        plain SiteUnpublish => unpublish;
+        stream SiteClone => clone;
+        bare AdminSiteList => admin::list;
+        plain AdminSiteTakedown => admin::takedown;
+        plain AdminSiteRestore => admin::restore;
+        plain AdminSiteDelete => admin::delete;
+    }
 }
 
 struct Hook;

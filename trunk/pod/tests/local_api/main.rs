@@ -23,6 +23,7 @@ mod one_moment;
 mod places;
 mod ports;
 mod process;
+mod registry;
 mod rejoin;
 mod removal;
 mod strangers;

@@ -1,7 +1,7 @@
 //! Installs schemas, and runs document requests through them.
 
 use super::events::nested;
-use super::{call, confine_and_perform, data};
+use super::{confine_and_perform, data};
 use crate::apps::confine;
 use crate::reply::Reply;
 use crate::request::read_json;
@@ -13,6 +13,7 @@ use rhizome_doc::Batch;
 use rhizome_lens::registry::{self, Registry};
 use rhizome_lens::{Call, Named, View};
 use rhizome_node::documents::writes::{self, Wait};
+use rhizome_node::methods::call;
 use rhizome_node::{Caller, pipelining};
 use rhizome_schema::DocPath;
 use serde_json::{Map, Value as Json, json};

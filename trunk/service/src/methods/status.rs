@@ -110,7 +110,7 @@ async fn status_of(
     answer.snapshot = rhizome_node::snapshot::newest(&identity).await?;
     // An unreadable schedule is among the warnings.
     answer.backup = rhizome_enroll::backup::schedule::of(caller.node(), &identity).unwrap_or(None);
-    answer.pins = rhizome_pinning::statuses(caller.node(), &identity).unwrap_or_default();
+    caller.node().hooks().for_each(|hook| hook.status(caller.node(), &identity, &mut answer));
     let report = holdings::Report::of(caller.node(), &identity, &facts).await;
     answer.state = report.worst(state(&identity, &facts, &answer));
     (answer.holdings, answer.warnings) = report.into_parts();

@@ -18,7 +18,7 @@ pub async fn recovery(node: &Node, identity: &Identity, facts: &Facts) -> Vec<Fi
     let checkpoints = checkpoints.unwrap_or_else(|error| vec![unchecked("checkpoint", &error)]);
     schedule::warning(node, identity)
         .into_iter()
-        .chain(rhizome_pinning::warnings(node, identity))
+        .chain(node.hooks().flat_map(|hook| hook.warnings(node, identity)))
         .chain(checkpoints)
         .chain(checkpoint_sync::notice(identity))
         .chain(limits::warnings(node, identity, facts))

@@ -6,12 +6,12 @@ use rhizome_schema::json::check_numbers;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-/// Says in the log which call a line is about.
+/// The tracing span of a call.
 pub(crate) fn span<M: Method>() -> tracing::Span {
     tracing::error_span!("call", method = M::NAME)
 }
 
-/// Reads a request of a method; nothing at all counts as `{}`.
+/// Decodes a request. An empty body counts as `{}`.
 pub fn request_of<M: Method>(body: &Bytes) -> Result<M::Request, ApiError> {
     let request: Value = if body.is_empty() { json!({}) } else { read_json(body)? };
     check_numbers(&String::from_utf8_lossy(body))
@@ -22,7 +22,7 @@ pub fn request_of<M: Method>(body: &Bytes) -> Result<M::Request, ApiError> {
     serde_json::from_value(request).map_err(|error| misshapen(&error))
 }
 
-/// Reads what is asked beside the methods.
+/// Decodes a JSON body of any type.
 pub fn read_json<T: DeserializeOwned>(body: &[u8]) -> Result<T, ApiError> {
     serde_json::from_slice(body).map_err(|error| misshapen(&error))
 }

@@ -25,7 +25,8 @@ impl Reply {
     }
 
     /// Explains a missing enrollment. In a space, it is normal after a restore.
-    pub(crate) fn in_space(self, name: &str) -> Self {
+    #[must_use]
+    pub fn in_space(self, name: &str) -> Self {
         let Self::Envelope { error: Some(error), .. } = &self else { return self };
         if error.id != Problem::NOT_ADMITTED.id {
             return self;
@@ -36,7 +37,8 @@ impl Reply {
     }
 
     /// Marks a response that was read from the private copy of bound documents.
-    pub(crate) fn stale(self, name: &str, warnings: Vec<String>) -> Self {
+    #[must_use]
+    pub fn stale(self, name: &str, warnings: Vec<String>) -> Self {
         let Self::Envelope { json, error } = &self else { return self };
         // The document may exist in the space.
         if error.as_ref().is_some_and(|error| error.id == Problem::NOT_FOUND.id) {

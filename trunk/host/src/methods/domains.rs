@@ -1,19 +1,19 @@
 //! A host's domains.
 
-use super::admin::hosts;
+use super::require_host;
+use crate::domains;
 use rhizome_api::ApiError;
 use rhizome_api::domain::{AddDomainRequest, Domain, DomainsAnswer, RemoveDomainRequest};
-use rhizome_host::domains;
 use rhizome_node::Caller;
 
 pub(super) async fn add(caller: &Caller, request: AddDomainRequest) -> Result<Domain, ApiError> {
-    hosts(caller.node())?;
+    require_host(caller.node())?;
     domains::add(caller.node(), &request.name)
 }
 
 pub(super) async fn list(caller: &Caller) -> Result<DomainsAnswer, ApiError> {
     let node = caller.node();
-    hosts(node)?;
+    require_host(node)?;
     let (domains, mut other_certificates) = (domains::list(node)?, domains::certificates(node)?);
     other_certificates.retain(|certificate| !node.has_domain(&certificate.name));
     Ok(DomainsAnswer { domains, other_certificates })
@@ -23,7 +23,7 @@ pub(super) async fn remove(
     caller: &Caller,
     request: RemoveDomainRequest,
 ) -> Result<Domain, ApiError> {
-    hosts(caller.node())?;
+    require_host(caller.node())?;
     let remove = if request.force { domains::remove_forced } else { domains::remove };
     remove(caller.node(), &request.name)
 }

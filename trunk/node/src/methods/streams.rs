@@ -1,12 +1,12 @@
-//! Answers that take their time: one JSON line per event, then the end.
+//! Streaming responses: one JSON line per event, then the result.
 //!
-//! A caller that reads slowly slows the work down, and one that goes away ends it: the work is a
-//! future that is dropped where it waits.
+//! A slow reader applies backpressure to the handler. A reader that disconnects cancels it: its
+//! future is dropped.
 
-use crate::reply::Reply;
+use super::reply::Reply;
+use crate::Node;
 use bytes::Bytes;
 use rhizome_api::{ApiError, DataWatch, Method, Problem, StreamLine};
-use rhizome_node::Node;
 use std::future::Future;
 use tokio::sync::mpsc;
 use tracing::Instrument;
@@ -27,9 +27,9 @@ where
     W: Future<Output = Result<M::Answer, ApiError>> + Send + 'static,
 {
     let most = if M::NAME == DataWatch::NAME { SNAPSHOTS_MAX } else { LINES_MAX };
-    let ((lines, read), (events, heard)) = (mpsc::channel(most), mpsc::channel(most));
+    let ((lines, read), (events, received)) = (mpsc::channel(most), mpsc::channel(most));
     node.tasks().spawn(
-        run::<M, W>(node, work(events), heard, lines).instrument(crate::request::span::<M>()),
+        run::<M, W>(node, work(events), received, lines).instrument(super::request::span::<M>()),
     );
     let read = futures_util::stream::unfold(read, |mut read| async {
         let line: Bytes = read.recv().await?;
@@ -41,7 +41,7 @@ where
 async fn run<M, W>(
     node: Node,
     work: W,
-    mut heard: mpsc::Receiver<M::Event>,
+    mut received: mpsc::Receiver<M::Event>,
     lines: mpsc::Sender<Bytes>,
 ) where
     M: Method,
@@ -57,23 +57,23 @@ async fn run<M, W>(
         tokio::select! {
             biased;
             () = lines.closed() => return,
-            Ok(room) = lines.reserve(), if next.is_some() => {
+            Ok(permit) = lines.reserve(), if next.is_some() => {
                 let text = next.take().and_then(|event| text_of::<M>(&StreamLine::Event(event)));
                 let Some(text) = text else { return };
-                room.send(text.into());
+                permit.send(text.into());
             }
-            Some(event) = heard.recv(), if next.is_none() => next = Some(event),
+            Some(event) = received.recv(), if next.is_none() => next = Some(event),
             end = &mut work => break end,
             () = &mut stopped => {
                 break Err(ApiError::new(Problem::INTERRUPTED, "the pod is closing"));
             }
         }
     };
-    // What it holds is not to wait for a reader that may never read.
+    // Release the handler's resources before waiting for a reader that may never read.
     drop((work, stopped));
-    while let Some(event) = next.take().or_else(|| heard.try_recv().ok()) {
+    while let Some(event) = next.take().or_else(|| received.try_recv().ok()) {
         let text = text_of::<M>(&StreamLine::Event(event));
-        if !say(&lines, text).await {
+        if !send(&lines, text).await {
             return;
         }
     }
@@ -81,11 +81,11 @@ async fn run<M, W>(
         Ok(answer) => text_of::<M>(&StreamLine::Done(answer)),
         Err(error) => text_of::<M>(&StreamLine::Failed(error)),
     };
-    say(&lines, end).await;
+    send(&lines, end).await;
 }
 
 /// Sends a line; `false` when nobody reads any more.
-async fn say(lines: &mpsc::Sender<Bytes>, text: Option<String>) -> bool {
+async fn send(lines: &mpsc::Sender<Bytes>, text: Option<String>) -> bool {
     match text {
         Some(text) => lines.send(Bytes::from(text)).await.is_ok(),
         None => false,
@@ -106,8 +106,8 @@ fn text_of<M: Method>(line: &StreamLine<M>) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::PodOptions;
     use rhizome_api::data::WatchEvent;
-    use rhizome_node::PodOptions;
     use std::time::Duration;
 
     #[tokio::test(flavor = "multi_thread")]
@@ -115,7 +115,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let options = PodOptions { dir: dir.path().to_owned(), ..PodOptions::default() };
         let node = Node::start(options, |_, _| ()).await.unwrap();
-        let (tell, told) = tokio::sync::oneshot::channel();
+        let (sender, receiver) = tokio::sync::oneshot::channel();
         let _unread = start::<DataWatch, _>(node.clone(), |events| async move {
             let mut taken = 0;
             for _ in 0..10 {
@@ -124,10 +124,10 @@ mod tests {
                 taken += usize::from(sent.is_ok());
                 tokio::task::yield_now().await;
             }
-            tell.send(taken).unwrap();
+            sender.send(taken).unwrap();
             std::future::pending().await
         });
-        let taken = tokio::time::timeout(Duration::from_secs(30), told).await;
+        let taken = tokio::time::timeout(Duration::from_secs(30), receiver).await;
         assert_eq!(taken.expect("the work stands still").unwrap(), 3);
         node.stop().await;
     }
