@@ -176,6 +176,17 @@ request then either runs against that identity or fails with `aborted`.
 [Authorized apps](../guide/apps.md) access their own documents through the same API with a token,
 over HTTP or a WebSocket on loopback.
 
+In [openapi.json](openapi.json), each method has an `x-rhizome-policy`:
+
+| Field | Meaning |
+| --- | --- |
+| `apps` | `no`, or what checks the grant: `paths`, `whole-app`, `handler` or `space-handler` |
+| `space` | `no`; `named` if it takes a top-level `space`; `bindable` if it also follows bindings |
+| `lens` | `yes` if a top-level `schema` translates it, `refused` if that is an error, else `no` |
+| `console` | Whether the web console may call it: `no`, `yes`, or `file` through a transfer |
+| `audit` | Whether a host records calls in its audit log |
+| `allow_stale` | The default of that top-level field, or null if the method does not take it |
+
 This page is generated from `trunk/api`: run `UPDATE_EXPECT=1 cargo test -p rhizome-api`.
 
 ## Values of documents
