@@ -5,12 +5,13 @@ use crate::envelope::corrupt;
 use crate::manifest::{Extent, Operation};
 use crate::volume::{Position, fenced};
 use crate::{Volume, lock};
+use rhizome_rate::TokenBucket;
 use rhizome_store::Disk;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 /// A larger append is uploaded as a pack, so that packing need not copy it.
 const INLINE_BYTES_MAX: usize = 256 << 10;
@@ -20,8 +21,8 @@ const PENDING_BYTES_MAX: usize = 1 << 20;
 
 /// Requests cost money, so small commits are limited to ten a second after a burst of 1,000.
 /// The store batches the writes that arrive meanwhile.
-const COMMIT_INTERVAL: Duration = Duration::from_millis(100);
-const BURST: Duration = Duration::from_secs(100);
+const COMMITS_PER_S: u64 = 10;
+const COMMITS_BURST: u64 = 1000;
 const SMALL_COMMIT_BYTES: usize = 64 << 10;
 
 /// Describes a cache that was closed cleanly, so that it can be reused without a download.
@@ -43,8 +44,8 @@ pub struct ObjectDisk {
 struct Pending {
     operations: Vec<Operation>,
     bytes: usize,
-    /// When the commits so far would have ended at the sustained rate.
-    paced_until: Instant,
+    small_commits: TokenBucket,
+    opened: Instant,
     is_closed: bool,
 }
 
@@ -66,8 +67,13 @@ impl ObjectDisk {
         if !is_current {
             volume.download(&*cache)?;
         }
-        let paced_until = Instant::now();
-        let pending = Pending { operations: Vec::new(), bytes: 0, paced_until, is_closed: false };
+        let pending = Pending {
+            operations: Vec::new(),
+            bytes: 0,
+            small_commits: TokenBucket::new(COMMITS_PER_S, COMMITS_BURST),
+            opened: Instant::now(),
+            is_closed: false,
+        };
         Ok(Self { volume, cache, reused: is_current.then_some(found), pending: pending.into() })
     }
 
@@ -145,9 +151,7 @@ impl ObjectDisk {
             return Ok(());
         }
         if std::mem::take(&mut pending.bytes) < SMALL_COMMIT_BYTES {
-            let now = Instant::now();
-            pending.paced_until = pending.paced_until.max(now) + COMMIT_INTERVAL;
-            std::thread::sleep(pending.paced_until.saturating_duration_since(now + BURST));
+            std::thread::sleep(pending.small_commits.reserve(pending.opened.elapsed(), 1));
         }
         self.volume.commit(&std::mem::take(&mut pending.operations))
     }

@@ -5,8 +5,10 @@
 //! budget of a victim. Who is admitted afterwards is decided far above.
 
 use crate::config::NetConfig;
+use rhizome_rate::TokenBucket;
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};
+use std::time::Duration;
 
 /// How many addresses have a budget of their own. Later ones share one until somebody's is full
 /// again. 4,096 cost about 300 KiB.
@@ -30,10 +32,7 @@ pub(crate) enum Verdict {
 /// What one address may still do.
 #[derive(Clone, Debug)]
 struct Budget {
-    /// Thousandths of handshakes.
-    tokens: u64,
-    /// When `tokens` was right.
-    at_ms: u64,
+    handshakes: TokenBucket,
     /// Handshakes under way.
     in_progress: u32,
 }
@@ -44,8 +43,8 @@ pub(crate) struct Admission {
     handshakes_max: u32,
     retry_above: u32,
     per_address_max: u32,
-    burst: u64,
-    rate_per_s: u64,
+    /// The budget of a new address.
+    fresh: Budget,
     in_progress: u32,
     addresses: HashMap<IpAddr, Budget>,
     shared: Budget,
@@ -54,16 +53,17 @@ pub(crate) struct Admission {
 
 impl Admission {
     pub(crate) fn new(config: &NetConfig) -> Self {
-        let burst = u64::from(config.address_burst) * 1000;
+        let handshakes =
+            TokenBucket::new(config.address_rate_per_s.into(), config.address_burst.into());
+        let fresh = Budget { handshakes, in_progress: 0 };
         Self {
             handshakes_max: config.handshakes_max,
             retry_above: config.retry_above,
             per_address_max: config.handshakes_per_address_max,
-            burst,
-            rate_per_s: u64::from(config.address_rate_per_s),
             in_progress: 0,
             addresses: HashMap::new(),
-            shared: Budget { tokens: burst, at_ms: 0, in_progress: 0 },
+            shared: fresh.clone(),
+            fresh,
             swept_ms: 0,
         }
     }
@@ -76,10 +76,9 @@ impl Admission {
     /// Decides about a handshake from `address`, and counts it if the answer is
     /// [`Verdict::Accept`]; then [`Self::ended`] must follow with the same address and proof.
     pub(crate) fn consider(&mut self, now_ms: u64, address: IpAddr, proven: bool) -> Verdict {
-        let address = subscriber(address);
+        let (now, address) = (Duration::from_millis(now_ms), subscriber(address));
         if !proven {
-            let spent =
-                self.addresses.contains_key(&address) && self.budget(now_ms, address).tokens < 1000;
+            let spent = self.addresses.get(&address).is_some_and(|it| !it.handshakes.has(now, 1));
             if spent || self.in_progress >= self.retry_above.min(self.handshakes_max) {
                 return Verdict::Retry;
             }
@@ -89,10 +88,9 @@ impl Admission {
         let full = self.in_progress >= self.handshakes_max;
         let per_address_max = self.per_address_max;
         let budget = self.budget(now_ms, address);
-        if full || budget.tokens < 1000 || budget.in_progress >= per_address_max {
+        if full || budget.in_progress >= per_address_max || !budget.handshakes.take(now, 1) {
             return Verdict::Refuse;
         }
-        budget.tokens -= 1000;
         budget.in_progress += 1;
         self.in_progress += 1;
         Verdict::Accept
@@ -109,27 +107,21 @@ impl Admission {
         if proven {
             budget.in_progress = budget.in_progress.saturating_sub(1);
         } else {
-            budget.tokens = budget.tokens.saturating_sub(1000);
+            budget.handshakes.drain(Duration::from_millis(now_ms), 1);
         }
     }
 
-    /// The budget of `address`, filled up to `now_ms`.
+    /// The budget of `address`, or the shared one if the table is full.
     fn budget(&mut self, now_ms: u64, address: IpAddr) -> &mut Budget {
-        let (burst, rate_per_s) = (self.burst, self.rate_per_s);
         if !self.addresses.contains_key(&address) {
             self.make_room(now_ms);
         }
         let room = self.addresses.len() < ADDRESSES_MAX || self.addresses.contains_key(&address);
-        let budget = if room {
-            let fresh = Budget { tokens: burst, at_ms: now_ms, in_progress: 0 };
-            self.addresses.entry(address).or_insert(fresh)
+        if room {
+            self.addresses.entry(address).or_insert_with(|| self.fresh.clone())
         } else {
             &mut self.shared
-        };
-        let earned = now_ms.saturating_sub(budget.at_ms).saturating_mul(rate_per_s);
-        budget.tokens = budget.tokens.saturating_add(earned).min(burst);
-        budget.at_ms = now_ms;
-        budget
+        }
     }
 
     /// Forgets budgets that are full again, once the table is.
@@ -139,11 +131,8 @@ impl Admission {
             return;
         }
         self.swept_ms = now_ms;
-        let (burst, rate_per_s) = (self.burst, self.rate_per_s);
-        self.addresses.retain(|_, budget| {
-            let earned = now_ms.saturating_sub(budget.at_ms).saturating_mul(rate_per_s);
-            budget.in_progress > 0 || budget.tokens.saturating_add(earned) < burst
-        });
+        let now = Duration::from_millis(now_ms);
+        self.addresses.retain(|_, it| it.in_progress > 0 || !it.handshakes.is_full(now));
     }
 }
 

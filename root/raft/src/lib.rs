@@ -23,7 +23,6 @@
 )]
 
 mod bounds;
-mod bucket;
 mod client;
 mod config;
 mod elections;

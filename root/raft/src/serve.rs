@@ -46,7 +46,7 @@ impl Shared {
             let mut state = self.state();
             let node = guard::sender(&state.voters, &from);
             let inbound = match node {
-                Ok(_) => state.inbound.entry(from).or_insert_with(|| Inbound::new(now_ms)),
+                Ok(_) => state.inbound.entry(from).or_insert(Inbound::FULL),
                 Err(_) => &mut state.strangers,
             };
             inbound.request(request.len(), now_ms)?;
@@ -258,7 +258,7 @@ impl Shared {
         let now_ms = self.now_ms();
         {
             let mut state = self.state();
-            let inbound = state.inbound.entry(from).or_insert_with(|| Inbound::new(now_ms));
+            let inbound = state.inbound.entry(from).or_insert(Inbound::FULL);
             inbound.vote(now_ms)?;
             guard::claim(node, &call.ballot)?;
             guard::ballot(&call.ballot, false)?;

@@ -8,7 +8,6 @@ use crate::bounds::{
     ENTRIES_PER_EVENT_MAX, PROPOSALS_IN_FLIGHT_MAX, REQUESTS_PER_S, SIGNED_KEPT, TERM_JUMP_MAX,
     TERMS_PER_S, VOTES_PER_S,
 };
-use crate::bucket::TokenBucket;
 use crate::elections::Elections;
 use crate::guard::{self, GuardError};
 use crate::pacing::{self, Pacing};
@@ -20,8 +19,10 @@ use rhizome_block::Cid;
 use rhizome_cluster::{Ack, Certificate, Entry, EntryBody};
 use rhizome_identity::{DeviceId, SigningKeys};
 use rhizome_log::ChainPosition;
+use rhizome_rate::TokenBucket;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
+use std::time::Duration;
 
 /// What is known about another voter.
 #[derive(Clone, Debug, Default)]
@@ -48,22 +49,25 @@ pub(crate) struct Inbound {
 }
 
 impl Inbound {
-    pub(crate) const fn new(now_ms: u64) -> Self {
-        Self {
-            requests: TokenBucket::new(REQUESTS_PER_S, now_ms),
-            bytes: TokenBucket::new(BYTES_PER_S, now_ms),
-            votes: TokenBucket::new(VOTES_PER_S, now_ms),
-            terms: TokenBucket::holding(TERM_JUMP_MAX, TERMS_PER_S, now_ms),
-        }
-    }
+    pub(crate) const FULL: Self = Self {
+        requests: TokenBucket::new(REQUESTS_PER_S, REQUESTS_PER_S),
+        bytes: TokenBucket::new(BYTES_PER_S, BYTES_PER_S),
+        votes: TokenBucket::new(VOTES_PER_S, VOTES_PER_S),
+        terms: TokenBucket::new(TERMS_PER_S, TERM_JUMP_MAX),
+    };
 
     pub(crate) fn request(&mut self, bytes: usize, now_ms: u64) -> Result<(), GuardError> {
-        let fits = self.requests.take(1, now_ms) && self.bytes.take(bytes as u64, now_ms);
+        let now = Duration::from_millis(now_ms);
+        let fits = self.requests.take(now, 1) && self.bytes.take(now, bytes as u64);
         if fits { Ok(()) } else { Err(GuardError::Rate) }
     }
 
     pub(crate) fn vote(&mut self, now_ms: u64) -> Result<(), GuardError> {
-        if self.votes.take(1, now_ms) { Ok(()) } else { Err(GuardError::Rate) }
+        if self.votes.take(Duration::from_millis(now_ms), 1) {
+            Ok(())
+        } else {
+            Err(GuardError::Rate)
+        }
     }
 }
 
@@ -141,7 +145,7 @@ impl State {
             signed: BTreeMap::new(),
             peers: BTreeMap::new(),
             inbound: BTreeMap::new(),
-            strangers: Inbound::new(0),
+            strangers: Inbound::FULL,
             proposals: VecDeque::new(),
             recorded: BTreeSet::new(),
             in_flight: 0,
@@ -183,8 +187,8 @@ impl State {
     ) -> Result<(), GuardError> {
         let ours = self.ballot.term;
         guard::term(ours, found)?;
-        let inbound = self.inbound.entry(from).or_insert_with(|| Inbound::new(now_ms));
-        let fits = inbound.terms.take(found.saturating_sub(ours), now_ms);
+        let inbound = self.inbound.entry(from).or_insert(Inbound::FULL);
+        let fits = inbound.terms.take(Duration::from_millis(now_ms), found.saturating_sub(ours));
         if fits { Ok(()) } else { Err(GuardError::Term { found, ours }) }
     }
 

@@ -10,6 +10,7 @@ use std::sync::OnceLock;
 /// The crates that must build. `tests/it/tests/tidy` compares this list with its table of crates.
 pub const PURE: &[&str] = &[
     "rhizome-block",
+    "rhizome-rate",
     "rhizome-ipfs",
     "rhizome-identity",
     "rhizome-channel",

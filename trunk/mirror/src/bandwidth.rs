@@ -1,6 +1,7 @@
 //! The rate limit and the monthly transfer allowance. Callers supply the time and do the waiting.
 
 use crate::lock;
+use rhizome_rate::TokenBucket;
 use serde::{Deserialize, Serialize};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -17,18 +18,17 @@ pub struct Traffic {
 }
 
 pub struct Bandwidth {
-    rate_bytes: Option<u64>,
+    started: Instant,
     monthly_bytes: Option<u64>,
     usage: Mutex<Usage>,
 }
 
-#[derive(Default)]
 struct Usage {
     traffic: Traffic,
     /// The allowance has refused a transfer in this period.
     capped: bool,
-    sending_until: Option<Instant>,
-    receiving_until: Option<Instant>,
+    sending: TokenBucket,
+    receiving: TokenBucket,
 }
 
 impl Usage {
@@ -42,7 +42,9 @@ impl Usage {
 
 impl Bandwidth {
     pub fn new(rate_bytes: Option<u64>, monthly_bytes: Option<u64>, traffic: Traffic) -> Self {
-        Self { rate_bytes, monthly_bytes, usage: Mutex::new(Usage { traffic, ..Usage::default() }) }
+        let bucket = TokenBucket::new(rate_bytes.map_or(0, |rate| rate.max(1)), 0);
+        let usage = Usage { traffic, capped: false, sending: bucket.clone(), receiving: bucket };
+        Self { started: Instant::now(), monthly_bytes, usage: Mutex::new(usage) }
     }
 
     pub fn traffic(&self) -> Traffic {
@@ -69,27 +71,23 @@ impl Bandwidth {
             usage.capped = true;
             return Err("this mirror has used its monthly transfer allowance");
         }
-        let start = usage.sending_until.map_or(now, |until| until.max(now));
-        if start - now > delay_max {
+        let delay = usage.sending.backlog(now - self.started);
+        if delay > delay_max {
             return Err("this mirror is at its bandwidth limit");
         }
-        usage.sending_until = Some(start + self.duration(bytes));
+        usage.sending.reserve(now - self.started, bytes);
         usage.traffic.sent_bytes += bytes;
         usage.traffic.period_sent_bytes += bytes;
-        Ok(start - now)
+        Ok(delay)
     }
 
     /// Records a download and returns the delay before the next one.
     pub fn received(&self, bytes: u64, now: Instant) -> Duration {
         let mut usage = lock(&self.usage);
-        let start = usage.receiving_until.map_or(now, |until| until.max(now));
-        usage.receiving_until = Some(start + self.duration(bytes));
+        let delay = usage.receiving.backlog(now - self.started);
+        usage.receiving.reserve(now - self.started, bytes);
         usage.traffic.received_bytes += bytes;
-        start - now
-    }
-
-    fn duration(&self, bytes: u64) -> Duration {
-        Duration::from_micros(self.rate_bytes.map_or(0, |rate| bytes * 1_000_000 / rate.max(1)))
+        delay
     }
 }
 

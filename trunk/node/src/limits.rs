@@ -7,13 +7,11 @@
 //! - `connection`: charges one connection to its account
 //! - `memory`: the memory use of the process
 //! - `notice`: tells devices which limit slows them
-//! - `rate`: the token bucket
 
 mod account;
 mod connection;
 mod memory;
 mod notice;
-mod rate;
 
 pub use connection::{Metered, admit_message, backlog};
 pub use notice::warnings;

@@ -220,7 +220,7 @@ fn a_snapshot_is_cut_only_where_everybody_here_has_passed() {
 
 #[test]
 fn a_peer_is_measured_by_messages_bytes_and_votes() {
-    let mut inbound = Inbound::new(0);
+    let mut inbound = Inbound::FULL;
     assert!(inbound.request(1 << 20, 0).is_ok());
     assert!(inbound.request(usize::try_from(BYTES_PER_S).unwrap(), 0).is_err());
     assert!((0..VOTES_PER_S).all(|_| inbound.vote(0).is_ok()));

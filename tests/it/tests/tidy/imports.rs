@@ -25,6 +25,7 @@ const fn io(folder: &'static str, imports: &'static [&'static str]) -> Row {
 /// The table, lowest first. A crate imports only what stands above it here.
 pub const TABLE: &[Row] = &[
     pure("root/block", &[]),
+    pure("root/rate", &[]),
     pure("root/ipfs", &["root/block"]),
     pure("root/identity", &["root/block"]),
     pure("root/channel", &["root/block", "root/identity"]),
@@ -34,9 +35,9 @@ pub const TABLE: &[Row] = &[
     pure("root/replica", &["root/block", "root/seal", "root/identity", "root/log", "root/cluster"]),
     io("root/store", &["root/block", "root/log"]),
     io("root/records", &["root/store"]),
-    io("root/raft", &["root/block", "root/identity", "root/log", "root/cluster"]),
-    io("root/net", &["root/identity"]),
-    io("root/bucket", &["root/store", "root/records"]),
+    io("root/raft", &["root/block", "root/identity", "root/log", "root/cluster", "root/rate"]),
+    io("root/net", &["root/identity", "root/rate"]),
+    io("root/bucket", &["root/store", "root/records", "root/rate"]),
     io("root/pin", &["root/block"]),
     pure("trunk/schema", &["root/block"]),
     pure("trunk/worker", &[]),
@@ -107,6 +108,7 @@ pub const TABLE: &[Row] = &[
             "root/records",
             "root/raft",
             "root/net",
+            "root/rate",
             "trunk/schema",
             "trunk/doc",
             "trunk/engine",
@@ -296,7 +298,15 @@ pub const TABLE: &[Row] = &[
     ),
     io(
         "trunk/mirror",
-        &["root/ipfs", "root/store", "trunk/api", "trunk/home", "trunk/gateway", "trunk/http"],
+        &[
+            "root/ipfs",
+            "root/store",
+            "root/rate",
+            "trunk/api",
+            "trunk/home",
+            "trunk/gateway",
+            "trunk/http",
+        ],
     ),
     io(
         "trunk/pod",

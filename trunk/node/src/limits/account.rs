@@ -2,9 +2,9 @@
 
 use super::connection::ConnectionMeter;
 use super::memory::{Memory, Pressure};
-use super::rate::Rate;
 use super::{HostLimits, Limit, lock};
 use rhizome_net::{Pause, Usage};
+use rhizome_rate::TokenBucket;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, Weak};
@@ -24,6 +24,19 @@ pub(super) enum Payer {
     /// Non-members that dial a tenant. They must not be able to spend its budget.
     Guests(String),
     Address(IpAddr),
+}
+
+/// A token bucket that connections share. A rate of zero is unlimited.
+struct Rate(Mutex<TokenBucket>);
+
+impl Rate {
+    const fn new(per_s: u64, burst_s: u64) -> Self {
+        Self(Mutex::new(TokenBucket::new(per_s, per_s.saturating_mul(burst_s))))
+    }
+
+    fn reserve(&self, now: Duration, amount: usize) -> Duration {
+        lock(&self.0).reserve(now, amount as u64)
+    }
 }
 
 /// The limits of the process.
@@ -103,7 +116,8 @@ impl Account {
     }
 
     fn is_full(&self, now: Duration) -> bool {
-        [&self.received, &self.sent, &self.messages, &self.events].iter().all(|it| it.is_full(now))
+        let rates = [&self.received, &self.sent, &self.messages, &self.events];
+        rates.iter().all(|rate| lock(&rate.0).is_full(now))
     }
 
     /// Counts a connection's buffers against this account, until it is dropped.
