@@ -14,6 +14,7 @@ mod config;
 mod congestion;
 mod endpoint;
 mod frame;
+pub mod http;
 mod lan;
 mod link;
 mod meter;

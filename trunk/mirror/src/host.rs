@@ -1,9 +1,10 @@
 //! The HTTP client for the mirror's host.
 
-use reqwest::{Client, RequestBuilder, StatusCode, redirect};
+use reqwest::{Client, RequestBuilder, StatusCode};
 use rhizome_api::{ApiError, Problem};
 use rhizome_gateway::mirrors::protocol::{Invite, PATH};
 use rhizome_ipfs::{BLOCK_BYTES_MAX, Cid};
+use rhizome_net::http;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::time::Duration;
@@ -22,10 +23,7 @@ pub struct Host {
 
 impl Host {
     pub fn new(invite: Invite, secret: &str) -> Result<Self, ApiError> {
-        // Fails only if the process already has a provider.
-        let _ = rustls::crypto::ring::default_provider().install_default();
-        // A redirect could point the mirror at a service on its own network.
-        let client = Client::builder().redirect(redirect::Policy::none());
+        let client = http::client();
         let client = if invite.origin.is_loopback() { client.no_proxy() } else { client };
         let client = client.connect_timeout(CONNECT_TIMEOUT).timeout(BLOCK_TIMEOUT).build();
         let client = client.map_err(|error| ApiError::from_error(Problem::INTERNAL, &error))?;
@@ -72,17 +70,16 @@ impl Host {
             ApiError::new(Problem::PEER_UNREACHABLE, format!("cannot reach {}", self.invite.origin))
                 .caused_by(&error.without_url())
         };
-        let (mut response, mut body) = (request.send().await.map_err(failed)?, Vec::new());
-        while let Some(chunk) = response.chunk().await.map_err(failed)? {
-            body.extend_from_slice(&chunk);
-            if body.len() > BLOCK_BYTES_MAX {
-                return Err(ApiError::new(Problem::TOO_LARGE, "the host's response exceeds 2 MiB"));
-            }
+        let response = request.send().await.map_err(failed)?;
+        let status = response.status();
+        let body = http::read_body(response, BLOCK_BYTES_MAX).await.map_err(failed)?;
+        if body.len() > BLOCK_BYTES_MAX {
+            return Err(ApiError::new(Problem::TOO_LARGE, "the host's response exceeds 2 MiB"));
         }
         let text = || -> String {
             String::from_utf8_lossy(&body).trim().chars().take(EXPLANATION_CHARACTERS_MAX).collect()
         };
-        match response.status() {
+        match status {
             StatusCode::OK => Ok(body),
             StatusCode::UNAUTHORIZED => Err(ApiError::new(Problem::INVITE_ENDED, text())
                 .hint("ask the site's owner for a new invitation")),

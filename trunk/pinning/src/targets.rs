@@ -13,7 +13,6 @@ use rhizome_block::{Block, Cid, Codec};
 use rhizome_identity::SigningPublic;
 use rhizome_node::{Identity, api_error};
 use std::collections::BTreeSet;
-use std::error::Error;
 use std::path::Path;
 
 pub(crate) use objects::create_folder;
@@ -133,10 +132,6 @@ pub(crate) fn invalid(why: &str) -> ApiError {
 /// Text from a server goes in `cause`, which [`redact`] cleans.
 fn unavailable(message: impl Into<String>, cause: impl Into<String>) -> ApiError {
     ApiError { causes: vec![cause.into()], ..ApiError::new(Problem::PIN_UNAVAILABLE, message) }
-}
-
-fn root_cause<'a>(error: &'a (dyn Error + 'static)) -> &'a (dyn Error + 'static) {
-    error.source().map_or(error, root_cause)
 }
 
 #[cfg(test)]

@@ -1,8 +1,9 @@
 //! Opens the WebSocket of a tunnel, using the system's root certificates and `HTTPS_PROXY`.
 
 use super::{TUNNEL_BUFFER_BYTES, TUNNEL_MESSAGE_BYTES_MAX, TUNNEL_PATH, Tunnel, TunnelUrl};
+use crate::http;
 use futures_util::{SinkExt, StreamExt};
-use reqwest::{StatusCode, header, redirect};
+use reqwest::{StatusCode, header};
 use std::future::ready;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use tokio::sync::OnceCell;
@@ -28,11 +29,7 @@ pub enum TunnelError {
 
 impl From<reqwest::Error> for TunnelError {
     fn from(error: reqwest::Error) -> Self {
-        let mut cause: &dyn std::error::Error = &error;
-        while let Some(source) = cause.source() {
-            cause = source;
-        }
-        Self::Request(cause.to_string())
+        Self::Request(http::root_cause(&error).to_string())
     }
 }
 
@@ -82,11 +79,8 @@ impl Client {
 }
 
 fn build(local: IpAddr, tls: bool) -> reqwest::Result<reqwest::Client> {
-    // Fails only if the process already has a provider.
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    let builder = reqwest::Client::builder()
+    let builder = http::client()
         .http1_only()
-        .redirect(redirect::Policy::none())
         .pool_max_idle_per_host(0)
         .local_address(Some(local).filter(|local| !local.is_unspecified()));
     let builder = if tls { builder } else { builder.tls_certs_only([]) };

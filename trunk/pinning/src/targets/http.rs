@@ -1,10 +1,11 @@
 //! An HTTP client for one server. It follows no redirects and bounds every response.
 
-use super::{invalid, root_cause, unavailable};
+use super::{invalid, unavailable};
 use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderValue};
-use reqwest::{Client, Method, RequestBuilder, StatusCode, Url, redirect};
+use reqwest::{Client, Method, RequestBuilder, StatusCode, Url};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::BLOCK_BYTES_READ_MAX;
+use rhizome_net::http::{self, root_cause};
 use serde::de::DeserializeOwned;
 use std::net::IpAddr;
 use std::time::Duration;
@@ -46,12 +47,9 @@ impl Server {
             value.set_sensitive(true);
             headers.insert(AUTHORIZATION, value);
         }
-        // Fails only if the process already has a provider.
-        let _ = rustls::crypto::ring::default_provider().install_default();
-        let client = Client::builder()
+        let client = http::client()
             .default_headers(headers)
             .user_agent("rhizome")
-            .redirect(redirect::Policy::none())
             .connect_timeout(CONNECT_TIMEOUT)
             .timeout(REQUEST_TIMEOUT);
         let client = if is_plain { client.no_proxy().tls_certs_only([]) } else { client };
@@ -108,14 +106,10 @@ impl Server {
         let failed = |error: reqwest::Error| {
             unavailable(format!("cannot reach {}", self.url), root_cause(&error).to_string())
         };
-        let mut response = request.send().await.map_err(failed)?;
-        let mut body = Vec::new();
-        while body.len() <= BLOCK_BYTES_READ_MAX
-            && let Some(chunk) = response.chunk().await.map_err(failed)?
-        {
-            body.extend_from_slice(&chunk);
-        }
-        Ok(Reply { status: response.status(), body })
+        let response = request.send().await.map_err(failed)?;
+        let status = response.status();
+        let body = http::read_body(response, BLOCK_BYTES_READ_MAX).await.map_err(failed)?;
+        Ok(Reply { status, body })
     }
 }
 

@@ -1,6 +1,6 @@
 //! A folder or an S3 bucket, with one object per block. The layout is in `docs/format/pins.md`.
 
-use super::{Committed, Namespace, REQUESTS_MAX, Target, invalid, root_cause, unavailable};
+use super::{Committed, Namespace, REQUESTS_MAX, Target, invalid, unavailable};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use rhizome_api::pin::PinLocation;
 use rhizome_api::{ApiError, Problem, Secret};
@@ -9,6 +9,7 @@ use rhizome_bucket::S3Config;
 use rhizome_bucket::object_store::local::LocalFileSystem;
 use rhizome_bucket::object_store::path::Path as Key;
 use rhizome_bucket::object_store::{Error, ObjectStore, ObjectStoreExt};
+use rhizome_net::http::root_cause;
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::path::Path;

@@ -1,7 +1,8 @@
 //! Resolves handles and delivers letters, over HTTPS.
 
-use reqwest::{Client, Method, StatusCode, redirect};
+use reqwest::{Method, StatusCode};
 use rhizome_api::{ApiError, Problem};
+use rhizome_net::http;
 use rhizome_space::contact::{Card, Handle};
 use std::time::Duration;
 
@@ -29,22 +30,13 @@ async fn request(method: Method, handle: &Handle, body: Vec<u8>) -> Result<Vec<u
         let message = format!("cannot reach the server of {handle}");
         ApiError::new(Problem::PEER_UNREACHABLE, message).caused_by(&error)
     };
-    // Fails only if the process already has a provider.
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    // A redirect could point the pod at a service on the user's own network.
-    let (client, url) = (Client::builder().redirect(redirect::Policy::none()), handle.url());
+    let (client, url) = (http::client(), handle.url());
     let client = if url.starts_with("http:") { client.no_proxy() } else { client };
     let request = client.timeout(TIMEOUT).build().map_err(failed)?.request(method, url).body(body);
-    let mut response = request.send().await.map_err(failed)?;
+    let response = request.send().await.map_err(failed)?;
     check_status(handle, response.status())?;
-    let mut bytes = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(failed)? {
-        bytes.extend(chunk);
-        if bytes.len() > RESPONSE_BYTES_MAX {
-            return Err(invalid(handle));
-        }
-    }
-    Ok(bytes)
+    let bytes = http::read_body(response, RESPONSE_BYTES_MAX).await.map_err(failed)?;
+    if bytes.len() > RESPONSE_BYTES_MAX { Err(invalid(handle)) } else { Ok(bytes) }
 }
 
 fn check_status(handle: &Handle, status: StatusCode) -> Result<(), ApiError> {

@@ -3,12 +3,13 @@
 use super::SignedRoot;
 use crate::unverified;
 use data_encoding::BASE64;
-use reqwest::{Client, StatusCode, Url, redirect};
+use reqwest::{Client, StatusCode, Url};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::BLOCK_BYTES_READ_MAX;
 use rhizome_home::clock;
 use rhizome_ipfs::Cid;
 use rhizome_ipfs::ipns::{Name, Record};
+use rhizome_net::http;
 use serde::Deserialize;
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::time::Duration;
@@ -41,10 +42,7 @@ impl WebSite {
         if !matches!((url.scheme(), is_local), ("https", _) | ("http", true)) {
             return Err(invalid());
         }
-        // Fails only if the process already has a provider.
-        let _ = rustls::crypto::ring::default_provider().install_default();
-        // A redirect could point the pod at a service on the user's own network.
-        let mut client = Client::builder().redirect(redirect::Policy::none());
+        let mut client = http::client();
         if is_local {
             // Browsers resolve these names themselves; system resolvers often do not.
             let loopback = [(Ipv4Addr::LOCALHOST, 0).into(), (Ipv6Addr::LOCALHOST, 0).into()];
@@ -80,7 +78,7 @@ impl WebSite {
         };
         let refuse = |problem, what: &str| Err(ApiError::new(problem, format!("{origin} {what}")));
         let request = self.client.get(format!("{origin}/_rhizome/{path}"));
-        let mut response = request.send().await.map_err(failed)?;
+        let response = request.send().await.map_err(failed)?;
         match response.status() {
             StatusCode::OK => {}
             StatusCode::NOT_FOUND | StatusCode::GONE => {
@@ -91,12 +89,9 @@ impl WebSite {
             }
             status => return refuse(Problem::PEER_REFUSED, &format!("responded with {status}")),
         }
-        let mut bytes = Vec::new();
-        while let Some(chunk) = response.chunk().await.map_err(failed)? {
-            bytes.extend_from_slice(&chunk);
-            if bytes.len() > BLOCK_BYTES_READ_MAX {
-                return refuse(Problem::SITE_UNVERIFIED, "sent an oversized block");
-            }
+        let bytes = http::read_body(response, BLOCK_BYTES_READ_MAX).await.map_err(failed)?;
+        if bytes.len() > BLOCK_BYTES_READ_MAX {
+            return refuse(Problem::SITE_UNVERIFIED, "sent an oversized block");
         }
         Ok(bytes)
     }
