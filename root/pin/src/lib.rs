@@ -5,15 +5,22 @@
 //! is missing where and which holder is due to prove what it holds; [`reconcile()`] performs one
 //! step at a time and looks again. Manifests are `root/replica`'s, cloud peers are served by the
 //! sync session, and what the blocks mean is nobody's business here.
+//!
+//! `trunk/pinning` drives asynchronous targets with the same [`Batch`], [`sample`] and
+//! [`Findings`].
 #![expect(clippy::disallowed_methods, reason = "IO shell: owns the files of a pin folder")]
 
+mod batch;
 mod directory;
+mod findings;
 mod piece;
 mod plan;
 mod reconcile;
 mod target;
 
+pub use batch::Batch;
 pub use directory::{DirectoryTarget, OpenError};
+pub use findings::Findings;
 pub use piece::{Piece, PieceHasher};
 pub use plan::{
     AUDIT_BLOCKS, AUDIT_PAUSE_MS, Holding, PUT_BLOCKS_MAX, Pin, Present, Step, plan, sample,

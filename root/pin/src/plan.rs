@@ -24,6 +24,12 @@ pub struct Pin {
     pub targets: BTreeSet<String>,
 }
 
+impl Pin {
+    pub(crate) fn all(&self) -> BTreeSet<Cid> {
+        self.blocks.iter().copied().chain([self.manifest]).collect()
+    }
+}
+
 /// What is known of one target.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Holding {
@@ -97,9 +103,8 @@ fn missing(pin: &Pin, holding: &Holding) -> Vec<Cid> {
 /// state and differs from target to target.
 #[must_use]
 pub fn sample(pin: &Pin, target: &str, dice: [u8; 32]) -> Vec<Cid> {
-    let all: BTreeSet<Cid> = pin.blocks.iter().copied().chain([pin.manifest]).collect();
-    let mut drawn: Vec<(Cid, Cid)> =
-        all.into_iter().map(|cid| (lot(&cid, target, dice), cid)).collect();
+    let mut drawn: Vec<_> =
+        pin.all().into_iter().map(|cid| (lot(&cid, target, dice), cid)).collect();
     drawn.sort_unstable();
     drawn.into_iter().take(AUDIT_BLOCKS).map(|(_, cid)| cid).collect()
 }

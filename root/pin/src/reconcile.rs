@@ -1,9 +1,10 @@
 //! The loop that makes the world match the wish: plan, take one step, act, look again.
 
 use crate::plan::{Pin, Present, Step, plan};
-use crate::target::{Audit, PUT_BYTES_MAX, PinError, PinTarget};
+use crate::target::{Audit, PinError, PinTarget};
+use crate::{Batch, Findings};
 use rhizome_block::{Block, Cid};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// Why a step could not be done. The others go on; the next run tries again.
 enum Setback {
@@ -66,12 +67,13 @@ pub fn reconcile(
             }),
             Step::Audit { blocks, .. } => {
                 let pin = wanted.iter().find(|pin| pin.manifest == *manifest);
-                audit(&mut **target, blocks, pin).map_err(Setback::Target).map(|audit| {
-                    let lost: BTreeSet<Cid> = audit.missing.iter().copied().collect();
-                    held.blocks.retain(|cid| !lost.contains(cid));
+                audit(&mut **target, blocks, pin).map_err(Setback::Target).map(|findings| {
+                    for cid in findings.unrepaired() {
+                        held.blocks.remove(cid);
+                        record.lost.push((name.clone(), *cid));
+                    }
                     held.audited_ms.insert(*manifest, now_ms);
-                    record.proven += audit.proven.len();
-                    record.lost.extend(lost.into_iter().map(|cid| (name.clone(), cid)));
+                    record.proven += findings.intact().len();
                 })
             }
         };
@@ -90,13 +92,23 @@ pub fn reconcile(
     }
 }
 
-/// Has a target prove a sample of a pin. Where one block of a few is gone, others are: then it
-/// proves them all.
-fn audit(target: &mut dyn PinTarget, sample: &[Cid], pin: Option<&Pin>) -> Result<Audit, PinError> {
-    let sampled = target.audit(sample)?;
-    let Some(pin) = pin.filter(|_| !sampled.missing.is_empty()) else { return Ok(sampled) };
-    let all: BTreeSet<Cid> = pin.blocks.iter().copied().chain([pin.manifest]).collect();
-    target.audit(&Vec::from_iter(all))
+/// Has a target read back a sample of a pin, and the rest if the sample shows damage.
+fn audit(
+    target: &mut dyn PinTarget,
+    sample: &[Cid],
+    pin: Option<&Pin>,
+) -> Result<Findings, PinError> {
+    let record = |findings: &mut Findings, Audit { proven, missing }| {
+        proven.into_iter().for_each(|cid| findings.record_intact(cid));
+        missing.into_iter().for_each(|cid| findings.record_damage(cid));
+    };
+    let mut findings = Findings::default();
+    record(&mut findings, target.audit(sample)?);
+    let remaining = findings.remaining(&pin.map(Pin::all).unwrap_or_default());
+    if !remaining.is_empty() {
+        record(&mut findings, target.audit(&remaining)?);
+    }
+    Ok(findings)
 }
 
 fn put(
@@ -104,24 +116,21 @@ fn put(
     cids: &[Cid],
     read: &dyn Fn(&Cid) -> Option<Vec<u8>>,
 ) -> Result<(), Setback> {
-    let mut blocks = Vec::new();
-    let mut bytes = 0;
+    let mut batch = Batch::default();
     for cid in cids {
-        let block = read(cid).ok_or(Setback::Missing(*cid))?;
-        if bytes + block.len() > PUT_BYTES_MAX {
-            target.put(&std::mem::take(&mut blocks)).map_err(Setback::Target)?;
-            bytes = 0;
+        let bytes = read(cid).ok_or(Setback::Missing(*cid))?;
+        if let Some(full) = batch.push(Block { cid: *cid, bytes }) {
+            target.put(&full).map_err(Setback::Target)?;
         }
-        bytes += block.len();
-        blocks.push(Block { cid: *cid, bytes: block });
     }
-    target.put(&blocks).map_err(Setback::Target)
+    target.put(&batch.take()).map_err(Setback::Target)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::{DirectoryTarget, Holding};
+    use std::collections::BTreeSet;
     use std::fs;
 
     fn world() -> (Vec<Pin>, BTreeMap<Cid, Vec<u8>>) {

@@ -10,7 +10,7 @@ use rhizome_api::pin::PinEvent;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Cid, Codec, decode_own};
 use rhizome_home::clock;
-use rhizome_pin::Pin;
+use rhizome_pin::{Findings, Pin};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Bounds the memory that a malicious DAG can claim.
@@ -20,18 +20,18 @@ const BLOCKS_MAX: usize = 1 << 23;
 type Fetched = (Cid, Option<Vec<u8>>);
 
 /// The findings of one run. No intact block is read twice.
-#[derive(Default)]
 pub(crate) struct Audit {
-    /// Whether to read every block instead of a sample. Any damage turns it on.
-    pub is_full: bool,
-    /// Every block that was found missing or corrupt, even if it is repaired now.
-    pub damaged: BTreeSet<Cid>,
-    /// The links of each intact block.
-    verified: BTreeMap<Cid, Vec<Cid>>,
+    pub findings: Findings,
+    /// The links of each intact inner node.
+    links: BTreeMap<Cid, Vec<Cid>>,
     bytes: u64,
 }
 
 impl Audit {
+    pub fn new(is_full: bool) -> Self {
+        Self { findings: Findings::new(is_full), links: BTreeMap::new(), bytes: 0 }
+    }
+
     /// Reads all inner nodes below `root`, a random sample of the leaves, and the leaves that
     /// `listed` lacks. Returns the reachable blocks.
     pub async fn check(
@@ -45,33 +45,15 @@ impl Audit {
         while let Some(mut level) = walk.next_level() {
             level.retain(|cid| cid.codec() == Codec::DagCbor);
             self.read(target, level.clone(), events).await?;
-            level
-                .iter()
-                .filter_map(|cid| self.verified.get(cid))
-                .try_for_each(|it| walk.add(it))?;
+            level.iter().filter_map(|cid| self.links.get(cid)).try_for_each(|it| walk.add(it))?;
         }
-        let blocks = walk.seen.iter().copied().filter(|cid| !self.is_verified(cid)).collect();
+        let blocks = walk.seen.difference(self.findings.intact()).copied().collect();
         let unread = Pin { manifest: root, blocks, targets: BTreeSet::new() };
         let mut sample = rhizome_pin::sample(&unread, "", clock::random());
         sample.extend(listed.iter().flat_map(|listed| walk.seen.difference(listed)));
         self.read(target, sample, events).await?;
-        if self.is_full {
-            self.read(target, unread.blocks, events).await?;
-        }
+        self.read(target, self.findings.remaining(&walk.seen), events).await?;
         Ok(walk.seen)
-    }
-
-    pub fn is_verified(&self, cid: &Cid) -> bool {
-        self.verified.contains_key(cid)
-    }
-
-    pub fn needs_repair(&self, cid: &Cid) -> bool {
-        self.damaged.contains(cid) && !self.is_verified(cid)
-    }
-
-    pub fn record_damage(&mut self, cid: Cid) {
-        self.damaged.insert(cid);
-        self.is_full = true;
     }
 
     async fn read(
@@ -80,16 +62,19 @@ impl Audit {
         mut cids: Vec<Cid>,
         events: &Events,
     ) -> Result<(), ApiError> {
-        cids.retain(|cid| !self.is_verified(cid));
+        cids.retain(|cid| !self.findings.intact().contains(cid));
         let mut fetched = fetch_all(target, cids);
         while let Some((cid, bytes)) = fetched.try_next().await? {
             let Some(bytes) = bytes else {
-                self.record_damage(cid);
+                self.findings.record_damage(cid);
                 continue;
             };
-            self.verified.insert(cid, links(cid, &bytes)?);
+            if cid.codec() == Codec::DagCbor {
+                self.links.insert(cid, links(cid, &bytes)?);
+            }
+            self.findings.record_intact(cid);
             self.bytes += bytes.len() as u64;
-            let blocks = self.verified.len() as u64;
+            let blocks = self.findings.intact().len() as u64;
             let _ = events.try_send(PinEvent::Reading { blocks, bytes: self.bytes });
         }
         Ok(())

@@ -33,14 +33,17 @@ pub(crate) async fn run(
     let (mut heads, stored) = survey(target, &namespace, entry, audit, events).await?;
     let mut uploader = Uploader::new(target, stored, events);
     for _ in 0..ATTEMPTS {
-        uploader.stored.retain(|cid| !audit.needs_repair(cid));
+        for cid in audit.findings.unrepaired() {
+            uploader.stored.remove(cid);
+        }
         let (mut head, holdings) = uploader.add_identity(node, identity).await?;
         // A time in the future comes from a clock that has been corrected since.
         let latest_ms = clock::now_ms().saturating_add(CLOCK_SKEW_MS_MAX);
         let past = heads.iter().filter(|head| head.created_ms <= latest_ms);
         let newest = past.max_by_key(|head| head.created_ms);
         // After damage, a new root makes a pinning service fetch the missing blocks again.
-        match newest.filter(|it| it.has_contents_of(&head) && audit.damaged.is_empty()) {
+        let is_undamaged = audit.findings.damaged().is_empty();
+        match newest.filter(|it| it.has_contents_of(&head) && is_undamaged) {
             Some(unchanged) => head.created_ms = unchanged.created_ms,
             None => {
                 let after_newest = newest.map_or(0, |it| it.created_ms.saturating_add(1));
@@ -52,7 +55,7 @@ pub(crate) async fn run(
         }
         let (root, listed) = (head.to_block().cid, target.list().await?);
         let mut live = audit.check(target, root, listed.as_ref(), events).await?;
-        if live.iter().any(|cid| audit.needs_repair(cid)) {
+        if audit.findings.unrepaired().any(|cid| live.contains(cid)) {
             heads.push(head);
             continue;
         }
@@ -60,8 +63,8 @@ pub(crate) async fn run(
             at_ms,
             root: root.to_string(),
             blocks: live.len() as u64,
-            blocks_audited: live.iter().filter(|cid| audit.is_verified(cid)).count() as u64,
-            blocks_damaged: audit.damaged.len() as u64,
+            blocks_audited: live.intersection(audit.findings.intact()).count() as u64,
+            blocks_damaged: audit.findings.damaged().len() as u64,
             bytes_uploaded: uploader.bytes,
             left_out: head.left_out,
             holdings,
@@ -70,7 +73,7 @@ pub(crate) async fn run(
             live.extend(audit.check(target, earlier.to_block().cid, None, events).await?);
         }
         // An unreadable node of an earlier backup may lead to the only copy of an omitted file.
-        if head.left_out == 0 || !audit.damaged.iter().any(|cid| audit.needs_repair(cid)) {
+        if head.left_out == 0 || audit.findings.unrepaired().next().is_none() {
             target.retain(&live).await?;
         }
         return Ok(run);
@@ -96,7 +99,7 @@ async fn survey(
     if let Some(lost) = entry.last.as_ref().and_then(|last| last.root.parse().ok())
         && backups.is_empty()
     {
-        audit.record_damage(lost);
+        audit.findings.record_damage(lost);
     }
     let (mut heads, mut reachable) = (Vec::new(), BTreeSet::new());
     for backup in backups {

@@ -172,8 +172,8 @@ pub(crate) async fn run_pin(
     events: &Events,
 ) -> Result<(), ApiError> {
     let mut changes = node.state::<Scheduler>().file.subscribe();
-    let (pin, mut audit) = (entry(node, identity, name)?, Audit::default());
-    audit.is_full = is_full || pin.is_damaged;
+    let pin = entry(node, identity, name)?;
+    let mut audit = Audit::new(is_full || pin.is_damaged);
     let reconfigured = async {
         while changes.changed().await.is_ok()
             && entry(node, identity, name).is_ok_and(|now| now.location == pin.location)
@@ -193,7 +193,7 @@ pub(crate) async fn run_pin(
         Err(error) => {
             let message = api_error::with_causes(error);
             entry.failure = Some(BackupFailure { at_ms: clock::now_ms(), message });
-            entry.is_damaged |= !audit.damaged.is_empty();
+            entry.is_damaged |= !audit.findings.damaged().is_empty();
         }
     };
     change(node, identity, |entries| entries.get_mut(name).map(record))?;

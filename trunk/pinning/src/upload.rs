@@ -10,27 +10,24 @@ use rhizome_block::{Block, Cid};
 use rhizome_enroll::backup::{LiveBackup, Plan, mark_absent};
 use rhizome_node::api_error::with_causes;
 use rhizome_node::{Identity, Node};
-use rhizome_pin::PUT_BYTES_MAX;
+use rhizome_pin::Batch;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::task::block_in_place;
-
-/// Keeps progress moving when blocks are small.
-const BATCH_BLOCKS_MAX: usize = 256;
 
 pub(crate) struct Uploader<'a> {
     target: &'a dyn Target,
     events: &'a Events,
     /// The blocks that are at the target or in the batch.
     pub stored: BTreeSet<Cid>,
-    batch: Vec<Block>,
+    batch: Batch,
     blocks: u64,
     pub bytes: u64,
 }
 
 impl<'a> Uploader<'a> {
     pub fn new(target: &'a dyn Target, stored: BTreeSet<Cid>, events: &'a Events) -> Self {
-        Self { target, events, stored, batch: Vec::new(), blocks: 0, bytes: 0 }
+        Self { target, events, stored, batch: Batch::default(), blocks: 0, bytes: 0 }
     }
 
     /// Adds the identity and its spaces. Returns their head, without a time, and their reports.
@@ -63,22 +60,23 @@ impl<'a> Uploader<'a> {
     }
 
     pub async fn add(&mut self, block: Block) -> Result<(), ApiError> {
-        if !self.stored.insert(block.cid) {
-            return Ok(());
-        }
-        if self.batch.len() == BATCH_BLOCKS_MAX
-            || self.batch_bytes() + block.bytes.len() > PUT_BYTES_MAX
+        if self.stored.insert(block.cid)
+            && let Some(full) = self.batch.push(block)
         {
-            self.flush().await?;
+            self.put(full).await?;
         }
-        self.batch.push(block);
         Ok(())
     }
 
     pub async fn flush(&mut self) -> Result<(), ApiError> {
-        self.blocks += self.batch.len() as u64;
-        self.bytes += self.batch_bytes() as u64;
-        self.target.put(std::mem::take(&mut self.batch)).await?;
+        let blocks = self.batch.take();
+        self.put(blocks).await
+    }
+
+    async fn put(&mut self, blocks: Vec<Block>) -> Result<(), ApiError> {
+        self.blocks += blocks.len() as u64;
+        self.bytes += blocks.iter().map(|block| block.bytes.len() as u64).sum::<u64>();
+        self.target.put(blocks).await?;
         let progress = PinEvent::Uploading { blocks: self.blocks, bytes: self.bytes };
         let _ = self.events.try_send(progress);
         Ok(())
@@ -112,9 +110,5 @@ impl<'a> Uploader<'a> {
             }
         }
         Ok(())
-    }
-
-    fn batch_bytes(&self) -> usize {
-        self.batch.iter().map(|block| block.bytes.len()).sum()
     }
 }
