@@ -49,15 +49,20 @@ export async function until(what, look) {
   throw new Error(`timed out: ${what}`, { cause });
 }
 
+/** Serves the empty bucket `rhizome`. */
 export class Minio {
   dir = folder('minio');
   bucket = join(this.dir, 'data/rhizome');
+
+  constructor(credentials = Object.values(CREDENTIALS)) {
+    this.credentials = credentials;
+  }
 
   async start() {
     mkdirSync(this.bucket, { recursive: true });
     this.address ??= `127.0.0.1:${await freePort()}`;
     this.url = `http://${this.address}`;
-    const [MINIO_ROOT_USER, MINIO_ROOT_PASSWORD] = Object.values(CREDENTIALS);
+    const [MINIO_ROOT_USER, MINIO_ROOT_PASSWORD] = this.credentials;
     const settings = { MINIO_UPDATE: 'off', MINIO_BROWSER: 'off', MINIO_CI_CD: 'on' };
     const env = { PATH: process.env.PATH, HOME: this.dir, MINIO_ROOT_USER, MINIO_ROOT_PASSWORD, ...settings };
     const args = ['server', '--address', this.address, '-S', 'certs', 'data'];

@@ -9,7 +9,8 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { PHONE, Tab, launch, skip as noBrowser } from '../../console/test/browser.js';
 import { PROGRAM, Pod, folderWith, until } from '../../console/test/pod.js';
-import { lacks, startKubo, startMinio, startPinningService } from './servers.js';
+import { Minio } from '../../fleet/test/servers.js';
+import { lacks, startKubo, startPinningService } from './servers.js';
 
 const PHOTO = randomBytes(1_500_000);
 const SECRET = 'correct-horse-battery';
@@ -192,13 +193,15 @@ test('damage on the device never costs the target its copy of an attachment', as
 });
 
 test('an S3 bucket restores, and its credentials stay private', { skip: lacks('minio') }, async (t) => {
-  const [pod, endpoint] = await Promise.all([laptopWithData(t), startMinio(t, 'tester', SECRET)]);
-  const target = ['s3://backups/ana', '--endpoint', endpoint, '--credentials'];
+  const minio = new Minio(['tester', SECRET]);
+  t.after(() => minio.stop());
+  const [pod] = await Promise.all([laptopWithData(t), minio.start()]);
+  const target = ['s3://rhizome/ana', '--endpoint', minio.url, '--credentials'];
   await fails(pod.run('pin', 'add', 'spare', ...target, await fileWith(`nobody ${SECRET}`)), /RZ-0850/);
   assert.deepEqual((await pod.run('pin', 'list')).pins, []);
   target.push(await fileWith(`tester\n${SECRET}\n`));
   await addAndUpdate(pod, ...target);
-  const changed = await pod.output(['pin', 'add', 'spare', 's3://backups/ana', '--every', '1h']);
+  const changed = await pod.output(['pin', 'add', 'spare', 's3://rhizome/ana', '--every', '1h']);
   assert.ok(!(changed + (await pod.output(['status']))).includes(SECRET));
   assert.equal(statSync(join(pod.dir, 'pins.json')).mode & 0o077, 0);
   await loseAndRestore(t, pod, ...target);

@@ -1,10 +1,10 @@
-// Real kubo and MinIO servers on loopback, and a small pinning service in front of kubo.
+// A real kubo server on loopback, and a small pinning service in front of it.
 
 import { execFile, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { delimiter, join } from 'node:path';
 import { json } from 'node:stream/consumers';
@@ -52,20 +52,6 @@ export async function startKubo(t) {
   // A new node has one pin of its own, with a version 0 CID.
   const pins = async () => Object.keys((await call('pin/ls', { type: 'recursive' })).Keys).filter((cid) => cid[0] === 'b');
   return { api, gateway, call, pins };
-}
-
-/** Serves the empty bucket `backups`, and returns its endpoint. */
-export async function startMinio(t, keyId, secret) {
-  const folder = await folderWith('minio');
-  await mkdir(join(folder, 'data/backups'), { recursive: true });
-  const probe = createServer();
-  await once(probe.listen(0, '127.0.0.1'), 'listening');
-  const address = `127.0.0.1:${probe.address().port}`;
-  await once(probe.close(), 'close');
-  const settings = { MINIO_ROOT_USER: keyId, MINIO_ROOT_PASSWORD: secret, MINIO_UPDATE: 'off', MINIO_BROWSER: 'off' };
-  const args = ['server', '--address', address, '-S', join(folder, 'certs'), join(folder, 'data')];
-  await start(t, 'minio', args, { ...process.env, ...settings }, /API: http/);
-  return `http://${address}`;
 }
 
 /** Its kubo node fetches each pin over Bitswap, from a client that has dialled the delegates. */
