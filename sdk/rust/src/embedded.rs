@@ -17,9 +17,9 @@ use rhizome_doc::{
     Aggregate, AnswerError, Batch, Doc, Documents, Mutation, Query, Terms, WriteError,
 };
 use rhizome_log::{Index, Overlay};
-use rhizome_pod::{AskError, Handle, Identity, WriteDone, block_in_place};
 use rhizome_replica::Replica;
 use rhizome_request::{OutcomeError, check_outcome};
+use rhizome_runtime::{AskError, Handle, Identity, WriteDone, block_in_place};
 use rhizome_schema::{Code, DocPath, Value};
 use std::sync::{Arc, Weak};
 use std::time::Duration;

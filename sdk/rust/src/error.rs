@@ -2,9 +2,9 @@
 
 use rhizome_api::ApiError;
 use rhizome_doc::{AnswerError, BatchError, DocumentError, SharedError, WriteError};
-use rhizome_pod::{AskError, PodError};
 use rhizome_replica::CommandError;
 use rhizome_request::{OutcomeError, api_error};
+use rhizome_runtime::{AskError, PodError};
 use rhizome_schema::json::JsonError;
 use rhizome_schema::{Code, PathError};
 use std::error::Error as StdError;

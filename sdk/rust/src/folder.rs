@@ -4,7 +4,7 @@
 use crate::error::Error;
 use crate::remote::Calls;
 use rhizome_api::{ApiError, Empty, PodPing, Problem};
-use rhizome_pod::{Client, Pod, PodError, PodOptions, PodServer};
+use rhizome_runtime::{Client, Pod, PodError, PodOptions, PodServer};
 use rhizome_schema::Code;
 use std::io::ErrorKind;
 use std::sync::Arc;

@@ -3,7 +3,7 @@
 //! A write is durable on this device once its future resolves, with or without a network; then it
 //! travels, and [`Written::committed`] waits for its place in the order all devices share. Types go
 //! through serde; documents, queries and error codes are Firestore's. What a replica does is left
-//! to `trunk/pod`, what documents mean to `trunk/doc`. A pod needs tokio's multi-threaded runtime.
+//! to `trunk/node`, what documents mean to `trunk/doc`. A pod needs tokio's multi-threaded runtime.
 //!
 //! ```
 //! use rhizome_sdk::{App, Direction, Operator, Rhizome, Update};
@@ -107,7 +107,7 @@ pub use written::Written;
 /// The present moment, by the clock of this device.
 #[must_use]
 pub fn now() -> Timestamp {
-    let ms = i64::try_from(rhizome_pod::now_ms()).unwrap_or(i64::MAX);
+    let ms = i64::try_from(rhizome_runtime::now_ms()).unwrap_or(i64::MAX);
     Timestamp { micros: ms.saturating_mul(1_000) }
 }
 

@@ -3,7 +3,7 @@
 use crate::error::Error;
 use crate::rhizome::Rhizome;
 use core::net::SocketAddr;
-use rhizome_pod::PodOptions;
+use rhizome_runtime::PodOptions;
 use std::path::Path;
 
 /// How a folder is opened. Where another program has it open already, that one has decided.

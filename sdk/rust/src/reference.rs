@@ -11,7 +11,7 @@ use crate::watch::DocumentWatch;
 use crate::written::Written;
 use rhizome_api::{Durability, ReadLevel};
 use rhizome_doc::{Doc, Merge, Mutation, Op};
-use rhizome_pod::Entry;
+use rhizome_runtime::Entry;
 use rhizome_schema::{DocPath, FieldPath};
 use serde::Serialize;
 use serde::de::DeserializeOwned;

@@ -21,8 +21,8 @@ use rhizome_api::{
     Empty, Method, PodPing, Problem, ReadLevel,
 };
 use rhizome_doc::{Aggregate, Doc, Mutation, Query};
-use rhizome_pod::Client;
 pub(crate) use rhizome_request::encode as shapes;
+use rhizome_runtime::Client;
 use rhizome_schema::{Code, DocPath, Value, json};
 use std::sync::Arc;
 use std::time::Duration;

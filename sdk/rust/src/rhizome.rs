@@ -16,7 +16,7 @@ use rhizome_api::device::DeviceKind as ApiKind;
 use rhizome_api::identity::CreateRequest;
 use rhizome_api::{Empty, IdentityCreate, IdentityList, Problem};
 use rhizome_identity::DeviceKind;
-use rhizome_pod::{Client, Pod, PodError, PodOptions, usual_folder};
+use rhizome_runtime::{Client, Pod, PodError, PodOptions, usual_folder};
 use rhizome_schema::Code;
 use std::path::Path;
 use std::sync::Arc;

@@ -54,7 +54,7 @@ impl Stream {
         }
         let mut random = [0; 8];
         getrandom::fill(&mut random).expect("the operating system provides randomness");
-        self.db.collection(&self.items)?.doc(&IDS.next(rhizome_pod::now_ms(), random))
+        self.db.collection(&self.items)?.doc(&IDS.next(rhizome_runtime::now_ms(), random))
     }
 }
 

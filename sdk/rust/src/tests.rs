@@ -569,7 +569,7 @@ async fn the_index_is_built_anew_under_an_app_and_under_a_reader_that_does_not_r
     let (rhizome, db) = open(&dir).await;
     let todos = db.collection::<Todo>("todos").unwrap();
     let mut unpolled = todos.query().watch().await.unwrap();
-    let client = rhizome_pod::Client::new(dir.path());
+    let client = rhizome_runtime::Client::new(dir.path());
     let listens = async {
         while client.call::<PodPing>(&Empty {}).await.is_err() {
             tokio::time::sleep(Duration::from_millis(10)).await;

@@ -15,7 +15,7 @@ use futures_util::Stream;
 use futures_util::stream::unfold;
 use listener::Listener;
 use rhizome_doc::{DocChange, Kind, Target};
-use rhizome_pod::Entry;
+use rhizome_runtime::Entry;
 use serde::de::DeserializeOwned;
 use std::collections::HashMap;
 use std::ops::Deref;

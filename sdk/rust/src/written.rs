@@ -5,7 +5,7 @@ use crate::error::Error;
 use crate::remote::Remote;
 use rhizome_api::Durability;
 use rhizome_log::EventId;
-use rhizome_pod::WriteDone;
+use rhizome_runtime::WriteDone;
 use rhizome_schema::Code;
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,24 +1,6 @@
 //! A Rhizome pod: replicates identities, serves the local API, and can host other identities.
 //!
-//! This crate is the stable interface. It wires together `trunk/home`, `node`, `enroll`, `host`,
-//! `service` and `http`, whose own interfaces are internal; see `docs/architecture.md`.
-//!
-//! IO shell: starts and stops the crates that perform IO.
+//! This crate is the stable interface; those of the crates below it are internal. It is
+//! `trunk/runtime` with hosting and pins always built in, even with `default-features = false`.
 
-mod pod;
-mod server;
-mod spaces;
-
-pub use pod::Pod;
-pub use rhizome_home::blocking::block_in_place;
-pub use rhizome_home::client::{Client, Events, Next, Opener, ReachError};
-pub use rhizome_home::clock::now_ms;
-pub use rhizome_home::platform::{Claim, is_let_go, real_folder, usual_folder};
-pub use rhizome_home::{Home, HomeError, IdentityHome, IdentityMeta, check_folder, is_host};
-pub use rhizome_node::limits::HostLimits;
-pub use rhizome_node::{
-    AskError, Delta, Echo, EditError, Entry, Handle, Identity, PodError, PodOptions, PodSettings,
-    ResultSet, Subscription, WriteDone,
-};
-pub use rhizome_request::DEFAULT_APP;
-pub use server::{PodServer, run, run_with};
+pub use rhizome_runtime::*;

@@ -6,7 +6,7 @@ use crate::error::Error;
 use crate::rhizome::Opened;
 use crate::written::Written;
 use rhizome_doc::{Batch, Mutation};
-use rhizome_pod::{AskError, Handle, Identity};
+use rhizome_runtime::{AskError, Handle, Identity};
 use rhizome_schema::Code;
 use std::sync::{Arc, Mutex, PoisonError};
 

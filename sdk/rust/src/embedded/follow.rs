@@ -3,7 +3,7 @@
 use super::{Chosen, Embedded, of_pod};
 use crate::error::Error;
 use rhizome_doc::Target;
-use rhizome_pod::{Delta, Subscription};
+use rhizome_runtime::{Delta, Subscription};
 use rhizome_schema::Code;
 use std::sync::Arc;
 

@@ -4,7 +4,7 @@ use super::Embedded;
 use crate::error::Error;
 use crate::source::{Edited, ListRead, Place, TextEdit, TextRead};
 use rhizome_doc::{ListSplice, Record, SharedEdit, SharedVersion};
-use rhizome_pod::block_in_place;
+use rhizome_runtime::block_in_place;
 use rhizome_schema::{Code, DocPath};
 use std::sync::Arc;
 

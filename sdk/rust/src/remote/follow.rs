@@ -9,7 +9,7 @@ use crate::remote::{Remote, shapes};
 use rhizome_api::data::{Change, ChangeKind, WatchEvent, WatchRequest};
 use rhizome_api::{ApiError, DataWatch, Problem};
 use rhizome_doc::Target;
-use rhizome_pod::{Delta, Entry, Events, Next};
+use rhizome_runtime::{Delta, Entry, Events, Next};
 use rhizome_schema::{Code, DocPath};
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex};

@@ -4,7 +4,7 @@ use super::{Rhizome, Root};
 use crate::error::Error;
 use futures_util::stream::{BoxStream, StreamExt, try_unfold};
 use rhizome_api::{Envelope, Method, StreamLine};
-use rhizome_pod::Next;
+use rhizome_runtime::Next;
 use rhizome_schema::Code;
 use serde_json::json;
 use std::sync::Arc;

@@ -3,7 +3,7 @@
 use super::*;
 use rhizome_api::import::ApplyRequest;
 use rhizome_api::{ApiError, ImportApply, Problem};
-use rhizome_pod::{Client, DEFAULT_APP, Next, PodOptions, PodServer};
+use rhizome_runtime::{Client, DEFAULT_APP, Next, PodOptions, PodServer};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn whoever_follows_hears_that_this_program_closed_the_folder() {

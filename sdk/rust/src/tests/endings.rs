@@ -86,7 +86,7 @@ async fn the_replica_of_a_program_is_not_stopped_from_outside() {
     let dir = folder();
     let (rhizome, db) = open(&dir).await;
     let _once_it_answers = Rhizome::open(dir.path()).await.unwrap();
-    let client = rhizome_pod::Client::new(dir.path());
+    let client = rhizome_runtime::Client::new(dir.path());
     let refusal = client.call::<rhizome_api::PodStop>(&rhizome_api::Empty {}).await.unwrap_err();
     assert!(refusal.message.contains(&std::process::id().to_string()), "{refusal}");
     db.collection("todos").unwrap().add(&todo("milk", 1)).await.unwrap();

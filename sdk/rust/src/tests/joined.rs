@@ -7,7 +7,7 @@ use rhizome_api::identity::{CreateRequest, UseRequest};
 use rhizome_api::{
     DeviceJoin, DeviceLink, DeviceLinkConfirm, Empty, IdentityCreate, IdentityUse, Method, PodPing,
 };
-use rhizome_pod::{Client, Events, Next};
+use rhizome_runtime::{Client, Events, Next};
 use std::sync::atomic::{AtomicBool, Ordering};
 use tempfile::TempDir;
 

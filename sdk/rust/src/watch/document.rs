@@ -8,7 +8,7 @@ use crate::reference::Document;
 use futures_util::Stream;
 use futures_util::stream::unfold;
 use rhizome_doc::Target;
-use rhizome_pod::Entry;
+use rhizome_runtime::Entry;
 use rhizome_schema::DocPath;
 use serde::de::DeserializeOwned;
 use std::marker::PhantomData;

@@ -8,7 +8,7 @@ use futures_util::{FutureExt, TryFutureExt};
 use rhizome_api::Durability;
 use rhizome_doc::Target;
 use rhizome_lens::Window;
-use rhizome_pod::{Delta, Entry, ResultSet};
+use rhizome_runtime::{Delta, Entry, ResultSet};
 use std::pin::Pin;
 use std::sync::{Mutex, PoisonError};
 

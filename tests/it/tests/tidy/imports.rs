@@ -311,7 +311,7 @@ pub const TABLE: &[Row] = &[
         ],
     ),
     io(
-        "trunk/pod",
+        "trunk/runtime",
         &[
             "trunk/fleet",
             "root/seal",
@@ -332,6 +332,7 @@ pub const TABLE: &[Row] = &[
             "trunk/admin",
         ],
     ),
+    io("trunk/pod", &["trunk/runtime"]),
     io("trunk/mount", &[]),
     io(
         "trunk/cli",
@@ -360,7 +361,7 @@ pub const TABLE: &[Row] = &[
             "trunk/lens",
             "trunk/reduce",
             "trunk/request",
-            "trunk/pod",
+            "trunk/runtime",
         ],
     ),
     io(
