@@ -16,6 +16,7 @@ use rhizome_identity::{
 };
 use rhizome_net::{FrameReceiver, FrameSender, Incoming};
 use rhizome_node::api_error;
+use rhizome_node::hosted::{DISK_FULL, FREE_BYTES_TAKEN_IN, check_room_for_records, refusal};
 use rhizome_node::identity::Identity;
 use rhizome_node::identity::close::close_and_wait;
 use rhizome_node::identity::control::take_records;
@@ -28,30 +29,13 @@ use rhizome_replica::Replica;
 use serde_bytes::ByteBuf;
 use std::time::Duration;
 
-/// A host with less room takes nobody in: those it has need the rest.
-pub const FREE_BYTES_TAKEN_IN: u64 = 64 << 20;
-
 /// How long a host may take to follow the records that let it in.
 const TAKEN_WITHIN: Duration = Duration::from_secs(20);
-
-/// With less room, a write that failed did so for lack of it.
-const FREE_BYTES_FULL: u64 = 1 << 20;
 
 /// What somebody is told who brings no invitation that is open.
 const NOT_INVITED: &str = "an invitation is required, and yours is missing, invalid, used, \
                            expired or revoked. Ask the operator to run: rhizome admin invite \
                            create";
-
-/// What a host says then.
-pub(crate) const DISK_FULL: &str = "its disk is full; ask the operator to free up space";
-
-/// What a host says to whom it could not serve.
-pub fn refusal(node: &Node, error: &ApiError) -> String {
-    let is_full = fs4::available_space(node.dir()).is_ok_and(|free| free < FREE_BYTES_FULL);
-    // Where it keeps its files is nobody else's business.
-    let folder = node.dir().join("").display().to_string();
-    if is_full { DISK_FULL.to_owned() } else { error.to_string().replace(&folder, "") }
-}
 
 /// Answers somebody who wants to be hosted.
 pub async fn answer(node: Node, incoming: Incoming) {
@@ -214,14 +198,6 @@ async fn known_device(
     });
     let was_removed = look.await?;
     Ok((home.keys()?.device, was_removed))
-}
-
-/// Refuses where a tenant has used up what control records may take beyond its quota.
-pub fn check_room_for_records(identity: &Identity) -> Result<(), ApiError> {
-    match identity.quota.as_ref().is_none_or(rhizome_node::quota::Quota::takes_records) {
-        true => Ok(()),
-        false => Err(refused("this identity has used up its quota")),
-    }
 }
 
 /// Takes control records. One may lose to what this host has, and a later one win over that.

@@ -1,6 +1,5 @@
 //! Health checks of a host. None of them opens a tenant.
 
-use crate::admission::FREE_BYTES_TAKEN_IN;
 use crate::{domains, records, tenants};
 use rhizome_api::ApiError;
 use rhizome_api::domain::DomainCertificate;
@@ -10,6 +9,7 @@ use rhizome_home::blocking::block_in_place;
 use rhizome_home::clock;
 use rhizome_home::disk_space::FREE_BYTES_LOW;
 use rhizome_node::Node;
+use rhizome_node::hosted::FREE_BYTES_TAKEN_IN;
 use rhizome_node::limits::is_out_of_memory;
 use rhizome_node::order::RESTORED_NOTE;
 use std::path::Path;

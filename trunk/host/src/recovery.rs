@@ -11,6 +11,7 @@ use rhizome_identity::{ControlRecord, IdentityId, SigningPublic, verify};
 use rhizome_net::{FRAME_BYTES_MAX, FrameReceiver, FrameSender, Incoming, Link};
 use rhizome_node::Node;
 use rhizome_node::api_error;
+use rhizome_node::hosted::{check_room_for_records, refusal};
 use rhizome_node::identity::Identity;
 use rhizome_node::identity::control::was_lost;
 use rhizome_node::peers::conversation::{RECOVER_STREAM, SIGN_DOMAIN, proven};
@@ -62,7 +63,7 @@ async fn conclude(
     let goodbye = async {
         if let Err(error) = served {
             tracing::info!(%error, "recovery session failed");
-            let why = crate::admission::refusal(node, &error);
+            let why = refusal(node, &error);
             let _ = say(&mut sender, &RecoverMessage::Refused { why }).await;
         }
         let _ = sender.finish().await;
@@ -126,7 +127,7 @@ async fn answer_to(identity: &Identity, asked: RecoverMessage) -> Result<Recover
             Ok(RecoverMessage::Blocks { blocks: some_of(identity, &cids).await? })
         }
         RecoverMessage::Admit { record } => {
-            crate::admission::check_room_for_records(identity)?;
+            check_room_for_records(identity)?;
             let record = ControlRecord::from_bytes(&record)
                 .map_err(|error| api_error::record(&error, Problem::PEER_REFUSED))?;
             let taken = identity.handle.command(Command::Take(Box::new(record))).await;

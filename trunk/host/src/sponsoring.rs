@@ -1,12 +1,13 @@
 //! Hosting a tenant's spaces. Each is a blind tenant of its own, and shares its sponsor's quota.
 
-use crate::admission::{DISK_FULL, FREE_BYTES_TAKEN_IN, follow, lets_in, refused, settle_in};
+use crate::admission::{follow, lets_in, refused, settle_in};
 use crate::tenants;
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::{IdentityMeta, Tenancy, clock};
 use rhizome_identity::{
     Acceptance, DeviceId, DeviceKeys, DeviceKind, Genesis, IdentityId, KeyFile, Signature,
 };
+use rhizome_node::hosted::{DISK_FULL, FREE_BYTES_TAKEN_IN, check_room_for_records};
 use rhizome_node::quota::Quota;
 use rhizome_node::{Identity, Node, PodError};
 use rhizome_space::keyring::SPACES_MAX;
@@ -62,7 +63,7 @@ pub async fn begin(
         Err(PodError::OnOtherNode) => return Ok(()),
         space => space?,
     };
-    crate::admission::check_room_for_records(&space)?;
+    check_room_for_records(&space)?;
     follow(&space, records, device).await
 }
 

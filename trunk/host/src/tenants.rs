@@ -9,26 +9,19 @@ use rhizome_api::{ApiError, Problem, word};
 use rhizome_home::clock;
 use rhizome_home::{IdentityHome, IdentityMeta, Tenancy};
 use rhizome_identity::IdentityId;
-use rhizome_node::identity::repair::NEVER_WHOLE_MS;
 use rhizome_node::quota::{charged_bytes, site_bytes};
 use rhizome_node::storage::TenantChange;
 use rhizome_node::{Node, PodError, Unserved};
 use rhizome_store::INDEX_FOLDER;
 use tokio::task::block_in_place;
 
+pub use rhizome_node::hosted::{hosted, is_damaged};
+
 /// The least that somebody may store: who belongs to an identity takes some room, too.
 const QUOTA_BYTES_MIN: u64 = 1 << 20;
 
 /// The shortest start of an id that is taken for one: a short name must not mean somebody else.
 const ID_START_MIN: usize = 6;
-
-/// The folders of identities that are hosted here for others. On a host one that does not say whose
-/// it is counts as somebody's.
-pub fn hosted(node: &Node) -> Result<Vec<IdentityHome>, ApiError> {
-    let mut homes = node.home().identities().map_err(PodError::from)?;
-    homes.retain(|home| home.meta().map_or(node.options().host, |meta| meta.hosted));
-    Ok(homes)
-}
 
 /// Everybody who is hosted here, and who was until lately.
 pub fn list(node: &Node) -> Result<Vec<Tenant>, ApiError> {
@@ -46,12 +39,6 @@ pub fn list(node: &Node) -> Result<Vec<Tenant>, ApiError> {
     tenants.extend(removed(node)?.iter().map(|home| describe(node, home)));
     tenants.sort_by_key(|one| (one.removed_ms.is_some(), std::cmp::Reverse(one.bytes)));
     Ok(tenants)
-}
-
-/// Whether segments of somebody are known to be damaged, also while none of their devices is here.
-pub fn is_damaged(node: &Node, home: &IdentityHome) -> bool {
-    let was = || home.meta().is_ok_and(|meta| meta.checked_ms == Some(NEVER_WHOLE_MS));
-    node.open_in(home).map_or_else(was, |open| open.is_damaged())
 }
 
 /// What whoever runs the host can do for somebody who is not served.

@@ -21,6 +21,7 @@ mod features;
 #[cfg(test)]
 mod fixture;
 pub mod holdings;
+pub mod hosted;
 pub mod identity;
 pub mod limits;
 pub mod listeners;

@@ -4,11 +4,11 @@ use crate::membership::soon;
 use rhizome_api::{ApiError, Problem};
 use rhizome_channel::{SPACE_PREFIX, SPACE_STREAM};
 use rhizome_home::clock;
-use rhizome_host::{admission, handles, sponsoring};
+use rhizome_host::{handles, sponsoring};
 use rhizome_identity::{DeviceId, SpaceRequest, SpaceRule};
 use rhizome_net::Incoming;
 use rhizome_node::peers::handshakes::unproven;
-use rhizome_node::{AskError, Identity, Node};
+use rhizome_node::{AskError, Identity, Node, hosted};
 use rhizome_replica::{Command, Replica, SpaceCommand};
 use rhizome_space::{Request, Response, error};
 
@@ -32,7 +32,7 @@ impl Responder {
     /// The response frame for a request frame.
     pub async fn respond(&mut self, frame: &[u8]) -> Vec<u8> {
         let response = self.handle(frame).await;
-        let failed = |error| Response::Failed(admission::refusal(&self.node, &error));
+        let failed = |error| Response::Failed(hosted::refusal(&self.node, &error));
         response.unwrap_or_else(failed).to_bytes()
     }
 
@@ -88,7 +88,7 @@ impl Responder {
         if let Err(rule) = space.handle.look(move |it, _| check_key(it, caller)).await? {
             return Ok(Response::Refused(rule));
         }
-        admission::check_room_for_records(space)?;
+        hosted::check_room_for_records(space)?;
         let mut response = record(space, request.clone()).await?;
         if space.hosted && response == Response::Refused(SpaceRule::NotVoter) {
             response = crate::forwarding::forward(space, request).await.unwrap_or(response);

@@ -3,8 +3,8 @@
 use rhizome_api::log::{Damage, VerifyAnswer};
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::IdentityHome;
-use rhizome_host::tenants::hosted;
 use rhizome_node::Caller;
+use rhizome_node::hosted::hosted;
 use rhizome_node::identity::Identity;
 use rhizome_node::{Node, PodError};
 use std::sync::Arc;
