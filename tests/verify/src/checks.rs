@@ -155,6 +155,13 @@ pub const CHECKS: &[Check] = &[
         run: js::install,
     },
     Check {
+        name: "minimal",
+        about: "the Rust SDK compiles without its default features",
+        daily: false,
+        needs: &[],
+        run: minimal,
+    },
+    Check {
         name: "mixed",
         about: "the latest release, built from Git, syncs with this build",
         daily: false,
@@ -192,6 +199,12 @@ fn lint(root: &Path, options: Options) -> Outcome {
 
 fn tidy(root: &Path, options: Options) -> Outcome {
     workspace("test").with(&["--test", "tidy"]).run(root, options.long)
+}
+
+/// Nightly, because this selection of features compiles most dependencies again.
+fn minimal(root: &Path, options: Options) -> Outcome {
+    let check = ["check", "--locked", "--quiet", "-p", "rhizome-sdk", "--no-default-features"];
+    build::with_settings(Step::cargo(&check)).silent().run(root, options.long)
 }
 
 fn unit(root: &Path, options: Options) -> Outcome {

@@ -15,11 +15,14 @@
 mod app_api;
 mod consent;
 mod device;
+#[cfg(feature = "hosting")]
 mod health;
 pub mod owner;
 mod pages;
 mod ports;
+#[cfg(feature = "hosting")]
 mod prometheus;
+#[cfg(feature = "hosting")]
 pub mod public;
 pub mod server;
 mod socket;
@@ -27,14 +30,22 @@ pub mod wire;
 
 pub use device::forwarded::serve_forwarded_browser;
 
-use rhizome_node::{Node, PodError};
+use rhizome_node::Node;
+#[cfg(feature = "hosting")]
+use rhizome_node::PodError;
 
-/// Starts the configured TCP listeners, and the task that opens the loopback port on demand.
+/// Starts the task that opens the loopback port on demand.
+pub fn start(node: &Node) {
+    node.tasks().spawn_graceful(ports::keep(node.clone()));
+}
+
+/// Starts the configured listeners for metrics, browsers and ACME.
 ///
 /// # Errors
 ///
 /// Fails if the metrics or browser address cannot be bound.
-pub async fn start(node: &Node, site: public::PublicSite) -> Result<(), PodError> {
+#[cfg(feature = "hosting")]
+pub async fn start_public(node: &Node, site: public::PublicSite) -> Result<(), PodError> {
     if let Some(address) = node.options().metrics {
         let started = prometheus::start(node, address).await;
         started.map_err(|source| PodError::Metrics { address, source })?;
@@ -46,7 +57,5 @@ pub async fn start(node: &Node, site: public::PublicSite) -> Result<(), PodError
         let started = site.serve(node, address).await;
         started.map_err(|source| PodError::Browsers { address, source })?;
     }
-    public::acme::listen(node).await?;
-    node.tasks().spawn_graceful(ports::keep(node.clone()));
-    Ok(())
+    public::acme::listen(node).await
 }

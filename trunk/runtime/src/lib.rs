@@ -4,6 +4,8 @@
 //!
 //! IO shell: starts and stops the crates that perform IO.
 
+#[cfg(feature = "hosting")]
+mod hosting;
 mod pod;
 mod server;
 mod spaces;

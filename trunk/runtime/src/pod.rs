@@ -1,7 +1,5 @@
 //! A node with all features registered and started.
 
-use rhizome_api::ApiError;
-use rhizome_fleet::Fleet;
 use rhizome_identity::DeviceKind;
 use rhizome_node::{Caller, Features, Handle, Identity, Node, PodError, PodOptions, PodSettings};
 use std::net::SocketAddr;
@@ -17,15 +15,20 @@ pub(crate) type Boxed<T> = Pin<Box<dyn Future<Output = Result<T, PodError>> + Se
 #[derive(Clone)]
 pub struct Pod {
     pub(crate) node: Node,
-    fleet: Option<Arc<Fleet>>,
+    #[cfg(feature = "hosting")]
+    pub(crate) fleet: Option<Arc<rhizome_fleet::Fleet>>,
 }
 
-fn register(features: &mut Features, options: &PodOptions) {
+pub(crate) fn register(features: &mut Features, options: &PodOptions) {
     rhizome_enroll::register(features, options);
+    #[cfg(feature = "pins")]
     rhizome_pinning::register(features, options);
+    #[cfg(feature = "hosting")]
     rhizome_host::register(features, options);
     rhizome_sharing::register(features);
+    #[cfg(feature = "hosting")]
     rhizome_site::register(features);
+    #[cfg(feature = "hosting")]
     rhizome_gateway::register(features, options);
     rhizome_service::register(features, options);
     #[cfg(feature = "console")]
@@ -54,40 +57,28 @@ impl Pod {
     }
 
     fn start_boxed(options: PodOptions, settings: PodSettings) -> Boxed<Self> {
-        Box::pin(Self::start_features(options, settings))
+        Box::pin(async {
+            let pod = Self::open(options, settings).await?;
+            rhizome_http::start(&pod.node);
+            #[cfg(feature = "console")]
+            rhizome_console::start(&pod.node);
+            rhizome_enroll::linking::resume(&pod.node);
+            pod.node.accept_peers();
+            Ok(pod)
+        })
     }
 
-    async fn start_features(options: PodOptions, settings: PodSettings) -> Result<Self, PodError> {
-        let mut site = rhizome_http::public::PublicSite::new(&options, &settings)?;
-        #[cfg(feature = "admin")]
-        rhizome_admin::mount(&mut site, &options, &settings)?;
-        site.mount(rhizome_site::is_site_host, rhizome_site::router());
-        let fleet = Fleet::join(&options, &settings)?;
+    #[cfg(not(feature = "hosting"))]
+    async fn open(options: PodOptions, settings: PodSettings) -> Result<Self, PodError> {
+        if options.host || options.browsers.is_some() || options.metrics.is_some() {
+            let reason = "`host`, `browsers` and `metrics` need the `hosting` feature".to_owned();
+            return Err(PodError::Setting { name: "host", reason });
+        }
         let configure = |features: &mut Features, options: &PodOptions| {
             features.settings = settings;
-            if let Some(fleet) = &fleet {
-                fleet.register(features);
-            }
             register(features, options);
         };
-        let node = Node::start(options, configure).await?;
-        site.routes = site.routes.merge(rhizome_gateway::start(&node));
-        if let Err(error) = rhizome_http::start(&node, site).await {
-            // Otherwise the open identities would stay locked until the process exits.
-            node.stop().await;
-            return Err(error);
-        }
-        if let Some(fleet) = &fleet {
-            fleet.start(&node);
-        }
-        rhizome_host::start(&node);
-        #[cfg(feature = "console")]
-        rhizome_console::start(&node);
-        #[cfg(feature = "admin")]
-        rhizome_admin::start(&node);
-        rhizome_enroll::linking::resume(&node);
-        node.accept_peers();
-        Ok(Self { node, fleet })
+        Ok(Self { node: Node::start(options, configure).await? })
     }
 
     /// Lets the console offer exports. `program` is the path of the `rhizome` command.
@@ -98,10 +89,11 @@ impl Pod {
 
     /// Stops accepting work, flushes queued writes, and joins the pod's tasks.
     pub async fn stop(&self) {
-        match &self.fleet {
-            Some(fleet) => fleet.stop(&self.node).await,
-            None => self.node.stop().await,
+        #[cfg(feature = "hosting")]
+        if let Some(fleet) = &self.fleet {
+            return fleet.stop(&self.node).await;
         }
+        self.node.stop().await;
     }
 
     /// Requests shutdown without waiting for it.
@@ -184,27 +176,38 @@ impl Pod {
     ) -> Result<Arc<Identity>, PodError> {
         self.node.create_identity(name, device_name, kind)
     }
-
-    /// The number of identities hosted here for others, open or not.
-    #[must_use]
-    pub fn tenants(&self) -> usize {
-        rhizome_host::tenant_count(&self.node)
-    }
-
-    /// The invitation for a new host's first tenant. `None` once there is a tenant or another
-    /// invitation, or after it was revoked.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the invitations file cannot be read or written.
-    pub fn first_invitation(&self) -> Result<Option<String>, ApiError> {
-        rhizome_host::first_invitation(&self.node)
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rhizome_service::methods::answer;
+    use rhizome_service::reply::Reply;
+
+    /// Registers what a build without `hosting` and `pins` has.
+    #[tokio::test(flavor = "multi_thread")]
+    async fn without_optional_features_status_works_and_their_methods_say_why_they_fail() {
+        let dir = tempfile::tempdir().unwrap();
+        let options = PodOptions { dir: dir.path().to_owned(), ..PodOptions::default() };
+        let register = |features: &mut Features, options: &PodOptions| {
+            rhizome_enroll::register(features, options);
+            rhizome_sharing::register(features);
+            rhizome_service::register(features, options);
+        };
+        let node = Node::start(options, register).await.unwrap();
+        node.create_identity("Ana", "laptop", DeviceKind::Laptop).unwrap();
+        let call = async |method| match answer(Caller::owner(&node), method, "{}".into()).await {
+            Reply::Envelope { json, .. } => String::from_utf8(json.to_vec()).unwrap(),
+            Reply::Lines(_) => panic!("{method} is not a stream"),
+        };
+        let status = call("status").await;
+        assert!(status.contains("laptop"), "{status}");
+        for method in ["pin.list", "site.list", "admin.tenant.list"] {
+            let response = call(method).await;
+            assert!(response.contains("built without"), "{response}");
+        }
+        node.stop().await;
+    }
 
     #[tokio::test(flavor = "multi_thread")]
     async fn stop_joins_all_tasks_and_closes_the_listeners() {

@@ -5,6 +5,7 @@
 #![expect(clippy::disallowed_methods, reason = "IO shell: owns files and timers")]
 
 pub mod apps;
+#[cfg(feature = "hosting")]
 pub mod audit;
 pub mod consent;
 pub mod methods;

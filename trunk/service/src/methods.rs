@@ -30,6 +30,7 @@ mod undelete;
 mod watch;
 
 use crate::apps::confine;
+#[cfg(feature = "hosting")]
 use crate::audit;
 use crate::reply::Reply;
 use bytes::Bytes;
@@ -188,6 +189,7 @@ fn register_spaces(features: &mut Features) {
 /// Answers the method called `name`. An app's request is confined to its grant here, so that no
 /// transport can omit the check. A panic fails only this request.
 pub fn answer(caller: Caller, name: &str, body: Bytes) -> BoxFuture<'_, Reply> {
+    #[cfg(feature = "hosting")]
     if caller.node().options().host && caller.grant().is_none() && audit::covers(name) {
         let (node, request) = (caller.node().clone(), body.clone());
         let call = Box::pin(authorize_and_perform(caller, name, body));

@@ -4,6 +4,7 @@ use crate::membership::soon;
 use rhizome_api::{ApiError, Problem};
 use rhizome_channel::{SPACE_PREFIX, SPACE_STREAM};
 use rhizome_home::clock;
+#[cfg(feature = "hosting")]
 use rhizome_host::{handles, sponsoring};
 use rhizome_identity::{DeviceId, SpaceRequest, SpaceRule};
 use rhizome_net::Incoming;
@@ -45,6 +46,7 @@ impl Responder {
         match request {
             Request::Fetch { from } => self.fetch(&target, from).await,
             Request::Submit { request, from } => self.submit(&target, request, from).await,
+            #[cfg(feature = "hosting")]
             Request::Inbox(request) => handles::respond(node, &target, caller, request).await,
             Request::Proposals(request) => {
                 let response = crate::proposal::serve_inbox(&target, caller, request).await?;
@@ -53,17 +55,27 @@ impl Responder {
                 }
                 Ok(response)
             }
+            #[cfg(feature = "hosting")]
             Request::Sponsor { genesis } => {
                 let (device, signature) =
                     sponsoring::offer(node, &target, caller, &genesis).await?;
                 Ok(Response::Offer { device, signature })
             }
+            #[cfg(feature = "hosting")]
             Request::Host { genesis, records } => {
                 sponsoring::begin(node, &target, caller, &genesis, &records).await?;
                 Ok(Response::Done)
             }
+            #[cfg(feature = "hosting")]
             Request::Release { space } => {
                 sponsoring::release(node, &target, caller, &space).await.map(|()| Response::Done)
+            }
+            #[cfg(not(feature = "hosting"))]
+            Request::Inbox(_)
+            | Request::Sponsor { .. }
+            | Request::Host { .. }
+            | Request::Release { .. } => {
+                Err(ApiError::new(Problem::PEER_REFUSED, "this pod is not a host"))
             }
         }
     }

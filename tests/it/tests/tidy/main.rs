@@ -10,6 +10,7 @@
 )]
 
 mod assertions;
+mod features;
 mod formats;
 mod imports;
 mod layout;
