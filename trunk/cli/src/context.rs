@@ -10,7 +10,7 @@ use rhizome_pod::{Client, Events, Next, usual_folder};
 use std::io::{ErrorKind, IsTerminal, Write};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 use tokio::time::timeout;
 
 /// How long a pod may be silent before people are told, and how much longer it is waited for,
@@ -84,7 +84,7 @@ impl Context {
             .wanted(),
             plain: global.plain,
             quiet: global.quiet,
-            now_ms: now_ms(),
+            now_ms: rhizome_pod::now_ms(),
         };
         let (out, err) = (std::io::stdout().is_terminal(), std::io::stderr().is_terminal());
         Ok(Self {
@@ -397,11 +397,6 @@ impl Context {
 pub(crate) fn write_error(look: &Look, text: &str) {
     let choice = if look.color { ColorChoice::Always } else { ColorChoice::Never };
     drop(AutoStream::new(std::io::stderr(), choice).write_all(text.as_bytes()));
-}
-
-fn now_ms() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }
 
 fn pod_dir(flag: Option<PathBuf>) -> Result<PathBuf, ApiError> {

@@ -28,10 +28,10 @@ use config::{Cluster, NODE_ID_FILE, StorageFile};
 use rhizome_api::{ApiError, Problem};
 use rhizome_bucket::{Bucket, BucketRecords, unique_name};
 use rhizome_home::Home;
-use rhizome_home::blocking::block_in_place;
+use rhizome_home::blocking::{block_in_place, lock};
 use rhizome_node::{Features, Node, PodError, PodOptions, PodSettings};
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 /// One node's view of the host.
@@ -144,10 +144,6 @@ fn unavailable(error: io::Error) -> ApiError {
 
 fn log_failure<T>(action: &str, outcome: io::Result<T>) -> Option<T> {
     outcome.inspect_err(|error| tracing::warn!(%error, "cannot {action}")).ok()
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

@@ -14,13 +14,14 @@ pub(crate) use roster::delete_all;
 use crate::origin::Origin;
 use async_trait::async_trait;
 use rhizome_api::ApiError;
+use rhizome_home::blocking::lock;
 use rhizome_identity::IdentityId;
 use rhizome_ipfs::Cid;
 use rhizome_ipfs::ipns::Name;
 use rhizome_node::Node;
 use rhizome_site::Site;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use tokio::sync::watch;
 
 /// This node's in-memory state, by site name.
@@ -37,10 +38,6 @@ struct SiteActivity {
 /// `site` must exist or have existed, because its entry is never freed.
 fn activity(node: &Node, site: &str) -> Arc<SiteActivity> {
     lock(&node.state::<Activity>().0).entry(site.to_owned()).or_default().clone()
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// The public mirrors that have the whole site.

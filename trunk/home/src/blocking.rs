@@ -1,5 +1,6 @@
-//! Work that keeps its thread for a while: reading and writing files.
+//! Work that keeps its thread for a while: reading and writing files, and locking a mutex.
 
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use tokio::runtime::{Handle, RuntimeFlavor, worker_index};
 
 /// Does such work on whatever runtime the caller has. A worker of the multi-threaded one hands its
@@ -9,4 +10,9 @@ pub fn block_in_place<T>(work: impl FnOnce() -> T) -> T {
     let is_worker = worker_index().is_some()
         && Handle::current().runtime_flavor() == RuntimeFlavor::MultiThread;
     if is_worker { tokio::task::block_in_place(work) } else { work() }
+}
+
+/// Locks a mutex even if it is poisoned, so that a panic fails only the request that caused it.
+pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

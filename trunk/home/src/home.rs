@@ -83,6 +83,13 @@ pub fn is_host(dir: &Path) -> bool {
     dir.join(HOSTING_INDEX).is_dir()
 }
 
+/// Whether a folder holds the secret keys of a pod, or of a replica of the JavaScript package.
+#[must_use]
+pub fn holds_keys(folder: &Path) -> bool {
+    let has = |name| folder.join(name).is_file();
+    has("transport.key") || (has("keys") && has("genesis"))
+}
+
 impl Home {
     /// Uses `dir`, which is made if it is missing.
     pub fn open(dir: &Path) -> Result<Self, HomeError> {

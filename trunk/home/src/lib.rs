@@ -18,5 +18,5 @@ pub mod regular_file;
 
 pub use home::{
     Hearsay, Home, HomeError, IdentityHome, IdentityMeta, Tenancy, Told, addresses_of,
-    check_folder, is_host, json_file,
+    check_folder, holds_keys, is_host, json_file,
 };

@@ -19,12 +19,13 @@ use folder::Folder;
 use host::Host;
 use rhizome_api::{ApiError, Problem};
 use rhizome_gateway::mirrors::protocol::{Invite, Report};
+use rhizome_home::blocking::lock;
 use rhizome_ipfs::Cid;
 use serde::Serialize;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use tokio::net::TcpListener;
 
 /// The configuration of a mirror.
@@ -151,10 +152,6 @@ async fn listen(
             .hint("put a TLS proxy in front of --listen, and pass its address as --url")
     })?;
     Ok(Some((listener, url)))
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 fn file_error(path: &std::path::Path, error: &std::io::Error) -> ApiError {

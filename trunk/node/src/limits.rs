@@ -23,9 +23,10 @@ use connection::{ConnectionMeter, Sessions};
 use memory::Pressure;
 use rhizome_api::status::Finding;
 use rhizome_home::IdentityHome;
+use rhizome_home::blocking::lock;
 use rhizome_net::Link;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 /// The reason given to a device that is refused for lack of memory.
 pub const OUT_OF_MEMORY: &str = "the host is low on memory";
@@ -156,8 +157,4 @@ pub fn host_warning(node: &Node) -> Option<Finding> {
     };
     let action = "add memory, or raise the host_memory setting";
     Some(Finding::warning("host limit", detail.to_owned(), action))
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

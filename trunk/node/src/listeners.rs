@@ -26,8 +26,4 @@ pub mod subscription;
 mod tests;
 mod view;
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
+use rhizome_home::blocking::lock;

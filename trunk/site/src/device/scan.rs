@@ -4,6 +4,7 @@ use super::progress::Tally;
 use crate::manifest::{BLOCKS_MAX, Sizes, too_large};
 use crate::name::{RESERVED_FOLDER, is_hidden};
 use rhizome_api::{ApiError, Problem};
+use rhizome_home::holds_keys;
 use rhizome_ipfs::unixfs::{self, CHUNK_BYTES, FileBuilder, Link};
 use rhizome_ipfs::{Block, Cid};
 use std::collections::BTreeMap;
@@ -139,12 +140,6 @@ impl Scan {
         self.locations.insert(cid, location);
         if self.sizes.len() > BLOCKS_MAX { Err(too_large()) } else { Ok(()) }
     }
-}
-
-/// Recognizes any pod or Node.js replica, such as one that a project uses for development.
-fn holds_keys(folder: &Path) -> bool {
-    let has = |name| folder.join(name).is_file();
-    has("transport.key") || (has("keys") && has("genesis"))
 }
 
 fn read_chunk(file: &File) -> io::Result<Vec<u8>> {

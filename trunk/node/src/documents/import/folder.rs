@@ -3,6 +3,7 @@
 //! Symbolic links are listed as refused and never followed, so that an import reads what was
 //! pointed at and nothing else.
 
+use rhizome_home::holds_keys;
 use rhizome_import::{Entry, Listed, Refusal, Source, SourceError, safe_path};
 use std::fs::{self, File, Metadata};
 use std::io::{self, Read};
@@ -103,12 +104,6 @@ impl FolderSource {
         }
         File::open(at)
     }
-}
-
-/// Whether it is the folder of a pod, or of a replica of the JavaScript package.
-fn holds_keys(folder: &Path) -> bool {
-    let has = |name| folder.join(name).is_file();
-    has("transport.key") || (has("keys") && has("genesis"))
 }
 
 fn source_error(source: io::Error) -> SourceError {
