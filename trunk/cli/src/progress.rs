@@ -2,6 +2,8 @@
 
 use crate::context::Context;
 use indicatif::{HumanBytes, ProgressBar, ProgressDrawTarget, ProgressStyle};
+use rhizome_api::{ApiError, Method};
+use rhizome_pod::{Events, Next};
 use std::time::Duration;
 
 /// How often a spinner turns. Slow enough for a slow line.
@@ -26,6 +28,22 @@ impl Progress {
         bar.set_style(style("{spinner} {prefix} {pos}  {msg}"));
         bar.set_prefix(what);
         Self { bar }
+    }
+
+    /// Passes each event of a stream to `show`, with a bar for `what`. Returns the response.
+    pub(crate) async fn follow<M: Method<Answer: Clone, Event: Clone>>(
+        context: &Context,
+        what: &'static str,
+        mut events: Events<M>,
+        mut show: impl FnMut(&Self, M::Event),
+    ) -> Result<M::Answer, ApiError> {
+        let progress = Self::new(context, what);
+        loop {
+            match context.next(&mut events).await? {
+                Next::Event(event) => show(&progress, event),
+                Next::Done(answer) => return Ok(answer),
+            }
+        }
     }
 
     /// How far it is.

@@ -15,7 +15,6 @@ use rhizome_api::{
     ApiError, BackupCreate, BackupList, BackupSchedule, BackupUnschedule, BackupVerify, Empty,
     Exit, Method, RecoveryRestore, word,
 };
-use rhizome_pod::Next;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -176,22 +175,16 @@ async fn call<M: Method<Event = BackupEvent, Answer: Clone>>(
     render: fn(&M::Answer, &Look) -> String,
     context: &Context,
 ) -> Result<M::Answer, ApiError> {
-    let mut events = context.client().await?.stream::<M>(request).await?;
-    let progress = Progress::new(context, "blocks");
-    let answer = loop {
-        let (unit, blocks, bytes) = match context.next(&mut events).await? {
-            Next::Event(BackupEvent::Writing { blocks, bytes }) => {
-                ("blocks written", blocks, bytes)
-            }
-            Next::Event(BackupEvent::Verifying { blocks, bytes }) => {
-                ("blocks verified", blocks, bytes)
-            }
-            Next::Done(answer) => break answer,
+    let events = context.client().await?.stream::<M>(request).await?;
+    let answer = Progress::follow(context, "blocks", events, |progress, event| {
+        let (unit, blocks, bytes) = match event {
+            BackupEvent::Writing { blocks, bytes } => ("blocks written", blocks, bytes),
+            BackupEvent::Verifying { blocks, bytes } => ("blocks verified", blocks, bytes),
         };
         progress.turn_to(unit);
         progress.set(blocks, None, bytes);
-    };
-    drop(progress);
+    })
+    .await?;
     if !context.json {
         context.print(&render(&answer, &context.data));
     }

@@ -13,7 +13,6 @@ use rhizome_api::{
     ApiError, Empty, Exit, ImportApply, ImportList, ImportPlan, ImportPreview, ImportRun,
     ImportUndo, Method, word,
 };
-use rhizome_pod::Next;
 use serde::de::DeserializeOwned;
 use std::path::PathBuf;
 
@@ -246,24 +245,18 @@ async fn follow<M>(request: &M::Request, context: &Context) -> Result<ApplyAnswe
 where
     M: Method<Event = ApplyEvent, Answer = ApplyAnswer>,
 {
-    let mut events = context.client().await?.stream::<M>(request).await?;
-    let progress = Progress::new(context, "items");
-    loop {
-        match context.next(&mut events).await? {
-            Next::Event(ApplyEvent::Planning { done, bytes }) => progress.set(done, None, bytes),
-            Next::Event(ApplyEvent::Started { batch }) => {
-                let note = format!("Batch {batch}. Ctrl-C stops; the same command resumes.");
-                progress.aside(|| context.say(&note));
-            }
-            Next::Event(ApplyEvent::Progress { done, total, bytes, .. }) => {
-                progress.set(done, Some(total), bytes);
-            }
-            Next::Done(answer) => {
-                progress.finish();
-                return Ok(answer);
-            }
+    let events = context.client().await?.stream::<M>(request).await?;
+    Progress::follow(context, "items", events, |progress, event| match event {
+        ApplyEvent::Planning { done, bytes } => progress.set(done, None, bytes),
+        ApplyEvent::Started { batch } => {
+            let note = format!("Batch {batch}. Ctrl-C stops; the same command resumes.");
+            progress.aside(|| context.say(&note));
         }
-    }
+        ApplyEvent::Progress { done, total, bytes, .. } => {
+            progress.set(done, Some(total), bytes);
+        }
+    })
+    .await
 }
 
 async fn undo(args: UndoArgs, context: &Context) -> Result<Exit, ApiError> {

@@ -15,7 +15,6 @@ use rhizome_api::{
     ApiError, Empty, Exit, Method, PinAdd, PinExport, PinList, PinRemove, PinSync, PinVerify,
     Problem, RecoveryRestore, Secret, word,
 };
-use rhizome_pod::Next;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -253,15 +252,14 @@ async fn call<M: Method<Event = PinEvent, Answer: Clone>>(
     request: &M::Request,
     context: &Context,
 ) -> Result<M::Answer, ApiError> {
-    let mut events = context.client().await?.stream::<M>(request).await?;
-    let progress = Progress::new(context, "blocks");
-    loop {
-        let (unit, blocks, bytes) = match context.next(&mut events).await? {
-            Next::Event(PinEvent::Uploading { blocks, bytes }) => ("blocks sent", blocks, bytes),
-            Next::Event(PinEvent::Reading { blocks, bytes }) => ("blocks read", blocks, bytes),
-            Next::Done(answer) => return Ok(answer),
+    let events = context.client().await?.stream::<M>(request).await?;
+    Progress::follow(context, "blocks", events, |progress, event| {
+        let (unit, blocks, bytes) = match event {
+            PinEvent::Uploading { blocks, bytes } => ("blocks sent", blocks, bytes),
+            PinEvent::Reading { blocks, bytes } => ("blocks read", blocks, bytes),
         };
         progress.turn_to(unit);
         progress.set(blocks, None, bytes);
-    }
+    })
+    .await
 }

@@ -16,7 +16,7 @@ use rhizome_api::{
     ApiError, Empty, Exit, IdentityList, Method, Problem, RecoveryConfirm, RecoveryKit,
     RecoveryRestore, RecoveryTest, Secret, word,
 };
-use rhizome_pod::{Client, Next};
+use rhizome_pod::Client;
 use std::path::{Path, PathBuf};
 
 /// Shown before the verbs.
@@ -240,16 +240,13 @@ async fn run_test(
     request: TestRequest,
     context: &Context,
 ) -> Result<TestAnswer, ApiError> {
-    let mut events = client.stream::<RecoveryTest>(&request).await?;
-    let progress = Progress::new(context, "documents");
-    loop {
-        match context.next(&mut events).await? {
-            Next::Event(TestEvent::Progress(now)) => {
-                progress.set(now.documents, now.documents_total, now.bytes);
-            }
-            Next::Done(answer) => return Ok(answer),
+    let events = client.stream::<RecoveryTest>(&request).await?;
+    Progress::follow(context, "documents", events, |progress, event| match event {
+        TestEvent::Progress(now) => {
+            progress.set(now.documents, now.documents_total, now.bytes);
         }
-    }
+    })
+    .await
 }
 
 /// Looks first and asks, where there is somebody to ask; then brings everything back.
@@ -350,29 +347,25 @@ pub(super) async fn run_restore(
     request: &RestoreRequest,
     context: &Context,
 ) -> Result<RestoreAnswer, ApiError> {
-    let mut events = client.stream::<RecoveryRestore>(request).await?;
-    let progress = Progress::new(context, "documents");
-    loop {
-        match context.next(&mut events).await? {
-            Next::Event(RestoreEvent::Found { name, devices, last_change_ms }) => {
-                let found =
-                    render::recovery::found(&name, &devices, last_change_ms, &context.errors);
-                progress.aside(|| context.say(&found));
-            }
-            Next::Event(RestoreEvent::Progress(now)) => {
-                progress.set(now.documents, now.documents_total, now.bytes);
-            }
-            Next::Event(RestoreEvent::Attachments { here, total }) => {
-                progress.turn_to("attachments");
-                progress.set(here, Some(total), 0);
-            }
-            Next::Event(RestoreEvent::Waiting { device, changes }) => {
-                let said = render::recovery::waiting(&device, changes);
-                progress.aside(|| context.say(&said));
-            }
-            Next::Done(answer) => return Ok(answer),
+    let events = client.stream::<RecoveryRestore>(request).await?;
+    Progress::follow(context, "documents", events, |progress, event| match event {
+        RestoreEvent::Found { name, devices, last_change_ms } => {
+            let found = render::recovery::found(&name, &devices, last_change_ms, &context.errors);
+            progress.aside(|| context.say(&found));
         }
-    }
+        RestoreEvent::Progress(now) => {
+            progress.set(now.documents, now.documents_total, now.bytes);
+        }
+        RestoreEvent::Attachments { here, total } => {
+            progress.turn_to("attachments");
+            progress.set(here, Some(total), 0);
+        }
+        RestoreEvent::Waiting { device, changes } => {
+            let said = render::recovery::waiting(&device, changes);
+            progress.aside(|| context.say(&said));
+        }
+    })
+    .await
 }
 
 #[cfg(test)]

@@ -15,7 +15,6 @@ use rhizome_api::{
     ApiError, Empty, Exit, Method, SiteClone, SiteHistory, SiteList, SitePublish, SiteRollback,
     SiteUnpublish, word,
 };
-use rhizome_pod::Next;
 use std::path::PathBuf;
 
 /// Shown before the verbs.
@@ -198,16 +197,13 @@ async fn call<M: Method<Event = SiteEvent, Answer: Clone>>(
     request: &M::Request,
     context: &Context,
 ) -> Result<M::Answer, ApiError> {
-    let mut events = context.client().await?.stream::<M>(request).await?;
-    let progress = Progress::new(context, "files");
-    loop {
-        match context.next(&mut events).await? {
-            Next::Event(SiteEvent::Files { files, bytes }) => progress.set(files, None, bytes),
-            Next::Event(SiteEvent::Uploading { blocks, total, bytes }) => {
-                progress.turn_to("blocks uploaded");
-                progress.set(blocks, Some(total), bytes);
-            }
-            Next::Done(answer) => return Ok(answer),
+    let events = context.client().await?.stream::<M>(request).await?;
+    Progress::follow(context, "files", events, |progress, event| match event {
+        SiteEvent::Files { files, bytes } => progress.set(files, None, bytes),
+        SiteEvent::Uploading { blocks, total, bytes } => {
+            progress.turn_to("blocks uploaded");
+            progress.set(blocks, Some(total), bytes);
         }
-    }
+    })
+    .await
 }

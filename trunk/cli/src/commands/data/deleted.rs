@@ -110,17 +110,14 @@ pub(super) async fn undelete(args: UndeleteArgs, context: &Context) -> Result<Ex
 }
 
 pub(super) async fn fetch_history(context: &Context) -> Result<Exit, ApiError> {
-    let mut events = context.client().await?.stream::<DataFetchHistory>(&Empty {}).await?;
-    let progress = Progress::new(context, "older changes");
-    let answer = loop {
-        match context.next(&mut events).await? {
-            Next::Event(FetchHistoryEvent::Fetching { done, total }) => {
+    let events = context.client().await?.stream::<DataFetchHistory>(&Empty {}).await?;
+    let answer =
+        Progress::follow(context, "older changes", events, |progress, event| match event {
+            FetchHistoryEvent::Fetching { done, total } => {
                 progress.set(done, Some(total), 0);
             }
-            Next::Done(answer) => break answer,
-        }
-    };
-    progress.finish();
+        })
+        .await?;
     if !context.json {
         context.print(&render::data::fetched(&answer));
     }
