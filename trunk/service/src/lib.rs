@@ -18,7 +18,7 @@ use rhizome_api::ApiError;
 use rhizome_identity::IdentityId;
 use rhizome_node::{Features, IdentityHook, Node, PodOptions};
 
-/// Registers the API's state and methods, and the hook that moves grants along with their documents.
+/// Registers the API's state and methods, and the hook that moves grants with their documents.
 pub fn register(features: &mut Features, options: &PodOptions) {
     features.add_protocol(methods::netcheck::PROBE_NAME, methods::netcheck::report_address);
     features.add_state(Apps::open(&options.dir));

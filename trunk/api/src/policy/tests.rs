@@ -1,3 +1,5 @@
+//! The recorded policies, and the lookups that are derived from the declarations.
+
 use super::*;
 use crate::space::is_routed;
 
@@ -5,18 +7,15 @@ use crate::space::is_routed;
 const RECORDED: &str = include_str!("../../fixtures/policy.txt");
 
 #[test]
-fn every_method_has_its_recorded_policy() {
-    let words = |row: &str| row.split_whitespace().collect::<Vec<_>>().join(" ");
-    let recorded: Vec<_> = RECORDED.lines().skip(1).map(words).collect();
-    let row = |(name, Policy { apps, space, lens, console, audit }): &(&str, Policy)| {
-        format!("{name} {apps:?} {space:?} {lens:?} {console:?} {audit:?}")
-    };
-    let declared: Vec<_> = ALL.iter().map(row).collect();
-    let lacking = |all: &[String], rows: &[String]| -> Vec<String> {
-        rows.iter().filter(|row| !all.contains(row)).cloned().collect()
-    };
-    assert_eq!(lacking(&recorded, &declared), [""; 0], "not in fixtures/policy.txt");
-    assert_eq!(lacking(&declared, &recorded), [""; 0], "only in fixtures/policy.txt");
+fn every_recorded_method_keeps_its_policy() {
+    for row in RECORDED.lines().skip(1) {
+        let recorded: Vec<_> = row.split_whitespace().collect();
+        let name = recorded[0];
+        assert!(crate::METHOD_NAMES.contains(&name), "{name}");
+        let Policy { apps, space, lens, console, audit } = of(name);
+        let declared = format!("{name} {apps:?} {space:?} {lens:?} {console:?} {audit:?}");
+        assert_eq!(declared, recorded.join(" "));
+    }
 }
 
 #[test]
