@@ -21,9 +21,6 @@ const REST_MS = 5_000;
 /** Polling with these must not postpone that for ever. */
 const POLLS = new Set(['replica.overview', 'attachment.pending']);
 
-/** How long a transaction waits for the devices that decide. */
-const AWAIT_MS = 30_000;
-
 /** A message is long beyond this. Shorter ones come all the time, and say nothing of a download. */
 const LONG_BYTES = 16 << 10;
 
@@ -33,12 +30,6 @@ const ADDRESSES_MAX = 8;
 const DAMAGED = "Rhizome: this pod's storage is damaged, and at least one change is lost unless another device has a copy.";
 
 const KEYLESS = "Rhizome: this pod's storage has data files without their keys; starting with an empty pod.";
-
-/** The answer to who waits while the pod is closed. */
-const CLOSED = JSON.stringify({
-  ok: false,
-  error: { code: 'cancelled', id: 'RZ-0004', message: 'request cancelled: the pod was closed' },
-});
 
 /** The answer about a transaction whose outcome nobody here heard. */
 const NOT_CONFIRMED = JSON.stringify({
@@ -70,8 +61,24 @@ export class Pod {
   #connections = new Map();
   #links = new Map();
   #isOnline = true;
-  /** Who waits for a transaction, by its number. */
+  /** The callers of requests that wait, and the controllers of running operations, by id. */
   #awaits = new Map();
+  #running = new Map();
+  /** Whether the replica has asked for `#changed` since that last ran. */
+  #isWoken = false;
+
+  /**
+   * The operations that the replica's futures request. Each resolves with a JSON value.
+   * @type {Record<string, (request: any, signal: AbortSignal) => Promise<unknown>>}
+   */
+  operations = {
+    sleep: ({ ms }, signal) =>
+      new Promise((resolve) => {
+        const timer = setTimeout(resolve, ms);
+        signal.addEventListener('abort', () => clearTimeout(timer));
+      }),
+    kept: () => this.#disk.kept(),
+  };
 
   /** Whoever needs the same course of things at any speed takes it away. @type {Fairness | undefined} */
   fairness = new Fairness();
@@ -107,6 +114,7 @@ export class Pod {
       const index = saved && Index.open(disk, saved);
       pod.#replica = Replica.open(disk, founded.genesis, founded.keys, index);
       disk.lost = (error) => pod.#readAgain(error);
+      disk.wake = () => pod.#wake();
       await disk.kept();
       if (JSON.parse(pod.#replica.standing()).damaged) console.error(DAMAGED);
       pod.#reach(await peersOf(disk));
@@ -194,6 +202,7 @@ export class Pod {
     this.#listeners.clear();
     this.#standings.clear();
     for (const answer of this.#awaits.values()) answer(NOT_CONFIRMED);
+    for (const controller of this.#running.values()) controller.abort();
     for (const connection of this.#connections.values()) connection.close();
     replica?.free();
     if (replica) this.#disk.close();
@@ -422,12 +431,11 @@ export class Pod {
 
   /** Passes on whatever the replica has to say after a step. */
   #changed() {
+    this.#poll();
     this.#tell();
     this.#send();
     // Whatever is not kept is told again.
     this.#learn().catch(() => {});
-    const placed = this.#replica.placed();
-    for (const [ticket, answer] of placed ? JSON.parse(placed) : []) this.#awaits.get(ticket)?.(answer);
     this.#tellStandings();
     this.#notify('onMembership', this.#replica.membershipRevision());
     this.#notify('onPresence', this.#replica.presenceRevision());
@@ -438,21 +446,53 @@ export class Pod {
     this.#revisions[hook] = revision;
   }
 
-  /** Resolves once a transaction has its place in the order, was `refused` by the disk, or after a while. */
-  #await(ticket, refused) {
+  /** The replica is on the stack, so it can only be called later. */
+  #wake() {
+    if (!this.#isWoken) soon(() => this.#isWoken && this.#replica && this.#changed());
+    this.#isWoken = true;
+  }
+
+  /** Advances the replica's futures: see `Browser::poll` in `sdk/wasm/src/browser.rs`. */
+  #poll() {
+    const messages = this.#replica.poll();
+    this.#isWoken = false;
+    if (!messages) return;
+    let refused;
+    for (const { id, request, response, wrote } of JSON.parse(messages)) {
+      if (request) this.#perform(id, request);
+      else if (!response) this.#running.get(id)?.abort();
+      else if (!wrote) this.#awaits.get(id)?.(response);
+      else this.#awaits.get(id)?.((refused ??= this.#disk.kept().catch(refusal)).then((why) => why ?? response));
+    }
+  }
+
+  /** Runs an operation and passes its result to the future that requested it. */
+  async #perform(id, request) {
+    const controller = new AbortController();
+    this.#running.set(id, controller);
+    controller.signal.addEventListener('abort', () => this.#running.delete(id));
+    let result;
+    try {
+      result = [true, JSON.stringify((await this.operations[request.op](request, controller.signal)) ?? null)];
+    } catch (error) {
+      result = [false, JSON.stringify(errorJson(error))];
+    }
+    if (this.#running.delete(id)) this.#replica?.respond(id, ...result);
+  }
+
+  /** Resolves with the response to a request that waits, or as soon as the disk has `refused` its write. */
+  #await(id, refused) {
     return new Promise((resolve) => {
-      const giveUp = (why) => {
-        const late = this.#replica?.giveUp(ticket) ?? CLOSED;
-        answer(why ?? late);
+      const answer = (response) => {
+        this.#awaits.delete(id);
+        resolve(response);
       };
-      const timer = setTimeout(giveUp, AWAIT_MS);
-      refused.then((why) => why && giveUp(why));
-      const answer = (text) => {
-        clearTimeout(timer);
-        this.#awaits.delete(ticket);
-        resolve(text);
-      };
-      this.#awaits.set(ticket, answer);
+      this.#awaits.set(id, answer);
+      refused.then((why) => {
+        if (!why) return;
+        this.#replica?.cancel(id);
+        answer(why);
+      });
     });
   }
 
@@ -549,8 +589,13 @@ async function peersOf(disk) {
 
 /** The answer to whoever wrote what the disk did not keep. */
 function refusal(error) {
-  const { code, id, message, hint } = told(error);
-  return JSON.stringify({ ok: false, error: { code, id, message, hint } });
+  return JSON.stringify({ ok: false, error: errorJson(error) });
+}
+
+/** An error in the form of the local API. */
+function errorJson(error) {
+  const { code = 'internal', id = 'RZ-0001', message, hint } = told(error);
+  return { code, id, message, hint };
 }
 
 /** Soon, without keeping a program alive for it. */

@@ -28,6 +28,12 @@ pub(crate) struct Stored {
     is_acknowledged: bool,
 }
 
+impl Stored {
+    pub(crate) fn has(&self, block: &Cid) -> bool {
+        self.blocks.contains(block)
+    }
+}
+
 impl Replica {
     /// The number of attachments that no other device has acknowledged.
     pub(crate) fn pending_attachments(&self) -> Result<usize, ApiError> {
@@ -44,7 +50,7 @@ impl Replica {
         let new = new.map_err(|error| api_error::write(&error))?;
         let stored = if new.is_empty() { Vec::new() } else { self.stored_attachments()? };
         for (path, reference) in new {
-            if !stored.iter().any(|one| one.blocks.contains(&reference.link)) {
+            if !stored.iter().any(|one| one.has(&reference.link)) {
                 let message = format!("cannot write {path}: its new attachment is not stored here");
                 return Err(ApiError::new(Problem::INVALID, message).hint("upload the file first"));
             }
@@ -104,8 +110,7 @@ impl Replica {
         clock: &mut Clock<'_>,
         input: impl FnOnce(Ticket) -> Input,
     ) -> Result<(), ApiError> {
-        self.tickets += 1;
-        let ticket = Ticket(self.tickets);
+        let ticket = self.next_ticket();
         self.work(clock, Work::Input(input(ticket)))?.effects.iter().try_for_each(|effect| {
             match effect {
                 Effect::Rejected(other, error) if *other == ticket => {

@@ -84,8 +84,8 @@ impl Replica {
         while let Some(wanted) = self.look(|replica, access| salvage.next(replica, access))? {
             let (count, ticket) = (wanted.events.len(), wanted.ticket);
             let done = self.work(clock, Work::Input(Input::BringBack(wanted)))?;
-            let (log, seq, _) = written(&done.effects, ticket)?;
-            salvage.written(&self.index, (log, seq), count)?;
+            let last = written(&done.effects, ticket)?;
+            salvage.written(&self.index, (last.log, last.seq), count)?;
         }
         Ok(salvage.answer)
     }

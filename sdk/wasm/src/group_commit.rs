@@ -4,13 +4,11 @@
 //! against must be what those before it left, so a group ends before a document comes again.
 //! Reading one document ends no group: it is answered at once, or behind the append that writes it.
 
-use crate::answers::{envelope, parsed, refusal};
-use crate::replica::{Clock, Replica};
+use crate::device::{Device, Response};
+use crate::dispatch::{envelope, parsed, refusal};
 use crate::writing::Checked;
-use rhizome_api::data::{
-    BatchRequest, DeleteRequest, GetRequest, SetRequest, UpdateRequest, WriteAnswer,
-};
-use rhizome_api::{self as api, ApiError, Method};
+use rhizome_api::data::{BatchRequest, DeleteRequest, GetRequest, SetRequest, UpdateRequest};
+use rhizome_api::{self as api, ApiError, Durability, Method};
 use rhizome_doc::{Batch, Documents};
 use rhizome_request::plain_batch;
 use rhizome_schema::DocPath;
@@ -27,37 +25,33 @@ const HEARD_MAX: usize = 32;
 /// it has one signature, so it travels anew whenever a line breaks before its end.
 pub const GROUP_BYTES_MAX: usize = 128 << 10;
 
-/// Tells what became of a write, in the envelope of its method.
-type Tell = fn(Result<WriteAnswer, ApiError>) -> String;
-
-/// A request that only writes, and depends on nothing that was read.
+/// A request that only writes: it has no read set, and waits for no other device.
 struct BlindWrite {
     documents: Documents,
     batch: Batch,
-    tell: Tell,
 }
 
 impl BlindWrite {
     /// Nothing if the request is another.
     fn of(method: &str, request: &str) -> Result<Option<Self>, ApiError> {
-        let (app, ops, tell): (_, _, Tell) = match method {
+        let (app, ops, wait) = match method {
             api::DataSet::NAME => {
                 let asked: SetRequest = parsed(request)?;
                 let set = rhizome_request::set(&asked.path, &asked.fields, &asked.merge)?;
-                (asked.app, vec![set], envelope::<api::DataSet>)
+                (asked.app, vec![set], asked.wait)
             }
             api::DataUpdate::NAME => {
                 let asked: UpdateRequest = parsed(request)?;
                 let update = rhizome_request::update(&asked.path, &asked.fields)?;
-                (asked.app, vec![update], envelope::<api::DataUpdate>)
+                (asked.app, vec![update], asked.wait)
             }
             api::DataDelete::NAME => {
                 let asked: DeleteRequest = parsed(request)?;
                 let delete = rhizome_request::delete(&asked.path)?;
-                (asked.app, vec![delete], envelope::<api::DataDelete>)
+                (asked.app, vec![delete], asked.wait)
             }
             api::DataBatch::NAME if let Some((app, ops)) = plain_batch(request) => {
-                (Some(app), ops, envelope::<api::DataBatch>)
+                (Some(app), ops, None)
             }
             api::DataBatch::NAME => {
                 let asked: BatchRequest = parsed(request)?;
@@ -65,12 +59,15 @@ impl BlindWrite {
                     return Ok(None);
                 }
                 let ops = asked.ops.iter().map(rhizome_request::mutation);
-                (asked.app, ops.collect::<Result<_, _>>()?, envelope::<api::DataBatch>)
+                (asked.app, ops.collect::<Result<_, _>>()?, asked.wait)
             }
             _ => return Ok(None),
         };
+        if wait > Some(Durability::Local) {
+            return Ok(None);
+        }
         let documents = Documents::new(&rhizome_request::app(app)?);
-        Ok(Some(Self { documents, batch: Batch::new(ops), tell }))
+        Ok(Some(Self { documents, batch: Batch::new(ops) }))
     }
 
     fn paths(&self) -> impl Iterator<Item = &DocPath> {
@@ -82,8 +79,8 @@ impl BlindWrite {
 #[derive(Default)]
 struct Group<'a> {
     writes: Vec<Checked>,
-    /// For each, which of the answers is its own, and how that is told.
-    askers: Vec<(usize, Tell)>,
+    /// For each, which of the answers is its own, and its method.
+    askers: Vec<(usize, &'a str)>,
     /// Requests for documents that it writes, each with which of the answers is its own.
     readers: Vec<(usize, &'a str)>,
     /// Of whichever app: that two have a document of one name is too rare to tell them apart.
@@ -91,7 +88,7 @@ struct Group<'a> {
     bytes: usize,
 }
 
-impl Group<'_> {
+impl<'a> Group<'a> {
     /// Whether it writes the document that a request of `data.get` asks for.
     fn changes(&self, request: &str) -> bool {
         let path = |asked: GetRequest| rhizome_request::document(&asked.path);
@@ -105,7 +102,7 @@ impl Group<'_> {
     }
 
     /// Paths are only compared with later requests, so those of the last one are not recorded.
-    fn add(&mut self, write: Checked, asker: (usize, Tell), is_last: bool) {
+    fn add(&mut self, write: Checked, asker: (usize, &'a str), is_last: bool) {
         if !is_last {
             self.paths.extend(write.paths.iter().cloned());
         }
@@ -115,56 +112,53 @@ impl Group<'_> {
     }
 }
 
-impl Replica {
-    /// Answers pairs of a method and its request as [`Replica::ask`] does one after the other, but
-    /// sooner. Listeners hear of writes that share an append at once, and a disk that refuses it
-    /// refuses them all.
-    pub(crate) fn ask_grouped(
-        &mut self,
-        clock: &mut Clock<'_>,
-        requests: &[(String, String)],
-    ) -> Vec<String> {
-        let mut answers = vec![String::new(); requests.len()];
+impl Device {
+    /// Responds to requests as if they ran one after the other. Listeners see the writes that share
+    /// an append at once, and a disk that refuses the append refuses them all.
+    pub(crate) fn ask_grouped(&self, requests: &[(String, String)]) -> Vec<Response> {
+        let mut responses = Vec::from_iter(requests.iter().map(|_| Response::Ready(String::new())));
         let (mut group, mut appends) = (Group::default(), 0);
         for (at, (method, request)) in requests.iter().enumerate() {
-            self.watches.is_paused = appends >= HEARD_MAX;
+            self.browser().lock().watches.is_paused = appends >= HEARD_MAX;
             match BlindWrite::of(method, request) {
                 Ok(Some(write)) => {
                     if !group.takes(&write) {
-                        self.commit(clock, &mut group, &mut answers);
+                        self.commit(&mut group, &mut responses);
                         appends += 1;
                     }
                     let is_last = at + 1 == requests.len();
-                    match self.check_asked(write.documents, &write.batch) {
-                        Ok(checked) => group.add(checked, (at, write.tell), is_last),
-                        Err(error) => answers[at] = refusal(method, error),
+                    match self.browser().lock().check_asked(write.documents, &write.batch) {
+                        Ok(checked) => group.add(checked, (at, method), is_last),
+                        Err(error) => responses[at] = Response::Ready(refusal(method, error)),
                     }
                 }
                 Ok(None) if method == api::DataGet::NAME => match group.changes(request) {
                     true => group.readers.push((at, request)),
-                    false => answers[at] = self.answer(clock, method, request),
+                    false => responses[at] = self.ask_one(method, request),
                 },
                 Ok(None) => {
-                    self.commit(clock, &mut group, &mut answers);
-                    answers[at] = self.answer(clock, method, request);
+                    self.commit(&mut group, &mut responses);
+                    responses[at] = self.ask_one(method, request);
                     appends += 1;
                 }
-                Err(error) => answers[at] = refusal(method, error),
+                Err(error) => responses[at] = Response::Ready(refusal(method, error)),
             }
         }
-        self.commit(clock, &mut group, &mut answers);
-        self.resume_watches();
-        answers
+        self.commit(&mut group, &mut responses);
+        self.browser().lock().resume_watches();
+        responses
     }
 
-    /// Writes a group, which is empty then.
-    fn commit(&mut self, clock: &mut Clock<'_>, group: &mut Group<'_>, answers: &mut [String]) {
+    /// Writes a group, and empties it.
+    fn commit(&self, group: &mut Group<'_>, responses: &mut [Response]) {
         let Group { writes, askers, readers, .. } = std::mem::take(group);
-        for ((at, tell), outcome) in askers.into_iter().zip(self.write_all(clock, writes)) {
-            answers[at] = tell(outcome);
+        let results = self.browser().with(|replica, clock| replica.write_all(clock, writes));
+        let results = results.expect("a replica is open until its device is dropped");
+        for ((at, method), result) in askers.into_iter().zip(results) {
+            responses[at] = Response::Ready(envelope(method, result));
         }
         for (at, request) in readers {
-            answers[at] = self.answer(clock, api::DataGet::NAME, request);
+            responses[at] = self.ask_one(api::DataGet::NAME, request);
         }
     }
 }

@@ -1,17 +1,20 @@
 //! JavaScript's side: its files, its clock, its randomness, and the class it holds.
 
+use crate::browser::Environment;
+use crate::device::Device;
+use crate::dispatch::{json_text, parsed};
 use crate::earlier_data::EarlierData;
 use crate::index::SavedIndex;
 use crate::joining::{Joined, Joining, Step};
 use crate::links::Outgoing;
-use crate::replica::{Founded, Replica};
+use crate::replica::{Clock, Founded, Replica};
 use rhizome_api::{ApiError, Problem};
 use rhizome_identity::DeviceKind;
 use rhizome_replica::Tick;
 use rhizome_store::Disk;
 use std::cell::RefCell;
 use std::io::{Error, ErrorKind, Result};
-use std::sync::Arc;
+use std::sync::{Arc, MutexGuard};
 use wasm_bindgen::prelude::*;
 
 #[wasm_bindgen]
@@ -23,6 +26,8 @@ extern "C" {
     fn now(this: &Host) -> f64;
     #[wasm_bindgen(method)]
     fn random(this: &Host, bytes: &mut [u8]);
+    #[wasm_bindgen(method)]
+    fn wake(this: &Host);
     #[wasm_bindgen(method)]
     fn reason(this: &Host, error: &JsValue) -> String;
 
@@ -74,10 +79,21 @@ impl HostDisk {
     }
 
     fn ask<T>(&self, ask: impl FnOnce(&Host) -> std::result::Result<T, JsValue>) -> Result<T> {
-        HOSTS.with_borrow(|hosts| {
-            let host = hosts[self.0].as_ref().expect("a disk has its host until it is dropped");
-            ask(host).map_err(|error| read(&host.reason(&error)))
-        })
+        self.host(|host| ask(host).map_err(|error| read(&host.reason(&error))))
+    }
+
+    fn host<T>(&self, call: impl FnOnce(&Host) -> T) -> T {
+        HOSTS.with_borrow(|hosts| call(hosts[self.0].as_ref().expect("a disk owns its slot")))
+    }
+}
+
+impl Environment for HostDisk {
+    fn tick(&self) -> Tick {
+        self.host(tick)
+    }
+
+    fn wake(&self) {
+        self.host(Host::wake);
     }
 }
 
@@ -158,7 +174,7 @@ fn tick(host: &Host) -> Tick {
 
 /// Errors go as the JSON of the local API.
 fn told(error: &ApiError) -> JsValue {
-    serde_json::to_string(error).expect("an error has a JSON form").into()
+    json_text(error).into()
 }
 
 /// The files of a new identity.
@@ -185,8 +201,29 @@ impl HostIndex {
 /// A replica, as JavaScript holds it.
 #[wasm_bindgen(js_name = Replica)]
 pub struct HostReplica {
-    host: Host,
-    replica: Replica,
+    device: Device,
+}
+
+impl HostReplica {
+    fn lock(&self) -> MutexGuard<'_, Replica> {
+        self.device.browser().lock()
+    }
+
+    fn with<T>(
+        &self,
+        call: impl FnOnce(&mut Replica, &mut Clock<'_>) -> std::result::Result<T, ApiError>,
+    ) -> std::result::Result<T, JsValue> {
+        self.device.browser().with(call).flatten().map_err(|error| told(&error))
+    }
+}
+
+fn open(
+    host: &Host,
+    founded: &Founded,
+    index: Option<HostIndex>,
+) -> std::result::Result<Replica, JsValue> {
+    let (disk, index) = (Arc::new(HostDisk::new(host)), index.map(|index| index.0));
+    Replica::open(founded, disk, index, &mut || tick(host)).map_err(|error| told(&error))
 }
 
 #[wasm_bindgen(js_class = Replica)]
@@ -201,71 +238,71 @@ impl HostReplica {
     /// Opens what the host's disk holds, with the index that was saved last, if it fits: only what
     /// was written since is read.
     pub fn open(
-        host: Host,
+        host: &Host,
         genesis: Vec<u8>,
         keys: Vec<u8>,
         index: Option<HostIndex>,
     ) -> std::result::Result<HostReplica, JsValue> {
-        let (disk, founded) = (Arc::new(HostDisk::new(&host)), Founded { genesis, keys });
-        let opened = Replica::open(&founded, disk, index.map(|index| index.0), &mut || tick(&host));
-        let replica = opened.map_err(|error| told(&error))?;
-        Ok(Self { host, replica })
+        let replica = open(host, &Founded { genesis, keys }, index)?;
+        Ok(Self { device: Device::new(replica, Box::new(HostDisk::new(host))) })
     }
 
     /// Answers each request, of the method at its place, with an envelope; both are JSON.
     pub fn ask(&mut self, methods: Vec<String>, requests: Vec<String>) -> Vec<String> {
-        let Self { host, replica } = self;
         let asked: Vec<(String, String)> = methods.into_iter().zip(requests).collect();
-        replica.ask_all(&mut || tick(host), &asked)
+        self.device.ask_all(&asked)
     }
 
     /// The index, if it is time to save it; sooner if nobody asks for anything.
     #[wasm_bindgen(js_name = savedIndex)]
     pub fn saved_index(&mut self, rests: bool) -> Option<Vec<u8>> {
-        self.replica.saved_index(rests)
+        self.lock().saved_index(rests)
     }
 
     /// Reads the disk again, after it lost what it had taken.
     #[wasm_bindgen(js_name = readAgain)]
     pub fn read_again(&mut self) -> std::result::Result<(), JsValue> {
-        let Self { host, replica } = self;
-        replica.read_again(&mut || tick(host)).map_err(|error| told(&error))
+        self.with(|replica, clock| replica.read_again(clock))
     }
 
     /// Begins to listen.
     pub fn watch(&mut self, request: &str) -> std::result::Result<u32, JsValue> {
-        let Self { host, replica } = self;
-        replica.watch(&mut || tick(host), request).map_err(|error| told(&error))
+        self.with(|replica, clock| replica.watch(clock, request))
     }
 
     /// Ends to listen.
     pub fn unwatch(&mut self, id: u32) {
-        self.replica.unwatch(id);
+        self.lock().unwatch(id);
     }
 
     /// Pairs of a listener and an event, as JSON; empty if there are none.
     pub fn news(&mut self) -> String {
-        let news = self.replica.news();
+        let news = self.lock().news();
         if news.is_empty() {
             return String::new();
         }
-        serde_json::to_string(&news).expect("events have a JSON form")
+        json_text(&news)
     }
 
-    /// Pairs of the number of a transaction and its envelope, as JSON: those that got their place
-    /// in the order; empty if there are none.
-    pub fn placed(&mut self) -> String {
-        let placed = self.replica.placed();
-        if placed.is_empty() {
-            return String::new();
+    /// The messages of [`crate::Browser::poll`], as JSON; empty if there are none.
+    pub fn poll(&self) -> String {
+        let messages = self.device.browser().poll();
+        if messages.is_empty() {
+            String::new()
+        } else {
+            serde_json::Value::from(messages).to_string()
         }
-        serde_json::to_string(&placed).expect("numbers and texts have a JSON form")
     }
 
-    /// The envelope for who waited for a transaction long enough.
-    #[wasm_bindgen(js_name = giveUp)]
-    pub fn give_up(&mut self, ticket: u32) -> String {
-        self.replica.give_up(ticket.into())
+    /// Takes the JSON result of an operation, or its error.
+    pub fn respond(&self, id: u32, is_ok: bool, json: &str) {
+        let result = if is_ok { parsed(json) } else { parsed(json).and_then(Err) };
+        self.device.browser().respond(id, result);
+    }
+
+    /// Drops a request that waits.
+    pub fn cancel(&self, id: u32) {
+        self.device.browser().cancel(id);
     }
 
     /// Takes the records that let this device in, as [`HostStep::records`] gave them.
@@ -273,9 +310,8 @@ impl HostReplica {
         &mut self,
         records: Vec<js_sys::Uint8Array>,
     ) -> std::result::Result<(), JsValue> {
-        let Self { host, replica } = self;
         let records: Vec<Vec<u8>> = records.iter().map(js_sys::Uint8Array::to_vec).collect();
-        replica.admitted(&mut || tick(host), &records).map_err(|error| told(&error))
+        self.with(|replica, clock| replica.admitted(clock, &records))
     }
 
     /// Writes some of the documents that this device held before; `true`: there are more.
@@ -284,51 +320,46 @@ impl HostReplica {
         &mut self,
         data: &mut HostEarlierData,
     ) -> std::result::Result<bool, JsValue> {
-        let Self { host, replica } = self;
-        replica.bring_along(&mut || tick(host), &mut data.0).map_err(|error| told(&error))
+        self.with(|replica, clock| replica.bring_along(clock, &mut data.0))
     }
 
     /// Begins a connection, which was just opened, to a device; returns its number.
     pub fn dial(&mut self, device: &str) -> std::result::Result<u32, JsValue> {
-        let Self { host, replica } = self;
         let device = device
             .parse()
             .map_err(|error| told(&ApiError::from_error(Problem::INVALID, &error)))?;
-        Ok(replica.dial(&mut || tick(host), device))
+        self.with(|replica, clock| Ok(replica.dial(clock, device)))
     }
 
     /// The name under which others dial this device.
     pub fn device(&self) -> String {
-        self.replica.device().to_string()
+        self.lock().device().to_string()
     }
 
     /// Another device has opened a connection to this one; returns its number.
     pub fn called(&mut self) -> u32 {
-        self.replica.called()
+        self.lock().called()
     }
 
     /// Makes another device of the identity: the fields of [`HostStep`] that are to be stored.
     pub fn twin(&mut self, name: &str) -> std::result::Result<HostStep, JsValue> {
-        let Self { host, replica } = self;
-        replica.twin(&mut || tick(host), name).map(HostStep::from).map_err(|error| told(&error))
+        self.with(|replica, clock| replica.twin(clock, name)).map(HostStep::from)
     }
 
     /// Takes a message of a connection.
     pub fn hear(&mut self, link: u32, bytes: &[u8]) -> std::result::Result<(), JsValue> {
-        let Self { host, replica } = self;
-        replica.hear(&mut || tick(host), link, bytes).map_err(|error| told(&error))
+        self.with(|replica, clock| replica.hear(clock, link, bytes))
     }
 
     /// A connection has ended.
     #[wasm_bindgen(js_name = hangUp)]
     pub fn hang_up(&mut self, link: u32) -> std::result::Result<(), JsValue> {
-        let Self { host, replica } = self;
-        replica.hang_up(&mut || tick(host), link).map_err(|error| told(&error))
+        self.with(|replica, clock| replica.hang_up(clock, link))
     }
 
     /// What to do with a connection next, once everything before it is durable.
     pub fn outgoing(&mut self) -> Option<HostOutgoing> {
-        self.replica.outgoing().map(|outgoing| match outgoing {
+        self.lock().outgoing().map(|outgoing| match outgoing {
             Outgoing::Say(link, bytes) => HostOutgoing { link, bytes: Some(bytes) },
             Outgoing::Close(link) => HostOutgoing { link, bytes: None },
         })
@@ -337,25 +368,23 @@ impl HostReplica {
     /// Pairs of a device and where it is reached, as JSON: those that others told since this was
     /// asked; empty if there are none.
     pub fn addresses(&mut self) -> String {
-        let addresses = self.replica.addresses();
+        let addresses = self.lock().addresses();
         if addresses.is_empty() {
             return String::new();
         }
-        serde_json::to_string(&addresses).expect("texts have a JSON form")
+        json_text(&addresses)
     }
 
     /// How this device stands to the others, as JSON.
     pub fn standing(&self) -> String {
-        let standing = self.replica.standing();
-        serde_json::to_string(&standing).expect("truths and numbers have a JSON form")
+        let standing = self.lock().standing();
+        json_text(&standing)
     }
 
     /// See [`Replica::space_step`].
     #[wasm_bindgen(js_name = spaceStep)]
     pub fn space_step(&mut self, name: &str, json: &str) -> std::result::Result<String, JsValue> {
-        let Self { host, replica } = self;
-        let outcome = replica.space_step(&mut || tick(host), name, json);
-        outcome.map(|json| json.to_string()).map_err(|error| told(&error))
+        self.with(|replica, clock| Ok(replica.space_step(clock, name, json)?.to_string()))
     }
 
     /// See [`Replica::plan_membership`].
@@ -365,32 +394,32 @@ impl HostReplica {
         identity: &HostReplica,
         entry: &str,
     ) -> std::result::Result<String, JsValue> {
-        let step = self.replica.plan_membership(&mut || tick(&self.host), &identity.replica, entry);
-        step.map(|json| json.to_string()).map_err(|error| told(&error))
+        self.with(|replica, clock| {
+            Ok(replica.plan_membership(clock, &identity.lock(), entry)?.to_string())
+        })
     }
 
-    /// See [`Replica::share_schema`].
+    /// See [`Device::share_schema`].
     #[wasm_bindgen(js_name = shareSchema)]
     pub fn share_schema(&self, identity: &HostReplica, method: &str, request: &str) {
-        self.replica.share_schema(&identity.replica, method, request);
+        self.device.share_schema(&identity.device, method, request);
     }
 
     /// See [`Replica::membership_revision`].
     #[wasm_bindgen(js_name = membershipRevision)]
     pub fn membership_revision(&self) -> u32 {
-        self.replica.membership_revision()
+        self.lock().membership_revision()
     }
 
     /// See [`Replica::presence_revision`].
     #[wasm_bindgen(js_name = presenceRevision)]
     pub fn presence_revision(&self) -> u32 {
-        self.replica.presence_revision()
+        self.lock().presence_revision()
     }
 
     /// Does a little of what can wait; `true`: there is more.
     pub fn idle(&mut self) -> std::result::Result<bool, JsValue> {
-        let Self { host, replica } = self;
-        replica.idle(&mut || tick(host)).map_err(|error| told(&error))
+        self.with(|replica, clock| replica.idle(clock))
     }
 }
 
@@ -402,12 +431,12 @@ pub struct HostEarlierData(EarlierData);
 impl HostEarlierData {
     /// Takes those on the host's disk. Its index may show what the log has lost.
     pub fn of(
-        host: Host,
+        host: &Host,
         genesis: Vec<u8>,
         keys: Vec<u8>,
         index: Option<HostIndex>,
     ) -> std::result::Result<HostEarlierData, JsValue> {
-        let earlier = HostReplica::open(host, genesis, keys, index)?.replica;
+        let earlier = open(host, &Founded { genesis, keys }, index)?;
         EarlierData::of(earlier).map(Self).map_err(|error| told(&error))
     }
 

@@ -12,20 +12,20 @@ use page::Page;
 use rhizome_log::{Index, IndexError, Visit, WriteBatch, is_empty_range};
 use rows::Rows;
 use std::ops::Bound;
-use std::sync::{PoisonError, RwLock};
+use std::sync::{Arc, PoisonError, RwLock};
 
-/// An [`Index`] in memory.
-#[derive(Debug)]
+/// An [`Index`] in memory. Clones share the rows.
+#[derive(Clone, Debug)]
 pub struct SavedIndex {
     /// In the order of their keys, without gaps: the first one begins at the empty key.
-    pages: RwLock<Vec<Page>>,
+    pages: Arc<RwLock<Vec<Page>>>,
     /// Whether it stands in for one that was made of more than the log holds now.
     pub(crate) knew_more: bool,
 }
 
 impl Default for SavedIndex {
     fn default() -> Self {
-        Self { pages: RwLock::new(vec![empty_first_page()]), knew_more: false }
+        Self { pages: Arc::new(RwLock::new(vec![empty_first_page()])), knew_more: false }
     }
 }
 
@@ -42,12 +42,18 @@ impl SavedIndex {
         }
         let rises = pages.is_sorted_by(|one, next| one.start < next.start);
         let is_whole = pages.first()?.start.is_empty() && rises;
-        is_whole.then(|| Self { pages: RwLock::new(pages), knew_more: false })
+        is_whole.then(|| Self { pages: Arc::new(RwLock::new(pages)), knew_more: false })
+    }
+
+    /// Removes all rows.
+    pub(crate) fn clear(&mut self) {
+        *self.pages.write().unwrap_or_else(PoisonError::into_inner) = vec![empty_first_page()];
+        self.knew_more = false;
     }
 
     /// Adds its pages to `bytes`, two parts for each: where it begins, and its rows.
     pub(crate) fn save(&mut self, bytes: &mut Vec<u8>) -> Result<(), IndexError> {
-        let pages = self.pages.get_mut().unwrap_or_else(PoisonError::into_inner);
+        let mut pages = self.pages.write().unwrap_or_else(PoisonError::into_inner);
         for at in (0..pages.len()).rev() {
             if pages[at].is_changed() {
                 let mut rewritten = pages[at].rewritten()?;

@@ -1,19 +1,21 @@
-//! The replica for JavaScript: answers requests of the local API at once, on the host's files.
+//! The replica for JavaScript: serves the local API on files that the host supplies.
 //!
-//! A [`Replica`] is one device with its own keys and its own sealed log. It takes the requests that
-//! a pod takes (`docs/format/local-api.md`) and answers in the same words, so that an app cannot
-//! tell them apart. Nothing in it waits or runs by itself: time, randomness and files are given to
-//! it ([`Clock`], [`rhizome_store::Disk`]), by JavaScript in `host`. Promises, listeners' functions
-//! and where the files lie are left to the package in `sdk/js`.
+//! A [`Replica`] is one device with its own keys and encrypted log. A [`Device`] owns it, and runs
+//! the handlers that a pod runs (`trunk/handlers`), so an app cannot tell the two apart. Nothing
+//! runs by itself: JavaScript supplies time, randomness and files ([`Environment`],
+//! [`rhizome_store::Disk`]) through `host`, and polls the futures. Promises, listener callbacks and
+//! the location of the files are left to `sdk/js`.
 
-mod answers;
 mod attachments;
+mod browser;
+mod context;
 mod damage;
+mod device;
+mod dispatch;
 mod durability;
 mod earlier_data;
 mod forget;
 mod group_commit;
-mod history;
 #[cfg(target_family = "wasm")]
 mod host;
 mod index;
@@ -23,6 +25,7 @@ mod journal;
 mod links;
 mod opening;
 mod overview;
+mod platform;
 mod rehearsal;
 mod reopen;
 mod replica;
@@ -38,6 +41,8 @@ mod writing;
 #[cfg(test)]
 mod tests;
 
+pub use browser::{Browser, Environment};
+pub use device::Device;
 pub use earlier_data::EarlierData;
 pub use index::SavedIndex;
 pub use joining::{Joined, Joining, Step};

@@ -56,6 +56,7 @@ impl Replica {
     /// Reads the disk again, and meets the devices that are connected anew. If bytes were `lost`,
     /// no log of this device goes on where it was.
     pub(crate) fn reopen(&mut self, clock: &mut Clock<'_>, lost: bool) -> Result<(), ApiError> {
+        self.batches += 1;
         self.read_disk().map_err(|error| refused(&error))?;
         if lost {
             self.engine.start_new_incarnations();

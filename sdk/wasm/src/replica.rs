@@ -12,7 +12,6 @@ use crate::saved::{self, Saving};
 use crate::spaces::Spaces;
 use crate::views::Views;
 use crate::watches::Watches;
-use crate::writing::Awaited;
 use rhizome_api::{ApiError, Problem};
 use rhizome_engine::{Done, Engine, Work};
 use rhizome_identity::{
@@ -86,10 +85,8 @@ pub struct Replica {
     /// How often somebody of this identity was caught lying.
     alarms: u64,
     pub(crate) tickets: u64,
-    /// Transactions without a place in the order yet.
-    pub(crate) awaited: Vec<Awaited>,
-    /// In whose name texts and lists are edited: no two runs share it.
-    pub(crate) actor: [u8; 16],
+    /// Counts batches and reopenings, after which waiting futures must look again.
+    pub(crate) batches: u64,
 }
 
 impl Replica {
@@ -133,8 +130,6 @@ impl Replica {
         let (store, engine, damage) =
             opening::open(&genesis, &keys, &disk, &index).map_err(|error| refused(&error))?;
         let (watches, indexing) = (Watches::default(), Indexing::default());
-        let (tickets, entropy) = (0, clock().entropy);
-        let actor = std::array::from_fn(|at| entropy[at]);
         let mut replica = Self {
             genesis,
             keys,
@@ -154,9 +149,8 @@ impl Replica {
             links: Links::default(),
             transfers: Transfers::default(),
             alarms: 0,
-            tickets,
-            awaited: Vec::new(),
-            actor,
+            tickets: 0,
+            batches: 0,
         };
         replica.engine.prune_with_peers(true);
         // Both may have to write. Where the disk refuses, what is there can be read; the next write
@@ -220,6 +214,12 @@ impl Replica {
         devices.all(|(id, device)| id == self.device() || !device.is_live())
     }
 
+    /// A new id for a write or a command.
+    pub(crate) const fn next_ticket(&mut self) -> Ticket {
+        self.tickets += 1;
+        Ticket(self.tickets)
+    }
+
     /// Does one piece of work, durable when this returns, and tells whoever listens.
     pub(crate) fn work(&mut self, clock: &mut Clock<'_>, work: Work) -> Result<Done, ApiError> {
         self.work_all(clock, vec![work])
@@ -231,6 +231,7 @@ impl Replica {
         clock: &mut Clock<'_>,
         work: Vec<Work>,
     ) -> Result<Done, ApiError> {
+        self.batches += 1;
         self.be_certain(clock)?;
         let journal = StoreJournal(&self.store);
         match self.engine.batch(clock, &self.index, &journal, work) {
@@ -268,7 +269,7 @@ impl Replica {
     pub fn read_again(&mut self, clock: &mut Clock<'_>) -> Result<(), ApiError> {
         self.is_doubtful = true;
         // The index knows what the disk never kept.
-        self.index = SavedIndex::default();
+        self.index.clear();
         self.saved = Saving::default();
         self.recover(clock)
     }

@@ -11,7 +11,7 @@ mod presence;
 mod proposals;
 mod voter;
 
-use crate::answers::parsed;
+use crate::dispatch::parsed;
 use crate::replica::{Clock, Replica};
 use arguments::Arguments;
 use rhizome_api::{ApiError, Problem};

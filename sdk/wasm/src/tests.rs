@@ -2,8 +2,11 @@
 
 mod dry_run;
 mod forged_edit;
+mod futures;
 
-use crate::{Clock, EarlierData, Founded, LinkId, Outgoing, Replica, SavedIndex};
+use crate::{
+    Clock, Device, EarlierData, Environment, Founded, LinkId, Outgoing, Replica, SavedIndex,
+};
 use rhizome_engine::Cut;
 use rhizome_identity::DeviceKind;
 use rhizome_log::{Index, WriteBatch, scan_prefix};
@@ -11,12 +14,13 @@ use rhizome_replica::Tick;
 use rhizome_store::{Crash, Disk, FaultDisk, MemoryDisk};
 use serde_json::{Value as Json, json};
 use std::ops::ControlFlow;
-use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, MutexGuard};
 
 struct Host {
     founded: Founded,
     disk: MemoryDisk,
-    ticks: u64,
+    ticks: Ticks,
 }
 
 impl Host {
@@ -25,61 +29,85 @@ impl Host {
     }
 
     /// Hosts that begin at other times have other identities.
-    fn at(mut ticks: u64) -> Self {
-        let founded = Replica::found(&mut || tick(&mut ticks), "tab", DeviceKind::Browser);
+    fn at(ticks: u64) -> Self {
+        let ticks = Ticks(Arc::new(ticks.into()));
+        let founded = Replica::found(&mut || tick(&ticks), "tab", DeviceKind::Browser);
         Self { founded: founded.unwrap(), disk: MemoryDisk::default(), ticks }
     }
 
-    fn open(&mut self) -> Replica {
+    fn open(&mut self) -> Device {
         self.open_on(Arc::new(self.disk.clone()))
     }
 
-    fn open_on(&mut self, disk: Arc<dyn Disk>) -> Replica {
-        Replica::open(&self.founded, disk, None, &mut || tick(&mut self.ticks)).unwrap()
+    fn open_on(&mut self, disk: Arc<dyn Disk>) -> Device {
+        self.open_as(&self.founded, disk, None)
     }
 
-    fn ask(&mut self, replica: &mut Replica, method: &str, request: &Json) -> Json {
-        let told = replica.ask(&mut || tick(&mut self.ticks), method, &request.to_string());
-        serde_json::from_str(&told).unwrap()
+    fn open_as(&self, founded: &Founded, disk: Arc<dyn Disk>, index: Option<SavedIndex>) -> Device {
+        let replica = Replica::open(founded, disk, index, &mut || tick(&self.ticks)).unwrap();
+        Device::new(replica, Box::new(self.ticks.clone()))
     }
 
-    fn ask_all(&mut self, replica: &mut Replica, requests: &[(&str, Json)]) -> Vec<Json> {
+    fn ask(&mut self, replica: &Device, method: &str, request: &Json) -> Json {
+        self.ask_all(replica, &[(method, request.clone())]).remove(0)
+    }
+
+    fn ask_all(&mut self, replica: &Device, requests: &[(&str, Json)]) -> Vec<Json> {
         let text = |(method, request): &(&str, Json)| ((*method).to_owned(), request.to_string());
         let requests: Vec<_> = requests.iter().map(text).collect();
-        let told = replica.ask_all(&mut || tick(&mut self.ticks), &requests);
+        let told = replica.ask_all(&requests);
         told.iter().map(|told| serde_json::from_str(told).unwrap()).collect()
     }
 
-    fn set(&mut self, replica: &mut Replica, path: &str, title: &str) -> Json {
+    fn set(&mut self, replica: &Device, path: &str, title: &str) -> Json {
         self.ask(replica, "data.set", &json!({ "path": path, "fields": { "title": title } }))
     }
 
-    fn title(&mut self, replica: &mut Replica, path: &str) -> Json {
+    fn title(&mut self, replica: &Device, path: &str) -> Json {
         let told = self.ask(replica, "data.get", &json!({ "path": path }));
         told["data"]["document"]["fields"]["title"].clone()
     }
 }
 
-fn tick(ticks: &mut u64) -> Tick {
-    *ticks += 1;
+impl Device {
+    fn lock(&self) -> MutexGuard<'_, Replica> {
+        self.browser().lock()
+    }
+}
+
+/// A clock that advances by a millisecond on each reading.
+#[derive(Clone)]
+struct Ticks(Arc<AtomicU64>);
+
+impl Environment for Ticks {
+    fn tick(&self) -> Tick {
+        tick(self)
+    }
+
+    /// The tests poll by hand.
+    fn wake(&self) {}
+}
+
+fn tick(ticks: &Ticks) -> Tick {
+    let ticks = ticks.0.fetch_add(1, Ordering::Relaxed) + 1;
     let mut entropy = [7; 32];
     entropy[..8].copy_from_slice(&ticks.to_be_bytes());
-    Tick { now_ms: 1_700_000_000_000 + *ticks, entropy }
+    Tick { now_ms: 1_700_000_000_000 + ticks, entropy }
 }
 
 #[test]
 fn what_was_answered_is_there_after_the_power_was_cut() {
     let mut host = Host::new();
-    let mut replica = host.open();
+    let replica = host.open();
     for n in 0..50 {
-        let told = host.set(&mut replica, &format!("notes/{n}"), &format!("text {n}"));
+        let told = host.set(&replica, &format!("notes/{n}"), &format!("text {n}"));
         assert_eq!((&told["ok"], &told["data"]["durability"]), (&json!(true), &json!("committed")));
     }
     drop(replica);
     host.disk.crash(Crash::Picked(&mut || false));
-    let mut replica = host.open();
+    let replica = host.open();
     for n in 0..50 {
-        assert_eq!(host.title(&mut replica, &format!("notes/{n}")), format!("text {n}"));
+        assert_eq!(host.title(&replica, &format!("notes/{n}")), format!("text {n}"));
     }
 }
 
@@ -91,17 +119,17 @@ fn setting(path: &str, title: &str) -> (&'static str, Json) {
 fn writes_at_once_share_a_sync_and_are_there_after_the_power_was_cut() {
     let mut host = Host::new();
     let disk = Arc::new(FaultDisk::new(Arc::new(host.disk.clone())));
-    let mut replica = host.open_on(Arc::clone(&disk) as Arc<dyn Disk>);
+    let replica = host.open_on(Arc::clone(&disk) as Arc<dyn Disk>);
     let before = disk.faults().syncs;
     let writes: Vec<_> = (0..1500).map(|n| setting(&format!("notes/{n}"), "text")).collect();
-    let told = host.ask_all(&mut replica, &writes);
+    let told = host.ask_all(&replica, &writes);
     assert_eq!(disk.faults().syncs - before, 2);
     drop(replica);
     host.disk.crash(Crash::Picked(&mut || false));
-    let mut replica = host.open();
+    let replica = host.open();
     for (n, told) in told.iter().enumerate() {
         assert_eq!(told["data"]["paths"], json!([format!("notes/{n}")]));
-        assert_eq!(host.title(&mut replica, &format!("notes/{n}")), "text");
+        assert_eq!(host.title(&replica, &format!("notes/{n}")), "text");
     }
 }
 
@@ -113,11 +141,11 @@ fn getting(path: &str) -> (&'static str, Json) {
 fn writes_share_a_sync_though_their_documents_are_read_before_and_after() {
     let mut host = Host::new();
     let disk = Arc::new(FaultDisk::new(Arc::new(host.disk.clone())));
-    let mut replica = host.open_on(Arc::clone(&disk) as Arc<dyn Disk>);
+    let replica = host.open_on(Arc::clone(&disk) as Arc<dyn Disk>);
     let before = disk.faults().syncs;
     let around = |path: String| [getting(&path), setting(&path, &path), getting(&path)];
     let requests: Vec<_> = (0..100).flat_map(|n| around(format!("notes/{n}"))).collect();
-    let told = host.ask_all(&mut replica, &requests);
+    let told = host.ask_all(&replica, &requests);
     assert_eq!(disk.faults().syncs - before, 1);
     for (n, told) in told.chunks(3).enumerate() {
         assert_eq!(told[0]["error"]["code"], "not-found");
@@ -151,9 +179,9 @@ fn requests_at_once_are_answered_as_they_are_one_after_the_other() {
         json!([told["error"]["code"], told["data"]["paths"], found, one])
     };
     let (mut one, mut other) = (Host::new(), Host::new());
-    let (mut together, mut apart) = (one.open(), other.open());
-    let at_once: Vec<_> = one.ask_all(&mut together, &requests).iter().map(gist).collect();
-    let in_turn = requests.map(|(method, asked)| gist(&other.ask(&mut apart, method, &asked)));
+    let (together, apart) = (one.open(), other.open());
+    let at_once: Vec<_> = one.ask_all(&together, &requests).iter().map(gist).collect();
+    let in_turn = requests.map(|(method, asked)| gist(&other.ask(&apart, method, &asked)));
     assert_eq!(at_once, in_turn);
     let refused = at_once.iter().filter_map(|gist| gist[0].as_str());
     assert!(refused.eq(["not-found", "invalid-argument", "not-found", "aborted"]), "{at_once:?}");
@@ -163,52 +191,52 @@ fn requests_at_once_are_answered_as_they_are_one_after_the_other() {
 fn a_full_disk_refuses_every_write_of_an_append() {
     let mut host = Host::new();
     let disk = Arc::new(FaultDisk::new(Arc::new(host.disk.clone())));
-    let mut replica = host.open_on(Arc::clone(&disk) as Arc<dyn Disk>);
-    host.set(&mut replica, "notes/1", "kept");
+    let replica = host.open_on(Arc::clone(&disk) as Arc<dyn Disk>);
+    host.set(&replica, "notes/1", "kept");
     disk.faults().space_bytes = Some(1000);
     let writes: Vec<_> = (1..20).map(|n| setting(&format!("notes/{n}"), "refused")).collect();
-    assert!(host.ask_all(&mut replica, &writes).iter().all(|told| told["ok"] == json!(false)));
-    assert_eq!(host.title(&mut replica, "notes/1"), "kept");
-    assert_eq!(host.title(&mut replica, "notes/2"), Json::Null);
+    assert!(host.ask_all(&replica, &writes).iter().all(|told| told["ok"] == json!(false)));
+    assert_eq!(host.title(&replica, "notes/1"), "kept");
+    assert_eq!(host.title(&replica, "notes/2"), Json::Null);
 }
 
 #[test]
 fn listeners_hear_what_changes_in_their_result_until_they_end() {
     let mut host = Host::new();
-    let mut replica = host.open();
-    host.set(&mut replica, "notes/1", "one");
-    let watch = replica.watch(&mut || tick(&mut host.ticks), r#"{"path":"notes"}"#).unwrap();
-    let kinds = |replica: &mut Replica| {
-        let news = serde_json::to_value(replica.news()).unwrap();
+    let replica = host.open();
+    host.set(&replica, "notes/1", "one");
+    let watch = replica.lock().watch(&mut || tick(&host.ticks), r#"{"path":"notes"}"#).unwrap();
+    let kinds = |replica: &Device| {
+        let news = serde_json::to_value(replica.lock().news()).unwrap();
         let kind = |event: &Json| event[1]["changes"][0]["kind"].clone();
         news.as_array().unwrap().iter().map(kind).collect::<Vec<_>>()
     };
-    assert_eq!(kinds(&mut replica), ["added"]);
-    host.set(&mut replica, "notes/1", "two");
-    host.set(&mut replica, "others/1", "nobody listens");
-    assert_eq!(kinds(&mut replica), ["modified"]);
-    host.ask(&mut replica, "data.delete", &json!({ "path": "notes/1" }));
-    assert_eq!(kinds(&mut replica), ["removed"]);
-    host.set(&mut replica, "notes/2", "unheard");
-    replica.unwatch(watch);
-    assert!(replica.news().is_empty());
+    assert_eq!(kinds(&replica), ["added"]);
+    host.set(&replica, "notes/1", "two");
+    host.set(&replica, "others/1", "nobody listens");
+    assert_eq!(kinds(&replica), ["modified"]);
+    host.ask(&replica, "data.delete", &json!({ "path": "notes/1" }));
+    assert_eq!(kinds(&replica), ["removed"]);
+    host.set(&replica, "notes/2", "unheard");
+    replica.lock().unwatch(watch);
+    assert!(replica.lock().news().is_empty());
 }
 
 #[test]
 fn a_full_disk_refuses_a_write_and_loses_nothing() {
     let mut host = Host::new();
     let disk = Arc::new(FaultDisk::new(Arc::new(host.disk.clone())));
-    let mut replica = host.open_on(Arc::clone(&disk) as Arc<dyn Disk>);
-    host.set(&mut replica, "notes/1", "kept");
+    let replica = host.open_on(Arc::clone(&disk) as Arc<dyn Disk>);
+    host.set(&replica, "notes/1", "kept");
     disk.faults().space_bytes = Some(100);
-    let told = host.set(&mut replica, "notes/1", "refused");
+    let told = host.set(&replica, "notes/1", "refused");
     assert_eq!(told["ok"], json!(false), "{told}");
-    assert_eq!(host.title(&mut replica, "notes/1"), "kept");
+    assert_eq!(host.title(&replica, "notes/1"), "kept");
     disk.faults().space_bytes = None;
-    assert_eq!(host.set(&mut replica, "notes/2", "later")["ok"], json!(true));
-    let mut again = host.open();
-    assert_eq!(host.title(&mut again, "notes/1"), "kept");
-    assert_eq!(host.title(&mut again, "notes/2"), "later");
+    assert_eq!(host.set(&replica, "notes/2", "later")["ok"], json!(true));
+    let again = host.open();
+    assert_eq!(host.title(&again, "notes/1"), "kept");
+    assert_eq!(host.title(&again, "notes/2"), "later");
 }
 
 /// What is left of a run that lost its end has to be signed, and there is no room for that.
@@ -217,114 +245,114 @@ fn a_full_disk_with_a_run_that_was_cut_is_opened_and_read() {
     for from_end in (1..2500).step_by(100) {
         let mut host = Host::new();
         let disk = Arc::new(FaultDisk::new(Arc::new(host.disk.clone())));
-        let mut replica = host.open_on(Arc::clone(&disk) as Arc<dyn Disk>);
-        host.set(&mut replica, "notes/1", "kept");
+        let replica = host.open_on(Arc::clone(&disk) as Arc<dyn Disk>);
+        host.set(&replica, "notes/1", "kept");
         let writes: Vec<_> = (2..19).map(|n| setting(&format!("notes/{n}"), "cut")).collect();
-        host.ask_all(&mut replica, &writes);
+        host.ask_all(&replica, &writes);
         drop(replica);
         let segment = host.disk.list().unwrap().pop().unwrap();
         let mut bytes = host.disk.bytes(&segment).unwrap();
         *bytes.iter_mut().nth_back(from_end).unwrap() ^= 1;
         host.disk.put(&segment, bytes);
         disk.faults().space_bytes = Some(0);
-        let mut replica = host.open_on(Arc::clone(&disk) as Arc<dyn Disk>);
-        assert_eq!(host.title(&mut replica, "notes/1"), "kept");
-        assert_eq!(host.set(&mut replica, "notes/1", "refused")["error"]["id"], "RZ-0302");
+        let replica = host.open_on(Arc::clone(&disk) as Arc<dyn Disk>);
+        assert_eq!(host.title(&replica, "notes/1"), "kept");
+        assert_eq!(host.set(&replica, "notes/1", "refused")["error"]["id"], "RZ-0302");
         disk.faults().space_bytes = None;
-        assert_eq!(host.set(&mut replica, "notes/1", "later")["ok"], true);
-        let mut again = host.open();
-        assert_eq!(host.title(&mut again, "notes/1"), "later");
+        assert_eq!(host.set(&replica, "notes/1", "later")["ok"], true);
+        let again = host.open();
+        assert_eq!(host.title(&again, "notes/1"), "later");
     }
 }
 
 #[test]
 fn what_a_disk_gives_back_later_never_happened() {
     let mut host = Host::new();
-    let mut replica = host.open();
-    host.set(&mut replica, "notes/1", "kept");
+    let replica = host.open();
+    host.set(&replica, "notes/1", "kept");
     let files: Vec<_> = host.disk.list().unwrap();
     let before: Vec<_> = files.iter().map(|name| host.disk.bytes(name).unwrap()).collect();
-    replica.watch(&mut || tick(&mut host.ticks), r#"{"path":"notes"}"#).unwrap();
-    host.set(&mut replica, "notes/2", "acknowledged too soon");
-    replica.news();
+    replica.lock().watch(&mut || tick(&host.ticks), r#"{"path":"notes"}"#).unwrap();
+    host.set(&replica, "notes/2", "acknowledged too soon");
+    replica.lock().news();
     for (name, bytes) in files.iter().zip(before) {
         host.disk.put(name, bytes);
     }
-    replica.read_again(&mut || tick(&mut host.ticks)).unwrap();
-    let news = serde_json::to_value(replica.news()).unwrap();
+    replica.lock().read_again(&mut || tick(&host.ticks)).unwrap();
+    let news = serde_json::to_value(replica.lock().news()).unwrap();
     assert_eq!(news[0][1]["changes"][0]["kind"], "removed", "{news}");
-    host.set(&mut replica, "notes/3", "later");
-    let mut again = host.open();
-    let titles = ["notes/1", "notes/2", "notes/3"].map(|path| host.title(&mut again, path));
+    host.set(&replica, "notes/3", "later");
+    let again = host.open();
+    let titles = ["notes/1", "notes/2", "notes/3"].map(|path| host.title(&again, path));
     assert_eq!(titles, [json!("kept"), json!(null), json!("later")]);
 }
 
 #[test]
 fn an_index_that_a_query_lacks_is_built_when_there_is_time() {
     let mut host = Host::new();
-    let mut replica = host.open();
+    let replica = host.open();
     for n in 0..3 {
-        host.set(&mut replica, &format!("notes/{n}"), &format!("text {n}"));
+        host.set(&replica, &format!("notes/{n}"), &format!("text {n}"));
     }
     let filter = json!([{ "field": "title", "op": "==", "value": "text 1" }]);
     let asked = json!({ "collection": "notes", "where": filter });
-    let before = host.ask(&mut replica, "data.query", &asked);
+    let before = host.ask(&replica, "data.query", &asked);
     assert_eq!(before["data"]["documents"].as_array().unwrap().len(), 1, "{before}");
-    assert!(!replica.indexing.is_empty());
-    while replica.idle(&mut || tick(&mut host.ticks)).unwrap() {}
-    assert_eq!(host.ask(&mut replica, "data.query", &asked), before);
-    assert!(replica.indexing.is_empty(), "the index is there");
+    assert!(!replica.lock().indexing.is_empty());
+    while replica.lock().idle(&mut || tick(&host.ticks)).unwrap() {}
+    assert_eq!(host.ask(&replica, "data.query", &asked), before);
+    assert!(replica.lock().indexing.is_empty(), "the index is there");
 
     // It is saved once the host rests, also where next to nothing was written.
-    let mut saved = |rests| replica.saved_index(rests).is_some();
+    let saved = |rests| replica.lock().saved_index(rests).is_some();
     assert_eq!([saved(false), saved(true), saved(true)], [false, true, false]);
 }
 
 #[test]
 fn a_damaged_index_changes_no_answer_and_is_built_again_when_there_is_time() {
     let mut host = Host::new();
-    let mut replica = host.open();
-    host.set(&mut replica, "notes/1", "one");
+    let replica = host.open();
+    host.set(&replica, "notes/1", "one");
     let filter = json!([{ "field": "title", "op": "==", "value": "one" }]);
     let asked = json!({ "collection": "notes", "where": filter });
-    let before = host.ask(&mut replica, "data.query", &asked);
-    while replica.idle(&mut || tick(&mut host.ticks)).unwrap() {}
+    let before = host.ask(&replica, "data.query", &asked);
+    while replica.lock().idle(&mut || tick(&host.ticks)).unwrap() {}
     let mut damage = WriteBatch::default();
     let mut spoil = |key: &[u8], _: &[u8]| {
         damage.put(key.to_vec(), vec![0xff]);
         ControlFlow::Continue(())
     };
-    scan_prefix(&replica.index, &[rhizome_doc::ENTRY_SPACE], false, &mut spoil).unwrap();
-    replica.index.write(damage).unwrap();
+    scan_prefix(&replica.browser().index, &[rhizome_doc::ENTRY_SPACE], false, &mut spoil).unwrap();
+    replica.browser().index.write(damage).unwrap();
     for is_whole in [false, true] {
-        assert_eq!(host.ask(&mut replica, "data.query", &asked), before);
-        assert_eq!(replica.indexing.is_empty(), is_whole);
-        while replica.idle(&mut || tick(&mut host.ticks)).unwrap() {}
+        assert_eq!(host.ask(&replica, "data.query", &asked), before);
+        assert_eq!(replica.lock().indexing.is_empty(), is_whole);
+        while replica.lock().idle(&mut || tick(&host.ticks)).unwrap() {}
     }
 }
 
 #[test]
 fn what_cannot_be_answered_is_refused_with_a_reason() {
     let mut host = Host::new();
-    let mut replica = host.open();
+    let replica = host.open();
     let refused = [("data.get", json!({ "path": "notes" })), ("pod.stop", json!({}))];
     for (method, request) in refused {
-        let told = host.ask(&mut replica, method, &request);
+        let told = host.ask(&replica, method, &request);
         assert_eq!(told["error"]["code"], "invalid-argument", "{told}");
     }
-    let missing = host.ask(&mut replica, "data.get", &json!({ "path": "notes/1" }));
+    let missing = host.ask(&replica, "data.get", &json!({ "path": "notes/1" }));
     assert_eq!(missing["error"]["code"], "not-found", "{missing}");
 }
 
 /// Carries what two devices say until both are silent, or one hangs up.
-fn talk(clock: &mut Clock<'_>, pair: &mut [(Replica, LinkId); 2]) {
+fn talk(clock: &mut Clock<'_>, pair: &[(Device, LinkId); 2]) {
     let mut silent = 0;
     for at in (0..2).cycle() {
         let mut said = false;
-        while let Some(outgoing) = pair[at].0.outgoing() {
+        while let Some(outgoing) = pair[at].0.lock().outgoing() {
             let Outgoing::Say(_, bytes) = outgoing else { return };
-            let (other, link) = &mut pair[1 - at];
-            other.hear(clock, *link, &bytes).unwrap();
+            let (other, link) = &pair[1 - at];
+            other.browser().with(|replica, _| replica.hear(clock, *link, &bytes)).unwrap().unwrap();
             said = true;
         }
         silent = if said { 0 } else { silent + 1 };
@@ -334,22 +362,22 @@ fn talk(clock: &mut Clock<'_>, pair: &mut [(Replica, LinkId); 2]) {
     }
 }
 
-fn connect(clock: &mut Clock<'_>, mut one: Replica, mut other: Replica) -> [(Replica, LinkId); 2] {
-    let (dialled, called) = (other.dial(clock, one.device()), one.called());
-    let mut pair = [(one, called), (other, dialled)];
-    talk(clock, &mut pair);
+fn connect(clock: &mut Clock<'_>, one: Device, other: Device) -> [(Device, LinkId); 2] {
+    let (dialled, called) = (other.lock().dial(clock, one.browser().device), one.lock().called());
+    let pair = [(one, called), (other, dialled)];
+    talk(clock, &pair);
     pair
 }
 
 /// A device that has written a note, and one that it let in.
-fn twins(host: &mut Host) -> [(Replica, LinkId); 2] {
-    let mut one = host.open();
-    host.set(&mut one, "notes/1", "before");
-    let joined = one.twin(&mut || tick(&mut host.ticks), "phone").unwrap();
+fn twins(host: &mut Host) -> [(Device, LinkId); 2] {
+    let one = host.open();
+    host.set(&one, "notes/1", "before");
+    let joined = one.lock().twin(&mut || tick(&host.ticks), "phone").unwrap();
     let disk = Arc::new(MemoryDisk::default());
-    let clock = &mut || tick(&mut host.ticks);
-    let mut other = Replica::open(&joined.founded, disk, None, clock).unwrap();
-    other.admitted(clock, &joined.records).unwrap();
+    let clock = &mut || tick(&host.ticks);
+    let other = host.open_as(&joined.founded, disk, None);
+    other.lock().admitted(clock, &joined.records).unwrap();
     connect(clock, one, other)
 }
 
@@ -357,37 +385,41 @@ fn twins(host: &mut Host) -> [(Replica, LinkId); 2] {
 fn a_device_follows_a_checkpoint_that_has_its_documents_and_no_other() {
     for is_forged in [false, true] {
         let mut host = Host::new();
-        let mut pair = twins(&mut host);
-        let clock = &mut || tick(&mut host.ticks);
-        let (one, empty) = (&mut pair[0].0, SavedIndex::default());
+        let pair = twins(&mut host);
+        let clock = &mut || tick(&host.ticks);
+        let (mut one, empty) = (pair[0].0.lock(), SavedIndex::default());
         let index = if is_forged { &empty } else { &one.index };
         let cut = one.look(|replica, access| Cut::of(replica, access, index));
         one.keep_checkpoint(clock, cut).unwrap();
-        talk(clock, &mut pair);
-        let [(mut one, _), (mut other, link)] = pair;
-        let start = one.engine.prunable(&one.index, &one.journal(), true).unwrap().unwrap();
+        drop(one);
+        talk(clock, &pair);
+        let [(one, _), (other, link)] = pair;
+        let mut liar = one.lock();
+        let start = liar.engine.prunable(&liar.index, &liar.journal(), true).unwrap().unwrap();
         // A liar tries nothing out.
         let hooks = rhizome_engine::PruneHooks::default();
-        one.engine.prune(&one.index, &one.journal(), &start, hooks).unwrap().unwrap();
-        one.go_on_anew(clock).unwrap();
-        other.hang_up(clock, link).unwrap();
-        while one.outgoing().or_else(|| other.outgoing()).is_some() {}
+        liar.engine.prune(&liar.index, &liar.journal(), &start, hooks).unwrap().unwrap();
+        liar.go_on_anew(clock).unwrap();
+        drop(liar);
+        other.lock().hang_up(clock, link).unwrap();
+        while one.lock().outgoing().or_else(|| other.lock().outgoing()).is_some() {}
 
-        let [_, (mut other, _)] = connect(clock, one, other);
-        let base = other.look(rhizome_replica::Replica::standing).unwrap();
-        assert_eq!((base.is_some(), other.keeps_history), (!is_forged, is_forged));
-        assert_eq!(host.title(&mut other, "notes/1"), "before");
+        let [_, (other, _)] = connect(clock, one, other);
+        let base = other.lock().look(rhizome_replica::Replica::standing).unwrap();
+        assert_eq!((base.is_some(), other.lock().keeps_history), (!is_forged, is_forged));
+        assert_eq!(host.title(&other, "notes/1"), "before");
     }
 }
 
 #[test]
 fn a_twin_is_let_in_and_both_hold_the_same() {
     let mut host = Host::new();
-    let mut pair = twins(&mut host);
-    host.set(&mut pair[1].0, "notes/2", "after");
-    talk(&mut || tick(&mut host.ticks), &mut pair);
-    for (replica, _) in &mut pair {
-        assert!(replica.standing().settled, "{:?}", replica.standing());
+    let pair = twins(&mut host);
+    host.set(&pair[1].0, "notes/2", "after");
+    talk(&mut || tick(&host.ticks), &pair);
+    for (replica, _) in &pair {
+        let standing = replica.lock().standing();
+        assert!(standing.settled, "{standing:?}");
         let titles = ["notes/1", "notes/2"].map(|path| host.title(replica, path));
         assert_eq!(titles, ["before", "after"]);
     }
@@ -396,25 +428,24 @@ fn a_twin_is_let_in_and_both_hold_the_same() {
 #[test]
 fn a_saved_index_stands_for_the_log_it_was_made_of_and_for_no_other() {
     let mut host = Host::new();
-    let mut replica = host.open();
+    let replica = host.open();
     let (mut saved, mut n) = (None, 0);
     while saved.is_none() {
-        host.set(&mut replica, &format!("notes/{n}"), &"text ".repeat(100));
-        saved = replica.saved_index(false);
+        host.set(&replica, &format!("notes/{n}"), &"text ".repeat(100));
+        saved = replica.lock().saved_index(false);
         n += 1;
     }
     let saved = saved.unwrap();
-    assert!(replica.saved_index(false).is_none(), "nothing is new");
-    host.set(&mut replica, "notes/0", "after");
-    let hash = |host: &mut Host, replica: &mut Replica| host.ask(replica, "data.hash", &json!({}));
-    let meant = hash(&mut host, &mut replica);
+    assert!(replica.lock().saved_index(false).is_none(), "nothing is new");
+    host.set(&replica, "notes/0", "after");
+    let hash = |host: &mut Host, replica: &Device| host.ask(replica, "data.hash", &json!({}));
+    let meant = hash(&mut host, &replica);
     let open = |host: &mut Host, saved: &[u8]| {
         let disk = Arc::new(host.disk.clone());
-        let clock = &mut || tick(&mut host.ticks);
         let index = Replica::index(saved, &*disk);
-        let mut replica = Replica::open(&host.founded, disk, index, clock).unwrap();
-        let due = replica.saved_index(false).is_some();
-        (hash(host, &mut replica), due)
+        let replica = host.open_as(&host.founded, disk, index);
+        let due = replica.lock().saved_index(false).is_some();
+        (hash(host, &replica), due)
     };
     assert_eq!(open(&mut host, &saved), (meant.clone(), false));
     // One that is cut short or of another release counts for nothing, and is saved anew.
@@ -431,45 +462,45 @@ fn a_saved_index_stands_for_the_log_it_was_made_of_and_for_no_other() {
     bytes.truncate(first);
     host.disk.put(&name, bytes);
     let ahead = Replica::index(&saved, &host.disk);
-    let clock = &mut || tick(&mut host.ticks);
-    let mut replica =
-        Replica::open(&host.founded, Arc::new(host.disk.clone()), ahead, clock).unwrap();
-    assert!(replica.standing().damaged, "the index knew more than the log does");
+    let replica = host.open_as(&host.founded, Arc::new(host.disk.clone()), ahead);
+    assert!(replica.lock().standing().damaged, "the index knew more than the log does");
     for n in 0..2 * n {
-        host.set(&mut replica, &format!("later/{n}"), &"other ".repeat(100));
+        host.set(&replica, &format!("later/{n}"), &"other ".repeat(100));
     }
-    let meant = hash(&mut host, &mut replica);
+    let meant = hash(&mut host, &replica);
     assert_eq!(open(&mut host, &saved), (meant, true));
 }
 
 #[test]
 fn what_a_device_held_before_comes_along_and_replaces_nothing() {
     let (mut earlier, mut host) = (Host::at(100), Host::new());
-    let (mut before, mut replica) = (earlier.open(), host.open());
+    let (before, replica) = (earlier.open(), host.open());
     for path in ["notes/both", "notes/deleted"] {
-        host.set(&mut replica, path, "theirs");
+        host.set(&replica, path, "theirs");
     }
-    host.ask(&mut replica, "data.delete", &json!({ "path": "notes/deleted" }));
-    earlier.ticks += host.ticks;
+    host.ask(&replica, "data.delete", &json!({ "path": "notes/deleted" }));
+    earlier.ticks.0.fetch_add(host.ticks.0.load(Ordering::Relaxed), Ordering::Relaxed);
     for path in (0..250).map(|n| n.to_string()).chain(["both".into(), "deleted".into()]) {
-        earlier.set(&mut before, &format!("notes/{path}"), "mine");
+        earlier.set(&before, &format!("notes/{path}"), "mine");
     }
     // It grew beyond what one event holds, and nothing behind it is kept back.
     for part in ["one", "other", "third"] {
         let times = vec![json!({ "$timestamp": "2026-12-21T03:10:10Z" }); 35_000];
         let fields = json!({ part: times });
         let update = json!({ "path": "notes/large", "fields": fields, "merge": true });
-        assert_eq!(earlier.ask(&mut before, "data.set", &update)["ok"], json!(true));
+        assert_eq!(earlier.ask(&before, "data.set", &update)["ok"], json!(true));
     }
     drop(before);
 
-    let mut data = EarlierData::of(earlier.open()).unwrap();
-    while replica.bring_along(&mut || tick(&mut host.ticks), &mut data).unwrap() {}
+    let disk = Arc::new(earlier.disk.clone());
+    let before = Replica::open(&earlier.founded, disk, None, &mut || tick(&earlier.ticks));
+    let mut data = EarlierData::of(before.unwrap()).unwrap();
+    while replica.lock().bring_along(&mut || tick(&host.ticks), &mut data).unwrap() {}
     for (path, title) in [("0", "mine"), ("249", "mine"), ("both", "theirs")] {
-        assert_eq!(host.title(&mut replica, &format!("notes/{path}")), title, "{path}");
+        assert_eq!(host.title(&replica, &format!("notes/{path}")), title, "{path}");
     }
     for path in ["notes/deleted", "notes/large"] {
-        assert_eq!(host.title(&mut replica, path), Json::Null);
+        assert_eq!(host.title(&replica, path), Json::Null);
     }
 }
 
@@ -485,18 +516,18 @@ fn damage_an_event(disk: &MemoryDisk, behind: usize) {
 #[test]
 fn a_lone_device_gives_up_a_damaged_change_once_and_keeps_all_later_ones() {
     let mut host = Host::new();
-    let mut replica = host.open();
+    let replica = host.open();
     let paths: Vec<String> = (0..300).map(|n| format!("notes/{n}")).collect();
-    paths.iter().for_each(|path| drop(host.set(&mut replica, path, "kept")));
-    assert!(!replica.standing().damaged);
+    paths.iter().for_each(|path| drop(host.set(&replica, path, "kept")));
+    assert!(!replica.lock().standing().damaged);
     damage_an_event(&host.disk, 298);
     for is_first in [true, false] {
-        let mut replica = host.open();
+        let replica = host.open();
         let mut absent = paths.clone();
-        absent.retain(|path| host.title(&mut replica, path) != "kept");
+        absent.retain(|path| host.title(&replica, path) != "kept");
         assert_eq!(absent, ["notes/1"]);
-        host.set(&mut replica, "notes/after", "confirmed");
-        let standing = replica.standing();
+        host.set(&replica, "notes/after", "confirmed");
+        let standing = replica.lock().standing();
         assert_eq!((standing.damaged, standing.settled), (is_first, true));
     }
 }
@@ -504,42 +535,44 @@ fn a_lone_device_gives_up_a_damaged_change_once_and_keeps_all_later_ones() {
 #[test]
 fn a_log_whose_first_event_is_damaged_does_not_begin_again() {
     let mut host = Host::new();
-    let mut one = host.open();
-    one.twin(&mut || tick(&mut host.ticks), "phone").unwrap();
-    let log = |replica: &Replica| replica.engine.replica().status().logs.last().unwrap().log;
-    host.set(&mut one, "notes/1", "first");
+    let one = host.open();
+    one.lock().twin(&mut || tick(&host.ticks), "phone").unwrap();
+    let log = |replica: &Device| replica.lock().engine.replica().status().logs.last().unwrap().log;
+    host.set(&one, "notes/1", "first");
     damage_an_event(&host.disk, 0);
-    let mut again = host.open();
-    host.set(&mut again, "notes/2", "another");
+    let again = host.open();
+    host.set(&again, "notes/2", "another");
     assert_ne!(log(&again), log(&one));
 }
 
 #[test]
 fn a_device_that_has_others_waits_for_their_copy_of_a_damaged_change() {
     let mut host = Host::new();
-    let mut one = host.open();
-    let joined = one.twin(&mut || tick(&mut host.ticks), "phone").unwrap();
-    let clock = &mut || tick(&mut host.ticks);
+    let one = host.open();
+    let joined = one.lock().twin(&mut || tick(&host.ticks), "phone").unwrap();
+    let clock = &mut || tick(&host.ticks);
     let disk = Arc::new(MemoryDisk::default());
-    let mut other = Replica::open(&joined.founded, disk, None, clock).unwrap();
-    other.admitted(clock, &joined.records).unwrap();
-    let meet = |host: &mut Host, mut one: Replica, mut other: Replica| {
-        let clock = &mut || tick(&mut host.ticks);
-        let (dialled, called) = (other.dial(clock, joined.device), one.called());
-        let mut pair = [(one, called), (other, dialled)];
-        talk(clock, &mut pair);
-        pair[1].0.hang_up(clock, dialled).unwrap();
+    let other = host.open_as(&joined.founded, disk, None);
+    other.lock().admitted(clock, &joined.records).unwrap();
+    let meet = |host: &mut Host, one: Device, other: Device| {
+        let clock = &mut || tick(&host.ticks);
+        let (dialled, called) = (other.lock().dial(clock, joined.device), one.lock().called());
+        let pair = [(one, called), (other, dialled)];
+        talk(clock, &pair);
+        pair[1].0.lock().hang_up(clock, dialled).unwrap();
         pair.map(|(replica, _)| replica)
     };
     for path in ["notes/1", "notes/2"] {
-        host.set(&mut one, path, &"long ".repeat(40_000));
+        host.set(&one, path, &"long ".repeat(40_000));
     }
     let [_, other] = meet(&mut host, one, other);
     damage_an_event(&host.disk, 1);
-    let mut one = host.open();
-    assert!(one.standing().damaged && one.saved_index(true).is_none());
-    assert_eq!(host.title(&mut one, "notes/2"), Json::Null);
-    let [mut one, _] = meet(&mut host, one, other);
-    assert!(!one.standing().damaged && one.saved_index(true).is_some());
-    assert_ne!(host.title(&mut one, "notes/1"), Json::Null);
+    let one = host.open();
+    assert!(one.lock().standing().damaged);
+    assert!(one.lock().saved_index(true).is_none());
+    assert_eq!(host.title(&one, "notes/2"), Json::Null);
+    let [one, _] = meet(&mut host, one, other);
+    assert!(!one.lock().standing().damaged);
+    assert!(one.lock().saved_index(true).is_some());
+    assert_ne!(host.title(&one, "notes/1"), Json::Null);
 }

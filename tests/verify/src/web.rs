@@ -28,6 +28,7 @@ pub const PURE: &[&str] = &[
     "rhizome-space",
     "rhizome-lens",
     "rhizome-reduce",
+    "rhizome-handlers",
 ];
 
 /// The replica for JavaScript, which is made of them.

@@ -8,6 +8,7 @@ pub mod apps;
 #[cfg(feature = "hosting")]
 pub mod audit;
 pub mod consent;
+mod context;
 pub mod methods;
 pub mod urls;
 

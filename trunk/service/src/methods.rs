@@ -6,13 +6,11 @@
 mod alarm;
 pub mod app;
 mod cluster;
-mod conflict;
 mod data;
 mod device;
 pub(crate) mod doctor;
 mod events;
 mod identity;
-mod list;
 mod log;
 pub(crate) mod netcheck;
 mod peer;
@@ -24,14 +22,12 @@ mod route;
 mod schema;
 mod settle;
 mod status;
-mod text;
-mod text_or_list;
-mod undelete;
 mod watch;
 
 use crate::apps::confine;
 #[cfg(feature = "hosting")]
 use crate::audit;
+use crate::context::PodRegistry;
 use crate::reply::Reply;
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -39,13 +35,13 @@ use futures_util::future::BoxFuture;
 use rhizome_api as api;
 use rhizome_api::{ApiError, METHOD_NAMES, Method, Problem};
 use rhizome_lens::Named;
-use rhizome_node::documents::quarantine::review;
 use rhizome_node::{Caller, Features};
 use rhizome_reduce::stream::Stream;
 use std::panic::AssertUnwindSafe;
 
 /// Registers the methods that no feature registers itself.
 pub(crate) fn register(features: &mut Features) {
+    rhizome_handlers::register(&mut PodRegistry(features));
     register_documents(features);
     register_spaces(features);
     rhizome_node::add_methods! { features;
@@ -89,43 +85,14 @@ pub(crate) fn register(features: &mut Features) {
     }
 }
 
+/// The document methods that need a pod.
 fn register_documents(features: &mut Features) {
     rhizome_node::add_methods! { features;
-        plain DataLs => data::ls;
-        plain DataChanges => data::changes;
-        plain DataDeleted => undelete::deleted;
-        plain DataTrash => undelete::trash;
-        stream DataUndelete => undelete::undelete;
-        events DataFetchHistory => undelete::fetch_history;
-        plain DataGet => data::get;
-        plain DataSet => data::set;
-        plain DataUpdate => data::update;
-        plain DataDelete => data::delete;
-        plain DataBatch => data::batch;
-        plain DataQuery => data::query;
-        plain DataSearch => data::search;
-        plain DataAggregate => data::aggregate;
+        events DataFetchHistory => data::fetch_history;
         stream DataWatch => watch::watch;
-        plain DataHistory => data::history;
         stream DataExport => data::export;
         plain DataSettle => settle::settle;
-        plain DataWait => data::wait;
-        bare DataHash => data::hash;
-        plain DataRestore => data::restore;
-        plain DataVersion => data::version;
-        plain DataSave => rhizome_sharing::draft::save;
-        plain TextRead => text::read;
-        plain TextEdit => text::edit;
-        plain ListRead => list::read;
-        plain ListEdit => list::edit;
-        plain ConflictList => conflict::list;
-        plain ConflictResolve => conflict::resolve;
-        plain SchemaAdd => schema::add;
-        bare SchemaList => schema::list;
         plain StreamEmit => events::emit;
-        plain StreamRead => events::read;
-        plain CacheRead => events::read_cache;
-        plain CacheWrite => events::write_cache;
         plain ReducerAdd => reducer::add;
         bare ReducerList => reducer::list;
         plain ReducerGet => reducer::get;
@@ -133,11 +100,6 @@ fn register_documents(features: &mut Features) {
         plain ReducerVerify => reducer::verify;
         plain ReducerCompact => reducer::compact;
         plain ReducerRemove => reducer::remove;
-        plain ReducerDecode => reducer::decode_states;
-        plain QuarantineList => review::list;
-        plain QuarantineShow => review::show;
-        plain QuarantineAccept => review::accept;
-        plain QuarantineDiscard => review::discard;
         plain ImportPlan => rhizome_node::documents::import::plan;
         stream ImportApply => rhizome_node::documents::import::apply;
         plain ImportUndo => rhizome_node::documents::import::undo;

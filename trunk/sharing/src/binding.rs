@@ -123,7 +123,7 @@ fn still_bound(Binding { space, app, path, .. }: &Binding) -> ApiError {
 
 async fn store(caller: &Caller, ops: Vec<Mutation>) -> Result<(), ApiError> {
     let person = caller.person()?;
-    writes::save(&person, KEYRING_APP, &Batch::new(ops)).await?;
+    writes::save(&*person, KEYRING_APP, &Batch::new(ops)).await?;
     refresh(caller.node(), &person).map(drop)
 }
 

@@ -11,7 +11,6 @@ mod client;
 pub mod contacts;
 mod departed;
 mod diagnosis;
-pub mod draft;
 mod folder;
 mod following;
 mod forwarding;

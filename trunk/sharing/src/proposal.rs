@@ -40,7 +40,7 @@ pub async fn create(caller: &Caller, request: CreateRequest) -> Result<Proposal,
     let sign = || Signed::create(space.handle.index(), &keys, clock::now_ms(), request);
     let entry = Entry::from(block_in_place(sign)?);
     if may_write(&space).await? {
-        writes::save(&space, entry.signed.app(), &Batch::new(vec![entry.file()])).await?;
+        writes::save(&*space, entry.signed.app(), &Batch::new(vec![entry.file()])).await?;
     } else {
         let signed = entry.signed.clone();
         let sealed = space.handle.look(move |it, _| signed.encrypt(it.keys(), clock::tick()));
@@ -106,7 +106,7 @@ async fn decide(
         linearizable_read::meet(caller, &space, app, WAIT_DEFAULT).await?;
         let decision = block_in_place(|| entry.decide(index, accept, clock::random()))?;
         let wait = Wait::of(None, None);
-        match writes::place(&space, app, &decision.reads, decision.ops, wait).await {
+        match writes::place(&*space, app, &decision.reads, decision.ops, wait).await {
             Ok(_) => break,
             Err(error) if error.id == Problem::ABORTED.id && attempt < ATTEMPTS_MAX => {}
             Err(error) => return Err(error),
@@ -152,7 +152,7 @@ async fn collect(caller: &Caller, waiting: &mut Vec<Signed>) -> Result<(), ApiEr
         let entry = Entry::from(signed);
         let (app, index) = (entry.signed.app(), space.handle.index());
         if !matches!(space.handle.documents(app).committed(index, &entry.path()), Ok(Some(_))) {
-            writes::place(&space, app, &[(entry.path(), None)], vec![entry.file()], wait).await?;
+            writes::place(&*space, app, &[(entry.path(), None)], vec![entry.file()], wait).await?;
         }
         filed.remove.push(item.into());
     }

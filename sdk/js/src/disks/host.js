@@ -10,6 +10,9 @@ export class Host {
   /** Hears why the disk gave back what it had taken, and has less than the replica knows. */
   lost = () => {};
 
+  /** Called from inside the replica when it has futures to poll, or messages and events to deliver. */
+  wake = () => {};
+
   /** Resolves once what was written since this was asked last is durable; mostly it is at once. */
   async kept() {}
 

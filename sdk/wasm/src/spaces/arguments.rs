@@ -1,7 +1,7 @@
 //! Reads the arguments of an operation.
 
 use super::invalid;
-use crate::answers::parsed;
+use crate::dispatch::parsed;
 use data_encoding::HEXLOWER;
 use rhizome_api::ApiError;
 use rhizome_identity::{DeviceId, DeviceKeys, DeviceKind, IdentityId, PublicKeys};

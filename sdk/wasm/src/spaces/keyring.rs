@@ -2,7 +2,7 @@
 
 use super::arguments::{Arguments, hex};
 use super::{Outcome, invalid};
-use crate::answers::parsed;
+use crate::dispatch::parsed;
 use crate::replica::{Clock, Replica};
 use rhizome_api::ApiError;
 use rhizome_identity::{KeyFile, PublicKeys, RecoveryKit};

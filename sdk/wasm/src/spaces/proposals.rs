@@ -40,8 +40,12 @@ impl Replica {
         }
     }
 
-    /// Starts the transaction that accepts or rejects a proposal.
-    pub(crate) fn decide_proposal(&mut self, clock: &mut Clock<'_>, request: Json) -> Outcome {
+    /// The app and the transaction that accepts or rejects a proposal.
+    pub(crate) fn decide_proposal(
+        &mut self,
+        clock: &mut Clock<'_>,
+        request: Json,
+    ) -> Result<(String, Transaction), ApiError> {
         let (arguments, entropy) = (Arguments(request), clock().entropy);
         let entry = find(self.proposals(&arguments)?, arguments.text("id")?)?;
         if !self.is_writer() {
@@ -49,13 +53,17 @@ impl Replica {
         }
         let accept: AcceptRequest = arguments.request()?;
         let accept = (arguments.0["accept"] == true).then_some(&accept);
-        let Transaction { reads, ops } =
+        let transaction =
             entry.decide(&self.index, accept, std::array::from_fn(|at| entropy[at]))?;
-        self.transact_read(clock, entry.signed.app(), reads, ops).map(|_| true.into())
+        Ok((entry.signed.app().to_owned(), transaction))
     }
 
-    /// Starts the transaction that files an inbox `item`. Returns false if it must stay there.
-    pub(crate) fn file_proposal(&mut self, clock: &mut Clock<'_>, request: Json) -> Outcome {
+    /// Plans the `transaction` that files an inbox `item`. Returns false if it must stay there.
+    pub(crate) fn file_proposal(
+        &self,
+        request: Json,
+        transaction: &mut Option<(String, Transaction)>,
+    ) -> Outcome {
         // Each new app costs the writer one of its logs, so that takes an explicit decision.
         let apps = rhizome_request::walk::apps(&self.index)?;
         let signed = self.decrypt_proposal(Arguments(request).text("item")?);
@@ -63,7 +71,8 @@ impl Replica {
         let Some(entry) = signed.map(Entry::from) else { return Ok(false.into()) };
         let (app, path) = (entry.signed.app(), entry.path());
         if !matches!(Documents::new(app).committed(&self.index, &path), Ok(Some(_))) {
-            self.transact_read(clock, app, vec![(path, None)], vec![entry.file()])?;
+            let (reads, ops) = (vec![(path, None)], vec![entry.file()]);
+            *transaction = Some((app.to_owned(), Transaction { reads, ops }));
         }
         Ok(true.into())
     }

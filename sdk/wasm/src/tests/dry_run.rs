@@ -7,13 +7,13 @@ use rhizome_request::DEFAULT_APP;
 use rhizome_schema::{DEPTH_MAX, DOCUMENT_BYTES_MAX};
 
 /// A replica with the plain document `notes/plain` and a collaborative text in `notes/text`.
-fn replica() -> Replica {
+fn replica() -> Device {
     let mut host = Host::new();
-    let mut replica = host.open();
-    host.set(&mut replica, "notes/plain", "a");
-    host.set(&mut replica, "notes/text", "a");
+    let replica = host.open();
+    host.set(&replica, "notes/plain", "a");
+    host.set(&replica, "notes/text", "a");
     let edit = json!({"path": "notes/text", "field": "title", "text": "ab"});
-    assert_eq!(host.ask(&mut replica, "text.edit", &edit)["ok"], true);
+    assert_eq!(host.ask(&replica, "text.edit", &edit)["ok"], true);
     replica
 }
 
@@ -36,7 +36,8 @@ fn sized(bytes: usize) -> Json {
 }
 
 #[track_caller]
-fn check(replica: &Replica, batch: &Batch, is_skipped: bool) {
+fn check(device: &Device, batch: &Batch, is_skipped: bool) {
+    let replica = device.lock();
     let documents = Documents::new(DEFAULT_APP);
     assert_eq!(replica.is_always_allowed(&documents, batch), is_skipped);
     let full = replica.check_references(&documents, batch);

@@ -12,12 +12,12 @@ const STORE: &str = "../js/test/forged-edit.json";
 #[expect(clippy::disallowed_methods, reason = "test")]
 fn a_forged_edit_gives_the_state_that_the_webassembly_build_must_reach() {
     let mut host = Host::new();
-    let mut replica = host.open();
-    host.set(&mut replica, "notes/1", "abcd");
+    let replica = host.open();
+    host.set(&replica, "notes/1", "abcd");
     let edit = vec![("title".parse().unwrap(), FieldOp::Edit(FORGED.to_vec()))];
     let edit = Mutation::update("notes/1".parse().unwrap(), edit);
-    replica.write_one(&mut || tick(&mut host.ticks), DEFAULT_APP, edit).unwrap();
-    assert_eq!(host.title(&mut replica, "notes/1"), "abcd");
+    replica.lock().write_one(&mut || tick(&host.ticks), DEFAULT_APP, edit).unwrap();
+    assert_eq!(host.title(&replica, "notes/1"), "abcd");
     if std::env::var_os("UPDATE_FIXTURES").is_none() || std::fs::exists(STORE).unwrap() {
         return;
     }
@@ -28,7 +28,7 @@ fn a_forged_edit_gives_the_state_that_the_webassembly_build_must_reach() {
         (name, base64(&bytes))
     };
     let files: Json = host.disk.list().unwrap().into_iter().map(file).collect();
-    let hash = host.ask(&mut replica, "data.hash", &json!({}))["data"].take();
+    let hash = host.ask(&replica, "data.hash", &json!({}))["data"].take();
     let (genesis, keys) = (base64(&host.founded.genesis), base64(&host.founded.keys));
     let store = json!({ "genesis": genesis, "keys": keys, "files": files, "hash": hash });
     std::fs::write(STORE, format!("{store:#}\n")).unwrap();

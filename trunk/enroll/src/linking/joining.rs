@@ -246,7 +246,7 @@ async fn arrive(
         return Err(ApiError::new(Problem::DISK, message).hint(hint));
     }
     let facts = Facts::of(&identity).await?;
-    let quarantined = review::summary(&identity, &facts).await?.waiting;
+    let quarantined = review::summary(&*identity, &facts).await?.waiting;
     let totals = block_in_place(|| Totals::of(&identity, &facts))?;
     let attachments_missing = block_in_place(|| totals.missing(identity.handle.index()))?;
     let is_untold = apart.is_none() && adopted == 0 && waits.is_none();

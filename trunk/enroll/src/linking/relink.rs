@@ -153,7 +153,7 @@ pub async fn bring_along(node: &Node, identity: &Arc<Identity>) {
 }
 
 async fn accept_own(identity: &Arc<Identity>, earlier: DeviceId) -> Result<(), ApiError> {
-    let entries = kept::entries(identity).await?.into_iter().filter(|one| !one.is_lost_branch);
+    let entries = kept::entries(&**identity).await?.into_iter().filter(|one| !one.is_lost_branch);
     let (own, others): (Vec<_>, Vec<_>) = entries.partition(|one| one.range.log.author == earlier);
     retire(identity, earlier).await?;
     // What was removed is for a person to decide about, and may need the earlier keys until then.
@@ -167,7 +167,7 @@ async fn accept_own(identity: &Arc<Identity>, earlier: DeviceId) -> Result<(), A
         }
         let request = AcceptRequest { id: entry.id.clone(), ..AcceptRequest::default() };
         let held = changed_by(identity, &others, entry).await?;
-        let answer = review::accept_but(identity, request, held).await?;
+        let answer = review::accept_but(&**identity, request, held).await?;
         // What does not come along now needs the earlier keys later.
         is_done &= answer.left.is_empty();
         if !answer.left.is_empty() && answer.entry.closed == 0 {

@@ -192,7 +192,7 @@ impl Restorer<'_> {
         mark_absent(report, missing, "document");
         mark_absent(report, block_in_place(|| totals.missing(space.handle.index()))?, "attachment");
         let flag = format!("--space {}", word(&report.name));
-        if review::summary(&space, &facts).await?.waiting > 0 {
+        if review::summary(&*space, &facts).await?.waiting > 0 {
             report.mark(report.state, "it has quarantined changes");
             report.hint.get_or_insert(format!("rhizome quarantine list {flag}"));
         }

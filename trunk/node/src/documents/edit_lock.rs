@@ -2,6 +2,7 @@
 //! name of an actor that no other device and no earlier run of the program has.
 
 use crate::identity::handle::{AskError, Handle};
+use rhizome_handlers::EditGuard;
 use rhizome_home::clock::random;
 use tokio::sync::{Mutex, MutexGuard};
 
@@ -37,6 +38,16 @@ impl EditTurn<'_> {
         let written = writing.await;
         *self.is_given_up = false;
         written
+    }
+}
+
+impl EditGuard for EditTurn<'_> {
+    fn actor(&self) -> [u8; 16] {
+        self.actor
+    }
+
+    fn set_writing(&mut self, is_writing: bool) {
+        *self.is_given_up = is_writing;
     }
 }
 

@@ -5,7 +5,7 @@ use crate::identity::handle::Handle;
 use rhizome_api::ApiError;
 use rhizome_api::data::Explain;
 use rhizome_doc::{Doc, Documents, Query};
-use rhizome_request::Counted;
+use rhizome_handlers::data::run_query;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -22,14 +22,7 @@ impl Handle {
         let index = &self.for_query(documents, query).map_err(refused)?;
         // Of that very moment: an index of fields may be finished in the next.
         let plan = self.plan_in(index, documents, query).map_err(refused)?;
-        if !explain {
-            return Ok((documents.query(index, query).map_err(refused)?, None));
-        }
-        let counted = Counted::new(index);
-        let found = documents.query(&counted, query).map_err(refused)?;
-        let took_us = u64::try_from(since.elapsed().as_micros()).unwrap_or(u64::MAX);
-        let (scanned, matched) = (counted.scanned(found.len()), found.len() as u64);
-        let index = plan.is_indexed().then(|| plan.explain());
-        Ok((found, Some(Explain { index, scanned, matched, took_us })))
+        let elapsed_us = || u64::try_from(since.elapsed().as_micros()).unwrap_or(u64::MAX);
+        run_query(index, documents, query, explain.then_some(&plan), &elapsed_us)
     }
 }

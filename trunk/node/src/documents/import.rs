@@ -259,7 +259,7 @@ pub async fn follow(identity: &Arc<Identity>, earlier: &DeviceId) -> Result<(), 
             let note = Mutation::set(row.document()?, row.to_fields());
             let wait = writes::Wait::of(None, None);
             writes::write_own(
-                identity,
+                &**identity,
                 rhizome_request::DEFAULT_APP,
                 &Batch::new(vec![note]),
                 wait,

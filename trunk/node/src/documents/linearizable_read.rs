@@ -6,11 +6,8 @@
 //! hour.
 
 use crate::Caller;
-use crate::documents::writes::{self, Wait};
 use crate::identity::Identity;
-use crate::pipelining;
-use rhizome_api::{ApiError, Durability, Problem};
-use rhizome_replica::{Access, Replica};
+use rhizome_api::{ApiError, Problem};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
@@ -35,7 +32,7 @@ pub struct Latest {
 impl Latest {
     /// Resolves once `confirm` was done from its beginning to its end since this was called. If
     /// that takes doing it, it counts for the app that is `rationed`.
-    async fn passed(
+    pub(super) async fn passed(
         &self,
         rationed: Option<&str>,
         confirm: impl Future<Output = Result<(), ApiError>>,
@@ -86,25 +83,7 @@ pub async fn meet(
     app: &str,
     limit: Duration,
 ) -> Result<(), ApiError> {
-    let look =
-        |replica: &Replica, _: &Access<'_, '_>| (replica.decides_alone(), replica.may_order());
-    let (alone, may_order) = identity.handle.look(look).await?;
-    if alone {
-        return Ok(());
-    }
-    if !may_order {
-        // That takes no event, however often somebody asks.
-        return Err(writes::too_few());
-    }
-    // Others must answer: the next question need not wait for that.
-    pipelining::pass();
-    let wait = Wait::of(Some(Durability::Committed), None);
-    let confirm = async { writes::place(identity, app, &[], Vec::new(), wait).await.map(drop) };
-    let passed = identity.latest.passed(caller.is_read_only().then_some(app), confirm);
-    tokio::time::timeout(limit, passed).await.unwrap_or_else(|_| {
-        let message = format!("not confirmed within {} ms", limit.as_millis());
-        Err(ApiError::new(Problem::NOT_CONFIRMED, message).hint("rhizome status"))
-    })
+    rhizome_handlers::write::read_barrier(identity, app, caller.is_read_only(), limit).await
 }
 
 #[cfg(test)]

@@ -1,67 +1,27 @@
-//! Writing: checks batches against what is here, writes each as one event, and waits as far as was
-//! asked.
+//! The pod's part of the write path: checking attachments, and waiting for a durability level.
 
-use crate::Caller;
 use crate::api_error;
-use crate::documents::linearizable_read;
-use crate::documents::receipt;
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
-use crate::identity::handle::{AskError, Handle, WriteDone};
+use crate::identity::handle::{Handle, WriteDone};
 use crate::identity::pins;
 use crate::pipelining;
 use futures_util::FutureExt;
-use rhizome_api::data::{Read, WriteAnswer};
 use rhizome_api::{ApiError, Durability, Problem};
-use rhizome_doc::{Batch, BatchError, Documents, Mutation, READS_MAX, Terms};
+use rhizome_doc::{Batch, Documents};
+use rhizome_handlers::write::WAIT_MAX;
+pub use rhizome_handlers::write::{WAIT_DEFAULT, Wait, place, save, write, write_own};
 use rhizome_home::blocking::block_in_place;
-use rhizome_log::{LogId, Overlay};
-use rhizome_replica::{Access, CommandError, Replica};
-use rhizome_request::{check_outcome, write_conflict};
-use rhizome_schema::{BlobRef, DocPath};
-use std::collections::BTreeSet;
+use rhizome_log::LogId;
+use rhizome_replica::Replica;
+use rhizome_schema::BlobRef;
 use std::pin::pin;
 use std::time::{Duration, Instant};
-
-/// How long to wait for copies or a place in the order when the caller does not say.
-pub const WAIT_DEFAULT: Duration = Duration::from_secs(30);
-
-/// The longest that a caller may wait: beyond, it asks again.
-const WAIT_MAX: Duration = Duration::from_secs(3600);
 
 /// Pauses between two looks at what others acknowledged: short enough not to be felt, and growing,
 /// so that long waits cost nothing.
 const PAUSE_MIN: Duration = Duration::from_millis(2);
 const PAUSE_MAX: Duration = Duration::from_millis(100);
-
-/// How far to wait, and how long.
-#[derive(Clone, Copy, Debug)]
-pub struct Wait {
-    /// How far.
-    pub level: Durability,
-    /// How long.
-    pub limit: Duration,
-}
-
-impl Wait {
-    /// What a request asks for.
-    #[must_use]
-    pub fn of(level: Option<Durability>, timeout_ms: Option<u64>) -> Self {
-        let limit = timeout_ms.map_or(WAIT_DEFAULT, Duration::from_millis).min(WAIT_MAX);
-        Self { level: level.unwrap_or_default(), limit }
-    }
-}
-
-/// Writes a batch that a person or an app made.
-pub async fn write(
-    identity: &Identity,
-    app: &str,
-    batch: &Batch,
-    wait: Wait,
-) -> Result<WriteAnswer, ApiError> {
-    identity.handle.admit(&identity.handle.documents(app), batch)?;
-    write_own(identity, app, batch, wait).await
-}
 
 impl Handle {
     /// Checks that what a batch refers to is what its documents have, or is stored here.
@@ -87,135 +47,6 @@ fn not_here(blob: &BlobRef) -> ApiError {
     let message = format!("cannot write the document: its {which} is not stored in this pod");
     let hint = "import from a rhizome export folder or restore a backup; both include attachments";
     ApiError::new(Problem::INVALID, message).hint(hint)
-}
-
-/// Writes a transaction and waits for its verdict. One that writes nothing takes no event of its
-/// own: once all that was confirmed is here, it shows whether what was read is still so.
-pub async fn transaction(
-    caller: &Caller,
-    app: &str,
-    reads: &[Read],
-    ops: Vec<Mutation>,
-    wait: Wait,
-) -> Result<WriteAnswer, ApiError> {
-    let identity = &*caller.identity()?;
-    let read = |read: &Read| {
-        let at = read.version.map(|at| rhizome_log::Position { g: at.g, i: at.i });
-        Ok((rhizome_request::document(&read.path)?, at))
-    };
-    let reads = reads.iter().map(read).collect::<Result<Vec<_>, ApiError>>()?;
-    if !ops.is_empty() {
-        return place(identity, app, &reads, ops, wait).await;
-    }
-    if reads.len() > READS_MAX {
-        let error = BatchError::Reads { reads: reads.len() };
-        return Err(api_error::write(&error.into()));
-    }
-    linearizable_read::meet(caller, identity, app, wait.limit).await?;
-    let documents = identity.handle.documents(app);
-    let look =
-        move |_: &Replica, access: &Access<'_, '_>| documents.unchanged(access.index, &reads);
-    match identity.handle.look(look).await? {
-        Ok(Ok(())) => {
-            Ok(WriteAnswer { durability: Durability::Committed, ..WriteAnswer::default() })
-        }
-        Ok(Err(refusal)) => Err(write_conflict(Problem::ABORTED, &refusal.to_string())),
-        Err(error) => Err(api_error::documents(&error)),
-    }
-}
-
-/// What somebody is told while nothing can be confirmed.
-pub fn too_few() -> ApiError {
-    let message = "this operation needs a quorum, but too few voters are reachable";
-    ApiError::new(Problem::ALONE, message).hint("rhizome status")
-}
-
-/// Gives a transaction its place in the order.
-pub async fn place(
-    identity: &Identity,
-    app: &str,
-    reads: &[(DocPath, Option<rhizome_log::Position>)],
-    ops: Vec<Mutation>,
-    wait: Wait,
-) -> Result<WriteAnswer, ApiError> {
-    let look = |replica: &Replica, _: &Access<'_, '_>| (replica.may_order(), replica.applied());
-    let (may_order, now) = identity.handle.look(look).await?;
-    if !may_order {
-        return Err(too_few());
-    }
-    let batch = Batch::transaction(Terms::new(reads.to_vec(), now.into()), ops);
-    let wait = Wait { level: wait.level.max(Durability::Committed), ..wait };
-    write(identity, app, &batch, wait).await
-}
-
-/// Writes a batch that may hold what only the pod makes (references to attachments).
-pub async fn write_own(
-    identity: &Identity,
-    app: &str,
-    batch: &Batch,
-    wait: Wait,
-) -> Result<WriteAnswer, ApiError> {
-    let done = save(identity, app, batch).await?;
-    see_off(identity, app, batch, done, wait).await
-}
-
-/// The first half of that: until the batch is on this disk.
-pub async fn save(identity: &Identity, app: &str, batch: &Batch) -> Result<WriteDone, ApiError> {
-    let documents = identity.handle.documents(app);
-    let index = identity.handle.index();
-    let body =
-        documents.check(&Overlay::new(index), batch).map_err(|error| api_error::write(&error))?;
-    identity.handle.write(app, None, body).await.map_err(|error| match error {
-        AskError::Refused(CommandError::Removed) if identity.is_space() => {
-            ApiError::new(Problem::NOT_PERMITTED, "this device was removed from the space")
-                .hint("rhizome space list")
-        }
-        error => error.into(),
-    })
-}
-
-/// The second half: until it has travelled far enough, which may take an hour.
-pub async fn see_off(
-    identity: &Identity,
-    app: &str,
-    batch: &Batch,
-    done: WriteDone,
-    wait: Wait,
-) -> Result<WriteAnswer, ApiError> {
-    pipelining::pass();
-    let place = (done.log, done.seq);
-    took_effect(identity, app, place, Problem::ABORTED)?;
-    if wait.level == Durability::Local {
-        return Ok(reached_now(identity, batch, &done).await);
-    }
-    let facts = travelled(identity, place, wait).await;
-    let receipt = receipt::of(&done, batch.terms.is_some());
-    let facts = facts.map_err(|error| error.receipt(receipt.clone()))?;
-    if batch.terms.is_some() {
-        took_effect(identity, app, place, Problem::ABORTED)?;
-        rhizome_request::check_verdict_known(identity.handle.index(), &done.log, done.seq)?;
-    } else {
-        took_effect(identity, app, place, Problem::PRECONDITION)?;
-    }
-    let reached = facts.durability_of(&done.log, done.seq);
-    let pinned = wait.level == Durability::Pinned;
-    Ok(WriteAnswer {
-        paths: paths_of(batch),
-        event: done.id.to_string(),
-        durability: if pinned { Durability::Pinned } else { reached },
-        copies: facts.copies(&done.log, done.seq),
-        receipt,
-    })
-}
-
-/// The problem, if the documents did not take a write.
-pub fn took_effect(
-    identity: &Identity,
-    app: &str,
-    write: (LogId, u64),
-    problem: Problem,
-) -> Result<(), ApiError> {
-    Ok(check_outcome(&identity.handle.documents(app), identity.handle.index(), write, problem)?)
 }
 
 impl Identity {
@@ -268,31 +99,6 @@ pub fn has_reached(
             _ => false,
         },
     }
-}
-
-/// The answer to who waits for nothing but this device: how far the write has travelled by now.
-async fn reached_now(identity: &Identity, batch: &Batch, done: &WriteDone) -> WriteAnswer {
-    let (log, seq) = (done.log, done.seq);
-    let look = identity
-        .handle
-        .look(move |replica, _| (replica.is_committed(&log, seq), replica.copies(&log, seq)));
-    // It is saved, also where the pod ends just now.
-    let (committed, copies) = look.await.unwrap_or_default();
-    let durability = match (committed, copies) {
-        (true, _) => Durability::Committed,
-        (false, 0) => Durability::Local,
-        (false, _) => Durability::Copied,
-    };
-    let receipt = receipt::of(done, batch.terms.is_some());
-    let (event, copies) = (done.id.to_string(), copies as u64);
-    WriteAnswer { paths: paths_of(batch), event, durability, copies, receipt }
-}
-
-/// The documents a batch touches, each once, in order.
-fn paths_of(batch: &Batch) -> Vec<String> {
-    let mut seen = BTreeSet::new();
-    let path = |mutation: &Mutation| mutation.path.as_str().to_owned();
-    batch.ops.iter().map(path).filter(|path| seen.insert(path.clone())).collect()
 }
 
 /// Looks until `done` holds. What was written is saved, whatever comes of the waiting.

@@ -13,14 +13,13 @@ use rhizome_api::{ApiError, Durability, Problem};
 use rhizome_block::Cid;
 use rhizome_doc::Record;
 use rhizome_engine::{device_name, short_device_name};
+pub use rhizome_handlers::removal::{Removed, removed, signer};
 use rhizome_home::IdentityMeta;
 use rhizome_home::clock;
-use rhizome_identity::{Author, ControlLog, ControlRecord, DeviceId, EpochId};
+use rhizome_identity::{DeviceId, EpochId};
 use rhizome_log::{ChainPosition, Index, LogId, Position};
 use rhizome_net::PeerAddress;
-use rhizome_replica::{
-    Access, Fences, LogStatus, OverruledRemoval, PeerStatus, Replica, RevokeReason, Status,
-};
+use rhizome_replica::{Access, Fences, LogStatus, OverruledRemoval, PeerStatus, Replica, Status};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::sync::Mutex;
@@ -40,31 +39,6 @@ pub struct Member {
     pub live: bool,
     /// Whether nobody waits for it.
     pub dormant: bool,
-}
-
-/// How a device was removed.
-#[derive(Clone, Debug)]
-pub struct Removed {
-    /// Who signed the record; nobody for the recovery kit.
-    pub by: Option<DeviceId>,
-    /// When, by the clock of whoever signed.
-    pub at_ms: u64,
-    /// Why.
-    pub reason: RevokeReason,
-}
-
-impl Removed {
-    /// As what, and by whom: `as lost, by laptop`.
-    #[must_use]
-    pub fn told(&self, facts: &Facts) -> String {
-        let why = match self.reason {
-            RevokeReason::Lost => "lost",
-            RevokeReason::Retired => "retired",
-            RevokeReason::Compromised => "compromised",
-        };
-        let by = self.by.map_or_else(|| "the recovery kit".to_owned(), |by| facts.name(&by));
-        format!("as {why} by {by}")
-    }
 }
 
 /// What was known at one moment.
@@ -640,21 +614,6 @@ pub fn meant<T: Copy>(
         return called;
     }
     among.filter(|one| of(one).0.to_string().starts_with(text)).collect()
-}
-
-/// How a device was removed, if it was.
-pub fn removed(control: &ControlLog, device: &DeviceId) -> Option<Removed> {
-    let revoked = control.state().device(device)?.revoked.clone()?;
-    let record = control.record(&revoked.record)?;
-    Some(Removed { by: signer(record), at_ms: record.clock() >> 16, reason: revoked.reason })
-}
-
-/// The device that signed a record; none for the recovery kit.
-pub fn signer(record: &ControlRecord) -> Option<DeviceId> {
-    match record.author() {
-        Author::Device(by) => Some(by),
-        Author::Recovery | Author::Root => None,
-    }
 }
 
 /// The first UDP address. WebSocket addresses may contain shell syntax, so hints omit them.

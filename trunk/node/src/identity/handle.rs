@@ -12,8 +12,9 @@ use rhizome_block::{Block, Cid};
 use rhizome_cluster::Certificate;
 use rhizome_doc::{AnswerError, DocumentError, Documents, Query};
 use rhizome_engine::Edited;
+pub use rhizome_handlers::write::WriteDone;
 use rhizome_identity::{DeviceId, IdentityId};
-use rhizome_log::{EventId, Index, LogId, Overlay, Run};
+use rhizome_log::{Index, Overlay, Run};
 use rhizome_replica::{
     Access, Base, BringBack, Command, CommandError, Message, OrderNews, Outcome, PinSet, Repair,
     Replica, Write,
@@ -23,17 +24,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 use tokio::sync::{mpsc, oneshot, watch};
-
-/// A write that is durable here.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct WriteDone {
-    /// Its log.
-    pub log: LogId,
-    /// Its place there.
-    pub seq: u64,
-    /// The event.
-    pub id: EventId,
-}
 
 /// Why an actor gave no answer.
 #[derive(Debug, thiserror::Error)]

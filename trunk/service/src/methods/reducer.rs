@@ -1,17 +1,17 @@
 //! WebAssembly reducers. They run only during a request, with the caller's permissions.
 
 use super::events::nested;
-use super::schema::app_of;
 use crate::reply::Reply;
 use data_encoding::BASE64;
 use futures_util::stream::{StreamExt, select_all};
 use rhizome_api::events::{StreamEvent, StreamName, StreamSnapshot};
 use rhizome_api::reducer::{
-    DecodeRequest, DecodedStates, InstalledReducer, ReducerAddRequest, ReducerCompacted,
-    ReducerEvent, ReducerListAnswer, ReducerRequest, ReducerSource, ReducerState, ReducerVerified,
+    InstalledReducer, ReducerAddRequest, ReducerCompacted, ReducerEvent, ReducerListAnswer,
+    ReducerRequest, ReducerSource, ReducerState, ReducerVerified,
 };
 use rhizome_api::{self as api, ApiError, DataWatch, Empty, Method, Problem, StreamLine};
 use rhizome_block::{Cid, Codec};
+use rhizome_handlers::app_of;
 use rhizome_node::Caller;
 use rhizome_reduce::sandbox::{FUEL_DEFAULT, Sandbox};
 use rhizome_reduce::stream::Stream;
@@ -30,7 +30,8 @@ pub async fn add(
     request: ReducerAddRequest,
 ) -> Result<InstalledReducer, ApiError> {
     let ReducerAddRequest { app, name, module, mut from, fuel } = request;
-    let (app, fuel, bytes) = (app_of(caller, app)?, fuel.unwrap_or(FUEL_DEFAULT), decode(&module)?);
+    let (app, fuel, bytes) =
+        (app_of(caller.grant(), app)?, fuel.unwrap_or(FUEL_DEFAULT), decode(&module)?);
     let machine = Blocking(block_in_place(|| Sandbox::new(&bytes, fuel))?);
     let cid = Cid::of(Codec::Raw, &bytes).to_string();
     Stream::all(&names(&from))?;
@@ -149,10 +150,6 @@ pub async fn remove(
     Ok(reducer)
 }
 
-pub async fn decode_states(_: &Caller, request: DecodeRequest) -> Result<DecodedStates, ApiError> {
-    rhizome_reduce::decode_all(&request.states)
-}
-
 /// The first result leaves out cached states that a replay removed.
 async fn refresh(run: &mut Run, is_first: bool) -> Result<ReducerState, ApiError> {
     let changed =
@@ -191,7 +188,7 @@ async fn load(
     caller: &Caller,
     request: ReducerRequest,
 ) -> Result<(InstalledReducer, Vec<u8>), ApiError> {
-    let (app, name) = (app_of(caller, request.app)?, request.name);
+    let (app, name) = (app_of(caller.grant(), request.app)?, request.name);
     let unknown = || {
         ApiError::new(Problem::UNKNOWN_NAME, format!("{app} has no reducer `{name}`"))
             .hint("rhizome reducer list")

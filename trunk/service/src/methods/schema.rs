@@ -1,18 +1,17 @@
-//! Installs schemas, and runs document requests through them.
+//! Runs document requests through the lenses of a schema.
 
+use super::confine_and_perform;
 use super::events::nested;
-use super::{confine_and_perform, data};
 use crate::apps::confine;
+use crate::context::PodContext;
 use crate::reply::Reply;
 use crate::request::read_json;
 use bytes::Bytes;
 use futures_util::StreamExt;
-use rhizome_api::schema::{InstalledSchema, SchemaAddRequest, SchemaListAnswer};
 use rhizome_api::{self as api, ApiError, DataQuery, DataWatch, Method, Problem, StreamLine};
-use rhizome_doc::Batch;
-use rhizome_lens::registry::{self, Registry};
+use rhizome_handlers::{app_of, data};
+use rhizome_lens::registry::Registry;
 use rhizome_lens::{Call, Named, View};
-use rhizome_node::documents::writes::{self, Wait};
 use rhizome_node::methods::call;
 use rhizome_node::{Caller, pipelining};
 use rhizome_schema::DocPath;
@@ -20,30 +19,6 @@ use serde_json::{Map, Value as Json, json};
 use std::cell::RefCell;
 use std::collections::HashSet;
 use std::sync::Arc;
-use tokio::task::block_in_place;
-
-/// Installs a schema in the caller's identity, which also serves its requests to spaces.
-pub async fn add(caller: &Caller, request: SchemaAddRequest) -> Result<InstalledSchema, ApiError> {
-    let app = caller.grant().map(|grant| grant.app.clone()).or(request.app);
-    let (identity, request) = (caller.person()?, SchemaAddRequest { app, ..request });
-    let registry = caller.node().state::<Registry>();
-    let (added, write) = block_in_place(|| registry.add(identity.handle.index(), &request))?;
-    if let Some(write) = write {
-        writes::write(&identity, &added.app, &Batch::new(vec![write]), Wait::of(None, None))
-            .await?;
-    }
-    Ok(added)
-}
-
-pub async fn list(caller: &Caller) -> Result<SchemaListAnswer, ApiError> {
-    let identity = caller.person()?;
-    Ok(SchemaListAnswer { schemas: block_in_place(|| registry::list(identity.handle.index()))? })
-}
-
-/// The app that a request names, or else the caller's own.
-pub(super) fn app_of(caller: &Caller, named: Option<String>) -> Result<String, ApiError> {
-    rhizome_request::app(named.or_else(|| caller.grant().map(|grant| grant.app.clone())))
-}
 
 /// Translates a request, runs it with the usual permission checks, and translates the reply.
 pub(super) async fn through(
@@ -59,7 +34,7 @@ pub(super) async fn through(
         let body = caller.grant().map_or(Ok(body.clone()), |grant| confine(grant, name, &body))?;
         let caller = rhizome_sharing::binding::route(caller, name, &body).await?;
         let query = |caller, request| async move {
-            data::query_through(&caller, request, Some(lens)).await
+            data::query_through(&PodContext(caller), request, Some(lens)).await
         };
         return Ok(call::<DataQuery, _>(caller, body, query).await);
     }
@@ -82,7 +57,7 @@ async fn translate(
     body: &str,
 ) -> Result<Call, ApiError> {
     check_shape(name, body)?;
-    let app = app_of(caller, named.app)?;
+    let app = app_of(caller.grant(), named.app)?;
     if let Some(grant) = caller.grant().filter(|grant| grant.app != app) {
         let message = format!("app {} can use only its own schemas", grant.app);
         return Err(ApiError::new(Problem::NOT_PERMITTED, message));

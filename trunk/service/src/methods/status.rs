@@ -105,7 +105,7 @@ async fn status_of(
     answer.order = order(&facts, caller.node().started_ms(), answer.now_ms);
     answer.storage = storage(&identity, &facts, answer.storage.free_bytes)?;
     answer.durability = durability(identity.id(), &facts);
-    answer.quarantine = review::summary(&identity, &facts).await?;
+    answer.quarantine = review::summary(&*identity, &facts).await?;
     answer.snapshot = rhizome_node::snapshot::newest(&identity).await?;
     // An unreadable schedule is among the warnings.
     answer.backup = rhizome_enroll::backup::schedule::of(caller.node(), &identity).unwrap_or(None);

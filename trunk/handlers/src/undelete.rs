@@ -3,20 +3,19 @@
 //! Each document is its own event, with the precondition that it does not exist. If another device
 //! recreates one meanwhile, only that event is rejected.
 
-use super::writes;
-use crate::checkpoint_sync::fetch_history;
-use crate::identity::{Identity, pins};
-use futures_util::future::join_all;
+use crate::context::{Context, Events};
+use crate::deleted::Source;
+use crate::platform::Platform;
+use crate::{history, write};
 use rhizome_api::data::{UndeleteAnswer, UndeleteEvent, UndeleteRequest};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::Cid;
 use rhizome_doc::{Batch, Record};
 use rhizome_engine::HistoryReader;
-use rhizome_home::blocking::block_in_place;
-use rhizome_home::clock;
 use rhizome_request::{FETCH_HISTORY, LastVersion, UndeleteScope};
 use rhizome_schema::{BlobRef, DocPath};
-use tokio::sync::mpsc;
+use std::future::poll_fn;
+use std::task::Poll;
 
 /// Documents that are held in memory and share a group commit.
 const DOCUMENTS_AT_ONCE: usize = 64;
@@ -28,57 +27,50 @@ const DOCUMENT_PROBLEMS: [Problem; 4] =
 /// An app and the path of one of its documents.
 type Target = (String, DocPath);
 
+/// A failure in one space does not affect the others.
+pub(crate) async fn undelete(
+    context: &dyn Context,
+    request: UndeleteRequest,
+    events: &dyn Events<UndeleteEvent>,
+) -> Result<UndeleteAnswer, ApiError> {
+    let answer = UndeleteAnswer { dry_run: request.dry_run, ..UndeleteAnswer::default() };
+    let scope = UndeleteScope::new(&request)?;
+    let mut run = Undelete { scope, may_fetch: !request.no_fetch, events, answer };
+    for source in &Source::all(context, run.scope.app(), request.collection.as_deref()).await? {
+        match run.restore_in(source).await {
+            Err(error) if source.is_bound => {
+                for binding in &source.bindings {
+                    run.fail(&binding.app, &binding.path, &error.message).await;
+                }
+            }
+            other => other?,
+        }
+    }
+    Ok(run.answer)
+}
+
 /// One request, which may span several replicas.
-pub struct Undelete {
+struct Undelete<'a> {
     scope: UndeleteScope,
     may_fetch: bool,
-    events: mpsc::Sender<UndeleteEvent>,
+    events: &'a dyn Events<UndeleteEvent>,
     answer: UndeleteAnswer,
 }
 
-impl Undelete {
-    /// Validates a request.
-    ///
-    /// # Errors
-    ///
-    /// Fails if it is invalid.
-    pub fn new(
-        request: &UndeleteRequest,
-        events: mpsc::Sender<UndeleteEvent>,
-    ) -> Result<Self, ApiError> {
-        let answer = UndeleteAnswer { dry_run: request.dry_run, ..UndeleteAnswer::default() };
-        Ok(Self {
-            scope: UndeleteScope::new(request)?,
-            may_fetch: !request.no_fetch,
-            events,
-            answer,
-        })
-    }
-
-    /// The deletions that the request undoes.
-    #[must_use]
-    pub const fn scope(&self) -> &UndeleteScope {
-        &self.scope
-    }
-
-    /// Restores the documents that `replica` holds, and fetches its history if they need that.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the replica cannot be read or written. The documents restored so far stay.
-    pub async fn restore_in(
-        &mut self,
-        replica: &Identity,
-        holds: &(dyn Fn(&str, &DocPath) -> bool + Sync),
-    ) -> Result<(), ApiError> {
+impl Undelete<'_> {
+    /// Restores the documents of one source, and fetches its history if they need that. After a
+    /// failure, the documents restored so far stay.
+    async fn restore_in(&mut self, source: &Source) -> Result<(), ApiError> {
+        let replica = &*source.replica.clone()?;
         let mut targets = Vec::new();
-        for app in self.scope.apps(replica.handle.index())? {
-            let select = || self.scope.select(replica.handle.index(), &app, &|it| holds(&app, it));
-            let selected = block_in_place(select)?;
+        for app in self.scope.apps(replica.index())? {
+            let holds = |path: &DocPath| source.holds(&app, path.as_str());
+            let select = || self.scope.select(replica.index(), &app, &holds);
+            let selected = replica.blocking(select)?;
             self.answer.older += selected.older;
             targets.extend(selected.paths.into_iter().map(|path| (app.clone(), path)));
         }
-        self.send(UndeleteEvent::Found { documents: targets.len() as u64 }).await;
+        self.events.send(UndeleteEvent::Found { documents: targets.len() as u64 }).await;
         let pruned = self.restore_all(replica, &targets).await?;
         if !pruned.is_empty() {
             let reason = self.fetch(replica).await;
@@ -90,26 +82,19 @@ impl Undelete {
     }
 
     /// Reports a document or a bound path that cannot be restored.
-    pub async fn fail(&mut self, app: &str, path: &str, reason: &str) {
+    async fn fail(&mut self, app: &str, path: &str, reason: &str) {
         self.answer.failed += 1;
         let (app, path, reason) = (app.to_owned(), path.to_owned(), reason.to_owned());
-        self.send(UndeleteEvent::Failed { app, path, reason }).await;
-    }
-
-    /// The totals.
-    #[must_use]
-    pub fn finish(self) -> UndeleteAnswer {
-        self.answer
+        self.events.send(UndeleteEvent::Failed { app, path, reason }).await;
     }
 
     /// Fetches history. Returns the reason for the documents that still lack theirs afterwards.
-    async fn fetch(&self, replica: &Identity) -> String {
+    async fn fetch(&self, replica: &dyn Platform) -> String {
         if !self.may_fetch {
             return format!("its history is not on this device; run {FETCH_HISTORY}");
         }
-        let progress =
-            |done, total| drop(self.events.try_send(UndeleteEvent::Fetching { done, total }));
-        match fetch_history(replica, &progress).await {
+        let progress = |done, total| self.events.try_send(UndeleteEvent::Fetching { done, total });
+        match replica.fetch_history(&progress).await {
             Ok(fetched) if fetched.complete => "its history was deleted permanently".to_owned(),
             Ok(_) => "no connected device or cloud peer has its history".to_owned(),
             Err(error) => error.message,
@@ -119,7 +104,7 @@ impl Undelete {
     /// Returns the targets whose last version precedes this device's history.
     async fn restore_all(
         &mut self,
-        replica: &Identity,
+        replica: &dyn Platform,
         targets: &[Target],
     ) -> Result<Vec<Target>, ApiError> {
         let (mut reader, mut pruned, mut attached) =
@@ -149,7 +134,7 @@ impl Undelete {
                         attached.push((target, links));
                         self.answer.restored += 1;
                         let (app, path) = (app.clone(), path.as_str().to_owned());
-                        self.send(UndeleteEvent::Restored { app, path }).await;
+                        self.events.send(UndeleteEvent::Restored { app, path }).await;
                     }
                     Err(error) if DOCUMENT_PROBLEMS.iter().any(|it| error.id == it.id) => {
                         self.fail(app, path.as_str(), &error.message).await;
@@ -163,54 +148,50 @@ impl Undelete {
 
     async fn check_attachments(
         &mut self,
-        replica: &Identity,
+        replica: &dyn Platform,
         attached: Vec<(&Target, Vec<Cid>)>,
     ) -> Result<(), ApiError> {
         let links: Vec<Cid> = attached.iter().flat_map(|(_, links)| links).copied().collect();
-        let stored = block_in_place(|| pins::kept_of(replica.handle.index(), links.into_iter()))?;
+        let stored = replica.stored_attachments(&links)?;
         for ((app, path), links) in attached {
             if !links.iter().all(|link| stored.contains(link)) {
                 self.answer.incomplete += 1;
                 let (app, path) = (app.clone(), path.as_str().to_owned());
-                self.send(UndeleteEvent::Incomplete { app, path }).await;
+                self.events.send(UndeleteEvent::Incomplete { app, path }).await;
             }
         }
         Ok(())
     }
-
-    /// The request is cancelled when its caller disconnects, so a failure needs no handling.
-    async fn send(&self, event: UndeleteEvent) {
-        let _ = self.events.send(event).await;
-    }
 }
 
 async fn last_version(
-    replica: &Identity,
+    replica: &dyn Platform,
     (app, path): &Target,
     reader: &mut HistoryReader,
 ) -> Result<LastVersion, ApiError> {
-    let past = replica.past(Some(app.clone()), path.as_str())?;
+    let past = history::past(replica, Some(app.clone()), path.as_str())?;
     if past.deletion().is_none() {
         return past.last_version(&[]);
     }
     let changes = past.before_deletion().to_vec();
-    let (past, events) = replica.read_changes(app.clone(), past, changes, reader).await?;
-    block_in_place(|| past.last_version(&events))
+    let (past, events) = history::read_changes(replica, app, past, &changes, reader).await?;
+    replica.blocking(|| past.last_version(&events))
 }
 
 async fn recreate(
-    replica: &Identity,
+    replica: &dyn Platform,
     (app, path): &Target,
     record: &Record,
     dry_run: bool,
 ) -> Result<(), ApiError> {
     let unreadable = || ApiError::new(Problem::INVALID, "the marks of its text cannot be read");
-    let mutations = record.recreate_mutations(path, clock::random()).ok_or_else(unreadable)?;
+    let mutations =
+        record.recreate_mutations(path, replica.random_actor()).ok_or_else(unreadable)?;
     if dry_run {
         return Ok(());
     }
-    let done = writes::save(replica, app, &Batch::new(mutations)).await?;
-    writes::took_effect(replica, app, (done.log, done.seq), Problem::EXISTS)
+    let done = write::save(replica, app, &Batch::new(mutations)).await?;
+    write::took_effect(replica, app, (done.log, done.seq), Problem::EXISTS)
 }
 
 fn attachments(record: &Record) -> Vec<Cid> {
@@ -218,4 +199,19 @@ fn attachments(record: &Record) -> Vec<Cid> {
     let values = record.value.iter().flat_map(|fields| fields.values());
     values.for_each(|value| BlobRef::gather(value, &mut blobs));
     blobs.into_iter().map(|blob| blob.link).collect()
+}
+
+/// Polls futures concurrently, so that their writes share a group commit.
+async fn join_all<F: Future>(futures: Vec<F>) -> Vec<F::Output> {
+    let mut slots = Vec::from_iter(futures.into_iter().map(|future| (Box::pin(future), None)));
+    poll_fn(|task| {
+        for (future, output) in slots.iter_mut().filter(|slot| slot.1.is_none()) {
+            if let Poll::Ready(ready) = future.as_mut().poll(task) {
+                *output = Some(ready);
+            }
+        }
+        if slots.iter().all(|slot| slot.1.is_some()) { Poll::Ready(()) } else { Poll::Pending }
+    })
+    .await;
+    slots.into_iter().filter_map(|slot| slot.1).collect()
 }

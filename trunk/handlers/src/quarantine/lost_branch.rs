@@ -1,7 +1,7 @@
 //! Quarantine entries for the writes that a rolled-back device lost.
 
 use super::Entry;
-use crate::identity::Identity;
+use crate::platform::Platform;
 use rhizome_api::ApiError;
 use rhizome_doc::{Batch, Documents, Mutation, Op};
 use rhizome_log::{BodyPart, Index, Position};
@@ -9,9 +9,12 @@ use rhizome_replica::{LostBranch, LostWrite};
 
 /// The entry for a branch. If its fork point is unknown, the entry starts at the first write that
 /// is evidently missing: a log that lacks one event lacks all later ones.
-pub(super) fn entry(identity: &Identity, branch: &LostBranch) -> Result<Option<Entry>, ApiError> {
-    let entry = super::entry(identity, branch.range())?;
-    let (documents, index) = (identity.handle.documents(&branch.app), identity.handle.index());
+pub(super) fn entry(
+    replica: &dyn Platform,
+    branch: &LostBranch,
+) -> Result<Option<Entry>, ApiError> {
+    let entry = super::entry(replica, branch.range())?;
+    let (documents, index) = (replica.documents(&branch.app), replica.index());
     let is_lost = |write: &LostWrite| {
         branch.is_certain
             || entry.accepted.contains_key(&write.seq)

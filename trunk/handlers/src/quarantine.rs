@@ -1,55 +1,51 @@
-//! What is set aside, and what people decided about it.
+//! Quarantine entries, and the user's decisions about them.
 //!
-//! The replica tells what removed devices wrote that counts nowhere. What is decided about it
-//! stands in documents: so every device shows the same, whoever was offline, and nothing else has
-//! to travel, to be rebuilt or to be restored.
+//! The replica reports the events of removed devices that were never applied. Decisions are stored
+//! as documents, so they replicate, rebuild and restore like any other data:
 //!
-//! - `quarantine/ID` of the pod's own app says up to which place a log is hidden for good.
-//! - `quarantine/ID/changes/PLACE` of the change's own app says that this one was brought back. It
-//!   is written by the same event, and only if it is not there: if two devices bring back the same,
-//!   the second one changes nothing.
+//! - `quarantine/ID` in the pod's own app records up to which sequence number a log is discarded.
+//! - `quarantine/ID/changes/SEQ` in the change's own app records that it was accepted. The event
+//!   that restores the change also creates this document, so a second device's attempt is rejected.
 //!
-//! Drawn in `docs/format/quarantine.md`.
+//! See `docs/format/quarantine.md`.
 
 mod lost_branch;
 pub mod review;
 
-use crate::api_error;
-use crate::identity::Identity;
-use crate::identity::facts::{self, Removed};
+use crate::platform::Platform;
+use crate::removal::{self, Removed};
 use rhizome_api::{ApiError, Problem};
 use rhizome_doc::{Batch, FieldOp, Merge, Mutation, Op};
 use rhizome_identity::DeviceId;
 use rhizome_log::{LogId, Payload};
 use rhizome_replica::{Access, QuarantinedRange, Replica};
-use rhizome_request::DEFAULT_APP;
 use rhizome_request::quarantine::{DECISIONS, WRITTEN_BY, decision_fields, id_of, is_note};
 use rhizome_request::walk::Walk;
+use rhizome_request::{DEFAULT_APP, api_error};
 use rhizome_schema::{DocPath, FieldPath, Number, Value};
 use std::collections::BTreeMap;
-use tokio::task::block_in_place;
 
-/// The field that says up to which place everything is hidden.
+/// The field with the last discarded sequence number.
 const HIDDEN_TO: &str = "hiddenTo";
 
-/// Events that are opened at once: the actor does nothing else meanwhile.
+/// Maximum number of events decrypted in one query of the replica, which blocks writers.
 pub const OPENED_MAX: usize = 32;
 
-/// Where a change stands: its log, and its place there.
+/// The log and sequence number of a change.
 pub type Written = (LogId, u64);
 
-/// What is set aside of one log, with what was decided about it.
+/// The quarantined events of one log, and the decisions about them.
 #[derive(Clone, Debug)]
 pub struct Entry {
-    /// What people call it.
+    /// The id that users see.
     pub id: String,
     /// The events.
     pub range: QuarantinedRange,
     /// How their author was removed.
     pub removed: Option<Removed>,
-    /// The places of those that were brought back, and where they stand now.
+    /// The accepted changes by sequence number, with the events that restored them.
     pub accepted: BTreeMap<u64, Written>,
-    /// Everything up to here is hidden.
+    /// Changes up to this sequence number are discarded.
     pub hidden_to: u64,
     /// The events in `range` that are changes, ascending. A large batch counts once.
     pub changes: Vec<u64>,
@@ -58,14 +54,14 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// The places of those that wait for a decision.
+    /// The sequence numbers of the undecided changes.
     #[must_use]
     pub fn waiting(&self) -> Vec<u64> {
         let waits = |seq: &u64| *seq > self.hidden_to && !self.accepted.contains_key(seq);
         self.changes.iter().copied().filter(waits).collect()
     }
 
-    /// How many were brought back, and how many are hidden.
+    /// The numbers of accepted and of discarded changes.
     #[must_use]
     pub fn decided(&self) -> (u64, u64) {
         let accepted =
@@ -75,38 +71,42 @@ impl Entry {
     }
 }
 
-/// Everything that is set aside here.
-pub async fn entries(identity: &Identity) -> Result<Vec<Entry>, ApiError> {
-    let look = identity.handle.look(|replica, access| {
+/// All quarantine entries.
+///
+/// # Errors
+///
+/// Fails if the replica is closed or unreadable.
+pub async fn entries(replica: &dyn Platform) -> Result<Vec<Entry>, ApiError> {
+    let look = replica.look(|replica, access| {
         let describe = |range: QuarantinedRange| {
             let parts = replica.leading_parts(access, &range);
             let changes = (range.after + 1..=range.to).filter(|seq| !parts.contains(seq)).collect();
-            (facts::removed(replica.control(), &range.log.author), changes, range)
+            (removal::removed(replica.control(), &range.log.author), changes, range)
         };
         let ranges: Vec<_> = replica.quarantined().into_iter().map(describe).collect();
         (ranges, replica.lost_branches(access))
     });
     let (ranges, branches) = look.await?;
     let branches = branches.map_err(|error| ApiError::from_error(Problem::DISK, &error))?;
-    block_in_place(|| {
+    replica.blocking(|| {
         let removed =
-            |(removed, changes, range)| Ok(Entry { removed, changes, ..entry(identity, range)? });
-        let lost = branches.iter().filter_map(|one| lost_branch::entry(identity, one).transpose());
+            |(removed, changes, range)| Ok(Entry { removed, changes, ..entry(replica, range)? });
+        let lost = branches.iter().filter_map(|one| lost_branch::entry(replica, one).transpose());
         ranges.into_iter().map(removed).chain(lost).collect()
     })
 }
 
 /// An entry with the decisions about `range`, and no changes yet.
-fn entry(identity: &Identity, range: QuarantinedRange) -> Result<Entry, ApiError> {
+fn entry(replica: &dyn Platform, range: QuarantinedRange) -> Result<Entry, ApiError> {
     let id = id_of(&range.log);
-    let accepted = accepted(identity, &id, range.app.as_deref())?;
-    let (hidden_to, changes) = (hidden_to(identity, &id)?, Vec::new());
+    let accepted = accepted(replica, &id, range.app.as_deref())?;
+    let (hidden_to, changes) = (hidden_to(replica, &id)?, Vec::new());
     Ok(Entry { id, range, removed: None, accepted, hidden_to, changes, is_lost_branch: false })
 }
 
-fn hidden_to(identity: &Identity, id: &str) -> Result<u64, ApiError> {
-    let documents = identity.handle.documents(DEFAULT_APP);
-    let found = documents.get(identity.handle.index(), &decision(id)?);
+fn hidden_to(replica: &dyn Platform, id: &str) -> Result<u64, ApiError> {
+    let documents = replica.documents(DEFAULT_APP);
+    let found = documents.get(replica.index(), &decision(id)?);
     let found = found.map_err(|error| api_error::documents(&error))?;
     Ok(match found.as_ref().and_then(|doc| doc.fields.get(HIDDEN_TO)) {
         Some(Value::Int(seq)) => u64::try_from(*seq).unwrap_or(0),
@@ -115,14 +115,14 @@ fn hidden_to(identity: &Identity, id: &str) -> Result<u64, ApiError> {
 }
 
 fn accepted(
-    identity: &Identity,
+    replica: &dyn Platform,
     id: &str,
     app: Option<&str>,
 ) -> Result<BTreeMap<u64, Written>, ApiError> {
     let mut places = BTreeMap::new();
     let Some(app) = app else { return Ok(places) };
     let notes = rhizome_request::collection(&format!("{DECISIONS}/{id}/changes"))?;
-    Walk::new(identity.handle.index(), app, Some(&notes), None).each(|path, record| {
+    Walk::new(replica.index(), app, Some(&notes), None).each(|path, record| {
         let written = record.stamps.own.map(|stamp| (stamp.log, stamp.seq));
         places.extend(path.id().parse::<u64>().ok().zip(written));
         true
@@ -134,9 +134,13 @@ fn decision(id: &str) -> Result<DocPath, ApiError> {
     rhizome_request::document(&format!("{DECISIONS}/{id}"))
 }
 
-/// Reads events that are set aside, as far as they open with the keys at hand.
+/// Decrypts quarantined events. The payload is `None` if this device lacks the key.
+///
+/// # Errors
+///
+/// As for [`entries`].
 pub async fn open(
-    identity: &Identity,
+    replica: &dyn Platform,
     log: LogId,
     places: Vec<u64>,
 ) -> Result<Vec<(u64, Option<Payload>)>, ApiError> {
@@ -148,11 +152,11 @@ pub async fn open(
         };
         places.into_iter().map(one).collect::<Result<Vec<_>, rhizome_replica::ReplicaError>>()
     };
-    let read = identity.handle.look(look).await?;
+    let read = replica.look(look).await?;
     read.map_err(|error| ApiError::from_error(Problem::DISK, &error).hint("rhizome doctor"))
 }
 
-/// The device that wrote first what a batch brings back, if it does.
+/// The original author, if the batch restores a quarantined change.
 #[must_use]
 pub fn first_by(batch: &Batch) -> Option<DeviceId> {
     let last = batch.ops.last().filter(|last| is_note(last))?;
@@ -163,8 +167,8 @@ pub fn first_by(batch: &Batch) -> Option<DeviceId> {
     }
 }
 
-/// The batch that hides a log up to a place. Of two that hide, the one that hides more counts.
-pub fn hidden(id: &str, up_to: u64) -> Result<Batch, ApiError> {
+/// The batch that discards a log up to a sequence number. Of two such batches, the higher wins.
+fn hidden(id: &str, up_to: u64) -> Result<Batch, ApiError> {
     let up_to = Number::Int(i64::try_from(up_to).unwrap_or(i64::MAX));
     let field: FieldPath = rhizome_request::field(HIDDEN_TO)?;
     let ops = vec![(field, FieldOp::Maximum(up_to))];
@@ -175,7 +179,6 @@ pub fn hidden(id: &str, up_to: u64) -> Result<Batch, ApiError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fixture::stored;
     use rhizome_log::LogTag;
     use rhizome_request::quarantine::brought_back;
 
@@ -193,12 +196,14 @@ mod tests {
         assert_eq!(entry.id, "dftkv27k");
         let batch = Batch::new(vec![Mutation::delete("notes/1".parse().unwrap())]);
         let back = brought_back(&entry.range.log, 5, batch).unwrap();
-        let bytes = stored("quarantine-back-v1.cbor", &back.to_body().unwrap());
-        let read = Batch::from_body(&bytes).unwrap();
+        let bytes = include_bytes!("../../node/fixtures/quarantine-back-v1.cbor");
+        assert_eq!(back.to_body().unwrap(), bytes);
+        let read = Batch::from_body(bytes).unwrap();
         assert_eq!(first_by(&read), Some(entry.range.log.author));
         assert_eq!(read.ops.iter().filter(|op| is_note(op)).count(), 1);
         let hidden = hidden(&entry.id, 9).unwrap();
-        stored("quarantine-hidden-v1.cbor", &hidden.to_body().unwrap());
+        let bytes = include_bytes!("../../node/fixtures/quarantine-hidden-v1.cbor");
+        assert_eq!(hidden.to_body().unwrap(), bytes);
         assert!(first_by(&hidden).is_none() && !is_note(&hidden.ops[0]));
     }
 

@@ -1,25 +1,31 @@
-//! Names of writes, for callers that ask for them later: the log and the place in it.
+//! Write receipts, which `data.wait` takes: a log id and a sequence number, in hex.
 
-use crate::identity::handle::WriteDone;
+use crate::write::WriteDone;
 use data_encoding::HEXLOWER;
 use rhizome_api::{ApiError, Problem};
 use rhizome_log::LogId;
 
-/// Ends the name of a transaction, of which history that was dropped does not say how it ended.
+/// The suffix of a transaction's receipt. Its outcome is unknown once its history is pruned.
 const TRANSACTION: &str = "t";
 
-/// The name of a write.
+/// The receipt for a write.
+#[must_use]
 pub fn of(done: &WriteDone, is_transaction: bool) -> String {
     let place = HEXLOWER.encode(&[&done.log.to_bytes()[..], &done.seq.to_be_bytes()].concat());
     place + if is_transaction { TRANSACTION } else { "" }
 }
 
-/// Whether a name is that of a transaction.
+/// Whether a receipt is a transaction's.
+#[must_use]
 pub fn is_of_transaction(receipt: &str) -> bool {
     receipt.ends_with(TRANSACTION)
 }
 
-/// Which write a name means.
+/// The log and sequence number in a receipt.
+///
+/// # Errors
+///
+/// Fails if the receipt is malformed.
 pub fn read(receipt: &str) -> Result<(LogId, u64), ApiError> {
     let place = receipt.strip_suffix(TRANSACTION).unwrap_or(receipt);
     let bytes = HEXLOWER.decode(place.as_bytes()).ok();

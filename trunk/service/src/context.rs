@@ -1,0 +1,116 @@
+//! Serves the methods of `trunk/handlers` in a pod.
+
+use crate::apps::foreign;
+use rhizome_api::app::Grant;
+use rhizome_api::binding::Binding;
+use rhizome_api::{ApiError, Method, Problem};
+use rhizome_handlers::{
+    BoxFuture, Context, Events, Handler, Pending, Platform, Registry, StreamHandler,
+};
+use rhizome_identity::DeviceId;
+use rhizome_node::{Caller, Features};
+use rhizome_schema::CollectionPath;
+use std::sync::Arc;
+use tokio::sync::mpsc;
+
+/// Adds shared handlers to the pod's methods.
+pub(crate) struct PodRegistry<'a>(pub &'a mut Features);
+
+impl Registry for PodRegistry<'_> {
+    fn add<M>(&mut self, handler: Handler<M::Request, M::Answer>)
+    where
+        M: Method<Request: Send, Answer: Send> + 'static,
+    {
+        self.0.methods.add::<M, _>(move |caller, request| async move {
+            handler(&PodContext(caller), request).await
+        });
+    }
+
+    fn add_stream<M>(&mut self, handler: StreamHandler<M::Request, M::Event, M::Answer>)
+    where
+        M: Method<Request: Send, Event: Send, Answer: Send> + 'static,
+    {
+        self.0.methods.add_stream::<M, _>(move |caller, request, events| async move {
+            handler(&PodContext(caller), request, &Channel(events)).await
+        });
+    }
+}
+
+/// A pod's caller, as handlers see it.
+pub(crate) struct PodContext(pub Caller);
+
+impl Context for PodContext {
+    fn replica(&self) -> Result<Arc<dyn Platform>, ApiError> {
+        Ok(self.0.identity()?)
+    }
+
+    fn person(&self) -> Result<Arc<dyn Platform>, ApiError> {
+        Ok(self.0.person()?)
+    }
+
+    fn identity_of(&self, device: &DeviceId) -> Option<Arc<dyn Platform>> {
+        Some(self.0.identity_of(device)?)
+    }
+
+    fn grant(&self) -> Option<&Grant> {
+        self.0.grant()
+    }
+
+    fn is_read_only(&self) -> bool {
+        self.0.is_read_only()
+    }
+
+    fn check_read(&self, app: &str, collection: &CollectionPath) -> Result<(), ApiError> {
+        check_access(&self.0, app, collection)
+    }
+
+    fn schemas(&self) -> &rhizome_lens::registry::Registry {
+        self.0.node().state()
+    }
+
+    fn allows_unsaved_schemas(&self) -> bool {
+        false
+    }
+
+    fn bindings(&self) -> Pending<'_, Vec<Binding>> {
+        Box::pin(async { Ok(rhizome_sharing::binding::list(&self.0).await?.bindings) })
+    }
+
+    fn open_space<'a>(&'a self, id: &'a str, wait: bool) -> Pending<'a, Arc<dyn Platform>> {
+        Box::pin(async move {
+            let (node, person) = (self.0.node(), self.0.person()?);
+            let space = match wait {
+                true => rhizome_sharing::open(node, &person, id).await?,
+                false => rhizome_sharing::open_now(node, &person, id)?,
+            };
+            Ok(space as Arc<dyn Platform>)
+        })
+    }
+}
+
+/// Checks that the caller may read a collection of any app.
+pub(crate) fn check_access(
+    caller: &Caller,
+    app: &str,
+    path: &CollectionPath,
+) -> Result<(), ApiError> {
+    let denied = caller.grant().filter(|grant| !foreign::may_read(grant, app, path));
+    denied.map_or(Ok(()), |grant| {
+        let message =
+            format!("app {} does not have permission to read `{path}` of {app}", grant.app);
+        Err(ApiError::new(Problem::NOT_PERMITTED, message).hint("rhizome app grant --help"))
+    })
+}
+
+/// A disconnect cancels the request, so a failed send needs no handling.
+struct Channel<E>(mpsc::Sender<E>);
+
+impl<E: Send> Events<E> for Channel<E> {
+    fn send(&self, event: E) -> BoxFuture<'_, ()> {
+        Box::pin(async { drop(self.0.send(event).await) })
+    }
+
+    fn try_send(&self, event: E) {
+        drop(self.0.try_send(event));
+    }
+}
