@@ -238,15 +238,14 @@ export class Pod {
     return result;
   }
 
-  /** The next step that reconciles this space with its keyring `entry` in the `identity`. */
-  planMembership(identity, entry) {
-    const other = identity.#open();
-    return this.#json((replica) => replica.planMembership(other, JSON.stringify(entry)));
+  /** Chooses the replica for a request: see `sdk/wasm/src/spaces/routing.rs`. */
+  route(method, request) {
+    return this.#json((replica) => replica.route(method, request));
   }
 
-  /** Lets this space use the schema that a request names, which is installed in the `identity`. */
-  shareSchema(identity, method, request) {
-    if (request.includes('"schema"')) this.#replica?.shareSchema(identity.#open(), method, request);
+  /** Makes an open replica available as one of this identity's spaces. */
+  attachSpace(space) {
+    this.#open().attachSpace(space.#open());
   }
 
   #json(call) {

@@ -61,7 +61,27 @@ test('a bad link leaves nothing half joined', async (t) => {
   await assert.rejects(space.invite({ rol: 'reader' }), /unknown option `rol`/);
   await assert.rejects(space.rename('Test'), { code: 'already-exists' });
   await assert.rejects(pods[0].spaces.create('Test'), { code: 'already-exists' });
-  await assert.rejects(space.bind(APP, 'notes'), /needs a native pod/);
+});
+
+test('binding moves private documents and their attachments into a space, and unbinding merges back', async (t) => {
+  const { b, net, pods, spaces } = await start(t, { people: 2 });
+  const own = pods[0].connect(APP);
+  const textOf = async (file) => (await spaces[1].downloadAttachment(file)).text();
+  await own.doc('trips/rome').set({ n: 1, map: await pods[0].uploadAttachment(new Blob(['map'])) });
+  let seen;
+  const stop = own.doc('trips/rome').watch((doc) => (seen = doc.data.n));
+  assert.deepEqual(await spaces[0].bind(APP, 'trips'), { changed: 1, collisions: [] });
+  await own.doc('trips/oslo').set({ ticket: await pods[0].uploadAttachment(new Blob(['ticket'])) });
+  await net.settle();
+  assert.deepEqual([await textOf((await dataOf(b, 'trips/rome')).map), await textOf((await dataOf(b, 'trips/oslo')).ticket)], ['map', 'ticket']);
+  await b.doc('trips/rome').update({ n: 2, photo: await spaces[1].uploadAttachment(new Blob(['photo'])) });
+  await eventually(() => seen, 2).finally(stop);
+  await assert.rejects(spaces[0].bind(APP, 'trips/rome'), /unbind it first/);
+  assert.deepEqual(await spaces[0].unbind(APP, 'trips'), { changed: 2, collisions: [] });
+  await b.doc('trips/rome').update({ n: 3 });
+  await net.settle();
+  const { n, photo } = await dataOf(own, 'trips/rome');
+  assert.deepEqual([n, await (await pods[0].downloadAttachment(photo)).text()], [2, 'photo']);
 });
 
 test('presence lists the others until it is cleared or expires', async (t) => {

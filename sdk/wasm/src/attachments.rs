@@ -105,7 +105,7 @@ impl Replica {
         self.look(|replica, access| replica.block(access, cid)).map_err(unreadable)
     }
 
-    fn submit(
+    pub(crate) fn submit(
         &mut self,
         clock: &mut Clock<'_>,
         input: impl FnOnce(Ticket) -> Input,

@@ -208,6 +208,8 @@ impl Browser {
         self.executor().is_closed = true;
         let tasks = std::mem::take(&mut self.executor().tasks);
         drop(tasks);
+        let spaces = self.lock().spaces.detach();
+        drop(spaces);
         self.notify();
     }
 

@@ -2,6 +2,7 @@
 
 use crate::browser::Browser;
 use rhizome_api::ApiError;
+use rhizome_handlers::space::SpacePlatform;
 use rhizome_handlers::{Context, Platform};
 use rhizome_lens::registry::Registry;
 use std::sync::Arc;
@@ -16,6 +17,10 @@ impl Context for BrowserContext {
 
     fn person(&self) -> Result<Arc<dyn Platform>, ApiError> {
         self.replica()
+    }
+
+    fn spaces(&self) -> Result<Arc<dyn SpacePlatform>, ApiError> {
+        Ok(self.0.spaces()?)
     }
 
     fn schemas(&self) -> &Registry {

@@ -48,16 +48,6 @@ impl Device {
         responses.into_iter().map(text).collect()
     }
 
-    /// Lets this space use the schema that a request names, which is installed in `identity`. If it
-    /// is not, the request itself reports that.
-    pub fn share_schema(&self, identity: &Self, method: &str, request: &str) {
-        if let Some(Named { app, schema }) = Named::of(method, request)
-            && let Ok(app) = rhizome_request::app(app)
-        {
-            drop(self.0.schemas.view(&identity.0.index, &app, &schema));
-        }
-    }
-
     /// Runs one request's handler until it ends or has to wait.
     pub(crate) fn ask_one(&self, method: &str, request: &str) -> Response {
         self.start(Box::pin(dispatch(Arc::clone(&self.0), method.to_owned(), request.to_owned())))

@@ -2,9 +2,9 @@
 
 use crate::browser::Browser;
 use crate::context::BrowserContext;
+use crate::spaces;
 use futures_util::FutureExt;
 use rhizome_api::{self as api, ApiError, Envelope, Method, Problem, policy, schema_name};
-use rhizome_handlers::write::{self, Wait};
 use rhizome_handlers::{BoxFuture, Context, Events, Handler, Registry, StreamHandler};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -16,6 +16,7 @@ pub(crate) async fn dispatch(browser: Arc<Browser>, method: String, request: Str
     let context = BrowserContext(browser);
     let mut call = Call { context: &context, method: &method, request: &request, response: None };
     rhizome_handlers::register(&mut call);
+    spaces::register(&mut call);
     let response = match call.response {
         Some(Ok(response)) => Ok(response.await),
         Some(Err(error)) => Err(error),
@@ -88,33 +89,12 @@ impl<E: Serialize> Events<E> for Collected {
     }
 }
 
-/// The declared methods that are served without a shared handler, here or in `sdk/js/src/spaces`.
-const OWN_METHODS: &[&str] = &[
-    api::DataWatch::NAME,
-    api::SnapshotPrune::NAME,
-    api::PresenceSet::NAME,
-    api::PresenceWatch::NAME,
-    api::SpaceHost::NAME,
-    api::SpaceCreate::NAME,
-    api::SpaceJoin::NAME,
-    api::SpaceList::NAME,
-    api::SpaceShow::NAME,
-    api::SpaceInvite::NAME,
-    api::SpaceUninvite::NAME,
-    api::SpaceRole::NAME,
-    api::SpaceRemove::NAME,
-    api::SpaceRename::NAME,
-    api::SpaceLeave::NAME,
-    api::SpaceBindings::NAME,
-    api::ProposalCreate::NAME,
-    api::ProposalList::NAME,
-    api::ProposalShow::NAME,
-    api::ProposalAccept::NAME,
-    api::ProposalReject::NAME,
-];
+/// The declared methods that are served without a handler.
+const OWN_METHODS: &[&str] =
+    &[api::DataWatch::NAME, api::SnapshotPrune::NAME, api::PresenceWatch::NAME];
 
 /// Collects the names in the dispatch table.
-struct Names(Vec<&'static str>);
+pub(crate) struct Names(pub Vec<&'static str>);
 
 impl Registry for Names {
     fn add<M: Method>(&mut self, _: Handler<M::Request, M::Answer>) {
@@ -130,6 +110,7 @@ impl Registry for Names {
 fn served() -> String {
     let mut names = Names(OWN_METHODS.to_vec());
     rhizome_handlers::register(&mut names);
+    spaces::register(&mut names);
     let member = |name: &&str| format!(r#""{name}":{}"#, json_text(&policy::of(name)));
     format!("{{{}}}", Vec::from_iter(names.0.iter().map(member)).join(","))
 }
@@ -141,7 +122,9 @@ async fn browser_method(
     method: &str,
     request: &str,
 ) -> Result<String, ApiError> {
-    let mut transaction = None;
+    if let Some(outcome) = spaces::private_method(browser, method, request).await {
+        return Ok(success(method, outcome?.to_string()));
+    }
     let data = browser.with(|replica, clock| {
         Ok(match method {
             api::SnapshotPrune::NAME => {
@@ -150,13 +133,6 @@ async fn browser_method(
             "attachment.read" => replica.read_attachment(&parsed(request)?)?.to_string(),
             "attachment.write" => replica.write_attachment(clock, &parsed(request)?)?.to_string(),
             "attachment.pending" => replica.pending_attachments()?.to_string(),
-            "replica.decide" => {
-                transaction = Some(replica.decide_proposal(clock, parsed(request)?)?);
-                true.to_string()
-            }
-            "replica.file" => {
-                replica.file_proposal(parsed(request)?, &mut transaction)?.to_string()
-            }
             "replica.methods" => served(),
             "replica.overview" => replica.overview().to_string(),
             "replica.timeline" => replica.timeline(&parsed(request)?).to_string(),
@@ -166,9 +142,6 @@ async fn browser_method(
             }
         })
     })??;
-    if let Some((app, it)) = transaction {
-        write::place(browser, &app, &it.reads, it.ops, Wait::of(None, None)).await?;
-    }
     Ok(success(method, data))
 }
 

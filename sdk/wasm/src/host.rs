@@ -381,28 +381,23 @@ impl HostReplica {
         json_text(&standing)
     }
 
-    /// See [`Replica::space_step`].
+    /// See [`crate::Browser::space_step`].
     #[wasm_bindgen(js_name = spaceStep)]
-    pub fn space_step(&mut self, name: &str, json: &str) -> std::result::Result<String, JsValue> {
-        self.with(|replica, clock| Ok(replica.space_step(clock, name, json)?.to_string()))
+    pub fn space_step(&self, name: &str, json: &str) -> std::result::Result<String, JsValue> {
+        let outcome = self.device.browser().space_step(name, json);
+        outcome.map(|json| json.to_string()).map_err(|error| told(&error))
     }
 
-    /// See [`Replica::plan_membership`].
-    #[wasm_bindgen(js_name = planMembership)]
-    pub fn plan_membership(
-        &self,
-        identity: &HostReplica,
-        entry: &str,
-    ) -> std::result::Result<String, JsValue> {
-        self.with(|replica, clock| {
-            Ok(replica.plan_membership(clock, &identity.lock(), entry)?.to_string())
-        })
+    /// See [`crate::Browser::route_now`].
+    pub fn route(&self, method: &str, request: &str) -> std::result::Result<String, JsValue> {
+        let outcome = self.device.browser().route_now(method, request);
+        outcome.map(|json| json.to_string()).map_err(|error| told(&error))
     }
 
-    /// See [`Device::share_schema`].
-    #[wasm_bindgen(js_name = shareSchema)]
-    pub fn share_schema(&self, identity: &HostReplica, method: &str, request: &str) {
-        self.device.share_schema(&identity.device, method, request);
+    /// See [`crate::Browser::attach_space`].
+    #[wasm_bindgen(js_name = attachSpace)]
+    pub fn attach_space(&self, space: &HostReplica) -> std::result::Result<(), JsValue> {
+        self.device.browser().attach_space(space.device.browser()).map_err(|error| told(&error))
     }
 
     /// See [`Replica::membership_revision`].

@@ -90,6 +90,12 @@ impl Links {
         }
     }
 
+    /// The devices with an established connection.
+    pub fn peers(&self) -> Vec<DeviceId> {
+        let peer = |stage: &Stage| if let Stage::Open(it) = stage { Some(it.peer()) } else { None };
+        self.stages.values().filter_map(peer).collect()
+    }
+
     /// The addresses that a peer has advertised since the replica was opened.
     pub fn advertised(&self, device: &DeviceId) -> &[String] {
         self.advertised.get(device).map_or(&[], Vec::as_slice)

@@ -1,32 +1,41 @@
-//! The synchronous steps of shared spaces, which `sdk/js/src/spaces` sequences.
+//! Shared spaces in JavaScript. `rhizome_handlers::space` has the logic; this is its platform.
 //!
-//! A space is another [`Replica`]. Operations take and return JSON, with bytes and keys in hex.
-//! They expose keys, so they are separate from the local API, which other tabs can call.
+//! A space is another [`Replica`]. JavaScript reports events with [`Browser::space_step`], whose
+//! operations take and return JSON, with bytes in hex. They are separate from the local API, which
+//! other tabs can call.
 
-mod arguments;
-mod calls;
-mod control;
-mod keyring;
+mod connection;
+mod methods;
+mod platform;
 mod presence;
-mod proposals;
+mod rescue;
+mod routing;
 mod voter;
 
+pub(crate) use methods::{private_method, register};
+pub(crate) use platform::BrowserSpaces;
+
+use crate::browser::Browser;
 use crate::dispatch::parsed;
-use crate::replica::{Clock, Replica};
-use arguments::Arguments;
+use crate::replica::Replica;
+use data_encoding::HEXLOWER;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::Cid;
 use rhizome_engine::Done;
+use rhizome_handlers::space::SpacePlatform;
+use rhizome_identity::IdentityId;
 use rhizome_space::proposal::Inbox;
 use rhizome_space::{KEYRING_APP, Presence};
 use serde_json::Value as Json;
+use std::sync::Arc;
 
 type Outcome = Result<Json, ApiError>;
 
 /// The state that spaces keep in memory.
 #[derive(Default)]
 pub(crate) struct Spaces {
-    calls: calls::Calls,
+    /// The platform of this identity, or of the identity that opened this space.
+    platform: Option<Arc<BrowserSpaces>>,
     presence: Presence,
     inbox: Option<Inbox>,
     heads: Option<[Cid; 2]>,
@@ -45,9 +54,14 @@ impl Spaces {
         }
     }
 
-    /// Makes JavaScript reconcile its memberships.
+    /// Makes the memberships reconcile.
     pub(crate) const fn invalidate(&mut self) {
         self.revision = self.revision.wrapping_add(1);
+    }
+
+    /// Releases the platform, which refers to this replica.
+    pub(crate) fn detach(&mut self) -> Option<Arc<BrowserSpaces>> {
+        self.platform.take()
     }
 }
 
@@ -61,27 +75,67 @@ impl Replica {
     pub const fn presence_revision(&self) -> u32 {
         self.spaces.presence_revision
     }
+}
 
-    /// Runs one operation, named `GROUP.VERB`.
+impl Browser {
+    /// Runs one synchronous operation, named `GROUP.VERB`.
     ///
     /// # Errors
     ///
     /// Fails with the API error to show to the caller.
-    pub fn space_step(&mut self, clock: &mut Clock<'_>, name: &str, arguments: &str) -> Outcome {
-        let arguments = &Arguments(parsed(arguments)?);
-        match name.split_once('.') {
-            Some(("call", verb)) => self.spaces.calls.step(clock, verb, arguments),
-            Some(("control", verb)) => self.control_step(clock, verb, arguments),
-            Some(("host", verb)) => self.hosting_step(clock, verb, arguments),
-            Some(("keyring", verb)) => self.keyring_step(clock, verb, arguments),
-            Some(("presence", verb)) => self.presence_step(clock, verb, arguments),
-            Some(("proposal", verb)) => self.proposal_step(clock, verb, arguments),
-            Some(("voter", "respond")) => self.respond(clock, arguments),
-            _ => Err(invalid(name)),
+    pub fn space_step(self: &Arc<Self>, name: &str, arguments: &str) -> Outcome {
+        let arguments: Json = parsed(arguments)?;
+        let space = || text(&arguments["space"])?.parse().map(IdentityId).map_err(|_| invalid());
+        match name {
+            "spaces.start" => {
+                let platform = BrowserSpaces::new(Arc::clone(self), arguments["isLocal"] == true);
+                self.lock().spaces.platform = Some(Arc::new(platform));
+                return Ok(methods::names().into());
+            }
+            "spaces.refresh" => return self.spaces()?.refresh().map(Json::from),
+            "spaces.wake" => self.spaces()?.slot(space()?).wake(),
+            "spaces.detach" => self.spaces()?.set_replica(space()?, None),
+            "spaces.markStale" => return routing::mark_stale(&arguments),
+            "keyring.rewrap" => {
+                let key_file = unhex(&arguments["keyFile"])?;
+                self.with(|replica, clock| replica.rewrap_rescue_keys(clock, &key_file))??;
+            }
+            "voter.respond" => return self.with(|it, clock| it.respond(clock, &arguments))?,
+            _ => return self.with(|it, clock| it.presence_step(clock, name, &arguments))?,
         }
+        Ok(Json::Null)
+    }
+
+    /// Makes an open replica available as one of this identity's spaces.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the identity was not opened with storage for spaces.
+    pub fn attach_space(&self, space: &Arc<Self>) -> Result<(), ApiError> {
+        let platform = self.spaces()?;
+        platform.set_replica(space.id, Some(Arc::clone(space)));
+        space.lock().spaces.platform = Some(platform);
+        Ok(())
+    }
+
+    pub(crate) fn spaces(&self) -> Result<Arc<BrowserSpaces>, ApiError> {
+        let missing = || ApiError::new(Problem::PRECONDITION, "this replica cannot open spaces");
+        self.lock().spaces.platform.clone().ok_or_else(missing)
     }
 }
 
-fn invalid(name: &str) -> ApiError {
-    ApiError::new(Problem::INVALID, format!("`{name}` is missing or invalid"))
+fn text(json: &Json) -> Result<&str, ApiError> {
+    json.as_str().ok_or_else(invalid)
+}
+
+fn hex(bytes: &[u8]) -> Json {
+    HEXLOWER.encode(bytes).into()
+}
+
+fn unhex(json: &Json) -> Result<Vec<u8>, ApiError> {
+    HEXLOWER.decode(text(json)?.as_bytes()).map_err(|_| invalid())
+}
+
+fn invalid() -> ApiError {
+    ApiError::new(Problem::INVALID, "a space operation has a missing or invalid argument")
 }

@@ -1,6 +1,7 @@
 //! The caller of one request, and the replicas that it can reach.
 
 use crate::platform::{BoxFuture, Pending, Platform};
+use crate::space::SpacePlatform;
 use rhizome_api::app::Grant;
 use rhizome_api::binding::Binding;
 use rhizome_api::{ApiError, Problem};
@@ -25,6 +26,13 @@ pub trait Context: Send + Sync {
     ///
     /// As for [`Context::replica`].
     fn person(&self) -> Result<Arc<dyn Platform>, ApiError>;
+
+    /// The platform for the spaces of [`Context::person`].
+    ///
+    /// # Errors
+    ///
+    /// As for [`Context::replica`].
+    fn spaces(&self) -> Result<Arc<dyn SpacePlatform>, ApiError>;
 
     /// Another of the caller's identities, in which this device is `device`.
     fn identity_of(&self, _device: &DeviceId) -> Option<Arc<dyn Platform>> {

@@ -17,6 +17,7 @@ pub mod quarantine;
 pub mod receipt;
 pub mod removal;
 mod schema;
+pub mod space;
 mod undelete;
 pub mod write;
 

@@ -36,6 +36,7 @@ macro_rules! handlers {
             $(registry.add_stream::<api::$stream>(|context, request, events| {
                 Box::pin($streamer(context, request, events))
             });)*
+            crate::space::register(registry);
         }
     };
 }

@@ -9,7 +9,7 @@ use rhizome_identity::RecordError;
 use rhizome_net::ConnectError;
 use rhizome_replica::ReplicaError;
 pub use rhizome_request::api_error::{
-    UPDATE, command, documents, index, invalid, missing, query, write,
+    UPDATE, command, documents, index, invalid, missing, query, quoted, with_causes, write,
 };
 use rhizome_store::FolderError;
 
@@ -30,14 +30,6 @@ impl From<PodError> for ApiError {
             other => Self::from_error(Problem::INTERNAL, &other),
         }
     }
-}
-
-/// Most characters of what a host says that are passed on.
-const QUOTED_MAX: usize = 400;
-
-/// What a host says, short and on one line: a line of its own could look like our advice.
-pub fn quoted(said: &str) -> String {
-    said.chars().take(QUOTED_MAX).map(|one| if one.is_control() { ' ' } else { one }).collect()
 }
 
 /// What helps where the store of a lone device is gone.
@@ -115,10 +107,4 @@ pub fn replica(error: &ReplicaError) -> ApiError {
         ReplicaError::Row(_) => ApiError::from_error(Problem::DAMAGED, error).hint(REBUILD),
         _ => ApiError::from_error(Problem::DISK, error),
     }
-}
-
-/// The message and its causes on one line, for reporting a background failure later.
-#[must_use]
-pub fn with_causes(error: &ApiError) -> String {
-    [std::slice::from_ref(&error.message), &error.causes[..]].concat().join(": ")
 }

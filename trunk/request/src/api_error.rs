@@ -120,3 +120,18 @@ pub fn command(error: &CommandError) -> ApiError {
         _ => told,
     }
 }
+
+/// The longest text from a peer that is passed on, in characters.
+const QUOTED_MAX: usize = 400;
+
+/// A peer's text, short and on one line: a line of its own could look like our advice.
+#[must_use]
+pub fn quoted(text: &str) -> String {
+    text.chars().take(QUOTED_MAX).map(|one| if one.is_control() { ' ' } else { one }).collect()
+}
+
+/// The message and its causes on one line, for reporting a background failure later.
+#[must_use]
+pub fn with_causes(error: &ApiError) -> String {
+    [std::slice::from_ref(&error.message), &error.causes[..]].concat().join(": ")
+}

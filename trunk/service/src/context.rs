@@ -4,6 +4,7 @@ use crate::apps::foreign;
 use rhizome_api::app::Grant;
 use rhizome_api::binding::Binding;
 use rhizome_api::{ApiError, Method, Problem};
+use rhizome_handlers::space::SpacePlatform;
 use rhizome_handlers::{
     BoxFuture, Context, Events, Handler, Pending, Platform, Registry, StreamHandler,
 };
@@ -46,6 +47,10 @@ impl Context for PodContext {
 
     fn person(&self) -> Result<Arc<dyn Platform>, ApiError> {
         Ok(self.0.person()?)
+    }
+
+    fn spaces(&self) -> Result<Arc<dyn SpacePlatform>, ApiError> {
+        Ok(rhizome_sharing::platform(self.0.node(), &self.0.person()?))
     }
 
     fn identity_of(&self, device: &DeviceId) -> Option<Arc<dyn Platform>> {

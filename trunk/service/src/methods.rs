@@ -114,12 +114,6 @@ fn register_documents(features: &mut Features) {
 
 fn register_spaces(features: &mut Features) {
     rhizome_node::add_methods! { features;
-        plain SpaceCreate => rhizome_sharing::create;
-        bare SpaceList => rhizome_sharing::list;
-        plain SpaceShow => rhizome_sharing::show;
-        plain SpaceInvite => rhizome_sharing::invite;
-        plain SpaceUninvite => rhizome_sharing::uninvite;
-        plain SpaceJoin => rhizome_sharing::join;
         plain SpaceHandle => rhizome_sharing::contacts::handle;
         plain SpaceSend => rhizome_sharing::contacts::send;
         bare SpaceInbox => rhizome_sharing::contacts::inbox;
@@ -127,20 +121,8 @@ fn register_spaces(features: &mut Features) {
         plain SpaceDismiss => rhizome_sharing::contacts::dismiss;
         plain SpaceFriend => rhizome_sharing::contacts::friend;
         bare SpaceFriends => rhizome_sharing::contacts::friends;
-        plain SpaceRole => rhizome_sharing::role;
-        plain SpaceRemove => rhizome_sharing::remove;
-        plain SpaceLeave => rhizome_sharing::leave;
-        plain SpaceRename => rhizome_sharing::rename;
         plain SpaceHost => rhizome_sharing::host;
         plain SpaceRescue => rhizome_sharing::rescue;
-        plain SpaceBind => rhizome_sharing::binding::bind;
-        plain SpaceUnbind => rhizome_sharing::binding::unbind;
-        bare SpaceBindings => rhizome_sharing::binding::list;
-        plain ProposalCreate => rhizome_sharing::proposal::create;
-        plain ProposalList => rhizome_sharing::proposal::list;
-        plain ProposalShow => rhizome_sharing::proposal::show;
-        plain ProposalAccept => rhizome_sharing::proposal::accept;
-        plain ProposalReject => rhizome_sharing::proposal::reject;
         plain SpaceReform => rhizome_sharing::reform;
         plain SpaceRestore => rhizome_sharing::restore;
         plain PresenceSet => presence::set;

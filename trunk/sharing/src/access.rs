@@ -1,15 +1,13 @@
-//! Finds the space that a request names, and checks an app's grant.
+//! Finds the replica of the space that a request names.
 
-use crate::keyring;
-use crate::membership::{Membership, SYNC_TIMEOUT};
-use rhizome_api::app::Grant;
-use rhizome_api::space::OWN_SPACES;
-use rhizome_api::{ApiError, Problem};
+use crate::membership::Membership;
+use crate::platform::{into_identity, platform};
+use rhizome_api::ApiError;
+use rhizome_handlers::space::Spaces;
 use rhizome_identity::IdentityId;
 use rhizome_node::{Caller, Identity, Node};
-use rhizome_space::keyring::{Entry, find};
+use rhizome_space::keyring::Entry;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 /// The caller acting on the space with this name or id.
 ///
@@ -17,7 +15,8 @@ use std::sync::atomic::Ordering;
 ///
 /// Fails if the space is unknown, not granted to the app, or not available on this device.
 pub async fn enter(caller: &Caller, space: &str) -> Result<Caller, ApiError> {
-    Ok(caller.clone().in_space(usable(caller, space)?.when_ready().await?))
+    let replica = spaces(caller)?.usable(space)?.when_opened().await?;
+    Ok(caller.clone().in_space(into_identity(replica)))
 }
 
 /// The replica of one of the identity's spaces, without checking a grant. A new device waits
@@ -31,7 +30,7 @@ pub async fn open(
     identity: &Arc<Identity>,
     space: &str,
 ) -> Result<Arc<Identity>, ApiError> {
-    lookup(node, identity, space, Entry::is_listed)?.when_ready().await
+    lookup(node, identity, space)?.when_ready().await
 }
 
 /// Like [`open`], without waiting.
@@ -44,7 +43,7 @@ pub fn open_now(
     identity: &Arc<Identity>,
     space: &str,
 ) -> Result<Arc<Identity>, ApiError> {
-    lookup(node, identity, space, Entry::is_listed)?.ready()
+    lookup(node, identity, space)?.ready()
 }
 
 /// The id of the space with this name or id.
@@ -53,93 +52,30 @@ pub fn open_now(
 ///
 /// Fails if the caller has no such space.
 pub fn id_of(caller: &Caller, space: &str) -> Result<IdentityId, ApiError> {
-    Ok(usable(caller, space)?.space)
+    Ok(spaces(caller)?.usable(space)?.id())
 }
 
-/// A space whose documents the caller may use. An app cannot tell other spaces from unknown ones.
-pub(crate) fn usable(caller: &Caller, space: &str) -> Result<Membership, ApiError> {
-    let found = lookup(caller.node(), &caller.person()?, space, |entry| may_use(caller, entry));
-    match (found, caller.grant()) {
-        (Err(error), Some(grant)) if error.id == Problem::UNKNOWN_NAME.id => {
-            Err(refused(grant, &format!("use space `{space}`")))
-        }
-        // The user can still read and delete a copy that was kept for its unsent data.
-        (Err(error), None) if error.id == Problem::UNKNOWN_NAME.id => {
-            let left = lookup(caller.node(), &caller.person()?, space, |entry| entry.left);
-            left.ok().filter(Membership::is_kept).ok_or(error)
-        }
-        (found, _) => found,
-    }
+/// The spaces of the caller's identity, as far as its grant allows.
+pub(crate) fn spaces(caller: &Caller) -> Result<Spaces<'_>, ApiError> {
+    Ok(Spaces::new(platform(caller.node(), &caller.person()?), caller.grant()))
 }
 
-/// A space whose membership the caller may change. An invite exposes the documents of all apps, so
-/// an app manages only spaces that it created or joined.
+/// The spaces of an identity, without a grant's limits.
+pub(crate) fn unconfined(node: &Node, identity: &Arc<Identity>) -> Spaces<'static> {
+    Spaces::new(platform(node, identity), None)
+}
+
+/// See [`Spaces::manageable`].
 pub(crate) fn manageable(caller: &Caller, space: &str) -> Result<Membership, ApiError> {
-    let membership = usable(caller, space)?;
-    match caller.grant() {
-        Some(grant) if !is_own(grant, &membership.entry()?) => {
-            Err(refused(grant, &format!("manage space `{space}`")))
-        }
-        _ => Ok(membership),
-    }
+    Ok(Membership::of(caller.node(), &caller.person()?, spaces(caller)?.manageable(space)?))
 }
 
-/// The app to record in a new entry. Refuses an app that may not create or join spaces.
-pub(crate) fn creator(caller: &Caller) -> Result<Option<String>, ApiError> {
-    match caller.grant() {
-        Some(grant) if !has(grant, OWN_SPACES) => Err(refused(grant, "create or join spaces")),
-        grant => Ok(grant.map(|grant| grant.app.clone())),
-    }
-}
-
-pub(crate) fn may_use(caller: &Caller, entry: &Entry) -> bool {
-    let is_granted = |grant| has(grant, entry.id()) || is_own(grant, entry);
-    entry.is_listed() && caller.grant().is_none_or(is_granted)
-}
-
-fn is_own(grant: &Grant, entry: &Entry) -> bool {
-    has(grant, OWN_SPACES) && entry.app.as_ref() == Some(&grant.app)
-}
-
-fn has(grant: &Grant, space: &str) -> bool {
-    grant.spaces.iter().any(|granted| granted == space)
-}
-
-fn refused(grant: &Grant, what: &str) -> ApiError {
-    let message = format!("app {} does not have permission to {what}", grant.app);
-    ApiError::new(Problem::NOT_PERMITTED, message).hint("rhizome app grant --help")
-}
-
+/// One of the identity's spaces, without checking a grant.
 pub(crate) fn lookup(
     node: &Node,
     identity: &Arc<Identity>,
     space: &str,
-    is_visible: impl Fn(&Entry) -> bool,
 ) -> Result<Membership, ApiError> {
-    let among =
-        |all: &[Entry]| find(all.iter().filter(|it| is_visible(it)), space).map(Entry::space);
-    let id = among(&keyring::cached(node, identity)?);
-    let id = id.or_else(|_| among(&keyring::read(node, identity)?))?;
-    Ok(Membership::new(node, identity, id))
-}
-
-impl Membership {
-    /// The replica, or why this device has none.
-    pub(crate) fn ready(&self) -> Result<Arc<Identity>, ApiError> {
-        self.replica()?.ok_or_else(|| {
-            let message = "this device is not enrolled in the space yet";
-            let causes = self.slot.failure.borrow().iter().cloned().collect();
-            ApiError { causes, ..ApiError::new(Problem::SPACE_NOT_READY, message) }
-                .hint("try again when the space's cloud peer or owner is reachable")
-        })
-    }
-
-    pub(crate) async fn when_ready(&self) -> Result<Arc<Identity>, ApiError> {
-        let mut attempts = self.slot.failure.subscribe();
-        if self.slot.is_installing.load(Ordering::Relaxed) || self.replica()?.is_none() {
-            self.slot.wake.notify_one();
-            let _ = tokio::time::timeout(SYNC_TIMEOUT, attempts.changed()).await;
-        }
-        self.ready()
-    }
+    let found = unconfined(node, identity).lookup(space, &Entry::is_listed)?;
+    Ok(Membership::of(node, identity, found))
 }

@@ -1,174 +1,127 @@
-//! Binds private paths to a space, and unbinds them. Repeating either operation resumes it.
-
-mod attachment;
-mod routing;
+//! Caches the bindings, and applies them to the pod's callers and listeners.
 
 pub use rhizome_space::binding::is_within;
-pub(crate) use routing::{Bindings, refresh};
-pub use routing::{holder, moved, route, unread};
 
-use crate::access::{manageable, usable};
-use crate::membership::Membership;
-use futures_util::{StreamExt, stream};
-use rhizome_api::binding::{BindRequest, Binding, BindingsAnswer, TransferAnswer, UnbindRequest};
-use rhizome_api::{ApiError, Problem, word};
-use rhizome_doc::{Batch, Mutation};
-use rhizome_home::blocking::block_in_place;
-use rhizome_home::clock;
-use rhizome_node::documents::writes;
-use rhizome_node::{Caller, Identity, api_error};
-use rhizome_space::KEYRING_APP;
-use rhizome_space::binding::{Step, Transfer, canonical, remove, save};
+use crate::access::{open_now, spaces, unconfined};
+use crate::platform::into_identity;
+use rhizome_api::binding::{Binding, BindingsAnswer};
+use rhizome_api::{ApiError, DataWait, DataWatch, Empty, Method, policy};
+use rhizome_identity::IdentityId;
+use rhizome_node::documents::receipt;
+use rhizome_node::{Caller, Identity, Node};
+use rhizome_space::binding::{all, space_of};
+use serde_json::Value as Json;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tokio::sync::watch;
 
-/// Documents in flight. Their writes share disk syncs.
-const CONCURRENCY: usize = 32;
-
-/// Deletions in one event. They fit even with the longest paths.
-const DELETIONS_PER_BATCH: usize = 100;
-
-/// Held while a binding changes: two merges of the same text would insert its changes twice.
+/// See [`SpacePlatform::transfer_lock`](rhizome_handlers::space::SpacePlatform::transfer_lock).
 #[derive(Default)]
-pub(crate) struct TransferLock(tokio::sync::Mutex<()>);
+pub(crate) struct TransferLock(pub(crate) futures_util::lock::Mutex<()>);
 
-/// Copies the documents at a path into a space, and redirects the path there.
+/// The bindings of each identity, cached because every request consults them.
+#[derive(Default)]
+pub(crate) struct Bindings(watch::Sender<BTreeMap<IdentityId, Arc<[Binding]>>>);
+
+/// Reads the identity's bindings again, and wakes listeners if they changed.
+pub(crate) fn refresh(node: &Node, person: &Identity) -> Result<Arc<[Binding]>, ApiError> {
+    let mut read = Ok(Arc::default());
+    node.state::<Bindings>().0.send_if_modified(|cache| {
+        read = all(person.handle.index()).map(Arc::from);
+        read.clone().is_ok_and(|new| cache.insert(person.id(), Arc::clone(&new)) != Some(new))
+    });
+    read
+}
+
+pub(crate) fn cached(node: &Node, person: &Identity) -> Result<Arc<[Binding]>, ApiError> {
+    let known = node.state::<Bindings>().0.borrow().get(&person.id()).cloned();
+    known.map_or_else(|| refresh(node, person), Ok)
+}
+
+/// Returns the caller that handles an authorized request: in a space if its paths are bound.
 ///
 /// # Errors
 ///
-/// Fails if the path overlaps another binding, or a document cannot be copied.
-pub async fn bind(caller: &Caller, request: BindRequest) -> Result<TransferAnswer, ApiError> {
-    let (node, person) = (caller.node(), caller.person()?);
-    let space = manageable(caller, &request.space)?.when_ready().await?;
-    let (app, path) = (rhizome_request::app(request.app)?, canonical(&request.path)?);
-    if path.starts_with("rhizome.") {
-        // Streams and schemas are not read through bindings.
-        let message = format!("cannot bind `{path}`: the collection is reserved");
-        return Err(ApiError::new(Problem::INVALID, message));
+/// Fails if the space is unavailable or a batch crosses its boundary.
+pub async fn route(caller: Caller, method: &str, body: &[u8]) -> Result<Caller, ApiError> {
+    // A listener routes itself, because it must follow later changes.
+    if !policy::of(method).follows_bindings() || method == DataWatch::NAME {
+        return Ok(caller);
     }
-    let binding = Binding { space: space.id().to_string(), app, path, unbinding: false };
-    let _lock = node.state::<TransferLock>().0.lock().await;
-    let overlaps = |other: &&Binding| {
-        let (a, b) = (&binding.path, &other.path);
-        **other != binding && other.app == binding.app && (is_within(a, b) || is_within(b, a))
+    let Some((person, request)) = with_bindings(&caller, body)? else { return Ok(caller) };
+    if request["space"] == "" {
+        return Ok(caller);
+    }
+    let node = caller.node();
+    let space = match request["receipt"].as_str() {
+        Some(written) if method == DataWait::NAME => {
+            let (author, bindings) = (receipt::read(written)?.0.author, cached(node, &person)?);
+            let mut spaces = bindings.iter().flat_map(|it| open_now(node, &person, &it.space));
+            spaces.find(|space| space.handle.device() == author)
+        }
+        _ => Box::pin(unconfined(node, &person).route(method, &request)).await?.map(into_identity),
     };
-    if let Some(other) = refresh(node, &person)?.iter().find(overlaps) {
-        return Err(still_bound(other));
-    }
-    let first = transfer(&binding, &person, &space).await?;
-    store(caller, vec![save(&binding)]).await?;
-    // Picks up what apps wrote to the private copy before the redirection began.
-    let second = transfer(&binding, &person, &space).await?;
-    Ok(TransferAnswer { changed: first.changed + second.changed, ..second })
+    Ok(match space {
+        Some(space) => caller.in_space(space),
+        None => caller,
+    })
 }
 
-/// Ends the redirection, and merges the space's changes into the private copy.
+/// See [`rhizome_handlers::space::Spaces::unread`]. An app never reads the private copy.
 ///
 /// # Errors
 ///
-/// Fails if the path is not bound to that space, or a document cannot be copied.
-pub async fn unbind(caller: &Caller, request: UnbindRequest) -> Result<TransferAnswer, ApiError> {
-    let (node, person) = (caller.node(), caller.person()?);
-    let (app, path) = (rhizome_request::app(request.app)?, canonical(&request.path)?);
-    let (id, space) = match manageable(caller, &request.space) {
-        Ok(it) if request.no_merge => (it.space.to_string(), None),
-        Ok(it) => (it.space.to_string(), Some(it.when_ready().await?)),
-        Err(_) if request.no_merge && caller.grant().is_none() => (request.space, None),
-        Err(error) => return Err(error),
-    };
-    let binding = Binding { space: id, app, path, unbinding: true };
-    let _lock = node.state::<TransferLock>().0.lock().await;
-    let is_same = |it: &Binding| Binding { unbinding: true, ..it.clone() } == binding;
-    if !refresh(node, &person)?.iter().any(is_same) {
-        let message = format!("`{}` is not bound to that space", binding.path);
-        return Err(ApiError::new(Problem::NOT_FOUND, message).hint("rhizome space bindings"));
+/// Fails if the identity's index cannot be read.
+pub async fn unread(caller: &Caller, method: &str, body: &[u8]) -> Result<Vec<String>, ApiError> {
+    if policy::of(method).allows_stale().is_none() || caller.grant().is_some() {
+        return Ok(Vec::new());
     }
-    let mut answer = TransferAnswer::default();
-    if let Some(space) = space {
-        // Merged first, so that apps never see the outdated private copy.
-        answer = transfer(&binding, &person, &space).await?;
-        store(caller, vec![save(&binding)]).await?;
-        let late = transfer(&binding, &person, &space).await?;
-        answer.changed += late.changed;
-        answer.collisions.extend(late.collisions);
-    }
-    for ops in remove(person.handle.index(), &binding)?.chunks(DELETIONS_PER_BATCH) {
-        store(caller, ops.to_vec()).await?;
-    }
-    Ok(answer)
+    let Some((person, request)) = with_bindings(caller, body)? else { return Ok(Vec::new()) };
+    Box::pin(unconfined(caller.node(), &person).unread(method, &request)).await
 }
 
-/// Lists the bindings. An app sees its own, to spaces that it may use.
+/// See [`Spaces::bindings`](rhizome_handlers::space::Spaces::bindings).
 ///
 /// # Errors
 ///
 /// Fails if the keyring cannot be read.
 pub async fn list(caller: &Caller) -> Result<BindingsAnswer, ApiError> {
-    let mut bindings = refresh(caller.node(), &*caller.person()?)?.to_vec();
-    if let Some(grant) = caller.grant() {
-        bindings.retain(|it| it.app == grant.app && usable(caller, &it.space).is_ok());
-    }
-    Ok(BindingsAnswer { bindings })
+    spaces(caller)?.bindings(Empty {}).await
 }
 
-/// Refuses to leave a space that holds the only current version of bound documents.
-pub(crate) fn check_unbound(membership: &Membership) -> Result<(), ApiError> {
-    let (all, id) =
-        (refresh(&membership.node, &membership.identity)?, membership.space.to_string());
-    all.iter().find(|it| it.space == id).map_or(Ok(()), |it| Err(still_bound(it)))
+/// The replica that holds an app's `paths`: the space that they are bound to, or else `identity`.
+///
+/// # Errors
+///
+/// As for [`route`].
+pub async fn holder(
+    node: &Node,
+    identity: &Arc<Identity>,
+    app: &str,
+    paths: &[&str],
+) -> Result<Arc<Identity>, ApiError> {
+    // Other members write a space's documents, so bindings stored there must have no effect.
+    if !identity.is_space()
+        && let bindings @ [_, ..] = &*cached(node, identity)?
+        && let Some(id) = space_of(bindings, app, paths)?
+    {
+        let membership = unconfined(node, identity).bound(id)?;
+        return Box::pin(membership.when_opened()).await.map(into_identity);
+    }
+    Ok(Arc::clone(identity))
 }
 
-fn still_bound(Binding { space, app, path, .. }: &Binding) -> ApiError {
-    ApiError::new(Problem::PRECONDITION, format!("`{path}` is bound to a space; unbind it first"))
-        .hint(format!("rhizome space unbind {space} {} --app {}", word(path), word(app)))
+/// Resolves once [`holder`] would no longer return the replica `from`.
+pub async fn moved(node: &Node, identity: IdentityId, app: &str, paths: &[&str], from: IdentityId) {
+    let from = (from != identity).then(|| from.to_string());
+    let differs = |all: &Arc<[Binding]>| space_of(all, app, paths).ok() != Some(from.as_deref());
+    let mut changes = node.state::<Bindings>().0.subscribe();
+    let _ = changes.wait_for(|cache| cache.get(&identity).is_some_and(differs)).await;
 }
 
-async fn store(caller: &Caller, ops: Vec<Mutation>) -> Result<(), ApiError> {
-    let person = caller.person()?;
-    writes::save(&*person, KEYRING_APP, &Batch::new(ops)).await?;
-    refresh(caller.node(), &person).map(drop)
-}
-
-async fn transfer(
-    binding: &Binding,
-    person: &Identity,
-    space: &Identity,
-) -> Result<TransferAnswer, ApiError> {
-    let plan =
-        || Transfer { binding, private: person.handle.index(), shared: space.handle.index() };
-    let (from, to) = if binding.unbinding { (space, person) } else { (person, space) };
-    let steps = stream::iter(block_in_place(|| plan().paths())?).map(|path| async move {
-        let step = plan().step(&path, clock::random())?;
-        let outcome = (step.write.is_some(), step.collides.then(|| path.to_string()));
-        for blob in &step.attachments {
-            attachment::copy(blob, from, to).await?;
-        }
-        apply(step, &binding.app, to, person).await.map(|()| outcome)
-    });
-    let (mut steps, mut answer) = (steps.buffered(CONCURRENCY), TransferAnswer::default());
-    // One bad document must not hold back the others, or cancel a write before its new base.
-    let mut failure = None;
-    while let Some(outcome) = steps.next().await {
-        match outcome {
-            Ok((changed, collision)) => {
-                answer.changed += u64::from(changed);
-                answer.collisions.extend(collision);
-            }
-            Err(error) => failure = failure.or(Some(error)),
-        }
-    }
-    failure.map_or(Ok(answer), Err)
-}
-
-async fn apply(step: Step, app: &str, to: &Identity, person: &Identity) -> Result<(), ApiError> {
-    if let Some(write) = step.write {
-        writes::save(to, app, &Batch::new(vec![write])).await?;
-    }
-    if let Some(conflict) = step.conflict {
-        // Unchecked, because its precondition is meant to fail.
-        let body = Batch::new(vec![conflict]).to_body();
-        to.handle.write(app, None, body.map_err(|error| api_error::write(&error.into()))?).await?;
-    }
-    if let Some(base) = step.base {
-        writes::save(person, KEYRING_APP, &Batch::new(vec![base])).await?;
-    }
-    Ok(())
+/// The identity and the parsed request, if the caller acts on an identity that has bindings.
+fn with_bindings(caller: &Caller, body: &[u8]) -> Result<Option<(Arc<Identity>, Json)>, ApiError> {
+    let Some(person) = caller.identity().ok().filter(|it| !it.is_space()) else { return Ok(None) };
+    let has_bindings = !cached(caller.node(), &person)?.is_empty();
+    Ok(has_bindings.then(|| (person, serde_json::from_slice(body).unwrap_or_default())))
 }

@@ -3,6 +3,7 @@
 mod book;
 mod directory;
 
+use crate::access::spaces;
 use book::Book;
 use rhizome_api::contact::{
     AcceptRequest, DismissRequest, Friend, FriendRequest, FriendsAnswer, HandleAnswer,
@@ -102,7 +103,7 @@ pub async fn inbox(caller: &Caller) -> Result<InboxAnswer, ApiError> {
 ///
 /// # Errors
 ///
-/// Fails if the sender's key does not match, or as [`crate::join`] does.
+/// Fails if the sender's key does not match, or as joining does.
 pub async fn accept(caller: &Caller, request: AcceptRequest) -> Result<SpaceInfo, ApiError> {
     let book = Book::open(caller)?;
     let letters = letters(&book).await?;
@@ -117,7 +118,7 @@ pub async fn accept(caller: &Caller, request: AcceptRequest) -> Result<SpaceInfo
     let friend = sender.filter(|_| letter.friend);
     let (link, name) = (Secret(letter.link.to_url(None)), friend.as_ref().map(Handle::to_string));
     let space =
-        crate::join(caller, JoinRequest { link, member_name: request.member_name, name }).await?;
+        spaces(caller)?.join(JoinRequest { link, member_name: request.member_name, name }).await?;
     // Posts for one friend must not go to a larger group that the sender named instead.
     if let Some(friend) = friend.filter(|_| space.members.len() == 2) {
         book.befriend(&friend, &space.id).await?;
@@ -159,16 +160,17 @@ pub async fn friend(caller: &Caller, request: FriendRequest) -> Result<Friend, A
         return Ok(Friend { handle, accepted: space.members.len() == 2, space: space.id });
     }
     let SpaceInfo { id: space, invites, .. } = match known {
-        Some(Friend { space, .. }) => crate::show(caller, SpaceRequest { space }).await?,
+        Some(Friend { space, .. }) => spaces(caller)?.show(SpaceRequest { space }).await?,
         None => {
             let name =
                 free_name(&crate::keyring::read(caller.node(), &*caller.person()?)?, &handle)?;
-            crate::create(caller, CreateRequest { name, ..CreateRequest::default() }).await?
+            spaces(caller)?.create(CreateRequest { name, ..CreateRequest::default() }).await?
         }
     };
     book.befriend(&to, &space).await?;
     for earlier in invites {
-        crate::uninvite(caller, UninviteRequest { space: space.clone(), invite: earlier.id })
+        spaces(caller)?
+            .uninvite(UninviteRequest { space: space.clone(), invite: earlier.id })
             .await?;
     }
     let expires_in_s = Some(FRIEND_REQUEST_S);
@@ -183,7 +185,7 @@ pub async fn friend(caller: &Caller, request: FriendRequest) -> Result<Friend, A
 ///
 /// Fails if the keyring cannot be read.
 pub async fn friends(caller: &Caller) -> Result<FriendsAnswer, ApiError> {
-    let spaces = crate::list(caller).await?.spaces;
+    let spaces = spaces(caller)?.list(Empty {}).await?.spaces;
     let friends = Book::open(caller)?.friends()?.into_iter().filter_map(|(handle, space)| {
         let info = spaces.iter().find(|it| it.id == space && it.state != SpaceState::Removed)?;
         Some(Friend { handle, space, accepted: info.members.len() > 1 })
@@ -221,14 +223,15 @@ async fn post(
     friend: bool,
 ) -> Result<InviteAnswer, ApiError> {
     let space = request.space.clone();
-    let answer = crate::invite(caller, request).await?;
+    let answer = spaces(caller)?.invite(request).await?;
     let link = answer.link.expose().parse()?;
     let delivered = match Letter::seal(link, friend, &book.profile, card, &clock::random()) {
         Some(letter) => directory::deliver(to, letter).await,
         None => Err(directory::invalid(to)),
     };
     if delivered.is_err() {
-        crate::uninvite(caller, UninviteRequest { space, invite: answer.invite.id.clone() })
+        spaces(caller)?
+            .uninvite(UninviteRequest { space, invite: answer.invite.id.clone() })
             .await?;
     }
     delivered.map(|()| answer)

@@ -1,18 +1,16 @@
 //! Reports what keeps a space from working, with the one step that recovers it.
 
 use crate::health::{Fault, Health, peer_at};
-use crate::keyring;
 use crate::membership::Membership;
+use rhizome_api::ApiError;
 use rhizome_api::alarm::Alarm;
 use rhizome_api::status::Finding;
-use rhizome_api::{ApiError, word};
 use rhizome_home::clock;
 use rhizome_identity::DeviceId;
 use rhizome_node::holdings::SPACE;
 use rhizome_node::identity::diagnosis::{self, Remedy};
 use rhizome_node::identity::facts::Facts;
 use rhizome_node::{Caller, Identity};
-use rhizome_space::keyring::find;
 use std::sync::Arc;
 
 /// How long an offline device without pending changes does not report an unreachable host.
@@ -94,15 +92,6 @@ impl Membership {
         let health = self.health(&space).await?;
         let hosts = health.voter().filter(|voter| !voter.trusted).into_iter().chain(health.hosts());
         Ok(hosts.filter_map(|host| health.provider(host)).find(|it| it.live).map(|it| it.id))
-    }
-
-    /// The space as a command-line argument: its name if that selects it, or else its id.
-    pub(crate) fn argument(&self) -> Result<String, ApiError> {
-        let (entry, all) = (self.entry()?, keyring::cached(&self.node, &self.identity)?);
-        let candidates = all.iter().filter(|it| it.is_listed() || entry.left);
-        let is_usable = find(candidates, &entry.name).is_ok_and(|it| it.id() == entry.id())
-            && !entry.name.starts_with('-');
-        Ok(if is_usable { word(&entry.name).into_owned() } else { entry.id().to_owned() })
     }
 }
 

@@ -2,6 +2,7 @@
 
 use crate::membership::Membership;
 use rhizome_api::{ApiError, Problem};
+use rhizome_handlers::space::Peers;
 use rhizome_home::blocking::block_in_place;
 use rhizome_home::earlier_keys::EARLIER_NOTE;
 use rhizome_home::{IdentityHome, IdentityMeta};
@@ -30,13 +31,13 @@ impl Claim {
 
 impl Membership {
     pub(crate) fn home(&self) -> IdentityHome {
-        self.node.home().space(&self.space)
+        self.node.home().space(&self.id())
     }
 
     /// Opens the replica. Returns `None` if this device has none yet.
     pub(crate) fn replica(&self) -> Result<Option<Arc<Identity>>, ApiError> {
         let is_open = |space: &Arc<Identity>| !space.handle.is_closed();
-        let known = self.slot.replica.try_lock().ok().and_then(|known| known.upgrade());
+        let known = self.folder.try_lock().ok().and_then(|known| known.upgrade());
         if let Some(space) = known.filter(is_open) {
             return Ok(Some(space));
         }
@@ -59,7 +60,7 @@ impl Membership {
         let is_foreign = |claim: Claim| {
             claim.identity != self.identity.id().to_string() && Some(claim.entry.member()) != member
         };
-        let message = if self.node.home().identity(&self.space).dir().exists() {
+        let message = if self.node.home().identity(&self.id()).dir().exists() {
             "this pod hosts the space, so it cannot also be a member's device"
         } else if Claim::read(&self.home()).is_some_and(is_foreign) {
             "another identity on this pod is already in the space"
@@ -67,36 +68,6 @@ impl Membership {
             return Ok(());
         };
         Err(ApiError::new(Problem::EXISTS, message).hint("use another pod: rhizome --dir FOLDER"))
-    }
-
-    /// Makes this device the one with `keys`, which `log` admits. Existing data is kept.
-    pub(crate) async fn install(
-        &self,
-        entry: &Entry,
-        log: &ControlLog,
-        keys: &DeviceKeys,
-    ) -> Result<Arc<Identity>, ApiError> {
-        block_in_place(|| self.write_folder(entry, log.genesis(), keys))?;
-        let space = self.ready()?;
-        take(&space, log).await?;
-        // Only now, because a device that dials without its own enrollment record is turned away.
-        self.add_addresses(&space, entry)?;
-        Ok(space)
-    }
-
-    /// Tells the replica where the keyring says that voters are.
-    pub(crate) fn add_addresses(&self, space: &Identity, entry: &Entry) -> Result<(), ApiError> {
-        let mut voters = entry.voters();
-        voters.retain(|voter, _| *voter != space.handle.device() && space.link(voter).is_none());
-        space.home.change_meta(|meta| {
-            for (voter, mut addresses) in voters {
-                let known = meta.addresses.entry(voter.to_string()).or_default();
-                addresses.retain(|address| !known.contains(address));
-                known.extend(addresses);
-            }
-        })?;
-        space.wake.notify_one();
-        Ok(())
     }
 
     pub(crate) fn write_folder(
@@ -109,13 +80,13 @@ impl Membership {
         self.check_folder()?;
         let file = KeyFile { device: keys.clone(), kit: None };
         if home.genesis().is_err() {
-            self.node.clear_space_index(&self.space)?;
+            self.node.clear_space_index(&self.id())?;
             self.node.home().create_space(genesis, &file, &IdentityMeta::default())?;
         }
         let earlier = home.keys()?.device;
         if earlier.device_id() != keys.device_id() {
-            self.node.close_space(self.space)?;
-            self.node.clear_space_index(&self.space)?;
+            self.node.close_space(self.id())?;
+            self.node.clear_space_index(&self.id())?;
             // With the earlier keys, the user can restore unsent changes from quarantine.
             home.write_note(EARLIER_NOTE, &*earlier.to_bytes())?;
             home.write_keys(&file)?;
@@ -138,9 +109,9 @@ impl Membership {
             if self.check_folder().is_err() || !self.home().dir().exists() {
                 return Ok(());
             }
-            self.node.close_space(self.space)?;
+            self.node.close_space(self.id())?;
             if delete {
-                self.node.clear_space_index(&self.space)?;
+                self.node.clear_space_index(&self.id())?;
                 self.home().delete()?;
             }
             Ok(())
@@ -148,7 +119,7 @@ impl Membership {
     }
 
     fn lock_folder(&self) -> MutexGuard<'_, Weak<Identity>> {
-        self.slot.replica.lock().unwrap_or_else(PoisonError::into_inner)
+        self.folder.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -156,4 +127,19 @@ impl Membership {
 pub(crate) async fn take(space: &Identity, log: &ControlLog) -> Result<(), ApiError> {
     let records: Vec<_> = log.chain_from(1).iter().map(|it| it.to_bytes().into()).collect();
     rhizome_enroll::recovery::take(space, &records).await
+}
+
+/// Adds to the addresses that a replica knows, and wakes its dialer.
+pub(crate) fn add_addresses(space: &Identity, peers: Peers) -> Result<(), ApiError> {
+    if !peers.is_empty() {
+        space.home.change_meta(|meta| {
+            for (peer, mut addresses) in peers {
+                let known = meta.addresses.entry(peer.to_string()).or_default();
+                addresses.retain(|address| !known.contains(address));
+                known.extend(addresses);
+            }
+        })?;
+    }
+    space.wake.notify_one();
+    Ok(())
 }

@@ -60,11 +60,11 @@ impl Membership {
         let mut failure = unexpected();
         for key in self.entry()?.keys() {
             let mut peer =
-                Connection::open_at(&self.node, &self.space, &key.signing, expect, addresses)
+                Connection::open_at(&self.node, &self.id(), &key.signing, expect, addresses)
                     .await?;
-            let petition = Petition::new(self.space, key, Intent::Read);
+            let petition = Petition::new(self.id(), key, Intent::Read);
             let first = petition.fetch();
-            match peer.finish(petition, first).await {
+            match peer.finish(&*self.identity, petition, first).await {
                 Ok(log) if log.state().is_live(&peer.peer()) => return Ok((peer.peer(), log)),
                 Ok(_) => break,
                 Err(error) => failure = error,
@@ -79,11 +79,11 @@ impl Membership {
         addresses: &[String],
         log: &ControlLog,
     ) -> Result<(), ApiError> {
-        let _turn = self.slot.turn.lock().await;
+        let _turn = self.slot().turn().await;
         let space = self.ready()?;
         // Saved first: once the log removes the old host, its address is no longer a candidate.
-        self.update(|entry| entry.note_voter(peer, addresses)).await?;
+        self.update(&|entry| entry.note_voter(peer, addresses)).await?;
         take(&space, log).await?;
-        self.add_addresses(&space, &self.entry()?)
+        self.add_addresses(&*space, &self.entry()?).await
     }
 }

@@ -3,6 +3,7 @@
 use crate::membership::{Membership, SYNC_TIMEOUT};
 use rhizome_api::ApiError;
 use rhizome_channel::is_websocket;
+use rhizome_handlers::space::SyncWait;
 use rhizome_home::{addresses_of, clock};
 use rhizome_identity::DeviceId;
 use rhizome_node::Identity;
@@ -12,12 +13,6 @@ use rhizome_node::peers::session::part_from_silent;
 use rhizome_replica::Replica;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::Instant;
-
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
-
-/// More traffic than keep-alives cause within [`SYNC_TIMEOUT`].
-const PROGRESS_BYTES: u64 = 32 << 10;
 
 /// Why a space's changes are not confirmed.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -133,7 +128,7 @@ impl Membership {
     pub(crate) async fn probe(&self, space: &Arc<Identity>) -> Result<Health, ApiError> {
         part_from_silent(&self.node, space, space.handle.device()).await;
         space.wake.notify_one();
-        let mut wait = SyncWait::new(space);
+        let mut wait = SyncWait::new(self.platform(), &**space);
         loop {
             let health = self.health(space).await?;
             let is_certain = match health.fault() {
@@ -160,31 +155,8 @@ pub(crate) fn overlap(some: &[String], others: &[String]) -> bool {
     some.iter().any(|address| !is_websocket(address) && others.contains(address))
 }
 
-/// Paces a polling loop, which times out after [`SYNC_TIMEOUT`] without upload progress.
-pub(crate) struct SyncWait<'a> {
-    space: &'a Identity,
-    sent_bytes: u64,
-    progressed: Instant,
-}
-
-impl<'a> SyncWait<'a> {
-    pub(crate) fn new(space: &'a Identity) -> Self {
-        Self { space, sent_bytes: sent_bytes(space), progressed: Instant::now() }
-    }
-
-    /// Pauses, and returns whether to poll again.
-    pub(crate) async fn tick(&mut self) -> bool {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        let sent = sent_bytes(self.space);
-        if sent.abs_diff(self.sent_bytes) > PROGRESS_BYTES {
-            (self.sent_bytes, self.progressed) = (sent, Instant::now());
-        }
-        self.progressed.elapsed() < SYNC_TIMEOUT
-    }
-}
-
 /// A full host discards what it receives, so that traffic is not progress.
-fn sent_bytes(space: &Identity) -> u64 {
+pub(crate) fn sent_bytes(space: &Identity) -> u64 {
     let full = space.full_hosts().clone();
     let links = space.pod_links().into_iter().filter(|link| full.get(&link.peer()) != Some(&true));
     links.map(|link| link.sent_bytes()).sum()

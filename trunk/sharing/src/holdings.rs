@@ -2,7 +2,7 @@
 
 use crate::membership::Membership;
 use crate::{binding, keyring};
-use rhizome_api::space::{Role, SpaceInfo, SpaceState};
+use rhizome_api::space::{Role, SpaceState};
 use rhizome_api::status::Finding;
 use rhizome_api::{ApiError, word};
 use rhizome_node::api_error::with_causes;
@@ -12,7 +12,6 @@ use rhizome_space::describe;
 use rhizome_space::keyring::Entry;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 const NOT_OWNED: &str = "you do not own it; its owners back it up";
 
@@ -43,16 +42,6 @@ pub(crate) async fn list(node: &Node, identity: &Arc<Identity>) -> Result<Vec<Ho
 }
 
 impl Membership {
-    /// Copies the member's role to the keyring, for devices that lack the replica.
-    pub(crate) async fn record_role(
-        &self,
-        space: &Identity,
-        entry: &Entry,
-    ) -> Result<(), ApiError> {
-        let (info, height) = read_membership(space, entry).await?;
-        self.update(|entry| entry.note_role(info.role, height)).await
-    }
-
     /// A read-only copy's control log still lists the member's lost devices, so none of the
     /// member's devices counts.
     async fn copies(&self, space: &Identity, entry: &Entry) -> Result<Copies, ApiError> {
@@ -73,8 +62,8 @@ impl Membership {
         let name = &entry.name;
         let warning =
             |text: &str, action: &str| Finding::warning(SPACE, format!("{name}: {text}"), action);
-        let failure = self.slot.failure.borrow().clone();
-        let is_installed = !self.slot.is_installing.load(Ordering::Relaxed);
+        let failure = self.slot().failure();
+        let is_installed = !self.slot().is_installing();
         let Some(space) = self.replica()?.filter(|_| is_installed) else {
             let reason = "this device has no copy of it";
             let finding = match failure {
@@ -84,7 +73,8 @@ impl Membership {
             let holding = unavailable(entry, is_bound, reason.to_owned());
             return Ok(holding.with_host(self.hosting_peer().await?).with_findings([finding]));
         };
-        let (info, _) = read_membership(&space, entry).await?;
+        let member = entry.clone();
+        let info = space.handle.look(move |it, _| describe(&member, Some(it), 0)).await?;
         let is_owner = info.role.map_or_else(|| entry.may_be_owner(), |role| role == Role::Owner);
         let is_removed = info.state == SpaceState::Removed;
         let backup = match is_bound || is_owner && !is_removed {
@@ -107,15 +97,6 @@ impl Membership {
             .with_findings(findings)
             .with_findings(failure.map(|failure| warning(&failure, "rhizome space list"))))
     }
-}
-
-/// The membership as the replica shows it, and the height of its control log.
-async fn read_membership(space: &Identity, entry: &Entry) -> Result<(SpaceInfo, u64), ApiError> {
-    let entry = entry.clone();
-    let read = space.handle.look(move |replica, _| {
-        (describe(&entry, Some(replica), 0), replica.control().state().height())
-    });
-    Ok(read.await?)
 }
 
 fn unavailable(entry: &Entry, is_bound: bool, reason: String) -> Holding {

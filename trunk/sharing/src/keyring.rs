@@ -1,11 +1,8 @@
-//! Reads and writes the keyrings of this pod's identities.
+//! Caches the keyrings of this pod's identities.
 
 use rhizome_api::ApiError;
-use rhizome_doc::{Batch, Mutation};
 use rhizome_identity::IdentityId;
-use rhizome_node::documents::writes;
-use rhizome_node::{Identity, Node, WriteDone};
-use rhizome_space::KEYRING_APP;
+use rhizome_node::{Identity, Node};
 use rhizome_space::keyring::{Entry, entries};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -33,15 +30,4 @@ pub(crate) fn read(node: &Node, identity: &Identity) -> Result<Arc<[Entry]>, Api
     let current: Arc<[Entry]> = entries(identity.handle.index())?.into();
     cache.insert(identity.id(), Arc::clone(&current));
     Ok(current)
-}
-
-/// Applies a change, durably on this device.
-pub(crate) async fn write(
-    node: &Node,
-    identity: &Identity,
-    change: Mutation,
-) -> Result<WriteDone, ApiError> {
-    let done = writes::save(identity, KEYRING_APP, &Batch::new(vec![change])).await?;
-    read(node, identity)?;
-    Ok(done)
 }

@@ -1,4 +1,5 @@
-//! Shared spaces in a pod. `trunk/space` makes the decisions; this crate performs them.
+//! Shared spaces in a pod. This crate is the platform for `rhizome_handlers::space`, and adds what
+//! only a pod does: answering other members, recovery, diagnosis and handles.
 //!
 //! Each identity has a task that follows its keyring, and each membership has a task that keeps
 //! this device enrolled. A failure is recorded for that space only, and retried.
@@ -17,14 +18,13 @@ mod forwarding;
 mod health;
 mod holdings;
 mod hosting;
-mod joining;
+mod inbox;
 mod keyring;
-mod leaving;
-mod manage;
 mod membership;
 mod moving;
-pub mod proposal;
+mod platform;
 mod reconcile;
+mod rescue;
 mod responder;
 mod restore;
 mod reupload;
@@ -34,10 +34,9 @@ mod takeover;
 pub use access::{enter, id_of, open, open_now};
 pub use diagnosis::alarms;
 pub use hosting::host;
-pub use joining::{create, join};
-pub use leaving::{leave, rescue};
-pub use manage::{invite, list, remove, rename, role, show, uninvite};
 pub use moving::{MovedSpaces, move_spaces};
+pub use platform::platform;
+pub use rescue::rescue;
 pub use responder::Responder;
 pub use restore::restore;
 pub use takeover::reform;

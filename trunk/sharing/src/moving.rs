@@ -3,10 +3,11 @@
 use crate::health::overlap;
 use crate::hosting::remove_host;
 use crate::keyring;
-use crate::membership::{Membership, person};
+use crate::membership::Membership;
 use rhizome_api::space::Role;
 use rhizome_api::{ApiError, Problem};
 use rhizome_enroll::move_host::Transfer;
+use rhizome_handlers::space::person;
 use rhizome_home::addresses_of;
 use rhizome_identity::DeviceId;
 use rhizome_node::Identity;
@@ -69,10 +70,10 @@ impl Membership {
         if self.describe().await?.role != Some(Role::Owner) {
             return incomplete("you no longer own it; an owner must run rhizome space host");
         }
-        let _turn = self.slot.turn.lock().await;
-        let (space, mut person) = (self.ready()?, person(&self.identity).await?);
+        let _turn = self.slot().turn().await;
+        let (space, mut person) = (self.ready()?, person(&*self.identity).await?);
         person.hosts.retain(|host| *host == sponsor.new);
-        let (new, addresses) = self.enroll_host(&person, &space).await?;
+        let (new, addresses) = self.enroll_host(&person, &*space).await?;
         if new == old {
             return Ok(());
         }
@@ -80,7 +81,7 @@ impl Membership {
         if !transfer.run().await? && !force {
             return incomplete("its oldest history cannot be copied");
         }
-        self.make_voter(&space, new, &addresses).await?;
+        self.make_voter(&*space, new, &addresses).await?;
         remove_host(&space, old).await
     }
 
@@ -91,14 +92,14 @@ impl Membership {
         space: &Arc<Identity>,
         old: DeviceId,
     ) -> Result<(), ApiError> {
-        let (new, addresses) = self.enroll_host(person, space).await?;
+        let (new, addresses) = self.enroll_host(person, &**space).await?;
         if new == old {
             return Ok(());
         }
         let (node, addresses, progress) = (&self.node, &addresses, &mpsc::channel(1).0);
         let transfer = Transfer { node, identity: space, old, new, addresses, progress };
         let has_history = Box::pin(transfer.run()).await?;
-        self.make_voter(space, new, addresses).await?;
+        self.make_voter(&**space, new, addresses).await?;
         // The old host stays a member if only it has the oldest history.
         if has_history { remove_host(space, old).await } else { Ok(()) }
     }

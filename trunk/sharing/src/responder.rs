@@ -49,7 +49,7 @@ impl Responder {
             #[cfg(feature = "hosting")]
             Request::Inbox(request) => handles::respond(node, &target, caller, request).await,
             Request::Proposals(request) => {
-                let response = crate::proposal::serve_inbox(&target, caller, request).await?;
+                let response = crate::inbox::serve(&target, caller, request).await?;
                 if let Some(storage) = node.storage().filter(|_| target.hosted) {
                     storage.save_notes(&target)?;
                 }

@@ -5,11 +5,12 @@
 //! instead enroll it without the voter, and take over.
 
 use crate::access::{lookup, manageable};
-use crate::membership::{Membership, command, person, soon};
+use crate::membership::{Membership, soon};
 use crate::takeover::take_vote;
 use rhizome_api::space::{RestoreRequest, Role, SpaceInfo};
 use rhizome_api::{ApiError, Problem, word};
 use rhizome_enroll::recovery::{SpaceAccess, SpaceBackup};
+use rhizome_handlers::space::{command, person};
 use rhizome_home::blocking::block_in_place;
 use rhizome_home::clock;
 use rhizome_home::earlier_keys::BACKUP_KEY_NOTE;
@@ -18,11 +19,9 @@ use rhizome_node::identity::repair;
 use rhizome_node::peers::is_live;
 use rhizome_node::{Caller, Identity, Node};
 use rhizome_replica::{Command, Replica, self_signed_record};
-use rhizome_space::keyring::Entry;
 use rhizome_space::{Device, Intent, error};
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// Exists while a backup is being loaded.
@@ -51,7 +50,7 @@ pub async fn restore(caller: &Caller, request: RestoreRequest) -> Result<SpaceIn
     let mut backup =
         block_in_place(|| SpaceBackup::open(Path::new(&request.file), false, keys_of))?;
     let membership = find(backup.genesis().identity_id())?;
-    let mut turn = membership.slot.turn.lock().await;
+    let mut turn = membership.slot().turn().await;
     match membership.reconcile(&mut turn).await {
         _ if membership.replica()?.is_some() && !membership.is_read_only_copy() => {
             let message = "this device already has the space, so the backup was not used";
@@ -98,11 +97,11 @@ impl Membership {
         let member = control.state().space().and_then(|it| it.member(&entry.member()));
         let key = member.filter(|it| it.is_owner()).and_then(|it| entry.key(&it.key.signing));
         let key = key.ok_or_else(|| error::rule(SpaceRule::NotOwner))?;
-        let (keys, kind) = (space.home.keys()?.device, person(&self.identity).await?.kind);
+        let (keys, kind) = (space.home.keys()?.device, person(&*self.identity).await?.kind);
         let intent = Intent::Enroll(Device { keys, kind });
         let request = intent.sign(control.state(), &key, clock::tick())?;
         let record = self_signed_record(&control, request, &key, clock::now_ms());
-        command(&space, Command::Take(Box::new(record))).await?;
+        command(&*space, Command::Take(Box::new(record))).await?;
         self.home().remove_note(READ_ONLY_NOTE);
         Ok(())
     }
@@ -137,9 +136,9 @@ impl Membership {
             drop(space);
             self.close(true)?;
         }
-        self.slot.is_installing.store(true, Ordering::Relaxed);
+        self.slot().set_installing(true);
         let loaded = self.create_copy(backup).await;
-        self.slot.is_installing.store(false, Ordering::Relaxed);
+        self.slot().set_installing(false);
         self.discard_unfinished_restore()?;
         loaded
     }
@@ -156,7 +155,7 @@ impl Membership {
         if missing > 0 {
             // A rebuild and a check mark the replica as damaged, so it publishes no checkpoint.
             self.close(false)?;
-            self.node.clear_space_index(&self.space)?;
+            self.node.clear_space_index(&self.id())?;
             repair::heal(&self.ready()?, Duration::ZERO);
         }
         home.remove_note(RESTORING_NOTE);
@@ -180,14 +179,14 @@ impl SpaceAccess for Access {
         identity: &Arc<Identity>,
         space: &str,
     ) -> Result<Arc<Identity>, ApiError> {
-        let membership = lookup(node, identity, space, Entry::is_listed)?;
-        let mut turn = membership.slot.turn.lock().await;
+        let membership = lookup(node, identity, space)?;
+        let mut turn = membership.slot().turn().await;
         membership.discard_unfinished_restore()?;
         if membership.replica()?.is_none() {
             let keys = turn.get_or_insert_with(|| DeviceKeys::from_bytes(&clock::random())).clone();
-            let device = Device { keys, kind: person(identity).await?.kind };
+            let device = Device { keys, kind: person(&**identity).await?.kind };
             let enrolled = membership.enroll(&membership.entry()?, device).await;
-            membership.slot.is_installing.store(false, Ordering::Relaxed);
+            membership.slot().set_installing(false);
             let key = membership.entry()?.keys().into_iter().next();
             if enrolled.as_ref().is_err_and(|error| error.id == Problem::PEER_REFUSED.id)
                 && let Some(key) = key
@@ -210,8 +209,8 @@ impl SpaceAccess for Access {
         backup: &mut SpaceBackup,
     ) -> Result<(Arc<Identity>, u64), ApiError> {
         let space = backup.genesis().identity_id().to_string();
-        let membership = lookup(node, identity, &space, Entry::is_listed)?;
-        let _turn = membership.slot.turn.lock().await;
+        let membership = lookup(node, identity, &space)?;
+        let _turn = membership.slot().turn().await;
         let missing = membership.load(backup).await?;
         Ok((membership.ready()?, missing))
     }
@@ -222,7 +221,7 @@ impl SpaceAccess for Access {
         identity: &Arc<Identity>,
         space: &str,
     ) -> Result<String, ApiError> {
-        let info = lookup(node, identity, space, Entry::is_listed)?.describe().await?;
+        let info = lookup(node, identity, space)?.describe().await?;
         let voter = if info.hosted { "its cloud peer" } else { "the device that ordered it" };
         Ok(match info.role {
             Some(Role::Owner) => {
@@ -238,7 +237,7 @@ impl SpaceAccess for Access {
         identity: &Arc<Identity>,
         space: &str,
     ) -> Result<(), ApiError> {
-        let membership = lookup(node, identity, space, Entry::is_listed)?;
+        let membership = lookup(node, identity, space)?;
         let (entry, space) = (membership.entry()?, membership.ready()?);
         let control = space.handle.look(|replica, _| replica.control().clone()).await?;
         let state = control.state();

@@ -1,29 +1,14 @@
 //! Recovery after an owner has continued a space from a copy that lacks later members and epochs.
 
-use crate::membership::{Membership, command};
 use rhizome_api::status::Finding;
 use rhizome_api::{ApiError, word};
+use rhizome_handlers::space::command;
 use rhizome_home::clock;
-use rhizome_identity::DeviceKeys;
 use rhizome_node::Identity;
-use rhizome_node::documents::quarantine;
 use rhizome_node::holdings::SPACE;
 use rhizome_node::identity::facts::Facts;
 use rhizome_replica::Command;
 use rhizome_space::keyring::Entry;
-
-impl Membership {
-    /// This device's keys, if it has written to the space and its enrollment was then undone.
-    /// Joining with the same keys returns those changes to the space.
-    pub(crate) async fn stranded_keys(&self) -> Result<Option<DeviceKeys>, ApiError> {
-        let Some(space) = self.replica()? else { return Ok(None) };
-        let is_stranded = space.handle.look(|replica, _| {
-            replica.control().state().device(&replica.device()).is_none()
-                && replica.quarantined().iter().any(|range| range.log.author == replica.device())
-        });
-        Ok(if is_stranded.await? { Some(self.home().keys()?.device) } else { None })
-    }
-}
 
 /// On an owner's device, publishes one lost epoch that only the keyring decrypts. The new record
 /// triggers another reconciliation, which handles the next one.
@@ -34,16 +19,6 @@ pub(crate) async fn carry_lost_epoch(space: &Identity, entry: &Entry) -> Result<
         .look(move |it, access| it.carry_with_member_keys(clock::tick(), access, &keys));
     let Some(record) = carry.await? else { return Ok(()) };
     command(space, Command::Take(Box::new(record))).await
-}
-
-/// A warning for a returning member, if the space has quarantined changes.
-pub(crate) async fn quarantine_warning(
-    space: &Identity,
-    name: &str,
-) -> Result<Option<String>, ApiError> {
-    let is_waiting = quarantine::entries(space).await?.iter().any(|it| !it.waiting().is_empty());
-    let review = format!("rhizome quarantine list --space {}", word(name));
-    Ok(is_waiting.then(|| format!("some earlier changes are quarantined; review them: {review}")))
 }
 
 /// Reports a member's ordered changes that still wait for a dependency after a reform.

@@ -2,10 +2,10 @@
 
 use crate::access::manageable;
 use crate::health::{Fault, Health};
-use crate::hosting::until_stored;
-use crate::membership::{Membership, command, confirmation, person};
+use crate::membership::{Membership, confirmation};
 use rhizome_api::space::{SpaceInfo, SpaceReformRequest};
 use rhizome_api::{ApiError, Problem};
+use rhizome_handlers::space::{command, person};
 use rhizome_home::addresses_of;
 use rhizome_identity::SpaceRule;
 use rhizome_node::identity::diagnosis::{ReformRefusal, check_reform};
@@ -27,7 +27,7 @@ const MOVED: &str = "the space has a new voter; check the member list, and send 
 pub async fn reform(caller: &Caller, request: SpaceReformRequest) -> Result<SpaceInfo, ApiError> {
     let membership = manageable(caller, &request.space)?;
     membership.when_ready().await?;
-    let mut turn = membership.slot.turn.lock().await;
+    let mut turn = membership.slot().turn().await;
     // A read-only copy has no connections, so only an enrollment shows whether the voter works.
     if membership.is_read_only_copy()
         && let Err(error) = membership.reconcile(&mut turn).await
@@ -51,8 +51,8 @@ pub async fn reform(caller: &Caller, request: SpaceReformRequest) -> Result<Spac
     }
     take_vote(&space).await?;
     // The last failure concerned the old voter. The next reconciliation records any other.
-    membership.slot.failure.send_replace(None);
-    membership.slot.wake.notify_one();
+    membership.slot().record(None);
+    membership.slot().wake();
     let unhosted = match stalled {
         Some(_) => Some("the cloud peer may still be waiting for a member".to_owned()),
         None => membership.host_again(&space, &health).await.err().map(|error| error.message),
@@ -97,11 +97,11 @@ impl Membership {
         let connected = before.hosts().filter(|host| facts.is_connected(&host.id));
         let connected = connected.min_by_key(|host| before.is_abandoned(host));
         if let Some(host) = connected {
-            until_stored(space, host.id).await?;
+            self.until_stored(space, host.id).await?;
             self.make_voter(space, host.id, &addresses_of(&facts.meta, &host.id)).await?;
             self.verify_host(space, host.id).await?;
         } else if before.reaches_peer() && self.entry()?.sponsor {
-            let host = self.add_host(&person(&self.identity).await?, space).await?;
+            let host = self.add_host(&person(&*self.identity).await?, space).await?;
             self.verify_host(space, host).await?;
         }
         Ok(())

@@ -11,6 +11,7 @@ use data_encoding::HEXLOWER;
 use rhizome_api::binding::Binding;
 use rhizome_api::proposal::Prefer;
 use rhizome_api::{ApiError, Problem};
+use rhizome_block::Gather;
 use rhizome_doc::{Documents, Mutation, Record};
 use rhizome_log::Index;
 use rhizome_request::walk::Walk;
@@ -73,12 +74,6 @@ pub fn space_of<'a>(
         return Err(ApiError::new(Problem::PRECONDITION, message).hint("rhizome space bindings"));
     }
     Ok(first)
-}
-
-/// Whether bindings apply to an API method.
-#[must_use]
-pub fn applies_to(method: &str) -> bool {
-    ["conflict.", "data.", "list.", "presence.", "text."].iter().any(|it| method.starts_with(it))
 }
 
 /// Like [`space_of`], for an API request that names no space.
@@ -164,7 +159,7 @@ impl Transfer<'_> {
     /// Fails if an index cannot be read.
     pub fn paths(&self) -> Result<BTreeSet<DocPath>, ApiError> {
         let on = |index| paths_within(index, &self.binding.app, &self.binding.path);
-        Ok(on(self.private)?.into_iter().chain(on(self.shared)?).collect())
+        Ok(on(self.private)?.into_iter().chain(on(self.shared)?).gather())
     }
 
     /// Plans one document. `actor` must be random.

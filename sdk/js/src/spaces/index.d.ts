@@ -74,9 +74,9 @@ export interface Space extends Pick<Rhizome, 'connect' | 'status' | 'watchStatus
    * `force`, those are lost, and the other members are not told.
    */
   leave(options?: { force?: boolean }): Promise<void>;
-  /** Shares a private document or collection. Needs a pod (`requestAccess`). */
+  /** Shares a private document or collection. */
   bind(app: string, path: string): Promise<{ changed: number; collisions: string[] }>;
-  /** Merges it back into the private copy. Needs a pod. */
+  /** Merges it back into the private copy. */
   unbind(app: string, path: string, options?: { noMerge?: boolean }): Promise<{ changed: number; collisions: string[] }>;
 }
 

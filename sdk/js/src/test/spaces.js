@@ -2,7 +2,6 @@
 
 /** @import { Pod } from '../pod.js' */
 /** @import { LocalNetwork } from '../spaces/replica/types.js' */
-import { unreachable } from '../spaces/replica/errors.js';
 
 /**
  * Returns a function that gives each device of `net` its transport.
@@ -12,13 +11,12 @@ export function spaceTransports(net) {
   /** @type {Map<string, { pod: Pod, device: object }>} */
   const replicas = new Map();
   return (device) => ({
-    async dial({ peer, key }) {
+    async call(peer, caller, frame) {
       const voter = replicas.get(peer);
-      if (!voter || net.isCut(device, voter.device)) throw unreachable('the test network is partitioned');
-      return { call: (frame) => voter.pod.write('voter.respond', { key, frame }), close() {} };
+      return voter && !net.isCut(device, voter.device) ? voter.pod.write('voter.respond', { caller, frame }) : undefined;
     },
-    async attach(pod) {
-      const { voter: id } = pod.read('control.status');
+    async attach(pod, id) {
+      if (replicas.get(pod.device)?.pod === pod) return;
       const voter = replicas.set(pod.device, { pod, device }).get(id);
       if (!voter || voter.pod === pod) return;
       net.joinPods([device, pod], [voter.device, voter.pod]);

@@ -122,7 +122,7 @@ test('a browser renames a space that is named like a handle, and leaves without 
     globalThis.space = await rhizome.spaces.open(id);
   }, id);
   await eventually(() => page.evaluate(async () => (await space.info()).state), 'removed');
-  await assert.rejects(page.evaluate(() => space.leave()), /only copy of 1 change and 1 attachment/);
+  await assert.rejects(page.evaluate(() => space.leave()), /has 1 change and 1 attachment that the space has not received/);
   assert.deepEqual(await page.evaluate(() => space.leave({ force: true }).then(() => rhizome.spaces.list())), []);
 });
 

@@ -68,9 +68,7 @@ impl Replica {
         let length = rest.ok_or_else(|| invalid("chunk"))?.min(CHUNK_BYTES as u64);
         let corrupt = || ApiError::new(Problem::DAMAGED, "attachment does not match its reference");
         loop {
-            let cached = self.transfers.downloads.cache.iter().find(|block| block.cid == link.cid);
-            let cached = cached.map(|block| block.bytes.clone());
-            let Some(sealed) = cached.or(self.stored_block(&link.cid)?) else {
+            let Some(sealed) = self.available_block(&link.cid)? else {
                 return Ok(self.request_block(link.cid, request["resend"] == true));
             };
             let plain = open_block(&link.cid, &link.key, &sealed, BLOCK_BYTES_MAX);
@@ -84,6 +82,23 @@ impl Replica {
             let children = node_links(link.cid, &plain).map_err(|_| corrupt())?;
             link = *children.get(child as usize).ok_or_else(corrupt)?;
         }
+    }
+
+    /// An encrypted block from the cache or the journal.
+    pub(crate) fn available_block(&self, cid: &Cid) -> Result<Option<Vec<u8>>, ApiError> {
+        let cached = self.transfers.downloads.cache.iter().find(|block| block.cid == *cid);
+        Ok(cached.map(|block| block.bytes.clone()).or(self.stored_block(cid)?))
+    }
+
+    /// Asks the peers for the blocks that are not available. Returns whether any may still arrive.
+    pub(crate) fn request_blocks(&mut self, cids: &[Cid], resend: bool) -> Result<bool, ApiError> {
+        let mut is_pending = false;
+        for cid in cids {
+            if self.available_block(cid)?.is_none() {
+                is_pending |= self.request_block(*cid, resend)["peers"] != 0;
+            }
+        }
+        Ok(is_pending)
     }
 
     fn request_block(&mut self, cid: Cid, resend: bool) -> Json {

@@ -1,9 +1,10 @@
 //! Presence over the session connections. JavaScript times the sending and the expiry.
 
-use super::arguments::Arguments;
-use super::{Outcome, Spaces, invalid};
+use super::{Outcome, Spaces, invalid, text};
+use crate::dispatch::parsed;
 use crate::replica::{Clock, Replica};
-use rhizome_api::presence::WatchRequest;
+use rhizome_api::ApiError;
+use rhizome_api::presence::{SetRequest, WatchRequest};
 use rhizome_identity::DeviceId;
 use serde_json::{Value as Json, json};
 
@@ -22,29 +23,36 @@ impl Replica {
         }
     }
 
+    pub(super) fn set_presence(
+        &mut self,
+        clock: &mut Clock<'_>,
+        request: SetRequest,
+    ) -> Result<(), ApiError> {
+        self.spaces.presence.set(self.engine.replica(), clock(), request)?;
+        self.spaces.invalidate_presence();
+        Ok(())
+    }
+
     pub(super) fn presence_step(
         &mut self,
         clock: &mut Clock<'_>,
-        verb: &str,
-        arguments: &Arguments,
+        name: &str,
+        arguments: &Json,
     ) -> Outcome {
         let (replica, presence, tick) = (self.engine.replica(), &mut self.spaces.presence, clock());
-        match verb {
-            "set" => {
-                presence.set(replica, tick, arguments.request()?)?;
-                self.spaces.invalidate_presence();
-                Ok(json!({}))
-            }
-            "peers" => {
-                let WatchRequest { app, path } = arguments.request()?;
+        match name {
+            "presence.peers" => {
+                let WatchRequest { app, path } = parsed(text(&arguments["request"])?)?;
                 Ok(json!(presence.peers(replica, &rhizome_request::app(app)?, &path, tick.now_ms)))
             }
-            "expiresInMs" => Ok(presence.deadline(tick.now_ms).map(|at| at - tick.now_ms).into()),
-            "send" => {
+            "presence.expiresInMs" => {
+                Ok(presence.deadline(tick.now_ms).map(|at| at - tick.now_ms).into())
+            }
+            "presence.send" => {
                 self.links.send_presence(presence, replica.control().state(), tick.now_ms);
                 Ok(Json::Null)
             }
-            _ => Err(invalid(verb)),
+            _ => Err(invalid()),
         }
     }
 }

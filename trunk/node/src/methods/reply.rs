@@ -42,8 +42,7 @@ impl Reply {
         let Self::Envelope { json, error } = &self else { return self };
         // The document may exist in the space.
         if error.as_ref().is_some_and(|error| error.id == Problem::NOT_FOUND.id) {
-            let message = "the document's space is unavailable, and there is no private copy";
-            return Self::refusal(name, &ApiError::new(Problem::SPACE_NOT_READY, message));
+            return Self::refusal(name, &rhizome_handlers::space::stale_not_found());
         }
         match serde_json::from_slice::<Envelope<serde_json::Value>>(json) {
             Ok(mut envelope) => {

@@ -2,10 +2,10 @@
 
 use super::directory;
 use crate::client::Connection;
-use crate::keyring;
-use crate::membership::person;
+use crate::platform::platform;
 use rhizome_api::data::Merge;
 use rhizome_api::{ApiError, Problem};
+use rhizome_handlers::space::{self, person};
 use rhizome_home::addresses_of;
 use rhizome_node::{Caller, Identity, Node, api_error};
 use rhizome_request::fields_json;
@@ -77,8 +77,8 @@ impl Book {
     }
 
     /// Connects to the cloud peer that serves the handle, or else to any of the identity's.
-    pub(super) async fn connect(&self) -> Result<Connection, ApiError> {
-        let (person, meta) = (person(&self.identity).await?, self.identity.home.meta()?);
+    pub(super) async fn connect(&self) -> Result<Box<dyn space::Connection>, ApiError> {
+        let (person, meta) = (person(&*self.identity).await?, self.identity.home.meta()?);
         let serving = self.profile.host.as_ref().and_then(|host| host.parse().ok());
         let host = serving.filter(|it| person.hosts.contains(it)).or(person.hosts.first().copied());
         let host = host.ok_or_else(|| {
@@ -98,6 +98,6 @@ impl Book {
 
     async fn write(&self, path: &str, fields: Value) -> Result<(), ApiError> {
         let change = rhizome_request::set(path, &fields, &Merge::All(false))?;
-        keyring::write(&self.node, &self.identity, change).await.map(drop)
+        platform(&self.node, &self.identity).write_keyring(vec![change]).await.map(drop)
     }
 }

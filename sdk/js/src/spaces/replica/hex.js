@@ -1,17 +1,7 @@
-// Bytes in the JSON of `sdk/wasm/src/spaces.rs`.
+// Bytes in the JSON of `sdk/wasm/src/spaces`.
 
 /** @param {Uint8Array} bytes */
 export const toHex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 
 /** @param {string} text */
 export const fromHex = (text) => new Uint8Array(text.length / 2).map((_, at) => parseInt(text.slice(2 * at, 2 * at + 2), 16));
-
-/**
- * A new secret, by default a key pair. It comes from the disk, which `testCluster` seeds.
- * @param {import('../../pod.js').Pod} pod
- */
-export function randomSecret(pod, length = 64) {
-  const bytes = new Uint8Array(length);
-  pod.disk.random(bytes);
-  return toHex(bytes);
-}

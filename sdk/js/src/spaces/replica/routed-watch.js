@@ -1,27 +1,27 @@
-// A listener that follows its path between the identity and a space.
+// A listener that follows its path between the identity and a space, and survives a reopened replica.
 
 /** @import { Pod } from '../../pod.js' */
-/** @import { Membership } from './membership.js' */
-import { RhizomeError } from '../../error.js';
+/** @import { SpaceHost } from './host.js' */
+import { RhizomeError, told } from '../../error.js';
 import { soon } from '../../isolated.js';
 
 /** @typedef {{ method: string, request: string, hear(event: object): void, fail(error: unknown): void }} Listener */
 
 export class RoutedWatch {
-  #identity;
+  #host;
   #listener;
   #route;
-  /** @type {Membership | undefined} */
-  #space;
+  /** @type {Pod | undefined} */
+  #pod;
   #stop = () => {};
-  /** Invalidates a start that still waits for its space. */
+  /** Invalidates a routing that still waits for its space. */
   #generation = 0;
   #hasHeard = false;
   #isEnded = false;
 
-  /** @param {Pod} identity @param {Listener} listener @param {() => Membership | undefined} route */
-  constructor(identity, listener, route) {
-    this.#identity = identity;
+  /** @param {SpaceHost} host @param {Listener} listener @param {(start: (space: string | null) => void) => Promise<unknown>} route */
+  constructor(host, listener, route) {
+    this.#host = host;
     this.#listener = listener;
     this.#route = route;
     this.reroute();
@@ -29,29 +29,17 @@ export class RoutedWatch {
 
   reroute() {
     if (this.#isEnded) return;
-    try {
-      const space = this.#route();
-      if (this.#generation > 0 && space === this.#space) return;
-      this.#space?.replica.listeners.delete(this);
-      this.#space = space;
-      space?.replica.listeners.add(this);
-      this.restart();
-    } catch (error) {
-      this.fail(error);
-    }
-  }
-
-  restart() {
-    this.#stop();
     const generation = (this.#generation += 1);
     const isCurrent = () => generation === this.#generation && !this.#isEnded;
-    if (!this.#space) this.#start(this.#identity);
-    else this.#space.use((pod) => isCurrent() && this.#start(pod)).catch((error) => isCurrent() && this.fail(error));
+    this.#route((space) => isCurrent() && this.#start(space)).catch((error) => isCurrent() && this.#fail(told(error)));
   }
 
-  /** @param {Pod} pod */
-  #start(pod) {
-    const [{ method, request }, presence] = [this.#listener, this.#space?.replica.presence];
+  /** @param {string | null} space */
+  #start(space) {
+    const [{ method, request }, pod, presence] = [this.#listener, this.#host.pod(space), this.#host.presence(space)];
+    if (pod === this.#pod) return;
+    this.#stop();
+    this.#pod = pod;
     let again = this.#hasHeard;
     /** @param {object} event */
     const hear = (event) => {
@@ -59,16 +47,14 @@ export class RoutedWatch {
       [again, this.#hasHeard] = [false, true];
       this.#listener.hear(marked);
     };
-    if (method === 'data.watch') {
-      if (this.#space) pod.shareSchema(this.#identity, method, request);
-      this.#stop = pod.watch(request, hear, this.fail);
-    } else if (method === 'replica.status') this.#stop = pod.watchStanding(hear, JSON.parse(request).keepsAlive);
+    if (method === 'data.watch') this.#stop = pod.watch(request, hear, this.#fail);
+    else if (method === 'replica.status') this.#stop = pod.watchStanding(hear, JSON.parse(request).keepsAlive);
     else if (presence) this.#stop = presence.watch(request, hear);
     else throw RhizomeError.invalid(`\`${method}\` needs a space`);
   }
 
   /** @param {unknown} error */
-  fail = (error) => {
+  #fail = (error) => {
     soon(() => {
       if (this.#isEnded) return;
       this.end();
@@ -79,6 +65,5 @@ export class RoutedWatch {
   end() {
     this.#isEnded = true;
     this.#stop();
-    this.#space?.replica.listeners.delete(this);
   }
 }

@@ -1,45 +1,44 @@
 // An identity's replica together with those of its spaces, behind the interface of one `Pod`.
+// `sdk/wasm/src/spaces/routing.rs` chooses the replica for each request.
 
 /** @import { Pod } from '../../pod.js' */
-/** @import { Membership } from './membership.js' */
-/** @import { Context, LocalNetwork, Storage } from './types.js' */
+/** @import { LocalNetwork, Storage } from './types.js' */
 import { RhizomeError, told } from '../../error.js';
-import { notReady } from './errors.js';
-import { Keyring } from './keyring.js';
-import { manage } from './manage.js';
-import { isListed } from './membership.js';
+import { flushAll } from '../../group-commit.js';
+import { SpaceHost } from './host.js';
 import { memoryStorage } from './memory-storage.js';
-import { review } from './review.js';
 import { RoutedWatch } from './routed-watch.js';
-
-/** Methods outside the local API that also take a `space`. */
-const PRIVATE_METHODS = /^(attachment|replica)\./;
-const SPACE_METHODS = /^(presence|proposal)\./;
 
 export class Router {
   #identity;
-  /** @type {Context} */
-  #context;
-  #keyring;
-  #online = new AbortController();
+  #host;
+  #hasBindings = false;
+  /** @type {Set<string>} */
+  #spaceMethods;
+  /** @type {Map<string | null, Promise<unknown>>} The last request that waits for each replica. */
+  #waiting = new Map();
   /** @type {Set<RoutedWatch>} */
   #watches = new Set();
 
   /** @param {Pod} identity @param {Storage} storage @param {LocalNetwork} [local] */
   constructor(identity, storage = memoryStorage(), local = undefined) {
     this.#identity = identity;
-    this.#context = { identity, storage, local, online: this.#online.signal, isClosed: false };
-    this.#keyring = new Keyring(this.#context);
+    this.#host = new SpaceHost(identity, storage, local, () => this.#reroute());
+    this.#spaceMethods = new Set(identity.read('spaces.start', { isLocal: local !== undefined }));
     identity.onMembership = () => this.#refresh();
     this.#refresh();
   }
 
   #refresh() {
     try {
-      this.#keyring.refresh();
+      this.#hasBindings = this.#identity.step('spaces.refresh');
     } catch (error) {
       console.error('Rhizome: cannot read the list of spaces.', error);
     }
+    this.#reroute();
+  }
+
+  #reroute() {
     for (const watch of this.#watches) watch.reroute();
   }
 
@@ -55,63 +54,24 @@ export class Router {
       const known = key && pod.disk.answer(key);
       return known ? Promise.resolve(known) : pod.ask(method, request, keep);
     };
-    try {
-      if (method.startsWith('space.')) {
-        return manage(this.#keyring, method.slice('space.'.length), request).then((it) => success(JSON.stringify(it)), failure);
-      }
-      if (this.#unread(method, request).length > 0) return this.#askPrivateCopy(method, request).catch(failure);
-      const space = this.#route(method, request);
-      if (space) return space.use((pod) => this.#askSpace(space, method, request) ?? forward(pod)).catch(failure);
-      if (SPACE_METHODS.test(method)) throw RhizomeError.invalid(`\`${method}\` needs a space`);
-    } catch (error) {
-      return Promise.resolve(failure(error));
-    }
-    return forward(this.#identity);
-  }
-
-  /** The ids of the spaces that have bound paths, but no open replica. */
-  get #unavailable() {
-    return this.#keyring.bindings.map(({ space }) => space).filter((id) => !this.#keyring.of(id).replica.pod);
-  }
-
-  /**
-   * One warning for each unavailable space that a read covers, if it accepts stale documents.
-   * @type {(method: string, request: string) => string[]}
-   */
-  #unread(method, request) {
-    const unavailable = this.#unavailable;
-    if (unavailable.length === 0 || spaceOf(request) != null) return [];
-    return this.#identity.read('keyring.unread', { method, request, unavailable });
-  }
-
-  /** @type {(method: string, request: string) => Promise<string>} */
-  async #askPrivateCopy(method, request) {
-    await Promise.all(this.#unavailable.map((id) => this.#keyring.of(id).settle()));
-    const warnings = this.#unread(method, request);
-    if (warnings.length === 0) return this.ask(method, request);
-    const answer = await this.#identity.ask(method, request);
-    // The document may exist in the space.
-    if (JSON.parse(answer).error?.code === 'not-found') throw notReady();
-    // Encoding the parsed response again would round large integers.
-    return answer.replace(/\[\]}$/, () => `${JSON.stringify(warnings)}}`);
-  }
-
-  /**
-   * Answers the methods that only spaces have, and prepares the replica for any other.
-   * @type {(space: Membership, method: string, request: string) => Promise<string> | undefined}
-   */
-  #askSpace(space, method, request) {
-    const pod = space.replica.ready;
-    if (method === 'replica.status') return pod.standing().then(success);
-    if (method === 'presence.set') return pod.write(method, { request }).then(() => success('{}'));
-    if (method.startsWith('proposal.')) return review(space, method.slice('proposal.'.length), request).then(success);
-    pod.shareSchema(this.#identity, method, request);
-    return undefined;
+    const isSpaceMethod = this.#spaceMethods.has(method);
+    if (!isSpaceMethod && !this.#mayBeRouted(request)) return forward(this.#identity);
+    return this.#route(method, request, (space, warnings) => {
+      const pod = this.#host.pod(space);
+      if (method === 'replica.status') return pod.standing().then((status) => `{"ok":true,"data":${status}}`);
+      if (warnings.length > 0) return forward(pod).then((/** @type {string} */ answer) => pod.read('spaces.markStale', { answer, warnings }));
+      if (!isSpaceMethod) return forward(pod);
+      // These span several replicas, and resume when they are repeated.
+      flushAll();
+      return pod.ask(method, request);
+    }).catch(failure);
   }
 
   /** @type {(request: string, hear: (event: object) => void, fail: (error: unknown) => void, method?: string) => () => void} */
   watch(request, hear, fail, method = 'data.watch') {
-    const watch = new RoutedWatch(this.#identity, { method, request, hear, fail }, () => this.#route(method, request));
+    const watch = new RoutedWatch(this.#host, { method, request, hear, fail }, async (start) => {
+      return this.#mayBeRouted(request) ? this.#route(method, request, start) : start(null);
+    });
     this.#watches.add(watch);
     return () => {
       this.#watches.delete(watch);
@@ -120,37 +80,43 @@ export class Router {
   }
 
   /**
-   * The space that a request names, or that its paths are bound to.
-   * @param {string} method @param {string} request
+   * Spares most requests a second copy into WebAssembly.
+   * @param {string} request
    */
-  #route(method, request) {
-    const space = spaceOf(request);
-    if (space != null) {
-      if (PRIVATE_METHODS.test(method) || this.#identity.read('keyring.isRouted', { method })) return this.#keyring.find(space);
-      throw RhizomeError.invalid(`\`${method}\` does not take a space`);
-    }
-    const bound = this.#keyring.bindings.length > 0 && this.#identity.read('keyring.route', { method, request });
-    if (!bound) return undefined;
-    if (isListed(this.#keyring.of(bound).stored)) return this.#keyring.of(bound);
-    throw RhizomeError.precondition('the path is bound to a space that you left', 'rhizome space unbind SPACE PATH --no-merge');
+  #mayBeRouted(request) {
+    return typeof request === 'string' && (this.#hasBindings || request.includes('"space"'));
   }
 
-  get #pods() {
-    return [this.#identity, ...this.#keyring.all.flatMap(({ replica }) => replica.pod ?? [])];
+  /**
+   * Calls `run` with the request's space, or `null` for the identity: at once if its replica is ready,
+   * or else after the earlier requests for it.
+   * @template T @param {string} method @param {string} request
+   * @param {(space: string | null, warnings: string[]) => T | Promise<T>} run @returns {Promise<T>}
+   */
+  async #route(method, request, run) {
+    const { space, warnings, isReady } = this.#identity.route(method, request);
+    const earlier = this.#waiting.get(space);
+    if (isReady && !earlier) return run(space, warnings);
+    const routing = this.#identity.ask('replica.route', JSON.stringify({ method, request }));
+    const started = Promise.all([routing, earlier]).then(([answer]) => {
+      const { data, error } = JSON.parse(answer);
+      if (error) throw new RhizomeError(error);
+      return { result: run(data.space, data.warnings) };
+    });
+    /** @type {Promise<unknown>} */
+    const turn = Promise.allSettled([started, earlier]).then(() => this.#waiting.get(space) === turn && this.#waiting.delete(space));
+    this.#waiting.set(space, turn);
+    return (await started).result;
   }
 
   /** @param {(key: string) => boolean} isOver */
   forgetAnswers(isOver) {
-    for (const { disk } of this.#pods) disk.forgetAnswers(isOver);
+    for (const { disk } of this.#host.pods) disk.forgetAnswers(isOver);
   }
 
   /** @param {boolean} isOnline */
   setOnline(isOnline) {
-    if (this.#context.isClosed || isOnline !== this.#online.signal.aborted) return;
-    if (isOnline) this.#context.online = (this.#online = new AbortController()).signal;
-    else this.#online.abort();
-    for (const pod of this.#pods) pod.setOnline(isOnline);
-    if (isOnline) this.#refresh();
+    this.#host.setOnline(isOnline);
   }
 
   standing() {
@@ -167,30 +133,13 @@ export class Router {
   }
 
   async close() {
-    this.#context.isClosed = true;
-    this.#online.abort();
-    const closing = this.#keyring.all.map((membership) => membership.close());
+    const [isUsed, closing] = [this.#host.isUsed, this.#host.close()];
     // The identity holds the lock that keeps other programs and tabs out of the spaces.
-    if (closing.length > 0) await Promise.allSettled(closing);
+    if (isUsed) await closing.catch(() => {});
     await this.#identity.close();
-    await Promise.all(closing);
+    await closing;
   }
 }
-
-/**
- * Most requests are not parsed here. The replica reports malformed ones.
- * @type {(request: string) => string | undefined}
- */
-function spaceOf(request) {
-  try {
-    return request.includes('"space"') ? (/^{"space":"([^"\\]*)"/.exec(request)?.[1] ?? JSON.parse(request).space) : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
-/** @param {string} data */
-const success = (data) => `{"ok":true,"data":${data}}`;
 
 /** @param {unknown} error */
 function failure(error) {

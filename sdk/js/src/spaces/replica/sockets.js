@@ -1,0 +1,49 @@
+// WebSockets for the space conversation. The replica encrypts and decrypts their packets.
+
+import { openSocket } from '../../connection.js';
+import { fromHex, toHex } from './hex.js';
+
+export class PacketSocket {
+  #socket;
+  /** @type {string[]} */
+  #received = [];
+  #isOpen = false;
+  #isClosed = false;
+  #wake = () => {};
+
+  /** @param {string} address */
+  constructor(address) {
+    this.#socket = openSocket(address, () => this.close());
+    this.#socket.onopen = () => {
+      this.#isOpen = true;
+      this.#wake();
+    };
+    this.#socket.onmessage = (/** @type {MessageEvent} */ { data }) => {
+      if (typeof data !== 'string') this.#received.push(toHex(new Uint8Array(data)));
+      this.#wake();
+    };
+  }
+
+  /**
+   * Sends packets, and resolves with the next one that arrives, or with nothing if the socket closed.
+   * @param {string[]} packets
+   */
+  async exchange(packets) {
+    await this.#until(() => this.#isOpen);
+    if (!this.#isClosed) for (const packet of packets) this.#socket.send(fromHex(packet));
+    await this.#until(() => this.#received.length > 0);
+    return this.#received.shift();
+  }
+
+  close() {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#socket.close();
+    this.#wake();
+  }
+
+  /** @param {() => boolean} holds */
+  async #until(holds) {
+    while (!holds() && !this.#isClosed) await new Promise((resolve) => (this.#wake = () => resolve(undefined)));
+  }
+}

@@ -1,0 +1,32 @@
+//! Shared spaces: joining, managing and leaving them, proposals, bindings, and routing to them.
+//!
+//! `trunk/space` makes the single decisions. This module sequences them, and a [`SpacePlatform`]
+//! stores replicas and opens connections.
+
+mod access;
+mod attachment;
+mod binding;
+mod client;
+mod departed;
+mod hosting;
+mod joining;
+mod leaving;
+mod manage;
+mod membership;
+mod methods;
+mod platform;
+mod proposal;
+mod reconcile;
+mod routing;
+mod slot;
+mod wait;
+
+pub use access::Spaces;
+pub use client::{Connection, Peers, connection_lost, unreachable};
+pub use departed::{NOTES, Unsent};
+pub use membership::{Membership, command, is_confirmed, person};
+pub use methods::register;
+pub use platform::{Freshness, Profile, SpacePlatform};
+pub use routing::stale_not_found;
+pub use slot::{Slot, Turn};
+pub use wait::SyncWait;
