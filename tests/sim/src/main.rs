@@ -40,6 +40,9 @@ struct Arguments {
     /// Number of actions per run before the faults stop.
     #[arg(long, value_name = "NUMBER", conflicts_with_all = ["hostile", "voters", "planted"])]
     acts: Option<u64>,
+    /// Print each run's trace hash, which covers every effect of every replica.
+    #[arg(long, conflicts_with_all = ["hostile", "voters", "planted"])]
+    traces: bool,
     /// Start no new run after this many minutes.
     #[arg(long, value_name = "NUMBER")]
     minutes: Option<u64>,
@@ -143,10 +146,10 @@ fn main() -> ExitCode {
         return vote(from..to, jobs, limit);
     }
     match arguments.listed {
-        true => run(&rhizome_sim::listed(), arguments.acts, jobs, limit),
+        true => run(&rhizome_sim::listed(), &arguments, jobs, limit),
         false => {
             let worlds: Vec<_> = (from..to).map(|seed| (seed, kind)).collect();
-            run(&worlds, arguments.acts, jobs, limit)
+            run(&worlds, &arguments, jobs, limit)
         }
     }
 }
@@ -207,22 +210,27 @@ fn vote(seeds: Range<u64>, jobs: usize, limit: Duration) -> ExitCode {
 }
 
 /// Runs worlds, and prints what was done in them and what did not hold.
-fn run(worlds: &[(u64, Kind)], acts: Option<u64>, jobs: usize, limit: Duration) -> ExitCode {
-    let since = Instant::now();
+fn run(worlds: &[(u64, Kind)], arguments: &Arguments, jobs: usize, limit: Duration) -> ExitCode {
+    let (since, acts) = (Instant::now(), arguments.acts);
     let one = |at: u64| {
         let (seed, kind) = worlds[usize::try_from(at).unwrap_or(0)];
         let many = acts.unwrap_or(rhizome_sim::acts(kind));
-        let attempt = || sweep::attempt(|| rhizome_sim::run_acts(seed, kind, many).0);
+        let attempt = || sweep::attempt(|| rhizome_sim::run_acts(seed, kind, many));
         let outcome = (since.elapsed() < limit).then(attempt)?;
-        Some(outcome.map_err(|broken| (seed, kind, broken)))
+        Some((seed, kind, outcome))
     };
     let outcomes = sweep::all(0..worlds.len() as u64, jobs, one);
     let outcomes: Vec<_> = outcomes.into_iter().flatten().collect();
     let (mut all, mut failed) = (Counts::default(), 0);
-    for outcome in &outcomes {
+    for (seed, kind, outcome) in &outcomes {
         match outcome {
-            Ok(counts) => all += *counts,
-            Err((seed, kind, broken)) => {
+            Ok((counts, trace)) => {
+                all += *counts;
+                if arguments.traces {
+                    println!("trace {seed} {} {trace}", kind.name());
+                }
+            }
+            Err(broken) => {
                 failed += 1;
                 complain(*seed, *kind, acts, broken);
             }

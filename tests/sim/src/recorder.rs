@@ -1,7 +1,7 @@
 //! Records the blocks that a device stores and the order in which it applies events.
 //!
 //! The record is outside the simulated disk, so it survives crashes, corruption and pruning. Only
-//! invariants read it.
+//! invariants and the trace hash read it.
 
 use rhizome_block::{Block, Cid, Codec};
 use rhizome_engine::Engine;
@@ -22,6 +22,8 @@ struct Deliveries {
     ids: BTreeMap<(LogId, u64), EventId>,
     ranks: BTreeMap<(LogId, u64), u64>,
     count: u64,
+    /// Covers every append and delivery, in order.
+    trace: blake3::Hasher,
 }
 
 impl Recorder {
@@ -43,6 +45,15 @@ impl Recorder {
     /// Records an append.
     pub fn store(&self, blocks: &[Block]) {
         lock(&self.blocks).extend(blocks.iter().map(|block| (block.cid, block.bytes.clone())));
+        let trace = &mut lock(&self.deliveries).trace;
+        for block in blocks {
+            trace.update(block.cid.digest());
+        }
+    }
+
+    /// A hash of all appends and deliveries so far.
+    pub fn trace(&self) -> blake3::Hash {
+        lock(&self.deliveries).trace.finalize()
     }
 
     /// An encrypted event that the device stored at any time.
@@ -68,6 +79,9 @@ impl Deliveries {
     fn add(&mut self, delivery: &Delivery) {
         if let Delivery::Pending(event) | Delivery::Effective { event, .. } = delivery {
             self.ids.insert((event.log, event.seq), event.id);
+            self.trace.update(event.id.0.digest()).update(&event.clock.0.to_be_bytes());
+        } else {
+            self.trace.update(format!("{delivery:?}").as_bytes());
         }
         let effective = match delivery {
             Delivery::Effective { event, .. } => (event.log, event.seq),
@@ -75,6 +89,7 @@ impl Deliveries {
             Delivery::Pending(_) | Delivery::Retracted { .. } => return,
         };
         self.count += 1;
+        self.trace.update(&self.count.to_be_bytes());
         self.ranks.insert(effective, self.count);
     }
 }

@@ -338,7 +338,9 @@ impl World {
     fn perform(&mut self, at: usize, done: Done) {
         let from = self.devices[at].id();
         let mut begin = None;
+        self.trace.update(self.devices[at].recorder().trace().as_bytes());
         for effect in done.effects {
+            self.trace_effect(&effect);
             match effect {
                 Effect::Send(to, message) => self.say(at, to, message),
                 Effect::Close(to, why) => {
@@ -370,6 +372,15 @@ impl World {
         if let Some(journal_start) = begin {
             self.counts.returns += u64::from(self.begin(at, &journal_start));
         }
+    }
+
+    fn trace_effect(&mut self, effect: &Effect) {
+        match effect {
+            Effect::Send(to, message) => {
+                self.trace.update(&to.0).update(&message.to_bytes().unwrap_or_default())
+            }
+            other => self.trace.update(format!("{other:?}").as_bytes()),
+        };
     }
 
     /// A device writes its journal anew, and meets everybody again. `false`: it cannot now.
