@@ -1,5 +1,7 @@
 //! What a step may read and change: the index through an overlay, blocks by place.
 
+use crate::{CloseReason, CommandError, Effect, Message, Ticket};
+use rhizome_identity::DeviceId;
 use rhizome_log::{Blocks, IndexError, Overlay, ReadError};
 
 /// Hands the index and the blocks to a step.
@@ -29,4 +31,31 @@ pub enum ReplicaError {
         /// What is wrong.
         what: String,
     },
+}
+
+/// The result of a function that reads the index or the blocks.
+pub(crate) type Result<T, E = ReplicaError> = std::result::Result<T, E>;
+
+/// The storage that a step uses and the effects that it has produced so far.
+pub(crate) struct Io<'s, 'a, 'b> {
+    pub access: &'s mut Access<'a, 'b>,
+    pub effects: &'s mut Vec<Effect>,
+}
+
+impl<'s, 'a, 'b> Io<'s, 'a, 'b> {
+    pub(crate) fn new(access: &'s mut Access<'a, 'b>, effects: &'s mut Vec<Effect>) -> Self {
+        Self { access, effects }
+    }
+
+    pub(crate) fn send(&mut self, to: DeviceId, message: Message) {
+        self.effects.push(Effect::Send(to, message));
+    }
+
+    pub(crate) fn close(&mut self, peer: DeviceId, reason: CloseReason) {
+        self.effects.push(Effect::Close(peer, reason));
+    }
+
+    pub(crate) fn reject(&mut self, ticket: Ticket, error: CommandError) {
+        self.effects.push(Effect::Rejected(ticket, error));
+    }
 }

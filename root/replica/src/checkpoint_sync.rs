@@ -12,13 +12,16 @@
 //! - `backfill`: which part of the history to request next, and verification of the responses
 //! - `gap`: the history that a pruned or restored device can request later
 
-mod backfill;
-mod gap;
-mod message;
-mod serve;
-mod start;
+pub(crate) mod backfill;
+pub(crate) mod gap;
+pub(crate) mod message;
+pub(crate) mod serve;
+pub(crate) mod start;
 
 pub use backfill::{Backfill, BackfillError};
+
 pub use message::{CertifiedCheckpoint, Offer, Request, Response};
+
 pub use serve::{BLOCKS_PER_REQUEST, OfferPolicy};
+
 pub use start::{History, missing_blocks};

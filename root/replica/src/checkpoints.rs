@@ -8,10 +8,7 @@
 //! - `follow`: dropping history because a peer has
 //! - `hand_out`: starting from one that a host serves
 //! - `log_tail`: fingerprints of the last events of each log
-//! - `older_peers`: a flat manifest for a peer that cannot read trees
-//! - `overruled`: a reform that goes on from before one
 //! - `prune`: dropping the history below one
-//! - `side_branch`: one that commits control records which are losing locally
 //!
 //! Cutting a checkpoint is the engine's, which knows the documents; keeping its blocks is `pins`'.
 
@@ -21,7 +18,36 @@ pub(crate) mod bootstrap;
 pub(crate) mod follow;
 pub(crate) mod hand_out;
 pub(crate) mod log_tail;
-pub(crate) mod older_peers;
-pub(crate) mod overruled;
 pub(crate) mod prune;
-pub(crate) mod side_branch;
+
+use crate::{BaseLog, JournalStart};
+
+/// The checkpoint from which this replica is about to start, and when it accepts one.
+#[derive(Default)]
+#[cfg_attr(feature = "fuzz", derive(Clone))]
+pub(crate) struct Checkpoints {
+    /// Where the journal is to start, until it does.
+    journal_start: Option<JournalStart>,
+    /// Where the logs end in that checkpoint.
+    checkpointed: Vec<BaseLog>,
+    /// Whether this replica prunes the history that a peer has pruned.
+    prunes_with_peers: bool,
+}
+
+impl Checkpoints {
+    pub(crate) fn pending_start(&self) -> Option<&JournalStart> {
+        self.journal_start.as_ref()
+    }
+
+    pub(crate) fn cancel_start(&mut self) {
+        self.journal_start = None;
+    }
+
+    pub(crate) fn offered_logs(&self) -> &[BaseLog] {
+        &self.checkpointed
+    }
+
+    pub(crate) fn prunes_with_peers(&self) -> bool {
+        self.prunes_with_peers
+    }
+}

@@ -1,55 +1,125 @@
-//! The control log inside the replica: taking records, sending them, and what they change here.
+//! [`Membership`]: the control log inside the replica, and what follows from it.
+//!
+//! A removed device is refused in three places: its connections (`Peers::close_removed`), its
+//! events (`may_keep`, and [`crate::logs::quarantine`]), and its own writes (`may_write`).
 //!
 //! In this folder:
 //!
-//! - `command`: changes of the identity that a person or the pod asks for
+//! - `open`: loading the control log from the index
+//! - `command`: changes of the identity that a user or the pod requests
 //! - `fold_upgrade`: the switch to the newest merge rules
-//! - `genesis`: how an identity begins
-//! - `recovery`: what the recovery kit does
-//! - `reissue`: what this device decided on a branch that lost, said again where it counts
-//! - `lost_removal`: who belongs in spite of a removal that lost
-//! - `losing_branch`: records that lost, passed on to who still needs them
+//! - `genesis`: founding an identity
+//! - `recovery`: records signed by the recovery kit
+//! - `voters`: the voters of each generation
+//! - `fences`: the reforms in force, and the positions that they voided
+//! - `rivals`: losing branches that may still win through a reform
+//! - `side_branch`: checkpoints that commit records which are losing locally
+//! - `reissue`: reissuing this device's records from a losing branch
+//! - `lost_removal`: devices that remain members because their removal lost
+//! - `losing_branch`: forwarding losing records to peers that need them
+//! - `newcomers`: devices that only a removed device enrolled
 //! - `newer_version`: records that only a later version of this program understands
+//! - `sharing`: spaces, whose devices belong to several people
 
 pub(crate) mod command;
+pub(crate) mod fences;
 pub(crate) mod fold_upgrade;
 pub(crate) mod genesis;
 pub(crate) mod losing_branch;
 pub(crate) mod lost_removal;
+pub(crate) mod newcomers;
 pub(crate) mod newer_version;
+pub(crate) mod open;
 pub(crate) mod recovery;
 pub(crate) mod reissue;
+pub(crate) mod rivals;
+pub(crate) mod sharing;
+pub(crate) mod side_branch;
+pub(crate) mod voters;
 
-use crate::access::{Access, ReplicaError};
-use crate::control::command::CommandError;
-use crate::control::newer_version::Heard;
-use crate::control::reissue::lost_epoch;
-use crate::input::{CloseReason, Effect};
-use crate::order::reform::rivals::LOSING_RECORDS_OF_ONE_MAX;
-use crate::peers::message::ControlHead;
+use crate::control::losing_branch::Records;
+use crate::control::newer_version::NewerRecords;
+use crate::control::reissue::{Reissues, lost_epoch};
+use crate::control::rivals::LosingRecord;
+use crate::control::sharing::stranded::Attempts;
 use crate::peers::{CONTROL_RECORDS_MAX, in_messages};
-use crate::replica::Replica;
-use crate::stage::Staged;
-use rhizome_block::planted::{Bug, planted};
-use rhizome_block::{Block, Cid};
+use crate::{Batch, CloseReason, CommandError, ControlHead, Effect, Order, ReplicaKeys};
+use rhizome_block::{Cid, Gather};
+use rhizome_cluster::{Certificate, genesis_chain};
 use rhizome_identity::{
-    Author, ControlBody, ControlError, ControlRecord, ControlState, DeviceId, Inserted,
-    LOG_HEADS_MAX, LogHead,
+    Author, Capability, CommitError, ControlBody, ControlError, ControlLog, ControlRecord,
+    ControlState, Device, DeviceId, DeviceKind, Inserted, LogHead, Role,
 };
-use rhizome_log::{LogId, LogTag};
+use rhizome_log::{ChainPosition, LogId, LogTag};
 use serde_bytes::ByteBuf;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-impl Replica {
-    /// Takes a record in and stages it, if it holds.
+/// Who belongs to the identity: the control log, and what is derived from it.
+#[cfg_attr(feature = "fuzz", derive(Clone))]
+pub(crate) struct Membership {
+    device: DeviceId,
+    control: ControlLog,
+    records: Records,
+    /// Losing records that this device may have to reissue.
+    reissues: Reissues,
+    /// Control records that a newer version of this program wrote.
+    newer_records: NewerRecords,
+    /// Records that lost to the committed branch, or wait for a parent that did.
+    losing: BTreeMap<Cid, LosingRecord>,
+    /// Generations that two branches started: voters of both may honestly sign different entries.
+    contested: BTreeSet<u64>,
+    /// The base of each reform in force, by generation.
+    bases: BTreeMap<u64, ChainPosition>,
+    /// The voters of each generation, oldest first; several sets if they changed within it.
+    voters: BTreeMap<u64, Vec<BTreeSet<DeviceId>>>,
+    /// The revision of the control log from which `bases` and `voters` were derived.
+    read_at: Option<u64>,
+    /// The control head up to which `voters` was derived.
+    voters_read_to: Option<Cid>,
+    /// The control head at which no unauthorized newcomer was left to remove.
+    newcomers_checked_at: Option<Cid>,
+    /// Attempts to remove a space's stranded devices.
+    stranded: Attempts,
+}
+
+impl Membership {
+    pub(crate) fn device(&self) -> DeviceId {
+        self.device
+    }
+
+    pub(crate) fn control(&self) -> &ControlLog {
+        &self.control
+    }
+
+    /// The state after all records, including tentative ones.
+    pub(crate) fn state(&self) -> &ControlState {
+        self.control.state()
+    }
+
+    pub(crate) fn committed_state(&self) -> &ControlState {
+        self.control.committed_state()
+    }
+
+    pub(crate) fn reform_bases(&self) -> &BTreeMap<u64, ChainPosition> {
+        &self.bases
+    }
+
+    pub(crate) fn voter_history(&self) -> &BTreeMap<u64, Vec<BTreeSet<DeviceId>>> {
+        &self.voters
+    }
+
+    /// Inserts a record, and stages it if it is valid.
     pub(crate) fn stage_control(
         &mut self,
+        keys: &mut ReplicaKeys,
+        order: &mut Order,
+        batch: &mut Batch,
         record: ControlRecord,
         from: Option<DeviceId>,
     ) -> Result<Cid, CommandError> {
         let cid = record.cid();
-        self.check_followable(&record, from)?;
+        order.check_followable(self, &record, from)?;
         match self.insert_control(record, from) {
             Ok(Inserted::Known) => {}
             Ok(Inserted::Waiting { missing }) => {
@@ -58,8 +128,8 @@ impl Replica {
             Ok(Inserted::Placed { placed, refused, change }) => {
                 let record = |cid: &Cid| self.control.record(cid).cloned();
                 let left = change.left.iter().filter_map(record);
-                // Others wrote under keys that come on a branch that does not win. A record of
-                // this device comes there if its disk had lost it.
+                // Peers may have written under the keys of a losing branch. A record of this device
+                // ends up there if its disk had lost it.
                 let beside = placed.iter().filter(|cid| !change.entered.contains(cid));
                 let owed = beside.filter_map(record).filter(|record| {
                     lost_epoch(record).is_some()
@@ -67,13 +137,15 @@ impl Replica {
                         || record.author() == Author::Device(self.device())
                 });
                 self.note_reissues(left.chain(owed).collect::<Vec<_>>());
-                self.note_passing_reform(&change.left);
+                order.note_passing_reform(self, &change.left);
                 for (cid, error) in refused {
                     tracing::warn!(%cid, %error, "refused a control record");
                 }
                 for cid in &placed {
-                    self.stage_record(cid);
-                    self.hold_secrets(cid);
+                    if let Some(record) = self.control.record(cid) {
+                        batch.push_record(record);
+                    }
+                    self.hold_secrets(keys, cid);
                 }
             }
             Err(source) => return Err(CommandError::Control { source: Arc::new(source) }),
@@ -81,8 +153,8 @@ impl Replica {
         Ok(cid)
     }
 
-    /// Takes a record in; one that lost to what is committed is set aside, because a reform may
-    /// build on it.
+    /// Inserts a record. One that lost to the committed branch is kept, because a reform may build
+    /// on it.
     pub(crate) fn insert_control(
         &mut self,
         record: ControlRecord,
@@ -95,69 +167,12 @@ impl Replica {
         inserted
     }
 
-    /// Takes the secrets that a record brings, whether its branch counts or not.
-    pub(crate) fn hold_secrets(&mut self, cid: &Cid) {
+    /// Learns the secrets in a record, whether its branch wins or not.
+    pub(crate) fn hold_secrets(&self, keys: &mut ReplicaKeys, cid: &Cid) {
         let brings = self.control.record(cid).is_some_and(brings_secrets);
         if let Some(state) = self.control.state_after(cid).filter(|_| brings) {
-            self.keys.hold(state);
+            keys.hold(state);
         }
-    }
-
-    fn stage_record(&mut self, cid: &Cid) {
-        let Some(record) = self.control.record(cid) else { return };
-        let (height, bytes) = (record.height(), record.to_bytes());
-        self.blocks.push(Block { cid: *cid, bytes: bytes.clone() });
-        self.staged.push(Staged::Control { cid: *cid, height, bytes });
-    }
-
-    /// Takes records of a peer.
-    pub(crate) fn take_control(
-        &mut self,
-        access: &mut Access<'_, '_>,
-        from: DeviceId,
-        records: Vec<ByteBuf>,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
-        let before = self.control.head();
-        // Whoever does not belong yet is heard for the records that let it in, not for others.
-        let belongs = self.control.state().is_live(&from);
-        let mut am_removed = false;
-        for (count, bytes) in (1..=CONTROL_RECORDS_MAX).zip(records) {
-            if self.control.state().is_space()
-                && count.is_multiple_of(LOSING_RECORDS_OF_ONE_MAX / 2)
-            {
-                // Unverified records of a long losing branch would evict their own parents.
-                self.weigh_losing_branches(access)?;
-            }
-            match self.hear_record(&bytes) {
-                Heard::Record(record) if self.is_retired_fork(&from, &record) => {}
-                Heard::Record(record) => {
-                    am_removed |= removes(&record, &self.device());
-                    let Err(error) = self.stage_control(*record, Some(from)) else { continue };
-                    tracing::debug!(peer = %from.short(), %error, "refused a control record");
-                    if is_full(&error) {
-                        // There is room again once the order has made some of them final.
-                        self.retry_after_control.insert(from);
-                    }
-                }
-                Heard::NewerVersion if belongs => self.stage_newer_record(bytes.into_vec()),
-                Heard::NewerVersion => {}
-                Heard::Malformed(error) => {
-                    tracing::warn!(peer = %from.short(), %error, "malformed control record");
-                    effects.push(Effect::Close(from, CloseReason::Misbehaved));
-                    return Ok(());
-                }
-            }
-        }
-        if self.control.head() != before {
-            self.control_changed(effects);
-        }
-        let is_heard = self.peers.get(&from).is_none_or(|peer| peer.greeted);
-        if am_removed && !is_heard && self.control.state().is_live(&self.device()) {
-            // It would hear nothing else of this device, and does not know what outweighs that.
-            self.send_records(from, 1, effects);
-        }
-        self.weigh_losing_branches(access)
     }
 
     /// Sends records from a height on, and the tentative ones beside the chain, oldest first.
@@ -178,54 +193,9 @@ impl Replica {
         effects.extend(in_messages(records).map(|message| Effect::Send(device, message)));
     }
 
-    /// Sends a peer the records it lacks.
-    pub(crate) fn send_control(&mut self, device: DeviceId, effects: &mut Vec<Effect>) {
-        let ours = self.control_head();
-        let Some(peer) = self.peers.get_mut(&device) else { return };
-        let theirs = peer.control.unwrap_or(ControlHead { height: 0, record: ours.record });
-        if theirs == ours {
-            return;
-        }
-        peer.control = Some(ours);
-        let on_our_chain =
-            theirs.height == 0 || self.control.cid_at(theirs.height) == Some(theirs.record);
-        let from = if on_our_chain { theirs.height + 1 } else { 1 };
-        self.send_records(device, from, effects);
-    }
-
-    /// Draws the consequences of a new control state.
-    pub(crate) fn control_changed(&mut self, effects: &mut Vec<Effect>) {
-        self.keys.learn(self.control.state());
-        let revision = Some(self.control.revision());
-        if std::mem::replace(&mut self.reforms.read_at, revision) != revision {
-            self.update_voter_history();
-            self.learn_reforms();
-        }
-        self.close_removed(effects);
-        self.choose_role(effects);
-        effects.push(Effect::ControlChanged);
-    }
-
-    fn close_removed(&mut self, effects: &mut Vec<Effect>) {
-        if planted(Bug::RemovedStaysConnected) {
-            return;
-        }
-        let state = self.control.state();
-        let removed = |device: &DeviceId| state.device(device).is_some_and(|one| !one.is_live());
-        // Who was never greeted may still show why it belongs.
-        let greeted = self.peers.iter().filter(|(_, peer)| peer.was_told || peer.greeted);
-        let gone: Vec<DeviceId> =
-            greeted.map(|(device, _)| *device).filter(|device| removed(device)).collect();
-        for device in gone {
-            self.peers.remove(&device);
-            self.tell_removed(device, effects);
-            effects.push(Effect::Close(device, CloseReason::Revoked));
-        }
-    }
-
-    /// Shows a removed device the record that removed it, and what leads there: it need not take
-    /// anybody's word for it. Nothing newer is shown.
-    pub(crate) fn tell_removed(&self, device: DeviceId, effects: &mut Vec<Effect>) {
+    /// Sends a removed device its removal and the records before it, so that it can verify them.
+    /// Newer records are withheld.
+    pub(crate) fn send_removal(&self, device: DeviceId, effects: &mut Vec<Effect>) {
         let known = self.control.state().device(&device);
         let Some(by) = known.and_then(|one| one.revoked.as_ref()).map(|one| one.record) else {
             return;
@@ -236,71 +206,148 @@ impl Replica {
         effects.extend(in_messages(records).map(|message| Effect::Send(device, message)));
     }
 
-    /// Whether events of a log up to `seq` are kept at all: of whoever is or was a device, and of
-    /// adopted logs. Those of a removed device that do not count are set aside, because the order
-    /// and other devices may build on them. So are those of whom only such a device let in: they
-    /// may be all that is left of what a person wrote.
+    /// Whether a log's events up to `seq` are stored at all: those of current and former devices,
+    /// and of adopted logs. A removed device's invalid events are quarantined, because the order
+    /// and other events may refer to them. So are those of unauthorized newcomers, which may be the
+    /// only copy of a user's writes.
     pub(crate) fn may_keep(&self, log: &LogId, seq: u64) -> bool {
         belongs(self.control.state(), log, seq)
             || self.unauthorized_newcomers().contains(&log.author)
     }
 
-    /// The signed head of every log.
-    #[must_use]
-    pub fn signed_log_heads(&self) -> Vec<LogHead> {
-        let signed = |(log, state): (&LogId, &crate::replica::LogState)| {
-            let head = state.row.held.filter(|head| head.seq == state.row.signed)?;
-            Some(LogHead {
-                author: log.author,
-                tag: log.tag.0,
-                incarnation: log.incarnation,
-                seq: head.seq,
-                head: head.id.0,
-                forked: self.forks.is_known(log),
-            })
+    /// The position before the first entry.
+    pub(crate) fn order_start(&self) -> ChainPosition {
+        genesis_chain(&self.control.genesis().identity_id())
+    }
+
+    /// Whether a control record and all its ancestors are known, on any branch.
+    pub(crate) fn has_placed(&self, record: &Cid) -> bool {
+        *record == self.control.genesis().identity_id().0 || self.control.record(record).is_some()
+    }
+
+    pub(crate) fn is_browser(&self, device: &DeviceId) -> bool {
+        let device = self.control.state().device(device);
+        device.is_some_and(|one| one.certificate.body().kind == DeviceKind::Browser)
+    }
+
+    /// A removed device could forge a checkpoint for a host, and an app controls a browser.
+    pub(crate) fn vouches_for_checkpoints(&self, author: &DeviceId) -> bool {
+        self.control.state().is_custodian(author) && !self.is_browser(author)
+    }
+
+    pub(crate) fn may_sign_releases(&self, device: &DeviceId) -> bool {
+        let state = self.control.state();
+        // A space does not wait for the attestations of all members.
+        !state.is_space() && state.is_custodian(device) && state.may(device, Capability::Admin)
+    }
+
+    /// The devices that may have relayed entries between cloud peers: those with keys, unless their
+    /// removal is committed here. They received no entries after that.
+    pub(crate) fn carriers(&self) -> impl Iterator<Item = DeviceId> {
+        let committed = self.control.committed_state();
+        let may_carry = |(id, one): &(DeviceId, &Device)| {
+            one.holds_keys() && committed.device(id).is_none_or(Device::is_live)
         };
-        self.logs.iter().filter_map(signed).collect()
+        self.control.state().devices().filter(may_carry).map(|(id, _)| id)
     }
 
-    /// The last event held of each log of a device, as far as a record has room: nobody is to stay
-    /// by beginning too many. Of a log that is not named, what has its place counts all the same,
-    /// and the rest is set aside.
-    pub(crate) fn heads_of(&self, device: &DeviceId) -> Vec<LogHead> {
-        let mut heads = self.signed_log_heads();
-        heads.retain(|head| head.author == *device);
-        let placed = |head: &LogHead| self.logs.get(&log_of(head)).map_or(0, |one| one.row.placed);
-        // Room is made by those with all their events placed, then by others, last by forked ones.
-        let needless: [&dyn Fn(&LogHead) -> bool; 3] =
-            [&|head| !head.forked && placed(head) >= head.seq, &|head| !head.forked, &|_| true];
-        for is_needless in needless {
-            let mut surplus = heads.len().saturating_sub(LOG_HEADS_MAX);
-            heads.retain(|head| {
-                let goes = surplus > 0 && is_needless(head);
-                surplus -= usize::from(goes);
-                !goes
-            });
+    /// Whether a sequenced range is ignored because its author was enrolled only on a losing
+    /// control branch. It is sequenced again once the author is enrolled.
+    pub(crate) fn is_foreign_range(&self, log: &LogId, seq: u64) -> bool {
+        !belongs(self.control.committed_state(), log, seq)
+    }
+
+    /// The height of a record of the chain; the genesis has 0.
+    pub(crate) fn height_of(&self, cid: &Cid) -> Option<u64> {
+        if *cid == self.control.genesis().identity_id().0 {
+            return Some(0);
         }
-        heads
+        let height = self.control.record(cid)?.height();
+        (self.control.cid_at(height) == Some(*cid)).then_some(height)
+    }
+
+    /// Whether a device's attestations count, by the newest control record.
+    pub(crate) fn may_attest(&self, device: &DeviceId) -> bool {
+        self.control.state().attests(device)
+    }
+
+    /// The devices whose attestations count.
+    pub(crate) fn attesters(&self) -> BTreeSet<DeviceId> {
+        let devices = self.control.committed_state().devices();
+        devices.map(|(id, _)| id).filter(|id| self.control.committed_state().attests(id)).gather()
+    }
+
+    pub(crate) fn control_head(&self) -> ControlHead {
+        let state = self.control.state();
+        ControlHead { height: state.height(), record: state.record() }
+    }
+
+    /// Why a non-member's connection is closed.
+    pub(crate) fn refusal(&self, device: &DeviceId) -> CloseReason {
+        match self.control.state().device(device) {
+            Some(_) => CloseReason::Revoked,
+            None => CloseReason::NotAdmitted,
+        }
+    }
+
+    /// Whether a device is a member with keys.
+    pub(crate) fn is_trusted(&self, device: &DeviceId) -> bool {
+        self.control.state().device(device).is_some_and(|one| one.is_live() && one.holds_keys())
+    }
+
+    pub(crate) fn is_cloud_peer(&self, device: &DeviceId) -> bool {
+        let device = self.control.state().device(device);
+        device.is_some_and(|one| one.certificate.body().kind == DeviceKind::CloudPeer)
+    }
+
+    /// Whether this is or was a device, and holds no keys.
+    pub(crate) fn is_keyless(&self, device: &DeviceId) -> bool {
+        self.control.state().device(device).is_some_and(|one| !one.holds_keys())
+    }
+
+    /// Whether only this device signed a certificate.
+    pub(crate) fn certified_alone(&self, certificate: &Certificate) -> bool {
+        matches!(&certificate.acks[..], [(by, _)] if *by == self.device())
+    }
+
+    pub(crate) fn may_order_without(&self, lost: &BTreeSet<DeviceId>) -> bool {
+        // Other voters may be planned already, but start only once the current ones commit that.
+        let (voters, state) = (self.control.committed_state().voters(), self.control.state());
+        let is_left = |id: &&DeviceId| !lost.contains(*id) && state.is_live(id);
+        voters.iter().filter(is_left).count() > voters.len() / 2
+    }
+
+    pub(crate) fn may_write(&self, keys: &ReplicaKeys) -> Result<(), CommandError> {
+        if !keys.can_read() {
+            return Err(CommandError::NoKeys);
+        }
+        if self.control.state().role_of(&self.device()) == Some(Role::Reader) {
+            return Err(CommandError::ReadOnly);
+        }
+        match self.control.state().device(&self.device()) {
+            Some(one) if one.is_live() => Ok(()),
+            Some(_) => Err(CommandError::Removed),
+            None => Err(CommandError::NotAdmitted),
+        }
+    }
+
+    /// Updates the voter history and the reforms, if the control log has changed.
+    pub(crate) fn refresh(&mut self) {
+        let revision = Some(self.control.revision());
+        if std::mem::replace(&mut self.read_at, revision) != revision {
+            self.update_voter_history();
+            self.learn_reforms();
+        }
+    }
+
+    /// Makes `record` final, and returns the records that lost to it.
+    pub(crate) fn commit(&mut self, record: Cid) -> Result<Vec<ControlRecord>, CommitError> {
+        Ok(self.control.commit(record)?.lost)
     }
 }
 
-/// Whether a record removes a device.
-fn removes(record: &ControlRecord, device: &DeviceId) -> bool {
-    match record.body() {
-        ControlBody::RevokeDevice(revoke) => revoke.device == *device,
-        ControlBody::Reform(reform) => reform.revoked.iter().any(|one| one.device == *device),
-        _ => false,
-    }
-}
-
-/// Whether a record was refused for lack of room alone.
-fn is_full(error: &CommandError) -> bool {
-    let CommandError::Control { source } = error else { return false };
-    matches!(**source, ControlError::Full { .. })
-}
-
-/// Whether secrets come with a record: those of an epoch that it begins, or of the newest one, for
-/// a device that it lets in, perhaps again, because it was first let in on a branch that lost.
+/// Whether a record contains secrets: those of an epoch that it starts, or of the newest epoch for
+/// a device that it enrolls, perhaps again after a losing branch.
 pub(crate) fn brings_secrets(record: &ControlRecord) -> bool {
     let body = record.body();
     body.epoch().is_some()
@@ -317,6 +364,6 @@ fn within(heads: &[LogHead], log: &LogId, seq: u64) -> bool {
     heads.iter().any(|head| log_of(head) == *log && seq <= head.seq)
 }
 
-fn log_of(head: &LogHead) -> LogId {
+pub(crate) fn log_of(head: &LogHead) -> LogId {
     LogId { author: head.author, tag: LogTag(head.tag), incarnation: head.incarnation }
 }

@@ -15,3 +15,28 @@ pub(crate) mod mend;
 pub(crate) mod missing_tail;
 pub(crate) mod repair;
 pub(crate) mod unvouched;
+
+use crate::damage::behind_gap::BehindGap;
+use crate::damage::missing_tail::MissingTail;
+use crate::damage::repair::Repairing;
+use crate::{Access, Result};
+
+/// What this disk has lost, and the repair in progress.
+#[cfg_attr(feature = "fuzz", derive(Clone))]
+pub(crate) struct Damage {
+    /// Set while the disk may lack the last things that this device signed.
+    missing_tail: Option<MissingTail>,
+    behind_gap: BehindGap,
+    repairing: Option<Repairing>,
+}
+
+impl Damage {
+    pub(crate) fn open(access: &Access) -> Result<Self> {
+        let (missing_tail, behind_gap) = (MissingTail::open(access)?, BehindGap::open(access)?);
+        Ok(Self { missing_tail, behind_gap, repairing: None })
+    }
+
+    pub(crate) fn has_missing_tail(&self) -> bool {
+        self.missing_tail.is_some()
+    }
+}

@@ -8,8 +8,8 @@ use crate::checkpoints::base_parts::BasePart;
 use crate::checkpoints::log_tail::{LogTail, LogTailKind};
 use crate::keys::{AdoptedKeys, AdoptedKeysKind};
 use crate::order::past_groups::PastGroups;
-use crate::order::seal_call::SealCall;
 use crate::peers::support::Statement;
+use crate::seals::call::SealCall;
 use crate::{
     Base, BaseKind, BaseLog, ControlHead, Evidence, EvidenceKind, Fork, Hello, Lie, Manifest,
     ManifestError, ManifestNode, Mend, Message, MessageError, Moved, Part, PinPurpose, Proof, Seal,

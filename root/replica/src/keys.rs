@@ -12,7 +12,7 @@ use rhizome_identity::{
     ControlState, DeviceId, DeviceKeys, Epoch, EpochChange, EpochId, IdentityId, RecoveryKit,
     SealingPublic, SigningKeys, SigningPublic, SpaceState, Wrap,
 };
-use rhizome_log::LogTag;
+use rhizome_log::{Event, LogTag, Payload};
 use rhizome_seal::{EpochSecret, EventKey, Secret};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -625,6 +625,25 @@ fn split(bytes: &[u8]) -> Option<(EpochSecret, Secret)> {
 fn nonce_of(entropy: &[u8; 32], context: &str) -> [u8; 24] {
     let hash = rhizome_seal::keyed_hash(entropy, context, &[]);
     *hash.first_chunk::<24>().expect("a hash has 32 bytes")
+}
+
+impl ReplicaKeys {
+    /// Opens a received event; one that does not open takes effect as nothing, on every device
+    /// alike, because every device with the epoch's secret sees the same.
+    pub(crate) fn open_event(&mut self, event: &Event) -> Option<Payload> {
+        let key = self.event_key(&event.header.epoch, &event.header.log.tag)?;
+        match event.open(&key) {
+            Ok(payload) => Some(payload),
+            Err(error) => {
+                tracing::warn!(event = %event.id, %error, "cannot decrypt an event");
+                None
+            }
+        }
+    }
+
+    pub(crate) fn knows_epoch(&self, epoch: &rhizome_identity::EpochId) -> bool {
+        !self.can_read() || self.has_epoch(epoch)
+    }
 }
 
 #[cfg(test)]

@@ -1,40 +1,47 @@
-//! Conversations with the identity's other devices.
+//! [`Peers`]: the sessions with the identity's other devices.
 //!
 //! A peer proved its key when it connected; here it must also be a live device of the identity. A
 //! device we do not know yet may show the control records that admit it, and nothing else.
 //!
 //! In this folder:
 //!
-//! - `message`: what two replicas say to each other
-//! - `hello`: how they meet
-//! - `transfer`: events and entries, read for a peer and taken from one
-//! - `log_sources`: which peer brings which log, so that news is sent once
-//! - `reach`: which devices are reached through which peer
+//! - `message`: the messages between two replicas
+//! - `hello`: the handshake
+//! - `log_sources`: which peer sends which log, so that each event arrives once
+//! - `offers`: which pin sets a peer is offered, and when
+//! - `older_peers`: a flat manifest for a peer that cannot read trees
+//! - `reach`: which devices are reachable through which peer
 //! - `support`: which optional formats each device can read
 //! - `verified_run`: runs that the driver verified on another thread
 
 pub(crate) mod hello;
 pub(crate) mod log_sources;
 pub(crate) mod message;
+pub(crate) mod offers;
+pub(crate) mod older_peers;
 pub(crate) mod reach;
 pub(crate) mod support;
-pub(crate) mod transfer;
 pub(crate) mod verified_run;
 
-use crate::access::{Access, ReplicaError};
-use crate::checkpoints::older_peers::Probe;
-use crate::input::{CloseReason, Effect, Tick};
-use crate::order::ENTRIES_MAX;
-use crate::peers::message::{ControlHead, Hello, Message};
-use crate::peers::verified_run::Contents;
+use crate::checkpoints::bootstrap::send_base;
+use crate::equivocation::forked_order::request_order_from;
+use crate::logs::read::pack_order_of_one_set;
+use crate::order::{ENTRIES_MAX, Role};
+use crate::peers::offers::Offers;
+use crate::peers::older_peers::Probe;
+use crate::peers::support::Support;
 use crate::pins::fetch::Pace;
-use crate::pins::offers::{NAMES_MAX, Offers};
-use crate::replica::{Replica, Role};
-use rhizome_block::Cid;
+use crate::{
+    Access, CloseReason, ControlHead, Effect, Hello, Io, Logs, Membership, Message, Order, Queue,
+    ReplicaKeys, Result, WANT_MAX,
+};
 use rhizome_block::planted::{Bug, planted};
-use rhizome_cluster::{Certificate, Entry};
+use rhizome_block::{Cid, Gather};
+use rhizome_cluster::Certificate;
 use rhizome_identity::DeviceId;
-use rhizome_log::{ChainPosition, LogId, Run, RunSignature, Session, SessionEffect, SessionInput};
+use rhizome_log::{
+    ChainPosition, EVENTS_UNDER_WAY_MAX, LogId, Session, SessionEffect, SessionInput,
+};
 use serde_bytes::ByteBuf;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -65,25 +72,14 @@ pub(crate) fn in_messages(
     messages.into_iter().map(|records| Message::Control { records })
 }
 
-/// Most entries under way to a peer that has not said it stored them.
+/// Most unacknowledged entries in flight to a peer.
 pub(crate) const ENTRIES_UNDER_WAY_MAX: u64 = 8 * ENTRIES_MAX as u64;
 
-/// How far a voter may lag behind before a fellow voter sends it the order. The group itself brings
-/// it, so the links are left alone until that does not work, or a moment has passed
-/// ([`Replica::bridge_order`]).
+/// How far a voter may lag before another voter sends it the order. Raft normally replicates it, so
+/// sessions step in only if that fails or takes too long ([`Peers::bridge_order`]).
 const FELLOW_LAG_MAX: u64 = 64;
 
-/// By how much an incarnation of our own that others tell of may be greater than the newest here:
-/// some that were chosen in doubt ([`crate::damage::missing_tail`]).
-const FORGOTTEN_INCARNATIONS_MAX: u32 = 16 << 20;
-
-/// With so many logs of one app this device begins no other on somebody's mere word.
-const UNPROVEN_LOGS_MAX: usize = 16;
-
-/// Most apps of which a log of our own may be forgotten.
-const FORGOTTEN_LOGS_MAX: usize = 4096;
-
-/// One connected device.
+/// One connected device. Other modules get only shared references to it.
 #[derive(Clone, Debug)]
 pub(crate) struct Peer {
     /// It said hello and belongs to the identity.
@@ -91,7 +87,7 @@ pub(crate) struct Peer {
     /// Its connection has stalled, and it has said nothing since.
     pub is_stalled: bool,
     /// We said hello to it.
-    pub was_told: bool,
+    pub hello_sent: bool,
     /// What to ship it.
     pub session: Session,
     /// How far it holds the order.
@@ -109,15 +105,15 @@ pub(crate) struct Peer {
     /// Those that it is offered.
     pub offers: Offers,
     /// How far the order was when it was last told.
-    pub order_told: u64,
+    pub order_announced: u64,
     /// Logs it was told to send no more of.
     pub enough: BTreeSet<LogId>,
     /// Heads of those that it told and that are not here yet.
     pub promised: BTreeMap<LogId, u64>,
     /// It was shown control records that lost.
-    pub shown_losing_records: bool,
+    pub losing_records_sent: bool,
     /// It was shown where the journal begins here.
-    pub shown_base: bool,
+    pub base_sent: bool,
     /// How blocks of sets come from it.
     pub pace: Pace,
     /// Whether it needs a flat manifest to start from a checkpoint.
@@ -129,9 +125,9 @@ pub(crate) struct Peer {
     /// How far it said that the order goes there.
     pub reached_order: u64,
     /// Whom it was told that we reach.
-    pub reach_told: Vec<DeviceId>,
+    pub reach_sent: Vec<DeviceId>,
     /// How far it was told that the order goes there.
-    pub reached_order_told: u64,
+    pub reached_order_sent: u64,
     /// Its hello, until it is known.
     pub hello: Option<Hello>,
 }
@@ -141,27 +137,27 @@ impl Peer {
         Self {
             greeted: false,
             is_stalled: false,
-            was_told: false,
+            hello_sent: false,
             session: Session::of(me),
             order_at: 0,
             order_end: ChainPosition::default(),
             order_sent: 0,
-            order_told: 0,
+            order_announced: 0,
             enough: BTreeSet::new(),
             promised: BTreeMap::new(),
             control: None,
             control_end: None,
             kept: BTreeSet::new(),
             offers: Offers::default(),
-            shown_losing_records: false,
-            shown_base: false,
+            losing_records_sent: false,
+            base_sent: false,
             pace: Pace::FIRST,
             probe: Probe::Unused,
             audited: BTreeSet::new(),
             reaches: BTreeSet::new(),
             reached_order: 0,
-            reach_told: Vec::new(),
-            reached_order_told: 0,
+            reach_sent: Vec::new(),
+            reached_order_sent: 0,
             hello: None,
         }
     }
@@ -172,406 +168,408 @@ impl Peer {
     }
 }
 
-impl Replica {
-    pub(crate) fn control_head(&self) -> ControlHead {
-        let state = self.control.state();
-        ControlHead { height: state.height(), record: state.record() }
+/// The connected devices, and what is known of those that have disconnected.
+#[cfg_attr(feature = "fuzz", derive(Clone))]
+pub(crate) struct Peers {
+    device: DeviceId,
+    peers: BTreeMap<DeviceId, Peer>,
+    /// Which optional formats the devices can read.
+    support: Support,
+    /// The peer that last sent new events of each log.
+    log_sources: BTreeMap<LogId, DeviceId>,
+    /// The heads that disconnected devices last announced.
+    last_heads: BTreeMap<DeviceId, BTreeMap<LogId, u64>>,
+    /// The positions of devices that disconnected while on a voided part of the order.
+    left_behind: BTreeMap<DeviceId, ChainPosition>,
+    /// Peers whose data was refused until the control log changes. They get a new hello then.
+    retry_after_control: BTreeSet<DeviceId>,
+    /// The disk is full, so the driver refuses events from peers.
+    is_disk_full: bool,
+}
+
+impl Peers {
+    pub(crate) fn open(device: DeviceId, access: &Access) -> Result<Self> {
+        Ok(Self {
+            device,
+            peers: BTreeMap::new(),
+            support: Support::open(access)?,
+            log_sources: BTreeMap::new(),
+            last_heads: BTreeMap::new(),
+            left_behind: BTreeMap::new(),
+            retry_after_control: BTreeSet::new(),
+            is_disk_full: false,
+        })
     }
 
-    /// Handles a message. A run may come with its verified contents.
-    pub(crate) fn receive(
-        &mut self,
-        tick: Tick,
-        access: &mut Access<'_, '_>,
-        device: DeviceId,
-        received: (Message, Option<Contents>),
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
-        if let Some(peer) = self.peers.get_mut(&device) {
-            peer.session.heard_at(tick.now_ms);
-        }
-        self.peer_said(access, device, received, effects)?;
-        self.save_branch(tick, access)?;
-        self.mend_restored_backup(tick, access, effects)
+    pub(crate) fn device(&self) -> DeviceId {
+        self.device
     }
 
-    fn peer_said(
-        &mut self,
-        access: &mut Access<'_, '_>,
-        device: DeviceId,
-        (message, contents): (Message, Option<Contents>),
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
-        let Some(peer) = self.peers.get_mut(&device) else { return Ok(()) };
-        peer.is_stalled = false;
-        if !self.control.state().is_live(&device) {
-            return self.stranger_said(access, device, message, effects);
-        }
-        match message {
-            Message::Hello(hello) => self.greet(access, device, hello, effects),
-            Message::Introduce => {
-                self.send_records(device, 1, effects);
-                Ok(())
-            }
-            Message::Control { records } => self.take_control(access, device, records, effects),
-            Message::Order { entries, certificate } => {
-                self.order_said(access, device, &entries, certificate, effects)
-            }
-            Message::OrderAt { seen } => self.order_at(access, device, seen, effects),
-            Message::Heads { heads } => self.heads_moved(access, device, heads, effects),
-            Message::Run { run } => self.run_said(access, device, (run, contents), effects),
-            Message::Enough { log } => {
-                self.session_step(access, device, SessionInput::Enough(log), effects)
-            }
-            Message::Want { log, after } => {
-                self.session_step(access, device, SessionInput::Wanted { log, after }, effects)
-            }
-            Message::Refused { log, held } => {
-                tracing::debug!(peer = %device.short(), ?log, held, "peer refused a run");
-                self.show_losing_records(device, effects);
-                self.session_step(access, device, SessionInput::Refused(log), effects)
-            }
-            Message::Offer { manifest } => self.offered(access, device, &manifest, effects),
-            Message::WantBlocks { cids } => self.send_blocks(access, device, &cids, effects),
-            Message::Blocks { blocks } => self.take_blocks(access, device, blocks, effects),
-            Message::Damaged { parts } => self.send_copies(access, device, &parts, effects),
-            Message::Copies { blocks } if blocks.is_empty() && self.ends_probe(&device) => {
-                self.show_base(access, device, effects)
-            }
-            Message::Copies { blocks } => self.take_copies(access, device, blocks, effects),
-            Message::Seals { seals } => {
-                let seals = self.take_support(access, device, seals, effects)?;
-                self.take_seals(device, &seals, effects);
-                Ok(())
-            }
-            Message::Begin { base, manifest, certificate } => {
-                self.begin_said(access, device, &base, &manifest, certificate, effects)
-            }
-            Message::Checkpoint { manifest, certificate, required } => {
-                self.take_checkpoint(access, device, (&manifest, certificate), required, effects)
-            }
-            Message::Releases { ids } => self.request_releases(access, device, &ids, effects),
-            Message::WantReleases { ids } => self.send_releases(access, device, &ids, effects),
-            Message::Release { block } => {
-                self.take_release(device, &block, effects);
-                Ok(())
-            }
-            Message::Kept { pins } => self.peer_kept(access, device, pins, effects),
-            Message::Reach { devices, order } => {
-                self.reach_said(device, devices, order, effects);
-                Ok(())
-            }
-        }
+    pub(crate) fn get(&self, device: &DeviceId) -> Option<&Peer> {
+        self.peers.get(device)
     }
 
-    fn order_said(
-        &mut self,
-        access: &mut Access<'_, '_>,
-        device: DeviceId,
-        entries: &[ByteBuf],
-        certificate: Certificate,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
-        // One certificate may cover more than `ENTRIES_MAX`, where a voter passes places that it
-        // signed for a reform that lost. The frame bounds them.
-        let read: Result<Vec<Entry>, _> = entries.iter().map(|bytes| Entry::read(bytes)).collect();
-        match read {
-            Ok(entries) => {
-                let counts = !self.is_fenced(&certificate.seen);
-                if let Some(peer) = self.peers.get_mut(&device).filter(|_| counts) {
-                    peer.holds_order(certificate.seen.i);
-                }
-                self.take_entries(access, device, &entries, certificate, effects)
-            }
-            Err(error) => {
-                tracing::warn!(peer = %device.short(), %error, "refused entries");
-                effects.push(Effect::Close(device, CloseReason::Misbehaved));
-                Ok(())
-            }
-        }
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&DeviceId, &Peer)> {
+        self.peers.iter()
     }
 
-    fn order_at(
+    pub(crate) fn devices(&self) -> impl Iterator<Item = &DeviceId> {
+        self.peers.keys()
+    }
+
+    pub(crate) fn values(&self) -> impl Iterator<Item = &Peer> {
+        self.peers.values()
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.peers.is_empty()
+    }
+
+    pub(crate) fn is_connected(&self, device: &DeviceId) -> bool {
+        self.peers.contains_key(device)
+    }
+
+    /// Asks the peer for its data again once the control log has changed.
+    pub(crate) fn retry_later(&mut self, device: DeviceId) {
+        self.retry_after_control.insert(device);
+    }
+
+    pub(crate) fn receive_order_position(
         &mut self,
-        access: &mut Access<'_, '_>,
+        keys: &ReplicaKeys,
+        members: &Membership,
+        order: &Order,
+        io: &mut Io,
         device: DeviceId,
         seen: ChainPosition,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
-        if self.contradicts(access, &seen)? {
-            return self.go_back(access, device, seen.i / 2, effects);
+    ) -> Result<()> {
+        if order.contradicts(members, io.access, &seen)? {
+            return request_order_from(members, order, self, io, device, seen.i / 2);
         }
         let Some(peer) = self.peers.get_mut(&device) else { return Ok(()) };
         if seen.i < peer.order_at {
-            // It looks for the last place that both hold.
+            // The peer is searching for the last common position.
             (peer.order_at, peer.order_sent) = (seen.i, seen.i);
-            return self.ship_order(access, device, effects);
+            return self.ship_order(keys, members, order, io, device);
         }
         peer.holds_order(seen.i);
-        self.keep_in_step(access, device, effects)
+        self.ship_order_if_due(keys, members, order, io, device)
     }
 
-    pub(crate) fn heads_moved(
-        &mut self,
-        access: &mut Access<'_, '_>,
-        device: DeviceId,
-        heads: Vec<(LogId, u64)>,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
-        if !self.is_untrusted_member(&device) {
-            self.note_forgotten(&heads, None);
-        }
-        self.want_if_nobody_brings(device, &heads, effects);
-        self.session_step(access, device, SessionInput::TheirsMoved(heads), effects)
-    }
-
-    /// A run says of its sender what heads would, unless it is of another branch of a forked log:
-    /// then it may be shown as a proof, by somebody who does not hold it either.
-    fn run_said(
-        &mut self,
-        access: &mut Access<'_, '_>,
-        device: DeviceId,
-        (run, contents): (Run, Option<Contents>),
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
-        let (log, head) = (run.log, run.signature.head);
-        let heads = vec![(log, head.seq)];
-        // An unproven claim by another member could use up this member's log quota.
-        let is_forged = log.author == self.device()
-            && self.is_untrusted_member(&device)
-            && (run.signature.log != log || run.signature.verify().is_err());
-        if !self.forks.is_known(&log) && !is_forged {
-            self.note_forgotten(&heads, Some(&run.signature));
-        }
-        if !self.has_already(access, device, log, head, effects)? {
-            self.take_run(access, device, (run, contents), effects)?;
-        }
-        if self.forks.is_known(&log) && self.event_id(access, &log, head.seq)? != Some(head.id) {
-            return Ok(());
-        }
-        self.session_step(access, device, SessionInput::TheirsMoved(heads), effects)
-    }
-
-    /// Looks for what this device wrote and does not hold. The signature of a run may prove it.
-    fn note_forgotten(&mut self, heads: &[(LogId, u64)], proof: Option<&RunSignature>) {
-        let me = self.device();
-        for (log, seq) in heads.iter().filter(|(log, _)| log.author == me) {
-            // A peer holds more of our own log than we do: this disk was restored or cut. What was
-            // signed is never signed again. What nobody proves may neither use up all
-            // incarnations, nor fill the table, nor begin one log after the other.
-            let newest = self.newest_own(log.tag).map_or(0, |newest| newest.incarnation);
-            let of_app = self.tags.get(&log.tag).into_iter().flatten();
-            let has_few = of_app.filter(|one| one.author == me).count() < UNPROVEN_LOGS_MAX;
-            let proves = |proof: &RunSignature| proof.log == *log && proof.verify().is_ok();
-            let is_proven = || log.incarnation >= newest && proof.is_some_and(proves);
-            let is_near = log.incarnation <= newest.saturating_add(FORGOTTEN_INCARNATIONS_MAX);
-            let has_room = self.next_incarnations.len() < FORGOTTEN_LOGS_MAX
-                || self.next_incarnations.contains_key(&log.tag);
-            if *seq > self.held(log) && (is_near && has_room && has_few || is_proven()) {
-                let next = self.next_incarnations.entry(log.tag).or_default();
-                *next = (*next).max(log.incarnation.saturating_add(1));
-            }
-        }
-    }
-
-    /// The devices that said hello.
+    /// The devices that have sent a hello.
     pub(crate) fn greeted(&self) -> Vec<DeviceId> {
         let greeted = |(device, peer): (&DeviceId, &Peer)| peer.greeted.then_some(*device);
         self.peers.iter().filter_map(greeted).collect()
     }
 
-    /// Tells every peer what a durable batch changed.
-    pub(crate) fn tell_peers(
+    /// Sends a peer the entries that it lacks, unless Raft will.
+    pub(crate) fn ship_order_if_due(
         &mut self,
-        access: &mut Access<'_, '_>,
-        moved: &BTreeMap<LogId, u64>,
-        before: ChainPosition,
-        control: bool,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
-        let devices = self.greeted();
-        let heads: Vec<(LogId, u64)> = moved.iter().map(|(log, seq)| (*log, *seq)).collect();
-        for device in devices {
-            if control {
-                self.send_control(device, effects);
-                self.show_outrun_records(device, effects);
-            }
-            if self.order.end.i > before.i {
-                self.keep_in_step(access, device, effects)?;
-                self.tell_order(device, effects);
-            }
-            if !heads.is_empty() {
-                let input = SessionInput::OursMoved(heads.clone());
-                self.session_step(access, device, input, effects)?;
-            }
-        }
-        if control || self.has_caught_up(before) {
-            self.tell_reach(effects);
-        }
-        Ok(())
-    }
-
-    /// Steps the sync session with a peer and performs what it asks for.
-    pub(crate) fn session_step(
-        &mut self,
-        access: &mut Access<'_, '_>,
+        keys: &ReplicaKeys,
+        members: &Membership,
+        order: &Order,
+        io: &mut Io,
         device: DeviceId,
-        input: SessionInput,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
-        let Some(peer) = self.peers.get_mut(&device) else { return Ok(()) };
-        let mut todo = peer.session.step(input);
-        while let Some(effect) = todo.pop() {
-            match effect {
-                SessionEffect::Announce(heads) => {
-                    let parts = heads.chunks(NAMES_MAX).map(<[_]>::to_vec);
-                    effects
-                        .extend(parts.map(|heads| Effect::Send(device, Message::Heads { heads })));
-                }
-                SessionEffect::Ship { log, after } => {
-                    let (to, bytes) = match self.pack_shipment(access, &log, after)? {
-                        Some(run) => {
-                            let shipped = (run.signature.head.seq, run.bytes());
-                            if !planted(Bug::OutboxDrops) || effects.len() < 4 {
-                                effects.push(Effect::Send(device, Message::Run { run }));
-                            }
-                            shipped
-                        }
-                        // Nothing of it is on this disk: a checkpoint stands for it.
-                        None => {
-                            self.show_base(access, device, effects)?;
-                            (self.held(&log), 0)
-                        }
-                    };
-                    let Some(peer) = self.peers.get_mut(&device) else { return Ok(()) };
-                    todo.extend(peer.session.step(SessionInput::Shipped { log, to, bytes }));
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// Sends a peer what it lacks of the order, unless its group brings it.
-    fn keep_in_step(
-        &mut self,
-        access: &mut Access<'_, '_>,
-        device: DeviceId,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
+    ) -> Result<()> {
         let Some(peer) = self.peers.get(&device) else { return Ok(()) };
-        let lag = self.order.end.i.saturating_sub(peer.order_at);
-        let brought = peer.order_at >= self.order.control_at && self.votes_with(&device);
-        let is_bridge = self.order.role == Role::Voter { leading: false };
-        if lag < FELLOW_LAG_MAX && brought && !(is_bridge && peer.order_sent < self.order.spread_to)
-        {
+        let lag = order.end().i.saturating_sub(peer.order_at);
+        let brought = peer.order_at >= order.control_at() && order.votes_with(members, &device);
+        let is_bridge = order.role() == Role::Voter { leading: false };
+        if lag < FELLOW_LAG_MAX && brought && !(is_bridge && peer.order_sent < order.spread_to()) {
             Ok(())
         } else {
-            self.ship_order(access, device, effects)
+            self.ship_order(keys, members, order, io, device)
         }
     }
 
-    /// Sends fellow voters what they have not said to hold. Mostly they do hold it; but two
-    /// computers behind routers reach the cloud peer and not each other, and one of them may lead.
-    /// The leader only says how far it is.
+    /// Sends other voters the entries that they have not acknowledged. They usually have them, but
+    /// two devices behind NAT may reach only the cloud peer, and one of them may lead. The leader
+    /// sends only its position.
     pub(crate) fn bridge_order(
         &mut self,
-        access: &mut Access<'_, '_>,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
-        if self.is_rewinding() {
+        keys: &ReplicaKeys,
+        members: &Membership,
+        order: &mut Order,
+        io: &mut Io,
+    ) -> Result<()> {
+        if order.is_rewinding() {
             return Ok(());
         }
-        // What is not durable yet follows when it is.
-        self.order.spread_to = self.order.chain.end().i;
-        self.sync_order(access, effects)
+        // Staged entries follow once they are durable.
+        order.note_spread();
+        self.sync_order(keys, members, order, io)
     }
 
     /// Sends each peer the entries that it lacks and will not receive through Raft.
     pub(crate) fn sync_order(
         &mut self,
-        access: &mut Access<'_, '_>,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
+        keys: &ReplicaKeys,
+        members: &Membership,
+        order: &Order,
+        io: &mut Io,
+    ) -> Result<()> {
         for device in self.greeted() {
-            self.keep_in_step(access, device, effects)?;
-            self.tell_order(device, effects);
+            self.ship_order_if_due(keys, members, order, io, device)?;
+            self.send_order_position(members, order, device, io.effects);
         }
         Ok(())
     }
 
-    /// Tells a peer how far the order is here, unless entries just did: a fellow voter now and
-    /// then, so that it knows us in step.
-    fn tell_order(&mut self, device: DeviceId, effects: &mut Vec<Effect>) {
-        let (seen, fellow) = (self.order.end, self.votes_with(&device));
+    /// Sends a peer the local end of the order, unless entries just did. Another voter gets it only
+    /// occasionally.
+    pub(crate) fn send_order_position(
+        &mut self,
+        members: &Membership,
+        order: &Order,
+        device: DeviceId,
+        effects: &mut Vec<Effect>,
+    ) {
+        let (seen, fellow) = (order.end(), order.votes_with(members, &device));
         let Some(peer) = self.peers.get_mut(&device) else { return };
         let now_and_then =
-            fellow && peer.order_told >= self.order.control_at.max(self.order.spread_to);
-        let due = peer.order_told + if now_and_then { FELLOW_LAG_MAX / 4 } else { 1 };
-        if self.order.role == Role::Sequencer || seen.i < due {
+            fellow && peer.order_announced >= order.control_at().max(order.spread_to());
+        let due = peer.order_announced + if now_and_then { FELLOW_LAG_MAX / 4 } else { 1 };
+        if order.role() == Role::Sequencer || seen.i < due {
             return;
         }
-        peer.order_told = seen.i;
+        peer.order_announced = seen.i;
         effects.push(Effect::Send(device, Message::OrderAt { seen }));
     }
 
-    /// Whether this device and the peer are voters of one group.
-    pub(crate) fn votes_with(&self, device: &DeviceId) -> bool {
-        let sets = self.order.voters.get(&self.order.generation);
-        matches!(self.order.role, Role::Voter { .. })
-            && sets.and_then(|sets| sets.last()).is_some_and(|voters| voters.contains(device))
-    }
-
-    /// Sends entries the peer lacks, one generation a message, with a bounded number under way.
+    /// Sends the entries that the peer lacks: one generation per message, and a bounded number in
+    /// flight.
     pub(crate) fn ship_order(
         &mut self,
-        access: &mut Access<'_, '_>,
+        keys: &ReplicaKeys,
+        members: &Membership,
+        order: &Order,
+        io: &mut Io,
         device: DeviceId,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
+    ) -> Result<()> {
         loop {
             let Some(peer) = self.peers.get(&device) else { return Ok(()) };
             let from = peer.order_sent;
-            if from >= self.order.end.i || from - peer.order_at >= ENTRIES_UNDER_WAY_MAX {
+            if from >= order.end().i || from - peer.order_at >= ENTRIES_UNDER_WAY_MAX {
                 return Ok(());
             }
-            let Some((entries, certificate)) = self.pack_order_of_one_set(access, from)? else {
-                return self.show_base(access, device, effects);
+            let Some((entries, certificate)) = pack_order_of_one_set(members, io.access, from)?
+            else {
+                return send_base(keys, members, order, self, io, device);
             };
             let to = certificate.seen.i;
             // Each voter change ends a message, and thousands would overflow the send queue.
-            let is_short = entries.len() < 4 && to < self.order.end.i;
+            let is_short = entries.len() < 4 && to < order.end().i;
             if is_short && from - peer.order_at >= ENTRIES_UNDER_WAY_MAX / 4 {
                 return Ok(());
             }
             if let Some(peer) = self.peers.get_mut(&device) {
-                (peer.order_sent, peer.order_told) = (to, to);
+                (peer.order_sent, peer.order_announced) = (to, to);
             }
-            self.send_lost(access, device, &entries, effects)?;
-            effects.push(Effect::Send(device, Message::Order { entries, certificate }));
+            members.send_lost(io.access, device, &entries, io.effects)?;
+            io.send(device, Message::Order { entries, certificate });
         }
     }
 
-    /// Acknowledges sets of blocks to every device of the identity that is connected; a stranger
-    /// who waits to be known is not told what is kept.
-    pub(crate) fn tell_kept(
+    /// Sends a peer the records it lacks.
+    pub(crate) fn send_control(
         &mut self,
-        access: &mut Access<'_, '_>,
-        kept: &[Cid],
+        members: &Membership,
+        device: DeviceId,
         effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
-        if kept.is_empty() {
-            return Ok(());
+    ) {
+        let ours = members.control_head();
+        let Some(peer) = self.peers.get_mut(&device) else { return };
+        let theirs = peer.control.unwrap_or(ControlHead { height: 0, record: ours.record });
+        if theirs == ours {
+            return;
         }
-        let state = self.control.state();
-        let live = self.peers.keys().copied().filter(|device| state.is_live(device));
-        for device in live.collect::<Vec<DeviceId>>() {
-            effects.push(Effect::Send(device, Message::Kept { pins: kept.to_vec() }));
-            self.offer(access, device, kept, effects)?;
-            if self.is_stranded(&device) {
-                self.hand_out(access, device, effects)?;
+        peer.control = Some(ours);
+        let on_our_chain =
+            theirs.height == 0 || members.control().cid_at(theirs.height) == Some(theirs.record);
+        let from = if on_our_chain { theirs.height + 1 } else { 1 };
+        members.send_records(device, from, effects);
+    }
+
+    pub(crate) fn close_removed(&mut self, members: &Membership, effects: &mut Vec<Effect>) {
+        if planted(Bug::RemovedStaysConnected) {
+            return;
+        }
+        let state = members.state();
+        let removed = |device: &DeviceId| state.device(device).is_some_and(|one| !one.is_live());
+        // A peer that has not been greeted may still send the records that enroll it.
+        let greeted = self.peers.iter().filter(|(_, peer)| peer.hello_sent || peer.greeted);
+        let gone: Vec<DeviceId> =
+            greeted.map(|(device, _)| *device).filter(|device| removed(device)).collect();
+        for device in gone {
+            self.peers.remove(&device);
+            members.send_removal(device, effects);
+            effects.push(Effect::Close(device, CloseReason::Revoked));
+        }
+    }
+
+    /// Sends the losing records to every peer, if there are new ones.
+    pub(crate) fn forward_losing_records(
+        &mut self,
+        members: &mut Membership,
+        effects: &mut Vec<Effect>,
+    ) {
+        if !members.take_losing_news() {
+            return;
+        }
+        let peers: Vec<DeviceId> = self.peers.keys().copied().collect();
+        for device in peers {
+            // Our hello may have named one of them as the head, and the peer may be waiting for it.
+            let is_met = |peer: &&mut Peer| peer.greeted || peer.hello_sent;
+            if let Some(peer) = self.peers.get_mut(&device).filter(is_met) {
+                peer.losing_records_sent = false;
+                self.send_losing_records(members, device, effects);
             }
         }
-        Ok(())
+    }
+
+    /// Whether no connected member has announced its order.
+    ///
+    /// `Order::peer_announced_more` holds only while the connection lasts. A restored host can
+    /// lose it before the order arrives, and always does when it starts from a checkpoint. Waiting
+    /// delays no commit, because no device could receive the entries. A space's host is exempt: it
+    /// must commit a join before the new member connects.
+    pub(crate) fn is_isolated(&self, members: &Membership) -> bool {
+        let has_announced = |(device, peer): (&DeviceId, &Peer)| {
+            peer.greeted || peer.hello.is_some() && members.state().is_live(device)
+        };
+        !members.state().is_space() && !self.peers.iter().any(has_announced)
+    }
+
+    /// Resends the control log to a peer that follows an outdated generation.
+    pub(crate) fn resend_control(
+        &mut self,
+        members: &Membership,
+        device: DeviceId,
+        effects: &mut Vec<Effect>,
+    ) {
+        tracing::info!(peer = %device.short(), "peer is on an outdated generation");
+        if let Some(peer) = self.peers.get_mut(&device) {
+            peer.control = None;
+        }
+        self.send_control(members, device, effects);
+    }
+
+    pub(crate) fn is_left_behind(&self, members: &Membership, device: &DeviceId) -> bool {
+        let connected = self.peers.get(device).filter(|peer| peer.greeted);
+        let end = connected.map(|peer| &peer.order_end).or(self.left_behind.get(device));
+        end.is_some_and(|end| members.is_fenced(end))
+    }
+
+    /// Sends the losing records once: a peer may refuse a run because its epoch is on a losing
+    /// branch.
+    pub(crate) fn send_losing_records(
+        &mut self,
+        members: &Membership,
+        device: DeviceId,
+        effects: &mut Vec<Effect>,
+    ) {
+        let Some(peer) = self.peers.get_mut(&device) else { return };
+        if !members.has_losing_records() || std::mem::replace(&mut peer.losing_records_sent, true) {
+            return;
+        }
+        members.send_all_losing_records(device, effects);
+    }
+
+    /// Sends new attestations to every peer.
+    pub(crate) fn broadcast_seals(&self, news: &[Vec<u8>], effects: &mut Vec<Effect>) {
+        if news.is_empty() {
+            return;
+        }
+        let seals: Vec<ByteBuf> = news.iter().cloned().map(ByteBuf::from).collect();
+        for (device, _) in self.peers.iter().filter(|(_, peer)| peer.greeted) {
+            effects.push(Effect::Send(*device, Message::Seals { seals: seals.clone() }));
+        }
+    }
+
+    /// Requests blocks from a peer to check that it has them. It sends no response for missing
+    /// ones.
+    pub(crate) fn audit(&mut self, device: DeviceId, cids: Vec<Cid>, effects: &mut Vec<Effect>) {
+        let Some(peer) = self.peers.get_mut(&device).filter(|peer| peer.greeted) else { return };
+        peer.audited = cids.iter().copied().take(WANT_MAX).gather();
+        effects.push(Effect::Send(device, Message::WantBlocks { cids }));
+    }
+
+    /// The unacknowledged data in flight to each peer. The last message may exceed the limit.
+    pub(crate) fn in_flight_queues(&self) -> impl Iterator<Item = Queue> {
+        self.peers.values().flat_map(|peer| {
+            let entries = peer.order_sent.saturating_sub(peer.order_at);
+            let max = ENTRIES_UNDER_WAY_MAX + ENTRIES_MAX as u64;
+            let events = peer.session.under_way();
+            let events_max = EVENTS_UNDER_WAY_MAX + rhizome_log::RUN_EVENTS_MAX as u64;
+            [
+                Queue { name: "entries under way to a peer", held: entries, max },
+                Queue { name: "events under way to a peer", held: events, max: events_max },
+            ]
+        })
+    }
+
+    /// Forgets a connection, and notes what the device had announced.
+    pub(crate) fn disconnect(&mut self, members: &Membership, logs: &Logs, device: DeviceId) {
+        let Some(peer) = self.peers.remove(&device).filter(|peer| peer.greeted) else { return };
+        if members.is_fenced(&peer.order_end) {
+            self.left_behind.insert(device, peer.order_end);
+            return;
+        }
+        let held = logs.ids().map(|log| (*log, peer.session.theirs(log)));
+        self.last_heads.insert(device, held.gather());
+    }
+
+    /// The announced heads of disconnected members.
+    pub(crate) fn disconnected(
+        &self,
+        members: &Membership,
+    ) -> impl Iterator<Item = (&DeviceId, &BTreeMap<LogId, u64>)> {
+        let state = members.state();
+        self.last_heads.iter().filter(|(device, _)| state.is_live(device))
+    }
+
+    /// Notes that a message arrived from the peer, which is therefore not stalled.
+    pub(crate) fn note_received(&mut self, device: DeviceId, now_ms: u64) {
+        if let Some(peer) = self.peers.get_mut(&device) {
+            peer.session.heard_at(now_ms);
+            peer.is_stalled = false;
+        }
+    }
+
+    /// Notes that the peer holds the order up to `certificate`, unless a reform voided it.
+    pub(crate) fn note_order(
+        &mut self,
+        members: &Membership,
+        device: DeviceId,
+        certificate: &Certificate,
+    ) {
+        let counts = !members.is_fenced(&certificate.seen);
+        if let Some(peer) = self.peers.get_mut(&device).filter(|_| counts) {
+            peer.holds_order(certificate.seen.i);
+        }
+    }
+
+    /// Steps the sync session with the peer, if it is connected.
+    pub(crate) fn step_session(
+        &mut self,
+        device: DeviceId,
+        input: SessionInput,
+    ) -> Vec<SessionEffect> {
+        self.peers.get_mut(&device).map(|peer| peer.session.step(input)).unwrap_or_default()
+    }
+
+    pub(crate) fn mark_base_sent(&mut self, device: DeviceId) {
+        self.peers.entry(device).and_modify(|peer| peer.base_sent = true);
+    }
+
+    /// Each peer's block transfer window.
+    pub(crate) fn paces_mut(&mut self) -> impl Iterator<Item = (&DeviceId, &mut Pace)> {
+        self.peers.iter_mut().map(|(device, peer)| (device, &mut peer.pace))
+    }
+
+    /// Whether the peer was being audited for this block, which it has now sent.
+    pub(crate) fn pass_audit(&mut self, device: DeviceId, cid: &Cid) -> bool {
+        self.peers.get_mut(&device).is_some_and(|peer| peer.audited.remove(cid))
     }
 }
 

@@ -68,7 +68,8 @@ fn what_was_just_written_is_shipped_without_reading_it_back() {
     world.settle();
     let before = world.nodes[0].shelf.reads();
     world.write(0, "notes", b"after");
-    assert!(world.nodes[0].replica.recent.is_empty(), "nothing is kept between batches");
+    let queues = world.nodes[0].replica.logs.batch_queues();
+    assert!(queues.contains(&("events to send", 0)), "nothing is kept between batches");
     world.settle();
     assert_eq!(world.effective(phone), ["before", "after"]);
     // The one block read is the entry of the order.

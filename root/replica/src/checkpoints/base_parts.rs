@@ -3,11 +3,7 @@
 //! The parts may be replayed in any order, because a repair can move them. The base takes effect
 //! with the last one, so a crash between two parts leaves the replica without a base.
 
-use crate::access::{Access, ReplicaError};
-use crate::checkpoints::base::Base;
-use crate::input::Effect;
-use crate::replica::Replica;
-use crate::rows;
+use crate::{Access, Base, Result, rows};
 use rhizome_block::{BLOCK_BYTES_MAX, Block, Cid, Codec, Version, decode, kind};
 use rhizome_log::{Index, scan_prefix};
 use serde::{Deserialize, Serialize};
@@ -53,27 +49,17 @@ impl Base {
     }
 }
 
-impl Replica {
-    /// Indexes a durable part, and moves to the base once it is complete.
-    pub(crate) fn note_base_part(
-        &mut self,
-        access: &mut Access<'_, '_>,
-        bytes: Vec<u8>,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
-        let Ok(BasePart { base: cid, index, .. }) = decode(&bytes) else { return Ok(()) };
-        access.index.put([&parts_prefix(&cid)[..], &index.to_be_bytes()].concat(), bytes);
-        let parts: Vec<(_, BasePart)> = rows::scan(access.index, &parts_prefix(&cid))?;
-        let bytes: Vec<u8> = parts.into_iter().flat_map(|(_, part)| part.bytes).collect();
-        match cid.names(&bytes).then(|| Base::read(&bytes)) {
-            Some(Ok(base)) => self.note_base(access, base, effects),
-            _ => Ok(()),
-        }
-    }
+/// Stores a part, and returns the base once all its parts are stored.
+pub(crate) fn add_base_part(access: &mut Access, bytes: Vec<u8>) -> Result<Option<Base>> {
+    let Ok(BasePart { base: cid, index, .. }) = decode(&bytes) else { return Ok(None) };
+    access.index.put([&parts_prefix(&cid)[..], &index.to_be_bytes()].concat(), bytes);
+    let parts: Vec<(_, BasePart)> = rows::scan(access.index, &parts_prefix(&cid))?;
+    let bytes: Vec<u8> = parts.into_iter().flat_map(|(_, part)| part.bytes).collect();
+    Ok(cid.names(&bytes).then(|| Base::read(&bytes).ok()).flatten())
 }
 
 /// The contents of the journal blocks that hold the encoded `base`.
-pub(crate) fn stored_as(index: &dyn Index, base: Vec<u8>) -> Result<Vec<Vec<u8>>, ReplicaError> {
+pub(crate) fn stored_as(index: &dyn Index, base: Vec<u8>) -> Result<Vec<Vec<u8>>> {
     let mut parts = Vec::new();
     scan_prefix(index, &parts_prefix(&Cid::of(Codec::DagCbor, &base)), false, &mut |_, bytes| {
         parts.push(bytes.to_vec());

@@ -5,10 +5,10 @@
 //! bitmap in [`BaseLog::knows_whole`]: older versions reject new fields, but ignore and preserve
 //! those bytes. See `docs/format/base.md`.
 
-use crate::access::{Access, ReplicaError};
-use crate::checkpoints::base::{Base, BaseLog};
-use crate::replica::Replica;
-use crate::write::CLOCK_AHEAD_MS_MAX;
+use crate::checkpoints::prune::stored_base;
+use crate::logs::bring_back::read_payload;
+use crate::logs::write::CLOCK_AHEAD_MS_MAX;
+use crate::{Access, Base, BaseLog, Logs, ReplicaKeys, Result};
 use rhizome_block::{SharedSort, Version, decode, encode, kind};
 use rhizome_log::{Clock, EventId, LogId};
 use serde::{Deserialize, Serialize};
@@ -81,64 +81,66 @@ impl Base {
     }
 }
 
-impl Replica {
-    /// Adds tails to the logs of a new base.
-    pub(crate) fn add_tails(
-        &self,
-        access: &Access<'_, '_>,
-        logs: &mut [BaseLog],
-    ) -> Result<(), ReplicaError> {
-        let (previous, log_count) = (self.standing(access)?, logs.len());
-        // The head alone identifies a log of one event.
-        let mut chosen: Vec<_> = logs.iter_mut().filter(|one| one.end().1 > 1).collect();
-        chosen.shared_sort_by_key(|one| u64::MAX - one.clock.0);
-        chosen.truncate(LOGS_MAX);
-        // Short logs go first and leave the rest of their share to long ones.
-        chosen.shared_sort_by_key(|one| one.end().1);
-        let mut budget = BASE_EVENTS_MAX;
-        for (remaining, one) in (1..=chosen.len() as u64).rev().zip(chosen) {
-            let (log, seq) = one.end();
-            let length = seq.min(TAIL_EVENTS_MAX).min(budget / remaining);
-            budget -= length;
-            let pruned = previous.as_ref().and_then(|base| base.tail_of(&log));
-            one.set_tail(log_count, &self.log_tail(access, &log, seq, length, pruned.as_ref())?);
-        }
-        Ok(())
+/// Adds tails to the logs of a new base.
+pub(super) fn add_tails(
+    keys: &ReplicaKeys,
+    logs: &Logs,
+    access: &Access,
+    base: &mut [BaseLog],
+) -> Result<()> {
+    let (previous, log_count) = (stored_base(access)?, base.len());
+    // The head alone identifies a log of one event.
+    let mut chosen: Vec<_> = base.iter_mut().filter(|one| one.end().1 > 1).collect();
+    chosen.shared_sort_by_key(|one| u64::MAX - one.clock.0);
+    chosen.truncate(LOGS_MAX);
+    // Short logs go first and leave the rest of their share to long ones.
+    chosen.shared_sort_by_key(|one| one.end().1);
+    let mut budget = BASE_EVENTS_MAX;
+    for (remaining, one) in (1..=chosen.len() as u64).rev().zip(chosen) {
+        let (log, seq) = one.end();
+        let length = seq.min(TAIL_EVENTS_MAX).min(budget / remaining);
+        budget -= length;
+        let pruned = previous.as_ref().and_then(|base| base.tail_of(&log));
+        one.set_tail(log_count, &log_tail(keys, logs, access, &log, seq, length, pruned.as_ref())?);
     }
+    Ok(())
+}
 
-    /// A tail of up to `length` events ending at `seq`. `pruned` covers events no longer stored.
-    fn log_tail(
-        &self,
-        access: &Access<'_, '_>,
-        log: &LogId,
-        seq: u64,
-        length: u64,
-        pruned: Option<&LogTail>,
-    ) -> Result<LogTail, ReplicaError> {
-        let mut fingerprints = Vec::new();
-        for at in (seq - length + 1..=seq).rev() {
-            let id = self.event_id(access, log, at)?;
-            let Some(bytes) = id.as_ref().map(fingerprint).or_else(|| pruned?.get(at)) else {
-                break;
-            };
-            fingerprints.extend_from_slice(bytes);
-        }
-        let horizon = match pruned.filter(|tail| tail.seq == seq) {
-            Some(tail) => tail.horizon,
-            None => self.payload(access, log, seq)?.map(|head| self.horizon(log, head.hlc)),
+/// A tail of up to `length` events ending at `seq`. `pruned` covers events no longer stored.
+fn log_tail(
+    keys: &ReplicaKeys,
+    logs: &Logs,
+    access: &Access,
+    log: &LogId,
+    seq: u64,
+    length: u64,
+    pruned: Option<&LogTail>,
+) -> Result<LogTail> {
+    let mut fingerprints = Vec::new();
+    for at in (seq - length + 1..=seq).rev() {
+        let id = logs.event_id(access, log, at)?;
+        let Some(bytes) = id.as_ref().map(fingerprint).or_else(|| pruned?.get(at)) else {
+            break;
         };
-        Ok(LogTail { k: LogTailKind, v: Version, seq, horizon, fingerprints })
+        fingerprints.extend_from_slice(bytes);
     }
-
-    /// A lower bound on the author's wall clock when it wrote an event with `hlc`. Another device's
-    /// clock may have advanced the `hlc`, but only by a bounded amount.
-    fn horizon(&self, log: &LogId, hlc: Clock) -> Clock {
-        let earliest_ms = hlc.ms().saturating_sub(CLOCK_AHEAD_MS_MAX);
-        let near_ms = hlc.ms().saturating_sub(OVERFLOW_MS_MAX);
-        let mut others = self.logs.iter().filter(|(other, _)| other.author != log.author);
-        match others.any(|(_, state)| state.row.clock.ms() >= near_ms) {
-            true => Clock::at_ms(earliest_ms),
-            false => hlc,
+    let horizon = match pruned.filter(|tail| tail.seq == seq) {
+        Some(tail) => tail.horizon,
+        None => {
+            read_payload(keys, access, log, seq)?.map(|head| rollback_horizon(logs, log, head.hlc))
         }
+    };
+    Ok(LogTail { k: LogTailKind, v: Version, seq, horizon, fingerprints })
+}
+
+/// A lower bound on the author's wall clock when it wrote an event with `hlc`. Another device's
+/// clock may have advanced the `hlc`, but only by a bounded amount.
+fn rollback_horizon(logs: &Logs, log: &LogId, hlc: Clock) -> Clock {
+    let earliest_ms = hlc.ms().saturating_sub(CLOCK_AHEAD_MS_MAX);
+    let near_ms = hlc.ms().saturating_sub(OVERFLOW_MS_MAX);
+    let mut others = logs.iter().filter(|(other, _)| other.author != log.author);
+    match others.any(|(_, state)| state.row.clock.ms() >= near_ms) {
+        true => Clock::at_ms(earliest_ms),
+        false => hlc,
     }
 }

@@ -2,22 +2,23 @@
 //!
 //! Three replicas want that: one whose history takes room, one that was away for so long that
 //! nobody it meets holds what it lacks, and a new one that meets nobody else. For all of them the
-//! journal is written anew ([`Pruned`]): what the checkpoint needs stands in front, then whatever
-//! lies above it, in its old order; the driver empties the index and folds that. So a replica that
-//! was pruned is one that began at the checkpoint, and its own events above it are where they were.
+//! journal is written anew ([`Pruned`]): what the checkpoint needs stands in front, then
+//! whatever lies above it, in its old order; the driver empties the index and folds that. So a
+//! replica that was pruned is one that began at the checkpoint, and its own events above it are
+//! where they were.
 //!
 //! Nothing is dropped here that is not sealed, that a device which is not dormant never merged, or
 //! of which no cloud peer holds the history, unless the person chose to forget it
 //! ([`PruneObstacle`]). When it pays is the pod's to say.
 
-use crate::access::{Access, ReplicaError};
-use crate::checkpoints::base::Base;
-use crate::damage::inventory::{LOST_MAX, Lost};
-use crate::damage::repair::{Repair, spots};
-use crate::peers::message::Part;
-use crate::pins::manifest::{Manifest, PinPurpose};
-use crate::replica::Replica;
+use crate::damage::repair::spots;
+use crate::equivocation::lost_branch::LOST_BRANCHES;
+use crate::pins::{read_block, stored_manifests, with_root};
 use crate::rows::{self, LogRow, space};
+use crate::{
+    Access, Base, Damage, Forks, LOST_MAX, Lost, Manifest, Membership, Order, Part, Peers,
+    PinPurpose, Releases, Repair, ReplicaKeys, Result,
+};
 use rhizome_block::planted::{Bug, planted};
 use rhizome_block::{Block, Cid, Codec, Gather, SharedSort, peek_kind};
 use rhizome_cluster::{Certificate, Entry};
@@ -97,6 +98,30 @@ pub struct Keep {
 }
 
 impl Keep {
+    /// Keeps the `kept` blocks and what follows `base`, except the blocks that are already `first`.
+    pub(crate) fn above(
+        forks: &Forks,
+        base: &Base,
+        keeps_order: bool,
+        first: &[Block],
+        kept: BTreeSet<Cid>,
+    ) -> Self {
+        Self {
+            floors: base.logs.iter().filter_map(|one| Some((one.log, one.head?.seq))).gather(),
+            placed: keeps_order.then_some(base.seen.i),
+            front: first.iter().map(|block| block.cid).gather(),
+            kept,
+            dropped: forks.dropped().clone(),
+            ..Self::default()
+        }
+    }
+
+    /// Keeps everything except dropped branches.
+    pub(crate) fn all(forks: &Forks) -> Self {
+        let dropped = forks.dropped().clone();
+        Self { placed: Some(0), is_unpruned: true, dropped, ..Self::default() }
+    }
+
     /// Also drops these manifests and blocks.
     pub fn discard(&mut self, blocks: BTreeSet<Cid>) {
         self.discarded = blocks;
@@ -111,11 +136,11 @@ impl Keep {
     /// that were cut between two sections look whole.
     #[must_use]
     pub fn misses(&self, damage: &Repair) -> bool {
-        // Where so much is lost there may be more.
+        // At the limit, more may be lost than is listed.
         damage.lost.len() >= LOST_MAX || damage.lost.iter().any(|lost| self.needs(lost))
     }
 
-    /// Whether something that is damaged is needed above the checkpoint.
+    /// Whether damaged data is needed after the checkpoint.
     fn needs(&self, lost: &Lost) -> bool {
         let part = match lost {
             Lost::Part { part, .. } => part,
@@ -185,306 +210,195 @@ impl Keep {
 pub fn outlasts_prune(key: &[u8]) -> bool {
     key == rows::overtaken_key()
         || matches!(key, [space::MISSING_TAIL | space::SUPPORT, ..])
-        || key.starts_with(&crate::equivocation::lost_branch::LOST_BRANCHES)
+        || key.starts_with(&LOST_BRANCHES)
 }
 
-impl Replica {
-    /// The base at which the journal begins, if it does not begin at the start.
-    pub fn standing(&self, access: &Access<'_, '_>) -> Result<Option<Base>, ReplicaError> {
-        let bytes = access.index.get(&rows::base_key())?;
-        Ok(bytes.map(|bytes| Base::read(&bytes)).transpose().map_err(rows::RowError::from)?)
-    }
+pub(crate) fn stored_base(access: &Access) -> Result<Option<Base>> {
+    let bytes = access.index.get(&rows::base_key())?;
+    Ok(bytes.map(|bytes| Base::read(&bytes)).transpose().map_err(rows::RowError::from)?)
+}
 
-    /// The checkpoints that are whole here and not void, oldest first.
-    pub fn checkpoints(
-        &self,
-        access: &Access<'_, '_>,
-    ) -> Result<Vec<(Cid, Manifest)>, ReplicaError> {
-        let read = |(cid, bytes): (Cid, Vec<u8>)| Some((cid, Manifest::of_row(&bytes)?));
-        let all = self.manifests(access)?.into_iter().filter_map(read);
-        let counts =
-            |one: &Manifest| one.purpose == PinPurpose::Snapshot && !self.is_fenced(&one.seen);
-        let mut found: Vec<_> = all.filter(|(_, manifest)| counts(manifest)).collect();
-        found.shared_sort_by_key(|(_, manifest)| manifest.seen.i);
-        found.into_iter().map(|(cid, list)| Ok((cid, self.with_root(access, list)?))).collect()
-    }
+pub(crate) fn stored_checkpoints(
+    members: &Membership,
+    access: &Access,
+) -> Result<Vec<(Cid, Manifest)>> {
+    let read = |(cid, bytes): (Cid, Vec<u8>)| Some((cid, Manifest::of_row(&bytes)?));
+    let all = stored_manifests(access)?.into_iter().filter_map(read);
+    let counts =
+        |one: &Manifest| one.purpose == PinPurpose::Snapshot && !members.is_fenced(&one.seen);
+    let mut found: Vec<_> = all.filter(|(_, manifest)| counts(manifest)).collect();
+    found.shared_sort_by_key(|(_, manifest)| manifest.seen.i);
+    found.into_iter().map(|(cid, list)| Ok((cid, with_root(access, list)?))).collect()
+}
 
-    /// The proof of the order that ends at `i`, if one is kept that ends there.
-    pub fn certificate_at(
-        &self,
-        access: &Access<'_, '_>,
-        i: u64,
-    ) -> Result<Option<Certificate>, ReplicaError> {
-        rows::get(access.index, &rows::certificate_key(i))
-    }
+pub(crate) fn certificate_at(access: &Access, i: u64) -> Result<Option<Certificate>> {
+    rows::get(access.index, &rows::certificate_key(i))
+}
 
-    /// Whether the history below a checkpoint of this device is needed here no more. `forget`: the
-    /// person does not want it to be kept anywhere.
-    pub fn may_prune(
-        &self,
-        access: &Access<'_, '_>,
-        base: &Base,
-        forget: bool,
-    ) -> Result<Result<(), PruneObstacle>, ReplicaError> {
-        if let Some(obstacle) = self.local_obstacle(access, base)? {
-            return Ok(Err(obstacle));
-        }
-        if self.sealed_at(&base.seen).is_none() {
-            return Ok(Err(PruneObstacle::Unsealed { missing: self.silent_at(&base.seen) }));
-        }
-        let devices = self.not_sealed_since(access, &base.seen)?;
-        if !devices.is_empty() {
-            return Ok(Err(PruneObstacle::Behind { devices }));
-        }
-        let kept = forget || self.peers.keys().any(|device| self.holds_below(device, base, false));
-        Ok(if kept { Ok(()) } else { Err(PruneObstacle::Unkept) })
+/// Whether a checkpoint may be on a fork that a restored sole voter made: a connected peer
+/// announced an order that this replica has not been able to follow. There may be no proof,
+/// because pruned peers cannot show where the orders diverge.
+pub(crate) fn may_have_forked(
+    members: &Membership,
+    order: &Order,
+    peers: &Peers,
+    access: &Access,
+    base: &Base,
+) -> Result<bool> {
+    let certificate = certificate_at(access, base.seen.i)?;
+    if certificate.is_none_or(|certificate| certificate.acks.len() > 1) {
+        return Ok(false);
     }
-
-    /// Repeats the checks for a checkpoint that [`Self::may_prune`] accepted weeks ago. Since then,
-    /// newer attestations may have evicted its own, and a release may have superseded it.
-    ///
-    /// # Errors
-    ///
-    /// The outer error means that the index cannot be read.
-    pub fn may_still_prune(
-        &self,
-        access: &Access<'_, '_>,
-        base: &Base,
-    ) -> Result<Result<(), PruneObstacle>, ReplicaError> {
-        if let Some(obstacle) = self.local_obstacle(access, base)? {
-            return Ok(Err(obstacle));
+    for (device, peer) in peers.iter() {
+        let end = &peer.order_end;
+        let counts = end.g >= members.reformed_generation() && !members.is_untrusted_member(device);
+        if counts && (end.i > order.end().i || order.contradicts(members, access, end)?) {
+            return Ok(true);
         }
-        if self.place(access, base.seen.i)? != Some(base.seen) {
-            return Ok(Err(PruneObstacle::Nothing));
-        }
-        let devices = self.not_sealed_since(access, &base.seen)?;
-        if !devices.is_empty() {
-            return Ok(Err(PruneObstacle::Behind { devices }));
-        }
-        let is_released = base.manifest.is_some_and(|manifest| self.is_released(&manifest));
-        let kept = self.peers.keys().any(|device| self.holds_below(device, base, is_released));
-        Ok(if kept { Ok(()) } else { Err(PruneObstacle::Unkept) })
     }
+    Ok(false)
+}
 
-    /// The obstacle in this replica's own journal or order, if there is one.
-    fn local_obstacle(
-        &self,
-        access: &Access<'_, '_>,
-        base: &Base,
-    ) -> Result<Option<PruneObstacle>, ReplicaError> {
-        let stands = self.standing(access)?.is_some_and(|old| old.seen.i >= base.seen.i);
-        Ok(if stands || base.seen.i == 0 || base.seen.i > self.order.applied.i {
-            Some(PruneObstacle::Nothing)
-        } else if !self.is_certain_above(base.seen.i) {
-            Some(PruneObstacle::Uncertain)
-        } else if self.has_two_orders() {
-            Some(PruneObstacle::TwoOrders)
-        } else {
-            self.may_have_forked(access, base)?.then_some(PruneObstacle::Uncertain)
-        })
+/// Whether the disk has lost nothing, and no reform left void positions above `i`.
+pub(crate) fn is_certain_above(
+    members: &Membership,
+    order: &Order,
+    damage: &Damage,
+    i: u64,
+) -> bool {
+    !damage.has_missing_tail()
+        && !order.is_rewinding()
+        && !order.is_overruled(members)
+        && !order.reforms().is_void_above(i)
+}
+
+/// Whether a connected cloud peer holds all history below a checkpoint, and the checkpoint
+/// itself unless it `is_released`.
+pub(crate) fn holds_below(
+    members: &Membership,
+    peers: &Peers,
+    device: &DeviceId,
+    base: &Base,
+    is_released: bool,
+) -> bool {
+    let Some(peer) = peers.get(device).filter(|_| members.is_cloud_peer(device)) else {
+        return false;
+    };
+    let mut heads = base.logs.iter().filter_map(|one| Some((one.log, one.head?.seq)));
+    peer.greeted
+        && !peers.is_left_behind(members, device)
+        && base.manifest.is_some_and(|manifest| is_released || peer.kept.contains(&manifest))
+        && peer.order_at >= base.seen.i
+        && heads.all(|(log, seq)| peer.session.theirs(&log) >= seq)
+}
+
+/// The first blocks of a journal that starts at `base`. `None` if one of them is missing.
+pub(crate) fn journal_prefix(
+    members: &Membership,
+    access: &Access,
+    base: &Base,
+    certificate: Option<&Certificate>,
+) -> Result<Option<Vec<Block>>> {
+    if !members.has_placed(&base.control) {
+        return Ok(None);
     }
-
-    /// Whether a checkpoint may be on a fork that a restored sole voter made: a connected peer
-    /// announced an order that this replica has not been able to follow. There may be no proof,
-    /// because pruned peers cannot show where the orders diverge.
-    fn may_have_forked(&self, access: &Access<'_, '_>, base: &Base) -> Result<bool, ReplicaError> {
-        let certificate = self.certificate_at(access, base.seen.i)?;
-        if certificate.is_none_or(|certificate| certificate.acks.len() > 1) {
-            return Ok(false);
-        }
-        for (device, peer) in &self.peers {
-            let end = &peer.order_end;
-            let counts = end.g >= self.reformed_generation() && !self.is_untrusted_member(device);
-            if counts && (end.i > self.order.end.i || self.contradicts(access, end)?) {
-                return Ok(true);
-            }
-        }
-        Ok(false)
+    let mut first = control_blocks(members, access, &base.control)?;
+    if let Some(manifest) = base.manifest
+        && !add_set(access, manifest, &mut first)?
+    {
+        return Ok(None);
     }
+    first.extend(base.journal_blocks());
+    first.extend(certificate.map(Certificate::block));
+    Ok(Some(first))
+}
 
-    /// Whether the disk has forgotten nothing, and no reform left void places above `i`.
-    pub(crate) fn is_certain_above(&self, i: u64) -> bool {
-        self.missing_tail.is_none()
-            && !self.is_rewinding()
-            && !self.is_overruled()
-            && !self.reforms.is_void_above(i)
+pub(crate) fn needless_gaps(
+    access: &Access,
+    damage: &Repair,
+    keep: &Keep,
+) -> Result<BTreeSet<Gap>> {
+    let (mut known, mut needed) = (BTreeSet::new(), BTreeSet::new());
+    if damage.lost.len() >= LOST_MAX {
+        // There may be more.
+        return Ok(BTreeSet::new());
     }
-
-    /// Whether a connected cloud peer holds all history below a checkpoint, and the checkpoint
-    /// itself unless it `is_released`.
-    fn holds_below(&self, device: &DeviceId, base: &Base, is_released: bool) -> bool {
-        let Some(peer) = self.peers.get(device).filter(|_| self.is_cloud_peer(device)) else {
-            return false;
+    for lost in &damage.lost {
+        let spots = match lost {
+            Lost::Part { part, .. } => spots(access, part)?,
+            Lost::Known { spot, .. } => spot.iter().copied().collect(),
         };
-        let mut heads = base.logs.iter().filter_map(|one| Some((one.log, one.head?.seq)));
-        peer.greeted
-            && !self.is_left_behind(device)
-            && base.manifest.is_some_and(|manifest| is_released || peer.kept.contains(&manifest))
-            && peer.order_at >= base.seen.i
-            && heads.all(|(log, seq)| peer.session.theirs(&log) >= seq)
-    }
-
-    /// The journal as it is when it begins at `base`, whose order `certificate` proves. `None`: not
-    /// all that it takes is here. Whoever held less of the order than the base (`behind`) takes the
-    /// order above it anew, unless it is damage that it ends at: what lies behind that may be
-    /// nowhere else.
-    pub fn pruned(
-        &self,
-        access: &Access<'_, '_>,
-        base: &Base,
-        certificate: Option<&Certificate>,
-    ) -> Result<Option<Pruned>, ReplicaError> {
-        let Some(mut first) = self.front(access, base, certificate)? else { return Ok(None) };
-        first.extend(self.past_groups_block(access, base)?);
-        let behind = self.order.end.i < base.seen.i && !self.behind_gap.has_entries();
-        let floors = base.logs.iter().filter_map(|one| Some((one.log, one.head?.seq)));
-        let keep = Keep {
-            floors: floors.gather(),
-            placed: (!behind).then_some(base.seen.i),
-            front: first.iter().map(|block| block.cid).gather(),
-            kept: self.kept_above(access, base)?,
-            dropped: self.forks.dropped().clone(),
-            ..Keep::default()
-        };
-        Ok(Some(Pruned { first, keep, is_mended: is_mended(access)? }))
-    }
-
-    /// The first blocks of a journal that starts at `base`. `None` if one of them is missing.
-    pub(crate) fn front(
-        &self,
-        access: &Access<'_, '_>,
-        base: &Base,
-        certificate: Option<&Certificate>,
-    ) -> Result<Option<Vec<Block>>, ReplicaError> {
-        if !self.has_placed(&base.control) {
-            return Ok(None);
-        }
-        let mut first = self.records(access, &base.control)?;
-        if let Some(manifest) = base.manifest
-            && !self.add_set(access, manifest, &mut first)?
-        {
-            return Ok(None);
-        }
-        first.extend(base.journal_blocks());
-        first.extend(certificate.map(Certificate::block));
-        Ok(Some(first))
-    }
-
-    /// The journal with all of its history, for a rewrite that only [discards](Keep::discard) sets.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the index cannot be read.
-    pub fn unpruned(&self, access: &Access<'_, '_>) -> Result<Pruned, ReplicaError> {
-        let dropped = self.forks.dropped().clone();
-        let keep = Keep { placed: Some(0), is_unpruned: true, dropped, ..Keep::default() };
-        Ok(Pruned { first: Vec::new(), keep, is_mended: is_mended(access)? })
-    }
-
-    /// The gaps that held nothing but what the checkpoint stands for: a journal that begins there
-    /// lacks nothing without them, also where nobody had good copies.
-    pub fn needless_gaps(
-        &self,
-        access: &Access<'_, '_>,
-        damage: &Repair,
-        keep: &Keep,
-    ) -> Result<BTreeSet<Gap>, ReplicaError> {
-        let (mut known, mut needed) = (BTreeSet::new(), BTreeSet::new());
-        if damage.lost.len() >= LOST_MAX {
-            // There may be more.
-            return Ok(BTreeSet::new());
-        }
-        for lost in &damage.lost {
-            let spots = match lost {
-                Lost::Part { part, .. } => spots(access, part)?,
-                Lost::Known { spot, .. } => spot.iter().copied().collect(),
-            };
-            for gap in &damage.gaps {
-                if spots.iter().any(|spot| gap.held(*spot)) {
-                    known.insert(*gap);
-                    needed.extend(keep.needs(lost).then_some(*gap));
-                }
+        for gap in &damage.gaps {
+            if spots.iter().any(|spot| gap.held(*spot)) {
+                known.insert(*gap);
+                needed.extend(keep.needs(lost).then_some(*gap));
             }
         }
-        Ok(known.into_iter().filter(|gap| !needed.contains(gap)).gather())
     }
+    Ok(known.into_iter().filter(|gap| !needed.contains(gap)).gather())
+}
 
-    /// All control records, those that lead to `head` first: few others have room beside them.
-    /// Those that lost, too: events may be sealed under their keys. And those that came later: they
-    /// may be what let this device read the checkpoint.
-    pub(crate) fn records(
-        &self,
-        access: &Access<'_, '_>,
-        head: &Cid,
-    ) -> Result<Vec<Block>, ReplicaError> {
-        let before = |record: &&ControlRecord| self.control.record(&record.prev());
-        let chain = std::iter::successors(self.control.record(head), before);
-        // And what counts behind it: keys are first taken from what is read first.
-        let chain = chain.chain(self.control.chain_from(1));
-        let chain: BTreeSet<Cid> = chain.map(ControlRecord::cid).gather();
-        let mut records = Vec::new();
-        access.index.scan_prefix(&[space::CONTROL], &mut |_, bytes| {
-            records.push(Block { cid: Cid::of(Codec::DagCbor, bytes), bytes: bytes.to_vec() });
-            ControlFlow::Continue(())
-        })?;
-        let (mut counting, lost): (Vec<_>, Vec<_>) =
-            records.into_iter().partition(|record| chain.contains(&record.cid));
-        counting.extend(lost);
-        Ok(counting)
+/// All control records, the ancestors of `head` first, because few others may be tentative beside
+/// them. Losing records are included, since events may be encrypted under their keys, and so are
+/// later ones, which may let this device read the checkpoint.
+pub(crate) fn control_blocks(
+    members: &Membership,
+    access: &Access,
+    head: &Cid,
+) -> Result<Vec<Block>> {
+    let before = |record: &&ControlRecord| members.control().record(&record.prev());
+    let chain = std::iter::successors(members.control().record(head), before);
+    // Then the rest of the winning branch: keys are taken from the first record that is read.
+    let chain = chain.chain(members.control().chain_from(1));
+    let chain: BTreeSet<Cid> = chain.map(ControlRecord::cid).gather();
+    let mut records = Vec::new();
+    access.index.scan_prefix(&[space::CONTROL], &mut |_, bytes| {
+        records.push(Block { cid: Cid::of(Codec::DagCbor, bytes), bytes: bytes.to_vec() });
+        ControlFlow::Continue(())
+    })?;
+    let (mut counting, lost): (Vec<_>, Vec<_>) =
+        records.into_iter().partition(|record| chain.contains(&record.cid));
+    counting.extend(lost);
+    Ok(counting)
+}
+
+/// Adds the blocks of a set and its manifest; `false` if one of them is not here.
+fn add_set(access: &Access, manifest: Cid, first: &mut Vec<Block>) -> Result<bool> {
+    let Some(bytes) = access.index.get(&rows::pin_key(&manifest))? else { return Ok(false) };
+    let Ok(list) = Manifest::read(&bytes) else { return Ok(false) };
+    for cid in list.all_blocks(access)?.blocks {
+        let Some(bytes) = read_block(access, &cid)? else { return Ok(false) };
+        first.push(Block { cid, bytes });
     }
+    first.push(Block { cid: manifest, bytes });
+    Ok(true)
+}
 
-    /// Adds the blocks of a set and its manifest; `false` if one of them is not here.
-    fn add_set(
-        &self,
-        access: &Access<'_, '_>,
-        manifest: Cid,
-        first: &mut Vec<Block>,
-    ) -> Result<bool, ReplicaError> {
-        let Some(bytes) = access.index.get(&rows::pin_key(&manifest))? else { return Ok(false) };
-        let Ok(list) = Manifest::read(&bytes) else { return Ok(false) };
-        for cid in list.all_blocks(access)?.blocks {
-            let Some(bytes) = self.block(access, &cid)? else { return Ok(false) };
-            first.push(Block { cid, bytes });
+/// The CIDs of attestations, attachments and later checkpoints, and of their blocks.
+pub(crate) fn kept_above(
+    keys: &ReplicaKeys,
+    releases: &Releases,
+    access: &Access,
+    base: &Base,
+) -> Result<BTreeSet<Cid>> {
+    let mut kept: BTreeSet<Cid> = releases.ids().gather();
+    for (cid, bytes) in stored_manifests(access)? {
+        let Some(manifest) = Manifest::of_row(&bytes) else { continue };
+        let later = manifest.seen.i > base.seen.i;
+        if manifest.purpose == PinPurpose::Attachment || later || !keys.can_read() {
+            kept.insert(cid);
+            kept.extend(manifest.all_blocks(access)?.blocks);
         }
-        first.push(Block { cid: manifest, bytes });
-        Ok(true)
     }
-
-    /// Seals, attachments and later checkpoints: their names and those of their blocks.
-    fn kept_above(
-        &self,
-        access: &Access<'_, '_>,
-        base: &Base,
-    ) -> Result<BTreeSet<Cid>, ReplicaError> {
-        let mut kept: BTreeSet<Cid> = self.releases.ids().gather();
-        for (cid, bytes) in self.manifests(access)? {
-            let Some(manifest) = Manifest::of_row(&bytes) else { continue };
-            let later = manifest.seen.i > base.seen.i;
-            if manifest.purpose == PinPurpose::Attachment || later || !self.keys.can_read() {
-                kept.insert(cid);
-                kept.extend(manifest.all_blocks(access)?.blocks);
-            }
-        }
-        access.index.scan_prefix(&[space::SEAL], &mut |_, bytes| {
-            kept.insert(Cid::of(Codec::DagCbor, bytes));
-            ControlFlow::Continue(())
-        })?;
-        Ok(kept)
-    }
+    access.index.scan_prefix(&[space::SEAL], &mut |_, bytes| {
+        kept.insert(Cid::of(Codec::DagCbor, bytes));
+        ControlFlow::Continue(())
+    })?;
+    Ok(kept)
 }
 
 /// Whether the checkpoint at which the journal begins stands for the event at `seq` of a log.
-pub fn is_pruned(index: &dyn Index, log: &LogId, seq: u64) -> Result<bool, ReplicaError> {
+pub fn is_pruned(index: &dyn Index, log: &LogId, seq: u64) -> Result<bool> {
     let Some(row) = index.get(&rows::log_key(log))? else { return Ok(false) };
     Ok(seq <= rows::parse::<LogRow>(&row)?.floor)
-}
-
-/// Whether something was repaired since the journal was written anew.
-fn is_mended(access: &Access<'_, '_>) -> Result<bool, ReplicaError> {
-    let mut found = false;
-    access.index.scan_prefix(&[space::MEND], &mut |_, _| {
-        found = true;
-        ControlFlow::Break(())
-    })?;
-    Ok(found)
 }

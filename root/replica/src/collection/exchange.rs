@@ -1,67 +1,19 @@
 //! Stores releases and replicates them, so that peers stop offering the released sets.
 
-use crate::Feature;
-use crate::access::{Access, ReplicaError};
-use crate::checkpoints::bootstrap::JournalBase;
-use crate::collection::release::{Release, ReleaseError, SignedRelease};
-use crate::complete::News;
-use crate::control::command::CommandError;
-use crate::input::{CloseReason, Effect};
-use crate::peers::message::Message;
-use crate::replica::Replica;
+use crate::batch::Staged;
+use crate::collection::Summary;
 use crate::rows::{self, space};
-use crate::stage::Staged;
-use rhizome_block::{Block, CborError, Cid, Codec, Gather, decode_own};
-use rhizome_identity::{Capability, DeviceId};
+use crate::{
+    Access, Batch, Checkpoints, CloseReason, CommandError, Effect, Feature, Io, JournalBase,
+    Membership, Message, Peers, Release, ReleaseError, Releases, ReplicaKeys, Result, Transfers,
+};
+use rhizome_block::{Block, CborError, Cid, Codec, Gather};
+use rhizome_identity::DeviceId;
 use rhizome_log::{ChainPosition, Overlay};
-use std::collections::{BTreeMap, BTreeSet};
-use std::ops::ControlFlow;
+use std::collections::BTreeSet;
 
 /// Maximum number of stored releases. Evicting one is safe: its sets are merely retained.
 pub(crate) const RELEASES_MAX: usize = 128;
-
-/// A stored release, without its base.
-#[derive(Clone, Debug)]
-pub(crate) struct Summary {
-    pub author: DeviceId,
-    pub checkpoint: Cid,
-    pub seen: ChainPosition,
-    pub forgets: bool,
-    pub sets: BTreeSet<Cid>,
-}
-
-impl Summary {
-    fn new(Release { checkpoint, seen, sets, forgets, .. }: Release, author: DeviceId) -> Self {
-        Self { author, checkpoint, seen, forgets, sets: sets.gather() }
-    }
-}
-
-/// The stored releases, by CID.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Releases(BTreeMap<Cid, Summary>);
-
-impl Releases {
-    /// Loads the index rows, whose signatures were verified when they were written.
-    pub(crate) fn open(index: &Overlay<'_>) -> Result<Self, ReplicaError> {
-        let mut releases = Self::default();
-        index.scan_prefix(&[space::RELEASE], &mut |_, bytes| {
-            if let Ok(SignedRelease { release, author, .. }) = decode_own(bytes) {
-                releases.0.insert(Cid::of(Codec::DagCbor, bytes), Summary::new(release, author));
-            }
-            ControlFlow::Continue(())
-        })?;
-        Ok(releases)
-    }
-
-    /// Whether one of the releases `ids` names `set`.
-    pub(crate) fn any_names(&self, ids: &[Cid], set: &Cid) -> bool {
-        ids.iter().any(|id| self.0[id].sets.contains(set))
-    }
-
-    pub(crate) fn ids(&self) -> impl Iterator<Item = Cid> {
-        self.0.keys().copied()
-    }
-}
 
 /// The sets that devices for which `is_live` holds have released, read without the replica.
 ///
@@ -71,172 +23,131 @@ impl Releases {
 pub fn released_sets(
     index: &Overlay<'_>,
     is_live: impl Fn(&DeviceId) -> bool,
-) -> Result<BTreeSet<Cid>, ReplicaError> {
+) -> Result<BTreeSet<Cid>> {
     let releases = Releases::open(index)?.0.into_values().filter(|one| is_live(&one.author));
     Ok(releases.flat_map(|one| one.sets).gather())
 }
 
-pub(super) fn release_key(id: &Cid) -> Vec<u8> {
+pub(crate) fn release_key(id: &Cid) -> Vec<u8> {
     [&[space::RELEASE], id.to_bytes().as_slice()].concat()
 }
 
-impl Replica {
-    /// Whether a valid release names the set with this manifest.
-    #[must_use]
-    pub fn is_released(&self, set: &Cid) -> bool {
-        self.releases.0.values().any(|one| one.sets.contains(set) && self.is_valid(one))
+impl Releases {
+    pub(crate) fn is_released(&self, members: &Membership, set: &Cid) -> bool {
+        self.0.values().any(|one| one.sets.contains(set) && is_valid(members, one))
     }
 
-    /// The CIDs of the valid releases.
-    #[must_use]
-    pub fn release_ids(&self) -> Vec<Cid> {
-        self.valid_releases().map(|(id, _)| *id).collect()
+    pub(crate) fn release_ids(&self, members: &Membership) -> Vec<Cid> {
+        self.valid_releases(members).map(|(id, _)| *id).collect()
     }
 
-    pub(crate) fn valid_releases(&self) -> impl Iterator<Item = (&Cid, &Summary)> {
-        self.releases.0.iter().filter(|(_, one)| self.is_valid(one))
-    }
-
-    /// Removing the author, or voiding the position in a reform, cancels a release.
-    fn is_valid(&self, release: &Summary) -> bool {
-        self.may_sign_releases(&release.author) && !self.is_fenced(&release.seen)
-    }
-
-    pub(super) fn may_sign_releases(&self, device: &DeviceId) -> bool {
-        let state = self.control.state();
-        // A space does not wait for the attestations of all members.
-        !state.is_space() && state.is_custodian(device) && state.may(device, Capability::Admin)
+    pub(crate) fn valid_releases(
+        &self,
+        members: &Membership,
+    ) -> impl Iterator<Item = (&Cid, &Summary)> {
+        self.0.iter().filter(|(_, one)| is_valid(members, one))
     }
 
     /// Signs and stages a release of this device.
-    pub(crate) fn sign_release(&mut self, release: Release) -> Result<(), CommandError> {
-        if !self.may_sign_releases(&self.device()) {
+    pub(crate) fn sign_release(
+        &self,
+        keys: &ReplicaKeys,
+        members: &Membership,
+        batch: &mut Batch,
+        release: Release,
+    ) -> Result<(), CommandError> {
+        if !members.may_sign_releases(&members.device()) {
             return Err(CommandError::NoAdmin);
         }
-        self.stage_release(release.sign(self.keys.signing()));
+        self.stage_release(batch, release.sign(keys.signing()));
         Ok(())
     }
 
-    fn stage_release(&mut self, block: Block) {
-        if !self.releases.0.contains_key(&block.cid) {
-            self.staged.push(Staged::Release(block.clone()));
-            self.blocks.push(block);
+    fn stage_release(&self, batch: &mut Batch, block: Block) {
+        if !self.0.contains_key(&block.cid) {
+            batch.push(Staged::Release(block.clone()), block);
         }
     }
 
     /// Indexes a durable release. Returns whether it is new and was retained.
-    pub(crate) fn note_release(&mut self, access: &mut Access<'_, '_>, block: Block) -> bool {
+    pub(crate) fn note_release(
+        &mut self,
+        members: &Membership,
+        checkpoints: &Checkpoints,
+        transfers: &mut Transfers,
+        access: &mut Access,
+        block: Block,
+    ) -> bool {
         let Ok((release, author)) = Release::read(&block.bytes) else { return false };
-        let start = self.journal_start.as_ref().map(|start| &start.journal_base);
+        let start = checkpoints.pending_start().map(|start| &start.journal_base);
         for set in &release.sets {
             if start != Some(&JournalBase::Checkpoint(*set)) {
-                self.fetching.remove(set);
+                transfers.cancel_fetch(set);
             }
             access.index.remove(rows::listed_key(set));
-            for (device, _) in self.control.state().devices() {
+            for (device, _) in members.state().devices() {
                 access.index.remove(rows::kept_key(&device, set));
             }
         }
-        let is_new = self.releases.0.insert(block.cid, Summary::new(release, author)).is_none();
+        let is_new = self.0.insert(block.cid, Summary::new(release, author)).is_none();
         access.index.put(release_key(&block.cid), block.bytes);
-        self.evict_release(access);
-        is_new && self.releases.0.contains_key(&block.cid)
+        self.evict_release(members, access);
+        is_new && self.0.contains_key(&block.cid)
     }
 
     /// Evicts a cancelled release, or else the oldest. The last one that forgets history stays,
     /// because a returning device needs it to accept a host's checkpoint.
-    fn evict_release(&mut self, access: &mut Access<'_, '_>) {
-        if self.releases.0.len() <= RELEASES_MAX {
+    fn evict_release(&mut self, members: &Membership, access: &mut Access) {
+        if self.0.len() <= RELEASES_MAX {
             return;
         }
-        let last = self.forgotten_before();
-        let rank = |one: &Summary| (self.is_valid(one), Some(one.seen) == last, one.seen);
-        if let Some((_, id)) = self.releases.0.iter().map(|(id, one)| (rank(one), *id)).min() {
-            self.releases.0.remove(&id);
+        let last = self.forgotten_before(members);
+        let rank = |one: &Summary| (is_valid(members, one), Some(one.seen) == last, one.seen);
+        if let Some((_, id)) = self.0.iter().map(|(id, one)| (rank(one), *id)).min() {
+            self.0.remove(&id);
             access.index.remove(release_key(&id));
         }
     }
 
-    /// The position before which the user has given up history.
-    #[must_use]
-    pub fn forgotten_before(&self) -> Option<ChainPosition> {
-        self.valid_releases().filter(|(_, one)| one.forgets).map(|(_, one)| one.seen).max()
+    pub(crate) fn forgotten_before(&self, members: &Membership) -> Option<ChainPosition> {
+        self.valid_releases(members).filter(|(_, one)| one.forgets).map(|(_, one)| one.seen).max()
     }
 
     /// The checkpoint that replaces the forgotten history.
-    pub(crate) fn retained_checkpoint(&self) -> Option<Cid> {
-        let forgetting = self.valid_releases().filter(|(_, one)| one.forgets);
+    pub(crate) fn retained_checkpoint(&self, members: &Membership) -> Option<Cid> {
+        let forgetting = self.valid_releases(members).filter(|(_, one)| one.forgets);
         forgetting.max_by_key(|(_, one)| one.seen).map(|(_, one)| one.checkpoint)
     }
 
-    pub(crate) fn announce_releases(&self, device: DeviceId, effects: &mut Vec<Effect>) {
-        let ids = self.release_ids();
-        if !ids.is_empty() && self.supports(&device, Feature::Release) {
+    pub(crate) fn announce_releases(
+        &self,
+        members: &Membership,
+        peers: &Peers,
+        device: DeviceId,
+        effects: &mut Vec<Effect>,
+    ) {
+        let ids = self.release_ids(members);
+        if !ids.is_empty() && peers.supports(&device, Feature::Release) {
             effects.push(Effect::Send(device, Message::Releases { ids }));
         }
     }
 
-    /// Announces new releases and withdraws the offers of their sets. The sets of releases that a
-    /// control record has cancelled are offered again.
-    pub(crate) fn sync_releases(
-        &mut self,
-        access: &Access<'_, '_>,
-        news: &News,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
-        let cancelled = self.releases.0.values().filter(|one| news.control && !self.is_valid(one));
-        let sets: Vec<Cid> = cancelled.flat_map(|one| one.sets.iter().copied()).collect();
-        if !news.released && sets.is_empty() {
-            return Ok(());
-        }
-        for device in self.greeted() {
-            self.announce_releases(device, effects);
-            self.offer(access, device, &sets, effects)?;
-        }
-        // A checkpoint that was declined may be acceptable now.
-        self.greet_again(access, effects)
-    }
-
-    pub(crate) fn request_releases(
+    pub(crate) fn take_release(
         &self,
-        access: &Access<'_, '_>,
+        members: &Membership,
+        peers: &mut Peers,
+        batch: &mut Batch,
         from: DeviceId,
-        announced: &[Cid],
+        bytes: &[u8],
         effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
-        let mut ids = Vec::new();
-        for id in announced.iter().take(RELEASES_MAX) {
-            ids.extend(access.index.get(&release_key(id))?.is_none().then_some(*id));
-        }
-        if !ids.is_empty() {
-            effects.push(Effect::Send(from, Message::WantReleases { ids }));
-        }
-        Ok(())
-    }
-
-    pub(crate) fn send_releases(
-        &self,
-        access: &Access<'_, '_>,
-        to: DeviceId,
-        ids: &[Cid],
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
-        for id in ids.iter().take(RELEASES_MAX).copied().gather::<BTreeSet<Cid>>() {
-            if let Some(bytes) = access.index.get(&release_key(&id))? {
-                effects.push(Effect::Send(to, Message::Release { block: bytes.into() }));
-            }
-        }
-        Ok(())
-    }
-
-    pub(crate) fn take_release(&mut self, from: DeviceId, bytes: &[u8], effects: &mut Vec<Effect>) {
+    ) {
         match Release::read(bytes) {
-            Ok((_, author)) if self.may_sign_releases(&author) => {
+            Ok((_, author)) if members.may_sign_releases(&author) => {
                 let cid = Cid::of(Codec::DagCbor, bytes);
-                self.stage_release(Block { cid, bytes: bytes.to_vec() });
+                self.stage_release(batch, Block { cid, bytes: bytes.to_vec() });
             }
             Ok(_) => {
-                self.retry_after_control.insert(from);
+                peers.retry_later(from);
             }
             Err(ReleaseError::Decode(CborError::Version { version })) => {
                 tracing::warn!(peer = %from.short(), version, "unsupported release version");
@@ -244,4 +155,35 @@ impl Replica {
             Err(_) => effects.push(Effect::Close(from, CloseReason::Misbehaved)),
         }
     }
+
+    /// The sets that are named by releases which are no longer valid.
+    pub(crate) fn cancelled_sets(&self, members: &Membership) -> Vec<Cid> {
+        let cancelled = self.0.values().filter(|one| !is_valid(members, one));
+        cancelled.flat_map(|one| one.sets.iter().copied()).collect()
+    }
+}
+
+/// Removing the author, or voiding the position in a reform, cancels a release.
+fn is_valid(members: &Membership, release: &Summary) -> bool {
+    members.may_sign_releases(&release.author) && !members.is_fenced(&release.seen)
+}
+
+pub(crate) fn request_releases(io: &mut Io, from: DeviceId, announced: &[Cid]) -> Result<()> {
+    let mut ids = Vec::new();
+    for id in announced.iter().take(RELEASES_MAX) {
+        ids.extend(io.access.index.get(&release_key(id))?.is_none().then_some(*id));
+    }
+    if !ids.is_empty() {
+        io.send(from, Message::WantReleases { ids });
+    }
+    Ok(())
+}
+
+pub(crate) fn send_releases(io: &mut Io, to: DeviceId, ids: &[Cid]) -> Result<()> {
+    for id in ids.iter().take(RELEASES_MAX).copied().gather::<BTreeSet<Cid>>() {
+        if let Some(bytes) = io.access.index.get(&release_key(&id))? {
+            io.send(to, Message::Release { block: bytes.into() });
+        }
+    }
+    Ok(())
 }

@@ -1,20 +1,17 @@
 //! Changes of the identity that a person or the pod asks for.
 
-use crate::access::{Access, ReplicaError};
 use crate::control::reissue::EPOCHS_ALONG_MAX;
-use crate::damage::repair::Source;
-use crate::input::{Effect, Tick, Ticket};
-use crate::keys::ReplicaKeys;
-use crate::order::reform::ReformPlan;
-use crate::replica::Replica;
-use crate::sharing::command::SpaceCommand;
-use crate::stage::Staged;
+use crate::control::sharing::placeholder::withhold_secret;
+use crate::{
+    Access, Batch, Membership, Order, Peers, ReformPlan, Release, ReplicaError, ReplicaKeys,
+    Source, SpaceCommand, Tick,
+};
 use rhizome_block::{Cid, Gather};
 use rhizome_cluster::VoterPolicy;
 use rhizome_identity::{
     Acceptance, AddDevice, Adopt, Author, Capability, CertificateBody, ControlBody, ControlError,
-    ControlRecord, DeviceCertificate, DeviceId, DeviceKind, Dormant, EpochChange, EpochId,
-    RecoveryKit, RevokeDevice, SealingPublic, Signature,
+    ControlRecord, DeviceCertificate, DeviceId, DeviceKind, EpochChange, EpochId, RecoveryKit,
+    SealingPublic, Signature,
 };
 use rhizome_log::EventError;
 use rhizome_seal::EpochSecret;
@@ -75,7 +72,7 @@ pub enum Command {
     Space(SpaceCommand),
     /// Count a device as absent for long, or as back: it does not vote, and nobody waits for what
     /// it has not seen or sealed. A removed device is given up that way
-    /// ([`Replica::holding_up`]).
+    /// ([`crate::Replica::holding_up`]).
     Dormant {
         /// Which.
         device: DeviceId,
@@ -85,7 +82,7 @@ pub enum Command {
     /// Say what the state is, at the next place at which everything held has taken effect.
     Seal,
     /// Sign a release. The engine has checked that nothing refers to its sets.
-    Release(Box<crate::Release>),
+    Release(Box<Release>),
     /// Take a control record that somebody else signed (the recovery kit, say).
     Take(Box<ControlRecord>),
 }
@@ -207,124 +204,36 @@ impl PartialEq for CommandError {
     }
 }
 
-impl Replica {
-    pub(crate) fn command(
-        &mut self,
-        tick: Tick,
-        access: &mut Access<'_, '_>,
-        ticket: Ticket,
-        command: Command,
-        effects: &mut Vec<Effect>,
-    ) {
-        let result = match self.change(tick, access, command) {
-            Ok(Change::Record(body)) => self.record(tick, *body).map(Some),
-            Ok(Change::Signed(record)) => self.stage_control(*record, None).map(Some),
-            Ok(Change::Nothing) => Ok(None),
-            Err(error) => Err(error),
-        };
-        match result {
-            // A record that was known before stages nothing there would be a reason to wait for.
-            Ok(Some(record)) if self.staged.is_empty() => {
-                effects.push(Effect::Done(ticket, Outcome::Recorded { record }));
-            }
-            Ok(Some(record)) => {
-                self.staged.push(Staged::Command(ticket, Outcome::Recorded { record }));
-                self.note_signed(access, record);
-                self.control_changed(effects);
-            }
-            Ok(None) if self.staged.is_empty() => {
-                effects.push(Effect::Done(ticket, Outcome::Unchanged));
-            }
-            Ok(None) => self.staged.push(Staged::Command(ticket, Outcome::Unchanged)),
-            Err(error) => effects.push(Effect::Rejected(ticket, error)),
-        }
-    }
-
-    /// What a command amounts to.
-    fn change(
-        &mut self,
-        tick: Tick,
-        access: &Access<'_, '_>,
-        command: Command,
-    ) -> Result<Change, CommandError> {
-        let body = match command {
-            Command::Take(record) => return Ok(Change::Signed(record)),
-            Command::Release(release) => self.sign_release(*release).map(|()| None)?,
-            Command::Seal => {
-                self.want_seal();
-                None
-            }
-            Command::PlanVoters { present, full, unheard, policy } => {
-                match self.may_decide(access) {
-                    Ok(()) => self.change_of_voters(&present, full, &unheard, policy, tick.now_ms),
-                    // The pod asks every device now and then: one that can answer does.
-                    Err(CommandError::NoAdmin | CommandError::Outdated | CommandError::Gaps) => {
-                        None
-                    }
-                    Err(error) => return Err(error),
-                }
-            }
-            Command::Reform(plan) => match self.may_decide(access) {
-                // It goes on from before what is missing here, or not understood.
-                Ok(()) | Err(CommandError::Outdated | CommandError::Gaps) => {
-                    Some(self.reform_body(tick, access, &plan, None)?)
-                }
-                Err(error) => return Err(error),
-            },
-            // A device that was counted as absent says itself that it is back.
-            Command::Dormant { device, dormant } => {
-                if dormant || device != self.device() {
-                    self.may_decide(access)?;
-                }
-                Some(ControlBody::Dormant(Dormant { device, dormant }))
-            }
-            Command::Admit { acceptance, signature, name } => {
-                self.may_decide(access)?;
-                Some(self.add_device(tick, &acceptance, signature, &name)?)
-            }
-            Command::Revoke { device, reason } => {
-                self.may_decide(access)?;
-                Some(self.removal(tick, device, reason, None)?)
-            }
-            Command::Rename { device, name } => {
-                self.may_decide(access)?;
-                self.renamed(tick, device, &name)?
-            }
-            Command::Space(command) => {
-                self.check_log_complete(access)?;
-                self.space_body(tick, command)?
-            }
-            Command::Rotate => {
-                self.may_decide(access)?;
-                Some(ControlBody::RotateEpoch(self.epoch_change(tick, &[])?))
-            }
-            Command::Adopt(adopt) => {
-                self.may_decide(access)?;
-                Some(ControlBody::Adopt(*adopt))
-            }
-        };
-        Ok(body.map_or(Change::Nothing, |body| Change::Record(Box::new(body))))
-    }
-
-    /// Whether this device may say something new of the identity: it administers, and knows all
-    /// that was decided before.
-    pub(crate) fn may_decide(&self, access: &Access<'_, '_>) -> Result<(), CommandError> {
+impl Membership {
+    /// Checks that this device is an admin and knows every committed control record.
+    pub(crate) fn check_admin(
+        &self,
+        order: &Order,
+        peers: &Peers,
+        access: &Access,
+    ) -> Result<(), CommandError> {
         if !self.control.state().may(&self.device(), Capability::Admin) {
             return Err(CommandError::NoAdmin);
         }
-        self.check_log_complete(access)
+        self.check_log_complete(order, peers, access)
     }
 
     /// Checks that this device holds and understands every committed control record.
-    fn check_log_complete(&self, access: &Access<'_, '_>) -> Result<(), CommandError> {
-        if self.is_overtaken(access).map_err(|error| unreadable(&error))? {
+    pub(crate) fn check_log_complete(
+        &self,
+        order: &Order,
+        peers: &Peers,
+        access: &Access,
+    ) -> Result<(), CommandError> {
+        if self.is_overtaken(order, access).map_err(|error| unreadable(&error))? {
             return Err(CommandError::Outdated);
         }
-        if self.has_gaps() { Err(CommandError::Gaps) } else { Ok(()) }
+        if self.has_gaps(order, peers) { Err(CommandError::Gaps) } else { Ok(()) }
     }
 
-    fn add_device(
+    pub(crate) fn add_device(
         &self,
+        keys: &ReplicaKeys,
         tick: Tick,
         acceptance: &Acceptance,
         signature: Signature,
@@ -336,21 +245,22 @@ impl Replica {
             root: acceptance.root,
             signing: acceptance.signing,
             sealing: acceptance.sealing,
-            name_sealed: self.keys.seal_name(name, &tick.entropy).ok_or(CommandError::NoKeys)?,
+            name_sealed: keys.seal_name(name, &tick.entropy).ok_or(CommandError::NoKeys)?,
             kind: acceptance.kind,
             capabilities: capabilities(acceptance.kind, admins < ADMINS_WANTED),
             serial: 1,
             made_ms: tick.now_ms,
         };
-        let certificate = self.certificate(body, signature)?;
-        let wraps = self.keys.wrap(&self.current(None)?, acceptance.sealing, &tick.entropy);
+        let certificate = issue_certificate(keys, body, signature)?;
+        let wraps = keys.wrap(&self.current_secret(keys, None)?, acceptance.sealing, &tick.entropy);
         let wraps = wraps.ok_or(CommandError::NoKeys)?;
         Ok(ControlBody::AddDevice(AddDevice { certificate, wraps }))
     }
 
-    /// A device's next certificate, which differs in its name: a name stands nowhere else.
+    /// A device's next certificate with a new name. Names are stored only in certificates.
     pub(crate) fn renamed(
         &self,
+        keys: &ReplicaKeys,
         tick: Tick,
         device: DeviceId,
         name: &str,
@@ -360,157 +270,137 @@ impl Replica {
             source: Arc::new(ControlError::NotLive { device }),
         })?;
         let before = known.certificate.body();
-        if self.keys.open_name(&before.name_sealed).as_deref() == Some(name) {
+        if keys.open_name(&before.name_sealed).as_deref() == Some(name) {
             return Ok(None);
         }
-        let name_sealed = self.keys.seal_name(name, &tick.entropy).ok_or(CommandError::NoKeys)?;
+        let name_sealed = keys.seal_name(name, &tick.entropy).ok_or(CommandError::NoKeys)?;
         let serial = before.serial.saturating_add(1);
         let body = CertificateBody { name_sealed, serial, made_ms: tick.now_ms, ..before.clone() };
-        let certificate = self.certificate(body, known.certificate.acceptance())?;
+        let certificate = issue_certificate(keys, body, known.certificate.acceptance())?;
         let next = AddDevice { certificate, wraps: Vec::new() };
         Ok(Some(ControlBody::AddDevice(next)))
     }
 
-    pub(crate) fn certificate(
-        &self,
-        body: CertificateBody,
-        acceptance: Signature,
-    ) -> Result<DeviceCertificate, CommandError> {
-        let by = Author::Device(self.device());
-        DeviceCertificate::issue(body, acceptance, by, self.keys.signing())
-            .map_err(|error| CommandError::Certificate { what: error.to_string() })
-    }
-
-    /// Whether this device can remove another by its own signature ([`Command::Revoke`]).
-    pub fn may_remove(&self, tick: Tick, device: DeviceId) -> Result<(), CommandError> {
-        if !self.control.state().may(&self.device(), Capability::Admin) {
-            return Err(CommandError::NoAdmin);
-        }
-        let body = self.removal(tick, device, RevokeReason::Lost, None)?;
-        self.control
-            .check(&self.signed(tick, body))
-            .map_err(|source| CommandError::Control { source: Arc::new(source) })
-    }
-
-    /// The record by which the kit removes a device: it needs nobody else's signature.
-    pub fn removal_by_kit(
-        &self,
-        tick: Tick,
-        device: DeviceId,
-        reason: RevokeReason,
-        kit: &RecoveryKit,
-    ) -> Result<ControlRecord, CommandError> {
-        if kit.root().public() != self.control.state().root() {
-            return Err(CommandError::OtherKit);
-        }
-        let body = self.removal(tick, device, reason, Some(kit))?;
-        Ok(self.signed_by_kit(tick, body, kit))
-    }
-
-    /// Removes a device, with its last event held here as the last one accepted.
-    fn removal(
-        &self,
-        tick: Tick,
-        device: DeviceId,
-        reason: RevokeReason,
-        kit: Option<&RecoveryKit>,
-    ) -> Result<ControlBody, CommandError> {
-        let last = self.heads_of(&device);
-        let epoch = self.epoch_change_by(kit, tick, &[device])?;
-        Ok(ControlBody::RevokeDevice(RevokeDevice { device, last, epoch, reason }))
-    }
-
     pub(crate) fn epoch_change(
         &self,
+        keys: &ReplicaKeys,
         tick: Tick,
         without: &[DeviceId],
     ) -> Result<EpochChange, CommandError> {
-        self.epoch_change_by(None, tick, without)
+        self.epoch_change_by(keys, None, tick, without)
     }
 
-    /// The same, where the recovery kit may open what this device cannot.
+    /// A key rotation in which the recovery kit may decrypt what this device cannot.
     pub(crate) fn epoch_change_by(
         &self,
+        keys: &ReplicaKeys,
         kit: Option<&RecoveryKit>,
         tick: Tick,
         without: &[DeviceId],
     ) -> Result<EpochChange, CommandError> {
-        let lost = self.lost_epochs().into_iter().chain(self.keys.belied()).take(EPOCHS_ALONG_MAX);
-        let along = lost.filter_map(|id| Some((id, self.keys.secret_of(&id)?.clone())));
-        self.epoch_change_with(kit, tick, without, &along.collect::<Vec<_>>())
+        let lost = self.lost_epochs(keys).into_iter().chain(keys.belied()).take(EPOCHS_ALONG_MAX);
+        let along = lost.filter_map(|id| Some((id, keys.secret_of(&id)?.clone())));
+        self.epoch_change_with(keys, kit, tick, without, &along.collect::<Vec<_>>())
     }
 
-    /// The secret of the epoch that counts. Whoever takes another one for it seals what is written
-    /// next, or hands on what was written before, under a key that nobody else has.
-    pub(crate) fn current(&self, kit: Option<&RecoveryKit>) -> Result<EpochSecret, CommandError> {
-        if !self.keys.can_read() {
+    /// The secret of the current epoch. With any other, new events and wrapped older secrets would
+    /// be encrypted under a key that no other device has.
+    pub(crate) fn current_secret(
+        &self,
+        keys: &ReplicaKeys,
+        kit: Option<&RecoveryKit>,
+    ) -> Result<EpochSecret, CommandError> {
+        if !keys.can_read() {
             return Err(CommandError::NoKeys);
         }
         let state = self.control.state();
         let epoch = &state.epoch().id;
         let of =
             |keys: &ReplicaKeys| keys.secret_of(epoch).filter(|_| keys.is_proven(epoch)).cloned();
-        let (known, opened) = (of(&self.keys), || of(&ReplicaKeys::of_kit(kit?, state)));
+        let (known, opened) = (of(keys), || of(&ReplicaKeys::of_kit(kit?, state)));
         known.or_else(opened).ok_or(CommandError::NewerKeys)
     }
 
-    /// The newest epoch that opens here, if the one that counts should open and does not: then its
-    /// author lied, and must not keep others from changing the keys by that.
-    fn before_a_lie(&self, kit: Option<&RecoveryKit>) -> Option<(EpochId, EpochSecret)> {
+    /// The newest decryptable epoch, if the current one should be decryptable and is not. Its
+    /// author then cheated, which must not prevent key rotations.
+    fn last_valid_epoch(
+        &self,
+        keys: &ReplicaKeys,
+        kit: Option<&RecoveryKit>,
+    ) -> Option<(EpochId, EpochSecret)> {
         let wraps = &self.control.state().epoch().wraps;
-        let is_given = kit.is_some() || self.keys.recipients().any(|key| wraps.contains_key(&key));
-        let known = self.keys.newest_epoch().filter(|_| is_given)?;
-        Some((known, self.keys.secret_of(&known)?.clone()))
+        let is_given = kit.is_some() || keys.recipients().any(|key| wraps.contains_key(&key));
+        let known = keys.newest_epoch().filter(|_| is_given)?;
+        Some((known, keys.secret_of(&known)?.clone()))
     }
 
-    /// A change of the keys that takes secrets of lost epochs along.
+    /// A key rotation that carries over the secrets of lost epochs.
     pub(crate) fn epoch_change_with(
         &self,
+        keys: &ReplicaKeys,
         kit: Option<&RecoveryKit>,
         tick: Tick,
         without: &[DeviceId],
         along: &[(EpochId, EpochSecret)],
     ) -> Result<EpochChange, CommandError> {
-        self.epoch_change_for(kit, tick, self.control.state().recipients(without), along)
+        self.epoch_change_for(keys, kit, tick, self.control.state().recipients(without), along)
     }
 
     /// A key rotation for explicit recipients.
-    pub(crate) fn epoch_change_for(
+    pub(super) fn epoch_change_for(
         &self,
+        keys: &ReplicaKeys,
         kit: Option<&RecoveryKit>,
         tick: Tick,
         recipients: BTreeSet<SealingPublic>,
         along: &[(EpochId, EpochSecret)],
     ) -> Result<EpochChange, CommandError> {
         let state = self.control.state();
-        let (current, along) = match (self.current(kit), self.before_a_lie(kit)) {
-            // What was before it would be found nowhere else: no chain leads there.
-            (Err(CommandError::NewerKeys), Some(known)) => (known.1.clone(), vec![known]),
-            (current, _) => (current?, along.to_vec()),
-        };
-        let rotated = self.keys.rotate(&current, recipients, &tick.entropy, &along);
+        let (current, along) =
+            match (self.current_secret(keys, kit), self.last_valid_epoch(keys, kit)) {
+                // Earlier secrets could not be found otherwise: no chain leads to them.
+                (Err(CommandError::NewerKeys), Some(known)) => (known.1.clone(), vec![known]),
+                (current, _) => (current?, along.to_vec()),
+            };
+        let rotated = keys.rotate(&current, recipients, &tick.entropy, &along);
         let (mut wraps, previous) = rotated.ok_or(CommandError::NoKeys)?;
-        crate::sharing::placeholder::withhold_secret(state, &mut wraps);
+        withhold_secret(state, &mut wraps);
         Ok(EpochChange { n: state.epoch().id.n + 1, wraps, previous })
     }
 
-    pub(crate) fn record(&mut self, tick: Tick, body: ControlBody) -> Result<Cid, CommandError> {
-        self.stage_control(self.signed(tick, body), None)
+    pub(crate) fn append_signed(
+        &mut self,
+        keys: &mut ReplicaKeys,
+        order: &mut Order,
+        batch: &mut Batch,
+        tick: Tick,
+        body: ControlBody,
+    ) -> Result<Cid, CommandError> {
+        self.stage_control(keys, order, batch, self.sign_record(keys, order, tick, body), None)
     }
 
     /// The record that follows the head, signed by this device.
-    pub(crate) fn signed(&self, tick: Tick, body: ControlBody) -> ControlRecord {
-        let (clock, seen) = (tick.now_ms << 16, Some(self.order.applied));
+    pub(crate) fn sign_record(
+        &self,
+        keys: &ReplicaKeys,
+        order: &Order,
+        tick: Tick,
+        body: ControlBody,
+    ) -> ControlRecord {
+        let (clock, seen) = (tick.now_ms << 16, Some(order.applied()));
         let author = Author::Device(self.device());
-        self.control.draft(author, clock, seen, body).sign(self.keys.signing())
+        self.control.draft(author, clock, seen, body).sign(keys.signing())
     }
 }
 
-/// What a command amounts to.
-enum Change {
-    Record(Box<ControlBody>),
-    Signed(Box<ControlRecord>),
-    Nothing,
+pub(crate) fn issue_certificate(
+    keys: &ReplicaKeys,
+    body: CertificateBody,
+    acceptance: Signature,
+) -> Result<DeviceCertificate, CommandError> {
+    let by = Author::Device(keys.device());
+    DeviceCertificate::issue(body, acceptance, by, keys.signing())
+        .map_err(|error| CommandError::Certificate { what: error.to_string() })
 }
 
 fn control_message(source: &ControlError) -> &'static str {

@@ -8,11 +8,9 @@
 //! to everybody when it loses, to voters when they meet, and to whoever is sent a place that names
 //! it.
 
-use crate::access::{Access, ReplicaError};
-use crate::input::Effect;
-use crate::peers::{Peer, in_messages};
-use crate::replica::Replica;
+use crate::peers::in_messages;
 use crate::rows::space;
+use crate::{Access, Effect, Membership, Order, Result};
 use rhizome_block::{Cid, Gather};
 use rhizome_cluster::{Entry, EntryBody};
 use rhizome_identity::{ControlRecord, DeviceId};
@@ -24,42 +22,39 @@ use std::ops::ControlFlow;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Records {
     /// All that are durable here, whether they count or not.
-    pub durable: BTreeSet<Cid>,
+    pub(super) durable: BTreeSet<Cid>,
     /// Some that lost are news to others.
     news: bool,
 }
 
-impl Replica {
-    /// Whether a control record is here, one that lost among them.
+impl Membership {
+    pub(crate) fn is_durable(&self, record: &Cid) -> bool {
+        self.records.durable.contains(record)
+    }
+
+    pub(crate) fn note_durable(&mut self, record: Cid) {
+        self.records.durable.insert(record);
+    }
+
+    /// Whether a control record is known, on any branch.
     pub(crate) fn knows_record(&self, record: &Cid) -> bool {
         self.control.record(record).is_some() || self.records.durable.contains(record)
     }
 
-    /// Records have lost that others may need.
-    pub(crate) fn tell_of_lost(&mut self) {
+    /// Notes that records have lost which peers may need.
+    pub(super) fn mark_losing_records_new(&mut self) {
         self.records.news = true;
     }
 
-    /// Shows every peer the records that lost, once there are new ones.
-    pub(crate) fn pass_on_lost(&mut self, effects: &mut Vec<Effect>) {
-        if !std::mem::take(&mut self.records.news) {
-            return;
-        }
-        let peers: Vec<DeviceId> = self.peers.keys().copied().collect();
-        for device in peers {
-            // The hello that it was told may end in one of them, and it may wait for that.
-            let is_met = |peer: &&mut Peer| peer.greeted || peer.was_told;
-            if let Some(peer) = self.peers.get_mut(&device).filter(is_met) {
-                peer.shown_losing_records = false;
-                self.show_losing_records(device, effects);
-            }
-        }
-    }
-
-    /// Shows a fellow voter the records that are behind so far. A leader may have placed one, and
-    /// until a majority holds it nothing is committed, so it does not lose either.
-    pub(crate) fn show_outrun_records(&self, device: DeviceId, effects: &mut Vec<Effect>) {
-        if !self.votes_with(&device) {
+    /// Sends another voter the records that are currently losing. A leader may have sequenced one,
+    /// and nothing is committed, or decided against it, until a majority has it.
+    pub(crate) fn send_side_records(
+        &self,
+        order: &Order,
+        device: DeviceId,
+        effects: &mut Vec<Effect>,
+    ) {
+        if !order.votes_with(self, &device) {
             return;
         }
         let outrun = self.control.side_records().into_iter();
@@ -67,15 +62,15 @@ impl Replica {
         effects.extend(in_messages(records).map(|message| Effect::Send(device, message)));
     }
 
-    /// Sends a peer those records that lost and that entries it is about to get name, with those
-    /// that they follow: without its parent a record proves nothing, and is not kept.
+    /// Sends a peer the losing records that `entries` refer to, with their ancestors: a record
+    /// without its parent cannot be verified and is not kept.
     pub(crate) fn send_lost(
         &self,
-        access: &Access<'_, '_>,
+        access: &Access,
         device: DeviceId,
         entries: &[ByteBuf],
         effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
+    ) -> Result<()> {
         if self.records.durable.len() as u64 <= self.control.state().height() {
             return Ok(());
         }
@@ -92,7 +87,7 @@ impl Replica {
             all.extend(ControlRecord::from_bytes(bytes).ok());
             ControlFlow::Continue(())
         })?;
-        // They lie by their height, so each comes here before its parent.
+        // They are sorted by height, so each is visited before its parent.
         let mut records = Vec::new();
         for record in all.iter().rev() {
             if named.contains(&record.cid()) {
@@ -103,5 +98,10 @@ impl Replica {
         records.reverse();
         effects.extend(in_messages(records).map(|message| Effect::Send(device, message)));
         Ok(())
+    }
+
+    /// Whether records have lost since the last call.
+    pub(crate) fn take_losing_news(&mut self) -> bool {
+        std::mem::take(&mut self.records.news)
     }
 }

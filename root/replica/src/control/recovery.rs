@@ -5,19 +5,23 @@
 //! identity decided after the backup. What was written then is under keys that were wrapped for
 //! devices that are lost, and for the kit. With the words these keys go along with the next epoch.
 
-use crate::control::command::{CommandError, capabilities};
+use crate::control::command::capabilities;
+use crate::control::fences::as_reform;
 use crate::control::lost_removal::removed_by;
 use crate::control::reissue::lost_epoch;
-use crate::input::Tick;
-use crate::keys::{ReplicaKeys, seal_name};
-use crate::replica::Replica;
+use crate::keys::seal_name;
+use crate::{CommandError, Membership, Order, ReplicaKeys, Tick};
 use rhizome_block::Gather;
 use rhizome_identity::{
     Acceptance, AddDevice, Author, Capability, CertificateBody, ControlBody, ControlLog,
-    ControlRecord, DeviceCertificate, DeviceId, DeviceKeys, DeviceKind, EpochId, RecoveryKit,
+    ControlRecord, DeviceCertificate, DeviceId, DeviceKeys, DeviceKind, EpochId, NEWCOMER_WAIT_MS,
+    RecoveryKit, Reform, RevokeReason,
 };
 use rhizome_log::ChainPosition;
 use std::collections::BTreeSet;
+
+/// How long after such a generation began the next one may.
+const PAUSE_MS: u64 = NEWCOMER_WAIT_MS;
 
 /// Why the kit could not let a device in.
 #[derive(Debug, thiserror::Error)]
@@ -45,7 +49,7 @@ pub fn recovery_record(
 ) -> Result<ControlRecord, RecoveryError> {
     let state = control.state();
     let root = state.root();
-    // Of the newest epoch that opens: a thief may have begun one that does not.
+    // Use the newest decryptable epoch: a thief may have started one that is not.
     let keys = ReplicaKeys::of_kit(kit, state);
     let secret = keys.newest_secret().ok_or(RecoveryError::WrongKit)?;
     let acceptance = Acceptance::of(device, root, kind);
@@ -74,24 +78,16 @@ pub fn recovery_record(
     Ok(control.draft(Author::Recovery, now_ms << 16, seen, body).sign(&signing))
 }
 
-impl Replica {
-    /// Whether the recovery kit let a device in: all but the first one were restored then.
-    #[must_use]
-    pub fn was_restored(&self, device: &DeviceId) -> bool {
+impl Membership {
+    pub(crate) fn was_restored(&self, device: &DeviceId) -> bool {
         let state = self.control.state();
         let admitted = state.device(device).map(|one| &one.admitted);
         admitted.is_some_and(|one| one.by_kit && one.record != state.identity().0)
     }
 
-    /// Whether no device would administer the identity without these.
-    #[must_use]
-    pub fn are_last_admins(&self, leaving: &BTreeSet<DeviceId>) -> bool {
-        self.control.state().admins().all(|admin| leaving.contains(&admin))
-    }
-
-    /// The record by which the kit lets this device administer: its next certificate.
-    pub fn promotion_by_kit(
+    pub(crate) fn promotion_by_kit(
         &self,
+        order: &Order,
         tick: Tick,
         kit: &RecoveryKit,
     ) -> Result<ControlRecord, CommandError> {
@@ -111,69 +107,62 @@ impl Replica {
             DeviceCertificate::issue(body, before.acceptance(), Author::Recovery, &kit.recovery())
                 .map_err(|error| CommandError::Certificate { what: error.to_string() })?;
         let next = AddDevice { certificate, wraps: Vec::new() };
-        Ok(self.signed_by_kit(tick, ControlBody::AddDevice(next), kit))
+        Ok(self.signed_by_kit(order, tick, ControlBody::AddDevice(next), kit))
     }
 
-    /// Whether the secret of an epoch that lost is not known here, nor found by who belongs.
-    pub(crate) fn is_closed(&self, epoch: &EpochId) -> bool {
-        self.keys.can_read()
+    /// Whether a losing epoch's secret is unknown here, and no member can derive it.
+    pub(crate) fn is_closed(&self, keys: &ReplicaKeys, epoch: &EpochId) -> bool {
+        keys.can_read()
             && !self.control.state().is_space()
-            && !self.keys.has_epoch(epoch)
-            && !self.keys.finds(self.control.state(), epoch)
+            && !keys.has_epoch(epoch)
+            && !keys.finds(self.control.state(), epoch)
     }
 
-    fn closed(&self) -> impl Iterator<Item = (EpochId, &ControlRecord)> {
-        let lost = self.reissues.records().filter_map(|record| Some((lost_epoch(record)?, record)));
-        lost.filter(|(epoch, _)| self.is_closed(epoch))
-    }
-
-    /// Whether changes may wait for the words of the recovery kit.
-    #[must_use]
-    pub fn waits_for_words(&self) -> bool {
-        self.closed().next().is_some()
-    }
-
-    /// The record by which the next epoch takes along what the kit opens. One at a time: `None`
-    /// once nothing is left. The kit signs it where this device may not: all that administer may be
-    /// lost.
-    pub fn recalled(
+    pub(crate) fn closed(
         &self,
+        keys: &ReplicaKeys,
+    ) -> impl Iterator<Item = (EpochId, &ControlRecord)> {
+        let lost = self.reissues().filter_map(|record| Some((lost_epoch(record)?, record)));
+        lost.filter(|(epoch, _)| self.is_closed(keys, epoch))
+    }
+
+    pub(crate) fn recalled(
+        &self,
+        keys: &ReplicaKeys,
+        order: &Order,
         tick: Tick,
         kit: &RecoveryKit,
     ) -> Result<Option<ControlRecord>, CommandError> {
-        let opened = self.closed().find_map(|(epoch, record)| {
-            Some((epoch, self.keys.opened_by(kit, &record.body().epoch()?.wraps)?))
+        let opened = self.closed(keys).find_map(|(epoch, record)| {
+            Some((epoch, keys.opened_by(kit, &record.body().epoch()?.wraps)?))
         });
         let Some(along) = opened else { return Ok(None) };
-        let change = self.epoch_change_with(Some(kit), tick, &[], &[along])?;
+        let change = self.epoch_change_with(keys, Some(kit), tick, &[], &[along])?;
         let body = ControlBody::RotateEpoch(change);
         Ok(Some(match self.control.state().may(&self.device(), Capability::Admin) {
-            true => self.signed(tick, body),
-            false => self.signed_by_kit(tick, body, kit),
+            true => self.sign_record(keys, order, tick, body),
+            false => self.signed_by_kit(order, tick, body, kit),
         }))
     }
 
-    /// A record at the head that needs nobody else's signature.
+    /// A record at the head that needs no other signature.
     pub(crate) fn signed_by_kit(
         &self,
+        order: &Order,
         tick: Tick,
         body: ControlBody,
         kit: &RecoveryKit,
     ) -> ControlRecord {
-        let (clock, seen) = (tick.now_ms << 16, Some(self.order.applied));
+        let (clock, seen) = (tick.now_ms << 16, Some(order.applied()));
         self.control.draft(Author::Recovery, clock, seen, body).sign(&kit.recovery())
     }
 
-    /// Devices that were removed on a branch that lost, and belong again. A device that was removed
-    /// itself does not count as having said so, unless it said so before this one was restored, and
-    /// was removed since then: it was lost with the others.
-    #[must_use]
-    pub fn returned(&self) -> BTreeSet<DeviceId> {
+    pub(crate) fn returned(&self) -> BTreeSet<DeviceId> {
         let state = self.control.state();
         let here = state.device(&self.device()).map(|here| &here.admitted);
         let since = here.and_then(|here| {
-            // A clock that says less than the record before was wrong, as that of a new machine may
-            // be. Then every such removal counts: nobody is to stay by it.
+            // A timestamp before the previous record's is wrong, as a new machine's may be. Every
+            // such removal then counts, so that a wrong clock keeps no device enrolled.
             let before = self.control.record(&self.control.record(&here.record)?.prev());
             let is_wrong = before.is_some_and(|before| before.clock() > here.clock);
             Some((if is_wrong { u64::MAX } else { here.clock }, self.height_of(&here.record)?))
@@ -186,7 +175,57 @@ impl Replica {
             }),
             Author::Recovery | Author::Root => true,
         };
-        let removed = self.reissues.records().filter(counts).flat_map(removed_by);
+        let removed = self.reissues().filter(counts).flat_map(removed_by);
         removed.filter(|device| state.is_live(device) && *device != self.device()).gather()
+    }
+
+    /// The reform by which this device continues the order from `base`. It carries over no lost
+    /// epochs, because a losing removal must be reissued first.
+    pub(crate) fn reform_behind(
+        &self,
+        keys: &ReplicaKeys,
+        order: &Order,
+        tick: Tick,
+        base: ChainPosition,
+    ) -> Result<ControlRecord, CommandError> {
+        let (me, state) = (self.device(), self.control.state());
+        if !state.may(&me, Capability::Admin) {
+            return Err(CommandError::NoAdmin);
+        }
+        let reform = Reform {
+            generation: state.generation() + 1,
+            voters: vec![me],
+            base,
+            revoked: Vec::new(),
+            epoch: self.epoch_change_with(keys, None, tick, &[], &[])?,
+            reason: RevokeReason::Lost,
+        };
+        Ok(self.sign_record(keys, order, tick, ControlBody::Reform(reform)))
+    }
+
+    /// Whether this device wrote such a reform a moment ago.
+    pub(crate) fn has_reformed_recently(&self, tick: Tick) -> bool {
+        let me = Author::Device(self.device());
+        let alone = |record: &&ControlRecord| {
+            let revoked = as_reform(record).map(|reform| &reform.revoked);
+            record.author() == me && revoked.is_some_and(Vec::is_empty)
+        };
+        let newest = self.newest_reform().filter(alone);
+        newest.is_some_and(|one| tick.now_ms.abs_diff(one.clock() >> 16) < PAUSE_MS)
+    }
+
+    /// Signs a reform at the head of another branch, and leaves the control log as it was.
+    pub(crate) fn reform_on(
+        &mut self,
+        keys: &ReplicaKeys,
+        order: &Order,
+        theirs: ControlLog,
+        tick: Tick,
+        base: ChainPosition,
+    ) -> Result<ControlRecord, CommandError> {
+        let ours = std::mem::replace(&mut self.control, theirs);
+        let reform = self.reform_behind(keys, order, tick, base);
+        self.control = ours;
+        reform
     }
 }

@@ -10,13 +10,11 @@
 //!
 //! Votes, rules and dormancy are not said again: the pod plans them anew from what it sees.
 
-use crate::access::{Access, ReplicaError};
-use crate::control::command::{ADMINS_WANTED, capabilities};
+use crate::control::command::{ADMINS_WANTED, capabilities, issue_certificate};
 use crate::control::lost_removal::removed_by;
-use crate::input::{Effect, Tick};
-use crate::replica::Replica;
+use crate::control::sharing::reissue::is_unsettled;
 use crate::rows::{self, space};
-use crate::sharing::reissue::is_unsettled;
+use crate::{Access, Batch, Effect, Membership, Order, Peers, ReplicaKeys, Result, Tick};
 use rhizome_block::{Cid, Gather, SharedSort};
 use rhizome_identity::{
     AddDevice, Author, Capability, CertificateBody, ControlBody, ControlRecord, DeviceId, EpochId,
@@ -43,26 +41,17 @@ pub(crate) struct Reissues {
     done_at: Option<(Cid, Cid)>,
 }
 
-impl Reissues {
-    /// Those that wait, and others that are known to have lost.
-    pub(crate) fn records(&self) -> impl Iterator<Item = &ControlRecord> {
-        self.records.values()
+impl Membership {
+    pub(crate) fn reissues(&self) -> impl Iterator<Item = &ControlRecord> {
+        self.reissues.records.values()
     }
 
-    /// Stops tracking a record.
-    pub(crate) fn forget(&mut self, record: &ControlRecord) {
-        self.records.remove(&(record.height(), record.cid()));
+    pub(crate) fn forget_reissue(&mut self, record: &ControlRecord) {
+        self.reissues.records.remove(&(record.height(), record.cid()));
     }
 
-    /// How many records wait.
-    pub(crate) fn len(&self) -> usize {
-        self.records.len()
-    }
-}
-
-impl Replica {
-    /// Notes records that lost: this device's, and those of others, whom a reform may lose with
-    /// the quorum.
+    /// Notes losing records: this device's, and those of authors that a reform may lose with the
+    /// quorum.
     pub(crate) fn note_reissues(&mut self, records: impl IntoIterator<Item = ControlRecord>) {
         let me = Author::Device(self.device());
         // Settled records must not crowd out new ones in a long-lived space.
@@ -78,9 +67,9 @@ impl Replica {
         }
     }
 
-    /// Finds what is to be said again after the replica was opened. Nearly all records are of the
-    /// chain: their keys say so, and they are not read again.
-    pub(crate) fn find_reissues(&mut self, access: &Access<'_, '_>) -> Result<(), ReplicaError> {
+    /// Finds the records to reissue after a restart. Nearly all records are on the chain, which
+    /// their index keys show, so those are not read again.
+    pub(crate) fn find_reissues(&mut self, access: &Access) -> Result<()> {
         let chain = self.control.chain_from(1).into_iter();
         let chain: BTreeSet<Vec<u8>> =
             chain.map(|record| rows::control_key(record.height(), &record.cid())).gather();
@@ -97,8 +86,8 @@ impl Replica {
         Ok(())
     }
 
-    /// Those of which every record before them is here: the others may be on the chain, and wait
-    /// for what a disk that went bad has lost.
+    /// The records whose ancestors are all stored. The others may be on the chain, and wait for a
+    /// parent that disk corruption destroyed.
     fn rooted(&mut self, mut records: Vec<ControlRecord>) -> Vec<ControlRecord> {
         records.shared_sort_by_key(ControlRecord::height);
         let mut known: BTreeSet<_> = [self.control.genesis().identity_id().0].gather();
@@ -110,82 +99,48 @@ impl Replica {
         rooted
     }
 
-    /// Whether this disk has lost records that others follow on: what is decided now may contradict
-    /// them. Somebody else has them, unless a reform went on from before them.
-    pub(crate) fn has_gaps(&self) -> bool {
+    /// Whether this disk has lost records that others build on, so that a new record may contradict
+    /// them. A peer has them, unless a reform continued from before them.
+    pub(crate) fn has_gaps(&self, order: &Order, peers: &Peers) -> bool {
         let Some(first) = self.reissues.adrift.values().min() else {
-            return self.lacks_base_record();
+            return order.lacks_base_record(self);
         };
         let committed = self.control.committed_state().height();
         let waits =
             |(cid, height): (&Cid, &u64)| *height > committed && self.control.record(cid).is_none();
         let reformed = || self.newest_reform().is_some_and(|reform| reform.height() + 1 >= *first);
-        self.lacks_base_record()
-            || self.reissues.adrift.iter().any(waits) && !reformed() && !self.has_voters_records()
+        order.lacks_base_record(self)
+            || self.reissues.adrift.iter().any(waits)
+                && !reformed()
+                && !self.has_voters_records(peers)
     }
 
     /// Whether this replica of a space has the control log that its connected voter announced. A
     /// record that is still missing was not committed: a torn append may have lost its only copy.
-    fn has_voters_records(&self) -> bool {
+    fn has_voters_records(&self, peers: &Peers) -> bool {
         let state = self.control.state();
-        let voter = state.voters().first().and_then(|voter| self.peers.get(voter));
+        let voter = state.voters().first().and_then(|voter| peers.get(voter));
         let head = voter.filter(|peer| peer.greeted).and_then(|peer| peer.control_end);
         state.is_space() && head.is_some_and(|head| self.height_of(&head).is_some())
     }
 
-    /// Says again what lost and does not hold at the head.
-    pub(crate) fn reissue(&mut self, tick: Tick, effects: &mut Vec<Effect>) {
-        if self.is_rewinding()
-            || self.has_gaps()
-            || self.reissues.records.is_empty()
-            || self.reissues.done_at == Some(self.heads())
-            || !self.control.state().may(&self.device(), Capability::Admin)
-        {
-            return;
-        }
-        let mut more = false;
-        let stands_in = self.stands_in();
-        let reformed = self.newest_reform().is_some();
-        for (key, record) in self.reissues.records.clone() {
-            // To let somebody in changes no keys: every admin may, because one may have vanished.
-            let lets_in = reformed && matches!(record.body(), ControlBody::AddDevice(_));
-            if !self.owes(&record) && !stands_in && !lets_in && !self.saves_epoch(&record) {
-                continue;
-            }
-            let context = "rhizome said again v1";
-            let entropy = rhizome_seal::keyed_hash(&tick.entropy, context, key.1.digest());
-            let tick = Tick { entropy, ..tick };
-            if self.owes(&record) {
-                self.remove_followers(tick, &record, effects);
-            }
-            let Some(body) = self.reissued(tick, &record) else {
-                let is_needed = |epoch: EpochId| self.is_lost(&epoch) || self.is_closed(&epoch);
-                if !lost_epoch(&record).is_some_and(is_needed) {
-                    self.reissues.records.remove(&key);
-                }
-                continue;
-            };
-            if self.say(tick, body, &record) {
-                self.control_changed(effects);
-                // A reform may have removed several devices; each takes a record of its own.
-                more |= matches!(record.body(), ControlBody::Reform(_));
-            }
-        }
-        self.reissues.done_at = Some(self.heads()).filter(|_| !more);
-        if let Some(device) = self.stand_in() {
-            self.show_lost_epochs(device, effects);
-        }
-    }
-
-    /// Stages what this device has to say for a record that lost, and tells whether it may.
-    pub(super) fn say(&mut self, tick: Tick, body: ControlBody, lost: &ControlRecord) -> bool {
+    /// Stages the reissue of a losing record. Returns whether it was valid.
+    pub(crate) fn stage_reissue(
+        &mut self,
+        keys: &mut ReplicaKeys,
+        order: &mut Order,
+        batch: &mut Batch,
+        tick: Tick,
+        body: ControlBody,
+        lost: &ControlRecord,
+    ) -> bool {
         let cid = lost.cid();
-        let signed = self.signed(tick, body);
+        let signed = self.sign_record(keys, order, tick, body);
         if let Err(error) = self.control.check(&signed) {
             tracing::warn!(record = %cid, %error, "cannot reissue a superseded control record");
             return false;
         }
-        if let Err(error) = self.stage_control(signed, None) {
+        if let Err(error) = self.stage_control(keys, order, batch, signed, None) {
             tracing::warn!(record = %cid, %error, "superseded control record was not reissued");
             return false;
         }
@@ -193,10 +148,10 @@ impl Replica {
         true
     }
 
-    /// Whether this device says a record again. A removal by the kit every admin does that knows of
-    /// it: the record does not tell on which the words were typed. One by another admin, who may
-    /// have vanished with the quorum, the device does that stands in after a reform.
-    fn owes(&self, record: &ControlRecord) -> bool {
+    /// Whether this device reissues a record. Every admin reissues a removal by the recovery kit,
+    /// because the record does not show where the kit was entered. After a reform, the stand-in
+    /// reissues removals by other admins, who may be lost with the quorum.
+    pub(crate) fn owes(&self, record: &ControlRecord) -> bool {
         let speaks_for_author = || match record.author() {
             Author::Device(author) => {
                 self.stands_in() && self.control.state().may(&author, Capability::Admin)
@@ -206,7 +161,7 @@ impl Replica {
         self.is_own(record) || (self.still_belongs(record).is_some() && speaks_for_author())
     }
 
-    /// Whether this device says a record again if it loses: it wrote it, or speaks for who did.
+    /// Whether this device reissues a record if it loses: it is the author, or acts for the author.
     pub(crate) fn is_own(&self, record: &ControlRecord) -> bool {
         match record.author() {
             Author::Device(author) => author == self.device(),
@@ -215,9 +170,8 @@ impl Replica {
         }
     }
 
-    /// The device that says again what the recovery kit said, which is not here to do so: the one
-    /// that it let in last.
-    pub(crate) fn speaks_for_kit(&self) -> Option<DeviceId> {
+    /// The device that reissues the recovery kit's records: the one that the kit enrolled last.
+    pub(super) fn speaks_for_kit(&self) -> Option<DeviceId> {
         let devices = self.control.state().devices();
         let restored = devices.filter(|(id, one)| one.is_live() && self.was_restored(id));
         let last = restored.max_by_key(|(id, one)| (one.admitted.clock, *id));
@@ -228,18 +182,23 @@ impl Replica {
         (self.control.head(), self.control.committed_head())
     }
 
-    /// What a record that lost has to say at the head; nothing if it holds there.
-    fn reissued(&self, tick: Tick, record: &ControlRecord) -> Option<ControlBody> {
+    /// The body that reissues a losing record at the head, or `None` if it is already in effect.
+    pub(crate) fn reissued(
+        &self,
+        keys: &ReplicaKeys,
+        tick: Tick,
+        record: &ControlRecord,
+    ) -> Option<ControlBody> {
         let state = self.control.state();
         let mine = self.owes(record);
         let said = match record.body() {
             ControlBody::AddDevice(add) if mine || self.stands_for(record, add) => {
-                self.admitted_again(tick, add)
+                self.reissued_enrollment(keys, tick, add)
             }
             _ if !mine => None,
             ControlBody::RevokeDevice(revoke) if state.is_live(&revoke.device) => {
                 let RevokeDevice { device, last, reason, .. } = revoke.clone();
-                self.removed_again(tick, &Removal { device, last }, reason)
+                self.reissued_removal(keys, tick, &Removal { device, last }, reason)
             }
             ControlBody::Adopt(adopt) => {
                 let genesis = Cid::of(rhizome_block::Codec::DagCbor, &adopt.genesis);
@@ -248,26 +207,25 @@ impl Replica {
             }
             ControlBody::Reform(reform) => {
                 let lost = reform.revoked.iter().find(|one| state.is_live(&one.device));
-                lost.and_then(|one| self.removed_again(tick, one, reform.reason))
+                lost.and_then(|one| self.reissued_removal(keys, tick, one, reform.reason))
             }
             _ => None,
         };
-        // One at a time, and only behind what is final: a change of the keys that loses is owed,
-        // too, so that many would become twice as many each time.
+        // One at a time, and only at a committed head: a losing rotation must be reissued too, so
+        // their number would otherwise double each time.
         let is_final = self.control.head() == self.control.committed_head();
         let lost = lost_epoch(record)
-            .filter(|epoch| is_final && self.is_lost(epoch) && self.carries(record));
+            .filter(|epoch| is_final && self.is_lost(keys, epoch) && self.carries(keys, record));
         said.or_else(|| {
-            lost.and_then(|_| self.epoch_change(tick, &[]).ok()).map(ControlBody::RotateEpoch)
+            lost.and_then(|_| self.epoch_change(keys, tick, &[]).ok()).map(ControlBody::RotateEpoch)
         })
     }
 
-    /// Whether this device takes the secret of a lost epoch along with a next one. After a reform
-    /// one device does so for all: if the author did, too, both would change the keys at once, one
-    /// of the two changes would be lost, and both would owe that. The author does where the other
-    /// was not given the secret.
-    fn carries(&self, record: &ControlRecord) -> bool {
-        if self.saves_epoch(record) {
+    /// Whether this device carries a lost epoch's secret over into the next epoch. After a reform
+    /// one device does so for all: two would rotate concurrently, one rotation would lose, and both
+    /// would reissue it. The author does so if the stand-in did not receive the secret.
+    fn carries(&self, keys: &ReplicaKeys, record: &ControlRecord) -> bool {
+        if self.saves_epoch(keys, record) {
             return true;
         }
         match self.stand_in() {
@@ -279,10 +237,10 @@ impl Replica {
         }
     }
 
-    /// Whether this device takes along what the kit gave to it, and not to the one that says again
-    /// what the kit said: two computers were restored, each without the other. One does it for all,
-    /// or they would change the keys at once.
-    fn saves_epoch(&self, record: &ControlRecord) -> bool {
+    /// Whether this device carries over an epoch that the recovery kit gave to it but not to the
+    /// kit's stand-in, because two computers were restored independently. One device does so for
+    /// all, to avoid concurrent rotations.
+    pub(crate) fn saves_epoch(&self, keys: &ReplicaKeys, record: &ControlRecord) -> bool {
         let Some(change) = record.body().epoch().filter(|_| record.author() == Author::Recovery)
         else {
             return false;
@@ -293,8 +251,8 @@ impl Replica {
         }
         match self.control.state().admins().find(|one| self.was_given(record, one)) {
             Some(first) => first == self.device(),
-            // Who was given it is another device by now.
-            None => self.keys.were_given(&change.wraps),
+            // The recipient has a different device id by now.
+            None => keys.were_given(&change.wraps),
         }
     }
 
@@ -306,26 +264,34 @@ impl Replica {
         sealing.is_some_and(|key| wraps.into_iter().flatten().any(|wrap| wrap.recipient == key))
     }
 
-    /// Shows the device that carries lost epochs those of this device, which it may not know.
-    pub(crate) fn show_lost_epochs(&mut self, device: DeviceId, effects: &mut Vec<Effect>) {
+    /// Sends this device's lost epochs to the device that carries them over.
+    pub(crate) fn send_lost_epochs(
+        &self,
+        keys: &ReplicaKeys,
+        peers: &mut Peers,
+        device: DeviceId,
+        effects: &mut Vec<Effect>,
+    ) {
         let me = self.device();
         let mine = |record: &&ControlRecord| self.is_own(record);
         let mut lost = self.reissues.records.values().filter(mine).filter_map(lost_epoch);
-        if device != me && self.stand_in() == Some(device) && lost.any(|epoch| self.is_lost(&epoch))
+        if device != me
+            && self.stand_in() == Some(device)
+            && lost.any(|epoch| self.is_lost(keys, &epoch))
         {
-            self.show_losing_records(device, effects);
+            peers.send_losing_records(self, device, effects);
         }
     }
 
-    /// Whether this device says again what others said.
-    fn stands_in(&self) -> bool {
+    /// Whether this device reissues other authors' records.
+    pub(crate) fn stands_in(&self) -> bool {
         self.stand_in() == Some(self.device())
     }
 
-    /// The one device that says again what others said, after a reform: if all did, they would
-    /// change the keys at once, and again for what each of them lost by that. A device that has
-    /// decided something since is there; another may have vanished with the quorum.
-    fn stand_in(&self) -> Option<DeviceId> {
+    /// The one device that reissues other authors' records after a reform. Several would rotate the
+    /// keys concurrently, and again for each rotation that lost. It prefers a device that has
+    /// written a record since, because others may be lost with the quorum.
+    pub(crate) fn stand_in(&self) -> Option<DeviceId> {
         let reform = self.newest_reform()?;
         let state = self.control.state();
         let is_admin = |id: &DeviceId| state.may(id, Capability::Admin);
@@ -338,64 +304,82 @@ impl Replica {
         voters.chain(authors).find(is_admin).or_else(|| state.admins().next())
     }
 
-    /// Whether this device admits whom another admin had admitted, which cannot be heard any more:
-    /// others build on what that device wrote.
+    /// Whether this device reissues an enrollment by an unreachable admin, because other events
+    /// depend on the enrolled device's.
     fn stands_for(&self, record: &ControlRecord, add: &AddDevice) -> bool {
         let state = self.control.state();
         let Author::Device(author) = record.author() else { return false };
         let newcomer = add.certificate.device();
-        let is_removed =
-            self.reissues.records().any(|record| removed_by(record).contains(&newcomer));
+        let is_removed = self.reissues().any(|record| removed_by(record).contains(&newcomer));
         state.device(&newcomer).is_none() && !is_removed && state.may(&author, Capability::Admin)
     }
 
-    pub(crate) fn removed_again(
+    pub(crate) fn reissued_removal(
         &self,
+        keys: &ReplicaKeys,
         tick: Tick,
         Removal { device, last }: &Removal,
         reason: RevokeReason,
     ) -> Option<ControlBody> {
         let (device, last) = (*device, last.clone());
-        let epoch = self.epoch_change(tick, &[device]).ok()?;
+        let epoch = self.epoch_change(keys, tick, &[device]).ok()?;
         Some(ControlBody::RevokeDevice(RevokeDevice { device, last, epoch, reason }))
     }
 
-    pub(crate) fn admitted_again(&self, tick: Tick, add: &AddDevice) -> Option<ControlBody> {
+    pub(crate) fn reissued_enrollment(
+        &self,
+        keys: &ReplicaKeys,
+        tick: Tick,
+        add: &AddDevice,
+    ) -> Option<ControlBody> {
         let state = self.control.state();
         let (device, said) = (add.certificate.device(), add.certificate.body());
-        let name = self.keys.open_name(&said.name_sealed).unwrap_or_default();
+        let name = keys.open_name(&said.name_sealed).unwrap_or_default();
         if let Some(known) = state.device(&device) {
             let is_newer = said.serial > known.certificate.body().serial;
             return (known.is_live() && is_newer)
-                .then(|| self.renamed(tick, device, &name).ok().flatten())
+                .then(|| self.renamed(keys, tick, device, &name).ok().flatten())
                 .flatten();
         }
-        // Whether it may administer follows from how many do by now.
+        // Whether it becomes an admin depends on the current number of admins.
         let admins = state.admins().count();
         let wanted = said.capabilities.contains(&Capability::Admin);
         let body = CertificateBody {
-            name_sealed: self.keys.seal_name(&name, &tick.entropy)?,
+            name_sealed: keys.seal_name(&name, &tick.entropy)?,
             capabilities: capabilities(said.kind, wanted && admins < ADMINS_WANTED),
             ..said.clone()
         };
-        let certificate = self.certificate(body, add.certificate.acceptance()).ok()?;
-        let wraps = self.keys.wrap(&self.current(None).ok()?, said.sealing, &tick.entropy)?;
+        let certificate = issue_certificate(keys, body, add.certificate.acceptance()).ok()?;
+        let wraps =
+            keys.wrap(&self.current_secret(keys, None).ok()?, said.sealing, &tick.entropy)?;
         Some(ControlBody::AddDevice(AddDevice { certificate, wraps }))
     }
 
-    /// Whether an epoch is neither of the chain nor was taken along by one that is.
-    fn is_lost(&self, epoch: &EpochId) -> bool {
-        self.keys.has_epoch(epoch) && !self.keys.finds(self.control.state(), epoch)
+    /// Whether an epoch is neither on the chain nor carried over by one that is.
+    pub(crate) fn is_lost(&self, keys: &ReplicaKeys, epoch: &EpochId) -> bool {
+        keys.has_epoch(epoch) && !keys.finds(self.control.state(), epoch)
     }
 
-    /// Epochs of branches that lost, whose secrets the next epoch takes along.
-    pub(crate) fn lost_epochs(&self) -> Vec<EpochId> {
+    /// The epochs of losing branches whose secrets the next epoch carries over.
+    pub(super) fn lost_epochs(&self, keys: &ReplicaKeys) -> Vec<EpochId> {
         if self.control.state().is_space() {
             // A space carries them in separate records, which its host can check.
             return Vec::new();
         }
         let lost = self.reissues.records.values().filter_map(lost_epoch);
-        lost.filter(|epoch| self.is_lost(epoch)).take(EPOCHS_ALONG_MAX).collect()
+        lost.filter(|epoch| self.is_lost(keys, epoch)).take(EPOCHS_ALONG_MAX).collect()
+    }
+
+    /// Whether this admin has losing records that it has not examined at the current heads.
+    pub(crate) fn is_reissue_due(&self) -> bool {
+        !self.reissues.records.is_empty()
+            && self.reissues.done_at != Some(self.heads())
+            && self.control.state().may(&self.device(), Capability::Admin)
+    }
+
+    /// Ends a pass over the losing records. With `more`, another pass is due at the same heads.
+    pub(crate) fn finish_reissues(&mut self, more: bool) {
+        self.reissues.done_at = Some(self.heads()).filter(|_| !more);
     }
 }
 

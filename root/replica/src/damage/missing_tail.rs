@@ -14,15 +14,14 @@
 //! Who is lost for good is never met. What a reform begins that was signed here since is no place
 //! where something was placed before: there this device orders, however much it doubts.
 
-use crate::access::{Access, ReplicaError};
 use crate::control::belongs;
-use crate::equivocation::copied::chance;
-use crate::order::reform::as_reform;
-use crate::replica::Replica;
+use crate::control::fences::as_reform;
+use crate::logs::incarnations::random_for;
+use crate::peers::Peer;
 use crate::rows::{self, space};
-use rhizome_block::Cid;
-use rhizome_block::Gather;
-use rhizome_identity::{Device, DeviceId};
+use crate::{Access, Damage, Forks, Logs, Membership, Order, Peers, Result};
+use rhizome_block::{Cid, Gather};
+use rhizome_identity::DeviceId;
 use rhizome_log::{LogId, LogTag};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -55,34 +54,37 @@ pub(crate) struct MissingTail {
 }
 
 impl MissingTail {
-    /// What an earlier run of the program was in doubt about.
-    pub(crate) fn open(access: &Access<'_, '_>) -> Result<Option<Self>, ReplicaError> {
+    /// Loads the stored suspicion.
+    pub(crate) fn open(access: &Access) -> Result<Option<Self>> {
         let row: Option<MissingTailRow> = rows::get(access.index, &[space::MISSING_TAIL])?;
         Ok(row.map(|row| Self { row, ..Self::default() }))
     }
 }
 
-impl Replica {
-    /// The disk may have forgotten what this device signed. `known` are devices of the identity,
-    /// as far as they are known from elsewhere.
-    pub fn suspect_missing_tail(&mut self, access: &mut Access<'_, '_>, known: BTreeSet<DeviceId>) {
+impl Damage {
+    pub(crate) fn suspect_missing_tail(&mut self, access: &mut Access, known: BTreeSet<DeviceId>) {
         let row = MissingTailRow { known, ..MissingTailRow::default() };
         rows::put(access, vec![space::MISSING_TAIL], &row);
         self.missing_tail = Some(MissingTail { row, ..MissingTail::default() });
     }
 
-    /// The row that says what is doubted, for an index that takes the place of one that failed.
-    #[must_use]
-    pub fn missing_tail_row(&self) -> Option<Vec<u8>> {
+    pub(crate) fn missing_tail_row(&self) -> Option<Vec<u8>> {
         rhizome_block::encode(&self.missing_tail.as_ref()?.row).ok()
     }
 
-    /// Notes whom the doubt waits for, once the control log is whole enough to say who is away.
-    pub(crate) fn note_awaited(&mut self, access: &mut Access<'_, '_>) {
-        let state = self.control.state();
+    /// Notes which devices to wait for, once the control log is complete enough to show who is
+    /// dormant.
+    pub(crate) fn note_awaited(
+        &mut self,
+        members: &Membership,
+        order: &Order,
+        peers: &Peers,
+        access: &mut Access,
+    ) {
+        let state = members.state();
         let here = state.devices().filter(|(_, one)| one.is_live() && !one.dormant);
         let here: BTreeSet<DeviceId> = here.map(|(device, _)| device).gather();
-        let has_gaps = self.has_gaps();
+        let has_gaps = members.has_gaps(order, peers);
         if let Some(tail) = &mut self.missing_tail
             && tail.row.awaited.is_none()
             && !has_gaps
@@ -92,11 +94,11 @@ impl Replica {
         }
     }
 
-    /// Notes that a record was signed here just now: a reform by which this device orders begins
-    /// where it has forgotten nothing.
-    pub(crate) fn note_signed(&mut self, access: &mut Access<'_, '_>, record: Cid) {
-        let me = self.device();
-        let reform = self.control.record(&record).and_then(as_reform);
+    /// Notes a record that this device just signed. If it is a reform that makes the device a
+    /// voter, it starts a generation of which the device has lost nothing.
+    pub(crate) fn note_signed(&mut self, members: &Membership, access: &mut Access, record: Cid) {
+        let me = members.device();
+        let reform = members.control().record(&record).and_then(as_reform);
         if let Some(tail) = &mut self.missing_tail
             && reform.is_some_and(|reform| reform.voters.contains(&me))
         {
@@ -105,87 +107,84 @@ impl Replica {
         }
     }
 
-    /// Whether this device, as the one voter, may have forgotten what it placed.
-    pub(crate) fn may_lack_placed_entries(&self) -> bool {
-        let newest = || self.newest_reform().map(rhizome_identity::ControlRecord::cid);
+    /// Whether this device, as the sole voter, may have lost entries that it sequenced.
+    pub(crate) fn may_lack_placed_entries(&self, members: &Membership) -> bool {
+        let newest = || members.newest_reform().map(rhizome_identity::ControlRecord::cid);
         let begun = |tail: &MissingTail| tail.row.reform.is_some() && tail.row.reform == newest();
         self.missing_tail.as_ref().is_some_and(|tail| !begun(tail))
     }
 
-    /// The witnesses that are still to be met before this one trusts its disk again.
-    #[must_use]
-    pub fn tail_witnesses(&self) -> BTreeSet<DeviceId> {
+    pub(crate) fn tail_witnesses(&self, members: &Membership) -> BTreeSet<DeviceId> {
         let Some(tail) = &self.missing_tail else { return BTreeSet::new() };
-        let state = self.control.state();
+        let state = members.state();
         let counts = |device: &DeviceId| {
             let waited = tail.row.awaited.as_ref().is_some_and(|here| here.contains(device));
             state.device(device).is_none_or(|one| one.is_live() && (waited || !one.dormant))
         };
         let others =
             state.devices().map(|(device, _)| device).chain(tail.row.known.iter().copied());
-        let (me, unauthorized_newcomers) = (self.device(), self.unauthorized_newcomers());
+        let (me, unauthorized_newcomers) = (members.device(), members.unauthorized_newcomers());
         let heard = |id: &DeviceId| tail.heard.contains(id) || unauthorized_newcomers.contains(id);
         let mut witnesses: BTreeSet<DeviceId> =
             others.filter(|id| *id != me && counts(id) && !heard(id)).gather();
         let is_host = |id: &DeviceId| state.device(id).is_some_and(|one| !one.holds_keys());
         let is_asked = |id: &DeviceId| tail.heard.contains(id) || witnesses.contains(id);
-        if is_host(&me) && self.carriers().all(|id| is_asked(&id)) {
+        if is_host(&me) && members.carriers().all(|id| is_asked(&id)) {
             witnesses.retain(|id| !is_host(id));
         }
         witnesses
     }
 
-    /// Who may have carried places from one cloud peer to another that are not here: whoever holds
-    /// keys, unless its removal has a place here. It got none behind that one.
-    fn carriers(&self) -> impl Iterator<Item = DeviceId> {
-        let committed = self.control.committed_state();
-        let may_carry = |(id, one): &(DeviceId, &Device)| {
-            one.holds_keys() && committed.device(id).is_none_or(Device::is_live)
-        };
-        self.control.state().devices().filter(may_carry).map(|(id, _)| id)
-    }
-
-    /// Notes who was heard, and forgets the doubt once nobody is left.
-    pub(crate) fn settle_missing_tail(&mut self, access: &mut Access<'_, '_>) {
+    /// Notes the peers that this device has caught up with, and ends the suspicion once none is
+    /// left.
+    pub(crate) fn settle_missing_tail(
+        &mut self,
+        members: &Membership,
+        logs: &Logs,
+        order: &Order,
+        peers: &Peers,
+        forks: &Forks,
+        access: &mut Access,
+    ) {
         if self.missing_tail.is_none() {
             return;
         }
-        let (me, known) = (self.device(), self.control.state());
-        // Places that are set aside may name events of anybody.
-        let places = self.behind_gap.has_entries();
+        let (me, known) = (members.device(), members.state());
+        // Entries after a gap may refer to any author's events.
+        let places = self.has_entries_behind_gap();
         let counts = |log: &LogId, seq| {
-            log.author == me || (places && belongs(known, log, seq) && !self.forks.is_known(log))
+            log.author == me || (places && belongs(known, log, seq) && !forks.is_known(log))
         };
-        let ours = |theirs: &crate::peers::Peer| {
-            let mut logs = theirs.session.announced().filter(|(log, seq)| counts(log, **seq));
-            logs.all(|(log, seq)| self.held(log) >= *seq)
+        let ours = |theirs: &Peer| {
+            let mut heads = theirs.session.announced().filter(|(log, seq)| counts(log, **seq));
+            heads.all(|(log, seq)| logs.held(log) >= *seq)
         };
         // Its records may name another witness.
-        let is_here = |record: Cid| self.has_placed(&record) || self.knows_record(&record);
-        let whole = |theirs: &&crate::peers::Peer| {
+        let is_here = |record: Cid| members.has_placed(&record) || members.knows_record(&record);
+        let whole = |theirs: &&Peer| {
             let has_records = theirs.control_end.is_some_and(is_here);
-            theirs.greeted && has_records && theirs.order_at <= self.order.end.i && ours(theirs)
+            theirs.greeted && has_records && theirs.order_at <= order.end().i && ours(theirs)
         };
-        let heard = self.peers.iter().filter(|(_, peer)| whole(peer)).map(|(device, _)| *device);
+        let heard = peers.iter().filter(|(_, peer)| whole(peer)).map(|(device, _)| *device);
         let heard: Vec<DeviceId> = heard.collect();
         if let Some(tail) = &mut self.missing_tail {
             tail.heard.extend(heard);
         }
-        // Places that this disk still holds are about to be taken back.
-        let goes_on = self.order.chain.end() != self.order.end;
-        if self.tail_witnesses().is_empty() && !goes_on {
+        // Entries that this disk still has are about to be recovered.
+        let goes_on = order.chain().end() != order.end();
+        if self.tail_witnesses(members).is_empty() && !goes_on {
             tracing::info!("recovered all of this device's events from its peers");
             self.missing_tail = None;
             access.index.remove(vec![space::MISSING_TAIL]);
         }
     }
 
-    /// By how much an incarnation must be greater than the lowest that is free as far as is known
-    /// here, if in doubt a log goes on in a new one.
+    /// How many incarnations to skip beyond the lowest one known to be free, if a log continues in
+    /// a new one while the tail may be missing.
     pub(crate) fn incarnation_skip(&mut self, entropy: &[u8; 32], tag: LogTag) -> Option<u32> {
         if !self.missing_tail.as_mut()?.renewed.insert(tag) {
             return None;
         }
-        Some(chance(entropy, tag) % INCARNATIONS_SKIPPED_MAX)
+        Some(random_for(entropy, tag) % INCARNATIONS_SKIPPED_MAX)
     }
 }

@@ -6,20 +6,19 @@
 //! against their names, appended behind a [`Mend`] that says where they belong, and found there
 //! from then on: the newer place counts.
 
-use crate::access::{Access, ReplicaError};
-use crate::control::command::Outcome;
+use crate::batch::Staged;
 use crate::damage::behind_gap::{find_entry, find_event};
-use crate::damage::inventory::Lost;
-use crate::damage::mend::{Mend, Moved};
-use crate::input::{CloseReason, Effect, Ticket};
-use crate::peers::message::{Message, Part};
-use crate::peers::transfer::read_or_report;
-use crate::replica::Replica;
+use crate::logs::read::read_or_report;
+use crate::pins::read_block;
+use crate::pins::tree::index_block;
 use crate::rows::{self, BlockRow, EntryRow, EventRow};
-use crate::stage::Staged;
+use crate::{
+    Access, Batch, CloseReason, Damage, Effect, Io, Lost, Membership, Mend, Message, Moved,
+    Outcome, Part, Peers, Result, Ticket,
+};
 use rhizome_block::{BLOCK_BYTES_READ_MAX, Block, Cid, Codec, Gather};
 use rhizome_identity::{Device, DeviceId};
-use rhizome_log::{BlockLocation, Gap, LogId, Overlay, ReadError, SessionInput, Spot, read_header};
+use rhizome_log::{BlockLocation, Gap, LogId, Overlay, ReadError, Spot, read_header};
 use serde_bytes::ByteBuf;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -85,10 +84,8 @@ struct Copied {
 /// Blocks that a peer sent.
 type Given = BTreeMap<Cid, Vec<u8>>;
 
-impl Replica {
-    /// How far the repair is that is under way.
-    #[must_use]
-    pub fn repairing(&self) -> Option<RepairStatus> {
+impl Damage {
+    pub(crate) fn repair_status(&self) -> Option<RepairStatus> {
         self.repairing.as_ref().map(|one| RepairStatus {
             found: one.from.iter().flatten().count(),
             lost: one.from.len(),
@@ -96,15 +93,17 @@ impl Replica {
         })
     }
 
-    /// Begins a repair; one that is under way ends with what it has.
+    /// Begins a repair. One that is in progress ends with what it has found.
     pub(crate) fn begin_repair(
         &mut self,
-        access: &mut Access<'_, '_>,
+        members: &Membership,
+        peers: &Peers,
+        batch: &mut Batch,
+        io: &mut Io,
         ticket: Ticket,
         repair: Repair,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
-        self.end_repair(access, effects)?;
+    ) -> Result<()> {
+        self.end_repair(batch, io)?;
         let mut copied = Vec::new();
         let mut from = Vec::with_capacity(repair.lost.len());
         for lost in &repair.lost {
@@ -112,23 +111,19 @@ impl Replica {
                 Lost::Known { block, spot } => {
                     Some(Copied { blocks: vec![(block.clone(), *spot)], part: None })
                 }
-                Lost::Part { part, .. } => copy_of(access, *part, &repair.gaps, &Given::new())?,
+                Lost::Part { part, .. } => copy_of(io.access, *part, &repair.gaps, &Given::new())?,
             };
             from.push(copy.is_some().then_some(Source::Here));
             copied.extend(copy);
         }
-        self.stage_copies(copied);
+        stage_copies(batch, copied);
         let (asked, turn, open) = (BTreeSet::new(), None, Vec::new());
         self.repairing = Some(Repairing { ticket, repair, from, asked, turn, open });
-        self.ask_for_copies(access, effects)
+        self.ask_for_copies(members, peers, batch, io)
     }
 
-    /// Ends the repair that is under way with what it has.
-    pub(crate) fn end_repair(
-        &mut self,
-        access: &Access<'_, '_>,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
+    /// Ends the current repair with what it has found.
+    pub(crate) fn end_repair(&mut self, batch: &mut Batch, io: &mut Io) -> Result<()> {
         let Some(Repairing { ticket, repair, from, .. }) = self.repairing.take() else {
             return Ok(());
         };
@@ -136,48 +131,52 @@ impl Replica {
         for (lost, _) in repair.lost.iter().zip(&from).filter(|(_, from)| from.is_none()) {
             if let Lost::Part { part, spot } = lost {
                 open.push(*spot);
-                open.extend(spots(access, part)?);
+                open.extend(spots(io.access, part)?);
             }
         }
         let is_whole = |gap: &Gap| !open.iter().any(|spot| gap.held(*spot));
         let whole: Vec<Gap> = repair.gaps.into_iter().filter(is_whole).collect();
         if !whole.is_empty() {
-            self.stage_mend(&Mend::new(Vec::new(), whole));
+            stage_mend(batch, &Mend::new(Vec::new(), whole));
         }
         let outcome = Outcome::Repaired { from };
-        if self.blocks.is_empty() {
-            effects.push(Effect::Done(ticket, outcome));
+        if batch.blocks().is_empty() {
+            io.effects.push(Effect::Done(ticket, outcome));
         } else {
-            self.staged.push(Staged::Command(ticket, outcome));
+            batch.acknowledge_later(ticket, outcome);
         }
         Ok(())
     }
 
-    /// A peer is gone, or begins anew: it answers nothing that it was asked before.
+    /// Continues without a peer that disconnected or reconnected, and so will not respond.
     pub(crate) fn repair_without(
         &mut self,
-        access: &Access<'_, '_>,
+        members: &Membership,
+        peers: &Peers,
+        batch: &mut Batch,
+        io: &mut Io,
         device: DeviceId,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
+    ) -> Result<()> {
         match &mut self.repairing {
             Some(one) if one.turn.is_some_and(|(asked, _)| asked == device) => {
                 (one.turn, one.open) = (None, Vec::new());
-                self.ask_for_copies(access, effects)
+                self.ask_for_copies(members, peers, batch, io)
             }
             _ => Ok(()),
         }
     }
 
-    /// Asks whose turn it is for what is still missing, then the next peer.
+    /// Requests the missing parts from the current peer, then from the next.
     fn ask_for_copies(
         &mut self,
-        access: &Access<'_, '_>,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
-        let state = self.control.state();
-        let greeted = self.peers.iter().filter(|(_, peer)| peer.greeted).map(|(device, _)| *device);
-        // Hosts last: one that says nothing would keep all others from being asked.
+        members: &Membership,
+        peers: &Peers,
+        batch: &mut Batch,
+        io: &mut Io,
+    ) -> Result<()> {
+        let state = members.state();
+        let greeted = peers.iter().filter(|(_, peer)| peer.greeted).map(|(device, _)| *device);
+        // Hosts last: an unresponsive one would keep all others from being asked.
         let holds_keys = |device: &DeviceId| state.device(device).is_some_and(Device::holds_keys);
         let (devices, hosts): (Vec<DeviceId>, Vec<DeviceId>) = greeted.partition(holds_keys);
         while let Some(one) = &mut self.repairing {
@@ -185,10 +184,10 @@ impl Replica {
             let is_done = one.from.iter().all(Option::is_some);
             let next = one.turn.or(fresh.map(|device| (*device, 0)));
             let Some((device, from)) = next.filter(|_| !is_done) else {
-                return self.end_repair(access, effects);
+                return self.end_repair(batch, io);
             };
             one.asked.insert(device);
-            let (open, next) = one.missing(access, from)?;
+            let (open, next) = one.missing(io.access, from)?;
             if open.is_empty() {
                 one.turn = None;
                 continue;
@@ -198,21 +197,23 @@ impl Replica {
                 Lost::Known { .. } => None,
             };
             let parts = open.iter().filter_map(part).collect();
-            effects.push(Effect::Send(device, Message::Damaged { parts }));
+            io.send(device, Message::Damaged { parts });
             (one.turn, one.open) = (Some((device, next)), open);
             return Ok(());
         }
         Ok(())
     }
 
-    /// A peer sent what it has of what it was asked for.
+    /// Handles a peer's response with copies.
     pub(crate) fn take_copies(
         &mut self,
-        access: &Access<'_, '_>,
+        members: &Membership,
+        peers: &Peers,
+        batch: &mut Batch,
+        io: &mut Io,
         device: DeviceId,
         blocks: Vec<(Cid, ByteBuf)>,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
+    ) -> Result<()> {
         let Some(one) = &mut self.repairing else { return Ok(()) };
         if one.open.is_empty() || one.turn.is_none_or(|(asked, _)| asked != device) {
             return Ok(());
@@ -220,129 +221,93 @@ impl Replica {
         let is_good =
             |(cid, bytes): &(Cid, ByteBuf)| bytes.len() <= BLOCK_BYTES_READ_MAX && cid.names(bytes);
         if !blocks.iter().all(is_good) {
-            effects.push(Effect::Close(device, CloseReason::Misbehaved));
-            return self.repair_without(access, device, effects);
+            io.close(device, CloseReason::Misbehaved);
+            return self.repair_without(members, peers, batch, io, device);
         }
         let given: Given = blocks.into_iter().map(|(cid, bytes)| (cid, bytes.into_vec())).gather();
         let mut copied = Vec::new();
         for at in std::mem::take(&mut one.open) {
             let Lost::Part { part, .. } = one.repair.lost[at] else { continue };
-            if let Some(copy) = copy_of(access, part, &one.repair.gaps, &given)? {
+            if let Some(copy) = copy_of(io.access, part, &one.repair.gaps, &given)? {
                 one.from[at] = Some(Source::Peer(device));
                 copied.push(copy);
             }
         }
-        self.stage_copies(copied);
-        self.ask_for_copies(access, effects)
-    }
-
-    /// Sends a peer good copies of what is damaged there.
-    pub(crate) fn send_copies(
-        &self,
-        access: &Access<'_, '_>,
-        device: DeviceId,
-        parts: &[Part],
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
-        let mut blocks: Vec<(Cid, ByteBuf)> = Vec::new();
-        let mut bytes = 0;
-        for part in parts.iter().take(PARTS_MAX) {
-            let found = self.blocks_of(access, part)?;
-            bytes += found.iter().map(|block| block.bytes.len()).sum::<usize>();
-            if bytes > BLOCKS_BYTES_MAX && !blocks.is_empty() {
-                break;
-            }
-            blocks.extend(found.into_iter().map(|one| (one.cid, ByteBuf::from(one.bytes))));
-        }
-        effects.push(Effect::Send(device, Message::Copies { blocks }));
-        Ok(())
-    }
-
-    /// Also what lies behind a gap here: the peer may need it to send what closes that.
-    fn blocks_of(&self, access: &Access<'_, '_>, part: &Part) -> Result<Vec<Block>, ReplicaError> {
-        let found = match part {
-            Part::Event { log, seq } => {
-                let Some(row) = find_event(access, log, *seq)? else { return Ok(Vec::new()) };
-                return halves_of(access, &row);
-            }
-            Part::Entry { i } => {
-                let Some((location, cid)) = find_entry(access, *i)? else { return Ok(Vec::new()) };
-                read_or_report(access, location, &cid)?.map(|bytes| Block { cid, bytes })
-            }
-            Part::Block { cid } => self.block(access, cid)?.map(|bytes| Block { cid: *cid, bytes }),
-        };
-        Ok(found.into_iter().collect())
-    }
-
-    /// Appends a good copy of a sealed block that is damaged at `spot`.
-    pub(crate) fn stage_copy_of(&mut self, block: Block, spot: Spot) {
-        let part = Some(Part::Block { cid: block.cid });
-        self.stage_copies(vec![Copied { blocks: vec![(block, Some(spot))], part }]);
-    }
-
-    fn stage_copies(&mut self, copied: Vec<Copied>) {
-        // What the mend names stands directly behind it.
-        let is_named = |one: &Copied| one.blocks.iter().all(|(_, spot)| spot.is_some());
-        let (mut copied, others): (Vec<_>, Vec<_>) = copied.into_iter().partition(is_named);
-        copied.extend(others);
-        let spots = copied.iter().flat_map(|one| &one.blocks);
-        let moved =
-            spots.filter_map(|(block, spot)| Some(Moved { cid: block.cid, spot: (*spot)? }));
-        let moved: Vec<Moved> = moved.collect();
-        if !moved.is_empty() {
-            self.stage_mend(&Mend::new(moved, Vec::new()));
-        }
-        for Copied { blocks, part } in copied {
-            let last = blocks.len() - 1;
-            for (at, (block, _)) in blocks.into_iter().enumerate() {
-                self.blocks.push(block);
-                self.staged.push(match part {
-                    Some(part) if at == last => Staged::Copy(part),
-                    Some(_) => Staged::Header,
-                    None => Staged::Bare,
-                });
-            }
-        }
-    }
-
-    fn stage_mend(&mut self, mend: &Mend) {
-        let block = mend.block();
-        self.blocks.push(block.clone());
-        self.staged.push(Staged::Mend(block));
-    }
-
-    /// Sends on what could not be sent while it was damaged.
-    pub(crate) fn ship_again(
-        &mut self,
-        access: &mut Access<'_, '_>,
-        logs: &BTreeSet<LogId>,
-        order: bool,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
-        for device in if order { self.greeted() } else { Vec::new() } {
-            self.ship_order(access, device, effects)?;
-        }
-        for log in logs.iter().copied() {
-            let held = self.held(&log);
-            let lacks = |(device, peer): (&DeviceId, &crate::peers::Peer)| {
-                let after = peer.session.theirs(&log);
-                (peer.greeted && after < held).then_some((*device, after))
-            };
-            for (device, after) in self.peers.iter().filter_map(lacks).collect::<Vec<_>>() {
-                self.session_step(access, device, SessionInput::Wanted { log, after }, effects)?;
-            }
-        }
-        Ok(())
+        stage_copies(batch, copied);
+        self.ask_for_copies(members, peers, batch, io)
     }
 }
 
+/// Sends a peer good copies of the parts that are damaged there.
+pub(crate) fn send_copies(io: &mut Io, device: DeviceId, parts: &[Part]) -> Result<()> {
+    let mut blocks: Vec<(Cid, ByteBuf)> = Vec::new();
+    let mut bytes = 0;
+    for part in parts.iter().take(PARTS_MAX) {
+        let found = blocks_of(io.access, part)?;
+        bytes += found.iter().map(|block| block.bytes.len()).sum::<usize>();
+        if bytes > BLOCKS_BYTES_MAX && !blocks.is_empty() {
+            break;
+        }
+        blocks.extend(found.into_iter().map(|one| (one.cid, ByteBuf::from(one.bytes))));
+    }
+    io.send(device, Message::Copies { blocks });
+    Ok(())
+}
+
+/// Includes blocks after a local gap: the peer may need them to send the data that fills it.
+fn blocks_of(access: &Access, part: &Part) -> Result<Vec<Block>> {
+    let found = match part {
+        Part::Event { log, seq } => {
+            let Some(row) = find_event(access, log, *seq)? else { return Ok(Vec::new()) };
+            return halves_of(access, &row);
+        }
+        Part::Entry { i } => {
+            let Some((location, cid)) = find_entry(access, *i)? else { return Ok(Vec::new()) };
+            read_or_report(access, location, &cid)?.map(|bytes| Block { cid, bytes })
+        }
+        Part::Block { cid } => read_block(access, cid)?.map(|bytes| Block { cid: *cid, bytes }),
+    };
+    Ok(found.into_iter().collect())
+}
+
+/// Appends a good copy of an encrypted block that is damaged at `spot`.
+pub(crate) fn stage_copy_of(batch: &mut Batch, block: Block, spot: Spot) {
+    let part = Some(Part::Block { cid: block.cid });
+    stage_copies(batch, vec![Copied { blocks: vec![(block, Some(spot))], part }]);
+}
+
+fn stage_copies(batch: &mut Batch, copied: Vec<Copied>) {
+    // The blocks that the repair record names follow it directly.
+    let is_named = |one: &Copied| one.blocks.iter().all(|(_, spot)| spot.is_some());
+    let (mut copied, others): (Vec<_>, Vec<_>) = copied.into_iter().partition(is_named);
+    copied.extend(others);
+    let spots = copied.iter().flat_map(|one| &one.blocks);
+    let moved = spots.filter_map(|(block, spot)| Some(Moved { cid: block.cid, spot: (*spot)? }));
+    let moved: Vec<Moved> = moved.collect();
+    if !moved.is_empty() {
+        stage_mend(batch, &Mend::new(moved, Vec::new()));
+    }
+    for Copied { blocks, part } in copied {
+        let last = blocks.len() - 1;
+        for (at, (block, _)) in blocks.into_iter().enumerate() {
+            let staged = match part {
+                Some(part) if at == last => Staged::Copy(part),
+                Some(_) => Staged::Header,
+                None => Staged::Bare,
+            };
+            batch.push(staged, block);
+        }
+    }
+}
+
+fn stage_mend(batch: &mut Batch, mend: &Mend) {
+    let block = mend.block();
+    batch.push(Staged::Mend(block.clone()), block);
+}
+
 impl Repairing {
-    /// What is missing from a place of the list on, as much as fits one answer, and where to go on.
-    fn missing(
-        &self,
-        access: &Access<'_, '_>,
-        from: usize,
-    ) -> Result<(Vec<usize>, usize), ReplicaError> {
+    /// The missing parts from index `from` on, as many as fit one response, and where to continue.
+    fn missing(&self, access: &Access, from: usize) -> Result<(Vec<usize>, usize)> {
         let (mut found, mut bytes) = (Vec::new(), 0);
         for at in from..self.repair.lost.len() {
             let Lost::Part { part, .. } = &self.repair.lost[at] else { continue };
@@ -360,8 +325,8 @@ impl Repairing {
     }
 }
 
-/// The header of an event, and its body, if that is whole, too: who asks may have the other half.
-fn halves_of(access: &Access<'_, '_>, row: &EventRow) -> Result<Vec<Block>, ReplicaError> {
+/// An event's header, and its body if that is intact too: the requester may have the other half.
+fn halves_of(access: &Access, row: &EventRow) -> Result<Vec<Block>> {
     let header = read_or_report(access, row.header, &row.id.0)?;
     let Some(bytes) = header else { return Ok(Vec::new()) };
     let body = read_header(&bytes).ok().map(|read| Cid::from_digest(Codec::Raw, read.ct_hash));
@@ -379,12 +344,12 @@ pub fn give_up_block(index: &mut Overlay<'_>, cid: &Cid) {
 }
 
 /// Where the blocks of a part should be.
-pub(crate) fn spots(access: &Access<'_, '_>, part: &Part) -> Result<Vec<Spot>, ReplicaError> {
+pub(crate) fn spots(access: &Access, part: &Part) -> Result<Vec<Spot>> {
     Ok(locations(access, part)?.into_iter().map(Spot::from).collect())
 }
 
-/// Where the index says that a part lies.
-fn locations(access: &Access<'_, '_>, part: &Part) -> Result<Vec<BlockLocation>, ReplicaError> {
+/// The indexed locations of a part.
+fn locations(access: &Access, part: &Part) -> Result<Vec<BlockLocation>> {
     Ok(match part {
         Part::Event { log, seq } => {
             let row: Option<EventRow> = rows::get(access.index, &rows::event_key(log, *seq))?;
@@ -401,22 +366,16 @@ fn locations(access: &Access<'_, '_>, part: &Part) -> Result<Vec<BlockLocation>,
     })
 }
 
-/// A whole copy of a part, of what a peer sent and what can be read here.
-fn copy_of(
-    access: &Access<'_, '_>,
-    part: Part,
-    gaps: &[Gap],
-    given: &Given,
-) -> Result<Option<Copied>, ReplicaError> {
-    let block =
-        |location: BlockLocation, cid: Cid| -> Result<Option<(Block, Spot)>, ReplicaError> {
-            let bytes = match access.blocks.read(location, &cid) {
-                Ok(bytes) => Some(bytes),
-                Err(ReadError::Damaged { .. }) => given.get(&cid).cloned(),
-                Err(error) => return Err(error.into()),
-            };
-            Ok(bytes.map(|bytes| (Block { cid, bytes }, location.into())))
+/// A complete copy of a part, from the blocks that a peer sent and those that are readable here.
+fn copy_of(access: &Access, part: Part, gaps: &[Gap], given: &Given) -> Result<Option<Copied>> {
+    let block = |location: BlockLocation, cid: Cid| -> Result<Option<(Block, Spot)>> {
+        let bytes = match access.blocks.read(location, &cid) {
+            Ok(bytes) => Some(bytes),
+            Err(ReadError::Damaged { .. }) => given.get(&cid).cloned(),
+            Err(error) => return Err(error.into()),
         };
+        Ok(bytes.map(|bytes| (Block { cid, bytes }, location.into())))
+    };
     let blocks = match part {
         Part::Event { log, seq } => {
             let row: Option<EventRow> = rows::get(access.index, &rows::event_key(&log, seq))?;
@@ -434,7 +393,8 @@ fn copy_of(
         Part::Block { cid } => {
             let row: Option<BlockRow> = rows::get(access.index, &rows::block_key(&cid))?;
             let Some(row) = row else {
-                // It was damaged when the index was built. In front it comes before its list.
+                // It was damaged when the index was built. Stored in front, it precedes its
+                // manifest.
                 let bytes = given.get(&cid).cloned();
                 let block = bytes.map(|bytes| (Block { cid, bytes }, Some(Spot::default())));
                 return Ok(block.map(|one| Copied { blocks: vec![one], part: Some(part) }));
@@ -451,11 +411,11 @@ fn copy_of(
 
 /// Moves the row of a part to its good copy, which is durable. Returns the log of an event.
 pub(crate) fn note_copy(
-    access: &mut Access<'_, '_>,
+    access: &mut Access,
     part: Part,
     header: BlockLocation,
     location: BlockLocation,
-) -> Result<Option<LogId>, ReplicaError> {
+) -> Result<Option<LogId>> {
     match part {
         Part::Event { log, seq } => {
             let key = rows::event_key(&log, seq);
@@ -472,7 +432,7 @@ pub(crate) fn note_copy(
                 rows::put(access, key, &EntryRow { location, ..row });
             }
         }
-        Part::Block { cid } => crate::pins::tree::index_block(access, &cid, location)?,
+        Part::Block { cid } => index_block(access, &cid, location)?,
     }
     Ok(None)
 }

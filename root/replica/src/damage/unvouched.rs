@@ -6,12 +6,9 @@
 //! events that are not held, a place of the order that names an unknown record, a set that lacks a
 //! block. Damage by which something is missing is never taken for mended.
 
-use crate::access::{Access, ReplicaError};
-use crate::damage::inventory::{LOST_MAX, Lost};
-use crate::peers::message::Part;
-use crate::pins::manifest::Manifest;
-use crate::replica::Replica;
+use crate::pins::stored_manifests;
 use crate::rows::{self, EntryRow, EventRow};
+use crate::{Access, LOST_MAX, Logs, Lost, Manifest, Membership, Order, Part, Result};
 use rhizome_block::{Cid, Codec, peek_kind};
 use rhizome_cluster::{Entry, EntryBody};
 use rhizome_log::{BlockLocation, Gap, LogId, RUN_BYTES_MAX, RunSignature, Spot, read_header};
@@ -106,67 +103,66 @@ pub struct Missing {
     pub blocks: Vec<Lost>,
 }
 
-impl Replica {
-    /// What is missing by `gaps`. `holes` is all damage that a power cut may have left, mended or
-    /// not.
-    pub fn missing(
-        &self,
-        access: &Access<'_, '_>,
-        traces: &Traces,
-        gaps: &[Gap],
-        holes: &[Gap],
-    ) -> Result<Missing, ReplicaError> {
-        let mut shows_at = self.awaited_entry(access)?;
-        for (log, trace) in &traces.logs {
-            let held = self.held(log);
-            let (seq, spot) = trace.newest(log.author == self.device(), gaps);
-            if seq <= held {
-                continue;
-            }
-            let last: Option<EventRow> = rows::get(access.index, &rows::event_key(log, held))?;
-            let since = last.map_or_else(Spot::default, |row| row.body.into());
-            let is_cut = holes.iter().any(|hole| (since..=spot).contains(&hole.at));
-            if trace.acknowledged > held || !is_cut {
-                shows_at = shows_at.max(Some(spot));
+pub(crate) fn missing(
+    members: &Membership,
+    logs: &Logs,
+    order: &Order,
+    access: &Access,
+    traces: &Traces,
+    gaps: &[Gap],
+    holes: &[Gap],
+) -> Result<Missing> {
+    let mut shows_at = awaited_entry(members, logs, order, access)?;
+    for (log, trace) in &traces.logs {
+        let held = logs.held(log);
+        let (seq, spot) = trace.newest(log.author == members.device(), gaps);
+        if seq <= held {
+            continue;
+        }
+        let last: Option<EventRow> = rows::get(access.index, &rows::event_key(log, held))?;
+        let since = last.map_or_else(Spot::default, |row| row.body.into());
+        let is_cut = holes.iter().any(|hole| (since..=spot).contains(&hole.at));
+        if trace.acknowledged > held || !is_cut {
+            shows_at = shows_at.max(Some(spot));
+        }
+    }
+    let blocks = match gaps.iter().find(|gap| !holes.contains(gap)) {
+        Some(gap) => lacking_in_sets(access, gap.at)?,
+        None => Vec::new(),
+    };
+    let gaps = gaps.iter().filter(|gap| Some(gap.at) <= shows_at).copied().collect();
+    Ok(Missing { gaps, blocks })
+}
+
+/// Where the entry lies at which the order stands still, if that names an unknown record, or
+/// events of this device: all that it writes later waits behind those, in whichever log.
+fn awaited_entry(
+    members: &Membership,
+    logs: &Logs,
+    order: &Order,
+    access: &Access,
+) -> Result<Option<Spot>> {
+    let next = rows::entry_key(order.applied().i + 1);
+    let next: Option<EntryRow> = rows::get(access.index, &next)?;
+    let is_unknown = |row: &EntryRow| match &row.body {
+        EntryBody::Control { .. } => !logs.has_named(members, &row.body),
+        EntryBody::Range { log, head, .. } => {
+            log.author == members.device() && logs.held(log) < head.seq
+        }
+    };
+    Ok(next.filter(is_unknown).map(|row| row.location.into()))
+}
+
+/// The list of a set is stored once all its blocks are.
+fn lacking_in_sets(access: &Access, spot: Spot) -> Result<Vec<Lost>> {
+    let mut lost = Vec::new();
+    for (_, list) in stored_manifests(access)? {
+        let Some(list) = Manifest::of_row(&list) else { continue };
+        for cid in list.all_blocks(access)?.blocks {
+            if lost.len() < LOST_MAX && access.index.get(&rows::block_key(&cid))?.is_none() {
+                lost.push(Lost::Part { part: Part::Block { cid }, spot });
             }
         }
-        let blocks = match gaps.iter().find(|gap| !holes.contains(gap)) {
-            Some(gap) => self.lacking_in_sets(access, gap.at)?,
-            None => Vec::new(),
-        };
-        let gaps = gaps.iter().filter(|gap| Some(gap.at) <= shows_at).copied().collect();
-        Ok(Missing { gaps, blocks })
     }
-
-    /// Where the entry lies at which the order stands still, if that names an unknown record, or
-    /// events of this device: all that it writes later waits behind those, in whichever log.
-    fn awaited_entry(&self, access: &Access<'_, '_>) -> Result<Option<Spot>, ReplicaError> {
-        let next = rows::entry_key(self.order.applied.i + 1);
-        let next: Option<EntryRow> = rows::get(access.index, &next)?;
-        let is_unknown = |row: &EntryRow| match &row.body {
-            EntryBody::Control { .. } => !self.has_named(&row.body),
-            EntryBody::Range { log, head, .. } => {
-                log.author == self.device() && self.held(log) < head.seq
-            }
-        };
-        Ok(next.filter(is_unknown).map(|row| row.location.into()))
-    }
-
-    /// The list of a set is stored once all its blocks are.
-    fn lacking_in_sets(
-        &self,
-        access: &Access<'_, '_>,
-        spot: Spot,
-    ) -> Result<Vec<Lost>, ReplicaError> {
-        let mut lost = Vec::new();
-        for (_, list) in self.manifests(access)? {
-            let Some(list) = Manifest::of_row(&list) else { continue };
-            for cid in list.all_blocks(access)?.blocks {
-                if lost.len() < LOST_MAX && access.index.get(&rows::block_key(&cid))?.is_none() {
-                    lost.push(Lost::Part { part: Part::Block { cid }, spot });
-                }
-            }
-        }
-        Ok(lost)
-    }
+    Ok(lost)
 }

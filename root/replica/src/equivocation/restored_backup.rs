@@ -14,24 +14,13 @@
 //! A folder that runs twice contradicts itself for as long as it does. So this happens once a day
 //! at most; the alarm names the device in any case.
 
-use crate::access::{Access, ReplicaError};
-use crate::control::command::CommandError;
-use crate::equivocation::forked_order::Proof;
-use crate::input::{Effect, Tick};
 use crate::order::ENTRIES_MAX;
-use crate::order::reform::as_reform;
 use crate::peers::ENTRIES_UNDER_WAY_MAX;
-use crate::replica::{Replica, Role};
+use crate::{Forks, Membership, Order, Peers, Proof};
 use rhizome_block::Cid;
 use rhizome_cluster::{Certificate, Entry, EntryBody};
-use rhizome_identity::{
-    Author, Capability, ControlBody, ControlLog, ControlRecord, DeviceId, NEWCOMER_WAIT_MS, Reform,
-    RevokeReason,
-};
+use rhizome_identity::DeviceId;
 use rhizome_log::ChainPosition;
-
-/// How long after such a generation began the next one may.
-const PAUSE_MS: u64 = NEWCOMER_WAIT_MS;
 
 /// What somebody shows of the order that this device gave before.
 #[derive(Clone, Copy, Debug)]
@@ -52,12 +41,18 @@ fn last_record(entries: &[Entry]) -> Option<Cid> {
     })
 }
 
-impl Replica {
-    /// Notes a proof that this device, which nobody else orders with, gave places twice. One of an
-    /// earlier generation is about what fell long ago.
-    pub(crate) fn note_restored_backup(&mut self, from: DeviceId, proof: &Proof) {
+impl Forks {
+    /// Notes a proof that this device, as the sole voter, assigned positions twice. A proof from an
+    /// earlier generation concerns an order that was abandoned long ago.
+    pub(super) fn note_restored_backup(
+        &mut self,
+        members: &Membership,
+        order: &Order,
+        from: DeviceId,
+        proof: &Proof,
+    ) {
         let (ours, theirs) = (&proof.ours.certificate, &proof.theirs.certificate);
-        let is_ours = self.is_own_order(ours) && self.is_own_order(theirs);
+        let is_ours = order.is_own_order(members, ours) && order.is_own_order(members, theirs);
         if is_ours && self.restored_backup.is_none() && !proof.theirs.entries.is_empty() {
             let (after, seen) = (proof.theirs.after.i, theirs.seen);
             let record = last_record(&proof.theirs.entries);
@@ -65,14 +60,16 @@ impl Replica {
         }
     }
 
-    /// Notes that the order which somebody shows goes on.
+    /// Notes further entries of the order that a peer is sending.
     pub(crate) fn note_further(
         &mut self,
+        members: &Membership,
+        order: &Order,
         by: DeviceId,
         entries: &[Entry],
         certificate: &Certificate,
     ) {
-        let goes_on = self.is_own_order(certificate);
+        let goes_on = order.is_own_order(members, certificate);
         if let Some(backup) = &mut self.restored_backup
             && goes_on
             && backup.from == by
@@ -83,117 +80,21 @@ impl Replica {
         }
     }
 
-    fn is_own_order(&self, certificate: &Certificate) -> bool {
-        self.order.role == Role::Sequencer
-            && certificate.seen.g == self.order.generation
-            && self.certified_alone(certificate)
-    }
-
-    /// Whether more is on its way of what somebody shows.
-    fn comes_more(&self, backup: &RestoredBackup) -> bool {
-        let end = self.peers.get(&backup.from).map_or(0, |peer| peer.order_end.i);
-        let most = backup.after + ENTRIES_UNDER_WAY_MAX - ENTRIES_MAX as u64;
-        backup.seen.i < end.min(most)
-    }
-
-    /// Goes on behind the places that others know.
-    pub(crate) fn mend_restored_backup(
+    /// The end of the forgotten order and its last control record, once the peer has sent it all.
+    pub(crate) fn take_restored_backup(
         &mut self,
-        tick: Tick,
-        access: &Access<'_, '_>,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
-        // Nobody else may have what somebody showed who is gone again.
+        peers: &Peers,
+    ) -> Option<(ChainPosition, Option<Cid>)> {
         self.restored_backup =
-            self.restored_backup.filter(|backup| self.peers.contains_key(&backup.from));
-        let Some(backup) = self.restored_backup.filter(|backup| !self.comes_more(backup)) else {
-            return Ok(());
-        };
-        self.restored_backup = None;
-        if self.is_rewinding() || self.was_mended_lately(tick) {
-            return Ok(());
-        }
-        let lost = backup.record.and_then(|last| Some((last, self.reopened_for(&last)?)));
-        let began = match lost {
-            Some((last, both)) => self.reform_after_lost(tick, backup.seen, last, both),
-            None => self.reform_here(tick, backup.seen),
-        };
-        match began {
-            Ok(()) => tracing::warn!(
-                i = backup.seen.i,
-                "this device was restored from a backup; starting a reform"
-            ),
-            Err(error) => {
-                tracing::warn!(%error,
-                    "this device was restored from a backup but cannot start a reform");
-            }
-        }
-        self.control_changed(effects);
-        self.weigh_losing_branches(access)
+            self.restored_backup.filter(|backup| peers.is_connected(&backup.from));
+        let backup = self.restored_backup.take_if(|backup| !expects_more_entries(peers, backup))?;
+        Some((backup.seen, backup.record))
     }
+}
 
-    fn reform_here(&mut self, tick: Tick, base: ChainPosition) -> Result<(), CommandError> {
-        self.stage_control(self.reform_behind(tick, base)?, None).map(drop)
-    }
-
-    /// A reform is refused that forgets a record which has its place before the base. So this one
-    /// follows the `last` of those, which lost here; `both` has that branch and this device's.
-    ///
-    /// It cannot win where the kit signed for what is here. Then the order that is here goes on,
-    /// if no log is forked: what this device wrote before it was put back would fall.
-    fn reform_after_lost(
-        &mut self,
-        tick: Tick,
-        base: ChainPosition,
-        last: Cid,
-        mut both: ControlLog,
-    ) -> Result<(), CommandError> {
-        let mut theirs = both.clone();
-        theirs.commit(last).expect("the record was placed there");
-        let ours = std::mem::replace(&mut self.control, theirs);
-        let reform = self.reform_behind(tick, base);
-        self.control = ours;
-        let reform = reform?;
-        if both.insert(reform.clone()).is_ok() && both.head() == reform.cid() {
-            self.keep_losing_record(reform, None);
-            return Ok(());
-        }
-        match self.first_incarnation > 0 && self.forks.forked_by(self.device()).is_empty() {
-            true => self.reform_here(tick, self.order.applied),
-            false => Err(CommandError::Overrules),
-        }
-    }
-
-    /// The record by which this device orders on from `base`. It takes no keys of lost branches
-    /// along: a removal that lost is to be said again first.
-    fn reform_behind(
-        &self,
-        tick: Tick,
-        base: ChainPosition,
-    ) -> Result<ControlRecord, CommandError> {
-        let (me, state) = (self.device(), self.control.state());
-        if !state.may(&me, Capability::Admin) {
-            return Err(CommandError::NoAdmin);
-        }
-        let reform = Reform {
-            generation: state.generation() + 1,
-            voters: vec![me],
-            base,
-            revoked: Vec::new(),
-            epoch: self.epoch_change_with(None, tick, &[], &[])?,
-            reason: RevokeReason::Lost,
-        };
-        Ok(self.signed(tick, ControlBody::Reform(reform)))
-    }
-
-    /// Whether this device did that a moment ago.
-    fn was_mended_lately(&self, tick: Tick) -> bool {
-        let me = Author::Device(self.device());
-        let alone = |record: &&ControlRecord| {
-            let revoked = as_reform(record).map(|reform| &reform.revoked);
-            record.author() == me && revoked.is_some_and(Vec::is_empty)
-        };
-        let newest = self.newest_reform().filter(alone);
-        newest.is_some_and(|one| tick.now_ms.abs_diff(one.clock() >> 16) < PAUSE_MS)
-    }
+/// Whether the peer is still sending entries of that order.
+fn expects_more_entries(peers: &Peers, backup: &RestoredBackup) -> bool {
+    let end = peers.get(&backup.from).map_or(0, |peer| peer.order_end.i);
+    let most = backup.after + ENTRIES_UNDER_WAY_MAX - ENTRIES_MAX as u64;
+    backup.seen.i < end.min(most)
 }

@@ -16,7 +16,7 @@ const WINDOW_MS: u64 = 30 * 24 * 60 * 60 * 1000;
 const RECORDS_MAX: usize = 256;
 
 /// The devices that keep losing their vote. The control log decides, so that all admins agree.
-pub(super) fn intermittent(control: &ControlLog, now_ms: u64) -> BTreeSet<DeviceId> {
+pub(crate) fn intermittent(control: &ControlLog, now_ms: u64) -> BTreeSet<DeviceId> {
     let newest = control.iter_from(1).rev().take(RECORDS_MAX);
     let changes: Vec<_> = newest.filter_map(voter_change).collect();
     let mut losses: BTreeMap<DeviceId, usize> = BTreeMap::new();

@@ -5,10 +5,7 @@
 //! second. A rollback or a checkpoint erases the first order, so the device remembers its groups
 //! separately. See `docs/format/base.md`.
 
-use crate::access::{Access, ReplicaError};
-use crate::checkpoints::base::Base;
-use crate::replica::Replica;
-use crate::rows;
+use crate::{Access, Base, Membership, Order, Result, rows};
 use rhizome_block::{Block, Version, decode, kind};
 use rhizome_log::ChainPosition;
 use serde::{Deserialize, Serialize};
@@ -44,7 +41,7 @@ impl PastGroups {
     }
 
     /// Adds the groups of a journal block.
-    pub(crate) fn replay(&mut self, access: &mut Access<'_, '_>, bytes: &[u8]) {
+    pub(crate) fn replay(&mut self, access: &mut Access, bytes: &[u8]) {
         match decode::<Self>(bytes) {
             Ok(stored) => *self = self.with(stored.groups),
             Err(error) => tracing::error!(%error, "cannot read the list of past Raft groups"),
@@ -52,19 +49,19 @@ impl PastGroups {
         self.store(access);
     }
 
-    fn store(&self, access: &mut Access<'_, '_>) {
+    fn store(&self, access: &mut Access) {
         if !self.groups.is_empty() {
             rows::put(access, rows::past_groups_key(), self);
         }
     }
 }
 
-impl Replica {
+impl Order {
     /// Whether this device must stay out of the current generation's group, because it may have
     /// Raft state from another group of that generation.
     pub(crate) fn must_abstain(&self) -> bool {
-        let generation = self.order.generation;
-        let start = self.order.base_of.get(&generation);
+        let generation = self.generation;
+        let start = self.base_of.get(&generation);
         let is_other = |past: &Group| past.0 == generation && Some(&past.1) != start;
         self.reforms.void_to(generation).is_some()
             || self.reforms.past_groups.groups.iter().any(is_other)
@@ -72,18 +69,19 @@ impl Replica {
 
     /// Stores the groups before a rollback. An index rebuild repeats the rollback, so a row is
     /// enough until the journal is pruned.
-    pub(crate) fn store_past_groups(&self, access: &mut Access<'_, '_>) {
-        self.reforms.past_groups.with(self.joined_groups()).store(access);
+    pub(super) fn store_past_groups(&self, members: &Membership, access: &mut Access) {
+        self.reforms.past_groups.with(self.joined_groups(members)).store(access);
     }
 
     /// The groups that a journal starting at `base` could meet again in another form, if any.
     pub(crate) fn past_groups_block(
         &self,
-        access: &Access<'_, '_>,
+        members: &Membership,
+        access: &Access,
         base: &Base,
-    ) -> Result<Option<Block>, ReplicaError> {
-        let keeps_order = self.place(access, base.seen.i)? == Some(base.seen);
-        let left = if keeps_order { Vec::new() } else { self.joined_groups() };
+    ) -> Result<Option<Block>> {
+        let keeps_order = self.position_at(members, access, base.seen.i)? == Some(base.seen);
+        let left = if keeps_order { Vec::new() } else { self.joined_groups(members) };
         let mut past = self.reforms.past_groups.with(left);
         past.groups.retain(|group| group.0 >= base.seen.g && !base.generations.contains(group));
         let encode = || Block::encode(&past).expect("past groups have a DAG-CBOR form");
@@ -91,12 +89,16 @@ impl Replica {
     }
 
     /// The groups of the local order in which this device is or was a voter.
-    fn joined_groups(&self) -> Vec<Group> {
+    fn joined_groups(&self, members: &Membership) -> Vec<Group> {
         let has_joined = |(generation, _): &Group| {
-            let mut sets = self.order.voters.get(generation).into_iter().flatten();
-            sets.any(|voters| voters.len() > 1 && voters.contains(&self.device()))
+            let mut sets = members.voter_history().get(generation).into_iter().flatten();
+            sets.any(|voters| voters.len() > 1 && voters.contains(&members.device()))
         };
-        let all = self.order.base_of.iter().map(|(generation, start)| (*generation, *start));
+        let all = self.base_of.iter().map(|(generation, start)| (*generation, *start));
         all.filter(has_joined).collect()
+    }
+
+    pub(crate) fn replay_past_groups(&mut self, access: &mut Access, bytes: &[u8]) {
+        self.reforms.past_groups.replay(access, bytes);
     }
 }

@@ -4,10 +4,8 @@
 //! version by its position, so a reader must never see a part of an entry. The device that
 //! sequences therefore also splits a long range into several entries.
 
-use crate::access::{Access, ReplicaError};
-use crate::replica::Replica;
-use crate::rows;
-use crate::stage::Staged;
+use crate::batch::Staged;
+use crate::{Access, Order, Result, rows};
 use rhizome_cluster::EntryBody;
 use rhizome_log::{Head, LogId, RunSignature};
 use std::ops::ControlFlow;
@@ -22,44 +20,36 @@ pub(crate) struct Slices {
     has_backlog: bool,
 }
 
-impl Slices {
-    pub(super) const fn begin(&mut self) {
-        self.has_backlog = false;
+impl Order {
+    pub(crate) const fn apply_in_slices(&mut self, events_max: usize) {
+        self.slices.events_max = Some(events_max);
+    }
+
+    pub(crate) const fn has_backlog(&self) -> bool {
+        self.slices.has_backlog
+    }
+
+    pub(crate) fn begin_slice(&mut self) {
+        self.slices.has_backlog = false;
     }
 
     /// Whether the slice ends before the next entry, after this many events took effect.
     ///
     /// Events that `arrived` in this batch do not count. They are folded now in any case, and would
     /// be folded twice if they stayed pending.
-    pub(super) fn ends_after(&mut self, events: usize, arrived: usize) -> bool {
-        let events = events.saturating_sub(arrived);
-        self.has_backlog = self.events_max.is_some_and(|max| events >= max.max(1));
-        self.has_backlog
-    }
-}
-
-impl Replica {
-    /// Stops applying the order after the entry that commits `events_max` events of earlier
-    /// batches. The driver must then check [`Self::has_backlog`] after each batch, and must not
-    /// replay blocks with this replica any more.
-    pub const fn apply_in_slices(&mut self, events_max: usize) {
-        self.order.slices.events_max = Some(events_max);
-    }
-
-    /// Whether the driver must step [`crate::Input::Resume`] to apply the next slice. Other inputs
-    /// may come first.
-    #[must_use]
-    pub const fn has_backlog(&self) -> bool {
-        self.order.slices.has_backlog
+    pub(crate) fn ends_slice(&mut self, events: usize, arrived: usize) -> bool {
+        let (events, slices) = (events.saturating_sub(arrived), &mut self.slices);
+        slices.has_backlog = slices.events_max.is_some_and(|max| events >= max.max(1));
+        slices.has_backlog
     }
 }
 
 /// Adds the entries that sequence a log from `from` to `head`.
-pub(super) fn push_ranges(
-    (access, staged): (&Access<'_, '_>, &[Staged]),
+pub(crate) fn push_ranges(
+    (access, staged): (&Access, &[Staged]),
     bodies: &mut Vec<EntryBody>,
     (log, mut from, head): (LogId, u64, Head),
-) -> Result<(), ReplicaError> {
+) -> Result<()> {
     while head.seq - from >= 2 * RANGE_EVENTS
         && let Some(end) = first_signed((access, staged), &log, from + RANGE_EVENTS - 1, head.seq)?
     {
@@ -72,11 +62,11 @@ pub(super) fn push_ranges(
 
 /// The first signed head in `from..to`.
 fn first_signed(
-    (access, staged): (&Access<'_, '_>, &[Staged]),
+    (access, staged): (&Access, &[Staged]),
     log: &LogId,
     from: u64,
     to: u64,
-) -> Result<Option<Head>, ReplicaError> {
+) -> Result<Option<Head>> {
     let mut stored = None;
     let (start, end) = (rows::signature_key(log, from), rows::signature_key(log, to));
     access.index.scan(&start, Some(&end), &mut |_, value| {

@@ -4,12 +4,9 @@
 //! that only meet through a host learn them too. This is local knowledge: it may decide which
 //! format to write, never how to fold an event. See `docs/format/support.md`.
 
-use crate::access::{Access, ReplicaError};
-use crate::input::{CloseReason, Effect};
-use crate::peers::message::Message;
-use crate::replica::Replica;
 use crate::rows::space;
-use rhizome_block::{Version, decode, encode, kind, peek_kind, peek_version};
+use crate::{Access, Effect, Membership, Message, Peers, ReplicaKeys, Result};
+use rhizome_block::{Version, decode, encode, kind};
 use rhizome_identity::{DeviceId, Signature, SigningKeys, verify};
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
@@ -20,16 +17,13 @@ use std::ops::ControlFlow;
 pub const SUPPORT_LEVEL: u32 = 1;
 
 /// Statements travel in [`Message::Seals`], where level 0 builds skip versions above 3.
-const VERSION: u8 = 4;
+pub(crate) const VERSION: u8 = 4;
 
 const SIGN_DOMAIN: &str = "support";
 
 /// Maximum number of statements from unknown devices. A statement can overtake the control record
 /// that enrolls its author.
 const UNKNOWN_AUTHORS_MAX: usize = 64;
-
-/// Maximum number of statements that are verified per message.
-const STATEMENTS_MAX: usize = 1024;
 
 kind! {
     /// Kind of a support statement.
@@ -91,7 +85,7 @@ pub(crate) struct Support {
 
 impl Support {
     /// Loads the stored statements, whose signatures were verified on receipt.
-    pub(crate) fn open(access: &Access<'_, '_>) -> Result<Self, ReplicaError> {
+    pub(crate) fn open(access: &Access) -> Result<Self> {
         let mut statements = BTreeMap::new();
         access.index.scan_prefix(&[space::SUPPORT], &mut |_, bytes| {
             statements.extend(decode::<Statement>(bytes).ok().map(|one| (one.author, one)));
@@ -101,34 +95,21 @@ impl Support {
     }
 }
 
-impl Replica {
-    /// Whether `device` is known to support `feature`.
-    #[must_use]
-    pub fn supports(&self, device: &DeviceId, feature: Feature) -> bool {
+impl Peers {
+    pub(crate) fn supports(&self, device: &DeviceId, feature: Feature) -> bool {
         self.support_level(device) >= feature.level()
     }
 
-    /// Whether every live device and host, dormant or not, is known to support `feature`. It
-    /// becomes false again when a device is enrolled, until that device's statement arrives.
-    #[must_use]
-    pub fn all_support(&self, feature: Feature) -> bool {
-        self.lacking(feature).is_empty()
-    }
-
-    /// The live devices and hosts that are not known to support `feature`.
-    #[must_use]
-    pub fn lacking(&self, feature: Feature) -> Vec<DeviceId> {
-        let live = self.control.state().devices().filter(|(_, device)| device.is_live());
+    pub(crate) fn lacking(&self, members: &Membership, feature: Feature) -> Vec<DeviceId> {
+        let live = members.state().devices().filter(|(_, device)| device.is_live());
         live.map(|(id, _)| id).filter(|id| !self.supports(id, feature)).collect()
     }
 
-    /// Announces `level` until the replica is reopened, to test mixed versions. At level 0 it
-    /// neither sends nor stores statements.
-    pub const fn set_support_level(&mut self, level: u32) {
+    pub(crate) const fn set_support_level(&mut self, level: u32) {
         self.support.own_level = level;
     }
 
-    fn support_level(&self, device: &DeviceId) -> u32 {
+    pub(crate) fn support_level(&self, device: &DeviceId) -> u32 {
         if *device == self.device() {
             return self.support.own_level;
         }
@@ -136,46 +117,30 @@ impl Replica {
     }
 
     /// Sends this device's statement, and those of other devices if the peer understands them.
-    pub(crate) fn send_support(&self, device: DeviceId, effects: &mut Vec<Effect>) {
+    pub(crate) fn send_support(
+        &self,
+        keys: &ReplicaKeys,
+        members: &Membership,
+        device: DeviceId,
+        effects: &mut Vec<Effect>,
+    ) {
         if self.support.own_level == 0 {
             return;
         }
-        let own = Statement::sign(self.keys.signing(), self.support.own_level);
-        let (state, understands) = (self.control.state(), self.support_level(&device) > 0);
+        let own = Statement::sign(keys.signing(), self.support.own_level);
+        let (state, understands) = (members.state(), self.support_level(&device) > 0);
         let others = self.support.statements.values();
         let others = others.filter(|one| understands && state.is_live(&one.author));
         let seals = [&own].into_iter().chain(others).map(Statement::to_bytes).collect();
         effects.push(Effect::Send(device, Message::Seals { seals }));
     }
 
-    /// Stores and relays the statements in a [`Message::Seals`], and returns its other items.
-    pub(crate) fn take_support(
-        &mut self,
-        access: &mut Access<'_, '_>,
-        from: DeviceId,
-        items: Vec<ByteBuf>,
-        effects: &mut Vec<Effect>,
-    ) -> Result<Vec<ByteBuf>, ReplicaError> {
-        let (statements, others): (Vec<_>, Vec<_>) = items.into_iter().partition(|bytes| {
-            peek_kind(bytes) == Some("support") && peek_version(bytes) == Some(VERSION.into())
-        });
-        for bytes in statements.into_iter().take(STATEMENTS_MAX) {
-            match decode::<Statement>(&bytes) {
-                Ok(statement) if !self.wants_statement(&statement) => {}
-                Ok(statement) if statement.is_authentic() => {
-                    self.store_statement(access, from, statement, effects)?;
-                }
-                _ => {
-                    effects.push(Effect::Close(from, CloseReason::Misbehaved));
-                    return Ok(Vec::new());
-                }
-            }
-        }
-        Ok(others)
-    }
-
-    fn wants_statement(&self, Statement { author, level, .. }: &Statement) -> bool {
-        let is_unknown = |device: &&DeviceId| self.control.state().device(device).is_none();
+    pub(crate) fn wants_statement(
+        &self,
+        members: &Membership,
+        Statement { author, level, .. }: &Statement,
+    ) -> bool {
+        let is_unknown = |device: &&DeviceId| members.state().device(device).is_none();
         let unknown = || self.support.statements.keys().filter(is_unknown).count();
         self.support.own_level > 0
             && *author != self.device()
@@ -183,36 +148,15 @@ impl Replica {
             && (!is_unknown(&author) || unknown() < UNKNOWN_AUTHORS_MAX)
     }
 
-    fn store_statement(
+    /// Stores a statement, and returns its author and encoding.
+    pub(crate) fn save_statement(
         &mut self,
-        access: &mut Access<'_, '_>,
-        from: DeviceId,
+        access: &mut Access,
         statement: Statement,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
+    ) -> (DeviceId, ByteBuf) {
         let (author, bytes) = (statement.author, statement.to_bytes());
         access.index.put([&[space::SUPPORT], author.0.as_slice()].concat(), bytes.to_vec());
         self.support.statements.insert(author, statement);
-        for peer in self.greeted() {
-            if peer == author {
-                self.support_learned(access, peer, effects)?;
-            } else if peer != from && self.support_level(&peer) > 0 {
-                effects.push(Effect::Send(peer, Message::Seals { seals: vec![bytes.clone()] }));
-            }
-        }
-        Ok(())
-    }
-
-    /// Sends a connected peer the messages that were withheld while its level was unknown.
-    fn support_learned(
-        &mut self,
-        access: &mut Access<'_, '_>,
-        device: DeviceId,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), ReplicaError> {
-        self.send_support(device, effects);
-        self.announce_releases(device, effects);
-        self.hand_out(access, device, effects)?;
-        self.offer(access, device, &self.pins_held(access)?, effects)
+        (author, bytes)
     }
 }

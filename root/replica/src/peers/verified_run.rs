@@ -1,7 +1,7 @@
 //! Verifies and decrypts a run without the replica, so that a driver can do it on another thread
 //! while the replica stores the previous run.
 
-use crate::replica::Replica;
+use crate::ReplicaKeys;
 use rhizome_identity::EpochId;
 use rhizome_log::{Event, LogTag, Payload, Run, RunSignature};
 use rhizome_seal::EventKey;
@@ -21,7 +21,11 @@ impl std::fmt::Debug for RunKey {
 }
 
 impl RunKey {
-    /// The epoch and app of the last event of `run`, for [`Replica::run_key`].
+    pub(crate) fn derive(keys: &ReplicaKeys, epoch: EpochId, tag: LogTag) -> Option<Self> {
+        Some(Self { epoch, tag, key: keys.derive_event_key(&epoch, &tag)? })
+    }
+
+    /// The epoch and app of the last event of `run`, for [`crate::Replica::run_key`].
     #[must_use]
     pub fn name_for(run: &Run) -> Option<(EpochId, LogTag)> {
         Some((run.stretches.last()?.epoch, run.log.tag))
@@ -89,22 +93,13 @@ impl VerifiedRun {
     }
 }
 
-impl Replica {
-    /// The key for [`VerifiedRun::new`], if this device has it.
-    #[must_use]
-    pub fn run_key(&self, (epoch, tag): (EpochId, LogTag)) -> Option<RunKey> {
-        Some(RunKey { epoch, tag, key: self.keys.derive_event_key(&epoch, &tag)? })
-    }
-
-    /// The decrypted payloads, then `None` without end. A control record can replace an epoch's
-    /// secret, so payloads count only if their key is still the current one.
-    pub(crate) fn current_payloads(
-        &mut self,
-        Decrypted { key, payloads }: Decrypted,
-    ) -> impl Iterator<Item = Option<Payload>> + use<> {
-        let is_current =
-            key.is_some_and(|it| self.keys.event_key(&it.epoch, &it.tag) == Some(it.key));
-        let payloads = if is_current { payloads } else { Vec::new() };
-        payloads.into_iter().chain(std::iter::repeat_with(|| None))
-    }
+/// The decrypted payloads, then `None` without end. A control record can replace an epoch's
+/// secret, so payloads count only if their key is still the current one.
+pub(crate) fn current_payloads(
+    keys: &mut ReplicaKeys,
+    Decrypted { key, payloads }: Decrypted,
+) -> impl Iterator<Item = Option<Payload>> + use<> {
+    let is_current = key.is_some_and(|it| keys.event_key(&it.epoch, &it.tag) == Some(it.key));
+    let payloads = if is_current { payloads } else { Vec::new() };
+    payloads.into_iter().chain(std::iter::repeat_with(|| None))
 }

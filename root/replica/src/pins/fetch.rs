@@ -6,13 +6,11 @@
 //! on with the next for as long as it wins by far. Where our own line is the narrow one it
 //! does not.
 
-use crate::access::{Access, ReplicaError};
-use crate::input::Effect;
-use crate::peers::message::Message;
-use crate::pins::tree::{Listing, ManifestNode};
-use crate::pins::{WANT_MAX, has_block};
-use crate::replica::Replica;
-use crate::rows;
+use crate::pins::store_block;
+use crate::{
+    Access, Batch, Checkpoints, Effect, JournalBase, Listing, ManifestNode, Message, Peers, Result,
+    Transfers, WANT_MAX, has_block, rows,
+};
 use rhizome_block::{Block, Cid, Codec, Gather};
 use rhizome_identity::DeviceId;
 use serde_bytes::ByteBuf;
@@ -69,11 +67,7 @@ impl Fetch {
     }
 
     /// Adds the blocks at and below `links` that are not stored here.
-    pub(super) fn add(
-        &mut self,
-        access: &Access<'_, '_>,
-        links: &[Cid],
-    ) -> Result<(), ReplicaError> {
+    pub(super) fn add(&mut self, access: &Access, links: &[Cid]) -> Result<()> {
         let read_node = &mut |cid: &Cid| access.index.get(&rows::node_key(cid));
         let Listing { blocks, unread } = Listing::below(links, &mut self.visited, read_node)?;
         self.missing.extend(unread);
@@ -87,7 +81,7 @@ impl Fetch {
         Ok(())
     }
 
-    /// Takes a block off the lists; says whether it stood there.
+    /// Removes a block from the lists. Returns whether it was awaited.
     pub(super) fn came(&mut self, cid: &Cid) -> bool {
         let mut was_missing = self.missing.remove(cid);
         for asked in self.asked.values_mut() {
@@ -99,12 +93,12 @@ impl Fetch {
         was_missing
     }
 
-    /// How many of its blocks have not come.
+    /// How many of its blocks are missing.
     pub(crate) fn awaited(&self) -> usize {
         self.missing.len() + self.asked.values().map(BTreeSet::len).sum::<usize>()
     }
 
-    /// Its link ended: what it alone was asked for is asked for again.
+    /// Forgets a disconnected holder. Blocks that were requested only from it are requested again.
     fn lose(&mut self, holder: &DeviceId) {
         let Some(lost) = self.asked.remove(holder) else { return };
         let is_asked = |cid: &Cid| self.asked.values().any(|asked| asked.contains(cid));
@@ -116,8 +110,8 @@ impl Fetch {
         !self.is_doubtful && self.asked.get(holder).is_some_and(|own| !own.is_empty())
     }
 
-    /// What to ask a holder for next, once half of what it was asked for is here. If everything was
-    /// asked for, that is what others owe, where it `races` them or they are doubted.
+    /// The next blocks to request from a holder, once half of its outstanding ones have arrived. If
+    /// all are requested, it gets those of other holders, if it `races` them or they seem stalled.
     fn next(&mut self, holder: &DeviceId, at_once: usize, races: bool) -> Vec<Cid> {
         let Some(own) = self.asked.get(holder).filter(|own| own.len() <= at_once / 2) else {
             return Vec::new();
@@ -161,7 +155,7 @@ impl Pace {
         }
     }
 
-    /// It is asked for more at once than before, as long as its blocks are small.
+    /// Widens the request window, as long as the blocks are small.
     fn widen(&mut self, came: &[(Cid, ByteBuf)]) {
         let largest = came.iter().map(|(_, bytes)| bytes.len()).fold(1, usize::max);
         let wider = (self.at_once + came.len()).min(BYTES_UNDER_WAY / largest);
@@ -169,10 +163,10 @@ impl Pace {
     }
 }
 
-impl Replica {
-    /// Gives up the sets of which nothing came for longest, while there are too many: anybody can
-    /// offer what nobody has. They are offered again after the next hello.
-    pub(super) fn make_room_for_set(&mut self) {
+impl Transfers {
+    /// Abandons the sets that have been idle longest, while there are too many: any peer can offer
+    /// sets that no device has. They are offered again after the next hello.
+    pub(crate) fn evict_fetches(&mut self) {
         loop {
             let (mut bytes, mut oldest) = (0, (0, None));
             for (cid, fetch) in &mut self.fetching {
@@ -187,10 +181,7 @@ impl Replica {
         }
     }
 
-    /// How many blocks are still to come of the sets that are on their way here. One that several
-    /// peers were asked for counts for each.
-    #[must_use]
-    pub fn blocks_awaited(&self) -> usize {
+    pub(crate) fn blocks_awaited(&self) -> usize {
         self.fetching.values().map(Fetch::awaited).sum()
     }
 
@@ -198,9 +189,10 @@ impl Replica {
     /// links any other DAG-CBOR block is abandoned: a replay would mistake it for a record.
     pub(super) fn take_node(
         &mut self,
-        access: &Access<'_, '_>,
+        batch: &mut Batch,
+        access: &Access,
         block: &Block,
-    ) -> Result<(), ReplicaError> {
+    ) -> Result<()> {
         let Some(node) = ManifestNode::read(&block.bytes) else {
             self.fetching.retain(|_, fetch| !fetch.came(&block.cid));
             return Ok(());
@@ -212,74 +204,105 @@ impl Replica {
                 fetch.add(access, &node.blocks)?;
             }
         }
-        if is_awaited { self.store_block(access, block.clone()) } else { Ok(()) }
+        if is_awaited { store_block(batch, access, block.clone()) } else { Ok(()) }
     }
 
-    /// A peer has a set that is on its way.
-    pub(super) fn add_holder(&mut self, set: &Cid, holder: DeviceId, effects: &mut Vec<Effect>) {
+    /// Notes that a peer has a set that is being fetched.
+    pub(super) fn add_holder(
+        &mut self,
+        peers: &Peers,
+        set: &Cid,
+        holder: DeviceId,
+        effects: &mut Vec<Effect>,
+    ) {
         if let Some(fetch) = self.fetching.get_mut(set) {
             fetch.asked.entry(holder).or_default();
         }
-        self.ask_for_blocks(holder, effects);
+        self.ask_for_blocks(peers, holder, effects);
     }
 
-    /// Blocks have come from a peer, and are not taken off the lists yet.
-    pub(super) fn note_pace(&mut self, from: &DeviceId, came: &[(Cid, ByteBuf)]) {
+    /// Updates the request windows for blocks that arrived and are still listed as awaited.
+    pub(super) fn note_pace(&self, peers: &mut Peers, from: &DeviceId, came: &[(Cid, ByteBuf)]) {
         let bytes: i64 = came.iter().map(|(_, bytes)| bytes.len().cast_signed() as i64).sum();
-        for (device, peer) in &mut self.peers {
+        for (device, pace) in peers.paces_mut() {
             if device == from {
-                peer.pace.widen(came);
-                peer.pace.gain(bytes);
+                pace.widen(came);
+                pace.gain(bytes);
             } else if self.fetching.values().any(|fetch| fetch.awaits(device)) {
-                peer.pace.gain(-QUICKER * bytes);
+                pace.gain(-QUICKER * bytes);
             }
         }
     }
 
-    /// The link to a peer ended: whoever else has the sets that came over it is asked for the rest.
-    pub(crate) fn fetch_from_others(&mut self, gone: DeviceId, effects: &mut Vec<Effect>) {
+    /// Requests a disconnected peer's outstanding blocks from the other holders.
+    pub(crate) fn fetch_from_others(
+        &mut self,
+        peers: &Peers,
+        gone: DeviceId,
+        effects: &mut Vec<Effect>,
+    ) {
         self.fetching.retain(|_, fetch| {
             fetch.lose(&gone);
             !fetch.asked.is_empty()
         });
-        self.ask_all_for_blocks(effects);
+        self.ask_all_for_blocks(peers, effects);
     }
 
-    /// A peer lacks some of what it was asked for, or its link has stalled.
-    pub(crate) fn doubt_holder(&mut self, holder: &DeviceId, effects: &mut Vec<Effect>) {
-        self.doubt_fetches(&|fetch| fetch.awaits(holder), effects);
+    /// Notes that a peer lacks some requested blocks, or that its connection has stalled.
+    pub(crate) fn doubt_holder(
+        &mut self,
+        peers: &Peers,
+        holder: &DeviceId,
+        effects: &mut Vec<Effect>,
+    ) {
+        self.doubt_fetches(peers, &|fetch| fetch.awaits(holder), effects);
     }
 
-    /// Looks for races that were lost long ago, and for sets of which nothing has come for long.
-    pub(crate) fn review_holders(&mut self, now_ms: u64, effects: &mut Vec<Effect>) {
-        self.peers.values_mut().for_each(|peer| peer.pace.forgive(now_ms));
+    /// Forgives races that were lost long ago, and finds the sets that have been idle for long.
+    pub(crate) fn review_holders(
+        &mut self,
+        peers: &mut Peers,
+        now_ms: u64,
+        effects: &mut Vec<Effect>,
+    ) {
+        peers.paces_mut().for_each(|(_, pace)| pace.forgive(now_ms));
         let is_quiet = |fetch: &mut Fetch| {
             now_ms.abs_diff(*fetch.quiet_since_ms.get_or_insert(now_ms)) > QUIET_MS_MAX
         };
-        self.doubt_fetches(&is_quiet, effects);
+        self.doubt_fetches(peers, &is_quiet, effects);
     }
 
-    fn doubt_fetches(&mut self, which: &dyn Fn(&mut Fetch) -> bool, effects: &mut Vec<Effect>) {
+    fn doubt_fetches(
+        &mut self,
+        peers: &Peers,
+        which: &dyn Fn(&mut Fetch) -> bool,
+        effects: &mut Vec<Effect>,
+    ) {
         let mut is_news = false;
         for fetch in self.fetching.values_mut().filter(|fetch| !fetch.is_doubtful) {
             fetch.is_doubtful = which(fetch);
             is_news |= fetch.is_doubtful;
         }
         if is_news {
-            self.ask_all_for_blocks(effects);
+            self.ask_all_for_blocks(peers, effects);
         }
     }
 
-    fn ask_all_for_blocks(&mut self, effects: &mut Vec<Effect>) {
+    fn ask_all_for_blocks(&mut self, peers: &Peers, effects: &mut Vec<Effect>) {
         let holders = self.fetching.values().flat_map(|fetch| fetch.asked.keys().copied());
         let holders: BTreeSet<DeviceId> = holders.gather();
-        holders.into_iter().for_each(|device| self.ask_for_blocks(device, effects));
+        holders.into_iter().for_each(|device| self.ask_for_blocks(peers, device, effects));
     }
 
-    /// Asks a peer for more blocks of each set that it has. None is asked for twice over one link:
-    /// the peer reads and keeps in memory what is on its way.
-    pub(super) fn ask_for_blocks(&mut self, device: DeviceId, effects: &mut Vec<Effect>) {
-        let Some(pace) = self.peers.get(&device).map(|peer| peer.pace) else { return };
+    /// Requests more blocks of each set that a peer has. No block is requested twice on one
+    /// connection, because the peer keeps the blocks in flight in memory.
+    pub(super) fn ask_for_blocks(
+        &mut self,
+        peers: &Peers,
+        device: DeviceId,
+        effects: &mut Vec<Effect>,
+    ) {
+        let Some(pace) = peers.get(&device).map(|peer| peer.pace) else { return };
         let next = |fetch: &mut Fetch| fetch.next(&device, pace.at_once, false);
         let mut cids: Vec<Cid> = self.fetching.values_mut().flat_map(next).collect();
         if pace.lead_bytes >= 0 && !self.fetching.values().any(|fetch| fetch.awaits(&device)) {
@@ -292,13 +315,21 @@ impl Replica {
         }
     }
 
-    /// Keeps the sets of which all blocks have come.
-    pub(super) fn finish_fetches(&mut self) {
+    /// Stores the manifests of the sets that are complete.
+    pub(super) fn finish_fetches(&mut self, batch: &mut Batch) {
         let whole = self.fetching.iter().filter(|(_, fetch)| fetch.awaited() == 0);
         for cid in whole.map(|(cid, _)| *cid).collect::<Vec<Cid>>() {
             if let Some(fetch) = self.fetching.remove(&cid) {
-                self.stage_manifest(Block { cid, bytes: fetch.manifest }, None);
+                batch.stage_manifest(Block { cid, bytes: fetch.manifest }, None);
             }
+        }
+    }
+
+    /// How many blocks are missing of the checkpoint from which the journal is about to start.
+    pub(crate) fn checkpoint_blocks_awaited(&self, checkpoints: &Checkpoints) -> usize {
+        match checkpoints.pending_start().map(|start| &start.journal_base) {
+            Some(JournalBase::Checkpoint(set)) => self.fetching.get(set).map_or(0, Fetch::awaited),
+            _ => 0,
         }
     }
 }

@@ -5,7 +5,7 @@
 //! reads no segments. See `docs/format/manifest.md`.
 
 use crate::access::{Access, ReplicaError};
-use crate::peers::transfer::read_or_report;
+use crate::logs::read::read_or_report;
 use crate::pins::manifest::Manifest;
 use crate::rows::{self, BlockRow};
 use rhizome_block::{Block, Cid, Codec, SharedSort, Version, decode, kind};

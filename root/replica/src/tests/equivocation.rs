@@ -412,8 +412,9 @@ fn a_copy_and_its_original_that_have_heard_of_each_other_go_on_apart() {
     let replica = &mut world.nodes[0].replica;
     let mut goes_on_in = |first| {
         replica.write_from(first);
-        replica.next_incarnations.insert(tag, 70_001);
-        replica.own_log(&[7; 32], tag).incarnation
+        let author = replica.device();
+        replica.logs.reserve_incarnation(rhizome_log::LogId { author, tag, incarnation: 70_001 });
+        replica.logs.own_log(&mut replica.damage, &[7; 32], tag).incarnation
     };
     assert_ne!(goes_on_in(0), goes_on_in(70_000));
 }
@@ -427,5 +428,5 @@ fn a_copy_that_may_have_forgotten_its_first_log_does_not_begin_it_again() {
     let replica = &mut world.nodes[0].replica;
     replica.write_from(FIRST);
     let tag = replica.keys().log_tag("notes");
-    assert!(replica.own_log(&[7; 32], tag).incarnation > FIRST);
+    assert!(replica.logs.own_log(&mut replica.damage, &[7; 32], tag).incarnation > FIRST);
 }

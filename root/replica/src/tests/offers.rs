@@ -1,8 +1,8 @@
 //! Many sets of blocks on their way to another device.
 
 use super::world::World;
+use crate::peers::offers::NAMES_MAX;
 use crate::pins::KEPT_MAX;
-use crate::pins::offers::NAMES_MAX;
 use crate::rows::pin_key;
 use crate::{Effect, Input, Manifest, Message, PinPurpose, PinSet};
 use rhizome_block::Block;
@@ -228,7 +228,7 @@ fn sets_that_a_tenant_makes_up_fill_nothing_on_a_host() {
     let pins = (0..KEPT_MAX + 9).map(|n| Block::raw(n.to_be_bytes().to_vec()).cid).collect();
     world.step(host, Input::PeerSaid(laptop, Message::Kept { pins }));
     assert_eq!(world.rows(host).len(), rows);
-    assert_eq!(world.nodes[host].replica.peers[&laptop].kept.len(), KEPT_MAX);
+    assert_eq!(world.nodes[host].replica.peers.get(&laptop).unwrap().kept.len(), KEPT_MAX);
     (0..9).for_each(|n| world.pin(0, picture(n, 40)));
     world.settle();
     assert_eq!(world.pins(host).len(), 9);
@@ -244,7 +244,7 @@ fn offers_that_no_blocks_follow_give_way_on_a_host() {
         let manifest = list.sign(&node.keys.signing).bytes.into();
         world.step(host, Input::PeerSaid(laptop, Message::Offer { manifest }));
     }
-    assert_eq!(world.nodes[host].replica.fetching.len(), 32);
+    assert_eq!(world.nodes[host].replica.transfers.set_count(), 32);
     world.pin(0, picture(99, 3));
     world.settle();
     assert_eq!(world.pins(host).len(), 1);

@@ -250,7 +250,7 @@ fn voter_is_shown_both_branches(is_connected_before: bool) {
         world.connect(holder, cloud);
     }
     world.settle();
-    assert_eq!(heads.map(|head| world.nodes[cloud].replica.knows_record(&head)), [true; 2]);
+    assert_eq!(heads.map(|head| world.nodes[cloud].replica.members.knows_record(&head)), [true; 2]);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use super::reform::{LAPTOP, meet, part, three};
 use super::world::World;
 use crate::control::command::Command;
-use crate::order::seal_call::SealCall;
+use crate::seals::call::SealCall;
 use crate::{Alarm, Effect, Input, SealStatus};
 use rhizome_identity::DeviceId;
 use rhizome_log::ChainPosition;

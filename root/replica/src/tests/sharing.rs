@@ -178,7 +178,7 @@ impl World {
         let mut overlay = rhizome_log::Overlay::new(&host.index);
         let access = Access { index: &mut overlay, blocks: &host.shelf };
         let mut bodies = Vec::new();
-        for log in host.replica.logs.keys() {
+        for log in host.replica.logs.ids() {
             for seq in 1..=host.replica.held(log) {
                 let event = host.replica.event(&access, log, seq).unwrap().unwrap();
                 let open = |secret| event.open(&rhizome_seal::EventKey::derive(secret, &log.tag.0));

@@ -4,8 +4,8 @@ use super::removed::{four, remove};
 use super::world::World;
 use crate::access::Access;
 use crate::control::command::Command;
+use crate::control::rivals::LOSING_RECORDS_MAX;
 use crate::input::Input;
-use crate::order::reform::rivals::LOSING_RECORDS_MAX;
 use crate::peers::message::Message;
 use rhizome_block::{Cid, Codec, Version};
 use rhizome_identity::DeviceKind::{Laptop, Phone};
@@ -47,7 +47,8 @@ fn it_does_not_say_what_the_secret_is_of_the_epoch_that_removes_it() {
     world.settle();
     let (tick, true_one) = (world.tick(), secret(&world, LAPTOP));
     let along = [(epoch(&world, LAPTOP), EpochSecret::from_bytes([7; 32]))];
-    let change = world.nodes[thief].replica.epoch_change_with(None, tick, &[], &along).unwrap();
+    let crate::Replica { keys, members, .. } = &world.nodes[thief].replica;
+    let change = members.epoch_change_with(keys, None, tick, &[], &along).unwrap();
     let lie = world.signed(thief, None, ControlBody::RotateEpoch(change));
     // One hears it behind the removal, and the other before.
     show(&mut world, cloud, LAPTOP, &lie);
@@ -68,7 +69,8 @@ fn it_does_not_give_two_devices_two_secrets_for_one_epoch() {
     let (mut world, thief, other, _) = four();
     let mut change = || {
         let tick = world.tick();
-        world.nodes[thief].replica.epoch_change(tick, &[]).unwrap()
+        let replica = &world.nodes[thief].replica;
+        replica.members.epoch_change(&replica.keys, tick, &[]).unwrap()
     };
     let (mut split, second) = (change(), change());
     let is_other = |wrap: &&Wrap| wrap.recipient == world.nodes[other].keys.sealing_public();
@@ -165,7 +167,7 @@ fn admins_that_it_makes_up_on_an_old_fork_share_its_room() {
         records.extend(clocks.map(|clock| draft(clock).sign(&by.signing)));
     }
     records.iter().for_each(|record| show(&mut world, cloud, LAPTOP, record));
-    assert_eq!(world.nodes[LAPTOP].replica.reforms.lost().count(), LOSING_RECORDS_MAX);
+    assert_eq!(world.nodes[LAPTOP].replica.members.lost().count(), LOSING_RECORDS_MAX);
 }
 
 #[test]
@@ -241,7 +243,8 @@ fn forged_at(
         LogId { author: signing.device_id(), tag: replica.keys().log_tag("notes"), incarnation };
     let (k, v, app, body) = (PayloadKind, Version, Some("notes".to_owned()), body.into());
     let payload = Payload { k, v, app, after: None, deps, hlc, schema: None, body };
-    let event = replica.seal(tick, log, &payload).unwrap();
+    let event =
+        replica.logs.encrypt_event(&mut replica.keys, &replica.order, tick, log, &payload).unwrap();
     let signature = RunSignature::sign(&signing, log, Head { seq: 1, id: event.id });
     Run::pack(vec![event], signature)
 }

@@ -5,7 +5,7 @@ use crate::control::genesis::{Founding, found};
 use crate::order::reform::ReformPlan;
 use crate::pins::PinSet;
 use crate::pins::manifest::Manifest;
-use crate::replay::Replay;
+use crate::replica::replay::Replay;
 use crate::{
     Access, BringBack, Effect, Input, Message, OrderCommand, Replica, ReplicaKeys, Stored, Tick,
     Ticket,
@@ -261,7 +261,8 @@ impl World {
     /// A change of the keys whose secret is wrapped for nobody, though it names everybody.
     pub fn false_rotation(&mut self, by: usize) -> ControlRecord {
         let tick = self.tick();
-        let mut epoch = self.nodes[by].replica.epoch_change(tick, &[]).unwrap();
+        let Replica { keys, members, .. } = &self.nodes[by].replica;
+        let mut epoch = members.epoch_change(keys, tick, &[]).unwrap();
         epoch.wraps.iter_mut().for_each(|wrap| wrap.bytes.fill(7));
         self.signed(by, None, ControlBody::RotateEpoch(epoch))
     }
@@ -274,7 +275,9 @@ impl World {
         let mut body = known.body().clone();
         body.serial += 1;
         body.capabilities.insert(Capability::Admin);
-        let certificate = replica.certificate(body, known.acceptance()).unwrap();
+        let certificate =
+            crate::control::command::issue_certificate(&replica.keys, body, known.acceptance())
+                .unwrap();
         let add = AddDevice { certificate, wraps: Vec::new() };
         self.signed(by, None, ControlBody::AddDevice(add))
     }

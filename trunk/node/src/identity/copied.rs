@@ -1,6 +1,6 @@
 //! Noticing that the folder of an identity is a copy: put back from a backup, or moved here.
 //!
-//! What follows from that is the replica's (`root/replica/src/equivocation/copied.rs`). To take a
+//! What follows from that is the replica's (`root/replica/src/logs/incarnations.rs`). To take a
 //! folder for a copy that is none costs one more log for each app that writes.
 
 use rhizome_home::clock;

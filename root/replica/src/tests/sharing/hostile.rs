@@ -87,7 +87,7 @@ fn an_invented_epoch_or_order_does_not_stall_the_host() {
     let run = forge(&mut world, writer, "notes", Some(epoch));
     send(&mut world, writer, HOST, Message::Run { run });
     let replica = &world.nodes[writer].replica;
-    let (control, mut order) = (replica.control_head(), replica.applied());
+    let (control, mut order) = (replica.members.control_head(), replica.applied());
     order.i += 1000;
     let hello = Hello { control, order, heads: Vec::new(), pins: Vec::new() };
     send(&mut world, writer, HOST, Message::Hello(hello));
@@ -105,7 +105,7 @@ fn a_flood_of_logs_stops_at_the_members_quota() {
         send(&mut world, devices[n % 2], HOST, Message::Run { run });
     }
     world.post(FOUNDER, "committed");
-    assert_eq!(world.nodes[HOST].replica.logs.len(), MEMBER_LOGS_MAX + 1);
+    assert_eq!(world.nodes[HOST].replica.logs.ids().count(), MEMBER_LOGS_MAX + 1);
     assert_eq!(world.effective(FOUNDER).len(), MEMBER_LOGS_MAX + 1);
     let honest = world.enroll(HOST, &ben.key);
     assert_eq!(world.refused_write(honest), "the space refused the change");

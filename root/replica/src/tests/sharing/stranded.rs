@@ -200,6 +200,6 @@ fn a_writer_cannot_forge_the_evidence_of_an_enrollment() {
     story.meet_ben();
     let message = Message::Control { records: vec![forged.to_bytes().into()] };
     story.world.step(story.phone, Input::PeerSaid(story.world.id(story.ben.at), message));
-    let mut evidence = story.world.nodes[story.phone].replica.reforms.lost();
+    let mut evidence = story.world.nodes[story.phone].replica.members.lost();
     assert!(!evidence.any(|record| record.admits(&keys.device_id())));
 }

@@ -1,0 +1,150 @@
+//! Pin sets and single blocks.
+
+use crate::pins::{can_send_manifest, read_block, store_block, with_root};
+use crate::{
+    Access, CloseReason, CommandError, Feature, Io, KnownSets, Manifest, ManifestError, Message,
+    PIN_BLOCKS_MAX, PinPurpose, PinSet, Replica, Result, Ticket, has_block, known_sets, rows,
+};
+use rhizome_block::{BLOCK_BYTES_READ_MAX, Block, Cid, Gather};
+use rhizome_identity::DeviceId;
+use std::collections::BTreeSet;
+
+impl Replica {
+    /// Stores a pin set that this device created.
+    pub(super) fn pin(&mut self, io: &mut Io, ticket: Ticket, set: PinSet) -> Result<()> {
+        if !self.members.may_author_set(&self.device(), set.purpose) {
+            let refused = match set.purpose {
+                PinPurpose::Attachment => crate::control::command::CommandError::ReadOnly,
+                _ => rhizome_identity::SpaceRule::NotOwner.into(),
+            };
+            io.reject(ticket, refused);
+            return Ok(());
+        }
+        if !is_whole(io.access, &set)? {
+            io.reject(ticket, crate::control::command::CommandError::BlocksDropped);
+            return Ok(());
+        }
+        let blocks = set.cids.len();
+        let seen = set.cut_at.unwrap_or(self.order.applied());
+        let mut manifest = Manifest::new(set.purpose, seen, set.cids, set.root);
+        let may_split = self.all_support(Feature::ManifestTree);
+        let added = if may_split { manifest.split_if_large() } else { Vec::new() };
+        let (links, manifest) = (manifest.blocks.len(), manifest.sign(self.keys.signing()));
+        if links > PIN_BLOCKS_MAX || manifest.bytes.len() > BLOCK_BYTES_READ_MAX {
+            let refused = CommandError::TooManyBlocks { blocks };
+            io.reject(ticket, refused);
+            return Ok(());
+        }
+        for block in set.blocks.into_iter().chain(added) {
+            store_block(&mut self.batch, io.access, block)?;
+        }
+        self.batch.stage_manifest(manifest, Some(ticket));
+        Ok(())
+    }
+
+    /// Handles a peer's offer of a pin set.
+    pub(super) fn receive_offer(
+        &mut self,
+        io: &mut Io,
+        device: DeviceId,
+        bytes: &[u8],
+    ) -> Result<()> {
+        let block = Block { cid: manifest_cid(bytes), bytes: bytes.to_vec() };
+        let state = self.members.state();
+        // After a restore from an older backup the author may be unknown: a trusted peer vouches
+        // for it.
+        let holds_keys = |device: &DeviceId| {
+            let known = state.device(device).filter(|one| one.is_live());
+            known.is_some_and(rhizome_identity::Device::holds_keys)
+        };
+        let manifest = match Manifest::read(bytes) {
+            // A cloud peer creates no sets.
+            Ok(manifest) if self.members.is_keyless(&manifest.author) => return Ok(()),
+            Ok(manifest) if self.members.space_refuses_set(&device, &manifest) => {
+                self.peers.retry_later(device);
+                return Ok(());
+            }
+            Ok(manifest) if state.device(&manifest.author).is_some() => manifest,
+            Ok(manifest) if holds_keys(&device) => manifest,
+            Ok(_) => {
+                self.peers.retry_later(device);
+                return Ok(());
+            }
+            Err(ManifestError::Version { version }) => {
+                // The peer runs a newer version, which is no fault. Its set waits for our update.
+                tracing::warn!(peer = %device.short(), version,
+                    "peer offered a pin set with an unsupported version");
+                return Ok(());
+            }
+            _ => {
+                io.close(device, CloseReason::Misbehaved);
+                return Ok(());
+            }
+        };
+        if io.access.index.get(&rows::pin_key(&block.cid))?.is_some() {
+            io.send(device, Message::Kept { pins: vec![block.cid] });
+            return Ok(());
+        }
+        // An older build would wait for an acknowledgement forever.
+        if self.releases.is_released(&self.members, &block.cid)
+            && self.peers.supports(&device, crate::peers::support::Feature::Release)
+        {
+            return Ok(());
+        }
+        if self.keys.can_read() && manifest.purpose == PinPurpose::Snapshot {
+            return Ok(());
+        }
+        if !self.keys.can_read() {
+            self.transfers.evict_fetches();
+        }
+        self.transfers.fetch_set(&self.peers, &mut self.batch, io, device, block, &manifest)
+    }
+
+    /// Reads a stored block or manifest.
+    pub fn block(&self, access: &Access, cid: &Cid) -> Result<Option<Vec<u8>>> {
+        read_block(access, cid)
+    }
+
+    /// Completes a checkpoint's manifest from the blocks here; see [`Manifest::with_root`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index or the disk is unreadable.
+    pub fn with_root(&self, access: &Access, manifest: Manifest) -> Result<Manifest> {
+        with_root(access, manifest)
+    }
+
+    /// Whether `device` is known to support the version of `manifest`.
+    #[must_use]
+    pub fn can_send_manifest(&self, device: &DeviceId, manifest: &Manifest) -> bool {
+        can_send_manifest(&self.peers, device, manifest)
+    }
+
+    /// The known pin sets and the peers that acknowledged each, including checkpoints that only
+    /// cloud peers store.
+    pub fn pins(&self, access: &Access) -> Result<KnownSets> {
+        known_sets(access.index)
+    }
+
+    /// How many blocks of incoming pin sets are missing. A block counts once for each peer that it
+    /// was requested from.
+    #[must_use]
+    pub fn blocks_awaited(&self) -> usize {
+        self.transfers.blocks_awaited()
+    }
+}
+
+fn manifest_cid(bytes: &[u8]) -> Cid {
+    Cid::of(rhizome_block::Codec::DagCbor, bytes)
+}
+
+/// Whether the blocks that were stored in advance still exist: no manifest has protected them.
+fn is_whole(access: &Access, set: &PinSet) -> Result<bool> {
+    let brought: BTreeSet<Cid> = set.blocks.iter().map(|block| block.cid).gather();
+    for cid in set.cids.iter().filter(|cid| !brought.contains(cid)) {
+        if !has_block(access, cid)? {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}

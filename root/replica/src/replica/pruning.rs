@@ -1,0 +1,377 @@
+//! Pruning and garbage collection: what this replica may delete.
+
+use crate::checkpoints::prune::{
+    certificate_at, holds_below, is_certain_above, journal_prefix, kept_above, may_have_forked,
+    needless_gaps, stored_base, stored_checkpoints,
+};
+use crate::collection::Summary;
+use crate::collection::exchange::release_key;
+use crate::collection::garbage::{can_restore_from, exclusive_blocks};
+use crate::pins::stored_manifests;
+use crate::replica::complete::News;
+use crate::rows::{self, EntryRow, space};
+use crate::{
+    Access, Base, Feature, Garbage, Io, JournalBase, JournalStart, Keep, Manifest, PinPurpose,
+    PruneObstacle, Pruned, Release, ReleaseObstacle, ReleaseStatus, Repair, Replica, Result,
+};
+use rhizome_block::{Cid, Gather};
+use rhizome_cluster::{Certificate, EntryBody};
+use rhizome_log::{ChainPosition, Gap, LogId};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow;
+
+impl Replica {
+    /// The base at which the journal starts, if it is pruned.
+    pub fn standing(&self, access: &Access) -> Result<Option<Base>> {
+        stored_base(access)
+    }
+
+    /// The complete checkpoints that are not void, oldest first.
+    pub fn checkpoints(&self, access: &Access) -> Result<Vec<(Cid, Manifest)>> {
+        stored_checkpoints(&self.members, access)
+    }
+
+    /// The stored certificate that ends at order index `i`, if any.
+    pub fn certificate_at(&self, access: &Access, i: u64) -> Result<Option<Certificate>> {
+        certificate_at(access, i)
+    }
+
+    /// Whether the history before a local checkpoint can be pruned. With `forget`, the user does
+    /// not want it stored anywhere.
+    pub fn may_prune(
+        &self,
+        access: &Access,
+        base: &Base,
+        forget: bool,
+    ) -> Result<Result<(), PruneObstacle>> {
+        let Self { members, order, peers, seals, .. } = self;
+        if let Some(obstacle) = self.local_obstacle(access, base)? {
+            return Ok(Err(obstacle));
+        }
+        if self.sealed_at(&base.seen).is_none() {
+            return Ok(Err(PruneObstacle::Unsealed {
+                missing: seals.silent_at(members, &base.seen),
+            }));
+        }
+        let devices = seals.not_sealed_since(members, order, access, &base.seen)?;
+        if !devices.is_empty() {
+            return Ok(Err(PruneObstacle::Behind { devices }));
+        }
+        let kept = forget
+            || peers.devices().any(|device| holds_below(members, peers, device, base, false));
+        Ok(if kept { Ok(()) } else { Err(PruneObstacle::Unkept) })
+    }
+
+    /// Repeats the checks for a checkpoint that [`Self::may_prune`] accepted weeks ago. Since then,
+    /// newer attestations may have evicted its own, and a release may have superseded it.
+    ///
+    /// # Errors
+    ///
+    /// The outer error means that the index cannot be read.
+    pub fn may_still_prune(
+        &self,
+        access: &Access,
+        base: &Base,
+    ) -> Result<Result<(), PruneObstacle>> {
+        let Self { members, order, peers, seals, releases, .. } = self;
+        if let Some(obstacle) = self.local_obstacle(access, base)? {
+            return Ok(Err(obstacle));
+        }
+        if order.position_at(members, access, base.seen.i)? != Some(base.seen) {
+            return Ok(Err(PruneObstacle::Nothing));
+        }
+        let devices = seals.not_sealed_since(members, order, access, &base.seen)?;
+        if !devices.is_empty() {
+            return Ok(Err(PruneObstacle::Behind { devices }));
+        }
+        let is_released =
+            base.manifest.is_some_and(|manifest| releases.is_released(members, &manifest));
+        let kept =
+            peers.devices().any(|device| holds_below(members, peers, device, base, is_released));
+        Ok(if kept { Ok(()) } else { Err(PruneObstacle::Unkept) })
+    }
+
+    /// The obstacle in this replica's own journal or order, if there is one.
+    fn local_obstacle(&self, access: &Access, base: &Base) -> Result<Option<PruneObstacle>> {
+        let stands = stored_base(access)?.is_some_and(|old| old.seen.i >= base.seen.i);
+        Ok(if stands || base.seen.i == 0 || base.seen.i > self.order.applied().i {
+            Some(PruneObstacle::Nothing)
+        } else if !is_certain_above(&self.members, &self.order, &self.damage, base.seen.i) {
+            Some(PruneObstacle::Uncertain)
+        } else if self.forks.has_two_orders(&self.members) {
+            Some(PruneObstacle::TwoOrders)
+        } else {
+            may_have_forked(&self.members, &self.order, &self.peers, access, base)?
+                .then_some(PruneObstacle::Uncertain)
+        })
+    }
+
+    /// The journal as it would be if it started at `base`, whose position `certificate` proves.
+    /// `None` if a required block is missing. A replica whose order ends before the base fetches
+    /// the later entries again, unless it ends at damage: the entries after that may exist nowhere
+    /// else.
+    pub fn pruned(
+        &self,
+        access: &Access,
+        base: &Base,
+        certificate: Option<&Certificate>,
+    ) -> Result<Option<Pruned>> {
+        let Some(mut first) = journal_prefix(&self.members, access, base, certificate)? else {
+            return Ok(None);
+        };
+        first.extend(self.order.past_groups_block(&self.members, access, base)?);
+        let behind = self.order.end().i < base.seen.i && !self.damage.has_entries_behind_gap();
+        let kept = kept_above(&self.keys, &self.releases, access, base)?;
+        let keep = Keep::above(&self.forks, base, !behind, &first, kept);
+        Ok(Some(Pruned { first, keep, is_mended: is_mended(access)? }))
+    }
+
+    /// The journal with all of its history, for a rewrite that only [discards](Keep::discard) sets.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index cannot be read.
+    pub fn unpruned(&self, access: &Access) -> Result<Pruned> {
+        let keep = Keep::all(&self.forks);
+        Ok(Pruned { first: Vec::new(), keep, is_mended: is_mended(access)? })
+    }
+
+    /// The gaps that held only history which the checkpoint replaces. A journal that starts there
+    /// is complete without them, even if no peer had a good copy.
+    pub fn needless_gaps(
+        &self,
+        access: &Access,
+        damage: &Repair,
+        keep: &Keep,
+    ) -> Result<BTreeSet<Gap>> {
+        needless_gaps(access, damage, keep)
+    }
+
+    /// Whether a valid release names the set with this manifest.
+    #[must_use]
+    pub fn is_released(&self, set: &Cid) -> bool {
+        self.releases.is_released(&self.members, set)
+    }
+
+    /// The CIDs of the valid releases.
+    #[must_use]
+    pub fn release_ids(&self) -> Vec<Cid> {
+        self.releases.release_ids(&self.members)
+    }
+
+    /// The position before which the user has given up history.
+    #[must_use]
+    pub fn forgotten_before(&self) -> Option<ChainPosition> {
+        self.releases.forgotten_before(&self.members)
+    }
+
+    /// Announces new releases and withdraws the offers of their sets. The sets of releases that a
+    /// control record has cancelled are offered again.
+    pub(super) fn sync_releases(&mut self, io: &mut Io, news: &News) -> Result<()> {
+        let sets =
+            if news.control { self.releases.cancelled_sets(&self.members) } else { Vec::new() };
+        if !news.released && sets.is_empty() {
+            return Ok(());
+        }
+        for device in self.peers.greeted() {
+            self.releases.announce_releases(&self.members, &self.peers, device, io.effects);
+            self.peers.offer(&self.members, &self.releases, io, device, &sets)?;
+        }
+        // A checkpoint that was declined may be acceptable now.
+        self.peers.retry_deferred(&self.members, &self.logs, &self.order, io)
+    }
+
+    /// Checks that this device may release data that precedes `seen`.
+    ///
+    /// # Errors
+    ///
+    /// The outer error means that the index cannot be read.
+    pub fn may_release(
+        &self,
+        access: &Access,
+        seen: &ChainPosition,
+    ) -> Result<Result<(), ReleaseObstacle>> {
+        Ok(if !self.members.may_sign_releases(&self.device()) {
+            Err(ReleaseObstacle::NotAdmin)
+        } else if !self.all_support(Feature::Release) {
+            Err(ReleaseObstacle::Unsupported(self.peers.lacking(&self.members, Feature::Release)))
+        } else if !self.is_final(access, seen)?
+            || !self.seals.not_sealed_since(&self.members, &self.order, access, seen)?.is_empty()
+        {
+            Err(ReleaseObstacle::Unsettled)
+        } else {
+            Ok(())
+        })
+    }
+
+    /// Whether `seen` is applied here, and nothing suggests that the order will be redone.
+    pub(super) fn is_final(&self, access: &Access, seen: &ChainPosition) -> Result<bool> {
+        let is_pruned = self.order.base_position().is_some_and(|base| seen.i < base.i);
+        Ok(seen.i <= self.order.applied().i
+            && is_certain_above(&self.members, &self.order, &self.damage, seen.i)
+            && !self.forks.has_two_orders(&self.members)
+            && !self.order.has_unread_checkpoint()
+            && !self.order.lacks_base_record(&self.members)
+            && (is_pruned || self.order.position_at(&self.members, access, seen.i)? == Some(*seen)))
+    }
+
+    /// The valid releases.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index cannot be read.
+    pub fn releases(&self, access: &Access) -> Result<Vec<ReleaseStatus>> {
+        let (mut all, mut attested_to) = (Vec::new(), 0);
+        for (id, one) in self.releases.valid_releases(&self.members) {
+            if one.seen.i > attested_to
+                && self
+                    .seals
+                    .not_sealed_since(&self.members, &self.order, access, &one.seen)?
+                    .is_empty()
+            {
+                attested_to = one.seen.i;
+            }
+            all.push(ReleaseStatus {
+                id: *id,
+                is_own: one.author == self.device(),
+                is_settled: one.seen.i <= attested_to && self.is_final(access, &one.seen)?,
+                has_checkpoint: access.index.get(&rows::pin_key(&one.checkpoint))?.is_some(),
+            });
+        }
+        Ok(all)
+    }
+
+    /// The checkpoint that a host must receive before it can delete the forgotten history.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index cannot be read.
+    pub fn awaited_checkpoint(&self, access: &Access) -> Result<Option<Cid>> {
+        let Some(checkpoint) = self.releases.retained_checkpoint(&self.members) else {
+            return Ok(None);
+        };
+        Ok(access.index.get(&rows::pin_key(&checkpoint))?.is_none().then_some(checkpoint))
+    }
+
+    /// The garbage of the settled releases among `due`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index cannot be read.
+    pub fn garbage(&self, access: &Access, due: &BTreeSet<Cid>) -> Result<Garbage> {
+        let mut ready = self.releases(access)?;
+        ready.retain(|one| one.is_settled && due.contains(&one.id));
+        let ready: Vec<_> = self
+            .releases
+            .valid_releases(&self.members)
+            .filter(|(id, _)| ready.iter().any(|it| it.id == **id))
+            .collect();
+        let (mut garbage, mut superseded_before) = (Garbage::default(), 0);
+        for (_, one) in &ready {
+            if one.seen.i > superseded_before && can_restore_from(&self.keys, access, one)? {
+                superseded_before = one.seen.i;
+            }
+        }
+        for (id, one) in ready.iter().filter(|(_, one)| one.forgets) {
+            garbage.forgotten_before = garbage.forgotten_before.max(one.seen.i);
+            if garbage.start.as_ref().is_none_or(|start| start.seen.i < one.seen.i) {
+                garbage.start = self.host_start(access, id, one)?.or(garbage.start);
+            }
+        }
+        let start = garbage.start.as_ref().map(|start| start.seen).or(self.order.base_position());
+        let start = start.map_or(0, |seen| seen.i);
+        let newest = stored_checkpoints(&self.members, access)?.pop().map(|(cid, _)| cid);
+        for (cid, bytes) in stored_manifests(access)? {
+            let Some(manifest) = Manifest::of_row(&bytes) else { continue };
+            let mut naming = ready.iter().filter(|(_, one)| one.sets.contains(&cid));
+            let at = manifest.seen.i;
+            let is_garbage = match manifest.purpose {
+                PinPurpose::Attachment => naming.any(|(_, one)| one.forgets),
+                PinPurpose::Snapshot if at == start || Some(cid) == newest => false,
+                // One that precedes the journal cannot be brought up to date.
+                PinPurpose::Snapshot => {
+                    at < superseded_before && (at < start || naming.next().is_some())
+                }
+            };
+            if is_garbage {
+                garbage.sets.insert(cid, manifest);
+            }
+        }
+        Ok(garbage)
+    }
+
+    /// The start of a host's journal without the history that a release forgets.
+    fn host_start(
+        &self,
+        access: &Access,
+        id: &Cid,
+        release: &Summary,
+    ) -> Result<Option<JournalStart>> {
+        // An older build could not start from the checkpoint that this host would send instead.
+        if self.keys.can_read()
+            || release.seen.i < self.order.first_position()
+            || !self.all_support(Feature::Release)
+            || !can_restore_from(&self.keys, access, release)?
+        {
+            return Ok(None);
+        }
+        let stored = access.index.get(&release_key(id))?;
+        let stored = stored.and_then(|bytes| Release::read(&bytes).ok()?.0.base);
+        let Some((base, certificate)) = stored else { return Ok(None) };
+        let is_sound = self.order.verify_certificate(&self.members, &certificate).is_ok()
+            && self.members.height_of(&base.control).is_some()
+            && base.logs.iter().all(|one| one.end().1 <= self.logs.held(&one.log));
+        let journal_base = JournalBase::Blind(Box::new(base.blinded()));
+        let start = JournalStart { journal_base, seen: base.seen, certificate: Some(certificate) };
+        Ok(is_sound.then_some(start))
+    }
+
+    /// The manifests and blocks that only `sets` use. `None` if a retained set cannot be listed.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index or a block cannot be read.
+    pub fn exclusive_blocks(
+        &self,
+        access: &Access,
+        sets: &BTreeMap<Cid, Manifest>,
+    ) -> Result<Option<BTreeSet<Cid>>> {
+        exclusive_blocks(access, sets)
+    }
+
+    /// For each log, the last event that precedes everything sequenced after order index `i`, and
+    /// everything pending or quarantined.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index cannot be read.
+    pub fn heads_at(&self, access: &Access, i: u64) -> Result<BTreeMap<LogId, u64>> {
+        let mut heads: BTreeMap<LogId, u64> =
+            self.logs.iter().map(|(log, state)| (*log, state.row.effective)).gather();
+        for at in (i + 1).max(self.order.first_position())..=self.order.applied().i {
+            let row: Option<EntryRow> = rows::get(access.index, &rows::entry_key(at))?;
+            if let Some(EntryBody::Range { log, from, .. }) = row.map(|row| row.body)
+                && let Some(head) = heads.get_mut(&log)
+            {
+                *head = from.saturating_sub(1).min(*head).max(self.logs.floor(&log));
+            }
+        }
+        Ok(heads)
+    }
+
+    /// The last stored event of each log, quarantined events included.
+    #[must_use]
+    pub fn held_heads(&self) -> BTreeMap<LogId, u64> {
+        self.logs.iter().map(|(log, state)| (*log, state.row.held_seq())).gather()
+    }
+}
+
+/// Whether data was repaired since the journal was last rewritten.
+fn is_mended(access: &Access) -> Result<bool> {
+    let mut found = false;
+    access.index.scan_prefix(&[space::MEND], &mut |_, _| {
+        found = true;
+        ControlFlow::Break(())
+    })?;
+    Ok(found)
+}

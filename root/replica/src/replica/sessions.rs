@@ -1,0 +1,538 @@
+//! Sessions with peers: the handshake, message dispatch, and sending and receiving runs.
+
+use crate::batch::StagedEvent;
+use crate::checkpoints::bootstrap::send_base;
+use crate::checkpoints::hand_out::is_stranded;
+use crate::collection::exchange::{request_releases, send_releases};
+use crate::damage::repair::send_copies;
+use crate::equivocation::forked_log::{fork_in, send_unsequenced_heads};
+use crate::logs::read::pack_order;
+use crate::logs::write::BATCH_EVENTS_MAX;
+use crate::peers::hello::send_hello;
+use crate::peers::offers::NAMES_MAX;
+use crate::peers::support::{Statement, VERSION};
+use crate::peers::verified_run::{Contents, current_payloads};
+use crate::peers::{Peer, is_full};
+use crate::pins::remote::learn_sets;
+use crate::pins::{pins_held, send_blocks};
+use crate::{
+    Access, CloseReason, Effect, Feature, Hello, Io, Message, Replica, Result, RunKey, Tick,
+};
+use rhizome_block::planted::{Bug, planted};
+use rhizome_block::{Cid, decode, peek_kind, peek_version};
+use rhizome_cluster::{Certificate, Entry};
+use rhizome_identity::{DeviceId, EpochId};
+use rhizome_log::{ChainPosition, Event, LogId, LogTag, Run, SessionEffect, SessionInput};
+use serde_bytes::ByteBuf;
+use std::collections::BTreeMap;
+
+/// Maximum number of statements that are verified per message.
+const STATEMENTS_MAX: usize = 1024;
+
+impl Replica {
+    /// Handles a message. A run may come with its verified contents.
+    pub(super) fn receive(
+        &mut self,
+        io: &mut Io,
+        tick: Tick,
+        device: DeviceId,
+        received: (Message, Option<Contents>),
+    ) -> Result<()> {
+        self.peers.note_received(device, tick.now_ms);
+        match self.members.state().is_live(&device) {
+            _ if !self.peers.is_connected(&device) => {}
+            true => self.dispatch_message(io, device, received)?,
+            false => self.receive_from_non_member(io, device, received.0)?,
+        }
+        self.reissue_forked_events(tick, io.access)?;
+        self.reform_after_restore(io, tick)
+    }
+
+    fn dispatch_message(
+        &mut self,
+        io: &mut Io,
+        device: DeviceId,
+        (message, contents): (Message, Option<Contents>),
+    ) -> Result<()> {
+        let Self { keys, members, order, peers, damage, releases, transfers, batch, .. } = self;
+        match message {
+            Message::Hello(hello) => self.greet(io, device, hello)?,
+            Message::Introduce => members.send_records(device, 1, io.effects),
+            Message::Control { records } => self.take_control(io, device, records)?,
+            Message::Order { entries, certificate } => {
+                self.receive_order(io, device, &entries, certificate)?;
+            }
+            Message::OrderAt { seen } => {
+                peers.receive_order_position(keys, members, order, io, device, seen)?;
+            }
+            Message::Heads { heads } => self.heads_moved(io, device, heads)?,
+            Message::Run { run } => self.receive_run(io, device, (run, contents))?,
+            Message::Enough { log } => self.session_step(io, device, SessionInput::Enough(log))?,
+            Message::Want { log, after } => {
+                self.session_step(io, device, SessionInput::Wanted { log, after })?;
+            }
+            Message::Refused { log, held } => {
+                tracing::debug!(peer = %device.short(), ?log, held, "peer refused a run");
+                peers.send_losing_records(members, device, io.effects);
+                self.session_step(io, device, SessionInput::Refused(log))?;
+            }
+            Message::Offer { manifest } => self.receive_offer(io, device, &manifest)?,
+            Message::WantBlocks { cids } => {
+                send_blocks(members, peers, releases, io, device, &cids)?;
+            }
+            Message::Blocks { blocks } => {
+                transfers.take_blocks(members, peers, batch, io, device, blocks)?;
+            }
+            Message::Damaged { parts } => send_copies(io, device, &parts)?,
+            Message::Copies { blocks } => match blocks.is_empty() && peers.ends_probe(&device) {
+                true => send_base(keys, members, order, peers, io, device)?,
+                false => damage.take_copies(members, peers, batch, io, device, blocks)?,
+            },
+            Message::Seals { seals } => {
+                let seals = self.take_support(io, device, seals)?;
+                self.take_seals(device, &seals, io.effects);
+            }
+            Message::Begin { base, manifest, certificate } => {
+                self.receive_base(io, device, &base, &manifest, certificate)?;
+            }
+            Message::Checkpoint { manifest, certificate, required } => {
+                self.take_checkpoint(io, device, (&manifest, certificate), required)?;
+            }
+            Message::Releases { ids } => request_releases(io, device, &ids)?,
+            Message::WantReleases { ids } => send_releases(io, device, &ids)?,
+            Message::Release { block } => {
+                releases.take_release(members, peers, batch, device, &block, io.effects);
+            }
+            Message::Kept { pins } => peers.peer_kept(keys, members, releases, io, device, pins)?,
+            Message::Reach { devices, order: position } => {
+                peers.receive_reach(members, order, device, devices, position, io.effects);
+            }
+        }
+        Ok(())
+    }
+
+    fn receive_order(
+        &mut self,
+        io: &mut Io,
+        device: DeviceId,
+        entries: &[ByteBuf],
+        certificate: Certificate,
+    ) -> Result<()> {
+        // One certificate may cover more than `ENTRIES_MAX`, if a voter skips positions that it
+        // signed for a losing reform. The frame size bounds them.
+        let read: Result<Vec<Entry>, _> = entries.iter().map(|bytes| Entry::read(bytes)).collect();
+        match read {
+            Ok(entries) => {
+                self.peers.note_order(&self.members, device, &certificate);
+                self.take_entries(io, device, &entries, certificate)
+            }
+            Err(error) => {
+                tracing::warn!(peer = %device.short(), %error, "refused entries");
+                io.close(device, CloseReason::Misbehaved);
+                Ok(())
+            }
+        }
+    }
+
+    fn heads_moved(
+        &mut self,
+        io: &mut Io,
+        device: DeviceId,
+        heads: Vec<(LogId, u64)>,
+    ) -> Result<()> {
+        if !self.members.is_untrusted_member(&device) {
+            self.logs.note_forgotten(&heads, None);
+        }
+        self.peers.request_unsourced(&self.logs, device, &heads, io.effects);
+        self.session_step(io, device, SessionInput::TheirsMoved(heads))
+    }
+
+    /// A run also announces its sender's head, unless it is on another branch of a forked log: the
+    /// sender may then be forwarding it as evidence, without storing it.
+    fn receive_run(
+        &mut self,
+        io: &mut Io,
+        device: DeviceId,
+        (run, contents): (Run, Option<Contents>),
+    ) -> Result<()> {
+        let (log, head) = (run.log, run.signature.head);
+        let heads = vec![(log, head.seq)];
+        // An unproven claim by another member could use up this member's log quota.
+        let is_forged = log.author == self.device()
+            && self.members.is_untrusted_member(&device)
+            && (run.signature.log != log || run.signature.verify().is_err());
+        if !self.forks.is_known(&log) && !is_forged {
+            self.logs.note_forgotten(&heads, Some(&run.signature));
+        }
+        if !self.peers.has_already(&self.logs, io, device, log, head)? {
+            self.take_run(io, device, (run, contents))?;
+        }
+        if self.forks.is_known(&log)
+            && self.logs.event_id(io.access, &log, head.seq)? != Some(head.id)
+        {
+            return Ok(());
+        }
+        self.session_step(io, device, SessionInput::TheirsMoved(heads))
+    }
+
+    /// Sends every peer the changes of a durable batch.
+    pub(super) fn notify_peers(
+        &mut self,
+        io: &mut Io,
+        moved: &BTreeMap<LogId, u64>,
+        before: ChainPosition,
+        control: bool,
+    ) -> Result<()> {
+        let devices = self.peers.greeted();
+        let heads: Vec<(LogId, u64)> = moved.iter().map(|(log, seq)| (*log, *seq)).collect();
+        for device in devices {
+            if control {
+                self.peers.send_control(&self.members, device, io.effects);
+                self.members.send_side_records(&self.order, device, io.effects);
+            }
+            if self.order.end().i > before.i {
+                self.peers.ship_order_if_due(&self.keys, &self.members, &self.order, io, device)?;
+                self.peers.send_order_position(&self.members, &self.order, device, io.effects);
+            }
+            if !heads.is_empty() {
+                let input = SessionInput::OursMoved(heads.clone());
+                self.session_step(io, device, input)?;
+            }
+        }
+        if control || self.peers.has_caught_up(&self.order, before) {
+            self.peers.send_reach(&self.members, &self.order, io.effects);
+        }
+        Ok(())
+    }
+
+    /// Steps the sync session with a peer and performs its effects.
+    pub(super) fn session_step(
+        &mut self,
+        io: &mut Io,
+        device: DeviceId,
+        input: SessionInput,
+    ) -> Result<()> {
+        let Self { keys, members, logs, order, peers, forks, .. } = self;
+        let mut todo = peers.step_session(device, input);
+        while let Some(effect) = todo.pop() {
+            match effect {
+                SessionEffect::Announce(heads) => {
+                    let parts = heads.chunks(NAMES_MAX).map(<[_]>::to_vec);
+                    io.effects
+                        .extend(parts.map(|heads| Effect::Send(device, Message::Heads { heads })));
+                }
+                SessionEffect::Ship { log, after } => {
+                    let (to, bytes) = match logs.pack_shipment(forks, io.access, &log, after)? {
+                        Some(run) => {
+                            let shipped = (run.signature.head.seq, run.bytes());
+                            if !planted(Bug::OutboxDrops) || io.effects.len() < 4 {
+                                io.send(device, Message::Run { run });
+                            }
+                            shipped
+                        }
+                        // The events are pruned, so the peer needs the checkpoint.
+                        None => {
+                            send_base(keys, members, order, peers, io, device)?;
+                            (logs.held(&log), 0)
+                        }
+                    };
+                    todo.extend(
+                        peers.step_session(device, SessionInput::Shipped { log, to, bytes }),
+                    );
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Acknowledges pin sets to all connected members. Non-members do not learn what is stored.
+    pub(super) fn announce_pins(&mut self, io: &mut Io, kept: &[Cid]) -> Result<()> {
+        if kept.is_empty() {
+            return Ok(());
+        }
+        let state = self.members.state();
+        let live = self.peers.devices().copied().filter(|device| state.is_live(device));
+        for device in live.collect::<Vec<DeviceId>>() {
+            io.send(device, Message::Kept { pins: kept.to_vec() });
+            self.peers.offer(&self.members, &self.releases, io, device, kept)?;
+            if is_stranded(&self.logs, &self.order, &self.peers, &device) {
+                self.offer_checkpoint(io, device)?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn peer_up(&mut self, io: &mut Io, device: DeviceId) -> Result<()> {
+        self.members.send_removal(device, io.effects);
+        // An earlier connection may have ended unnoticed. Its heads count until the new hello.
+        self.peers.connect(&self.members, &self.logs, device);
+        self.transfers.fetch_from_others(&self.peers, device, io.effects);
+        self.damage.repair_without(&self.members, &self.peers, &mut self.batch, io, device)?;
+        self.peers.send_reach(&self.members, &self.order, io.effects);
+        self.greet_known(io)
+    }
+
+    pub(super) fn peer_down(&mut self, io: &mut Io, device: DeviceId) -> Result<()> {
+        self.peers.disconnect(&self.members, &self.logs, device);
+        self.peers.send_reach(&self.members, &self.order, io.effects);
+        self.peers.want_from_others(&self.logs, device, io.effects);
+        self.transfers.fetch_from_others(&self.peers, device, io.effects);
+        self.damage.repair_without(&self.members, &self.peers, &mut self.batch, io, device)
+    }
+
+    /// Sends a hello to each connected device that has become a member, and handles the hello that
+    /// it sent before.
+    pub(super) fn greet_known(&mut self, io: &mut Io) -> Result<()> {
+        let state = self.members.state();
+        let waits = |(device, peer): &(&DeviceId, &Peer)| {
+            (!peer.hello_sent || peer.hello.is_some()) && state.is_live(device)
+        };
+        let devices: Vec<DeviceId> =
+            self.peers.iter().filter(waits).map(|(device, _)| *device).collect();
+        for device in devices {
+            let Some((is_first, hello)) = self.peers.start_greeting(device) else { continue };
+            if is_first {
+                send_hello(&self.members, &self.logs, &self.order, io, device)?;
+            }
+            if let Some(hello) = hello {
+                self.greet(io, device, hello)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// A non-member may send only a hello and control records.
+    fn receive_from_non_member(
+        &mut self,
+        io: &mut Io,
+        device: DeviceId,
+        message: Message,
+    ) -> Result<()> {
+        match message {
+            Message::Hello(hello) => {
+                let head = hello.control.record;
+                self.peers.hold_hello(device, hello);
+                if self.members.state().device(&device).is_none() {
+                    io.send(device, Message::Introduce);
+                } else if self.members.has_placed(&head) || self.members.knows_record(&head) {
+                    // The peer has no records that are unknown here.
+                    io.close(device, CloseReason::Revoked);
+                }
+            }
+            Message::Control { records } => {
+                let more = is_full(&records);
+                self.take_control(io, device, records)?;
+                if !self.members.state().is_live(&device) && !more {
+                    io.close(device, self.members.refusal(&device));
+                }
+            }
+            _ => io.close(device, self.members.refusal(&device)),
+        }
+        Ok(())
+    }
+
+    fn greet(&mut self, io: &mut Io, device: DeviceId, hello: Hello) -> Result<()> {
+        let ours = self.logs.durable_heads(&self.batch);
+        if !self.peers.accept_hello(device, &hello) {
+            return Ok(());
+        }
+        let Hello { control, order: end, heads, pins } = hello;
+        learn_sets(&self.keys, &self.members, &self.releases, io, device, &pins)?;
+        if self.members.height_of(&control.record).is_some() {
+            self.peers.compare_end(&self.members, &self.order, io, device, end)?;
+        }
+        self.peers.send_control(&self.members, device, io.effects);
+        self.peers.send_support(&self.keys, &self.members, device, io.effects);
+        self.members.send_all_newer_records(device, io.effects);
+        // Before the order, so that a peer that catches up can pause at the attested positions.
+        self.seals.send_seals(device, io.effects);
+        self.releases.announce_releases(&self.members, &self.peers, device, io.effects);
+        self.peers.ship_order(&self.keys, &self.members, &self.order, io, device)?;
+        self.heads_moved(io, device, heads)?;
+        // Repeat our heads: they may have moved since our hello, and acknowledge the peer's events.
+        self.session_step(io, device, SessionInput::OursMoved(ours))?;
+        self.transfers.want_again(device, io.effects);
+        self.members.send_lost_epochs(&self.keys, &mut self.peers, device, io.effects);
+        self.forks.send_fork_proofs(device, io.effects);
+        send_unsequenced_heads(&self.logs, &self.peers, io, device)?;
+        self.forks.seek_from(&self.logs, io, device)?;
+        self.members.send_side_records(&self.order, device, io.effects);
+        if self.order.votes_with(&self.members, &device)
+            || self.members.knows_newcomers(self.members.lost())
+            || self.members.may_lose_carries()
+            || !self.members.removals_overruled().is_empty()
+        {
+            self.peers.send_losing_records(&self.members, device, io.effects);
+        }
+        self.peers.offer_all(&self.members, &self.releases, io, device)?;
+        self.offer_checkpoint(io, device)?;
+        self.send_base_to_browser(io, device)?;
+        self.peers.send_reach(&self.members, &self.order, io.effects);
+        let Self { members, logs, order, peers, forks, damage, .. } = self;
+        damage.settle_missing_tail(members, logs, order, peers, forks, io.access);
+        Ok(())
+    }
+
+    /// Whether `device` is known to support `feature`.
+    #[must_use]
+    pub fn supports(&self, device: &DeviceId, feature: Feature) -> bool {
+        self.peers.supports(device, feature)
+    }
+
+    /// Whether every live device and host, dormant or not, is known to support `feature`. It
+    /// becomes false again when a device is enrolled, until that device's statement arrives.
+    #[must_use]
+    pub fn all_support(&self, feature: Feature) -> bool {
+        self.peers.lacking(&self.members, feature).is_empty()
+    }
+
+    /// The live devices and hosts that are not known to support `feature`.
+    #[must_use]
+    pub fn lacking(&self, feature: Feature) -> Vec<DeviceId> {
+        self.peers.lacking(&self.members, feature)
+    }
+
+    /// Announces `level` until the replica is reopened, to test mixed versions. At level 0 it
+    /// neither sends nor stores statements.
+    pub const fn set_support_level(&mut self, level: u32) {
+        self.peers.set_support_level(level);
+    }
+
+    /// Stores and relays the statements in a [`Message::Seals`], and returns its other items.
+    fn take_support(
+        &mut self,
+        io: &mut Io,
+        from: DeviceId,
+        items: Vec<ByteBuf>,
+    ) -> Result<Vec<ByteBuf>> {
+        let (statements, others): (Vec<_>, Vec<_>) = items.into_iter().partition(|bytes| {
+            peek_kind(bytes) == Some("support") && peek_version(bytes) == Some(VERSION.into())
+        });
+        for bytes in statements.into_iter().take(STATEMENTS_MAX) {
+            match decode::<Statement>(&bytes) {
+                Ok(statement) if !self.peers.wants_statement(&self.members, &statement) => {}
+                Ok(statement) if statement.is_authentic() => {
+                    self.store_statement(io, from, statement)?;
+                }
+                _ => {
+                    io.close(from, CloseReason::Misbehaved);
+                    return Ok(Vec::new());
+                }
+            }
+        }
+        Ok(others)
+    }
+
+    fn store_statement(&mut self, io: &mut Io, from: DeviceId, statement: Statement) -> Result<()> {
+        let (author, bytes) = self.peers.save_statement(io.access, statement);
+        for peer in self.peers.greeted() {
+            if peer == author {
+                self.support_learned(io, peer)?;
+            } else if peer != from && self.peers.support_level(&peer) > 0 {
+                io.send(peer, Message::Seals { seals: vec![bytes.clone()] });
+            }
+        }
+        Ok(())
+    }
+
+    /// Sends a connected peer the messages that were withheld while its level was unknown.
+    fn support_learned(&mut self, io: &mut Io, device: DeviceId) -> Result<()> {
+        self.peers.send_support(&self.keys, &self.members, device, io.effects);
+        self.releases.announce_releases(&self.members, &self.peers, device, io.effects);
+        self.offer_checkpoint(io, device)?;
+        self.peers.offer(&self.members, &self.releases, io, device, &pins_held(io.access)?)
+    }
+
+    /// The run after `after` that ends at the last signed head within the bounds of a run.
+    pub fn pack_run(&self, access: &Access, log: &LogId, after: u64) -> Result<Option<Run>> {
+        self.logs.pack_run(access, log, after)
+    }
+
+    /// One event of a log, or `None` if it is missing or damaged.
+    pub fn event(&self, access: &Access, log: &LogId, seq: u64) -> Result<Option<Event>> {
+        self.logs.event(access, log, seq)
+    }
+
+    /// Entries after `from` up to the last certificate within bounds and within one generation.
+    pub fn pack_order(
+        &self,
+        access: &Access,
+        from: u64,
+    ) -> Result<Option<(Vec<ByteBuf>, Certificate)>> {
+        pack_order(access, from)
+    }
+
+    /// Verifies and stages a peer's events.
+    pub(super) fn take_run(
+        &mut self,
+        io: &mut Io,
+        from: DeviceId,
+        (run, contents): (Run, Option<Contents>),
+    ) -> Result<()> {
+        let (log, first) = (run.log, run.first);
+        let held = self.logs.held(&log);
+        if !self.members.may_keep(&log, run.signature.head.seq)
+            || self.members.space_refuses(&self.logs, &self.order, &from, &run)
+        {
+            self.peers.retry_later(from);
+            io.send(from, Message::Refused { log, held });
+            return Ok(());
+        }
+        if first > held + 1 || first == 0 {
+            io.send(from, Message::Refused { log, held });
+            return Ok(());
+        }
+        let unknown = run.stretches.iter().any(|stretch| !self.keys.knows_epoch(&stretch.epoch));
+        if unknown && !planted(Bug::UnknownEpochTaken) {
+            self.peers.retry_later(from);
+            io.send(from, Message::Refused { log, held });
+            return Ok(());
+        }
+        match contents.map_or_else(|| run.unpack().map(Contents::from), Ok) {
+            Ok(contents) => self.take_events(io, from, contents),
+            Err(error) => {
+                tracing::warn!(peer = %from.short(), %error, "refused a run");
+                io.close(from, CloseReason::Misbehaved);
+                Ok(())
+            }
+        }
+    }
+
+    pub(super) fn take_events(
+        &mut self,
+        io: &mut Io,
+        from: DeviceId,
+        Contents { events, signature, decrypted }: Contents,
+    ) -> Result<()> {
+        let log = signature.log;
+        let held = self.logs.get(&log).and_then(|state| state.row.held);
+        let held_seq = held.map_or(0, |head| head.seq);
+        if let Some(seq) = fork_in(&self.logs, io.access, &log, &events)? {
+            return self.take_fork(io, from, seq, (events, signature));
+        }
+        let is_old =
+            signature.head.seq <= held_seq && !self.logs.lacks_signature(&log, signature.head);
+        if is_old || self.forks.refuses_branch(&self.logs, io.access, &log, &events) {
+            let heads = vec![(log, held_seq)];
+            io.send(from, Message::Heads { heads });
+            return Ok(());
+        }
+        assert!(events.len() <= BATCH_EVENTS_MAX, "runs are bounded where they are read");
+        self.peers.note_log_source(from, log);
+        let events = events.into_iter().zip(current_payloads(&mut self.keys, decrypted));
+        for (event, payload) in events.filter(|(event, _)| event.header.seq > held_seq) {
+            let payload = payload.or_else(|| self.keys.open_event(&event));
+            let (seq, id) = (event.header.seq, event.id);
+            let staged = StagedEvent { log, seq, id, payload, lacks_secret: false, ticket: None };
+            self.logs.stage_event(&self.peers, &mut self.batch, event, staged, Some(from));
+        }
+        self.logs.stage_signature(&mut self.batch, signature);
+        Ok(())
+    }
+
+    /// The key for [`crate::VerifiedRun::new`], if this device has it.
+    #[must_use]
+    pub fn run_key(&self, (epoch, tag): (EpochId, LogTag)) -> Option<RunKey> {
+        RunKey::derive(&self.keys, epoch, tag)
+    }
+}
