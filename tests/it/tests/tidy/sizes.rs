@@ -11,6 +11,9 @@ const FILE_LINES_MAX: usize = 800;
 const LINE_COLUMNS_MAX: usize = 100;
 const FUNCTION_LINES_MAX: usize = 70;
 
+/// Most files with methods of `Replica`. Other logic belongs to one of its parts.
+const REPLICA_FILES_MAX: usize = 15;
+
 fn long_file(source: &Source) -> Vec<String> {
     let lines = source.text.lines().count();
     let long = lines > FILE_LINES_MAX;
@@ -63,6 +66,32 @@ fn body(rest: &str) -> Option<usize> {
         }
     }
     None
+}
+
+fn scattered_replica(sources: &[Source]) -> Vec<String> {
+    let has_methods = |source: &&Source| {
+        let is_impl = |line: &str| {
+            let target =
+                line.trim_start().strip_prefix("impl ").and_then(|it| it.strip_suffix(" {"));
+            target.is_some_and(|path| path.rsplit("::").next() == Some("Replica"))
+        };
+        source.path.starts_with("root/replica/") && source.text.lines().any(is_impl)
+    };
+    let files = sources.iter().filter(has_methods).count();
+    let complaint = format!("`impl Replica` is in {files} files; the limit is {REPLICA_FILES_MAX}");
+    (files > REPLICA_FILES_MAX).then_some(complaint).into_iter().collect()
+}
+
+#[test]
+fn the_replica_has_methods_in_few_files() {
+    none(scattered_replica(rust()));
+    let complaints = |files: usize, text: &str| {
+        let sample = |n| Source::sample(&format!("root/replica/src/{n}.rs"), text);
+        scattered_replica(&(0..files).map(sample).collect::<Vec<_>>()).len()
+    };
+    assert_eq!((complaints(15, "impl Replica {"), complaints(16, "impl Replica {")), (0, 1));
+    assert_eq!(complaints(16, "impl crate::Replica {"), 1);
+    assert_eq!(complaints(16, "impl ReplicaKeys {"), 0);
 }
 
 #[test]
