@@ -132,6 +132,16 @@ export class NativePod {
     }
     return joining;
   }
+
+  /** Makes this pod a device of the identity of `other`. */
+  join(other, name) {
+    return other.link(async ({ code, showDigits }, at) => {
+      for await (const { digits, error } of this.lines('device.join', { code, name, kind: 'phone', at })) {
+        if (error) throw new Error(error.message);
+        if (digits) showDigits(digits);
+      }
+    });
+  }
 }
 
 function resolvers() {
