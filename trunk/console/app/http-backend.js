@@ -19,6 +19,7 @@ export async function connect() {
   /** @type {Backend['forIdentity']} */
   const forIdentity = (identity) => ({
     methods: new Set(session.methods),
+    policies: session.policies,
     importKinds: session.import_kinds,
     call: (method, request, options) => post(`/v1/${method}`, request, { ...options, identity }),
     transfer,

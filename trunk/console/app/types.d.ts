@@ -41,6 +41,16 @@ export type Methods = {
   'console.export': { request: { to: string }; answer: { complete: boolean }; event: never };
 };
 
+/** The part of a method's declaration in `trunk/api` that the console uses. */
+export interface Policy {
+  /** Whether the console may call it; `file` if the request names a file in a transfer. */
+  console: 'no' | 'yes' | 'file';
+  /** Whether the request takes `space`. */
+  space: 'no' | 'named' | 'bindable';
+  /** The default of the request's `allow_stale`, or null if it has no such field. */
+  allow_stale: boolean | null;
+}
+
 /** A temporary folder on the pod. Methods that take a file path get `${id}/${name}`. */
 export interface Transfer {
   id: string;
@@ -53,6 +63,8 @@ export interface Transfer {
 export interface Backend {
   /** The supported methods. The navigation omits screens whose method is missing. */
   methods: ReadonlySet<string>;
+  /** The policies of the supported methods of the local API. */
+  policies: Partial<Record<string, Policy>>;
   /** The supported import formats. */
   importKinds: Api['ImportKind'][];
   call<M extends keyof Methods>(

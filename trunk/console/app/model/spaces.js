@@ -3,12 +3,6 @@
 /** @import { Backend, Context, Space } from '../types.js' */
 import { listConflicts } from './documents.js';
 
-/** Methods that act on the documents of the space that a request names. */
-const ROUTED = /^(data|text|file|conflict|quarantine|proposal)\./;
-
-/** Methods that can use the private copy of shared documents. */
-const STALE_READS = /^data\.(get|ls|query|search)$/;
-
 /** @type {(context: Context, space: string) => Context} */
 export const enterSpace = (context, space) => ({ ...context, space, backend: inSpace(context.backend, space) });
 
@@ -16,8 +10,10 @@ export const enterSpace = (context, space) => ({ ...context, space, backend: inS
 export const inSpace = (backend, space) => ({
   ...backend,
   attachments: backend.attachments && attachmentsIn(backend.attachments, space),
-  call: (method, request, options) =>
-    backend.call(method, ROUTED.test(method) ? Object.assign({ space }, request) : request, options),
+  call(method, request, options) {
+    const takesSpace = (backend.policies[method]?.space ?? 'no') !== 'no';
+    return backend.call(method, takesSpace ? Object.assign({ space }, request) : request, options);
+  },
 });
 
 /** @type {(all: NonNullable<Backend['attachments']>, space: string) => Backend['attachments']} */
@@ -33,11 +29,13 @@ const attachmentsIn = (all, space) => ({
  */
 export const allowingStale = (backend, warnings = []) => ({
   ...backend,
-  call: (method, request, options) =>
-    backend.call(method, STALE_READS.test(method) ? Object.assign({ allow_stale: true }, request) : request, {
+  call(method, request, options) {
+    const takesFlag = typeof backend.policies[method]?.allow_stale === 'boolean';
+    return backend.call(method, takesFlag ? Object.assign({ allow_stale: true }, request) : request, {
       ...options,
       onWarning: (warning) => warnings.push(warning),
-    }),
+    });
+  },
 });
 
 /**
