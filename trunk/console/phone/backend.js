@@ -1,22 +1,20 @@
 // The console's backend over the replica in this browser.
 
-/** @import { Backend } from '../app/types.js' */
+/** @import { Backend, Policy } from '../app/types.js' */
 /** @import { Replica } from './replica.js' */
 import { diffWordsWithSpace } from 'diff';
 import { parseMarkdown } from './markdown.js';
 import { statusReader } from './status.js';
 
-/** Methods that the replica answers as a pod does. */
-const FORWARDED = `data.ls data.trash data.get data.set data.update data.delete data.batch data.query
-  data.save data.search data.history data.version data.restore text.read text.edit conflict.list conflict.resolve
-  space.create space.join space.list space.show space.invite space.uninvite space.role space.remove space.rename
-  space.leave space.host space.bindings proposal.list proposal.show proposal.accept proposal.reject`;
-
 /** After this time, two texts are shown as entirely different. */
 const DIFF_TIMEOUT_MS = 2000;
 
-/** @type {(replica: Replica) => Backend} */
-export function replicaBackend(replica) {
+/** @type {(replica: Replica) => Promise<Backend>} */
+export async function replicaBackend(replica) {
+  /** @type {Record<string, Policy>} */
+  const policies = await replica.ask('replica.methods');
+  // The phone has no transfers for the methods that take a file.
+  const forwarded = Object.keys(policies).filter((method) => policies[method].console === 'yes');
   const readStatus = statusReader(replica);
   /** @type {Record<string, (request: never, onEvent?: (event: never) => void) => unknown>} */
   const own = {
@@ -30,7 +28,8 @@ export function replicaBackend(replica) {
   };
   /** @type {Backend} */
   const backend = {
-    methods: new Set([...FORWARDED.split(/\s+/), ...Object.keys(own)]),
+    methods: new Set([...forwarded, ...Object.keys(own)]),
+    policies,
     importKinds: [],
     attachments: replica,
     async call(method, request, { onEvent, onWarning } = {}) {

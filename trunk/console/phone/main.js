@@ -32,7 +32,7 @@ async function start() {
   cacheApp();
   const replica = await Replica.openLinked();
   if (!replica) return fill(root, welcome(link));
-  const backend = replicaBackend(replica);
+  const backend = await replicaBackend(replica);
   startShell(root, backend, new Monitor(backend, await backend.call('status', {})), layoutFor(replica));
   // Any site can open a link, and linking would copy this device's documents to its identity.
   if (link) toast('Code ignored: this device is already set up');
