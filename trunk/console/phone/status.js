@@ -36,10 +36,13 @@ export function statusReader(replica) {
         Object.assign(space, { sync: undefined, reason: 'its documents cannot be read' });
       }
     }
+    // The app must start even if this fails. The Conflicts screen then shows the error.
+    const { entries } = await backend.call('quarantine.list', {}).catch(() => ({ entries: [] }));
     return {
       identity: { id: identity, name: replica.identityName },
       devices,
       conflicts,
+      quarantine: { waiting: entries.reduce((sum, { waiting }) => sum + waiting, 0) },
       holdings: spaces.map(holding),
       storage: { events, segment_bytes: bytes },
       order: { applied: { i: applied } },

@@ -6,11 +6,12 @@ import { readFile, readdir } from 'node:fs/promises';
 import { createServer } from 'node:https';
 import { basename, extname, join } from 'node:path';
 import { test } from 'node:test';
+import { NativePod } from '../../../sdk/js/test/native.js';
 import { parseMarkdown } from '../phone/markdown.js';
 import { Tab, skip } from './browser.js';
 import { buildApp, skip as skipHttps, startHost } from './host.js';
 import { aimCamera, approve, launchFor, newPhone } from './phone.js';
-import { Pod, ROOT, folderWith } from './pod.js';
+import { Pod, ROOT, folderWith, until } from './pod.js';
 
 const APP = 'https://static.test/rhizome/';
 const VAULT = join(ROOT, 'examples/notes-sample');
@@ -21,6 +22,7 @@ test('the phone app works from console_url', { skip: skip || skipHttps }, async 
   const [host, pod] = [await startHost(t, await folderWith('no-app')), await Pod.configured(t, { console_url: APP })];
   await pod.run('init', '--name', 'Ana');
   await pod.run('import', 'markdown', VAULT, '--yes');
+  await quarantineOneChange(t, pod);
   await pod.run('peer', 'add', host.invitation);
   await pod.run('snapshot', 'create');
   const [browser, site] = [await launchFor(t, host), await staticSite(t, host)];
@@ -28,6 +30,7 @@ test('the phone app works from console_url', { skip: skip || skipHttps }, async 
   const phone = await newPhone(t, browser, { 'pods.test': host.port, 'static.test': site.port });
   await linkByCamera(laptop, phone);
   await browse(phone);
+  await reviewQuarantine(phone, pod);
   await editAndRestore(phone);
   await readMarkup(phone, pod);
   assert.deepEqual(site.requests.filter((url) => url.includes('remote')), []);
@@ -66,6 +69,35 @@ async function staticSite(t, { cert, key }) {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => server.close().closeAllConnections());
   return { port: server.address().port, requests };
+}
+
+/** A tablet writes after its removal, and is linked again. */
+async function quarantineOneChange(t, pod) {
+  const tablet = await Pod.empty(t);
+  const [laptopApi, tabletApi] = [pod, tablet].map(({ dir }) => Object.assign(new NativePod(), { folder: dir }));
+  await tabletApi.join(laptopApi, 'tablet');
+  await tablet.stop();
+  await pod.run('device', 'lost', 'tablet', '--confirm', 'tablet');
+  await pod.stop();
+  await tablet.start();
+  await tablet.run('data', 'set', 'plans/late', 'text=written offline');
+  await pod.start();
+  await until('the tablet knows', async () => (await tabletApi.ask('status', {})).state.is === 'needs-attention');
+  await tabletApi.join(laptopApi, 'tablet');
+  await until('the change is quarantined', async () => (await pod.run('quarantine', 'list')).entries.length > 0);
+  await tablet.stop();
+}
+
+async function reviewQuarantine(phone, pod) {
+  await phone.go('Home');
+  await phone.sees('1 change from removed devices');
+  await phone.click('Review');
+  await phone.sees('1 change from tablet');
+  await phone.click('Review');
+  await phone.sees('written offline');
+  await phone.audit('phone-quarantine');
+  await phone.click('Accept changes', 'Done');
+  await until('the laptop has the change', () => pod.run('data', 'get', 'plans/late').catch(() => false));
 }
 
 async function linkByCamera(laptop, phone) {

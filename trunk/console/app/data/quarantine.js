@@ -1,14 +1,25 @@
 // Changes that a device made after it was removed.
 
-/** @import { Api, Context, Space } from '../types.js' */
+/** @import { Api, Context, Space, Status } from '../types.js' */
 import { capitalize, count } from '../model/format.js';
 import { enterSpace, hasCopy, inSpace } from '../model/spaces.js';
 import { valueText } from '../model/values.js';
 import { bullets, card, notice, row } from '../ui/blocks.js';
-import { button, form, formDialog } from '../ui/controls.js';
+import { button, form, formDialog, linkButton } from '../ui/controls.js';
 import { dialog } from '../ui/dialog.js';
 import { h } from '../ui/dom.js';
 import { live } from '../ui/live.js';
+import { href } from '../ui/route.js';
+
+/**
+ * The row on Home that leads to the review, if there is anything to review.
+ * @param {Status} status
+ */
+export function quarantineRow(status) {
+  const waiting = status.quarantine?.waiting ?? 0;
+  const title = `${count(waiting, 'change')} from removed devices`;
+  return waiting > 0 && row('warn', title, 'Not applied unless you accept them.', linkButton('Review', href('conflicts')));
+}
 
 /** @param {Context} context */
 export function quarantine(context) {

@@ -44,7 +44,7 @@ export function conflictList(context) {
       ];
       return cards.length > 0 ? cards : none;
     }),
-    backend.methods.has('quarantine.list') && quarantine(context),
+    quarantine(context),
   ];
 }
 

@@ -2,6 +2,7 @@
 
 /** @import { Context, Device, Status } from '../types.js' */
 /** @import { Assessment } from '../model/safety.js' */
+import { quarantineRow } from '../data/quarantine.js';
 import { testConnection } from '../flows/device.js';
 import { checkHealth, repair } from '../flows/health.js';
 import { joinIdentity } from '../flows/identity.js';
@@ -134,7 +135,6 @@ function faults(context, { state, storage, devices, troubled = [], warnings = []
 function reminders(context, status) {
   const { identity, linked = [], conflicts = 0 } = status;
   const others = durableDevices(status);
-  const quarantined = status.quarantine?.waiting ?? 0;
   const inUse = status.storage.documents > 0 || others.length > 0;
   const untested =
     !identity?.kit_here &&
@@ -149,13 +149,7 @@ function reminders(context, status) {
         'Both versions are kept until you choose.',
         linkButton('Resolve', href('conflicts')),
       ),
-    quarantined > 0 &&
-      row(
-        'warn',
-        `${count(quarantined, 'change')} from removed devices`,
-        'Not applied unless you accept them.',
-        linkButton('Review', href('conflicts')),
-      ),
+    quarantineRow(status),
     inUse &&
       identity?.kit_here &&
       row(

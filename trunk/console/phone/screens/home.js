@@ -1,6 +1,7 @@
 // Home: whether this device is in sync, and what needs attention.
 
 /** @import { Context, Device, Status } from '../../app/types.js' */
+import { quarantineRow } from '../../app/data/quarantine.js';
 import { count } from '../../app/model/format.js';
 import { verdict } from '../../app/screens/home.js';
 import { card, notice, row } from '../../app/ui/blocks.js';
@@ -44,6 +45,7 @@ function attention(status) {
         'Both versions are kept until you choose.',
         linkButton('Resolve', href('conflicts')),
       ),
+    quarantineRow(status),
   ];
   return items.some(Boolean) && card('Needs your attention', items);
 }
