@@ -130,6 +130,15 @@ async function useSpaces(phone, pod) {
   await openTab('Data');
   await phone.click('Open plans');
   await phone.sees('Chips');
+  await phone.click('Share');
+  await phone.field('Collection').selectOption('Personal / plans');
+  await phone.click('Share');
+  await phone.control('Stop sharing plans').waitFor();
+  await phone.audit('phone-binding');
+  await until('the space has the document', () => pod.run('data', 'get', 'plans/late', '--space', 'Trip').catch(() => false));
+  await phone.click('Stop sharing plans', 'Stop sharing');
+  await phone.sees('Members can work on');
+  await until('the private copy is merged', () => pod.run('data', 'get', 'plans/food').catch(() => false));
   await openTab('Conflicts');
   await phone.sees('No conflicts');
   await phone.go('Home');

@@ -14,24 +14,19 @@ export function bindings(context, space) {
     const answer = await context.backend.call('space.bindings', {});
     return answer.bindings.filter((one) => one.space === space);
   };
-  const canBind = context.backend.methods.has('space.bind');
   /** @param {Api['Binding']} binding */
   const bindingRow = (binding) =>
     row(
       'folder',
       binding.path,
       binding.unbinding ? 'Stopping was interrupted; try again' : appName(binding.app),
-      canBind && button('Stop sharing', () => unbind(context, binding), { label: `Stop sharing ${binding.path}` }),
+      button('Stop sharing', () => unbind(context, binding), { label: `Stop sharing ${binding.path}` }),
     );
-  const none = h(
-    'p.muted.padded',
-    'Members can work on a note or collection that you already have.',
-    !canBind && ' Share it from your computer.',
-  );
+  const none = h('p.muted.padded', 'Members can work on a note or collection that you already have.');
   return card(
     'Shared from your data',
     live(context, load, (all) => (all.length > 0 ? all.map(bindingRow) : none)),
-    canBind && button('Share', () => bind(context, space), { icon: 'plus' }),
+    button('Share', () => bind(context, space), { icon: 'plus' }),
   );
 }
 
