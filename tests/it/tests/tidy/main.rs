@@ -15,6 +15,7 @@ mod formats;
 mod imports;
 mod layout;
 mod lexer;
+mod method_lists;
 mod metrics;
 mod pages;
 mod purity;

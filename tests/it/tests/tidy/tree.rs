@@ -63,6 +63,19 @@ pub fn rust() -> &'static [Source] {
     &SOURCES
 }
 
+/// The JavaScript and TypeScript files of the SDK and the console, without build output.
+pub fn javascript() -> Vec<Source> {
+    let mut sources = Vec::new();
+    for ending in ["js", "mjs", "ts"] {
+        ["sdk", "trunk"].iter().for_each(|folder| read(&top().join(folder), ending, &mut sources));
+    }
+    sources.retain(|it| !it.path.starts_with("sdk/js/wasm/") && !it.path.contains("/dist/"));
+    for source in &mut sources {
+        source.is_test = matches!(source.path.split('/').nth(2), Some("test" | "tests"));
+    }
+    sources
+}
+
 /// Marks the crates of tests, the test targets of others, and modules that say `#[cfg(test)]`.
 fn mark_tests(sources: &mut [Source]) {
     let mut begins: Vec<String> = Vec::new();
