@@ -19,6 +19,7 @@ mod proposal;
 mod reconcile;
 mod routing;
 mod slot;
+mod sync;
 mod wait;
 
 pub use access::Spaces;
@@ -28,5 +29,6 @@ pub use membership::{Membership, command, is_confirmed, person};
 pub use methods::register;
 pub use platform::{Freshness, Profile, SpacePlatform};
 pub use routing::stale_not_found;
-pub use slot::{Slot, Turn};
+pub use slot::Slot;
+pub use sync::{Guard, Lock};
 pub use wait::SyncWait;

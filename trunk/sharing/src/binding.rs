@@ -17,7 +17,7 @@ use tokio::sync::watch;
 
 /// See [`SpacePlatform::transfer_lock`](rhizome_handlers::space::SpacePlatform::transfer_lock).
 #[derive(Default)]
-pub(crate) struct TransferLock(pub(crate) futures_util::lock::Mutex<()>);
+pub(crate) struct TransferLock(pub(crate) rhizome_handlers::space::Lock<()>);
 
 /// The bindings of each identity, cached because every request consults them.
 #[derive(Default)]

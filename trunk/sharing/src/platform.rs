@@ -77,7 +77,7 @@ impl SpacePlatform for Pod {
         }
     }
 
-    fn transfer_lock(&self) -> &futures_util::lock::Mutex<()> {
+    fn transfer_lock(&self) -> &space::Lock<()> {
         &self.node.state::<TransferLock>().0
     }
 

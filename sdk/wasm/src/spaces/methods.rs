@@ -58,7 +58,7 @@ async fn host(context: &dyn Context, request: SpaceRequest) -> Result<SpaceInfo,
 fn set_presence(context: &dyn Context, request: SetRequest) -> Result<Empty, ApiError> {
     let space = context.replica()?;
     if !space.is_space() {
-        return Err(ApiError::new(Problem::INVALID, "`presence.set` needs a space"));
+        return Err(ApiError::new(Problem::USAGE, "`presence.set` needs a space"));
     }
     as_browser(&*space).with(|replica, clock| replica.set_presence(clock, request))??;
     Ok(Empty {})

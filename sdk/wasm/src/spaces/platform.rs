@@ -8,7 +8,8 @@ use rhizome_api::{ApiError, Problem, Secret};
 use rhizome_block::{Block, Cid, Gather};
 use rhizome_channel::is_websocket;
 use rhizome_handlers::space::{
-    Connection, Freshness, Membership, NOTES, Peers, Profile, Slot, SpacePlatform, SyncWait, Unsent,
+    Connection, Freshness, Lock, Membership, NOTES, Peers, Profile, Slot, SpacePlatform, SyncWait,
+    Unsent,
 };
 use rhizome_handlers::{BoxFuture, Pending, Platform};
 use rhizome_identity::{
@@ -39,7 +40,7 @@ pub(crate) struct BrowserSpaces {
     is_local: bool,
     keyring: Mutex<Option<Keyring>>,
     copies: Mutex<Vec<LocalCopy>>,
-    transfer_lock: futures_util::lock::Mutex<()>,
+    transfer_lock: Lock<()>,
 }
 
 /// The decoded keyring, at one revision of the identity.
@@ -140,7 +141,7 @@ impl SpacePlatform for BrowserSpaces {
         Ok(self.keyring()?.bindings)
     }
 
-    fn transfer_lock(&self) -> &futures_util::lock::Mutex<()> {
+    fn transfer_lock(&self) -> &Lock<()> {
         &self.transfer_lock
     }
 

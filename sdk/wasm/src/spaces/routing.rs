@@ -64,7 +64,7 @@ impl Browser {
             // In these, the field is an argument.
             Some(_) if methods::names().contains(&method) => Ok(Target::Identity),
             Some(_) => {
-                Err(ApiError::new(Problem::INVALID, format!("`{method}` does not take a space")))
+                Err(ApiError::new(Problem::USAGE, format!("`{method}` does not take a space")))
             }
             None => {
                 let bindings = platform.bindings(Freshness::Cached)?;
@@ -73,7 +73,7 @@ impl Browser {
                 }
                 let stored = match self.lock().translate(method, request, &[])? {
                     Some(call) => call.request,
-                    None => parsed(request)?,
+                    None => parsed(request).unwrap_or_default(),
                 };
                 let space = binding::route(&bindings, &stored)?.map(str::to_owned);
                 Ok(Target::Bindable(stored, space))

@@ -1,12 +1,13 @@
 //! Binds private paths to a space, and unbinds them. Repeating either operation resumes it.
 
+use super::sync::join_all;
 use super::{Freshness, Membership, Spaces};
-use crate::Platform;
-use futures_util::{StreamExt, stream};
+use crate::{Pending, Platform};
 use rhizome_api::binding::{BindRequest, Binding, BindingsAnswer, TransferAnswer, UnbindRequest};
 use rhizome_api::{ApiError, Empty, Problem, word};
 use rhizome_doc::{Batch, Mutation};
 use rhizome_request::api_error;
+use rhizome_schema::DocPath;
 use rhizome_space::KEYRING_APP;
 use rhizome_space::binding::{Step, Transfer, canonical, is_within, remove, save};
 
@@ -102,24 +103,30 @@ impl Spaces<'_> {
         let person = &*self.platform().identity();
         let plan = || Transfer { binding, private: person.index(), shared: space.index() };
         let (from, to) = if binding.unbinding { (space, person) } else { (person, space) };
-        let steps = stream::iter(person.blocking(|| plan().paths())?).map(|path| async move {
-            let step = plan().step(&path, person.random_actor())?;
-            let outcome = (step.write.is_some(), step.collides.then(|| path.to_string()));
-            for blob in &step.attachments {
-                self.copy_attachment(blob, from, to).await?;
-            }
-            self.apply(step, &binding.app, to).await.map(|()| outcome)
-        });
-        let (mut steps, mut answer) = (steps.buffered(CONCURRENCY), TransferAnswer::default());
-        // One bad document must not hold back the others, or cancel a write before its new base.
-        let mut failure = None;
-        while let Some(outcome) = steps.next().await {
-            match outcome {
-                Ok((changed, collision)) => {
-                    answer.changed += u64::from(changed);
-                    answer.collisions.extend(collision);
+        let copy = |path: &DocPath| -> Pending<'_, (bool, Option<String>)> {
+            let path = path.clone();
+            Box::pin(async move {
+                let step = plan().step(&path, person.random_actor())?;
+                let outcome = (step.write.is_some(), step.collides.then(|| path.to_string()));
+                for blob in &step.attachments {
+                    self.copy_attachment(blob, from, to).await?;
                 }
-                Err(error) => failure = failure.or(Some(error)),
+                self.apply(step, &binding.app, to).await.map(|()| outcome)
+            })
+        };
+        let paths = Vec::from_iter(person.blocking(|| plan().paths())?);
+        // One bad document must not hold back the others, or cancel a write before its new base.
+        let (mut answer, mut failure) = (TransferAnswer::default(), None);
+        for chunk in paths.chunks(CONCURRENCY) {
+            let copies = chunk.iter().map(copy).collect();
+            for outcome in join_all(copies).await {
+                match outcome {
+                    Ok((changed, collision)) => {
+                        answer.changed += u64::from(changed);
+                        answer.collisions.extend(collision);
+                    }
+                    Err(error) => failure = failure.or(Some(error)),
+                }
             }
         }
         failure.map_or(Ok(answer), Err)

@@ -1,8 +1,7 @@
 //! What spaces need from a pod or a browser.
 
-use super::{Connection, Membership, Peers, Slot, Unsent};
+use super::{Connection, Lock, Membership, Peers, Slot, Unsent};
 use crate::{BoxFuture, Pending, Platform};
-use futures_util::lock::Mutex;
 use rhizome_api::binding::Binding;
 use rhizome_api::status::Finding;
 use rhizome_api::{ApiError, Secret};
@@ -58,7 +57,7 @@ pub trait SpacePlatform: Send + Sync {
     fn bindings(&self, freshness: Freshness) -> Result<Arc<[Binding]>, ApiError>;
 
     /// Held while a binding changes: two merges of the same text would insert its changes twice.
-    fn transfer_lock(&self) -> &Mutex<()>;
+    fn transfer_lock(&self) -> &Lock<()>;
 
     /// The state of one membership in memory. Returns the same slot on every call.
     fn slot(&self, space: IdentityId) -> Arc<Slot>;

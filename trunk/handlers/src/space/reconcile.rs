@@ -1,7 +1,7 @@
 //! The background task that keeps this device enrolled in a space.
 
 use super::Membership;
-use super::wait::precedes;
+use super::sync::race;
 use rhizome_api::{ApiError, Problem};
 use rhizome_identity::{ControlLog, DeviceKeys, Role};
 use rhizome_replica::{Command, Replica, SpaceCommand};
@@ -32,7 +32,7 @@ impl Membership {
             let outcome = outcome.and(platform.follow_voter(self).await);
             let pause = if outcome.is_ok() { IDLE_INTERVAL } else { retry };
             retry = if outcome.is_ok() { RETRY_MIN } else { (retry * 2).min(RETRY_MAX) };
-            precedes(Box::pin(slot.woken()), platform.idle(pause)).await;
+            race(Box::pin(slot.woken()), platform.idle(pause)).await;
         }
     }
 

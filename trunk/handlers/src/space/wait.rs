@@ -1,8 +1,8 @@
 //! Bounded waits for other devices.
 
+use super::sync::race;
 use super::{Membership, SpacePlatform};
 use crate::{BoxFuture, Platform};
-use futures_util::future::{Either, select};
 use rhizome_replica::Replica;
 use std::time::Duration;
 
@@ -32,7 +32,7 @@ impl<'a> SyncWait<'a> {
     /// Pauses, and returns whether to poll again.
     pub async fn tick(&mut self) -> bool {
         let (platform, space) = (self.platform, self.space);
-        if !precedes(space.sleep(POLL_INTERVAL), platform.offline(space)).await {
+        if race(space.sleep(POLL_INTERVAL), platform.offline(space)).await.is_none() {
             return false;
         }
         self.slept += POLL_INTERVAL;
@@ -60,14 +60,9 @@ impl Membership {
         done: Box<dyn Fn(&Replica) -> bool + Send>,
     ) -> BoxFuture<'a, bool> {
         Box::pin(async move {
-            let wait = select(space.until(done), self.platform().offline(space));
+            let wait = race(space.until(done), self.platform().offline(space));
             let outcome = space.timeout(self.platform().profile().sync_timeout, wait).await;
-            matches!(outcome, Some(Either::Left((Ok(()), _))))
+            matches!(outcome, Some(Some(Ok(()))))
         })
     }
-}
-
-/// Whether `first` resolves before `second`. The other one is cancelled.
-pub(super) async fn precedes(first: BoxFuture<'_, ()>, second: BoxFuture<'_, ()>) -> bool {
-    matches!(select(first, second).await, Either::Left(_))
 }
