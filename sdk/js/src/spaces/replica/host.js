@@ -24,6 +24,8 @@ export class SpaceHost {
   #waiters = new Set();
   #isOnline = true;
   #isClosing = false;
+  /** @type {Promise<void> | undefined} */
+  #closing;
   #isClosed = false;
 
   /**
@@ -110,11 +112,15 @@ export class SpaceHost {
   }
 
   /** Ends all waits for the network, lets the changes in progress finish, and closes the spaces. */
-  async close() {
+  close() {
+    return (this.#closing ??= this.#close());
+  }
+
+  async #close() {
     [this.#isOnline, this.#isClosing] = [false, true];
     for (const socket of this.#sockets.values()) socket.close();
     for (const check of this.#waiters) check();
-    if (this.isUsed && !this.#isClosed) await this.#identity.ask('replica.stopSpaces', '{}').catch(() => {});
+    if (this.isUsed) await this.#identity.ask('replica.stopSpaces', '{}').catch(() => {});
     const closing = [...this.#turns.keys()].map((space) => this.#inTurn(space, () => this.#unload(space)));
     this.#isClosed = true;
     await Promise.allSettled(closing);
