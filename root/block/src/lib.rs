@@ -9,8 +9,6 @@ mod kind;
 pub mod car;
 mod cbor;
 mod cid;
-#[cfg(test)]
-mod fixture;
 mod gather;
 mod link;
 pub mod planted;

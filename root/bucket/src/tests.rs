@@ -199,12 +199,9 @@ fn sample_volume() -> BTreeMap<String, ByteBuf> {
 
 #[test]
 fn version_1_is_read() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/volume-v1.cbor");
-    if std::env::var_os("UPDATE_FIXTURES").is_some() && !std::fs::exists(path).unwrap() {
-        std::fs::write(path, encode(&sample_volume())).unwrap();
-    }
+    let stored = rhizome_fixture::read("volume-v1.cbor", || encode(&sample_volume()));
     let store = Arc::new(InMemory::new());
-    let objects: BTreeMap<String, ByteBuf> = decode(&std::fs::read(path).unwrap()).unwrap();
+    let objects: BTreeMap<String, ByteBuf> = decode(&stored).unwrap();
     for (key, bytes) in objects {
         store.put(&key.into(), bytes.into_vec().into()).now_or_never().unwrap().unwrap();
     }

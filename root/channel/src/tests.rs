@@ -1,11 +1,9 @@
 //! Two sides in one process, and what somebody in between can try.
-#![expect(clippy::disallowed_methods, reason = "test: reads and first writes committed fixtures")]
 
 use crate::{Called, Channel, ChannelError, Dialling, FRAME_BYTES_MAX};
 use rhizome_block::{decode, encode};
 use rhizome_identity::{DeviceId, SigningKeys};
 use serde_bytes::ByteBuf;
-use std::path::PathBuf;
 
 fn keys(n: u8) -> SigningKeys {
     SigningKeys::from_secret([n; 32])
@@ -93,10 +91,7 @@ fn the_handshake_of_version_1_is_what_it_was() {
     let ([mut near, _], said) = open(None).unwrap();
     let mut said: Vec<ByteBuf> = said.into_iter().map(ByteBuf::from).collect();
     said.extend(near.seal(1, b"frame").unwrap().into_iter().map(ByteBuf::from));
-    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("fixtures/channel-v1.cbor");
-    if !path.exists() && std::env::var_os("UPDATE_FIXTURES").is_some() {
-        std::fs::write(&path, encode(&said).unwrap()).unwrap();
-    }
-    let stored: Vec<ByteBuf> = decode(&std::fs::read(path).unwrap()).unwrap();
+    let stored = rhizome_fixture::read("channel-v1.cbor", || encode(&said).unwrap());
+    let stored: Vec<ByteBuf> = decode(&stored).unwrap();
     assert_eq!(stored, said);
 }

@@ -1,29 +1,11 @@
 //! Stored bytes of version 1 of entries and proofs, read back.
-//!
-//! A fixture is written once, by running the test with `UPDATE_FIXTURES=1`, and committed; from
-//! then on the test compares with what is stored and never writes.
-#![expect(clippy::disallowed_methods, reason = "test: reads and first writes committed fixtures")]
 
 use crate::{Ack, Certificate, CertificateError, Chain, Entry, EntryBody, EntryError};
 use rhizome_block::{CborError, Cid, Codec, decode, encode, peek_kind, peek_version};
+use rhizome_fixture::check;
 use rhizome_identity::{DeviceId, SigningKeys};
 use rhizome_log::{ChainPosition, EventId, Head, LogId, LogTag, Position};
 use std::collections::BTreeSet;
-use std::path::PathBuf;
-
-/// The stored bytes, which must equal `current`.
-#[track_caller]
-fn stored(name: &str, current: &[u8]) -> Vec<u8> {
-    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("fixtures").join(name);
-    if !path.exists() && std::env::var_os("UPDATE_FIXTURES").is_some() {
-        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
-        std::fs::write(&path, current).unwrap();
-    }
-    let stored = std::fs::read(&path)
-        .unwrap_or_else(|error| panic!("{name}: {error}; UPDATE_FIXTURES=1 writes a new one"));
-    assert!(stored == current, "{name} no longer reads as it was written");
-    stored
-}
 
 fn voters() -> [SigningKeys; 3] {
     [1, 2, 3].map(|n| SigningKeys::from_secret([n; 32]))
@@ -45,13 +27,13 @@ fn control() -> Entry {
 fn entries_of_version_1_read_back_and_chain_to_the_stored_hash() {
     let mut chain = Chain::from(ChainPosition { g: 0, i: 0, c: [7; 32] });
     for (name, entry) in [("entry-range-v1.cbor", range()), ("entry-control-v1.cbor", control())] {
-        let bytes = stored(name, &entry.block().bytes);
+        let bytes = check(name, &entry.block().bytes);
         assert_eq!(peek_kind(&bytes), Some("entry"));
         let read = Entry::read(&bytes).unwrap();
         assert_eq!(read, entry);
         chain.extend(read).unwrap();
     }
-    stored("chain-v1.bin", &chain.end().c);
+    check("chain-v1.bin", &chain.end().c);
 }
 
 #[test]
@@ -91,12 +73,12 @@ fn an_acknowledgement_covers_its_version() {
 fn proofs_of_version_1_read_back_and_verify() {
     let seen = ChainPosition { g: 2, i: 300, c: [7; 32] };
     let acks = voters().map(|voter| Ack::sign(&voter, seen));
-    let ack: Ack = decode(&stored("ack-v1.cbor", &encode(&acks[0]).unwrap())).unwrap();
+    let ack: Ack = decode(&check("ack-v1.cbor", &encode(&acks[0]).unwrap())).unwrap();
     assert_eq!(ack, acks[0]);
     ack.verify().unwrap();
     let signed = acks[..2].iter().map(|ack| (ack.device, ack.sig)).collect();
     let certificate = Certificate::new(seen, signed);
-    let bytes = stored("certificate-v1.cbor", &certificate.block().bytes);
+    let bytes = check("certificate-v1.cbor", &certificate.block().bytes);
     assert_eq!(peek_kind(&bytes), Some("certificate"));
     let read = Certificate::read(&bytes).unwrap();
     assert_eq!(read, certificate);

@@ -407,7 +407,7 @@ mod tests {
 
     #[test]
     fn version_1_still_reads() {
-        let stored = crate::fixture::check("certificate.v1.cbor", &laptop().to_bytes());
+        let stored = rhizome_fixture::check("certificate.v1.cbor", &laptop().to_bytes());
         let read = DeviceCertificate::from_bytes(&stored).unwrap();
         let root = keys(9).signing.public();
         read.verify(&root, &keys(2).device_id().0).unwrap();

@@ -325,7 +325,7 @@ mod tests {
 
     #[test]
     fn version_1_still_reads_and_names_the_same_identity() {
-        let stored = crate::fixture::check("genesis.v1.cbor", &ana().to_bytes());
+        let stored = rhizome_fixture::check("genesis.v1.cbor", &ana().to_bytes());
         let read = Genesis::from_bytes(&stored).unwrap();
         assert_eq!(rhizome_block::peek_kind(&stored), Some("genesis"));
         expect_test::expect!["bafyreidh7eqirbgnrxny42ed4nsiubr4zxwdjcxt7rmvpqvf3fxzekpbu4"]

@@ -96,7 +96,7 @@ impl KeyFile {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fixture::check as stored;
+    use rhizome_fixture::check as stored;
 
     fn file() -> KeyFile {
         let device = DeviceKeys::from_bytes(&std::array::from_fn(|at| at as u8));

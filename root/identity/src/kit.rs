@@ -293,7 +293,7 @@ mod tests {
             data_encoding::HEXLOWER.encode(&kit.recovery().public().0),
             data_encoding::HEXLOWER.encode(&kit.sealing_public().0),
         );
-        crate::fixture::check("recovery-kit.v1.txt", sheet.as_bytes());
+        rhizome_fixture::check("recovery-kit.v1.txt", sheet.as_bytes());
     }
 
     #[test]

@@ -5,8 +5,6 @@
 
 mod certificate;
 mod control;
-#[cfg(test)]
-mod fixture;
 mod format;
 mod genesis;
 mod ids;

@@ -1,31 +1,13 @@
 //! Stored bytes of version 1 of events and runs, read back.
-//!
-//! A fixture is written once, by running the test with `UPDATE_FIXTURES=1`, and committed; from
-//! then on the test compares with what is stored and never writes.
-#![expect(clippy::disallowed_methods, reason = "test: reads and first writes committed fixtures")]
 
 use crate::{
     ChainPosition, Clock, Dep, Event, EventError, EventId, Head, LogId, LogTag, Payload,
     PayloadKind, Run, RunError, RunSignature, Slot,
 };
 use rhizome_block::{Cid, Codec, Version, decode, encode, peek_kind};
+use rhizome_fixture::check;
 use rhizome_identity::{EpochId, SigningKeys};
 use rhizome_seal::{EpochSecret, EventKey};
-use std::path::PathBuf;
-
-/// The stored bytes, which must equal `current`.
-#[track_caller]
-fn stored(name: &str, current: &[u8]) -> Vec<u8> {
-    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("fixtures").join(name);
-    if !path.exists() && std::env::var_os("UPDATE_FIXTURES").is_some() {
-        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
-        std::fs::write(&path, current).unwrap();
-    }
-    let stored = std::fs::read(&path)
-        .unwrap_or_else(|error| panic!("{name}: {error}; UPDATE_FIXTURES=1 writes a new one"));
-    assert!(stored == current, "{name} no longer reads as it was written");
-    stored
-}
 
 fn keys() -> SigningKeys {
     SigningKeys::from_secret([1; 32])
@@ -79,14 +61,14 @@ fn signature(events: &[Event]) -> RunSignature {
 #[test]
 fn an_event_of_version_1_reads_back_and_opens() {
     let first = events().remove(0);
-    let header = stored("event-header-v1.cbor", &first.header_bytes);
-    let body = stored("event-body-v1.bin", &first.body);
+    let header = check("event-header-v1.cbor", &first.header_bytes);
+    let body = check("event-body-v1.bin", &first.body);
     assert_eq!(peek_kind(&header), Some("event"));
     let read = Event::read(header, body).unwrap();
     assert_eq!(read, first);
     let opened = read.open(&event_key(&read.header.log)).unwrap();
     assert_eq!(opened, payload(1));
-    let plain = stored("payload-v1.cbor", &encode(&opened).unwrap());
+    let plain = check("payload-v1.cbor", &encode(&opened).unwrap());
     assert_eq!(decode::<Payload>(&plain).unwrap(), payload(1));
 }
 
@@ -94,14 +76,14 @@ fn an_event_of_version_1_reads_back_and_opens() {
 fn a_run_of_version_1_reads_back_and_proves_its_events() {
     let events = events();
     let signature = signature(&events);
-    let block = stored("run-signature-v1.cbor", &signature.block().bytes);
+    let block = check("run-signature-v1.cbor", &signature.block().bytes);
     assert_eq!(peek_kind(&block), Some("run"));
     let read = RunSignature::read(&block).unwrap();
     assert_eq!(read, signature);
     read.verify().unwrap();
     let run = Run::pack(events.clone(), signature.clone());
     assert_eq!(run.stretches.len(), 2, "epoch and order changed between the two");
-    let bytes = stored("run-v1.cbor", &encode(&run).unwrap());
+    let bytes = check("run-v1.cbor", &encode(&run).unwrap());
     let run: Run = decode(&bytes).unwrap();
     assert_eq!(run.unpack().unwrap(), (events, signature));
 }

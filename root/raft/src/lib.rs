@@ -17,17 +17,12 @@
 //! name (the traits [`RaftDisk`], [`RaftTransport`], [`Holdings`]), what entries mean
 //! (`root/replica`), and everybody who does not vote: they pull entries and certificates by the
 //! sync session.
-#![cfg_attr(
-    test,
-    expect(clippy::disallowed_methods, reason = "tests keep fixtures and measure on real files")
-)]
+#![cfg_attr(test, expect(clippy::disallowed_methods, reason = "tests measure on real files"))]
 
 mod bounds;
 mod client;
 mod config;
 mod elections;
-#[cfg(test)]
-mod fixture;
 #[cfg(feature = "fuzz")]
 pub mod fuzz;
 mod guard;

@@ -1,8 +1,4 @@
 //! Stored bytes of version 1 of messages, manifests and bases, read back.
-//!
-//! A fixture is written once, by running the test with `UPDATE_FIXTURES=1`, and committed; from
-//! then on the test compares with what is stored and never writes.
-#![expect(clippy::disallowed_methods, reason = "test: reads and first writes committed fixtures")]
 
 use crate::checkpoints::base_parts::BasePart;
 use crate::checkpoints::log_tail::{LogTail, LogTailKind};
@@ -17,6 +13,7 @@ use crate::{
 };
 use rhizome_block::{CborError, Cid, Codec, Version, decode, encode, peek_kind};
 use rhizome_cluster::{Certificate, EntryBody, Sequencer};
+use rhizome_fixture::check;
 use rhizome_identity::{EpochId, SigningKeys};
 use rhizome_log::{
     ChainPosition, Clock, Event, EventId, Gap, Head, LogId, LogTag, Run, RunSignature, Slot, Spot,
@@ -24,21 +21,6 @@ use rhizome_log::{
 use serde_bytes::{ByteArray, ByteBuf};
 use std::collections::BTreeSet;
 use std::error::Error;
-use std::path::PathBuf;
-
-/// The stored bytes, which must equal `current`.
-#[track_caller]
-fn stored(name: &str, current: &[u8]) -> Vec<u8> {
-    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("fixtures").join(name);
-    if !path.exists() && std::env::var_os("UPDATE_FIXTURES").is_some() {
-        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
-        std::fs::write(&path, current).unwrap();
-    }
-    let stored = std::fs::read(&path)
-        .unwrap_or_else(|error| panic!("{name}: {error}; UPDATE_FIXTURES=1 writes a new one"));
-    assert!(stored == current, "{name} no longer reads as it was written");
-    stored
-}
 
 const SEEN: ChainPosition = ChainPosition { g: 1, i: 300, c: [7; 32] };
 
@@ -125,7 +107,7 @@ fn messages() -> Vec<(&'static str, Message)> {
 
 #[test]
 fn a_support_statement_reads_back() {
-    let bytes = stored("support-v4.cbor", &Statement::sign(&keys(), 1).to_bytes());
+    let bytes = check("support-v4.cbor", &Statement::sign(&keys(), 1).to_bytes());
     let read: Statement = decode(&bytes).unwrap();
     assert!(read.is_authentic());
     assert_eq!((read.author, read.level), (keys().device_id(), 1));
@@ -150,7 +132,7 @@ fn every_checkpoint_sync_frame_of_version_1_reads_back() {
     ];
     for (name, request) in requests {
         let name = format!("checkpoint-sync-request-{name}-v1.cbor");
-        let bytes = stored(&name, &request.to_bytes().unwrap());
+        let bytes = check(&name, &request.to_bytes().unwrap());
         assert_eq!(Request::from_bytes(&bytes).unwrap(), request);
         let newer = Request::from_bytes(&version_2(&bytes, 1));
         assert!(matches!(newer, Err(MessageError::Version { version: 2 })), "{newer:?}");
@@ -165,7 +147,7 @@ fn every_checkpoint_sync_frame_of_version_1_reads_back() {
     ];
     for (name, response) in responses {
         let name = format!("checkpoint-sync-response-{name}-v1.cbor");
-        let bytes = stored(&name, &response.to_bytes().unwrap());
+        let bytes = check(&name, &response.to_bytes().unwrap());
         assert_eq!(Response::from_bytes(&bytes).unwrap(), response);
     }
 }
@@ -174,7 +156,7 @@ fn every_checkpoint_sync_frame_of_version_1_reads_back() {
 fn every_message_of_version_1_reads_back() {
     for (name, message) in messages() {
         let bytes = message.to_bytes().unwrap();
-        let bytes = stored(&format!("message-{name}-v1.cbor"), &bytes);
+        let bytes = check(&format!("message-{name}-v1.cbor"), &bytes);
         assert_eq!(peek_kind(&bytes), Some("message"));
         assert_eq!(Message::from_bytes(&bytes).unwrap(), message, "{name}");
     }
@@ -213,13 +195,13 @@ fn with_version(bytes: &[u8], nth: usize, version: u8) -> Vec<u8> {
 
 #[test]
 fn seals_of_both_versions_read_back_signed_and_no_changed_byte_does() {
-    let good = stored("seal-v2.cbor", &Seal::sign(&keys(), SEEN, [5; 32]).bytes);
+    let good = check("seal-v2.cbor", &Seal::sign(&keys(), SEEN, [5; 32]).bytes);
     assert_eq!(peek_kind(&good), Some("seal"));
     let read = Seal::read(&good).unwrap();
     assert_eq!((read.seen, read.state, read.author), (SEEN, [5; 32], keys().device_id()));
     let [first, third] = [1, 3].map(|v| Seal { v, ..read.clone() });
     assert_eq!(
-        Seal::read(&stored("seal-v1.cbor", &first.clone().signed(&keys()).bytes)).unwrap(),
+        Seal::read(&check("seal-v1.cbor", &first.clone().signed(&keys()).bytes)).unwrap(),
         first
     );
     let newer = Seal::read(&third.signed(&keys()).bytes).unwrap_err();
@@ -233,7 +215,7 @@ fn seals_of_both_versions_read_back_signed_and_no_changed_byte_does() {
 
 #[test]
 fn a_call_for_seals_reads_back_signed_and_is_a_newer_seal_to_who_knows_no_calls() {
-    let good = stored("seal-call-v3.cbor", &SealCall::sign(&keys(), SEEN));
+    let good = check("seal-call-v3.cbor", &SealCall::sign(&keys(), SEEN));
     let read = SealCall::read(&good).unwrap();
     assert!(SealCall::is_one(&good));
     assert_eq!((read.seen, read.author), (SEEN, keys().device_id()));
@@ -265,7 +247,7 @@ fn a_manifest_of_version_1_reads_back_signed() {
         let blocks = vec![Cid::of(Codec::Raw, b"one"), Cid::of(Codec::Raw, b"two")];
         let block = Manifest::new(purpose, SEEN, blocks.clone(), b"sealed root".to_vec());
         let block = block.sign(&keys());
-        let bytes = stored(&format!("manifest-{name}-v1.cbor"), &block.bytes);
+        let bytes = check(&format!("manifest-{name}-v1.cbor"), &block.bytes);
         assert_eq!(peek_kind(&bytes), Some("manifest"));
         let read = Manifest::read(&bytes).unwrap();
         assert_eq!((read.purpose, read.blocks, read.seen), (purpose, blocks, SEEN));
@@ -283,7 +265,7 @@ fn a_release_of_version_1_reads_back_and_no_byte_of_it_can_be_changed() {
         forgets: true,
         base: Some((base().blinded(), certificate)),
     };
-    let good = stored("release-v1.cbor", &release.clone().sign(&keys()).bytes);
+    let good = check("release-v1.cbor", &release.clone().sign(&keys()).bytes);
     assert_eq!(peek_kind(&good), Some("release"));
     assert_eq!(crate::Release::read(&good).unwrap(), (release, keys().device_id()));
     for at in 0..good.len() {
@@ -329,17 +311,17 @@ fn a_manifest_tree_reads_back() {
     let blocks = (0..100_u8).map(|n| Cid::of(Codec::Raw, &[n])).collect();
     let mut manifest = Manifest::new(PinPurpose::Snapshot, SEEN, blocks, vec![7; 600_000]);
     let node = manifest.split_if_large().pop().unwrap();
-    let read = Manifest::read(&stored("manifest-snapshot-v2.cbor", &manifest.sign(&keys()).bytes));
+    let read = Manifest::read(&check("manifest-snapshot-v2.cbor", &manifest.sign(&keys()).bytes));
     let read = read.unwrap();
     assert_eq!((read.is_tree(), read.root_chunks.len()), (true, 2));
     assert_eq!(read.blocks.last(), Some(&node.cid));
-    let node = ManifestNode::read(&stored("manifest-node-v1.cbor", &node.bytes)).unwrap();
+    let node = ManifestNode::read(&check("manifest-node-v1.cbor", &node.bytes)).unwrap();
     assert!(node.blocks.iter().all(|cid| cid.digest()[0] >> 4 == 0xf));
 }
 
 #[test]
 fn a_base_part_reads_back() {
-    let bytes = stored("base-part-v1.cbor", &BasePart::split(&base().block(), 100)[1].bytes);
+    let bytes = check("base-part-v1.cbor", &BasePart::split(&base().block(), 100)[1].bytes);
     assert_eq!(encode(&decode::<BasePart>(&bytes).unwrap()).unwrap(), bytes);
     assert!(decode::<BasePart>(&version_2(&bytes, 1)).is_err());
 }
@@ -347,7 +329,7 @@ fn a_base_part_reads_back() {
 #[test]
 fn a_base_of_version_1_reads_back() {
     let base = base();
-    let bytes = stored("base-v1.cbor", &base.block().bytes);
+    let bytes = check("base-v1.cbor", &base.block().bytes);
     assert_eq!(peek_kind(&bytes), Some("base"));
     assert_eq!(Base::read(&bytes).unwrap(), base);
 }
@@ -356,7 +338,7 @@ fn a_base_of_version_1_reads_back() {
 fn a_log_tail_of_version_1_reads_back_and_is_shown_only_to_its_author() {
     let (horizon, fingerprints) = (Some(Clock::at_ms(1_699_999_400_000)), b"headprev".to_vec());
     let tail = LogTail { k: LogTailKind, v: Version, seq: 300, horizon, fingerprints };
-    let bytes = stored("log-tail-v1.cbor", &encode(&tail).unwrap());
+    let bytes = check("log-tail-v1.cbor", &encode(&tail).unwrap());
     assert_eq!([301, 299, 298].map(|seq| tail.get(seq)), [None, Some(&b"prev"[..]), None]);
 
     let mut base = base();
@@ -372,7 +354,7 @@ fn a_log_tail_of_version_1_reads_back_and_is_shown_only_to_its_author() {
 #[test]
 fn past_groups_of_version_1_read_back() {
     let groups = PastGroups::default().with(vec![(9, base().seen)]);
-    let bytes = stored("past-groups-v1.cbor", &encode(&groups).unwrap());
+    let bytes = check("past-groups-v1.cbor", &encode(&groups).unwrap());
     assert_eq!(peek_kind(&bytes), Some("past-groups"));
     assert_eq!(decode::<PastGroups>(&bytes).unwrap(), groups);
     assert!(decode::<PastGroups>(&version_2(&bytes, 1)).is_err());
@@ -383,7 +365,7 @@ fn a_mend_of_version_1_reads_back() {
     let at = Spot { segment: 3, offset: 4_096 };
     let moved = Moved { cid: cid(b"block"), spot: at };
     let mend = Mend::new(vec![moved], vec![Gap { at, bytes: 512 }]);
-    let bytes = stored("mend-v1.cbor", &mend.block().bytes);
+    let bytes = check("mend-v1.cbor", &mend.block().bytes);
     assert_eq!(peek_kind(&bytes), Some("mend"));
     assert_eq!(Mend::read(&bytes).unwrap(), mend);
     let newer = Mend::read(&version_2(&bytes, 1)).unwrap_err();
@@ -399,7 +381,7 @@ fn keys_of_an_adopted_identity_of_version_1_read_back() {
         epochs: vec![(EpochId { n: 0, record: cid(b"genesis") }, ByteArray::new([2; 32]))],
         tags: vec![LogTag([8; 16])],
     };
-    let bytes = stored("adopted-keys-v1.cbor", &encode(&keys).unwrap());
+    let bytes = check("adopted-keys-v1.cbor", &encode(&keys).unwrap());
     assert_eq!(peek_kind(&bytes), Some("adopted-keys"));
     assert_eq!(decode::<AdoptedKeys>(&bytes).unwrap(), keys);
     let newer = decode::<AdoptedKeys>(&version_2(&bytes, 1)).unwrap_err();
@@ -448,7 +430,7 @@ fn evidence() -> [(&'static str, Lie); 2] {
 fn evidence_of_version_1_reads_back_and_proves_who_lied() {
     for (name, lie) in evidence() {
         let evidence = Evidence { k: EvidenceKind, v: Version, lie };
-        let bytes = stored(&format!("evidence-{name}-v1.cbor"), &evidence.block().bytes);
+        let bytes = check(&format!("evidence-{name}-v1.cbor"), &evidence.block().bytes);
         assert_eq!(peek_kind(&bytes), Some("evidence"));
         assert_eq!(Evidence::read(&bytes).unwrap(), evidence);
         assert_eq!(evidence.liars(), BTreeSet::from([keys().device_id()]), "{name}");

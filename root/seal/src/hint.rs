@@ -56,7 +56,8 @@ mod tests {
     #[cfg(not(feature = "unsealed"))]
     fn the_stored_hint_reads_back() {
         let key = HintKey::derive(&Secret::from_bytes([7; 32]));
-        let stored = crate::fixture::check("lan-hint-v2.bin", &key.seal([1; NONCE_BYTES], [9; 32]));
+        let stored =
+            rhizome_fixture::check("lan-hint-v2.bin", &key.seal([1; NONCE_BYTES], [9; 32]));
         assert_eq!(key.open(&stored), Some([9; 32]));
     }
 }

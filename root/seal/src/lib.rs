@@ -11,8 +11,6 @@ mod block;
 mod cipher;
 mod derive;
 mod envelope;
-#[cfg(test)]
-mod fixture;
 mod hint;
 mod padding;
 mod secret;

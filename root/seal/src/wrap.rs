@@ -298,7 +298,7 @@ mod tests {
     #[test]
     fn version_1_unwraps_as_it_was_wrapped() {
         let wrapped = wrap(keys().public(), INFO, &[1; 32], &[2; 32]).unwrap();
-        let stored = crate::fixture::check("key-wrap-v1.bin", &wrapped);
+        let stored = rhizome_fixture::check("key-wrap-v1.bin", &wrapped);
         assert_eq!(**unwrap(keys().secret(), INFO, &stored).unwrap(), [1; 32]);
     }
 }

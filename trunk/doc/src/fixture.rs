@@ -155,15 +155,3 @@ impl Replica {
         all
     }
 }
-
-/// The bytes of a committed fixture. `UPDATE_FIXTURES=1` writes those that do not exist yet; what
-/// was released is never written again.
-#[expect(clippy::disallowed_methods, reason = "test")]
-pub(crate) fn stored(at: &str, make: impl FnOnce() -> Vec<u8>) -> Vec<u8> {
-    let at = std::path::Path::new(at);
-    if std::env::var("UPDATE_FIXTURES").is_ok() && !at.exists() {
-        std::fs::create_dir_all(at.parent().unwrap()).unwrap();
-        std::fs::write(at, make()).unwrap();
-    }
-    std::fs::read(at).expect("the fixture is committed")
-}

@@ -94,7 +94,7 @@ impl Documents {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fixture::{Replica, body, documents, event, set, stored};
+    use crate::fixture::{Replica, body, documents, event, set};
     use std::ops::ControlFlow;
 
     /// What a checkpoint would carry, if the journal says `journal` of every event.
@@ -124,7 +124,7 @@ mod tests {
 
         let whole = carried(&replica, Some(&batch));
         let (key, bytes) = &whole[0];
-        let bytes = stored("fixtures/refused-v1.bin", || bytes.clone());
+        let bytes = rhizome_fixture::read("refused-v1.bin", || bytes.clone());
         let other = Replica::default();
         let mut overlay = Overlay::new(&other.index);
         documents().import_committed(&mut overlay, key, &bytes).unwrap();

@@ -480,10 +480,10 @@ mod tests {
 
     #[test]
     fn an_edit_is_read_from_its_fixture() {
-        let at = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/text-edit.bin");
+        let at = "text-edit.bin";
         let new =
             || edit(&mut Text::of("milk, eggs"), 1, &[splice(0, 0, "oat "), splice(9, 1, "")]);
-        let stored = crate::fixture::stored(at, new);
+        let stored = rhizome_fixture::read(at, new);
         assert_eq!(new(), stored, "the same edit has the same bytes");
         let mut text = Text::of("milk, eggs");
         text.merge(&stored).unwrap();

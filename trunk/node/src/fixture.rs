@@ -1,23 +1,4 @@
-//! Stored bytes of every released version, for the tests of this crate.
-//!
-//! A fixture is written once, by running the test with `UPDATE_FIXTURES=1`, and committed; from
-//! then on the test compares with what is stored and never writes.
-
-use std::path::PathBuf;
-
-/// The stored bytes, which must equal `current`.
-#[track_caller]
-pub(crate) fn stored(name: &str, current: &[u8]) -> Vec<u8> {
-    let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("fixtures").join(name);
-    if !path.exists() && std::env::var_os("UPDATE_FIXTURES").is_some() {
-        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
-        std::fs::write(&path, current).unwrap();
-    }
-    let stored = std::fs::read(&path)
-        .unwrap_or_else(|error| panic!("{name}: {error}; UPDATE_FIXTURES=1 writes a new one"));
-    assert!(stored == current, "{name} no longer reads as it was written");
-    stored
-}
+//! Test input for the version checks of stored and transmitted formats.
 
 /// `bytes` with the version made 2.
 #[track_caller]

@@ -177,19 +177,10 @@ mod tests {
     }
 
     #[test]
-    #[expect(clippy::disallowed_methods, reason = "test: reads a committed fixture")]
     fn version_1_reads_as_it_was_written() {
         let bytes = sample().to_block().unwrap().bytes;
-        let at = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/schema-v1.cbor");
-        let at = std::path::Path::new(at);
-        // What was released is never written again.
-        if std::env::var_os("UPDATE_FIXTURES").is_some() && !at.exists() {
-            std::fs::create_dir_all(at.parent().unwrap()).unwrap();
-            std::fs::write(at, &bytes).unwrap();
-        }
-        let stored = std::fs::read(at).expect("the fixture is committed");
+        let stored = rhizome_fixture::check("schema-v1.cbor", &bytes);
         assert_eq!(Schema::from_bytes(&stored).unwrap(), sample());
-        assert_eq!(stored, bytes, "it is written as it was");
     }
 
     #[test]

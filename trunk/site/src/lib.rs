@@ -5,8 +5,6 @@
 #![expect(clippy::disallowed_methods, reason = "IO shell: owns connections, files and timers")]
 
 mod device;
-#[cfg(test)]
-mod fixture;
 mod host;
 mod manifest;
 mod name;

@@ -115,19 +115,19 @@ pub fn is_message(frame: &[u8]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fixture::stored;
     use crate::manifest::{BLOCKS_MAX, Sizes};
+    use rhizome_fixture::check;
     use rhizome_ipfs::Codec;
 
     #[test]
     fn version_1_reads_back() {
         let commit = Action::Commit(Release::sample("one", 1, 0).into());
-        let frame = stored("site-call-v1.cbor", &to_frame(&Request::Site("blog".into(), commit)));
+        let frame = check("site-call-v1.cbor", &to_frame(&Request::Site("blog".into(), commit)));
         assert!(is_message(&frame));
         assert!((0..frame.len()).all(|length| !is_message(&frame[..length])));
 
         let sizes = Sizes::from([(Cid::of(Codec::Raw, b"one"), 3)]);
-        let bytes = stored("site-manifest-v1.cbor", &Manifest::new(&sizes).to_block().bytes);
+        let bytes = check("site-manifest-v1.cbor", &Manifest::new(&sizes).to_block().bytes);
         assert_eq!(decode::<Manifest>(&bytes).unwrap().sizes().unwrap(), sizes);
     }
 

@@ -1,5 +1,4 @@
 //! Formats, reconciliation and presence, against a space with one owner.
-#![expect(clippy::disallowed_methods, reason = "tests: read and first write fixtures")]
 
 mod contact;
 
@@ -79,12 +78,7 @@ fn cursor(session: usize, value: Value) -> SetRequest {
 }
 
 pub(crate) fn fixture(name: &str, current: &[u8]) -> Vec<u8> {
-    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures");
-    if !folder.join(name).exists() && std::env::var_os("UPDATE_FIXTURES").is_some() {
-        std::fs::create_dir_all(&folder).unwrap();
-        std::fs::write(folder.join(name), current).unwrap();
-    }
-    std::fs::read(folder.join(name)).unwrap()
+    rhizome_fixture::read(name, || current.to_vec())
 }
 
 #[test]

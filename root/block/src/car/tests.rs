@@ -1,7 +1,7 @@
 //! What is written is read; torn, damaged and foreign bytes are told apart.
 
 use super::*;
-use crate::{Block, Codec, fixture};
+use crate::{Block, Codec};
 use proptest::prelude::*;
 
 fn car(blocks: &[Block]) -> Vec<u8> {
@@ -164,6 +164,6 @@ fn the_header_is_the_one_of_the_specification() {
 fn version_1_reads_as_it_was_written() {
     let contents = [b"first".to_vec(), Vec::new(), vec![0x5a; 200]];
     let blocks = blocks(&contents);
-    let stored = fixture::check("car-v1.car", &car(&blocks));
+    let stored = rhizome_fixture::check("car-v1.car", &car(&blocks));
     assert_eq!(read_all(&stored).unwrap(), blocks);
 }

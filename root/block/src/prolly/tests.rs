@@ -1,8 +1,8 @@
 //! Maps do not remember how they came about, change little, and refuse liars.
 
 use super::*;
+use crate::Cid;
 use crate::link::clear::{Shelf, open};
-use crate::{Cid, fixture};
 use expect_test::{Expect, expect};
 use proptest::prelude::*;
 use std::collections::{BTreeMap, BTreeSet};
@@ -369,12 +369,12 @@ fn version_1_reads_as_it_was_written() {
     let mut state = state_of(40);
     state.insert(b"long".to_vec(), (vec![1; 2_000], 7));
     let root = snapshot(&state, &mut shelf);
-    fixture::check("prolly-root-v1.cbor", &crate::encode(&root).unwrap());
+    rhizome_fixture::check("prolly-root-v1.cbor", &crate::encode(&root).unwrap());
     let mut bytes = crate::car::header(&[root.link.cid]);
     for (cid, block) in &shelf.blocks {
         crate::car::write_section(&mut bytes, cid, block);
     }
-    let stored = fixture::check("prolly-v1.car", &bytes);
+    let stored = rhizome_fixture::check("prolly-v1.car", &bytes);
     let (_, start) = crate::car::read_header(&stored).unwrap();
     let stored = crate::car::sections(&stored, start)
         .map(|section| section.unwrap())

@@ -1,8 +1,8 @@
 //! Bytes of any length come back, and trees that lie are refused.
 
 use super::*;
+use crate::BLOCK_BYTES_MAX;
 use crate::link::clear::{Shelf, open};
-use crate::{BLOCK_BYTES_MAX, fixture};
 use proptest::prelude::*;
 
 fn read(shelf: &Shelf, tree: TreeRef) -> Result<Vec<u8>, TreeError> {
@@ -155,8 +155,8 @@ fn version_1_reads_as_it_was_written() {
     let mut shelf = Shelf::default();
     let bytes = bytes_of(CHUNK_BYTES + 5);
     let tree = build(&bytes, &mut |plain| shelf.seal(plain));
-    let stored = fixture::check("tree-node-v1.cbor", &shelf.blocks[&tree.link.cid]);
+    let stored = rhizome_fixture::check("tree-node-v1.cbor", &shelf.blocks[&tree.link.cid]);
     assert_eq!(node_links(tree.link.cid, &stored).unwrap().len(), 2);
-    let stored = fixture::check("tree-ref-v1.cbor", &encode(&tree).unwrap());
+    let stored = rhizome_fixture::check("tree-ref-v1.cbor", &encode(&tree).unwrap());
     assert_eq!(decode::<TreeRef>(&stored).unwrap(), tree);
 }

@@ -90,15 +90,11 @@ fn a_stream_that_ends_inside_a_frame_says_how_much_is_missing() {
     assert_eq!(cut(&wire, &[]).unwrap(), [vec![1, 2, 3]]);
 }
 
-/// Version 1 of the format: three frames, empty, short, and 300 bytes that count up. Written by
-/// `UPDATE_FIXTURES=1 cargo test -p rhizome-net version_1`.
+/// Version 1 of the format: three frames, empty, short, and 300 bytes that count up.
 #[test]
 fn version_1_of_the_format_is_still_read() {
     let counting = (0u16..300).map(|n| n.to_le_bytes()[0]).collect();
     let frames = [Vec::new(), b"rhizome".to_vec(), counting];
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/frames-v1.bin");
-    if std::env::var("UPDATE_FIXTURES").is_ok() {
-        std::fs::write(path, wire_of(&frames)).unwrap();
-    }
-    assert_eq!(cut(&std::fs::read(path).unwrap(), &[]).unwrap(), frames);
+    let stored = rhizome_fixture::read("frames-v1.bin", || wire_of(&frames));
+    assert_eq!(cut(&stored, &[]).unwrap(), frames);
 }

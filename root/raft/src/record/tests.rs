@@ -26,7 +26,7 @@ fn samples() -> Vec<(&'static str, RaftRecord)> {
 #[test]
 fn every_record_reads_as_it_was_first_written() {
     for (name, record) in samples() {
-        let stored = crate::fixture::check(name, &record.block().bytes);
+        let stored = rhizome_fixture::check(name, &record.block().bytes);
         assert_eq!(RaftRecord::read(&stored).unwrap(), record);
         assert_eq!(peek_kind(&stored), name.split('.').next());
         assert_eq!(record.generation(), 2);

@@ -59,12 +59,12 @@ fn replies() -> Vec<(&'static str, ReplyEnvelope)> {
 #[test]
 fn every_envelope_reads_as_it_was_first_written() {
     for (name, request) in requests() {
-        let stored = crate::fixture::check(name, &request.encode());
+        let stored = rhizome_fixture::check(name, &request.encode());
         assert_eq!(RequestEnvelope::read(&stored).unwrap(), request);
         assert_eq!(peek_kind(&stored), Some("raft-request"));
     }
     for (name, reply) in replies() {
-        let stored = crate::fixture::check(name, &reply.encode());
+        let stored = rhizome_fixture::check(name, &reply.encode());
         assert_eq!(ReplyEnvelope::read(&stored).unwrap(), reply);
         assert_eq!(peek_kind(&stored), Some("raft-reply"));
     }

@@ -183,7 +183,7 @@ fn version_1_opens_as_it_was_sealed() {
         let mut bytes = block.key.to_vec();
         bytes.extend_from_slice(&block.bytes);
         // The compressor may improve, so the stored bytes are opened and not compared.
-        let stored = crate::fixture::stored(name, &bytes);
+        let stored = rhizome_fixture::read(name, || bytes.clone());
         let (key, sealed) = stored.split_first_chunk().unwrap();
         assert_eq!(sealed.len() < plain.len(), name == "sealed-block-v1.bin");
         let cid = Cid::of(Codec::Raw, sealed);

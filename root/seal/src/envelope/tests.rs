@@ -118,7 +118,7 @@ fn keys_are_not_printed() {
 fn version_1_reads_as_it_was_written() {
     let secret = EpochSecret::from_bytes([1; 32]);
     let body = seal_event(&secret, &[2; 16], AAD, [3; 24], b"a note from version 1");
-    let stored = crate::fixture::check("envelope-v1.bin", &body);
+    let stored = rhizome_fixture::check("envelope-v1.bin", &body);
     assert_eq!(key().open(AAD, &stored).unwrap(), b"a note from version 1");
 }
 

@@ -135,21 +135,18 @@ fn a_segment_is_a_car() {
     assert_eq!(read, all);
 }
 
-/// The fixture of version 1 holds two commits. It is written once, by running this test with
-/// UPDATE_FIXTURES=1.
+/// The fixture of version 1 holds two commits.
 #[test]
-#[expect(clippy::disallowed_methods, reason = "test")]
 fn a_segment_of_version_1_reads_back() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/segment-1.car");
-    if std::env::var("UPDATE_FIXTURES").is_ok() {
+    let stored = rhizome_fixture::read("segment-1.car", || {
         let disk = Arc::new(MemoryDisk::default());
         let (mut segments, _, _) = open(disk.clone(), LARGE, None);
         let mut random = Random(7);
         commit(&mut segments, &mut random, &[0, 91, 92]).unwrap();
         commit(&mut segments, &mut random, &[300]).unwrap();
-        std::fs::write(path, disk.bytes("00000001.car").unwrap()).unwrap();
-    }
-    let (segments, report, found) = open(memory(&std::fs::read(path).unwrap()), LARGE, None);
+        disk.bytes("00000001.car").unwrap()
+    });
+    let (segments, report, found) = open(memory(&stored), LARGE, None);
     assert_eq!(report, Report { sections: 4, bytes: 483, ..Report::default() });
     assert_eq!(segments.end(), mark(1, 18 + 37 + 128 + 130 + 338));
     let mut random = Random(7);

@@ -24,6 +24,7 @@ const fn io(folder: &'static str, imports: &'static [&'static str]) -> Row {
 
 /// The table, lowest first. A crate imports only what stands above it here.
 pub const TABLE: &[Row] = &[
+    io("tests/fixture", &[]),
     pure("root/block", &[]),
     pure("root/rate", &[]),
     pure("root/ipfs", &["root/block"]),

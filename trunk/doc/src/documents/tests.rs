@@ -391,15 +391,15 @@ fn version_4_of_every_space_is_as_its_fixture_says() {
     }
     let spaces: BTreeSet<u8> = replica.dump().iter().map(|(key, _)| key[0]).collect();
     assert_eq!(spaces.into_iter().collect::<Vec<_>>(), (0x10..=0x17).collect::<Vec<u8>>());
-    let at = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/index-v4.bin");
-    assert_eq!(stored(at, || bytes.clone()), bytes);
+    let at = "index-v4.bin";
+    assert_eq!(rhizome_fixture::read(at, || bytes.clone()), bytes);
 }
 
 #[test]
 fn earlier_versions_are_read_from_their_fixtures_but_for_field_indexes() {
     for version in [2, 3] {
-        let at = format!("{}/fixtures/index-v{version}.bin", env!("CARGO_MANIFEST_DIR"));
-        let bytes = stored(&at, Vec::new);
+        let at = format!("index-v{version}.bin");
+        let bytes = rhizome_fixture::read(&at, Vec::new);
         let mut reader = rhizome_schema::binary::Reader::new(&bytes);
         let replica = Replica::default();
         let mut overlay = Overlay::new(&replica.index);

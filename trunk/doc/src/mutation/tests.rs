@@ -33,8 +33,8 @@ fn everything() -> Batch {
 
 #[test]
 fn version_1_is_read_from_its_fixture() {
-    let at = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/batch-v1.cbor");
-    let stored = crate::fixture::stored(at, || everything().to_body().unwrap());
+    let at = "batch-v1.cbor";
+    let stored = rhizome_fixture::read(at, || everything().to_body().unwrap());
     assert_eq!(Batch::from_body(&stored).unwrap(), everything());
     assert_eq!(everything().to_body().unwrap(), stored);
     assert_eq!(rhizome_block::peek_kind(&stored), Some("batch"));

@@ -21,8 +21,8 @@ fn everything() -> Vec<u8> {
 
 #[test]
 fn version_2_is_read_from_its_fixture() {
-    let at = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/document-v2.bin");
-    let stored = stored(at, everything);
+    let at = "document-v2.bin";
+    let stored = rhizome_fixture::read(at, everything);
     assert_eq!(everything(), stored);
     assert_eq!(Record::from_bytes(&stored).unwrap().to_bytes(), stored);
 }
@@ -39,8 +39,8 @@ fn with_text() -> Vec<u8> {
 
 #[test]
 fn version_4_has_texts_and_is_read_from_its_fixture() {
-    let at = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/document-v4.bin");
-    let stored = stored(at, with_text);
+    let at = "document-v4.bin";
+    let stored = rhizome_fixture::read(at, with_text);
     assert_eq!(Record::canonical(&with_text()).unwrap(), Record::canonical(&stored).unwrap());
     let record = Record::from_bytes(&stored).unwrap();
     assert_eq!(record.text(&"t".parse().unwrap()).unwrap().value(), "oat milk");
@@ -64,8 +64,8 @@ fn concurrent() -> Vec<u8> {
 
 #[test]
 fn version_5_has_what_happened_at_once_and_is_read_from_its_fixture() {
-    let at = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/document-v5.bin");
-    let stored = stored(at, concurrent);
+    let at = "document-v5.bin";
+    let stored = rhizome_fixture::read(at, concurrent);
     assert_eq!(concurrent(), stored);
     let record = Record::from_bytes(&stored).unwrap();
     assert_eq!((record.stamps.below["n"].beside.len(), record.conflicts[0].why), (1, Why::Adrift));
@@ -74,8 +74,8 @@ fn version_5_has_what_happened_at_once_and_is_read_from_its_fixture() {
 
 #[test]
 fn version_3_in_a_snapshot_gives_the_state_that_its_events_give() {
-    let at = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/document-v3.bin");
-    let [earlier, now] = [stored(at, Vec::new), with_text()].map(|bytes| {
+    let at = "document-v3.bin";
+    let [earlier, now] = [rhizome_fixture::read(at, Vec::new), with_text()].map(|bytes| {
         let (replica, mut key) = (Replica::default(), Vec::new());
         path("n/a").push_key(&mut key);
         let mut overlay = Overlay::new(&replica.index);
@@ -88,8 +88,8 @@ fn version_3_in_a_snapshot_gives_the_state_that_its_events_give() {
 
 #[test]
 fn version_1_is_read_and_knows_no_last_change() {
-    let at = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/document-v1.bin");
-    let old = Record::from_bytes(&stored(at, Vec::new)).unwrap();
+    let at = "document-v1.bin";
+    let old = Record::from_bytes(&rhizome_fixture::read(at, Vec::new)).unwrap();
     let new = Record::from_bytes(&everything()).unwrap();
     assert!(new.last.is_some());
     assert_eq!(old, Record { last: None, ..new });

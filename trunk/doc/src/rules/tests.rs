@@ -109,7 +109,7 @@ fn a_slow_clock_overwrites_what_it_has_seen() {
 
 #[test]
 fn the_stored_form_is_read_and_written_unchanged() {
-    let bytes = stored("fixtures/batch-fold-v2.bin", || under(Rules::V2, created()).body);
+    let bytes = rhizome_fixture::read("batch-fold-v2.bin", || under(Rules::V2, created()).body);
     assert_eq!(Rules::of(&bytes), (Rules::V2, created().body.as_slice()));
     assert_eq!(Batch::from_body(&bytes).unwrap().to_body().unwrap(), bytes);
 }

@@ -1,27 +1,17 @@
 //! Fixtures, JSON Schema, TypeScript, and breaking changes.
 
-#![expect(clippy::disallowed_methods, reason = "test")]
-
 use super::{chain, schema, stored};
 use crate::{Chain, Schema, View, check, json_schema, registry, typescript};
 use expect_test::expect;
 use serde_json::{Value as Json, json};
 
-fn fixture(name: &str, bytes: &[u8]) -> Vec<u8> {
-    let path = std::path::Path::new("fixtures").join(name);
-    if std::env::var("UPDATE_FIXTURES").is_ok() && !path.exists() {
-        std::fs::write(&path, bytes).unwrap();
-    }
-    std::fs::read(path).unwrap()
-}
-
 #[test]
 fn blocks_keep_their_bytes_and_version_1_stays_readable() {
     let (chain, lens) = (chain(), chain().head().bytes);
-    let bytes = fixture("schema-v2.cbor", &chain.schema.to_block().bytes);
+    let bytes = rhizome_fixture::read("schema-v2.cbor", || chain.schema.to_block().bytes);
     assert_eq!(Schema::from_bytes(&bytes).unwrap(), chain.schema);
     assert!(chain.schema.cid().names(&bytes));
-    assert_eq!(fixture("lens-v1.cbor", &lens), lens);
+    rhizome_fixture::check("lens-v1.cbor", &lens);
     let old = include_bytes!("../../../schema/fixtures/schema-v1.cbor");
     let released = rhizome_schema::Schema::from_bytes(old).unwrap();
     assert_eq!(

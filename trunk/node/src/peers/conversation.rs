@@ -275,7 +275,7 @@ pub fn proven(nonce: &[u8], host: &DeviceId) -> Vec<u8> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fixture::{stored, version_2};
+    use crate::fixture::version_2;
     use rhizome_block::{Codec, peek_kind};
     use rhizome_channel::Addresses;
     use rhizome_identity::link::Admission;
@@ -335,7 +335,8 @@ mod tests {
     #[track_caller]
     fn check<T: Turn + std::fmt::Debug + PartialEq>(name: &str, kind: &str, said: &[T]) {
         let frames: Vec<ByteBuf> = said.iter().map(|one| ByteBuf::from(one.to_bytes())).collect();
-        let frames: Vec<ByteBuf> = decode(&stored(name, &encode(&frames).unwrap())).unwrap();
+        let frames: Vec<ByteBuf> =
+            decode(&rhizome_fixture::check(name, &encode(&frames).unwrap())).unwrap();
         assert_eq!(frames.len(), said.len());
         for (frame, message) in frames.iter().zip(said) {
             assert_eq!(peek_kind(frame), Some(kind));
@@ -351,7 +352,7 @@ mod tests {
     where
         T: Serialize + DeserializeOwned + std::fmt::Debug + PartialEq,
     {
-        let bytes = stored(name, &encode(one).unwrap());
+        let bytes = rhizome_fixture::check(name, &encode(one).unwrap());
         assert_eq!(peek_kind(&bytes), Some(kind));
         assert_eq!(decode::<T>(&bytes).unwrap(), *one);
         let newer = decode::<T>(&version_2(&bytes)).unwrap_err();

@@ -50,14 +50,14 @@ pub fn open(keys: &ReplicaKeys, block: &[u8]) -> Hosts {
 mod tests {
     use super::sealed_record::Sealed;
     use super::*;
-    use crate::fixture::stored;
     use rhizome_block::{Version, decode, encode};
+    use rhizome_fixture::check;
     use rhizome_identity::{DeviceKeys, SigningKeys};
 
     #[test]
     fn a_block_of_version_1_reads_back_and_says_nothing_without_keys() {
         let one = Sealed { k: HostsKind, v: Version, sealed: vec![7; 40] };
-        let bytes = stored("hosts-v1.cbor", &encode(&one).unwrap());
+        let bytes = check("hosts-v1.cbor", &encode(&one).unwrap());
         assert_eq!(decode::<Sealed<HostsKind>>(&bytes).unwrap().sealed, one.sealed);
         let root = SigningKeys::from_secret([1; 32]).public();
         let keys = ReplicaKeys::trusted(root, DeviceKeys::from_bytes(&[2; 64]));

@@ -122,7 +122,7 @@ mod tests {
         let address = "192.0.2.7:7733".to_owned();
         let messages = [PunchMessage::Connect { device }, PunchMessage::Peer { address }];
         let frames: Vec<_> = messages.iter().map(|it| ByteBuf::from(it.to_bytes())).collect();
-        crate::fixture::stored("punch-v1.cbor", &rhizome_block::encode(&frames).unwrap());
+        rhizome_fixture::check("punch-v1.cbor", &rhizome_block::encode(&frames).unwrap());
         for (frame, message) in frames.iter().zip(messages) {
             assert_eq!(PunchMessage::from_bytes(frame).unwrap(), message);
         }

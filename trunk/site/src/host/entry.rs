@@ -131,7 +131,7 @@ mod tests {
         publish(&mut entry, "one", 1).unwrap();
         let mut json = serde_json::json!(entry);
         json["version"] = 1.into();
-        let bytes = crate::fixture::stored("site-v1.json", format!("{json:#}\n").as_bytes());
+        let bytes = rhizome_fixture::check("site-v1.json", format!("{json:#}\n").as_bytes());
         assert_eq!(serde_json::from_slice::<Entry>(&bytes).unwrap(), entry);
     }
 }

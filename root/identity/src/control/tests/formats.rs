@@ -29,7 +29,7 @@ fn every_body() -> Vec<(&'static str, ControlRecord)> {
 fn version_1_of_every_body_still_reads_and_holds() {
     for (name, record) in every_body() {
         let file = format!("control-{name}.v1.cbor");
-        let stored = crate::fixture::check(&file, &record.to_bytes());
+        let stored = rhizome_fixture::check(&file, &record.to_bytes());
         assert_eq!(rhizome_block::peek_kind(&stored), Some("control"));
         let read = ControlRecord::from_bytes(&stored).unwrap();
         assert_eq!(read, record);

@@ -65,7 +65,7 @@ fn version_2_of_every_message_and_stored_machine_still_reads() {
     let all = everything();
     assert_eq!(all.len(), 15, "{:?}", all.iter().map(|one| &one.0).collect::<Vec<_>>());
     for (file, bytes) in all {
-        let stored = crate::fixture::check(&file, &bytes);
+        let stored = rhizome_fixture::check(&file, &bytes);
         match rhizome_block::peek_kind(&stored) {
             Some("link") => {
                 let read = LinkBody::from_bytes(&stored).unwrap();

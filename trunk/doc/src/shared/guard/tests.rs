@@ -91,7 +91,7 @@ fn forged_edits_cause_no_panic_outside_the_guard() {
 /// `sdk/js/test/forged-edit.test.js` folds the same edit where panics trap.
 #[test]
 fn an_insertion_after_a_deletion_panics_in_automerge_and_is_rejected() {
-    let forged = crate::fixture::stored("fixtures/forged-edit.bin", || {
+    let forged = rhizome_fixture::read("forged-edit.bin", || {
         let splices =
             [(1, ""), (0, "x")].map(|(delete, new)| Splice { at: 1, delete, insert: new.into() });
         let honest = Text::of("abcd").edit([1; 16], None, &splices).unwrap().unwrap().change;

@@ -76,8 +76,9 @@ impl Assembler {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fixture::{stored, version_2};
+    use crate::fixture::version_2;
     use crate::peers::conversation::HostMessage;
+    use rhizome_fixture::check;
 
     fn assemble(frames: &[Vec<u8>]) -> Result<Option<HostMessage>, ApiError> {
         let mut assembler = Assembler::new(REQUEST_BYTES_MAX);
@@ -99,7 +100,7 @@ mod tests {
 
     #[test]
     fn version_1_reads_back_and_other_versions_are_refused() {
-        let frame = stored("part-v1.cbor", &part(&HostMessage::Hosted.to_bytes(), true));
+        let frame = check("part-v1.cbor", &part(&HostMessage::Hosted.to_bytes(), true));
         assert_eq!(assemble(&[version_2(&frame)]).unwrap_err().id, Problem::PEER_VERSION.id);
         assert_eq!(assemble(&[frame]).unwrap(), Some(HostMessage::Hosted));
     }
