@@ -19,7 +19,7 @@ const SLOW_MS = 20;
 const REST_MS = 5_000;
 
 /** Polling with these must not postpone that for ever. */
-const POLLS = new Set(['replica.overview', 'attachment.pending', 'space.holdings', 'space.list']);
+const POLLS = new Set(['replica.overview', 'attachment.pending', 'space.bindings', 'space.holdings', 'space.list']);
 
 /** A message is long beyond this. Shorter ones come all the time, and say nothing of a download. */
 const LONG_BYTES = 16 << 10;

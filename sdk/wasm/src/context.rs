@@ -1,6 +1,7 @@
 //! The caller of a request in a browser: always the owner, because there are no grants.
 
 use crate::browser::Browser;
+use crate::spaces::BrowserSpaces;
 use rhizome_api::ApiError;
 use rhizome_handlers::space::SpacePlatform;
 use rhizome_handlers::{Context, Platform};
@@ -20,7 +21,9 @@ impl Context for BrowserContext {
     }
 
     fn spaces(&self) -> Result<Arc<dyn SpacePlatform>, ApiError> {
-        Ok(self.0.spaces()?)
+        // Without storage for spaces, handlers still read the keyring.
+        let bare = |_| Arc::new(BrowserSpaces::new(Arc::clone(&self.0), false));
+        Ok(self.0.spaces().unwrap_or_else(bare))
     }
 
     fn schemas(&self) -> &Registry {

@@ -27,7 +27,9 @@ export function statusReader(replica) {
     /** @type {Held[]} */
     const spaces = await replica.ask('space.holdings');
     const sync = { ...(await replica.status()), unsentFiles: await replica.ask('attachment.pending'), spaces };
-    let conflicts = await countConflicts(backend, identity, `${events} ${applied}`);
+    // The identity also lists the conflicts of bound documents, which count for their space.
+    const { bindings } = await replica.ask('space.bindings');
+    let conflicts = await countConflicts(backend, identity, `${events} ${applied}`, bindings);
     for (const space of spaces) {
       if (!space.revision) continue;
       try {
@@ -52,15 +54,21 @@ export function statusReader(replica) {
   };
 }
 
+/** @typedef {{ app: string, path: string }} Place */
+
+/** @type {(binding: Place, document: Place) => boolean} */
+const covers = (binding, { app, path }) => binding.app === app && `${path}/`.startsWith(`${binding.path}/`);
+
 function conflictCounter() {
   /** @type {Map<string, { counted?: string, previous?: string, conflicts: number }>} */
   const replicas = new Map();
-  /** @param {Backend} backend @param {string} id @param {string} revision */
-  return async (backend, id, revision) => {
+  /** @param {Backend} backend @param {string} id @param {string} revision @param {Place[]} bindings */
+  return async (backend, id, revision, bindings = []) => {
     const known = replicas.get(id) ?? { conflicts: 0 };
     // Counting reads every document, so it waits for a pause in the changes.
     if (revision !== known.counted && revision === known.previous) {
-      [known.counted, known.conflicts] = [revision, (await listConflicts(backend)).length];
+      const own = (await listConflicts(backend)).filter((conflict) => !bindings.some((it) => covers(it, conflict)));
+      [known.counted, known.conflicts] = [revision, own.length];
     }
     replicas.set(id, { ...known, previous: revision });
     return known.conflicts;

@@ -3,6 +3,7 @@
 use crate::context::Context;
 use crate::history::{self, LOOK_EVENTS};
 use crate::platform::{Platform, Progress};
+use crate::space::Spaces;
 use crate::write::{self, Wait};
 use rhizome_api::ApiError;
 use rhizome_api::conflict::{ListAnswer, ListRequest, ResolveRequest};
@@ -27,12 +28,12 @@ pub(crate) async fn list(
         return Ok(answer);
     }
     let app = rhizome_request::app(request.app.clone())?;
-    let mut bindings = context.bindings().await?;
+    let mut bindings = Spaces::of(context)?.visible_bindings()?;
     bindings.retain(|binding| binding.app == app && !binding.unbinding);
     let spaces: BTreeSet<String> = bindings.iter().map(|binding| binding.space.clone()).gather();
     for id in &spaces {
         // An unavailable space must not hide the other conflicts. `status` reports it.
-        let Ok(space) = context.open_space(id, false).await else { continue };
+        let Some(space) = Spaces::of(context)?.open_now(id).await else { continue };
         let is_bound =
             |path: &str| bindings.iter().any(|it| it.space == *id && is_within(path, &it.path));
         let mut shared = list_in(&*space, request.clone()).await?;

@@ -1,14 +1,12 @@
 //! The caller of one request, and the replicas that it can reach.
 
-use crate::platform::{BoxFuture, Pending, Platform};
+use crate::platform::{BoxFuture, Platform};
 use crate::space::SpacePlatform;
+use rhizome_api::ApiError;
 use rhizome_api::app::Grant;
-use rhizome_api::binding::Binding;
-use rhizome_api::{ApiError, Problem};
 use rhizome_identity::DeviceId;
 use rhizome_lens::registry::Registry;
 use rhizome_schema::CollectionPath;
-use std::future::ready;
 use std::sync::Arc;
 
 /// The caller of one request. The defaults describe an owner with one replica.
@@ -63,19 +61,6 @@ pub trait Context: Send + Sync {
 
     /// Whether `schema.add` succeeds if the schema cannot be stored, and is only cached.
     fn allows_unsaved_schemas(&self) -> bool;
-
-    /// The caller's bindings whose spaces this context can open.
-    fn bindings(&self) -> Pending<'_, Vec<Binding>> {
-        Box::pin(ready(Ok(Vec::new())))
-    }
-
-    /// The replica of a bound space. With `wait`, one that is still opening is awaited.
-    fn open_space<'a>(&'a self, id: &'a str, _wait: bool) -> Pending<'a, Arc<dyn Platform>> {
-        Box::pin(ready(Err(ApiError::new(
-            Problem::SPACE_NOT_READY,
-            format!("space {id} is not open"),
-        ))))
-    }
 }
 
 /// Receives the events of a streaming method.

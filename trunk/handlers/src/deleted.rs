@@ -3,6 +3,7 @@
 use crate::context::Context;
 use crate::history;
 use crate::platform::Platform;
+use crate::space::Spaces;
 use rhizome_api::ApiError;
 use rhizome_api::binding::Binding;
 use rhizome_api::data::{Deleted, DeletedAnswer, DeletedRequest, TrashAnswer, TrashRequest};
@@ -117,7 +118,11 @@ impl Source {
     ) -> Result<Vec<Self>, ApiError> {
         let replica = context.replica()?;
         let collection = collection.map(rhizome_request::collection).transpose()?;
-        let mut bindings = if replica.is_space() { Vec::new() } else { context.bindings().await? };
+        let mut bindings = if replica.is_space() {
+            Vec::new()
+        } else {
+            Spaces::of(context)?.visible_bindings()?
+        };
         bindings.retain(|it| {
             !it.unbinding
                 && app.is_none_or(|app| app == it.app)
@@ -128,7 +133,7 @@ impl Source {
         for space in &spaces {
             let mut bindings = all[0].bindings.clone();
             bindings.retain(|it| it.space == *space);
-            let replica = context.open_space(space, true).await;
+            let replica = Spaces::of(context)?.open(space).await;
             all.push(Self { replica, bindings, is_bound: true });
         }
         Ok(all)

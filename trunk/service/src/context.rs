@@ -2,12 +2,9 @@
 
 use crate::apps::foreign;
 use rhizome_api::app::Grant;
-use rhizome_api::binding::Binding;
 use rhizome_api::{ApiError, Method, Problem};
 use rhizome_handlers::space::SpacePlatform;
-use rhizome_handlers::{
-    BoxFuture, Context, Events, Handler, Pending, Platform, Registry, StreamHandler,
-};
+use rhizome_handlers::{BoxFuture, Context, Events, Handler, Platform, Registry, StreamHandler};
 use rhizome_identity::DeviceId;
 use rhizome_node::{Caller, Features};
 use rhizome_schema::CollectionPath;
@@ -75,21 +72,6 @@ impl Context for PodContext {
 
     fn allows_unsaved_schemas(&self) -> bool {
         false
-    }
-
-    fn bindings(&self) -> Pending<'_, Vec<Binding>> {
-        Box::pin(async { Ok(rhizome_sharing::binding::list(&self.0).await?.bindings) })
-    }
-
-    fn open_space<'a>(&'a self, id: &'a str, wait: bool) -> Pending<'a, Arc<dyn Platform>> {
-        Box::pin(async move {
-            let (node, person) = (self.0.node(), self.0.person()?);
-            let space = match wait {
-                true => rhizome_sharing::open(node, &person, id).await?,
-                false => rhizome_sharing::open_now(node, &person, id)?,
-            };
-            Ok(space as Arc<dyn Platform>)
-        })
     }
 }
 

@@ -19,25 +19,11 @@ pub async fn enter(caller: &Caller, space: &str) -> Result<Caller, ApiError> {
     Ok(caller.clone().in_space(into_identity(replica)))
 }
 
-/// The replica of one of the identity's spaces, without checking a grant. A new device waits
-/// briefly for its enrollment.
+/// The replica of one of the identity's spaces, without checking a grant or waiting.
 ///
 /// # Errors
 ///
 /// Fails if the space is unknown or not available on this device.
-pub async fn open(
-    node: &Node,
-    identity: &Arc<Identity>,
-    space: &str,
-) -> Result<Arc<Identity>, ApiError> {
-    lookup(node, identity, space)?.when_ready().await
-}
-
-/// Like [`open`], without waiting.
-///
-/// # Errors
-///
-/// As for [`open`].
 pub fn open_now(
     node: &Node,
     identity: &Arc<Identity>,

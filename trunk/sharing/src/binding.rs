@@ -4,8 +4,8 @@ pub use rhizome_space::binding::is_within;
 
 use crate::access::{open_now, spaces, unconfined};
 use crate::platform::into_identity;
-use rhizome_api::binding::{Binding, BindingsAnswer};
-use rhizome_api::{ApiError, DataWait, DataWatch, Empty, Method, policy};
+use rhizome_api::binding::Binding;
+use rhizome_api::{ApiError, DataWait, DataWatch, Method, policy};
 use rhizome_identity::IdentityId;
 use rhizome_node::documents::receipt;
 use rhizome_node::{Caller, Identity, Node};
@@ -80,13 +80,13 @@ pub async fn unread(caller: &Caller, method: &str, body: &[u8]) -> Result<Vec<St
     Box::pin(unconfined(caller.node(), &person).unread(method, &request)).await
 }
 
-/// See [`Spaces::bindings`](rhizome_handlers::space::Spaces::bindings).
+/// See [`rhizome_handlers::space::Spaces::visible_bindings`].
 ///
 /// # Errors
 ///
 /// Fails if the keyring cannot be read.
-pub async fn list(caller: &Caller) -> Result<BindingsAnswer, ApiError> {
-    spaces(caller)?.bindings(Empty {}).await
+pub fn list(caller: &Caller) -> Result<Vec<Binding>, ApiError> {
+    spaces(caller)?.visible_bindings()
 }
 
 /// The replica that holds an app's `paths`: the space that they are bound to, or else `identity`.

@@ -31,7 +31,7 @@ mod reupload;
 mod stranded;
 mod takeover;
 
-pub use access::{enter, id_of, open, open_now};
+pub use access::{enter, id_of, open_now};
 pub use diagnosis::alarms;
 pub use hosting::host;
 pub use moving::{MovedSpaces, move_spaces};

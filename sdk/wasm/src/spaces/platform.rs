@@ -64,7 +64,7 @@ struct LocalCopy {
 }
 
 impl BrowserSpaces {
-    pub(super) fn new(identity: Arc<Browser>, is_local: bool) -> Self {
+    pub(crate) fn new(identity: Arc<Browser>, is_local: bool) -> Self {
         let (keyring, copies, transfer_lock) = Default::default();
         Self { identity, is_local, keyring, copies, transfer_lock }
     }

@@ -22,7 +22,7 @@ impl<'a> Spaces<'a> {
         Self { platform, grant }
     }
 
-    pub(super) fn of(context: &'a dyn Context) -> Result<Self, ApiError> {
+    pub(crate) fn of(context: &'a dyn Context) -> Result<Self, ApiError> {
         Ok(Self::new(context.spaces()?, context.grant()))
     }
 

@@ -23,12 +23,16 @@ impl Spaces<'_> {
     /// # Errors
     ///
     /// Fails if the keyring cannot be read.
-    pub async fn bindings(&self, _: Empty) -> Result<BindingsAnswer, ApiError> {
+    pub fn visible_bindings(&self) -> Result<Vec<Binding>, ApiError> {
         let mut bindings = self.platform().bindings(Freshness::Current)?.to_vec();
         if let Some(grant) = self.grant() {
             bindings.retain(|it| it.app == grant.app && self.usable(&it.space).is_ok());
         }
-        Ok(BindingsAnswer { bindings })
+        Ok(bindings)
+    }
+
+    pub(super) async fn bindings(&self, _: Empty) -> Result<BindingsAnswer, ApiError> {
+        Ok(BindingsAnswer { bindings: self.visible_bindings()? })
     }
 
     /// Copies the documents at a path into a space, and redirects the path there. Fails if the

@@ -80,7 +80,13 @@ impl Spaces<'_> {
         })
     }
 
-    async fn open_now(&self, id: &str) -> Option<Arc<dyn Platform>> {
+    /// The replica of a bound space. A new device waits briefly for its enrollment.
+    pub(crate) async fn open(&self, id: &str) -> Result<Arc<dyn Platform>, ApiError> {
+        self.lookup(id, &Entry::is_listed)?.when_opened().await
+    }
+
+    /// The replica of a bound space, if this device has it.
+    pub(crate) async fn open_now(&self, id: &str) -> Option<Arc<dyn Platform>> {
         self.bound(id).ok()?.open().await.ok()?
     }
 }

@@ -69,7 +69,7 @@ async fn spaces(
         let spaces = holdings.iter().filter(|holding| holding.kind() == SPACE);
         return Ok(spaces.map(|space| (space.to_string(), space.replica().cloned())).collect());
     }
-    let mut bindings = rhizome_sharing::binding::list(caller).await?.bindings;
+    let mut bindings = rhizome_sharing::binding::list(caller)?;
     bindings.retain(|binding| request.app.as_ref().is_none_or(|app| *app == binding.app));
     let ids: BTreeSet<_> = bindings.into_iter().map(|binding| binding.space).collect();
     let open = |id: &str| rhizome_sharing::open_now(caller.node(), identity, id).ok();
