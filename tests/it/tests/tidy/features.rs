@@ -22,7 +22,7 @@ const PAGES: &[&str] = &["rhizome-admin", "rhizome-console"];
 #[track_caller]
 fn check(arguments: &str, expected: &[&[&str]]) {
     let output = Command::new(env!("CARGO"))
-        .args(["tree", "--locked", "--offline", "--edges", "normal", "--prefix", "none", "-p"])
+        .args(["tree", "--locked", "--edges", "normal", "--prefix", "none", "-p"])
         .args(arguments.split(' '))
         .current_dir(top())
         .output()
