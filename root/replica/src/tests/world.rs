@@ -1,6 +1,6 @@
 //! Replicas with blocks and rows in memory, and links that carry messages in order.
 
-use crate::control::command::{Command, CommandError};
+use crate::control::command::{Command, CommandError, issue_certificate};
 use crate::control::genesis::{Founding, found};
 use crate::order::reform::ReformPlan;
 use crate::pins::PinSet;
@@ -275,9 +275,7 @@ impl World {
         let mut body = known.body().clone();
         body.serial += 1;
         body.capabilities.insert(Capability::Admin);
-        let certificate =
-            crate::control::command::issue_certificate(&replica.keys, body, known.acceptance())
-                .unwrap();
+        let certificate = issue_certificate(&replica.keys, body, known.acceptance()).unwrap();
         let add = AddDevice { certificate, wraps: Vec::new() };
         self.signed(by, None, ControlBody::AddDevice(add))
     }

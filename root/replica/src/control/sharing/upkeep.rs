@@ -4,7 +4,8 @@ use crate::{Batch, CommandError, Membership, Order, Peers, ReplicaKeys, Tick};
 use rhizome_identity::{Author, ControlBody, DeviceId, SpaceState};
 
 impl Membership {
-    /// Signs and stages a record at the head, and returns whether the rules accepted it.
+    /// Signs and stages a record at the head, and returns whether the rules accepted it. The caller
+    /// builds `body` with [`Self::next_tick`].
     pub(crate) fn append_record(
         &mut self,
         keys: &mut ReplicaKeys,
@@ -13,7 +14,6 @@ impl Membership {
         tick: Tick,
         body: Result<ControlBody, CommandError>,
     ) -> bool {
-        // Records of one step must not share epoch secrets or nonces.
         let staged = body.and_then(|body| self.append_signed(keys, order, batch, tick, body));
         keys.learn(self.control.state());
         staged.inspect_err(|error| tracing::debug!(%error, "skipped an automatic record")).is_ok()
@@ -58,7 +58,8 @@ impl Membership {
         expired.map(|invite| invite.key.signing).collect()
     }
 
-    /// A tick for building the next automatic record: its entropy depends on the control head.
+    /// A tick for building the next automatic record. Its entropy depends on the control head,
+    /// because the records of one step must not share epoch secrets or nonces.
     pub(crate) fn next_tick(&self, tick: Tick) -> Tick {
         let head = self.control.head();
         let entropy = rhizome_seal::keyed_hash(&tick.entropy, "rhizome upkeep v1", head.digest());
