@@ -2,12 +2,11 @@
 
 pub use rhizome_space::binding::is_within;
 
-use crate::access::{open_now, spaces, unconfined};
+use crate::access::{spaces, unconfined};
 use crate::platform::into_identity;
 use rhizome_api::binding::Binding;
-use rhizome_api::{ApiError, DataWait, DataWatch, Method, policy};
+use rhizome_api::{ApiError, DataWatch, Method, policy};
 use rhizome_identity::IdentityId;
-use rhizome_node::documents::receipt;
 use rhizome_node::{Caller, Identity, Node};
 use rhizome_space::binding::{all, space_of};
 use serde_json::Value as Json;
@@ -52,17 +51,9 @@ pub async fn route(caller: Caller, method: &str, body: &[u8]) -> Result<Caller, 
     if request["space"] == "" {
         return Ok(caller);
     }
-    let node = caller.node();
-    let space = match request["receipt"].as_str() {
-        Some(written) if method == DataWait::NAME => {
-            let (author, bindings) = (receipt::read(written)?.0.author, cached(node, &person)?);
-            let mut spaces = bindings.iter().flat_map(|it| open_now(node, &person, &it.space));
-            spaces.find(|space| space.handle.device() == author)
-        }
-        _ => Box::pin(unconfined(node, &person).route(method, &request)).await?.map(into_identity),
-    };
+    let space = Box::pin(unconfined(caller.node(), &person).route(method, &request)).await?;
     Ok(match space {
-        Some(space) => caller.in_space(space),
+        Some(space) => caller.in_space(into_identity(space)),
         None => caller,
     })
 }

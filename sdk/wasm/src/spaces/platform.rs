@@ -11,7 +11,7 @@ use rhizome_handlers::space::{
     Connection, Freshness, Lock, Membership, NOTES, Peers, Profile, Slot, SpacePlatform, SyncWait,
     Unsent,
 };
-use rhizome_handlers::{BoxFuture, Pending, Platform};
+use rhizome_handlers::{BoxFuture, Pending, Platform, quarantine};
 use rhizome_identity::{
     ControlLog, DeviceId, DeviceKeys, Genesis, IdentityId, KeyFile, SigningKeys,
 };
@@ -222,8 +222,22 @@ impl SpacePlatform for BrowserSpaces {
         })
     }
 
-    fn unsent<'a>(&'a self, space: &'a dyn Platform, _: BTreeSet<DeviceId>) -> Pending<'a, Unsent> {
-        now(as_browser(space).with(|replica, _| replica.unsent()).flatten())
+    fn unsent<'a>(
+        &'a self,
+        space: &'a dyn Platform,
+        own: BTreeSet<DeviceId>,
+    ) -> Pending<'a, Unsent> {
+        Box::pin(async move {
+            let mut unsent = as_browser(space).with(|replica, _| replica.unsent())??;
+            // Those of this device's current keys are already counted as changes.
+            for entry in quarantine::entries(space).await? {
+                let author = entry.range.log.author;
+                if author != space.device() && own.contains(&author) {
+                    unsent.quarantined += entry.waiting().len() as u64;
+                }
+            }
+            Ok(unsent)
+        })
     }
 
     fn fetch<'a>(&'a self, replica: &'a dyn Platform, cids: &'a [Cid]) -> Pending<'a, ()> {

@@ -1,8 +1,8 @@
 //! Directs requests for bound paths to their spaces.
 
 use super::{Freshness, Membership, Spaces, attachment};
-use crate::Platform;
-use rhizome_api::{ApiError, Problem, policy, word};
+use crate::{Platform, receipt};
+use rhizome_api::{ApiError, DataWait, Method, Problem, policy, word};
 use rhizome_space::binding;
 use rhizome_space::keyring::Entry;
 use serde_json::Value as Json;
@@ -25,6 +25,17 @@ impl Spaces<'_> {
         request: &Json,
     ) -> Result<Option<Arc<dyn Platform>>, ApiError> {
         let bindings = self.platform().bindings(Freshness::Cached)?;
+        // A receipt names no path, but its author is this device in one of the replicas.
+        if let Some(written) = request["receipt"].as_str().filter(|_| method == DataWait::NAME) {
+            let author = receipt::read(written)?.0.author;
+            for binding in bindings.iter() {
+                let space = self.open_now(&binding.space).await;
+                if space.as_ref().is_some_and(|space| space.device() == author) {
+                    return Ok(space);
+                }
+            }
+            return Ok(None);
+        }
         let space = match binding::route(&bindings, request)? {
             Some(id) => Some(self.bound(id)?.when_opened().await?),
             None => None,
