@@ -31,13 +31,13 @@ const DAMAGED = "Rhizome: this pod's storage is damaged, and at least one change
 
 const KEYLESS = "Rhizome: this pod's storage has data files without their keys; starting with an empty pod.";
 
-/** The answer about a transaction whose outcome nobody here heard. */
+/** The response to a waiting request whose pod closes, or whose tab ends. */
 const NOT_CONFIRMED = JSON.stringify({
   ok: false,
   error: {
     code: 'deadline-exceeded',
     id: 'RZ-0107',
-    message: 'transaction timed out waiting for a quorum of voters; it may still commit',
+    message: 'the pod was closed before the request was confirmed; it may still take effect',
   },
 });
 
@@ -77,7 +77,7 @@ export class Pod {
         const timer = setTimeout(resolve, ms);
         signal.addEventListener('abort', () => clearTimeout(timer));
       }),
-    kept: () => this.#disk.kept(),
+    kept: () => this.#disk.flush(),
   };
 
   /** Whoever needs the same course of things at any speed takes it away. @type {Fairness | undefined} */
@@ -461,7 +461,7 @@ export class Pod {
       if (request) this.#perform(id, request);
       else if (!response) this.#running.get(id)?.abort();
       else if (!wrote) this.#awaits.get(id)?.(response);
-      else this.#awaits.get(id)?.((refused ??= this.#disk.kept().catch(refusal)).then((why) => why ?? response));
+      else this.#awaits.get(id)?.((refused ??= this.#disk.flush().catch(refusal)).then((why) => why ?? response));
     }
   }
 
@@ -484,7 +484,7 @@ export class Pod {
     return new Promise((resolve) => {
       const answer = (response) => {
         this.#awaits.delete(id);
-        resolve(response);
+        resolve(refused.then((why) => why ?? response));
       };
       this.#awaits.set(id, answer);
       refused.then((why) => {

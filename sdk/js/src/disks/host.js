@@ -16,6 +16,11 @@ export class Host {
   /** Resolves once what was written since this was asked last is durable; mostly it is at once. */
   async kept() {}
 
+  /** Like `kept`, but also waits for the writes that an earlier call has asked about. */
+  flush() {
+    return this.kept();
+  }
+
   /** Resolves once it is decided of everything written so far whether it was kept, and says so. */
   async settled() {
     return true;

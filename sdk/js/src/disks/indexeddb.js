@@ -382,6 +382,10 @@ export class BrowserDisk extends Host {
     return this.#changes.length > 0 || this.#isWriting;
   }
 
+  flush() {
+    return this.#isBusy ? this.#wait() : Promise.resolve();
+  }
+
   settled() {
     if (!this.#isBusy) return Promise.resolve(true);
     return this.#wait().then(
