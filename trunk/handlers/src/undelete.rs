@@ -37,7 +37,7 @@ pub(crate) async fn undelete(
     let scope = UndeleteScope::new(&request)?;
     let mut run = Undelete { scope, may_fetch: !request.no_fetch, events, answer };
     for source in &Source::all(context, run.scope.app(), request.collection.as_deref()).await? {
-        match run.restore_in(source).await {
+        match run.restore_in(context, source).await {
             Err(error) if source.is_bound => {
                 for binding in &source.bindings {
                     run.fail(&binding.app, &binding.path, &error.message).await;
@@ -60,7 +60,7 @@ struct Undelete<'a> {
 impl Undelete<'_> {
     /// Restores the documents of one source, and fetches its history if they need that. After a
     /// failure, the documents restored so far stay.
-    async fn restore_in(&mut self, source: &Source) -> Result<(), ApiError> {
+    async fn restore_in(&mut self, context: &dyn Context, source: &Source) -> Result<(), ApiError> {
         let replica = &*source.replica.clone()?;
         let mut targets = Vec::new();
         for app in self.scope.apps(replica.index())? {
@@ -77,6 +77,10 @@ impl Undelete<'_> {
             for (app, path) in self.restore_all(replica, &pruned).await? {
                 self.fail(&app, path.as_str(), &reason).await;
             }
+        }
+        if source.is_bound {
+            let spaces = context.spaces()?;
+            spaces.flush(replica).await?;
         }
         Ok(())
     }
