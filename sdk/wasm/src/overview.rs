@@ -33,6 +33,7 @@ impl Replica {
             "identity": self.identity().to_string(),
             "devices": devices.collect::<Json>(),
             "events": status.logs.iter().map(|log| log.held).sum::<u64>(),
+            "quarantined": status.logs.iter().map(|log| log.quarantined).sum::<u64>(),
             "applied": status.applied.i,
             "unsent": unsent.sum::<u64>(),
             "checkpoint_blocks": status.checkpoint_blocks_awaited,

@@ -21,9 +21,10 @@ export const syncOf = (status) => /** @type {Status & { sync: Sync }} */ (status
 /** @param {Replica} replica */
 export function statusReader(replica) {
   const countConflicts = conflictCounter();
+  const countQuarantined = quarantineCounter();
   /** @param {Backend} backend */
   return async (backend) => {
-    const { identity, devices, events, applied, unsent, bytes } = await replica.ask('replica.overview');
+    const { identity, devices, events, applied, quarantined, unsent, bytes } = await replica.ask('replica.overview');
     /** @type {Held[]} */
     const spaces = await replica.ask('space.holdings');
     const sync = { ...(await replica.status()), unsentFiles: await replica.ask('attachment.pending'), spaces };
@@ -38,13 +39,11 @@ export function statusReader(replica) {
         Object.assign(space, { sync: undefined, reason: 'its documents cannot be read' });
       }
     }
-    // The app must start even if this fails. The Conflicts screen then shows the error.
-    const { entries } = await backend.call('quarantine.list', {}).catch(() => ({ entries: [] }));
     return {
       identity: { id: identity, name: replica.identityName },
       devices,
       conflicts,
-      quarantine: { waiting: entries.reduce((sum, { waiting }) => sum + waiting, 0) },
+      quarantine: { waiting: await countQuarantined(backend, `${events} ${applied} ${quarantined}`) },
       holdings: spaces.map(holding),
       storage: { events, segment_bytes: bytes },
       order: { applied: { i: applied } },
@@ -72,6 +71,19 @@ function conflictCounter() {
     }
     replicas.set(id, { ...known, previous: revision });
     return known.conflicts;
+  };
+}
+
+/** Listing decrypts the changes, and keeps the replica from saving its index while idle. */
+function quarantineCounter() {
+  let [counted, waiting] = ['', 0];
+  /** @param {Backend} backend @param {string} revision */
+  return async (backend, revision) => {
+    if (revision === counted) return waiting;
+    // The app must start even if this fails. The Conflicts screen then shows the error.
+    const { entries } = await backend.call('quarantine.list', {}).catch(() => ({ entries: [] }));
+    [counted, waiting] = [revision, entries.reduce((sum, entry) => sum + entry.waiting, 0)];
+    return waiting;
   };
 }
 
