@@ -8,16 +8,16 @@ use crate::support::{
 use rhizome_api::admin::InviteRequest;
 use rhizome_api::cluster::ReformRequest;
 use rhizome_api::device::LostRequest;
-use rhizome_api::peer::{Peer, TestRequest};
+use rhizome_api::peer::TestRequest;
 use rhizome_api::quarantine::{AcceptRequest, ListRequest};
 use rhizome_api::recovery::{
     KitAnswer, RestoreAnswer, RestoreEvent, RestoreRequest, TestRequest as RehearsalRequest,
 };
 use rhizome_api::snapshot::ExportRequest;
 use rhizome_api::{
-    ApiError, ClusterReform, DeviceKind, DeviceLost, Durability, Empty, InviteCreate, PeerList,
-    PeerTest, Problem, QuarantineAccept, QuarantineList, RecoveryKit, RecoveryRestore,
-    RecoveryTest, Secret, SnapshotCreate, SnapshotExport,
+    ApiError, ClusterReform, DeviceKind, DeviceLost, Durability, Empty, InviteCreate, PeerTest,
+    Problem, QuarantineAccept, QuarantineList, RecoveryKit, RecoveryRestore, RecoveryTest, Secret,
+    SnapshotCreate, SnapshotExport, TenantList,
 };
 use serde_json::json;
 use std::time::Duration;
@@ -522,19 +522,16 @@ async fn what_two_wrote_of_whom_one_removed_the_other_comes_back() {
 
 /// Enrolls a host, and cuts its network before the first sync connection can carry data.
 ///
-/// `peer add` returns only after that connection is up. The host's address is saved before the
-/// connection is dialled, so it serves as the signal, a slow handshake ahead of any data.
+/// `peer add` returns only once that connection is up. The host lists its tenant a slow handshake
+/// earlier.
 async fn add_peer_without_sync(laptop: &Node, cloud: &Node) {
     cloud.cable.delay(Duration::from_millis(600));
-    let enrolled = until("the host's address is saved", PATIENCE, async || {
-        let peers = laptop.ask::<PeerList>(&Empty {}).await.peers;
-        let is_saved =
-            |peer: &Peer| peer.device.kind == DeviceKind::CloudPeer && !peer.addresses.is_empty();
-        if peers.iter().any(is_saved) { Ok(()) } else { Err(format!("{peers:?}")) }
+    let enrolled = until("the host lists its tenant", PATIENCE, async || {
+        cloud.ask::<TenantList>(&Empty {}).await.tenants.pop().ok_or("no tenant".to_owned())
     });
     tokio::select! {
         _ = add_peer(laptop, cloud) => panic!("the sync connection was established"),
-        () = enrolled => cloud.cable.cut(),
+        _ = enrolled => cloud.cable.cut(),
     }
     cloud.cable.delay(Duration::ZERO);
 }
