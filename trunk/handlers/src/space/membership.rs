@@ -176,9 +176,15 @@ impl Membership {
         log: &ControlLog,
         keys: &DeviceKeys,
     ) -> Result<Arc<dyn Platform>, ApiError> {
+        let can_resume = self.platform.profile().is_page && self.open().await?.is_some();
         self.platform.store(self, entry, log.genesis(), keys).await?;
         let space = self.opened().await?;
         self.platform.take(&*space, log).await?;
+        if can_resume {
+            // The page already has documents, so its requests and listeners do not wait for a sync.
+            self.slot.set_installing(false);
+            self.slot.record(None);
+        }
         // Only now, because a device that dials without its own enrollment record is turned away.
         self.add_addresses(&*space, entry).await?;
         Ok(space)

@@ -162,8 +162,8 @@ export class SpaceHost {
     this.#identity.read('spaces.detach', { space });
     for (const check of this.#waiters) check();
     open.presence.close();
-    await open.pod.close();
     if (!this.#isClosing) this.#onChange();
+    await open.pod.close();
   }
 
   /** @template T @param {string} space @param {(disk: Pod['disk']) => T} use */

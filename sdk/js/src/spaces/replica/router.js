@@ -133,6 +133,7 @@ export class Router {
   }
 
   async close() {
+    for (const watch of this.#watches) watch.end();
     const [isUsed, closing] = [this.#host.isUsed, this.#host.close()];
     // The identity holds the lock that keeps other programs and tabs out of the spaces.
     if (isUsed) await closing.catch(() => {});
