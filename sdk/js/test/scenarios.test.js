@@ -36,7 +36,7 @@ describe('a pod and the WebAssembly replica give the same results', { skip, conc
 });
 
 test('every method that the replica serves has a scenario', async (t) => {
-  const steps = scenarios.flatMap((scenario) => scenario.steps).filter((step) => !step.by && !step.on && !step.fails);
+  const steps = scenarios.flatMap((scenario) => scenario.steps).filter((step) => !step.by && step.on !== 'pod' && !step.fails);
   const played = new Set(steps.map((step) => step.call ?? step.watch));
   const { data: served } = await (await START.replica(t)).call('replica.methods', {});
   assert.deepEqual(Object.keys(served).filter((method) => !played.has(method)), []);

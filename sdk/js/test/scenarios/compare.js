@@ -17,9 +17,9 @@ export function differences(pod, replica, racy = []) {
 /** Replaces each id with the place of its first use, so that equal ids must be equal on both sides. */
 function normalize(records, racy) {
   const firstUses = new Map();
+  const hideRacy = (key, value) => (racy.includes(key) ? typeof value : value);
   return records.map(({ outcome = null }, index) =>
-    mapLeaves(outcome, (leaf, key) => {
-      if (racy.includes(key)) return `a ${typeof leaf}`;
+    mapLeaves(JSON.parse(JSON.stringify(outcome, hideRacy)), (leaf, key) => {
       if (typeof leaf === 'number' && TIME_KEYS.test(key)) return 'a time';
       if (typeof leaf !== 'string' || !ID_KEYS.test(key) || !ID.test(leaf)) return leaf;
       if (!firstUses.has(leaf)) firstUses.set(leaf, `the ${key} of step ${index + 1}`);
