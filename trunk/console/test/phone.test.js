@@ -83,9 +83,11 @@ async function quarantineOneChange(t, pod) {
   await tablet.run('data', 'set', 'plans/late', 'text=written offline');
   await pod.start();
   await until('the tablet knows', async () => (await tabletApi.ask('status', {})).state.is === 'needs-attention');
-  await tabletApi.join(laptopApi, 'tablet');
+  await tabletApi.join(laptopApi, 'found');
   await until('the change is quarantined', async () => (await pod.run('quarantine', 'list')).entries.length > 0);
   await tablet.stop();
+  // Otherwise the laptop alone could not attest a checkpoint.
+  await pod.run('device', 'lost', 'found', '--confirm', 'found');
 }
 
 async function reviewQuarantine(phone, pod) {
