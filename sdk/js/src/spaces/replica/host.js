@@ -58,7 +58,11 @@ export class SpaceHost {
     writeNote: ({ space, name, text }) => this.#inTurn(space, () => this.#withDisk(space, (disk) => disk.keepNote(name, text))),
     addresses: ({ space, device }) => this.pod(space).addressesOf(device),
     dial: ({ space, peers, voter }) => (this.#local ? this.#local.attach(this.pod(space), voter) : this.pod(space).addPeers(peers)),
-    status: async ({ space }) => JSON.parse(await this.pod(space).standing()),
+    status: async ({ space }) => {
+      // A request schedules saving the index, which alone records that an upload was acknowledged.
+      await this.pod(space).ask('attachment.pending', '{}');
+      return JSON.parse(await this.pod(space).standing());
+    },
     offline: ({ space }, signal) => this.#untilOffline(space, signal),
     idle: ({ ms }, signal) => new Promise((resolve) => {
       const timer = setTimeout(resolve, ms);
