@@ -140,6 +140,7 @@ async function useSpaces(phone, pod) {
   await until('the space has the document', () => pod.run('data', 'get', 'plans/late', '--space', 'Trip').catch(() => false));
   await phone.click('Stop sharing plans', 'Stop sharing');
   await phone.sees('Members can work on');
+  await until('the laptop has unbound it', async () => (await pod.run('space', 'bindings')).bindings.length === 0);
   await until('the private copy is merged', () => pod.run('data', 'get', 'plans/food').catch(() => false));
   await openTab('Conflicts');
   await phone.sees('No conflicts');
