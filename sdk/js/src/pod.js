@@ -593,7 +593,7 @@ function refusal(error) {
 
 /** An error in the form of the local API. */
 function errorJson(error) {
-  const { code = 'internal', id = 'RZ-0001', message, hint } = told(error);
+  const { code = 'internal', id = 'RZ-0001', message = String(error), hint } = told(error) ?? {};
   return { code, id, message, hint };
 }
 

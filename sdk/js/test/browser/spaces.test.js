@@ -157,3 +157,21 @@ test('hooks follow spaces and presence', { skip: !program && 'no Chromium' }, as
     await eventually(() => page.textContent('main'), shown);
   }
 });
+
+test('a space method responds only once its write is stored', { skip }, async (t) => {
+  const [{ invite }, browser] = [await hostedTrip(t), await Browser.start(t)];
+  const page = await visit(browser, await invite({}));
+  const outcome = await page.evaluate(async () => {
+    const begin = IDBDatabase.prototype.transaction;
+    // A failure that arrives in a later task, as a full disk's does.
+    IDBDatabase.prototype.transaction = function (...how) {
+      const transaction = begin.apply(this, how);
+      if (how[1] === 'readwrite') transaction.commit = () => transaction.abort();
+      return transaction;
+    };
+    const renamed = await space.rename('Lost').then(() => 'stored', () => 'refused');
+    IDBDatabase.prototype.transaction = begin;
+    return [renamed, (await rhizome.spaces.list()).map(({ name }) => name).includes('Lost')];
+  });
+  assert.deepEqual(outcome, ['refused', false]);
+});
