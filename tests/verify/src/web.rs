@@ -28,6 +28,8 @@ pub const PURE: &[&str] = &[
     "rhizome-space",
     "rhizome-lens",
     "rhizome-reduce",
+    "rhizome-files",
+    "rhizome-folder",
     "rhizome-handlers",
 ];
 

@@ -1,0 +1,1 @@
+//! A synced directory on disk: scanning, watching, ignore rules and safe writes.

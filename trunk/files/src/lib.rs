@@ -1,0 +1,1 @@
+//! File versions as documents: their fields, paths and names.

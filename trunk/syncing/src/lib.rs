@@ -1,0 +1,1 @@
+//! Synced folders in a pod.
