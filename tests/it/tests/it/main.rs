@@ -23,6 +23,7 @@ mod demo;
 mod descriptors;
 mod editing_traces;
 mod export;
+mod folders;
 mod full;
 mod heard;
 #[cfg(target_os = "linux")]

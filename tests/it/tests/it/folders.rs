@@ -1,0 +1,4 @@
+//! Folder sync between real pods and a host, driven through `rhizome folder`.
+
+mod conflicts;
+pub mod harness;

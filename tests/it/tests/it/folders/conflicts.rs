@@ -1,0 +1,1 @@
+//! Concurrent changes on devices that are never online together.
