@@ -1,1 +1,30 @@
 //! File versions as documents: their fields, paths and names.
+//!
+//! A synced folder is a [`Folder`] document and a collection of [`Version`] documents in the
+//! reserved app [`APP`]. This crate defines both and validates what other devices wrote. It leaves
+//! storage to `rhizome-handlers` and sync decisions to `rhizome-folder`. See
+//! `docs/format/files.md`.
+
+mod conflict;
+mod decode;
+mod folder;
+mod id;
+mod path;
+mod version;
+
+pub use conflict::{NAME_BYTES_MAX, conflict_path};
+pub use decode::DecodeError;
+pub use folder::{Folder, FolderName, FolderNameError, KEEP_DAYS_DEFAULT, KEEP_DAYS_MAX};
+pub use id::{Digest, FileId, FolderId, IdError, VersionId};
+pub use path::{PATH_BYTES_MAX, PathError, RelPath, STATE_DIRECTORY};
+pub use rhizome_schema::BlobRef;
+pub use version::{Kind, PARENTS_MAX, UNTIL_MAX, Version};
+
+/// The reserved app that holds folders and their versions.
+pub const APP: &str = "org.rhizome.files";
+
+/// The collection of [`Folder`] documents.
+pub const FOLDERS: &str = "folders";
+
+/// The field `v` of folder and version documents.
+pub const FORMAT_VERSION: i64 = 1;
