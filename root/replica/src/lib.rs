@@ -87,7 +87,7 @@ pub use peers::support::{Feature, SUPPORT_LEVEL};
 pub use peers::verified_run::{RunKey, VerifiedRun};
 pub use pins::manifest::{Manifest, ManifestError, ManifestKind, PIN_BLOCKS_MAX, PinPurpose};
 pub use pins::tree::{Listing, ManifestNode};
-pub use pins::{KnownSets, PinSet, WANT_MAX, has_block, known_sets};
+pub use pins::{KnownSets, PinSet, WANT_MAX, has_block, known_sets, read_block};
 pub use replica::Replica;
 pub use replica::replay::Replay;
 pub use replica::status::Queue;

@@ -296,7 +296,12 @@ pub(crate) fn send_blocks(
     peers.withdraw_offers(members, releases, io, device, &lacking)
 }
 
-pub(crate) fn read_block(access: &Access, cid: &Cid) -> Result<Option<Vec<u8>>> {
+/// Reads a stored block or manifest without the replica. A damaged one yields `None`.
+///
+/// # Errors
+///
+/// Fails if the index or the disk is unreadable.
+pub fn read_block(access: &Access, cid: &Cid) -> Result<Option<Vec<u8>>> {
     if let Some(manifest) = access.index.get(&rows::pin_key(cid))? {
         return Ok(Some(manifest));
     }

@@ -12,10 +12,12 @@
 //! - `barrier`: keeps readers from seeing a part of a batch
 //! - `subscription`: one listener: what changed since it looked last
 //! - `result_set`: what a listener has told, and the steps that lead on from it
+//! - `changes`: the changes of a collection, for a reader that keeps its own copy
 //! - `echo`: writes that are shown before they are durable
 //! - `durability`: how far the documents of a result have travelled
 
 mod barrier;
+pub mod changes;
 pub mod durability;
 pub mod echo;
 pub mod registry;

@@ -12,7 +12,7 @@ mod store;
 
 pub use mend::{Mending, mend};
 pub use patience::Patience;
-pub use sealing::Sealer;
+pub use sealing::{Sealer, Sealing};
 pub use store::store;
 
 use crate::Caller;

@@ -1,6 +1,7 @@
 //! The views of one identity, and the actor's side of them.
 
 use super::barrier::{Barrier, Publishing};
+use super::changes::Queue;
 use super::echo::{Echo, Echoes};
 use super::lock;
 use super::routes::Routes;
@@ -12,13 +13,14 @@ use rhizome_log::Index;
 use rhizome_replica::{Effect, Ticket};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::atomic::AtomicUsize;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, Weak};
 use tokio::sync::{Notify, watch};
 
 /// What the listeners of one identity share.
 #[derive(Default)]
 pub struct Registry {
     pub(super) routes: Mutex<Routes>,
+    pub(super) queues: Mutex<Vec<Weak<Queue>>>,
     pub(crate) barrier: Arc<Barrier>,
     pub(super) echoes: Mutex<Echoes>,
     /// How many listeners asked for echoes.
@@ -34,6 +36,7 @@ impl Registry {
     /// Tells all views that documents changed of which no batch has told.
     pub fn invalidate_all(&self) {
         lock(&self.routes).all().for_each(View::invalidate_all);
+        lock(&self.queues).iter().filter_map(Weak::upgrade).for_each(|queue| queue.invalidate());
     }
 
     /// Resolves once the actor has ended.
@@ -44,6 +47,7 @@ impl Registry {
 
     /// Tells each view which of its documents a batch changed.
     fn invalidate(&self, changes: &[(Arc<str>, Change)]) {
+        lock(&self.queues).iter().filter_map(Weak::upgrade).for_each(|queue| queue.add(changes));
         let routes = lock(&self.routes);
         if routes.is_empty() {
             return;

@@ -16,6 +16,7 @@ const KEEP_BYTES: usize = 16 << 20;
 const TEXT_BYTES_MAX: usize = 255;
 
 /// Seals under one secret of an identity.
+#[derive(Clone)]
 pub struct Sealer {
     identity: Arc<Identity>,
     runtime: runtime::Handle,
@@ -41,32 +42,35 @@ impl Sealer {
         Self { _import: identity.collector.import_guard(), identity, runtime, secret }
     }
 
-    /// Begins one tree.
-    pub fn begin(&self) -> Sealing<'_> {
-        let (cids, blocks) = (Vec::new(), Vec::new());
-        let shelf = Shelf { secret: &self.secret, cids, blocks, bytes: 0, failed: None };
-        Sealing { sealer: self, builder: tree::Builder::default(), shelf }
+    /// Begins a pin set.
+    pub fn begin(&self) -> Sealing {
+        let (builder, shelf) = Default::default();
+        Sealing { sealer: self.clone(), builder, shelf, file_start: 0 }
     }
 }
 
-/// One tree being built and kept.
-pub struct Sealing<'a> {
-    sealer: &'a Sealer,
+/// A pin set in the making. Several files may share it, and then share one group commit and one
+/// offer to each peer.
+pub struct Sealing {
+    sealer: Sealer,
     builder: tree::Builder,
-    shelf: Shelf<'a>,
+    shelf: Shelf,
+    /// How many of the set's blocks belong to earlier files.
+    file_start: usize,
 }
 
-struct Shelf<'a> {
-    secret: &'a EpochSecret,
+#[derive(Default)]
+struct Shelf {
     cids: Vec<Cid>,
+    /// The last blocks of `cids`, which are not durable yet.
     blocks: Vec<Block>,
     bytes: usize,
     failed: Option<ApiError>,
 }
 
-impl Shelf<'_> {
-    fn seal(&mut self, plain: &[u8]) -> Link {
-        let sealed = seal_block(self.secret, plain);
+impl Shelf {
+    fn seal(&mut self, secret: &EpochSecret, plain: &[u8]) -> Link {
+        let sealed = seal_block(secret, plain);
         let link = sealed.link();
         self.bytes += sealed.bytes.len();
         self.cids.push(sealed.cid);
@@ -75,11 +79,11 @@ impl Shelf<'_> {
     }
 }
 
-impl Sealing<'_> {
+impl Sealing {
     /// Takes the next bytes. What goes wrong is told at the end.
     pub fn push(&mut self, piece: &[u8]) {
-        let Self { builder, shelf, .. } = self;
-        builder.push(piece, &mut |plain| shelf.seal(plain));
+        let Self { builder, shelf, sealer, .. } = self;
+        builder.push(piece, &mut |plain| shelf.seal(&sealer.secret, plain));
         if self.shelf.bytes >= KEEP_BYTES {
             self.keep();
         }
@@ -97,29 +101,61 @@ impl Sealing<'_> {
         }
     }
 
+    /// Whether blocks could not be stored, so that [`Self::pin`] will fail.
+    pub const fn has_failed(&self) -> bool {
+        self.shelf.failed.is_some()
+    }
+
     /// Keeps the tree, and has every device want it. A name that is too long is left out.
     pub fn finish(mut self, media_type: &str, name: Option<String>) -> Result<BlobRef, ApiError> {
-        let Self { builder, shelf, .. } = &mut self;
-        let built = std::mem::take(builder).finish(&mut |plain| shelf.seal(plain));
-        if let Some(failed) = self.shelf.failed {
-            return Err(failed);
-        }
-        let mut cids = self.shelf.cids;
-        cids.sort_unstable();
-        cids.dedup();
-        let set = PinSet::attachment(cids, self.shelf.blocks);
-        self.sealer.runtime.block_on(self.sealer.identity.handle.pin(set))?;
+        let blob = self.end_file(media_type, name);
+        self.pin().map(|()| blob)
+    }
+
+    /// Ends the current file. The reference is valid once [`Self::pin`] has succeeded.
+    pub fn end_file(&mut self, media_type: &str, name: Option<String>) -> BlobRef {
+        let Self { builder, shelf, sealer, .. } = self;
+        let built = std::mem::take(builder).finish(&mut |plain| shelf.seal(&sealer.secret, plain));
+        self.file_start = self.shelf.cids.len();
         let media_type = match media_type.len() <= TEXT_BYTES_MAX {
             true => media_type.to_owned(),
             false => "application/octet-stream".to_owned(),
         };
-        Ok(BlobRef {
+        BlobRef {
             link: built.link.cid,
             key: built.link.key,
             bytes: built.bytes,
             depth: built.depth,
             media_type,
             name: name.filter(|name| name.len() <= TEXT_BYTES_MAX),
-        })
+        }
+    }
+
+    /// Leaves the current file out of the set.
+    pub fn discard_file(&mut self) {
+        let Shelf { cids, blocks, bytes, .. } = &mut self.shelf;
+        blocks.truncate(blocks.len().saturating_sub(cids.len() - self.file_start));
+        cids.truncate(self.file_start);
+        *bytes = blocks.iter().map(|block| block.bytes.len()).sum();
+        self.builder = tree::Builder::default();
+    }
+
+    /// Makes the ended files durable, and offers them to the other devices.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a block or the manifest cannot be stored.
+    pub fn pin(self) -> Result<(), ApiError> {
+        let Shelf { mut cids, blocks, failed, .. } = self.shelf;
+        if let Some(failed) = failed {
+            return Err(failed);
+        }
+        if !cids.is_empty() {
+            cids.sort_unstable();
+            cids.dedup();
+            let set = PinSet::attachment(cids, blocks);
+            self.sealer.runtime.block_on(self.sealer.identity.handle.pin(set))?;
+        }
+        Ok(())
     }
 }
