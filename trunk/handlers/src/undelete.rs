@@ -6,6 +6,7 @@
 use crate::context::{Context, Events};
 use crate::deleted::Source;
 use crate::platform::Platform;
+use crate::space::join_all;
 use crate::{history, write};
 use rhizome_api::data::{UndeleteAnswer, UndeleteEvent, UndeleteRequest};
 use rhizome_api::{ApiError, Problem};
@@ -14,8 +15,6 @@ use rhizome_doc::{Batch, Record};
 use rhizome_engine::HistoryReader;
 use rhizome_request::{FETCH_HISTORY, LastVersion, UndeleteScope};
 use rhizome_schema::{BlobRef, DocPath};
-use std::future::poll_fn;
-use std::task::Poll;
 
 /// Documents that are held in memory and share a group commit.
 const DOCUMENTS_AT_ONCE: usize = 64;
@@ -203,19 +202,4 @@ fn attachments(record: &Record) -> Vec<Cid> {
     let values = record.value.iter().flat_map(|fields| fields.values());
     values.for_each(|value| BlobRef::gather(value, &mut blobs));
     blobs.into_iter().map(|blob| blob.link).collect()
-}
-
-/// Polls futures concurrently, so that their writes share a group commit.
-async fn join_all<F: Future>(futures: Vec<F>) -> Vec<F::Output> {
-    let mut slots = Vec::from_iter(futures.into_iter().map(|future| (Box::pin(future), None)));
-    poll_fn(|task| {
-        for (future, output) in slots.iter_mut().filter(|slot| slot.1.is_none()) {
-            if let Poll::Ready(ready) = future.as_mut().poll(task) {
-                *output = Some(ready);
-            }
-        }
-        if slots.iter().all(|slot| slot.1.is_some()) { Poll::Ready(()) } else { Poll::Pending }
-    })
-    .await;
-    slots.into_iter().filter_map(|slot| slot.1).collect()
 }

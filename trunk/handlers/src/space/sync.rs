@@ -92,8 +92,8 @@ pub(super) async fn race<T>(
 }
 
 /// Runs futures concurrently, and returns their outputs in order.
-pub(super) async fn join_all<T>(futures: Vec<BoxFuture<'_, T>>) -> Vec<T> {
-    let mut all = Vec::from_iter(futures.into_iter().map(|future| (future, None)));
+pub(crate) async fn join_all<F: Future>(futures: Vec<F>) -> Vec<F::Output> {
+    let mut all = Vec::from_iter(futures.into_iter().map(|future| (Box::pin(future), None)));
     poll_fn(|task| {
         for (future, output) in all.iter_mut().filter(|(_, output)| output.is_none()) {
             if let Poll::Ready(value) = future.as_mut().poll(task) {
