@@ -221,16 +221,12 @@ impl Handle {
     /// Writes events again that were set aside; resolves with the last of them once all are durable
     /// here.
     pub async fn bring_back(&self, wanted: BringBack) -> Result<WriteDone, AskError> {
-        let (reply, answer) = oneshot::channel();
-        self.send(Ask::BringBack(wanted, reply)).await?;
-        answer.await.map_err(|_| self.closed())?
+        self.request(|reply| Ask::BringBack(wanted, reply)).await?
     }
 
     /// Changes the identity; resolves once the change is durable here.
     pub async fn command(&self, command: Command) -> Result<Outcome, AskError> {
-        let (reply, answer) = oneshot::channel();
-        self.send(Ask::Command(command, reply)).await?;
-        answer.await.map_err(|_| self.closed())?
+        self.request(|reply| Ask::Command(command, reply)).await?
     }
 
     /// Queues all `commands` in order before awaiting any, so that they share group commits.
@@ -256,23 +252,17 @@ impl Handle {
 
     /// Keeps a set of blocks; resolves with its manifest once all of it is durable here.
     pub async fn pin(&self, set: PinSet) -> Result<Outcome, AskError> {
-        let (reply, answer) = oneshot::channel();
-        self.send(Ask::Pin(set, reply)).await?;
-        answer.await.map_err(|_| self.closed())?
+        self.request(|reply| Ask::Pin(set, reply)).await?
     }
 
     /// Keeps blocks whose manifest comes later, or is among them; resolves once they are durable.
     pub async fn keep(&self, blocks: Vec<Block>) -> Result<Outcome, AskError> {
-        let (reply, answer) = oneshot::channel();
-        self.send(Ask::Keep(blocks, reply)).await?;
-        answer.await.map_err(|_| self.closed())?
+        self.request(|reply| Ask::Keep(blocks, reply)).await?
     }
 
     /// Gets good copies of what is not whole here; resolves once nobody is left to ask.
     pub async fn repair(&self, repair: Repair) -> Result<Outcome, AskError> {
-        let (reply, answer) = oneshot::channel();
-        self.send(Ask::Repair(Box::new(repair), reply)).await?;
-        answer.await.map_err(|_| self.closed())?
+        self.request(|reply| Ask::Repair(Box::new(repair), reply)).await?
     }
 
     /// Ends the repair under way with what it has.
@@ -282,17 +272,13 @@ impl Handle {
 
     /// Begins at a checkpoint; only an empty replica can.
     pub async fn begin(&self, base: Base, proof: Option<Certificate>) -> Result<Outcome, AskError> {
-        let (reply, answer) = oneshot::channel();
-        self.send(Ask::Begin(Box::new(base), proof.map(Box::new), reply)).await?;
-        answer.await.map_err(|_| self.closed())?
+        self.request(|reply| Ask::Begin(Box::new(base), proof.map(Box::new), reply)).await?
     }
 
     /// Drops the history below the newest checkpoint that may stand for it. `forget`: it need not
     /// be kept anywhere.
     pub async fn prune(&self, forget: bool) -> Result<PruneOutcome, AskError> {
-        let (reply, answer) = oneshot::channel();
-        self.send(Ask::Prune(forget, reply)).await?;
-        answer.await.map_err(|_| self.closed())?
+        self.request(|reply| Ask::Prune(forget, reply)).await?
     }
 
     /// How many of these blocks a connected device shows to have, before it is `too_late`.
@@ -321,9 +307,7 @@ impl Handle {
 
     /// Waits until blocks are here, asking peers for those that are not.
     pub async fn want(&self, cids: Vec<Cid>) -> Result<(), AskError> {
-        let (reply, answer) = oneshot::channel();
-        self.send(Ask::Want(cids, reply)).await?;
-        answer.await.map_err(|_| self.closed())
+        self.request(|reply| Ask::Want(cids, reply)).await
     }
 
     /// Looks at the replica from inside its actor.
@@ -347,6 +331,13 @@ impl Handle {
         look: impl FnOnce(&Replica, &Access<'_, '_>) -> T + Send + 'static,
     ) -> Result<T, AskError> {
         self.look_by(Ask::Seal, look).await
+    }
+
+    /// Sends a request to the actor, and waits for its response.
+    async fn request<T>(&self, ask: impl FnOnce(oneshot::Sender<T>) -> Ask) -> Result<T, AskError> {
+        let (reply, answer) = oneshot::channel();
+        self.send(ask(reply)).await?;
+        answer.await.map_err(|_| self.closed())
     }
 
     async fn look_by<T: Send + 'static>(
@@ -462,9 +453,7 @@ impl Handle {
         &self,
         done: impl Fn(&Replica) -> bool + Send + 'static,
     ) -> Result<(), AskError> {
-        let (reply, answer) = oneshot::channel();
-        self.send(Ask::Until(Waiter { condition: Box::new(done), reply })).await?;
-        answer.await.map_err(|_| self.closed())
+        self.request(|reply| Ask::Until(Waiter { condition: Box::new(done), reply })).await
     }
 
     pub(crate) async fn send(&self, ask: Ask) -> Result<(), AskError> {
