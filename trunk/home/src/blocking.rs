@@ -1,5 +1,6 @@
 //! Work that keeps its thread for a while: reading and writing files, and locking a mutex.
 
+use rhizome_api::{ApiError, Problem};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use tokio::runtime::{Handle, RuntimeFlavor, worker_index};
 
@@ -10,6 +11,14 @@ pub fn block_in_place<T>(work: impl FnOnce() -> T) -> T {
     let is_worker = worker_index().is_some()
         && Handle::current().runtime_flavor() == RuntimeFlavor::MultiThread;
     if is_worker { tokio::task::block_in_place(work) } else { work() }
+}
+
+/// Runs `work` on the runtime's blocking pool. A panic in it becomes an `INTERNAL` error.
+pub async fn on_pool<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, ApiError> + Send + 'static,
+) -> Result<T, ApiError> {
+    let joined = tokio::task::spawn_blocking(work).await;
+    joined.map_err(|error| ApiError::from_error(Problem::INTERNAL, &error))?
 }
 
 /// Locks a mutex even if it is poisoned, so that a panic fails only the request that caused it.

@@ -66,14 +66,6 @@ impl IdentityHook for Hook {
     }
 }
 
-/// Runs file and hashing work on the blocking pool.
-async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, ApiError> + Send + 'static,
-) -> Result<T, ApiError> {
-    let joined = tokio::task::spawn_blocking(work).await;
-    joined.map_err(|error| ApiError::from_error(Problem::INTERNAL, &error))?
-}
-
 fn unverified(reason: impl std::fmt::Display) -> ApiError {
     ApiError::new(Problem::SITE_UNVERIFIED, format!("cannot verify the site: {reason}"))
 }

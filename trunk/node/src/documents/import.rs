@@ -28,6 +28,7 @@ use rhizome_api::import::{
 };
 use rhizome_api::{ApiError, Problem};
 use rhizome_doc::{Batch, Mutation};
+use rhizome_home::blocking::on_pool;
 use rhizome_identity::DeviceId;
 use rhizome_import::{
     Action, Field, Import, Importer, OpenError, Options, Plan, PlanError, PlannedItem, Progress,
@@ -65,7 +66,7 @@ pub async fn apply(
 /// Previews an import.
 pub async fn preview(caller: &Caller, request: RunRequest) -> Result<PlanAnswer, ApiError> {
     let mut job = Job::new(caller.identity()?, request)?;
-    blocking(move || job.plan()).await
+    on_pool(move || job.plan()).await
 }
 
 /// Imports.
@@ -76,7 +77,7 @@ pub async fn run(
 ) -> Result<ApplyAnswer, ApiError> {
     let batch = request.source.batch.clone();
     let mut job = Job::new(caller.identity()?, request)?;
-    blocking(move || apply::apply(&mut job, batch, &events)).await
+    on_pool(move || apply::apply(&mut job, batch, &events)).await
 }
 
 /// Takes an import back, as far as nothing was built on it.
@@ -84,7 +85,7 @@ pub async fn undo(caller: &Caller, request: UndoRequest) -> Result<UndoAnswer, A
     let identity = caller.identity()?;
     // Dropped with this future once nobody waits for the answer any more.
     let (asking, asked) = tokio::sync::oneshot::channel::<()>();
-    let undone = blocking(move || undo::undo(&identity, &request, &asking)).await;
+    let undone = on_pool(move || undo::undo(&identity, &request, &asking)).await;
     drop(asked);
     undone
 }
@@ -93,7 +94,7 @@ pub async fn undo(caller: &Caller, request: UndoRequest) -> Result<UndoAnswer, A
 pub async fn list(caller: &Caller) -> Result<ListAnswer, ApiError> {
     let identity = caller.identity()?;
     let facts = Facts::of(&identity).await?;
-    blocking(move || {
+    on_pool(move || {
         let mut batches = ledger::batches(&identity)?;
         batches.sort_by(|a, b| (b.rank, &b.id).cmp(&(a.rank, &a.id)));
         // One that was interrupted has not noted what it did.
@@ -103,14 +104,6 @@ pub async fn list(caller: &Caller) -> Result<ListAnswer, ApiError> {
         Ok(ListAnswer { batches: batches.into_iter().map(|row| row.shown(&facts)).collect() })
     })
     .await
-}
-
-/// Runs work that reads files on a thread of its own.
-async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, ApiError> + Send + 'static,
-) -> Result<T, ApiError> {
-    let done = tokio::task::spawn_blocking(work).await;
-    done.map_err(|error| ApiError::from_error(Problem::INTERNAL, &error))?
 }
 
 /// What to import, and into what.

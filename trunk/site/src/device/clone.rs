@@ -7,11 +7,12 @@ use super::client::{SiteClient, unexpected};
 use super::manage::{open, select};
 use super::progress::Tally;
 use crate::protocol::{Action, Response};
-use crate::{blocking, unverified};
+use crate::unverified;
 use extract::Extraction;
 use futures_util::future::BoxFuture;
 use rhizome_api::site::{SiteCloneRequest, SiteCloned, SiteEvent};
 use rhizome_api::{ApiError, Problem};
+use rhizome_home::blocking::on_pool;
 use rhizome_ipfs::ipns::Name;
 use rhizome_ipfs::{Cid, Error, Source};
 use rhizome_node::Caller;
@@ -64,7 +65,7 @@ async fn run(
         return Err(unverified(format!("it is signed by {key}, not by {expected}")));
     }
     let is_own = matches!(remote, Remote::Own(_));
-    let Tally { files, bytes, skipped, .. } = blocking(move || {
+    let Tally { files, bytes, skipped, .. } = on_pool(move || {
         let source = Verified { remote, recent: RefCell::default(), failure: RefCell::default() };
         let bytes_max = request.bytes_max.unwrap_or(if is_own { u64::MAX } else { BYTES_MAX });
         let extraction =

@@ -4,14 +4,13 @@ use super::client::{SiteClient, unexpected};
 use super::keyring::SiteKey;
 use super::progress::Tally;
 use super::scan::Scan;
-use crate::blocking;
 use crate::manifest::Manifest;
 use crate::protocol::{Action, Response};
 use crate::release::Content;
 use futures_util::future::BoxFuture;
 use rhizome_api::site::{SiteEvent, SitePublishRequest, SitePublished};
 use rhizome_api::{ApiError, Problem};
-use rhizome_home::blocking::block_in_place;
+use rhizome_home::blocking::{block_in_place, on_pool};
 use rhizome_ipfs::Cid;
 use rhizome_node::Caller;
 use tokio::sync::mpsc::Sender;
@@ -44,7 +43,7 @@ async fn run(
     }
     let client = SiteClient::open(caller.node(), caller.person()?, &name, peer.as_deref()).await?;
     let (pod, tally) = (caller.node().dir().to_owned(), Tally::new(events.clone()));
-    let (root, scan) = blocking(move || Scan::run(folder.as_ref(), &pod, hidden, tally)).await?;
+    let (root, scan) = on_pool(move || Scan::run(folder.as_ref(), &pod, hidden, tally)).await?;
 
     let mut status = client.status(Action::Status).await?;
     // A host that was restored from a backup reports an outdated release.

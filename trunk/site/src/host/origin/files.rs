@@ -2,13 +2,14 @@
 
 use super::{header_text, is_signed, range};
 use crate::host::site::Site;
-use crate::{blocking, unverified};
+use crate::unverified;
 use axum::body::Body;
 use axum::http::request::Parts;
 use axum::http::{Method, StatusCode, header};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use percent_encoding::percent_decode_str;
 use rhizome_api::ApiError;
+use rhizome_home::blocking::on_pool;
 use rhizome_ipfs::unixfs::{self, CHUNK_BYTES, Kind};
 use rhizome_ipfs::{Block, Cid, Error, Source};
 use rhizome_node::Node;
@@ -60,11 +61,11 @@ impl Files {
     ) -> Result<T, ApiError> {
         let mut files = Self { missed: Arc::default(), ..self.clone() };
         let (first_lookup, first_files) = (lookup.clone(), files.clone());
-        let result = blocking(move || first_lookup(first_files)).await;
+        let result = on_pool(move || first_lookup(first_files)).await;
         let Some(&cid) = files.missed.get() else { return result };
         let Some(bytes) = self.site.block(&self.node, &cid).await else { return result };
         files.fetched = Some(Arc::new(Block { cid, bytes }));
-        blocking(move || lookup(files)).await
+        on_pool(move || lookup(files)).await
     }
 
     fn respond(self, request: &Parts) -> Result<Response, StatusCode> {
