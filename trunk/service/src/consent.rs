@@ -38,14 +38,8 @@ pub struct Allowed {
 }
 
 /// The apps that wait for the person.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Consent(watch::Sender<Vec<Arc<Waiting>>>);
-
-impl Default for Consent {
-    fn default() -> Self {
-        Self(watch::channel(Vec::new()).0)
-    }
-}
 
 impl Consent {
     /// Waits until an app asks, with this code if there is one, and says where the person decides

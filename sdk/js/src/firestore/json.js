@@ -3,7 +3,7 @@
 import { during } from '../during.js';
 import { isolated } from '../isolated.js';
 import { encode, parse } from '../values.js';
-import { readBundle, writeBundle } from './bundle.js';
+import { readBundle } from './bundle.js';
 import { invalid } from './error.js';
 import { withLiving } from './instance.js';
 import { listen, listenerArguments, report } from './listening.js';

@@ -39,6 +39,15 @@ fn of_variant(variant: Option<&str>, value: Value) -> Value {
     }
 }
 
+/// Every integer type becomes an `i64`.
+macro_rules! integers {
+    ($($method:ident $type:ty),*) => {$(
+        fn $method(self, v: $type) -> Result<Value, Unfit> {
+            int(v)
+        }
+    )*};
+}
+
 impl Serializer for Writer {
     type Ok = Value;
     type Error = Unfit;
@@ -50,48 +59,12 @@ impl Serializer for Writer {
     type SerializeStruct = Entries;
     type SerializeStructVariant = Entries;
 
+    integers!(serialize_i8 i8, serialize_i16 i16, serialize_i32 i32, serialize_i64 i64);
+    integers!(serialize_u8 u8, serialize_u16 u16, serialize_u32 u32, serialize_u64 u64);
+    integers!(serialize_i128 i128, serialize_u128 u128);
+
     fn serialize_bool(self, v: bool) -> Result<Value, Unfit> {
         Ok(Value::Bool(v))
-    }
-
-    fn serialize_i8(self, v: i8) -> Result<Value, Unfit> {
-        int(v)
-    }
-
-    fn serialize_i16(self, v: i16) -> Result<Value, Unfit> {
-        int(v)
-    }
-
-    fn serialize_i32(self, v: i32) -> Result<Value, Unfit> {
-        int(v)
-    }
-
-    fn serialize_i64(self, v: i64) -> Result<Value, Unfit> {
-        int(v)
-    }
-
-    fn serialize_i128(self, v: i128) -> Result<Value, Unfit> {
-        int(v)
-    }
-
-    fn serialize_u8(self, v: u8) -> Result<Value, Unfit> {
-        int(v)
-    }
-
-    fn serialize_u16(self, v: u16) -> Result<Value, Unfit> {
-        int(v)
-    }
-
-    fn serialize_u32(self, v: u32) -> Result<Value, Unfit> {
-        int(v)
-    }
-
-    fn serialize_u64(self, v: u64) -> Result<Value, Unfit> {
-        int(v)
-    }
-
-    fn serialize_u128(self, v: u128) -> Result<Value, Unfit> {
-        int(v)
     }
 
     fn serialize_f32(self, v: f32) -> Result<Value, Unfit> {

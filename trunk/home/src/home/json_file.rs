@@ -82,11 +82,6 @@ impl<T: Content> JsonFile<T> {
         Arc::clone(&self.content.borrow())
     }
 
-    /// Whether it was ever changed.
-    pub fn was_written(&self) -> bool {
-        self.path.exists()
-    }
-
     /// Hears of changes.
     pub fn subscribe(&self) -> watch::Receiver<Arc<T>> {
         self.content.subscribe()
