@@ -25,6 +25,8 @@ mod envelope;
 mod error;
 pub mod events;
 pub mod file;
+pub mod files;
+pub mod folder;
 #[doc(hidden)]
 pub mod format;
 pub mod gateway;

@@ -20,7 +20,7 @@ use crate::{
     list, log, peer, pin, pod, quarantine, recovery, snapshot, status, text,
 };
 use crate::{binding, contact, net, presence, proposal, space};
-use crate::{gateway, mirror};
+use crate::{files, folder, gateway, mirror};
 
 /// Declares marker types, binds their shapes, and collects them for [`visit_methods`].
 macro_rules! methods {
@@ -657,4 +657,75 @@ methods! {
     /// Restores missing attachments from their original files.
     FileMend = "file.mend": file::MendRequest => file::MendAnswer
         { apps: No, space: Named, lens: No, console: No, audit: No };
+
+    /// Lists the folders whose files the caller may read.
+    FilesFolders = "files.folders": Empty => files::FoldersAnswer
+        { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
+    /// Creates a folder without syncing it to a disk.
+    FilesCreate = "files.create": files::CreateRequest => files::FolderInfo
+        { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
+    /// Lists a directory of a folder, now or at an earlier time.
+    FilesList = "files.list": files::ListRequest => files::Page
+        { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
+    /// Returns the entry of one path or version.
+    FilesStat = "files.stat": files::StatRequest => files::Entry
+        { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
+    /// Reads a range of a file version's contents.
+    FilesRead = "files.read": files::ReadRequest => files::ReadAnswer
+        { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
+    /// Stores one part of a large file, for `files.put`.
+    FilesUpload = "files.upload": files::UploadRequest => files::UploadAnswer
+        { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
+    /// Writes a new version of a file, or creates a directory.
+    FilesPut = "files.put": files::PutRequest => files::Entry
+        { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
+    /// Moves or renames a file or a directory.
+    FilesMove = "files.move": files::MoveRequest => files::Changed
+        { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
+    /// Moves a file or a directory to the folder's trash.
+    FilesDelete = "files.delete": files::DeleteRequest => files::Changed
+        { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
+    /// Lists the versions of a file, following renames and merges.
+    FilesHistory = "files.history": files::PageRequest => files::Page
+        { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
+    /// Lists the last versions of deleted files.
+    FilesTrash = "files.trash": files::PageRequest => files::Page
+        { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
+    /// Restores a version, deleted files, or a directory as it was at a time.
+    FilesRestore = "files.restore": files::RestoreRequest => files::Changed
+        { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
+
+    /// Starts to sync a directory on the pod's computer. Supports a dry run.
+    FolderAdd = "folder.add": folder::AddRequest => folder::AddAnswer
+        { apps: No, space: Named, lens: No, console: No, audit: No };
+    /// Lists all folders, including those that this device does not sync.
+    FolderList = "folder.list": Empty => folder::ListAnswer
+        { apps: No, space: Named, lens: No, console: Yes, audit: No };
+    /// Returns the progress, skipped paths and held deletions of synced folders.
+    FolderStatus = "folder.status": folder::StatusRequest => folder::ListAnswer
+        { apps: No, space: Named, lens: No, console: Yes, audit: No };
+    /// Scans now, and waits until the directories and this pod agree.
+    FolderWait = "folder.wait": folder::WaitRequest => folder::ListAnswer, folder::WaitEvent
+        { apps: No, space: Named, lens: No, console: Yes, audit: No };
+    /// Pauses a folder on this device, also across restarts.
+    FolderPause = "folder.pause": folder::FolderRequest => folder::FolderStatus
+        { apps: No, space: Named, lens: No, console: Yes, audit: No };
+    /// Resumes a paused folder.
+    FolderResume = "folder.resume": folder::FolderRequest => folder::FolderStatus
+        { apps: No, space: Named, lens: No, console: Yes, audit: No };
+    /// Applies a folder's held deletions.
+    FolderConfirm = "folder.confirm": folder::FolderRequest => folder::FolderStatus
+        { apps: No, space: Named, lens: No, console: Yes, audit: No };
+    /// Cancels a folder's held deletions. Supports a dry run.
+    FolderRestore = "folder.restore": folder::RestoreRequest => files::Changed
+        { apps: No, space: Named, lens: No, console: Yes, audit: No };
+    /// Stops syncing a folder on this device. Its files and versions stay.
+    FolderRemove = "folder.remove": folder::FolderRequest => folder::FolderStatus
+        { apps: No, space: Named, lens: No, console: Yes, audit: No };
+    /// Selects the paths of a folder that are written to this disk.
+    FolderOnly = "folder.only": folder::OnlyRequest => folder::FolderStatus
+        { apps: No, space: Named, lens: No, console: Yes, audit: No };
+    /// Sets how long a folder keeps ended versions.
+    FolderKeep = "folder.keep": folder::KeepRequest => folder::FolderStatus
+        { apps: No, space: Named, lens: No, console: Yes, audit: No };
 }

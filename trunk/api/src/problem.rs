@@ -122,6 +122,12 @@ problems! {
         "A pin target is unreachable or refused the request.";
     PIN_DAMAGED = "RZ-0851", DataLoss, Damaged, "A pin target has lost or corrupted blocks.";
     MOUNT = "RZ-0870", Unavailable, Error, "The folder cannot be mounted or unmounted.";
+    FILE_NOT_FOUND = "RZ-0880", NotFound, NotFound,
+        "The synced folder, or the file or version in it, does not exist.";
+    FILE_UNAVAILABLE = "RZ-0881", Unavailable, Error,
+        "The file's contents are not on this device, and no connected device has them.";
+    FOLDER_OVERLAP = "RZ-0882", FailedPrecondition, Conflict,
+        "The directory overlaps a synced folder or the pod's own folder.";
 }
 
 impl Problem {

@@ -47,6 +47,8 @@ const SOURCES: &[(&str, &str)] = &[
     ("recovery", include_str!("recovery.rs")),
     ("import", include_str!("import.rs")),
     ("file", include_str!("file.rs")),
+    ("files", include_str!("files.rs")),
+    ("folder", include_str!("folder.rs")),
     ("", include_str!("secret.rs")),
 ];
 
@@ -141,7 +143,7 @@ with symbolic links resolved. If that exceeds 100 bytes, the socket is
 `/tmp/rhizome-<16 hex digits of SHA-256 of the folder>/rhizome.sock`, in a folder with mode 0700.
 On Windows the pod listens on a named pipe, whose name is in `<folder>/run/rhizome.pipe`.
 
-Methods for documents, imports, files, conflicts, quarantine and presence also take a top-level
+Methods for documents, imports, files, folders, conflicts, quarantine and presence take a top-level
 `space`, the name or id of a [shared space](../guide/spaces.md) to act on.
 
 The response is an envelope (`application/json`):

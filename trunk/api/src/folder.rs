@@ -1,0 +1,271 @@
+//! Syncing folders with directories on the pod's computer. Their files are in [`crate::files`].
+//!
+//! `folder` is a folder's name or id, or the absolute path of its directory. Without a top-level
+//! `space`, it may be any folder that this pod syncs, if only one matches.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Starts to sync a directory. If a folder with that name exists, the directory joins it.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[schemars(rename = "FolderAddRequest")]
+pub struct AddRequest {
+    /// The absolute path of the directory. It is created if needed.
+    pub dir: String,
+    /// The folder's name. Defaults to the directory's.
+    #[serde(default)]
+    pub name: Option<String>,
+    /// Sync its Markdown files with the documents of `notes`.
+    #[serde(default)]
+    pub notes: bool,
+    /// Write only these paths to this disk. Defaults to all.
+    #[serde(default)]
+    pub only: Vec<String>,
+    /// Report what the first sync would do, without changing anything.
+    #[serde(default)]
+    pub dry_run: bool,
+}
+
+/// The folder that was added. Its first sync continues in the background.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[schemars(rename = "FolderAddAnswer")]
+pub struct AddAnswer {
+    /// Its status.
+    pub folder: FolderStatus,
+    /// Whether the folder existed already.
+    pub joined: bool,
+    /// What the first sync would do. Present only in a dry run.
+    #[serde(default)]
+    pub preview: Option<Preview>,
+}
+
+/// What the first sync of a directory would do, in numbers of files.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[schemars(rename = "FolderPreview")]
+pub struct Preview {
+    /// Files that would be saved as new versions.
+    pub upload: u64,
+    /// Their size.
+    pub upload_bytes: u64,
+    /// Files that would be written to the directory.
+    pub download: u64,
+    /// Their size.
+    pub download_bytes: u64,
+    /// Files that are the same on both sides.
+    pub equal: u64,
+    /// Files that match an older version, and would be updated.
+    pub stale: u64,
+    /// Files that were deleted elsewhere, and would wait for `folder.confirm`.
+    pub deleted: u64,
+    /// Files that differ on both sides, and would get a conflict copy.
+    pub conflicts: u64,
+}
+
+/// Names one folder.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct FolderRequest {
+    /// The folder.
+    pub folder: String,
+}
+
+/// Requests the status of one folder, or of all that this pod syncs.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[schemars(rename = "FolderStatusRequest")]
+pub struct StatusRequest {
+    /// The folder. Defaults to all.
+    #[serde(default)]
+    pub folder: Option<String>,
+}
+
+/// The status of some folders.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[schemars(rename = "FolderListAnswer")]
+pub struct ListAnswer {
+    /// The identity's folders, then those of its spaces, each sorted by name.
+    pub folders: Vec<FolderStatus>,
+}
+
+/// A folder, and how it syncs on this device.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct FolderStatus {
+    /// The id, which is unique within its identity or space.
+    pub id: String,
+    /// The name.
+    pub name: String,
+    /// The id of its space, if it is in one.
+    #[serde(default)]
+    pub space: Option<String>,
+    /// The name of that space.
+    #[serde(default)]
+    pub space_name: Option<String>,
+    /// Whether its Markdown files are the documents of `notes`.
+    pub notes: bool,
+    /// The retention of ended versions, in days. Versions do not expire yet.
+    pub keep_days: u32,
+    /// Its directory. Null if this device does not sync it.
+    #[serde(default)]
+    pub dir: Option<String>,
+    /// The paths that are written to this disk. Empty means all.
+    pub only: Vec<String>,
+    /// What it is doing.
+    pub state: State,
+    /// Why it is paused, unless the user paused it.
+    #[serde(default)]
+    pub reason: Option<String>,
+    /// What to do about that.
+    #[serde(default)]
+    pub hint: Option<String>,
+    /// The scan or transfer in progress.
+    #[serde(default)]
+    pub progress: Option<Progress>,
+    /// The number of files.
+    pub files: u64,
+    /// Their size.
+    pub bytes: u64,
+    /// The number of changes that are still to be saved or written.
+    pub pending: u64,
+    /// The number of conflict copies.
+    pub conflicts: u64,
+    /// Deletions that wait for `folder.confirm` or `folder.restore`.
+    #[serde(default)]
+    pub held: Option<HeldDeletions>,
+    /// The first 1,000 paths that are not synced, failures first.
+    pub skipped: Vec<Skipped>,
+    /// The number of all such paths.
+    pub skipped_count: u64,
+    /// Whether changes are noticed at once. If not, the directory is scanned every minute.
+    pub watching: bool,
+    /// When the last scan finished.
+    #[serde(default)]
+    pub scanned_ms: Option<u64>,
+}
+
+/// What a folder is doing.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(rename = "FolderState")]
+pub enum State {
+    /// This device does not sync it.
+    #[default]
+    Remote,
+    /// The directory is being scanned.
+    Scanning,
+    /// Changes are being saved or written.
+    Syncing,
+    /// The directory and this pod agree, except for skipped paths and held deletions.
+    Idle,
+    /// The user paused it, or it cannot continue: see `reason`.
+    Paused,
+}
+
+/// The progress of one phase of a sync.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[schemars(rename = "FolderProgress")]
+pub struct Progress {
+    /// The phase.
+    pub phase: Phase,
+    /// Files done.
+    pub done: u64,
+    /// Files in all, or 0 if that is not known yet.
+    pub total: u64,
+    /// Bytes done.
+    pub bytes: u64,
+    /// Bytes in all, or 0 if that is not known yet.
+    pub total_bytes: u64,
+}
+
+/// A phase of a sync.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(rename = "FolderPhase")]
+pub enum Phase {
+    /// Listing and hashing the directory.
+    #[default]
+    Scanning,
+    /// Saving changed files as versions.
+    Uploading,
+    /// Writing versions to the directory.
+    Downloading,
+}
+
+/// Deletions that are held because there are unusually many, or because a directory joined.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct HeldDeletions {
+    /// Files that are gone from this disk, and still exist on other devices.
+    pub outgoing: u64,
+    /// Files that were deleted elsewhere, and are still on this disk.
+    pub incoming: u64,
+    /// The first 100 of their paths.
+    pub paths: Vec<String>,
+}
+
+/// A path that is not synced.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[schemars(rename = "FolderSkipped")]
+pub struct Skipped {
+    /// The path within the folder. Invalid UTF-8 is replaced.
+    pub path: String,
+    /// Why.
+    pub reason: String,
+    /// Whether this is a failure, rather than a rule such as skipping sockets.
+    pub failed: bool,
+}
+
+/// Scans now, and waits until each folder is idle or paused. It does not wait for other devices.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[schemars(rename = "FolderWaitRequest")]
+pub struct WaitRequest {
+    /// The folder. Defaults to all that this pod syncs.
+    #[serde(default)]
+    pub folder: Option<String>,
+    /// Fail with `RZ-0107` after this many milliseconds. By default there is no timeout.
+    #[serde(default)]
+    pub timeout_ms: Option<u64>,
+}
+
+/// Progress while waiting.
+#[derive(Clone, Debug, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[serde(tag = "event", rename_all = "kebab-case")]
+#[schemars(rename = "FolderWaitEvent")]
+pub enum WaitEvent {
+    /// A scan or transfer advanced.
+    Progress {
+        /// The folder's name.
+        folder: String,
+        /// How far it is.
+        progress: Progress,
+    },
+}
+
+/// Selects the paths that are written to this disk. It deletes nothing on other devices.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct OnlyRequest {
+    /// The folder.
+    pub folder: String,
+    /// Files and directories within the folder. Empty means all.
+    pub paths: Vec<String>,
+}
+
+/// Sets the retention of ended versions, for all devices.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[schemars(rename = "FolderKeepRequest")]
+pub struct KeepRequest {
+    /// The folder.
+    pub folder: String,
+    /// The number of days, from 1 to 36,500.
+    pub days: u32,
+}
+
+/// Cancels held deletions: the files return to this disk, or to the other devices.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[schemars(rename = "FolderRestoreRequest")]
+pub struct RestoreRequest {
+    /// The folder.
+    pub folder: String,
+    /// Only the deletions at or below this path. Defaults to all.
+    #[serde(default)]
+    pub path: String,
+    /// Report the result without changing anything.
+    #[serde(default)]
+    pub dry_run: bool,
+}
