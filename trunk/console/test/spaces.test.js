@@ -43,6 +43,10 @@ async function share(tab, ana, ben) {
   await ben.run('data', 'set', 'plans/food', 'text=Pizza', ...TRIP);
   await tab.sees('Pizza');
   await tab.audit('space-data');
+  await tab.click('Leave', 'Leave space');
+  await tab.sees('You still share plans with this space');
+  assert.equal(await tab.top.getByText('Leave anyway').count(), 0);
+  await tab.click('Cancel');
 }
 
 async function review(tab, ana, ben) {

@@ -65,9 +65,10 @@ export function leaveSpace({ backend, monitor }, space) {
     } catch (error) {
       const id = (error instanceof PodError && error.id) || '';
       if (id === NEEDS_KIT) fill(extra, field('Recovery words', words));
-      // A removed member can never send their changes. Forcing does not help with bound paths.
-      const isStuck = id === PRECONDITION && !(await hasBindings(backend, space));
-      if (isStuck || UNREACHABLE.includes(id))
+      // Forcing does not help with bound paths.
+      if (id === PRECONDITION) await checkUnbound(backend, space);
+      // A removed member can never send their changes.
+      if (id === PRECONDITION || UNREACHABLE.includes(id))
         fill(extra, h('label.check', force, 'Leave anyway, and lose unsent changes and files'));
       throw error;
     }
@@ -76,6 +77,10 @@ export function leaveSpace({ backend, monitor }, space) {
   });
 }
 
-/** @type {(backend: Context['backend'], space: Space) => Promise<boolean>} */
-const hasBindings = async (backend, { id }) =>
-  (await backend.call('space.bindings', {})).bindings.some(({ space }) => space === id);
+/** @type {(backend: Context['backend'], space: Space) => Promise<void>} */
+async function checkUnbound(backend, { id }) {
+  const { bindings } = await backend.call('space.bindings', {});
+  const paths = bindings.filter(({ space }) => space === id).map(({ path }) => path);
+  if (paths.length > 0)
+    throw new Error(`You still share ${paths.join(', ')} with this space. Choose Stop sharing under Data, then leave.`);
+}
