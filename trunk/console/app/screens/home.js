@@ -133,7 +133,7 @@ function faults(context, { state, storage, devices, troubled = [], warnings = []
  * @param {Status} status
  */
 function reminders(context, status) {
-  const { identity, linked = [], conflicts = 0 } = status;
+  const { identity, linked = [] } = status;
   const others = durableDevices(status);
   const inUse = status.storage.documents > 0 || others.length > 0;
   const untested =
@@ -142,13 +142,7 @@ function reminders(context, status) {
     others.length > 0 &&
     !others.some((device) => device.trusted);
   return [
-    conflicts > 0 &&
-      row(
-        'conflicts',
-        `${count(conflicts, 'document')} with conflicting edits`,
-        'Both versions are kept until you choose.',
-        linkButton('Resolve', href('conflicts')),
-      ),
+    conflictsRow(status),
     quarantineRow(status),
     inUse &&
       identity?.kit_here &&
@@ -275,4 +269,11 @@ function storageByKind(used) {
     kinds.map(share),
     facts({ 'Free on disk': typeof used.free_bytes === 'number' && size(used.free_bytes) }),
   );
+}
+
+/** @param {Status} status */
+export function conflictsRow({ conflicts = 0 }) {
+  const title = `${count(conflicts, 'document')} with conflicting edits`;
+  const resolve = linkButton('Resolve', href('conflicts'));
+  return conflicts > 0 && row('conflicts', title, 'Both versions are kept until you choose.', resolve);
 }

@@ -2,8 +2,7 @@
 
 /** @import { Context, Device, Status } from '../../app/types.js' */
 import { quarantineRow } from '../../app/data/quarantine.js';
-import { count } from '../../app/model/format.js';
-import { verdict } from '../../app/screens/home.js';
+import { conflictsRow, verdict } from '../../app/screens/home.js';
 import { card, notice, row } from '../../app/ui/blocks.js';
 import { button, linkButton } from '../../app/ui/controls.js';
 import { h } from '../../app/ui/dom.js';
@@ -27,7 +26,7 @@ export const home = (context) =>
 
 /** @param {Status} status */
 function attention(status) {
-  const [{ removed, overruled, spaces }, { conflicts = 0 }] = [syncOf(status), status];
+  const { removed, overruled, spaces } = syncOf(status);
   const relink = () =>
     void scanCode(notice('warn', 'Use only a code from your own computer: the documents here are copied to it.'));
   const items = [
@@ -38,13 +37,7 @@ function attention(status) {
       const warning = spaceWarning(space);
       return warning && row('spaces', space.name, warning, linkButton('Review', href('spaces', { id: space.id })));
     }),
-    conflicts > 0 &&
-      row(
-        'conflicts',
-        `${count(conflicts, 'document')} with conflicting edits`,
-        'Both versions are kept until you choose.',
-        linkButton('Resolve', href('conflicts')),
-      ),
+    conflictsRow(status),
     quarantineRow(status),
   ];
   return items.some(Boolean) && card('Needs your attention', items);
