@@ -4,9 +4,10 @@ use crate::Outcome;
 use crate::documents;
 use crate::measure::Process;
 use crate::world::{Node, options};
-use rhizome_pod::{Pod, PodSettings};
+use rhizome_pod::{Pod, PodOptions, PodSettings};
 use rhizome_schema::CollectionPath;
 use std::io::{BufRead, BufReader, Read, Write};
+use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Instant;
@@ -65,8 +66,11 @@ pub async fn play(role: &str, dir: &Path) -> Outcome<()> {
         }
         "open" => open(dir).await,
         "read" => read(dir).await,
-        "serve" => serve(dir).await,
-        role => Err(format!("no role `{role}`").into()),
+        "serve" => serve(dir, None).await,
+        role => match role.strip_prefix("serve@") {
+            Some(address) => serve(dir, Some(address.parse()?)).await,
+            None => Err(format!("no role `{role}`").into()),
+        },
     }
 }
 
@@ -91,10 +95,11 @@ async fn host(dir: &Path, settings: PodSettings) -> Outcome<()> {
 }
 
 /// A pod with its local API, as the command line starts it.
-async fn serve(dir: &Path) -> Outcome<()> {
+async fn serve(dir: &Path, listen: Option<SocketAddr>) -> Outcome<()> {
+    let options = PodOptions { listen, ..options(dir, false) };
     say("serving")?;
     tokio::select! {
-        served = rhizome_pod::run(options(dir, false), |_| ()) => Ok(served.map(drop)?),
+        served = rhizome_pod::run(options, |_| ()) => Ok(served.map(drop)?),
         gone = parent_is_gone() => gone,
     }
 }

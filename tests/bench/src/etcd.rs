@@ -4,13 +4,13 @@
 //! fields that it uses, because etcd's client crates need `protoc` to build.
 
 use crate::measure::Series;
-use crate::world::until;
+use crate::world::{free_addresses, until};
 use crate::{Outcome, Run, documents};
 use h2::client::SendRequest;
 use hyper::Request;
 use hyper::body::Bytes;
 use prost::Message;
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::process::{Child, Command, Stdio};
 use tempfile::TempDir;
 use tokio::net::TcpStream;
@@ -107,11 +107,6 @@ impl Cluster {
         })
         .await
     }
-}
-
-fn free_addresses(count: usize) -> std::io::Result<Vec<SocketAddr>> {
-    let listeners: Vec<_> = (0..count).map(|_| TcpListener::bind("127.0.0.1:0")).collect();
-    listeners.into_iter().map(|listener| listener?.local_addr()).collect()
 }
 
 async fn connect_to_leader(address: SocketAddr) -> Outcome<SendRequest<Bytes>> {

@@ -18,6 +18,7 @@ mod disk;
 mod documents;
 mod etcd;
 mod floor;
+mod folders;
 mod history;
 mod idle;
 mod import;
@@ -30,6 +31,7 @@ mod reconnect;
 mod socket;
 mod spaces;
 mod sqlite;
+mod syncthing;
 mod table;
 mod tenants;
 mod text;
@@ -55,7 +57,7 @@ type Outcome<T> = Result<T, Box<dyn Error + Send + Sync>>;
 struct Arguments {
     /// Benchmarks to run (default: all):
     /// budget, write, commit, catchup, backlog, reconnect, idle, open, disk, read, text, history,
-    /// upkeep, spaces, tenants, flood, views, import, bucket, cbor.
+    /// upkeep, spaces, tenants, flood, views, import, folders, scans, bucket, cbor.
     names: Vec<String>,
     /// Use small sizes, as a smoke test.
     #[arg(long)]
@@ -112,6 +114,8 @@ const NAMES: &[&str] = &[
     "history",
     "upkeep",
     "import",
+    "folders",
+    "scans",
     "cbor",
 ];
 
@@ -154,6 +158,9 @@ async fn main() -> Outcome<()> {
             "text" => text::run(&run).await?,
             "history" => history::run(&run).await?,
             "upkeep" => upkeep::run(&run).await?,
+            "folders" if folders::needs_isolation() => folders::run_isolated(&run)?,
+            "folders" => folders::run(&run).await?,
+            "scans" => folders::scans(&run).await?,
             "cbor" => cbor::run(run.size(500, 5))?,
             _ => import::run(&run).await?,
         }

@@ -10,6 +10,7 @@ use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper_util::rt::TokioIo;
 use rhizome_api::identity::CreateRequest;
 use rhizome_api::{Envelope, IdentityCreate, Method, StreamLine, path_of, socket_path};
+use std::net::SocketAddr;
 use std::path::Path;
 use tokio::net::UnixStream;
 
@@ -22,12 +23,19 @@ pub struct Served {
 impl Served {
     /// Starts one in an empty folder.
     pub async fn start(dir: &Path) -> Outcome<Self> {
-        let child = Child::start("serve", dir)?;
+        let served = Self::open(dir, None).await?;
+        let request = CreateRequest { name: "bench".to_owned(), ..CreateRequest::default() };
+        served.client().await?.call::<IdentityCreate>(&request).await?;
+        Ok(served)
+    }
+
+    /// Starts one in an existing pod folder. `listen` is its address for other devices.
+    pub async fn open(dir: &Path, listen: Option<SocketAddr>) -> Outcome<Self> {
+        let role = listen.map_or_else(|| "serve".to_owned(), |address| format!("serve@{address}"));
+        let child = Child::start(&role, dir)?;
         let served = Self { child, at: socket_path(&std::path::absolute(dir)?) };
         until("the pod answers", async || Ok(UnixStream::connect(&served.at).await.is_ok()))
             .await?;
-        let request = CreateRequest { name: "bench".to_owned(), ..CreateRequest::default() };
-        served.client().await?.call::<IdentityCreate>(&request).await?;
         Ok(served)
     }
 

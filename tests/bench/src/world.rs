@@ -6,6 +6,7 @@ use rhizome_identity::{Acceptance, DeviceId, DeviceKeys, DeviceKind, KeyFile};
 use rhizome_pod::{Handle, Home, IdentityMeta, Pod, PodOptions};
 use rhizome_replica::Command;
 use std::collections::BTreeMap;
+use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 use std::time::Duration;
 
@@ -28,6 +29,12 @@ pub fn random<const N: usize>() -> [u8; N] {
     let mut bytes = [0; N];
     getrandom::fill(&mut bytes).expect("the operating system gives randomness");
     bytes
+}
+
+/// Distinct loopback addresses that are free now.
+pub fn free_addresses(count: usize) -> std::io::Result<Vec<SocketAddr>> {
+    let listeners: Vec<_> = (0..count).map(|_| TcpListener::bind("127.0.0.1:0")).collect();
+    listeners.into_iter().map(|listener| listener?.local_addr()).collect()
 }
 
 /// A pod as these benchmarks start it.
