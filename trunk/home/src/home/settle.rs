@@ -13,13 +13,15 @@ const IGNORE: &str = ".gitignore";
 const TAKEN: [&str; 4] = ["apps", "current", PORT, REMOVED];
 
 /// What else it makes.
-const OWN: [&str; 12] = [
+const OWN: [&str; 14] = [
     "node-id",
     "host-storage.json*",
     "unused-tenants",
     "apps.json",
     "backups.json",
     "pins.json",
+    "folders.json",
+    "folder-state",
     "invitations.json",
     "joining*",
     "records",
