@@ -300,12 +300,38 @@ impl Shared {
         for head in self.doc.get_heads() {
             unused.iter_mut().zip(head.0).for_each(|(byte, other)| *byte ^= other);
         }
-        let doc = guarded(|| self.doc.fork_at(&seen.0).ok()).ok_or(SharedError::Stored)?;
-        let (doc, at) = (doc.with_actor(ActorId::from(unused)), self.at.clone());
-        let (stored, string) = (Vec::new(), StringCache::new());
-        let made = Self { doc, at, shape: self.shape, stored, string }.commit(change)?;
+        let made = self.fork(unused, seen)?.commit(change)?;
         self.doc.apply_changes(made.clone()).map_err(|_| SharedError::Stored)?;
         Ok(made)
+    }
+
+    /// Makes an edit of the version `seen` without applying it. Later changes do not affect its
+    /// bytes.
+    pub(crate) fn draft(
+        &mut self,
+        actor: [u8; 16],
+        seen: &SharedVersion,
+        change: Editing<'_>,
+    ) -> Result<Option<SharedEdit>, SharedError> {
+        if !self.contains(seen) {
+            return Err(SharedError::Replaced);
+        }
+        Ok(self.fork(actor, seen)?.commit(change)?.map(|made| SharedEdit {
+            change: made.raw_bytes().to_vec(),
+            version: SharedVersion(vec![made.hash()]),
+        }))
+    }
+
+    /// A copy that has only the version `seen`. It cannot be stored.
+    fn fork(&mut self, actor: [u8; 16], seen: &SharedVersion) -> Result<Self, SharedError> {
+        let doc = guarded(|| self.doc.fork_at(&seen.0).ok()).ok_or(SharedError::Stored)?;
+        let (doc, at) = (doc.with_actor(ActorId::from(actor)), self.at.clone());
+        Ok(Self { doc, at, shape: self.shape, stored: Vec::new(), string: StringCache::new() })
+    }
+
+    /// Whether a version is part of its history.
+    pub(crate) fn contains(&mut self, version: &SharedVersion) -> bool {
+        self.has_all(&version.0)
     }
 
     /// How many places from `at` on are there, if that many are.

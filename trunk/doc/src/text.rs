@@ -146,6 +146,27 @@ impl Text {
         self.edit(actor, version, &crate::rewrite::splices(&old, new))
     }
 
+    /// Makes an edit of the text at `version` without applying it. Equal arguments give equal
+    /// bytes on every device, whatever else it has merged, and equal edits apply once. `actor` must
+    /// not be used for any different edit.
+    ///
+    /// # Errors
+    ///
+    /// As for [`Text::edit`].
+    pub fn draft(
+        &mut self,
+        actor: [u8; 16],
+        version: &SharedVersion,
+        splices: &[Splice],
+    ) -> Result<Option<SharedEdit>, SharedError> {
+        self.0.draft(actor, version, &|text| splices.iter().try_for_each(|one| splice(text, one)))
+    }
+
+    /// Whether `version` is part of the text's history.
+    pub fn contains(&mut self, version: &SharedVersion) -> bool {
+        self.0.contains(version)
+    }
+
     /// Marks the text as it was at a version, or takes marks away.
     pub fn mark(
         &mut self,
@@ -416,6 +437,20 @@ mod tests {
         assert_eq!(told, ["oat milk, eggs", "milk, eggs, bread"]);
         assert_eq!(text.value(), "oat milk, eggs, bread");
         assert_eq!(text.since(&seen).unwrap().len(), 2);
+    }
+
+    #[test]
+    fn equal_drafts_apply_once_whatever_their_devices_had_merged() {
+        let (mut a, mut b) = (Text::of("950"), Text::of("950"));
+        let seen = a.version();
+        edit(&mut b, 2, &[splice(0, 0, "€ ")]);
+        let draft = |text: &mut Text| text.draft([9; 16], &seen, &[splice(3, 0, ".50")]);
+        let (of_a, of_b) = (draft(&mut a).unwrap().unwrap(), draft(&mut b).unwrap().unwrap());
+        assert_eq!(of_a, of_b);
+        assert!(!b.contains(&of_a.version));
+        b.merge(&of_a.change).unwrap();
+        b.merge(&of_b.change).unwrap();
+        assert_eq!((b.value().as_str(), b.contains(&of_a.version)), ("€ 950.50", true));
     }
 
     #[test]
