@@ -71,7 +71,9 @@ pub use item::{
 };
 pub use json::JsonElements;
 pub use layout::{Column, Layout};
-pub use markdown::{NOTE_BYTES_MAX, note_path, note_text};
+pub use markdown::{
+    Embeds, NOTE_BYTES_MAX, VaultFiles, note_fields, note_name, note_path, note_text,
+};
 pub use names::{disk_name, disk_path};
 pub use options::{ATTACHMENT_BYTES_MAX, ColumnType, DateOrder, Options};
 pub use path::{PATH_BYTES_MAX, PathError, SEGMENT_BYTES_MAX, safe_path};

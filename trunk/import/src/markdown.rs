@@ -6,6 +6,7 @@
 mod front_matter;
 mod page_properties;
 mod scan;
+mod vault;
 mod write;
 
 use crate::earlier::body_hash;
@@ -20,8 +21,9 @@ use crate::plan::NOTES;
 use crate::text::decode;
 use crate::time;
 
+pub use vault::{Embeds, VaultFiles, note_fields};
 pub(crate) use write::{link_target, with_front_matter};
-pub use write::{note_path, note_text};
+pub use write::{note_name, note_path, note_text};
 
 use front_matter::Split;
 use scan::{Embed, EmbedKind};
@@ -134,11 +136,8 @@ fn attach(
     draft: &mut Draft,
 ) {
     for embed in embeds {
-        let literal =
-            embed.literal.as_ref().filter(|it| origin.library.find_at(path, it).is_some());
-        let written = literal.unwrap_or(&embed.target);
-        let decoded = percent_decode(written).replace('\\', "/");
-        let (wanted, found) = resolved(origin.library, path, [written, &decoded]);
+        let (wanted, found) = resolved(origin.library, path, embed);
+        let wanted = wanted.as_str();
         let ending = extension(found.as_deref().unwrap_or(wanted));
         let note = EXTENSIONS.contains(&ending.as_str());
         let is_named = || origin.library.find(path, &format!("{wanted}.md")).is_some();
@@ -158,15 +157,14 @@ fn attach(
 
 /// Which way of reading a target is meant, and its file. A path that is there as it is written
 /// goes before one with escapes; a guess by the name alone would find another note's picture.
-fn resolved<'t>(
-    library: &Library,
-    from: &str,
-    [written, decoded]: [&'t str; 2],
-) -> (&'t str, Option<String>) {
-    let find = |target: &'t str| Some((target, Some(library.find(from, target)?)));
+fn resolved(library: &Library, from: &str, embed: &Embed) -> (String, Option<String>) {
+    let literal = embed.literal.as_ref().filter(|it| library.find_at(from, it).is_some());
+    let written = literal.unwrap_or(&embed.target);
+    let decoded = percent_decode(written).replace('\\', "/");
+    let find = |target: &str| Some((target.to_owned(), Some(library.find(from, target)?)));
     match library.find_at(from, written) {
-        None => find(decoded).or_else(|| find(written)).unwrap_or((decoded, None)),
-        found => (written, found),
+        None => find(&decoded).or_else(|| find(written)).unwrap_or((decoded, None)),
+        found => (written.clone(), found),
     }
 }
 

@@ -6,6 +6,7 @@ use serde_yaml_ng::{Mapping, Value};
 use crate::field::{Field, Fields};
 use crate::markdown::EXTENSIONS;
 use crate::media::is_attachment;
+use crate::names::disk_name;
 use crate::path::{extension, file_name, safe_path};
 use crate::time;
 
@@ -19,6 +20,14 @@ pub fn note_path(fields: &Fields) -> Option<String> {
     let path = safe_path(fields.get("path")?.as_text()?).ok()?;
     let extension = extension(&path);
     (extension == "txt" || EXTENSIONS.contains(&extension.as_str())).then_some(path)
+}
+
+/// The file name of a note that came from no file: its title, or else its document id.
+#[must_use]
+pub fn note_name(title: Option<&str>, id: &str) -> String {
+    let title = title.filter(|it| it.contains(|one: char| one != '.' && !one.is_whitespace()));
+    // The extension is added first, so that a dot in the title does not start one.
+    disk_name(&format!("{}.md", title.unwrap_or(id)))
 }
 
 /// The text of a note's file. `files` are the paths of what is attached, from the note's folder; a

@@ -14,7 +14,7 @@ mod options;
 mod scope;
 mod source;
 mod undo;
-mod value;
+pub mod value;
 
 use crate::Caller;
 use crate::api_error;

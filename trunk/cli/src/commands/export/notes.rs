@@ -10,7 +10,9 @@ use rhizome_api::data::ExportDocument;
 use rhizome_api::file::{Contents, SaveEvent, SaveRequest};
 use rhizome_api::import::Item;
 use rhizome_api::{ApiError, FileSave, Problem};
-use rhizome_import::{Field, Fields, NOTE_BYTES_MAX, disk_name, note_path, note_text, safe_path};
+use rhizome_import::{
+    Field, Fields, NOTE_BYTES_MAX, disk_name, note_name, note_path, note_text, safe_path,
+};
 use rhizome_pod::Next;
 use rhizome_schema::{BlobRef, Value, json};
 use std::collections::{BTreeSet, HashMap};
@@ -245,11 +247,7 @@ fn place_of(folder: &str, fields: &Fields, document: &ExportDocument) -> String 
     if let Some(path) = note_path(fields) {
         return format!("{folder}/{path}");
     }
-    let names =
-        |title: &&str| title.contains(|letter: char| letter != '.' && !letter.is_whitespace());
-    let title = fields.get("title").and_then(Field::as_text).filter(names);
-    // What looks like an ending of the title is none.
-    let name = disk_name(&format!("{}.md", title.unwrap_or(id_of(document))));
+    let name = note_name(fields.get("title").and_then(Field::as_text), id_of(document));
     format!("{folder}/{name}")
 }
 

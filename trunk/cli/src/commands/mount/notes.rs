@@ -7,7 +7,7 @@ use data_encoding::HEXLOWER;
 use rhizome_api::data::{ExportDocument, ExportEvent, ExportRequest};
 use rhizome_api::file::{SaveEvent, SaveRequest};
 use rhizome_api::{ApiError, DataExport, Empty, FileSave, ImportList, Problem, Status};
-use rhizome_import::{Field, disk_name, disk_path, note_path, note_text, safe_path};
+use rhizome_import::{Field, disk_name, disk_path, note_name, note_path, note_text, safe_path};
 use rhizome_mount::{Attachment, Contents, Source};
 use rhizome_pod::{Client, DEFAULT_APP, Next};
 use rhizome_schema::{BlobRef, json};
@@ -142,9 +142,7 @@ fn files_of(document: &ExportDocument) -> Result<Files, ApiError> {
         let modified = modified.map(|micros| UNIX_EPOCH + Duration::from_micros(micros));
         (disk_path(&format!("{collection}/{path}")), Contents { text, attachment, modified })
     };
-    let title =
-        text("title").map(|it| if it.trim_matches(['.', ' ']).is_empty() { id } else { it });
-    let name = note_path(&fields).or_else(|| Some(disk_name(&format!("{}.md", title?))));
+    let name = note_path(&fields).or_else(|| Some(note_name(Some(text("title")?), id)));
     let long_body = blob_of(&document.fields["body"]).filter(|_| name.is_some());
     let listed = document.fields["attachments"].as_array().into_iter().flatten();
     let with_path = |item: &Value| {
