@@ -118,8 +118,13 @@ pub async fn resolve_in(
     write::write_own(replica, &app, &Batch::new(vec![mutation]), wait).await
 }
 
-/// The write that restores a losing value which can only be rebuilt from the history.
-async fn revived(
+/// The write that restores a losing value which can only be rebuilt from the history. `None` if
+/// the conflict itself holds the value, or the history lacks its change.
+///
+/// # Errors
+///
+/// Fails if the history is unreadable, or lacks the text that a losing edit was made to.
+pub async fn revived(
     replica: &dyn Platform,
     request: &ResolveRequest,
 ) -> Result<Option<Mutation>, ApiError> {

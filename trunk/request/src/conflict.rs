@@ -104,7 +104,8 @@ fn lost(conflict: &Conflict, name: &impl Fn(&LogId) -> String) -> Lost {
 
 /// Names a value by who wrote it, where in which log, and the field. Four bytes of the hash do: a
 /// document has a few dozen such values at most.
-pub(crate) fn id_of(conflict: &Conflict) -> String {
+#[must_use]
+pub fn id_of(conflict: &Conflict) -> String {
     id_of_change(&conflict.stamp.log, conflict.stamp.seq, &conflict.field)
 }
 

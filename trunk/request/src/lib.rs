@@ -32,7 +32,7 @@ pub mod walk;
 mod write;
 
 pub use changes::changes;
-pub use conflict::{conflicts, reviving, settling};
+pub use conflict::{conflicts, id_of as conflict_id, reviving, settling};
 pub use counted::Counted;
 pub use deleted::{Selected, TrashPage, UndeleteScope};
 pub use history::{FETCH_HISTORY, LastVersion, Past, assigned};
