@@ -101,6 +101,13 @@ impl FolderId {
 }
 
 impl FileId {
+    /// The file of the note with this document id. A note that was made from a file has the file's
+    /// id as its own.
+    #[must_use]
+    pub fn of_note(id: &str) -> Self {
+        id.parse().unwrap_or_else(|_| Self(derive("rhizome note file id v1", &[id.as_bytes()])))
+    }
+
     /// The id of the conflict copy that is made from `version`. It is the same on every device.
     #[must_use]
     pub fn split_from(version: VersionId) -> Self {
@@ -135,7 +142,8 @@ impl Digest {
 }
 
 /// The first 16 bytes of the SHA-256 of a label and parts, each preceded by its length.
-fn derive(label: &str, parts: &[&[u8]]) -> [u8; 16] {
+#[must_use]
+pub fn derive(label: &str, parts: &[&[u8]]) -> [u8; 16] {
     let mut hasher = Sha256::new();
     for part in [label.as_bytes()].iter().chain(parts) {
         hasher.update((part.len() as u64).to_be_bytes());

@@ -15,7 +15,7 @@ mod version;
 pub use conflict::{NAME_BYTES_MAX, conflict_path};
 pub use decode::DecodeError;
 pub use folder::{Folder, FolderName, FolderNameError, KEEP_DAYS_DEFAULT, KEEP_DAYS_MAX};
-pub use id::{Digest, FileId, FolderId, IdError, VersionId};
+pub use id::{Digest, FileId, FolderId, IdError, VersionId, derive as derive_id};
 pub use path::{PATH_BYTES_MAX, PathError, RelPath, STATE_DIRECTORY};
 pub use rhizome_schema::BlobRef;
 pub use version::{Kind, PARENTS_MAX, UNTIL_MAX, Version};
@@ -26,5 +26,11 @@ pub const APP: &str = "org.rhizome.files";
 /// The collection of [`Folder`] documents.
 pub const FOLDERS: &str = "folders";
 
+/// The collection of the pod's own app whose documents are a vault's Markdown files.
+pub const NOTES: &str = "notes";
+
 /// The field `v` of folder and version documents.
 pub const FORMAT_VERSION: i64 = 1;
+
+#[cfg(test)]
+mod tests;
