@@ -1,1 +1,30 @@
+#![expect(clippy::disallowed_methods, reason = "IO shell: owns the files of a synced folder")]
 //! A synced directory on disk: scanning, watching, ignore rules and safe writes.
+//!
+//! [`Directory`] implements [`rhizome_folder::Disk`], and leaves all sync decisions to that crate.
+//! `docs/format/folder-directory.md` describes the files that it keeps in `.rhizome`.
+
+mod directory;
+mod displaced;
+mod error;
+mod flush;
+mod marker;
+mod names;
+mod platform;
+mod read;
+mod root;
+mod rules;
+mod scan;
+mod staging;
+mod state;
+mod watch;
+mod write;
+
+#[cfg(unix)]
+#[cfg(test)]
+mod tests;
+
+pub use directory::Directory;
+pub use marker::{read_marker, remove_marker};
+pub use rules::{DEFAULT_RULES, IGNORE_FILE};
+pub use watch::Changes;

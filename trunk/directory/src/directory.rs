@@ -1,0 +1,307 @@
+//! [`Directory`]: the `Disk` of a real folder. It checks before each operation that the folder is
+//! still the one that the round began with.
+
+use crate::displaced::DisplacedFiles;
+use crate::error::{about, failed, raced};
+use crate::flush::Unsynced;
+use crate::names::{Names, Obstacle};
+use crate::platform::Dir;
+use crate::root::{Root, Volume};
+use crate::rules::Rules;
+use crate::scan::Scan;
+use crate::watch::{Changes, Watcher};
+use crate::write::Writer;
+use crate::{marker, read, staging, state};
+use rhizome_files::{Kind, RelPath};
+use rhizome_folder::{
+    Attributes, Disk, DiskError, Displaced, DisplacedId, Expected, Found, Marker, Scanned, Source,
+    StageId, Stamp,
+};
+use std::fmt;
+use std::io::Read;
+use std::ops::ControlFlow;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+/// A synced directory. Its methods block. It holds no descriptor of the directory between calls, so
+/// the disk can be unmounted.
+pub struct Directory {
+    path: PathBuf,
+    state_file: PathBuf,
+    attached: Attached,
+    rules: Option<Arc<Rules>>,
+    watcher: Option<Watcher>,
+}
+
+/// What is known about the directory that is at the path. It is dropped if that is replaced.
+#[derive(Debug, Default)]
+struct Attached {
+    /// Its device and inode.
+    identity: Option<(u64, u64)>,
+    /// The marker that was last read or written. A dry run has none, and changes nothing.
+    marker: Option<Marker>,
+    volume: Option<Volume>,
+    /// `None` until recovery has run.
+    displaced: Option<DisplacedFiles>,
+    names: Names,
+    unsynced: Unsynced,
+}
+
+impl Directory {
+    /// The directory at the absolute `path`, which need not exist. `state_file` holds the agreed
+    /// tree, in an existing directory outside the folder.
+    #[must_use]
+    pub fn new(path: PathBuf, state_file: PathBuf) -> Self {
+        Self { path, state_file, attached: Attached::default(), rules: None, watcher: None }
+    }
+
+    /// Watches the directories that scans visit from the next full scan on. Calls `wake`, possibly
+    /// on another thread, when [`Directory::changes`] has something new.
+    pub fn watch(&mut self, wake: impl Fn() + Send + Sync + 'static) {
+        self.watcher = Some(Watcher::new(self.path.clone(), Box::new(wake)));
+    }
+
+    /// Takes the changes that were reported since the last call.
+    pub fn changes(&mut self) -> Changes {
+        let mut changes = self.watcher.as_ref().map(Watcher::take).unwrap_or_default();
+        changes.watched &= self.attached.volume.is_none_or(|volume| volume.has_events);
+        changes
+    }
+
+    /// Opens the directory for one operation, after recovering from an interrupted one.
+    fn open(&mut self) -> Result<Root, DiskError> {
+        let dir = self.open_top()?;
+        let Attached { identity, marker, volume, displaced, names, .. } = &mut self.attached;
+        let device = identity.map_or(0, |(device, _)| device);
+        let volume = *volume.get_or_insert_with(|| Volume::probe(&dir, device, marker.is_some()));
+        let root = Root { dir, volume };
+        if marker.is_some() && displaced.is_none() {
+            let recovered = DisplacedFiles::recover(&root);
+            *displaced = Some(recovered.map_err(|it| about("undo an interrupted write", it))?);
+            names.clear();
+        }
+        Ok(root)
+    }
+
+    fn open_top(&mut self) -> Result<Dir, DiskError> {
+        let dir = Dir::open(&self.path).map_err(|error| about("open the directory", error))?;
+        let identity = identity(&dir)?;
+        if *self.attached.identity.get_or_insert(identity) == identity {
+            Ok(dir)
+        } else {
+            Err(gone())
+        }
+    }
+
+    /// Fails unless the directory is still in place. A scan of a directory that is being deleted or
+    /// was unmounted must not report its files as missing.
+    fn check_present(&mut self) -> Result<(), DiskError> {
+        let dir = self.open_top()?;
+        let is_present = self.attached.marker.is_none() || marker::read(&dir)?.is_some();
+        if is_present { Ok(()) } else { Err(gone()) }
+    }
+
+    fn load_rules(&mut self, root: &Root) -> Result<Arc<Rules>, DiskError> {
+        let known = self.rules.take();
+        let source = Rules::read(&root.dir)?;
+        let rules = match known {
+            Some(rules) if rules.source() == source => rules,
+            _ => Arc::new(Rules::compile(source)?),
+        };
+        Ok(Arc::clone(self.rules.insert(rules)))
+    }
+
+    fn write<T>(
+        &mut self,
+        change: impl FnOnce(&mut Writer<'_>) -> Result<T, DiskError>,
+    ) -> Result<T, DiskError> {
+        let root = &self.open()?;
+        let Attached { displaced, names, unsynced, .. } = &mut self.attached;
+        let files = displaced.as_mut().ok_or_else(gone)?;
+        let mut writer = Writer { root, names, displaced: files, unsynced, is_interrupted: false };
+        let result = change(&mut writer);
+        if writer.is_interrupted {
+            *displaced = None;
+        }
+        result
+    }
+}
+
+impl Disk for Directory {
+    fn marker(&mut self) -> Result<Option<Marker>, DiskError> {
+        let dir = marker::open(&self.path)?;
+        let identity = dir.as_ref().map(identity).transpose()?;
+        let marker = dir.as_ref().map_or(Ok(None), marker::read)?;
+        if (identity, marker) != (self.attached.identity, self.attached.marker) {
+            self.attached = Attached { identity, marker, ..Attached::default() };
+            if let Some(watcher) = &mut self.watcher {
+                watcher.reset();
+            }
+        }
+        self.attached.names.clear();
+        Ok(marker)
+    }
+
+    fn set_marker(&mut self, marker: Marker) -> Result<(), DiskError> {
+        let dir = self.open_top()?;
+        // Writing it again would make an emptied directory look intact.
+        if self.attached.marker.is_some() && marker::read(&dir)?.is_none() {
+            return Err(gone());
+        }
+        marker::write(&dir, marker).map_err(|error| about("write `.rhizome/id`", error))?;
+        if self.attached.marker.replace(marker).is_none() {
+            self.attached.volume = None;
+        }
+        Ok(())
+    }
+
+    fn load_state(&mut self) -> Result<Vec<u8>, DiskError> {
+        state::load(&self.state_file)
+    }
+
+    fn append_state(&mut self, bytes: &[u8]) -> Result<(), DiskError> {
+        state::append(&self.state_file, bytes)
+    }
+
+    fn replace_state(&mut self, bytes: &[u8]) -> Result<(), DiskError> {
+        state::replace(&self.state_file, bytes)
+    }
+
+    fn scan(
+        &mut self,
+        path: Option<&RelPath>,
+        visit: &mut dyn FnMut(Scanned) -> ControlFlow<()>,
+    ) -> Result<(), DiskError> {
+        let root = &self.open()?;
+        let rules = match (&self.rules, path) {
+            (Some(rules), Some(_)) => Arc::clone(rules),
+            _ => self.load_rules(root)?,
+        };
+        if let (Some(watcher), None) = (&mut self.watcher, path) {
+            watcher.restart(Arc::clone(&rules));
+        }
+        let mut scan = Scan { root, rules: &rules, watcher: self.watcher.as_mut(), visit };
+        match path {
+            Some(path) => scan.subtree(&mut self.attached.names, path)?,
+            None => scan.everything()?,
+        }
+        self.check_present()
+    }
+
+    fn stat(&mut self, path: &RelPath) -> Result<Option<Found>, DiskError> {
+        let root = self.open()?;
+        let (_, entry) = match self.attached.names.resolve(&root, path) {
+            Err(obstacle) if obstacle.is_absence() => return Ok(None),
+            other => other?,
+        };
+        let special = || DiskError::Other("a device, socket or pipe has this name".to_owned());
+        root.volume.found(&entry.status).map(Some).ok_or_else(special)
+    }
+
+    fn ignores(&mut self, path: &RelPath, kind: Kind) -> bool {
+        if self.rules.is_none() {
+            // Scans fail while the rules are unreadable, and report why.
+            let _ = self.open().and_then(|root| self.load_rules(&root));
+        }
+        self.rules.as_ref().is_none_or(|rules| rules.covers(path, kind == Kind::Directory))
+    }
+
+    fn read(
+        &mut self,
+        source: Source<'_>,
+        expected: Stamp,
+        consume: &mut dyn FnMut(&mut dyn Read),
+    ) -> Result<(), DiskError> {
+        let root = self.open()?;
+        let (dir, entry) = match source {
+            Source::Path(path) => {
+                let resolved = self.attached.names.resolve(&root, path);
+                resolved
+                    .map(|(parent, entry)| (parent.dir, entry))
+                    .map_err(Obstacle::into_missing)?
+            }
+            Source::Displaced(id) => {
+                let displaced = self.attached.displaced.as_ref().ok_or_else(gone)?;
+                displaced.find(&root, id).map_err(raced)?
+            }
+        };
+        read::read(root.volume, &dir, &entry, expected, consume)
+    }
+
+    fn stage(
+        &mut self,
+        id: StageId,
+        attributes: Attributes,
+        contents: &mut dyn Read,
+    ) -> Result<(), DiskError> {
+        staging::stage(&self.open()?, id, attributes, contents)?;
+        self.attached.unsynced.staged(id);
+        Ok(())
+    }
+
+    fn place(
+        &mut self,
+        id: StageId,
+        path: &RelPath,
+        replaces: Option<Expected>,
+    ) -> Result<Found, DiskError> {
+        self.write(|writer| writer.place(id, path, replaces))
+    }
+
+    fn is_staged(&mut self, id: StageId) -> Result<bool, DiskError> {
+        staging::contains(&self.open()?, id).map_err(|error| about("read `.rhizome/tmp`", error))
+    }
+
+    fn clear_staged(&mut self) -> Result<(), DiskError> {
+        self.attached.unsynced.forget_staged();
+        staging::clear(&self.open()?).map_err(|error| about("empty `.rhizome/tmp`", error))
+    }
+
+    fn remove(&mut self, path: &RelPath, expected: Expected) -> Result<(), DiskError> {
+        self.write(|writer| writer.remove(path, expected))
+    }
+
+    fn rename(
+        &mut self,
+        from: &RelPath,
+        to: &RelPath,
+        expected: Stamp,
+    ) -> Result<Found, DiskError> {
+        self.write(|writer| writer.rename(from, to, expected))
+    }
+
+    fn create_directory(&mut self, path: &RelPath) -> Result<(), DiskError> {
+        self.write(|writer| writer.create_directory(path.as_str()).map(drop))
+    }
+
+    fn remove_directory(&mut self, path: &RelPath) -> Result<(), DiskError> {
+        self.write(|writer| writer.remove_directory(path))
+    }
+
+    fn flush(&mut self) -> Result<(), DiskError> {
+        self.write(|writer| writer.unsynced.flush(writer.root, writer.names).map_err(failed))
+    }
+
+    fn displaced(&mut self) -> Result<Vec<Displaced>, DiskError> {
+        self.write(|writer| writer.displaced.list(writer.root).map_err(failed))
+    }
+
+    fn discard(&mut self, id: DisplacedId) -> Result<(), DiskError> {
+        self.write(|writer| writer.displaced.discard(writer.root, id).map_err(failed))
+    }
+}
+
+impl fmt::Debug for Directory {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Directory").field("path", &self.path).finish_non_exhaustive()
+    }
+}
+
+fn identity(dir: &Dir) -> Result<(u64, u64), DiskError> {
+    let status = dir.own_status().map_err(|error| about("open the directory", error))?;
+    Ok((status.device, status.inode))
+}
+
+fn gone() -> DiskError {
+    DiskError::Other("the directory was unmounted, replaced or lost its `.rhizome/id`".to_owned())
+}
