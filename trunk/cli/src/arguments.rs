@@ -9,7 +9,7 @@ use crate::commands::{
     identity, import, init, log, meta, mount, netcheck, open, peer, pin, quarantine, recovery,
     reducer, run, schema, serve, service, snapshot, uninstall,
 };
-use crate::commands::{gateway, mirror};
+use crate::commands::{folder, gateway, mirror};
 use crate::commands::{proposal, site, space};
 use crate::demo;
 use clap::{
@@ -35,7 +35,7 @@ const HELP_TEMPLATE: &str = "\
     before_help = "Examples:
   rhizome open
   rhizome init --name Ana
-  rhizome import markdown ~/notes
+  rhizome folder add ~/Documents
   rhizome device link
   rhizome status
 ",
@@ -124,6 +124,9 @@ pub(crate) enum Command {
     /// Create, list and switch identities.
     #[command(subcommand, arg_required_else_help = true, before_help = identity::EXAMPLES)]
     Identity(identity::IdentityCommand),
+    /// Keep folders in sync between devices, and restore their files.
+    #[command(subcommand, arg_required_else_help = true, before_help = folder::EXAMPLES)]
+    Folder(folder::FolderCommand),
     /// Read, write, query and watch documents.
     #[command(subcommand, arg_required_else_help = true, before_help = data::EXAMPLES)]
     Data(data::DataCommand),
@@ -220,6 +223,7 @@ impl Command {
             Self::Cluster(command) => command.method(),
             Self::Peer(command) => command.method(),
             Self::Identity(command) => command.method(),
+            Self::Folder(command) => command.method(),
             Self::Data(command) => command.method(),
             Self::Conflict(command) => command.method(),
             Self::Space(command) => command.method(),

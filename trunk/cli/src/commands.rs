@@ -12,6 +12,7 @@ pub(crate) mod dev;
 pub(crate) mod device;
 pub(crate) mod doctor;
 pub(crate) mod export;
+pub(crate) mod folder;
 pub(crate) mod gateway;
 pub(crate) mod identity;
 pub(crate) mod import;
@@ -56,6 +57,7 @@ pub(crate) async fn perform(command: Command, context: &Context) -> Result<Exit,
         Command::Cluster(command) => cluster::perform(command, context).await,
         Command::Peer(command) => peer::perform(command, context).await,
         Command::Identity(command) => identity::perform(command, context).await,
+        Command::Folder(command) => folder::perform(command, context).await,
         Command::Data(command) => data::perform(command, context).await,
         Command::Space(command) => space::perform(command, context).await,
         Command::Proposal(command) => proposal::perform(command, context).await,

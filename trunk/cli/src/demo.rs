@@ -7,6 +7,7 @@
 
 mod figures;
 mod floor;
+mod folder;
 mod network;
 mod notes;
 mod outage;
@@ -89,6 +90,7 @@ async fn show(args: DemoArgs, context: &Context) -> Result<Exit, ApiError> {
     people::show(&mut stage).await?;
     notes::show(&mut stage, chosen).await?;
     network::show(&mut stage).await?;
+    folder::show(&mut stage).await?;
     outage::show(&mut stage).await?;
     recovery::show(&mut stage).await?;
     sharing::show(&mut stage).await?;

@@ -10,6 +10,7 @@ pub(crate) mod contact;
 pub(crate) mod data;
 pub(crate) mod device;
 pub(crate) mod export;
+pub(crate) mod folder;
 pub(crate) mod gateway;
 pub(crate) mod identity;
 pub(crate) mod import;

@@ -356,6 +356,7 @@ pub const TABLE: &[Row] = &[
     io(
         "trunk/cli",
         &[
+            "trunk/files",
             "trunk/fleet",
             "trunk/mount",
             "root/net",

@@ -4,7 +4,10 @@ use clap::Command;
 
 /// The heading and commands of each group, everyday ones first.
 const GROUPS: &[(&str, &[&str])] = &[
-    ("Everyday", &["open", "init", "status", "data", "import", "export", "conflict", "mount"]),
+    (
+        "Everyday",
+        &["open", "init", "status", "folder", "data", "import", "export", "conflict", "mount"],
+    ),
     ("Devices and sharing", &["device", "peer", "identity", "space", "proposal", "app", "site"]),
     ("Backup and recovery", &["backup", "pin", "recovery", "snapshot"]),
     ("This computer", &["run", "stop", "config", "service", "completions", "uninstall"]),

@@ -51,6 +51,9 @@ fn every_verb_asks_for_its_method() {
     method(&["identity", "use", "Work"], "identity.use");
     method(&["identity", "rename", "Ana"], "identity.rename");
     method(&["dev", "--devices", "5"], "dev");
+    method(&["folder", "add", "a", "--only", "b", "--only", "c"], "folder.add");
+    method(&["folder", "only", "a", "--all"], "folder.only");
+    method(&["folder", "restore", "a/b", "--version", "3f"], "files.restore");
     method(&["data", "ls"], "data.ls");
     method(&["data", "get", "a/b"], "data.get");
     method(&["data", "set", "a/b", "n=1"], "data.set");
@@ -173,7 +176,7 @@ const MAIN_HELP: Expect = expect![[r#"
     Examples:
       rhizome open
       rhizome init --name Ana
-      rhizome import markdown ~/notes
+      rhizome folder add ~/Documents
       rhizome device link
       rhizome status
 
@@ -184,6 +187,7 @@ const MAIN_HELP: Expect = expect![[r#"
       open         Open the console in your browser
       init         Create an identity on this computer
       status       Show sync status and which devices have your data
+      folder       Keep folders in sync between devices, and restore their files
       data         Read, write, query and watch documents
       import       Import notes, tables, contacts, mail and more
       export       Export all data as Markdown, CSV, JSON and attachments

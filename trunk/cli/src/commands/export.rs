@@ -8,13 +8,14 @@ mod archive;
 pub(crate) mod attachments;
 mod documents;
 pub(super) mod fields;
+pub(crate) mod folders;
 mod notes;
 mod origins;
 mod readme;
 mod records;
 mod spaces;
 mod tables;
-mod target;
+pub(crate) mod target;
 
 use crate::context::Context;
 use crate::look::clean_line;
@@ -79,6 +80,9 @@ pub(crate) struct Exported {
     pub(crate) bookmarks: u64,
     /// Attachments.
     pub(crate) files: u64,
+    /// Synced folders, each a directory in `folders`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) folders: Vec<folders::Copied>,
     /// The user's documents, each a line of JSON. Import records are not counted.
     pub(crate) documents: u64,
     /// Shared spaces, each exported to a folder in `spaces`.
@@ -121,7 +125,11 @@ async fn export(args: ExportArgs, context: &Context) -> Result<Exit, ApiError> {
         Some(_) => Documents::of_space(&client, &request),
         None => Documents::of_identity(&client, &request).await?,
     };
+    let has_folders = request == ExportRequest::default();
     let mut done = write(&mut target, &client, documents, request, context).await?;
+    if has_folders {
+        folders::write(&mut target, &client, context.space.is_some(), context, &mut done).await?;
+    }
     if is_everything {
         spaces::write(&target, &client, context, &mut done, &mut warnings).await?;
     }
@@ -154,6 +162,10 @@ async fn write(
     // The sort key, offset and length of each line that holds a document of the user.
     let (mut index, mut offset) = (Vec::new(), 0);
     while let Some(document) = documents.next().await? {
+        // Versions are exported as the current files of their folders.
+        if document.app == rhizome_files::APP && request.app.is_none() {
+            continue;
+        }
         let line = document.line();
         writeln!(lines, "{line}").map_err(failed)?;
         if !origins.is_of_ledger(&document.app, &document.path) {

@@ -149,7 +149,8 @@ pub(super) async fn perform(command: SchemaCommand, context: &Context) -> Result
         }
         SchemaCommand::Remove(name) => {
             let found = find(&name.schema, context).await?;
-            if found.id == registry::imported().schema.cid().to_string() {
+            let built_in = [registry::imported(), registry::files()];
+            if built_in.iter().any(|chain| found.id == chain.schema.cid().to_string()) {
                 return Err(ApiError::new(
                     Problem::PRECONDITION,
                     "cannot remove a built-in schema",

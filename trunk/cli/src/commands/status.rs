@@ -1,19 +1,32 @@
 //! `rhizome status`.
 
 use crate::context::Context;
+use crate::look::clean;
 use crate::render;
 use crate::verdict::{Level, verdict};
-use rhizome_api::{ApiError, Empty, Exit, Status};
+use rhizome_api::{ApiError, Empty, Exit, FolderList, Status};
 
 /// Answers: is my data safe, where is it, who is waiting for whom since when.
 pub(super) async fn perform(context: &Context) -> Result<Exit, ApiError> {
-    let (answer, mut warnings) = context.client().await?.call::<Status>(&Empty {}).await?;
+    let client = context.client().await?;
+    let (answer, mut warnings) = client.call::<Status>(&Empty {}).await?;
     // People read it in the first line.
     let verdict = verdict(&answer);
     if context.json && verdict.level != Level::Safe {
         warnings.push(verdict.sentence);
     }
     context.show::<Status>(&answer, &warnings, render::status::status);
+    // Scripts read the rows of `--plain` as devices.
+    let has_folders =
+        answer.holdings.iter().any(|holding| holding.kind == super::folder::HOLDING_KIND);
+    if has_folders && !context.json && !context.data.plain {
+        match client.call::<FolderList>(&Empty {}).await {
+            Ok((list, _)) => {
+                context.print(&format!("\n{}", render::folder::list(&list, &context.data)));
+            }
+            Err(error) => context.warn(&format!("cannot list folders: {}", clean(&error.message))),
+        }
+    }
     if answer.identity.is_none() && answer.hosting.is_none() {
         context.next_steps(&[
             ("rhizome init", "create an identity"),

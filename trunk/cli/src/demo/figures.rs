@@ -24,6 +24,8 @@ pub(super) struct Figures {
     pub(super) import: Import,
     /// The cut network.
     pub(super) cut: Cut,
+    /// The synced folder.
+    pub(super) folder: Folder,
     /// One synchronised block after the other.
     pub(super) floor: Rate,
     /// Writing without the cloud peer.
@@ -40,6 +42,15 @@ pub(super) struct Figures {
     pub(super) state_hash: String,
     /// All of it.
     pub(super) took_ms: f64,
+}
+
+/// A file in a synced folder.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(super) struct Folder {
+    /// From saving it on one disk until it is on the other.
+    pub(super) arrived_ms: f64,
+    /// From reconnecting until both disks have the merged file.
+    pub(super) merged_ms: f64,
 }
 
 /// An import, and how it arrived.
@@ -238,6 +249,8 @@ impl Figures {
             ("Offline write, laptop", time(cut.laptop_write_ms), "saved to disk".to_owned()),
             ("Offline write, phone", time(cut.phone_write_ms), "saved to disk".to_owned()),
             ("Reconnect and merge", time(cut.merged_ms), merged),
+            ("File saved and synced", time(self.folder.arrived_ms), "disk to disk".to_owned()),
+            ("File edits merged", time(self.folder.merged_ms), "on both disks".to_owned()),
         ]
     }
 

@@ -1,18 +1,17 @@
 //! What an export wrote.
 
-use crate::commands::export::Exported;
+use crate::commands::export::{Exported, Renamed};
 use crate::format::counted;
 use crate::look::{Look, Tone, clean_line};
 use crate::render::done;
+use rhizome_api::import::Item;
 
 /// How many lines of a list people see; `--json` has all of them.
 const SHOWN: usize = 10;
 
 /// The answer to `export`.
 pub(crate) fn exported(exported: &Exported, look: &Look) -> String {
-    let renamed = exported.renamed.iter().map(|one| format!("{} → {}", one.from, one.to));
-    let missing = exported.missing.iter().map(|one| format!("{}: {}", one.path, one.reason));
-    let mut out = list("renamed:", renamed, look) + &list("missing:", missing, look);
+    let mut out = changes(&exported.renamed, &exported.missing, look);
     let mut parts = vec![
         counted(exported.notes, "note", "notes"),
         counted(exported.tables, "table", "tables"),
@@ -32,11 +31,28 @@ pub(crate) fn exported(exported: &Exported, look: &Look) -> String {
             .map(|(count, one, many)| counted(count, one, many)),
     );
     out += &done(&format!("{} written to {}", parts.join(", "), exported.to), look);
+    out += &folders(exported, "", look);
     for space in &exported.spaces {
         let documents = counted(space.documents, "document", "documents");
         out += &done(&format!("{documents} written to {}", space.to), look);
+        out += &folders(space, &format!("{}/", space.to), look);
     }
     out
+}
+
+fn folders(exported: &Exported, prefix: &str, look: &Look) -> String {
+    let lines = exported.folders.iter().map(|folder| {
+        let files = counted(folder.files, "file", "files");
+        done(&format!("{files} written to {prefix}{}", folder.to), look)
+    });
+    lines.collect()
+}
+
+/// The files that were written under another name, or not at all.
+pub(crate) fn changes(renamed: &[Renamed], missing: &[Item], look: &Look) -> String {
+    let renamed = renamed.iter().map(|one| format!("{} → {}", one.from, one.to));
+    let missing = missing.iter().map(|one| format!("{}: {}", one.path, one.reason));
+    list("renamed:", renamed, look) + &list("missing:", missing, look)
 }
 
 fn list(mark: &str, items: impl ExactSizeIterator<Item = String>, look: &Look) -> String {
@@ -53,7 +69,6 @@ fn list(mark: &str, items: impl ExactSizeIterator<Item = String>, look: &Look) -
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::commands::export::Renamed;
     use expect_test::expect;
 
     #[test]

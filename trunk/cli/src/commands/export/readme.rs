@@ -20,6 +20,10 @@ Each space becomes a new one without members; skip its two commands if you can r
 Bound documents are also in the top-level `documents.jsonl`, and return as private documents.
 ";
 
+const SYNCED: &str = "
+To sync a folder again, move it out of `folders/` and run `rhizome folder add DIR`.
+";
+
 /// Writes it.
 pub(super) fn write(target: &mut Target, done: &Exported) -> Result<(), ApiError> {
     let (notes, tables) = (inside(target, NOTES), inside(target, TABLES));
@@ -61,6 +65,7 @@ fn text(
         row(has(folder), &format!("{folder}/"), what);
     }
     row(has(FILES), "files/", "files that other documents refer to");
+    row(!done.folders.is_empty(), "folders/", "the current files of each synced folder");
     let all = format!("all {} documents and the import history, as JSON Lines", done.documents);
     row(true, DOCUMENTS, &all);
     row(has(ATTACHMENTS), ATTACHMENTS, "the file and checksum of each attachment");
@@ -80,6 +85,9 @@ fn text(
         out += &format!("rhizome data import {} --space {name}\n", word(&file));
     }
     out += "```\n";
+    if !done.folders.is_empty() || done.spaces.iter().any(|space| !space.folders.is_empty()) {
+        out += SYNCED;
+    }
     if !done.spaces.is_empty() {
         out += SPACES;
     }

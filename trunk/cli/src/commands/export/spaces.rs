@@ -1,6 +1,7 @@
 //! Adds each shared space to a full export, as an export of its own in `spaces/NAME`.
 
-use super::{Documents, Exported, Target, readme};
+use super::{Documents, Exported, Target, folders, readme};
+use crate::commands::folder::HOLDING_KIND;
 use crate::context::Context;
 use crate::look::clean_line;
 use rhizome_api::data::ExportRequest;
@@ -39,7 +40,12 @@ pub(super) async fn write(
         let client = client.clone().in_space(&space.id);
         let request = ExportRequest::default();
         let documents = Documents::of_space(&client, &request);
-        let problem = match super::write(&mut target, &client, documents, request, context).await {
+        let written = async {
+            let mut done = super::write(&mut target, &client, documents, request, context).await?;
+            folders::write(&mut target, &client, true, context, &mut done).await?;
+            Ok::<_, ApiError>(done)
+        };
+        let problem = match written.await {
             Ok(done) => {
                 readme::write(&mut target, &done)?;
                 target.finish().await?;
@@ -61,9 +67,10 @@ pub(super) async fn write(
     Ok(())
 }
 
-/// The holdings other than the identity and these spaces.
+/// The holdings other than the identity, these spaces and the folders of either.
 async fn excluded(client: &Client, spaces: &[SpaceInfo]) -> Result<Vec<String>, ApiError> {
     let mut holdings = client.call::<Status>(&Empty {}).await?.0.holdings;
-    holdings.retain(|it| it.kind != IDENTITY && spaces.iter().all(|space| space.id != it.id));
+    holdings.retain(|it| ![IDENTITY, HOLDING_KIND].contains(&it.kind.as_str()));
+    holdings.retain(|it| spaces.iter().all(|space| space.id != it.id));
     Ok(holdings.iter().map(|it| format!("{} {}", it.kind, it.name)).collect())
 }

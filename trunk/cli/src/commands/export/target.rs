@@ -25,7 +25,7 @@ pub(crate) struct Renamed {
 }
 
 /// An export being written.
-pub(super) struct Target {
+pub(crate) struct Target {
     /// Where it goes: a folder, or an archive.
     to: PathBuf,
     is_archive: bool,
@@ -38,7 +38,7 @@ pub(super) struct Target {
     /// The next number for names that occur again, in small letters.
     numbers: HashMap<String, u64>,
     /// What was renamed.
-    pub(super) renamed: Vec<Renamed>,
+    pub(crate) renamed: Vec<Renamed>,
 }
 
 impl Target {
@@ -54,6 +54,17 @@ impl Target {
         if !is_free {
             return Err(left_over(&to).unwrap_or_else(|| taken(&to, is_archive)));
         }
+        Self::open(to, is_archive)
+    }
+
+    /// Begins one in a directory that may contain other files. It fails to finish if a name at its
+    /// top is taken.
+    pub(crate) fn within(to: &Path) -> Result<Self, ApiError> {
+        Self::open(PathBuf::from(absolute(to)?), false)
+    }
+
+    fn open(to: PathBuf, is_archive: bool) -> Result<Self, ApiError> {
+        let exists = fs::symlink_metadata(&to).is_ok();
         let place = if is_archive { to.parent().unwrap_or(&to) } else { &to };
         let begun = fs::create_dir_all(place)
             .and_then(|()| crate::platform::private_temp_dir(place, PREFIX));
@@ -78,6 +89,10 @@ impl Target {
         unfinished_in(own.parent()?).find(|other| other != own)
     }
 
+    pub(super) const fn is_archive(&self) -> bool {
+        self.is_archive
+    }
+
     /// Where it goes.
     pub(super) fn shown(&self) -> String {
         self.to.display().to_string()
@@ -90,11 +105,20 @@ impl Target {
 
     /// Makes a file, under another name if there is one of that name. Returns what it is called.
     pub(super) fn create(&mut self, path: &str) -> Result<(File, String), ApiError> {
+        self.create_as(path, false)
+    }
+
+    /// Like [`Self::create`]. With `may_hide`, hidden names stay as they are.
+    pub(super) fn create_as(
+        &mut self,
+        path: &str,
+        may_hide: bool,
+    ) -> Result<(File, String), ApiError> {
         let wanted = if self.any_name { path.to_owned() } else { disk_path(path) };
-        let made = self.try_create(&wanted).or_else(|error| {
+        let made = self.try_create(&wanted, may_hide).or_else(|error| {
             // Some disks take shorter names, or fewer letters.
             let plain = disk_path(&wanted);
-            if plain == wanted { Err(error) } else { self.try_create(&plain) }
+            if plain == wanted { Err(error) } else { self.try_create(&plain, may_hide) }
         });
         let made = made.or_else(|error| {
             // Or shorter paths.
@@ -102,7 +126,7 @@ impl Target {
             let [top, source, _, .., name] = parts[..] else { return Err(error) };
             match error.kind() {
                 ErrorKind::InvalidFilename => {
-                    self.try_create(&disk_path(&[top, source, name].join("/")))
+                    self.try_create(&disk_path(&[top, source, name].join("/")), may_hide)
                 }
                 _ => Err(error),
             }
@@ -114,9 +138,16 @@ impl Target {
         Ok((file, name))
     }
 
-    fn try_create(&mut self, wanted: &str) -> io::Result<(File, String)> {
+    /// Creates a directory under the name that the files in it get. Returns that, with a final `/`.
+    pub(super) fn create_directory(&self, path: &str, may_hide: bool) -> Result<String, ApiError> {
+        let wanted = if self.any_name { path.to_owned() } else { disk_path(path) };
+        let made = self.make_folder(&visible(&format!("{wanted}/"), may_hide));
+        made.map_err(|error| unwritten(&self.to.join(path), &error))
+    }
+
+    fn try_create(&mut self, wanted: &str, may_hide: bool) -> io::Result<(File, String)> {
         // Last of all: a name that was shortened may have become such a one.
-        let wanted = &rhizome_import::unhidden(wanted);
+        let wanted = &visible(wanted, may_hide);
         let (folder, name) = wanted.rsplit_once('/').unwrap_or(("", wanted));
         let within = self.make_folder(folder)?;
         let dot = name.rfind('.').filter(|dot| *dot > 0).unwrap_or(name.len());
@@ -163,7 +194,7 @@ impl Target {
     }
 
     /// Gives everything its name.
-    pub(super) async fn finish(&mut self) -> Result<(), ApiError> {
+    pub(crate) async fn finish(&mut self) -> Result<(), ApiError> {
         let done = match self.is_archive {
             true => {
                 let (folder, to) = (self.place(""), self.to.clone());
@@ -202,6 +233,10 @@ impl Drop for Target {
             drop(fs::remove_dir(&self.to));
         }
     }
+}
+
+fn visible(path: &str, may_hide: bool) -> String {
+    if may_hide { path.to_owned() } else { rhizome_import::unhidden(path) }
 }
 
 /// An export that was killed, or is under way, has documents there that nobody would look for.

@@ -1,0 +1,350 @@
+//! Writes the files of synced folders as plain files, for `export` and `folder restore --to`.
+
+use super::target::{Renamed, Target, unwritten};
+use super::{Exported, fields};
+use crate::context::Context;
+use crate::progress::Progress;
+use data_encoding::{BASE64, HEXLOWER};
+use rhizome_api::data::{ExportEvent, ExportRequest};
+use rhizome_api::files::{Entry, Kind, ListRequest, ReadRequest};
+use rhizome_api::import::Item;
+use rhizome_api::{self as api, ApiError, Empty, Problem};
+use rhizome_files::{PATH_BYTES_MAX, RelPath};
+use rhizome_import::{disk_path, note_path, note_text};
+use rhizome_pod::{Client, DEFAULT_APP, Next};
+use serde::Serialize;
+use sha2::{Digest, Sha256};
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::Path;
+use std::time::{Duration, UNIX_EPOCH};
+
+/// The directory of an export that holds the folders.
+pub(super) const FOLDERS: &str = "folders";
+
+/// A file or directory to write.
+pub(crate) struct Source {
+    pub(crate) entry: Entry,
+    /// The text of a vault's note, which has no current version to read.
+    text: Option<String>,
+}
+
+impl From<Entry> for Source {
+    fn from(entry: Entry) -> Self {
+        Self { entry, text: None }
+    }
+}
+
+/// What was written of one folder.
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct Copied {
+    /// The directory.
+    pub(crate) to: String,
+    /// The number of files and links.
+    pub(crate) files: u64,
+    /// Their size.
+    pub(crate) bytes: u64,
+    /// The files that could not be written.
+    pub(crate) skipped: Vec<Item>,
+    /// The files that got another name. An export lists them with its own.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) renamed: Vec<Renamed>,
+}
+
+impl Copied {
+    /// The result if nothing fails.
+    pub(crate) fn planned(sources: &[Source]) -> Self {
+        let mut copied = Self::default();
+        sources.iter().for_each(|source| copied.add(&source.entry));
+        copied
+    }
+
+    fn add(&mut self, entry: &Entry) {
+        self.files += u64::from(entry.kind != Kind::Directory);
+        self.bytes = self.bytes.saturating_add(entry.bytes);
+    }
+}
+
+/// Adds each folder of an identity or space to its export.
+pub(super) async fn write(
+    target: &mut Target,
+    client: &Client,
+    is_space: bool,
+    context: &Context,
+    done: &mut Exported,
+) -> Result<(), ApiError> {
+    let folders = match client.call::<api::FilesFolders>(&Empty {}).await {
+        // A pod of an older version is still running.
+        Err(error) if error.id == Problem::POD_NOT_UNDERSTOOD.id => Vec::new(),
+        listed => listed?.0.folders,
+    };
+    let mut copier = Copier::new(target, is_space);
+    for folder in folders {
+        let mut sources = list(client, &folder.id, "", None).await?;
+        if folder.notes {
+            add_notes(client, "", &mut sources).await?;
+        }
+        let to = copier.directory(&format!("{FOLDERS}/{}", folder.name))?;
+        let copied = copier.write(client, &folder.id, &sources, &to, context).await?;
+        let missing = |it: &Item| Item { path: format!("{to}{}", it.path), ..it.clone() };
+        done.missing.extend(copied.skipped.iter().map(missing));
+        done.folders.push(Copied { to: to.trim_end_matches('/').to_owned(), ..copied });
+    }
+    copier.finish()?;
+    done.renamed.append(&mut target.renamed);
+    Ok(())
+}
+
+/// Every version below `path` that is current, or was at `at_ms`.
+pub(crate) async fn list(
+    client: &Client,
+    folder: &str,
+    path: &str,
+    at_ms: Option<u64>,
+) -> Result<Vec<Source>, ApiError> {
+    let (folder, path, limit) = (folder.to_owned(), path.to_owned(), Some(10_000));
+    let mut request = ListRequest { folder, path, recursive: true, at_ms, limit, after: None };
+    let mut sources = Vec::new();
+    loop {
+        let (page, _) = client.call::<api::FilesList>(&request).await?;
+        sources.extend(page.entries.into_iter().map(Source::from));
+        request.after = page.next;
+        if request.after.is_none() {
+            return Ok(sources);
+        }
+    }
+}
+
+/// Adds the notes of a vault that are at or below `path`, unless a version has their path.
+pub(crate) async fn add_notes(
+    client: &Client,
+    path: &str,
+    sources: &mut Vec<Source>,
+) -> Result<(), ApiError> {
+    let taken: BTreeSet<String> = sources.iter().map(|it| it.entry.path.clone()).collect();
+    let app = Some(DEFAULT_APP.to_owned());
+    let request = ExportRequest { app, collection: Some("notes".to_owned()) };
+    let mut events = client.stream::<api::DataExport>(&request).await?;
+    while let Next::Event(ExportEvent::Document(document)) = events.next().await? {
+        let (fields, _) = fields::of(&document)?;
+        let has_text = fields.get("body").is_some_and(|body| body.as_text().is_some());
+        let Some(note) = note_path(&fields).and_then(|it| RelPath::parse(&it).ok()) else {
+            continue;
+        };
+        let is_wanted = Path::new(note.as_str()).starts_with(path) && !note.is_hidden();
+        if has_text && is_wanted && !taken.contains(note.as_str()) {
+            let text = note_text(&fields, &[]);
+            let (path, bytes) = (note.to_string(), text.len() as u64);
+            let entry = Entry { path, bytes, ..Entry::default() };
+            sources.push(Source { entry, text: Some(text) });
+        }
+    }
+    Ok(())
+}
+
+/// Writes files into a [`Target`], which never overwrites one.
+///
+/// Links are plain files that hold their targets until [`Copier::finish`], so that no path can
+/// lead through one. They stay so in archives, on Windows, and if they come from a space.
+pub(crate) struct Copier<'a> {
+    target: &'a mut Target,
+    /// Other people wrote the files: they get no hidden names, executable bits or links.
+    is_space: bool,
+    links: Vec<String>,
+}
+
+impl<'a> Copier<'a> {
+    pub(crate) const fn new(target: &'a mut Target, is_space: bool) -> Self {
+        Self { target, is_space, links: Vec::new() }
+    }
+
+    /// Writes `sources` below `prefix`, which is empty or ends with `/`.
+    pub(crate) async fn write(
+        &mut self,
+        client: &Client,
+        folder: &str,
+        sources: &[Source],
+        prefix: &str,
+        context: &Context,
+    ) -> Result<Copied, ApiError> {
+        let (progress, mut copied) = (Progress::new(context, "files"), Copied::default());
+        for (done, source) in (0..).zip(sources) {
+            let (total, before) = (Some(sources.len() as u64), copied.bytes);
+            let advance = |bytes| progress.set(done, total, before.saturating_add(bytes));
+            match self.write_one(client, folder, source, prefix, advance).await {
+                Ok(()) => copied.add(&source.entry),
+                Err(error) if is_fatal(&error) => return Err(error),
+                Err(error) => {
+                    let reason = [vec![error.message], error.causes].concat().join(": ");
+                    copied.skipped.push(Item { path: source.entry.path.clone(), reason });
+                }
+            }
+        }
+        Ok(copied)
+    }
+
+    /// Turns the placeholders into links. Nothing may be written below their paths afterwards.
+    pub(crate) fn finish(self) -> Result<(), ApiError> {
+        for name in &self.links {
+            let path = self.target.place(name);
+            make_link(&path).map_err(|error| unwritten(name.as_ref(), &error))?;
+        }
+        Ok(())
+    }
+
+    async fn write_one(
+        &mut self,
+        client: &Client,
+        folder: &str,
+        Source { entry, text }: &Source,
+        prefix: &str,
+        advance: impl Fn(u64),
+    ) -> Result<(), ApiError> {
+        let path = RelPath::parse(&entry.path);
+        let path = path.map_err(|error| ApiError::from_error(Problem::INVALID, &error))?;
+        let path = format!("{prefix}{path}");
+        if entry.kind == Kind::Directory {
+            return self.directory(&path).map(drop);
+        }
+        let (mut file, name) = self.target.create_as(&path, self.may_hide(&path))?;
+        let failed = |error| unwritten(name.as_ref(), &error);
+        let written = match text {
+            Some(text) => file.write_all(text.as_bytes()).map_err(failed),
+            None => download(client, folder, entry, &mut file, advance).await,
+        };
+        if let Err(error) = written {
+            drop(file);
+            fs::remove_file(self.target.place(&name)).map_err(failed)?;
+            return Err(error);
+        }
+        // Some disks keep neither attribute.
+        if let Some(ms) = u64::try_from(entry.mtime_ms).ok().filter(|_| text.is_none()) {
+            let time = UNIX_EPOCH.checked_add(Duration::from_millis(ms));
+            drop(time.map(|time| file.set_modified(time)));
+        }
+        if entry.executable && !self.is_space {
+            drop(make_executable(&file));
+        }
+        file.sync_all().map_err(failed)?;
+        let may_link = !self.is_space && !self.target.is_archive();
+        if entry.kind == Kind::Symlink && may_link && entry.bytes < PATH_BYTES_MAX as u64 {
+            self.links.push(name.clone());
+        }
+        Ok(())
+    }
+
+    /// Creates a directory, and returns its path with a final `/`.
+    fn directory(&self, path: &str) -> Result<String, ApiError> {
+        self.target.create_directory(path, self.may_hide(path))
+    }
+
+    /// Git would run what a `.git` directory configures, and sync does not write one by default.
+    fn may_hide(&self, path: &str) -> bool {
+        let has_git = |path: &str| path.split('/').any(|name| name.eq_ignore_ascii_case(".git"));
+        !self.is_space && !has_git(path) && !has_git(&disk_path(path))
+    }
+}
+
+/// Whether the remaining files would fail too.
+fn is_fatal(error: &ApiError) -> bool {
+    [Problem::POD_UNREACHABLE.id, Problem::DISK.id, Problem::ABORTED.id].contains(&&*error.id)
+}
+
+/// Reads a version's contents into `file`, and checks their hash.
+async fn download(
+    client: &Client,
+    folder: &str,
+    entry: &Entry,
+    file: &mut File,
+    advance: impl Fn(u64),
+) -> Result<(), ApiError> {
+    let (mut hash, mut next) = (Sha256::new(), Some(0));
+    while let Some(offset) = next {
+        advance(offset);
+        let (folder, version) = (folder.to_owned(), entry.version.clone());
+        let request = ReadRequest { folder, version, offset, length: None };
+        let (part, _) = client.call::<api::FilesRead>(&request).await?;
+        let bytes = BASE64.decode(part.data.as_bytes());
+        let bytes = bytes.map_err(|it| ApiError::from_error(Problem::POD_NOT_UNDERSTOOD, &it))?;
+        file.write_all(&bytes).map_err(|error| unwritten(entry.path.as_ref(), &error))?;
+        hash.update(&bytes);
+        next = part.next;
+    }
+    if HEXLOWER.encode(&hash.finalize()) == entry.sha256 {
+        return Ok(());
+    }
+    Err(ApiError::new(Problem::DAMAGED, "the contents do not match the version's checksum"))
+}
+
+#[cfg(unix)]
+fn make_executable(file: &File) -> io::Result<()> {
+    use std::os::unix::fs::PermissionsExt;
+    let mode = file.metadata()?.permissions().mode();
+    file.set_permissions(fs::Permissions::from_mode(mode | ((mode & 0o444) >> 2)))
+}
+
+#[cfg(not(unix))]
+fn make_executable(_: &File) -> io::Result<()> {
+    Ok(())
+}
+
+/// Replaces a placeholder with its link. It stays if the disk or the target allows no link.
+#[cfg(unix)]
+fn make_link(path: &Path) -> io::Result<()> {
+    use std::os::unix::ffi::OsStrExt;
+    let target = fs::read(path)?;
+    fs::remove_file(path)?;
+    let linked = std::os::unix::fs::symlink(std::ffi::OsStr::from_bytes(&target), path);
+    linked.or_else(|_| File::create_new(path)?.write_all(&target))
+}
+
+#[cfg(not(unix))]
+fn make_link(_: &Path) -> io::Result<()> {
+    Ok(())
+}
+
+#[cfg(unix)]
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn source(path: &str, kind: Kind, text: &str) -> Source {
+        let entry = Entry { path: path.to_owned(), kind, executable: true, ..Entry::default() };
+        Source { entry, text: Some(text.to_owned()) }
+    }
+
+    /// Writes a link to the parent directory, and paths that try to leave through it.
+    async fn copy_into(out: &Path, is_space: bool) -> Copied {
+        let sources = [
+            source("up", Kind::Symlink, ".."),
+            source("up/escaped", Kind::File, "a"),
+            source("../escaped", Kind::File, "b"),
+            source(".git/config", Kind::File, "c"),
+            source(".obsidian/app.json", Kind::File, "d"),
+        ];
+        let mut target = Target::within(out).unwrap();
+        let mut copier = Copier::new(&mut target, is_space);
+        let (client, context) = (Client::new(out), Context::for_tests());
+        let copied = copier.write(&client, "", &sources, "", &context).await.unwrap();
+        copier.finish().unwrap();
+        target.finish().await.unwrap();
+        copied
+    }
+
+    #[tokio::test]
+    async fn no_path_leaves_the_target_and_spaces_get_no_links_or_hidden_names() {
+        use std::os::unix::fs::PermissionsExt;
+        let dir = tempfile::tempdir().unwrap();
+        for (is_space, settings) in [(false, ".obsidian/app.json"), (true, "_obsidian/app.json")] {
+            let out = dir.path().join(is_space.to_string());
+            let copied = copy_into(&out, is_space).await;
+            assert_eq!((copied.files, copied.skipped[0].path.as_str()), (4, "../escaped"));
+            assert!(!dir.path().join("escaped").exists());
+            assert!(out.join("up_/escaped").is_file() && out.join("_git/config").is_file());
+            assert_eq!(out.join("up").is_symlink(), !is_space);
+            let mode = out.join(settings).metadata().unwrap().permissions().mode();
+            assert_eq!(mode & 0o100 != 0, !is_space);
+        }
+    }
+}

@@ -1,0 +1,133 @@
+//! Parses the times that `folder restore --at` accepts.
+
+use crate::format::read_span;
+use jiff::Timestamp;
+use jiff::civil::{Date, DateTime, Time};
+use jiff::tz::TimeZone;
+use rhizome_api::{ApiError, Problem};
+
+const EXAMPLES: &str = "use a time such as `2h`, `3 days ago`, `14:30`, `yesterday 18:00`, \
+                        `2026-03-01 14:30` or `2026-03-01T14:30:00Z`";
+
+const DAY_MS: u64 = 86_400_000;
+
+/// Parses a past time into milliseconds since 1970. A day without a time means its start.
+pub(super) fn parse(text: &str, now_ms: u64) -> Result<u64, ApiError> {
+    parse_in(text, now_ms, local_zone().as_ref())
+        .map_err(|reason| ApiError::new(Problem::USAGE, format!("invalid time `{text}`: {reason}")))
+}
+
+fn parse_in(text: &str, now_ms: u64, zone: Option<&TimeZone>) -> Result<u64, &'static str> {
+    let text = text.trim();
+    if let Some(age_ms) = age_ms(&text.to_lowercase()) {
+        return now_ms.checked_sub(age_ms).ok_or("it is before 1970");
+    }
+    let timestamp = match text.parse::<Timestamp>() {
+        Ok(timestamp) => timestamp,
+        Err(_) => {
+            let zone = zone.ok_or("the local time zone is unknown; add `Z` or an offset")?;
+            local(text, now_ms, zone).ok_or(EXAMPLES)?
+        }
+    };
+    let at_ms = u64::try_from(timestamp.as_millisecond()).map_err(|_| "it is before 1970")?;
+    // `history` rounds its times up to the second.
+    if at_ms > now_ms + 1_000 { Err("it is in the future") } else { Ok(at_ms) }
+}
+
+/// Parses `2h`, `2h ago` or `3 days ago`. A bare number could be a year, so it needs a unit.
+fn age_ms(text: &str) -> Option<u64> {
+    let text = text.strip_suffix("ago").unwrap_or(text).trim_end();
+    let (number, unit) = text.split_at(text.find(|one: char| !one.is_ascii_digit())?);
+    let unit = match unit.trim_start() {
+        "second" | "seconds" | "sec" => "s",
+        "minute" | "minutes" | "mins" => "m",
+        "hour" | "hours" => "h",
+        "day" | "days" => "d",
+        "w" | "week" | "weeks" => return number.parse::<u64>().ok()?.checked_mul(7 * DAY_MS),
+        short => short,
+    };
+    u64::try_from(read_span(&format!("{number}{unit}")).ok()?.as_millis()).ok()
+}
+
+/// Parses `[DAY] [TIME]` in `zone`.
+fn local(text: &str, now_ms: u64, zone: &TimeZone) -> Option<Timestamp> {
+    if let Ok(moment) = text.parse::<DateTime>() {
+        return zone.to_timestamp(moment).ok();
+    }
+    let now = Timestamp::from_millisecond(i64::try_from(now_ms).ok()?).ok()?;
+    let today = zone.to_datetime(now).date();
+    let (day, time) = match text.split_once(' ') {
+        Some(parts) => parts,
+        None if text.contains(':') => ("today", text),
+        None => (text, "00:00"),
+    };
+    let day = match day.to_lowercase().as_str() {
+        "today" => today,
+        "yesterday" => today.yesterday().ok()?,
+        date => date.parse::<Date>().ok()?,
+    };
+    let (hour, rest) = time.trim().split_once(':')?;
+    // `Time` would accept an offset and ignore it.
+    if rest.contains(['+', '-']) {
+        return None;
+    }
+    let time = format!("{hour:0>2}:{rest}").parse::<Time>().ok()?;
+    zone.to_timestamp(day.to_datetime(time)).ok()
+}
+
+/// The zone named by `TZ`, else the system's. Without either, Unix uses UTC.
+fn local_zone() -> Option<TimeZone> {
+    let from_file = |path: &str| TimeZone::tzif("local", &std::fs::read(path).ok()?).ok();
+    match std::env::var("TZ") {
+        Ok(name) if name.is_empty() => Some(TimeZone::UTC),
+        Ok(name) => {
+            let name = name.trim_start_matches(':');
+            TimeZone::get(name).or_else(|_| TimeZone::posix(name)).ok().or_else(|| from_file(name))
+        }
+        Err(_) => from_file("/etc/localtime").or(cfg!(unix).then_some(TimeZone::UTC)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::format::moment;
+
+    /// 2026-03-01T14:02:10Z, which is 15:02:10 in Berlin.
+    const NOW_MS: u64 = 1_772_373_730_000;
+
+    fn in_berlin(text: &str) -> Result<String, &'static str> {
+        parse_in(text, NOW_MS, TimeZone::get("Europe/Berlin").ok().as_ref()).map(moment)
+    }
+
+    #[test]
+    fn times_are_relative_local_or_absolute() {
+        for (text, expected) in [
+            ("2h", "2026-03-01T12:02:10Z"),
+            ("90 minutes ago", "2026-03-01T12:32:10Z"),
+            ("3 Days ago", "2026-02-26T14:02:10Z"),
+            ("1 week ago", "2026-02-22T14:02:10Z"),
+            ("9:30", "2026-03-01T08:30:00Z"),
+            ("yesterday", "2026-02-27T23:00:00Z"),
+            ("yesterday 18:00", "2026-02-28T17:00:00Z"),
+            ("2025-07-01", "2025-06-30T22:00:00Z"),
+            ("2026-02-01 14:30", "2026-02-01T13:30:00Z"),
+            ("2026-02-01 9:30:05", "2026-02-01T08:30:05Z"),
+            ("2026-02-01T14:30:00Z", "2026-02-01T14:30:00Z"),
+            ("2026-02-01T14:30:00-05:00", "2026-02-01T19:30:00Z"),
+        ] {
+            assert_eq!(in_berlin(text).as_deref(), Ok(expected), "{text}");
+        }
+        assert_eq!(parse_in("2026-03-01T14:02:09.123Z", NOW_MS, None), Ok(NOW_MS - 877));
+    }
+
+    #[test]
+    fn unclear_and_future_times_are_refused() {
+        for text in ["", "2026", "ago", "soon", "25:00", "2026-02-30", "01/02/2026", "9:00+05"] {
+            assert_eq!(in_berlin(text), Err(EXAMPLES), "{text}");
+        }
+        assert_eq!(in_berlin("16:00"), Err("it is in the future"));
+        assert_eq!(in_berlin("99999 days ago"), Err("it is before 1970"));
+        assert!(parse_in("14:30", NOW_MS, None).unwrap_err().contains("time zone"));
+    }
+}
