@@ -28,6 +28,10 @@ async fn shows(notes: &Path, kind: &str) {
     let figures = &answer["data"];
     assert_eq!(figures["import"]["kind"], kind, "{figures}");
     assert!(figures["import"]["documents"].as_u64().unwrap() > 1, "{figures}");
+    for name in ["laptop", "phone"] {
+        let merged = std::fs::read_to_string(dir.join(format!("{name}-Documents/packing.txt")));
+        assert_eq!(merged.unwrap(), "passport and visa\ntickets\ncharger\nsocks\ntwo books\n");
+    }
 
     // What the devices themselves say, each in a process that knows nothing of the demo.
     let mut hashes = vec![figures["export_hash"].as_str().unwrap().to_owned()];
