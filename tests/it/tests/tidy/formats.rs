@@ -22,6 +22,7 @@ const FORMATS: &[(&str, &str, &str)] = &[
     ("entry", "order.md", "root/cluster/fixtures/entry-range-v1.cbor"),
     ("event", "event.md", "root/log/fixtures/event-header-v1.cbor"),
     ("evidence", "evidence.md", "root/replica/fixtures/evidence-log-v1.cbor"),
+    ("folder-state", "folder-state.md", "trunk/folder/fixtures/folder-state-v1.bin"),
     ("genesis", "genesis.md", "root/identity/fixtures/genesis.v1.cbor"),
     ("holdings", "backup.md", "trunk/enroll/fixtures/backup-holdings-v1.car"),
     ("host", "conversations.md", "trunk/node/fixtures/host-v1.cbor"),

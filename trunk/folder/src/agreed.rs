@@ -1,0 +1,238 @@
+//! The agreed tree: for each path, the version that the disk held when it was last in sync.
+//!
+//! It is stored with the deletion guards and with intents, which name the steps that may have
+//! happened since. [`format`] has the encoding.
+
+pub(crate) mod format;
+
+use crate::disk::{Found, StageId, Stamp};
+use crate::guard::Guard;
+use crate::heads::Summary;
+use format::Header;
+use rhizome_files::{FolderId, Kind, RelPath, VersionId};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// How many earlier versions an entry remembers.
+const EARLIER_MAX: usize = 8;
+
+/// The file is rewritten once it has this many records more than twice the entries.
+const SLACK_RECORDS: usize = 1024;
+
+/// One path of the agreed tree.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) struct Entry {
+    pub version: Summary,
+    /// Its nearest ancestors that were on this disk, newest first. If the version vanishes, one of
+    /// them connects the file to the history that remains.
+    pub earlier: Box<[VersionId]>,
+    pub stamp: Stamp,
+    /// The executable bit on the disk, which is not the version's if it could not be written.
+    pub disk_executable: Option<bool>,
+    /// The file was so young when it was read that a write may have left its stamp unchanged.
+    pub racy: bool,
+    /// The path was ignored or not selected since it was last seen, so its absence is no deletion.
+    pub detached: bool,
+    /// It matched an ended version when the folder joined, so removing it needs a confirmation.
+    pub unconfirmed: bool,
+}
+
+impl Entry {
+    pub fn new(version: Summary, found: Found, racy: bool) -> Self {
+        Self {
+            version,
+            earlier: Box::default(),
+            stamp: found.stamp,
+            disk_executable: found.executable,
+            racy: racy && !version.is_directory(),
+            detached: false,
+            unconfirmed: false,
+        }
+    }
+
+    /// Records that the version descends from that of `previous`.
+    pub fn after(self, previous: &Self) -> Self {
+        let ids = std::iter::once(previous.version.id).chain(previous.earlier.iter().copied());
+        Self { earlier: ids.take(EARLIER_MAX).collect(), ..self }
+    }
+
+    /// The file as it was last seen.
+    pub fn found(&self) -> Found {
+        Found { kind: self.version.kind, stamp: self.stamp, executable: self.disk_executable }
+    }
+
+    /// Whether a scan shows no change.
+    pub fn matches(&self, found: &Found) -> bool {
+        *found == self.found() || self.version.is_directory() && found.kind == Kind::Directory
+    }
+
+    /// The executable bit of the file's next version: inherited, unless the user changed it.
+    pub fn next_executable(&self, found: &Found) -> bool {
+        let changed = found.executable.filter(|_| found.executable != self.disk_executable);
+        found.kind == Kind::File && changed.unwrap_or(self.version.executable)
+    }
+}
+
+/// A step that gives `path` a new entry. It is recorded before the step, so that a crash cannot
+/// leave the engine unsure of which version the user has seen.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) struct Intent {
+    pub path: RelPath,
+    pub entry: Entry,
+    pub step: Step,
+}
+
+/// How to find out whether an [`Intent`] was carried out.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) enum Step {
+    /// A commit of the entry's version, which may rename a file.
+    Save { from: Option<RelPath> },
+    /// Placing a staged file.
+    Write(StageId),
+    /// A rename on the disk.
+    Rename { from: RelPath },
+}
+
+/// Bytes for the state file.
+#[derive(Debug)]
+pub(crate) enum Write {
+    Append(Vec<u8>),
+    Replace(Vec<u8>),
+}
+
+/// The agreed tree, and what has changed in it since it was stored.
+#[derive(Debug)]
+pub(crate) struct Agreed {
+    header: Header,
+    entries: BTreeMap<RelPath, Entry>,
+    files: u64,
+    bytes: u64,
+    stored: Option<Stored>,
+    unsaved: BTreeSet<RelPath>,
+}
+
+/// The state file, if it can be appended to.
+#[derive(Debug)]
+struct Stored {
+    header: Header,
+    records: usize,
+}
+
+impl Agreed {
+    /// The state of a folder that joins.
+    pub fn new(folder: FolderId, counter: u64) -> Self {
+        let (local, incoming) = Default::default();
+        let header =
+            Header { folder, counter, joining: true, local, incoming, intents: Vec::new() };
+        let (entries, unsaved) = Default::default();
+        Self { header, entries, files: 0, bytes: 0, stored: None, unsaved }
+    }
+
+    /// Reads a state file up to its first damaged frame.
+    pub fn decode(mut bytes: &[u8]) -> Option<Self> {
+        let mut agreed = Self::new(FolderId([0; 16]), 0);
+        let (mut records, mut is_complete) = (0, false);
+        while let Some(frame) = format::read(&mut bytes) {
+            records += 1 + frame.records.len();
+            for (path, entry) in frame.records {
+                agreed.replace(path, entry);
+            }
+            (agreed.header, is_complete) = (frame.header, frame.is_complete);
+        }
+        agreed.stored = bytes.is_empty().then(|| Stored { header: agreed.header.clone(), records });
+        is_complete.then_some(agreed)
+    }
+
+    /// The bytes that bring the state file up to date, if it is not. The caller must write them,
+    /// or else drop this value.
+    pub fn take_write(&mut self) -> Option<Write> {
+        let unsaved = std::mem::take(&mut self.unsaved);
+        let (write, records) = match &self.stored {
+            Some(stored) if unsaved.is_empty() && stored.header == self.header => return None,
+            Some(stored) if stored.records < 2 * self.entries.len() + SLACK_RECORDS => {
+                let changed = unsaved.iter().map(|path| (path, self.entries.get(path)));
+                let records = stored.records + 1 + unsaved.len() + self.header.intents.len();
+                (Write::Append(format::append(&self.header, changed)), records)
+            }
+            _ => {
+                (Write::Replace(format::snapshot(&self.header, &self.entries)), self.entries.len())
+            }
+        };
+        self.stored = Some(Stored { header: self.header.clone(), records });
+        Some(write)
+    }
+
+    pub fn header(&self) -> &Header {
+        &self.header
+    }
+
+    pub fn header_mut(&mut self) -> &mut Header {
+        &mut self.header
+    }
+
+    /// The guard of local or of incoming deletions.
+    pub fn guard(&mut self, incoming: bool) -> &mut Guard {
+        if incoming { &mut self.header.incoming } else { &mut self.header.local }
+    }
+
+    pub fn entries(&self) -> &BTreeMap<RelPath, Entry> {
+        &self.entries
+    }
+
+    pub fn get(&self, path: &str) -> Option<&Entry> {
+        self.entries.get(path)
+    }
+
+    /// The number of files and links that sync.
+    pub fn files(&self) -> u64 {
+        self.files
+    }
+
+    /// Their total size.
+    pub fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    pub fn insert(&mut self, path: RelPath, entry: Entry) {
+        if self.entries.get(&path) != Some(&entry) {
+            self.unsaved.insert(path.clone());
+            self.replace(path, Some(entry));
+        }
+    }
+
+    pub fn remove(&mut self, path: &RelPath) {
+        if self.entries.contains_key(path) {
+            self.unsaved.insert(path.clone());
+            self.replace(path.clone(), None);
+        }
+    }
+
+    pub fn set_detached(&mut self, path: &RelPath, detached: bool) {
+        if let Some(entry) = self.entries.get(path).filter(|entry| entry.detached != detached) {
+            self.insert(path.clone(), Entry { detached, ..entry.clone() });
+        }
+    }
+
+    /// Records that an intent was carried out.
+    pub fn fulfil(&mut self, intent: Intent) {
+        if let Step::Save { from: Some(from) } | Step::Rename { from } = &intent.step {
+            self.remove(from);
+        }
+        self.insert(intent.path, intent.entry);
+    }
+
+    fn replace(&mut self, path: RelPath, entry: Option<Entry>) {
+        let size = |entry: &Entry| {
+            (!entry.version.is_directory() && !entry.detached).then_some(entry.stamp.size)
+        };
+        if let Some(size) = entry.as_ref().and_then(size) {
+            (self.files, self.bytes) = (self.files + 1, self.bytes.wrapping_add(size));
+        }
+        let old = match entry {
+            Some(entry) => self.entries.insert(path, entry),
+            None => self.entries.remove(&path),
+        };
+        if let Some(size) = old.as_ref().and_then(size) {
+            (self.files, self.bytes) = (self.files - 1, self.bytes.wrapping_sub(size));
+        }
+    }
+}

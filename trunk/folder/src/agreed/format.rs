@@ -1,0 +1,274 @@
+//! The state file: a sequence of checksummed frames. See `docs/format/folder-state.md`.
+
+use super::{Entry, Intent, Step};
+use crate::disk::{StageId, Stamp};
+use crate::guard::Guard;
+use crate::heads::Summary;
+use rhizome_block::Version;
+use rhizome_files::{Digest, FileId, FolderId, Kind, RelPath, VersionId};
+use serde::{Deserialize, Serialize};
+use serde_bytes::ByteArray;
+use std::collections::BTreeMap;
+
+/// The entries per frame of a snapshot, which bounds the memory for decoding one.
+const SNAPSHOT_FRAME_ENTRIES: usize = 1024;
+
+const RACY: u8 = 1;
+const DETACHED: u8 = 2;
+const UNCONFIRMED: u8 = 4;
+const EXECUTABLE: u8 = 8;
+
+rhizome_block::kind! { FolderState = "folder-state" }
+
+/// Everything but the entries. Each frame repeats it, and the last frame's is in force.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(crate) struct Header {
+    pub folder: FolderId,
+    /// The marker's counter.
+    pub counter: u64,
+    /// Whether files without an entry are still matched against ended versions.
+    pub joining: bool,
+    pub local: Guard,
+    pub incoming: Guard,
+    pub intents: Vec<Intent>,
+}
+
+/// A decoded frame.
+pub(super) struct Frame {
+    pub header: Header,
+    /// New entries, and paths that lost theirs.
+    pub records: Vec<(RelPath, Option<Entry>)>,
+    /// False for all but the last frame of a snapshot.
+    pub is_complete: bool,
+}
+
+#[derive(Deserialize, Serialize)]
+struct WireFrame {
+    k: FolderState,
+    v: Version<1>,
+    folder: ByteArray<16>,
+    counter: u64,
+    joining: bool,
+    complete: bool,
+    local: Guard,
+    incoming: Guard,
+    records: Vec<(RelPath, Option<WireEntry>)>,
+    intents: Vec<(RelPath, WireEntry, WireStep)>,
+}
+
+/// Version, file, kind, hash, flags, executable bit on the disk, stamp, earlier versions.
+#[derive(Deserialize, Serialize)]
+struct WireEntry(
+    ByteArray<16>,
+    ByteArray<16>,
+    Kind,
+    ByteArray<32>,
+    u8,
+    Option<bool>,
+    (u64, u64, i64, i64),
+    Vec<ByteArray<16>>,
+);
+
+#[derive(Deserialize, Serialize)]
+#[serde(rename_all = "kebab-case")]
+enum WireStep {
+    Save(Option<RelPath>),
+    Write(u64),
+    Rename(RelPath),
+}
+
+/// Encodes a whole state file.
+pub(super) fn snapshot(header: &Header, entries: &BTreeMap<RelPath, Entry>) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    let mut records = entries.iter().map(|(path, entry)| (path, Some(entry)));
+    while records.len() > SNAPSHOT_FRAME_ENTRIES {
+        write(&mut bytes, header, records.by_ref().take(SNAPSHOT_FRAME_ENTRIES), false);
+    }
+    write(&mut bytes, header, records, true);
+    bytes
+}
+
+/// Encodes one frame of changes.
+pub(super) fn append<'a>(
+    header: &Header,
+    records: impl Iterator<Item = (&'a RelPath, Option<&'a Entry>)>,
+) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    write(&mut bytes, header, records, true);
+    bytes
+}
+
+/// Decodes the first frame and advances `bytes` past it, unless it is damaged or unknown.
+pub(super) fn read(bytes: &mut &[u8]) -> Option<Frame> {
+    let (length, rest) = bytes.split_first_chunk()?;
+    let (checksum, rest) = rest.split_first_chunk()?;
+    let (body, rest) = rest.split_at_checked(usize::try_from(u64::from_be_bytes(*length)).ok()?)?;
+    if Digest::of(body) != Digest(*checksum) {
+        return None;
+    }
+    let frame: WireFrame = rhizome_block::decode_own(body).ok()?;
+    *bytes = rest;
+    let intent = |(path, entry, step): (_, WireEntry, _)| {
+        let step = match step {
+            WireStep::Save(from) => Step::Save { from },
+            WireStep::Write(id) => Step::Write(StageId(id)),
+            WireStep::Rename(from) => Step::Rename { from },
+        };
+        Intent { path, entry: entry.into(), step }
+    };
+    let WireFrame { counter, joining, local, incoming, .. } = frame;
+    let folder = FolderId(*frame.folder);
+    let intents = frame.intents.into_iter().map(intent).collect();
+    let records = frame.records.into_iter().map(|(path, entry)| (path, entry.map(Entry::from)));
+    let header = Header { folder, counter, joining, local, incoming, intents };
+    Some(Frame { header, records: records.collect(), is_complete: frame.complete })
+}
+
+fn write<'a>(
+    bytes: &mut Vec<u8>,
+    header: &Header,
+    records: impl Iterator<Item = (&'a RelPath, Option<&'a Entry>)>,
+    complete: bool,
+) {
+    let intent = |intent: &Intent| {
+        let step = match intent.step.clone() {
+            Step::Save { from } => WireStep::Save(from),
+            Step::Write(id) => WireStep::Write(id.0),
+            Step::Rename { from } => WireStep::Rename(from),
+        };
+        (intent.path.clone(), WireEntry::from(&intent.entry), step)
+    };
+    let frame = WireFrame {
+        k: FolderState,
+        v: Version,
+        folder: header.folder.0.into(),
+        counter: header.counter,
+        joining: header.joining,
+        complete,
+        local: header.local.clone(),
+        incoming: header.incoming.clone(),
+        records: records.map(|(path, entry)| (path.clone(), entry.map(WireEntry::from))).collect(),
+        intents: header.intents.iter().filter(|_| complete).map(intent).collect(),
+    };
+    let body = rhizome_block::encode(&frame).expect("a frame has only strings, bytes and integers");
+    bytes.extend((body.len() as u64).to_be_bytes());
+    bytes.extend(Digest::of(&body).0);
+    bytes.extend(body);
+}
+
+impl From<&Entry> for WireEntry {
+    fn from(entry: &Entry) -> Self {
+        let Entry { version, stamp, .. } = entry;
+        let flags = (u8::from(entry.racy) * RACY)
+            | (u8::from(entry.detached) * DETACHED)
+            | (u8::from(entry.unconfirmed) * UNCONFIRMED)
+            | (u8::from(version.executable) * EXECUTABLE);
+        Self(
+            version.id.0.into(),
+            version.file.0.into(),
+            version.kind,
+            version.sha256.0.into(),
+            flags,
+            entry.disk_executable,
+            (stamp.size, stamp.inode, stamp.mtime_ns, stamp.ctime_ns),
+            entry.earlier.iter().map(|id| id.0.into()).collect(),
+        )
+    }
+}
+
+impl From<WireEntry> for Entry {
+    fn from(wire: WireEntry) -> Self {
+        let WireEntry(id, file, kind, sha256, flags, disk_executable, stamp, earlier) = wire;
+        let (id, file, sha256) = (VersionId(*id), FileId(*file), Digest(*sha256));
+        let (size, inode, mtime_ns, ctime_ns) = stamp;
+        Self {
+            version: Summary { id, file, kind, sha256, executable: flags & EXECUTABLE != 0 },
+            earlier: earlier.into_iter().map(|id| VersionId(*id)).collect(),
+            stamp: Stamp { size, inode, mtime_ns, ctime_ns },
+            disk_executable,
+            racy: flags & RACY != 0,
+            detached: flags & DETACHED != 0,
+            unconfirmed: flags & UNCONFIRMED != 0,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::agreed::{Agreed, Write};
+    use crate::disk::Found;
+
+    fn path(text: &str) -> RelPath {
+        RelPath::parse(text).unwrap()
+    }
+
+    fn entry(number: u8) -> Entry {
+        let (id, file, sha256) = (VersionId([number; 16]), FileId([9; 16]), Digest::of(&[number]));
+        let version = Summary { id, file, kind: Kind::File, sha256, executable: true };
+        let stamp = Stamp { size: 5, inode: u64::MAX, mtime_ns: -1, ctime_ns: 1 << 60 };
+        Entry::new(version, Found { kind: Kind::File, stamp, executable: None }, true)
+    }
+
+    fn store(agreed: &mut Agreed, file: &mut Vec<u8>) {
+        match agreed.take_write().unwrap() {
+            Write::Append(bytes) => file.extend(bytes),
+            Write::Replace(bytes) => *file = bytes,
+        }
+    }
+
+    /// A state, its file, and the length of the file's first frame.
+    fn sample() -> (Agreed, Vec<u8>, usize) {
+        let (mut agreed, mut file) = (Agreed::new(FolderId([7; 16]), 40), Vec::new());
+        agreed.insert(path("a"), entry(1));
+        agreed.insert(path("b/é"), Entry { detached: true, unconfirmed: true, ..entry(2) });
+        store(&mut agreed, &mut file);
+        let first = file.len();
+        agreed.remove(&path("a"));
+        agreed.insert(path("c"), entry(3).after(&entry(1)));
+        agreed.guard(false).count(1000, 3);
+        let steps =
+            [Step::Save { from: None }, Step::Write(StageId(8)), Step::Rename { from: path("c") }];
+        let intents = steps.map(|step| Intent { path: path("d"), entry: entry(4), step });
+        agreed.header_mut().intents = intents.into();
+        agreed.header_mut().counter = 41;
+        store(&mut agreed, &mut file);
+        (agreed, file, first)
+    }
+
+    #[test]
+    fn version_one_reads_as_it_was_written() {
+        let (agreed, file, _) = sample();
+        let mut read =
+            Agreed::decode(&rhizome_fixture::check("folder-state-v1.bin", &file)).unwrap();
+        assert_eq!((read.header(), read.entries()), (agreed.header(), agreed.entries()));
+        assert_eq!((read.files(), read.bytes()), (1, 5));
+        assert!(read.take_write().is_none());
+    }
+
+    #[test]
+    fn damage_anywhere_leaves_an_earlier_state_or_none() {
+        let (_, file, first) = sample();
+        for at in 0..file.len() {
+            let mut flipped = file.clone();
+            flipped[at] ^= 0x80;
+            for damaged in [&flipped[..], &file[..at]] {
+                let counter = Agreed::decode(damaged).map(|agreed| agreed.header().counter);
+                assert_eq!(counter, (at >= first).then_some(40), "byte {at}");
+            }
+        }
+        let mut torn = Agreed::decode(&file[..first + 1]).unwrap();
+        assert!(matches!(torn.take_write(), Some(Write::Replace(_))));
+    }
+
+    #[test]
+    fn part_of_a_snapshot_is_no_state_and_one_change_appends_little() {
+        let (mut agreed, mut file) = (Agreed::new(FolderId([7; 16]), 40), Vec::new());
+        (0..1500).for_each(|number| agreed.insert(path(&number.to_string()), entry(1)));
+        store(&mut agreed, &mut file);
+        assert_eq!(Agreed::decode(&file).unwrap().files(), 1500);
+        assert!(Agreed::decode(&file[..file.len() - 1]).is_none());
+        agreed.insert(path("7"), entry(2));
+        assert!(matches!(agreed.take_write(), Some(Write::Append(bytes)) if bytes.len() < 400));
+    }
+}

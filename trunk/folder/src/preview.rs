@@ -1,0 +1,97 @@
+//! The dry run of joining a folder: the same scan and planner as a round, and no writes.
+
+use crate::agreed::Agreed;
+use crate::config::Config;
+use crate::content::{Failure, LocalFile};
+use crate::disk::{Disk, Found};
+use crate::local::{Changed, Force};
+use crate::plan::{Save, Trees};
+use crate::report::{Action, Observer, Pause, Planned, Preview, Reason};
+use crate::round::scan::Listing;
+use crate::scope::is_open_database;
+use crate::state::State;
+use crate::store::{Lookup, Status, Store};
+use rhizome_files::{Kind, RelPath};
+use std::collections::BTreeSet;
+
+/// A cancelled dry run returns what it has found so far.
+pub(crate) fn preview(
+    config: &Config,
+    disk: &mut dyn Disk,
+    store: &mut dyn Store,
+    observer: &mut dyn Observer,
+) -> Result<Preview, Pause> {
+    if let Status::Paused(pause) = store.status()? {
+        return Err(pause);
+    }
+    let mut state = State::new(Agreed::new(config.folder, 0));
+    state.read_versions(store)?;
+    let listing = Listing::scan(None, config, &state.trees.agreed, disk, observer)?;
+    let Listing { changed, opaque, unnamed, .. } = listing.unwrap_or_default();
+    (state.trees.local.opaque, state.trees.local.unnamed) = (opaque, unnamed);
+
+    let (mut preview, mut on_disk) = (Preview::default(), BTreeSet::new());
+    for (path, found) in changed.into_iter().filter(|(_, found)| found.kind != Kind::Directory) {
+        on_disk.insert(path.clone());
+        match action(&state.trees, config, &path, found, disk, observer) {
+            Ok(Some(action)) => {
+                preview.actions.push(Planned { path, action, bytes: found.stamp.size })
+            }
+            Ok(None) => preview.unchanged += 1,
+            Err(Failure::Pause(pause)) => return Err(pause),
+            Err(Failure::Cancelled) => break,
+            Err(Failure::Skip(reason)) => drop(state.trees.local.opaque.insert(path, reason)),
+            Err(Failure::Changed) => {
+                let reason = Reason::Unreadable(crate::DiskError::Changed.to_string());
+                state.trees.local.opaque.insert(path, reason);
+            }
+        }
+    }
+    for (path, heads) in state.trees.heads.paths().iter().filter(|_| !observer.is_cancelled()) {
+        let head = heads[0];
+        if head.is_directory() || on_disk.contains(path) || !state.trees.local.is_clean(path) {
+            continue;
+        }
+        let ignored = || disk.ignores(path, head.kind).then_some(Reason::Ignored);
+        match config.excludes(path, head.kind).or_else(ignored) {
+            Some(Reason::NotSelected) => {}
+            Some(reason) => drop(state.trees.local.opaque.insert(path.clone(), reason)),
+            None => {
+                let Lookup::Found(version) = store.lookup(head.id)? else { continue };
+                let (path, action, bytes) = (path.clone(), Action::Download, version.size);
+                preview.actions.push(Planned { path, action, bytes });
+            }
+        }
+    }
+    preview.actions.sort_by(|one, other| one.path.cmp(&other.path));
+    Ok(Preview { skipped: state.skipped(), ..preview })
+}
+
+/// What would happen to a local file, if anything.
+fn action(
+    trees: &Trees,
+    config: &Config,
+    path: &RelPath,
+    found: Found,
+    disk: &mut dyn Disk,
+    observer: &mut dyn Observer,
+) -> Result<Option<Action>, Failure> {
+    if is_open_database(disk, path) {
+        return Err(Failure::Skip(Reason::DatabaseInUse));
+    }
+    let changed = Changed { joining: true, ..Changed::new(found, Force::No, 0, &config.limits) };
+    let is_taken = !trees.heads.at(path.as_str()).is_empty();
+    let plan = match trees.may_be_known(path, &changed) {
+        true => trees.save(path, &changed, LocalFile::at(path, found).hash(disk, observer)?),
+        false => Save::Create,
+    };
+    Ok(match plan {
+        Save::Adopt(_) => None,
+        Save::Stale(ended) if is_taken || trees.heads.of_file(ended.file).next().is_some() => {
+            Some(Action::Update)
+        }
+        Save::Stale(_) => Some(Action::Hold),
+        _ if is_taken || trees.heads.has_below(path) => Some(Action::Conflict),
+        _ => Some(Action::Upload),
+    })
+}

@@ -1,0 +1,87 @@
+//! The paths at which the current versions may differ from the agreed tree.
+
+use crate::Limits;
+use crate::local::RETRY_MS_MAX;
+use crate::report::Reason;
+use crate::tree::{ancestors, below};
+use rhizome_files::RelPath;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The longest delay between checks for missing contents.
+const CONTENT_POLL_MS_MAX: u64 = 10_000;
+
+/// Incoming work.
+#[derive(Debug, Default)]
+pub(crate) struct Queue {
+    /// Paths to examine.
+    pub ready: BTreeSet<RelPath>,
+    /// Paths that were examined and have something to write.
+    pub arriving: BTreeSet<RelPath>,
+    /// Paths that could not be brought up to date. They stay listed while they are tried again.
+    pub waiting: BTreeMap<RelPath, Wait>,
+    /// Files whose removal waits for a decision.
+    pub held: BTreeSet<RelPath>,
+    /// Files whose removal the user has confirmed.
+    pub confirmed: BTreeSet<RelPath>,
+}
+
+/// Why a step was put off, and for how long.
+#[derive(Clone, Debug)]
+pub(crate) struct Wait {
+    /// `None` if it depends on another path, which is itself pending or listed.
+    pub reason: Option<Reason>,
+    pub since_ms: u64,
+    pub retry_ms: u64,
+}
+
+impl Wait {
+    /// The next delay after `previous`. It grows with the time already spent waiting.
+    pub fn after(
+        previous: Option<&Self>,
+        reason: Option<Reason>,
+        now_ms: u64,
+        limits: &Limits,
+    ) -> Self {
+        let previous = previous.filter(|previous| previous.reason == reason);
+        let since_ms = previous.map_or(now_ms, |previous| previous.since_ms);
+        let waited_ms = now_ms.saturating_sub(since_ms);
+        let delay_ms = match &reason {
+            Some(reason) if reason.is_exclusion() => u64::MAX,
+            Some(Reason::ContentMissing) => {
+                (waited_ms / 4).min(CONTENT_POLL_MS_MAX).max(limits.content_poll_ms)
+            }
+            Some(_) => waited_ms.min(RETRY_MS_MAX).max(limits.retry_ms),
+            None => waited_ms.min(RETRY_MS_MAX).max(limits.content_poll_ms),
+        };
+        Self { reason, since_ms, retry_ms: now_ms.saturating_add(delay_ms.max(1)) }
+    }
+
+    pub fn is_for_content(&self) -> bool {
+        self.reason == Some(Reason::ContentMissing)
+    }
+}
+
+impl Queue {
+    pub fn wait(&mut self, path: &RelPath, reason: Option<Reason>, now_ms: u64, limits: &Limits) {
+        let wait = Wait::after(self.waiting.get(path), reason, now_ms, limits);
+        self.waiting.insert(path.clone(), wait);
+    }
+
+    /// Tries the waiting paths that satisfy `is_due` again.
+    pub fn wake(&mut self, is_due: impl Fn(&Wait) -> bool) {
+        let due = self.waiting.iter().filter(|(_, wait)| is_due(wait));
+        self.ready.extend(due.map(|(path, _)| path.clone()));
+    }
+
+    /// Examines `path` again, and the waiting paths above and below it.
+    pub fn wake_around(&mut self, path: &RelPath) {
+        self.ready.insert(path.clone());
+        let above = ancestors(path).filter_map(|at| self.waiting.get_key_value(at));
+        self.ready.extend(above.chain(below(&self.waiting, path)).map(|(path, _)| path.clone()));
+    }
+
+    /// The reason why `path` is listed.
+    pub fn reason(&self, path: &RelPath) -> Option<&Reason> {
+        self.waiting.get(path)?.reason.as_ref()
+    }
+}

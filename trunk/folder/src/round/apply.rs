@@ -1,0 +1,239 @@
+//! Writes incoming versions to the disk. Renames and removals come first, in [`super::leave`].
+
+use super::Round;
+use crate::agreed::{Entry, Intent, Step};
+use crate::content::{Failure, LocalFile, download};
+use crate::disk::{Attributes, DiskError, Expected, Found, StageId, Stamp};
+use crate::heads::Summary;
+use crate::local::{Changed, Force, racy_until_ms};
+use crate::plan::Apply;
+use crate::report::{Pause, Reason};
+use crate::scope::{database_of, is_journal, is_open_database};
+use crate::store::Lookup;
+use rhizome_files::{Kind, RelPath};
+
+impl Round<'_> {
+    pub(super) fn apply(&mut self) -> Result<(), Pause> {
+        let now_ms = self.now_ms;
+        self.state.queue.wake(|wait| wait.retry_ms <= now_ms);
+        let mut leaving = Vec::new();
+        for path in std::mem::take(&mut self.state.queue.ready) {
+            self.state.queue.held.remove(&path);
+            match self.examine(&path) {
+                None => {}
+                Some(Apply::Write(_)) => drop(self.state.queue.arriving.insert(path)),
+                Some(_) => leaving.push(path),
+            }
+        }
+        self.leave(leaving)?;
+        self.arrive()
+    }
+
+    /// Plans a path, and handles the plans that do not touch the disk.
+    pub(super) fn examine(&mut self, path: &RelPath) -> Option<Apply> {
+        let plan = self.state.trees.apply(path, self.config.space);
+        let entry = self.state.trees.agreed.get(path.as_str());
+        match (plan, entry) {
+            (Apply::Nothing, _) => drop(self.state.queue.waiting.remove(path)),
+            (Apply::Blocked, _) => self.wait(path, None),
+            (Apply::Keep, _) if self.config.read_only => self.wait(path, None),
+            (Apply::Adopt(head), Some(old)) => {
+                let entry = Entry::new(head, old.found(), old.racy).after(old);
+                self.agree(path, entry);
+                self.state.queue.waiting.remove(path);
+            }
+            (Apply::Keep, _) => {
+                self.force(path, Force::Save);
+                self.state.queue.waiting.remove(path);
+            }
+            (Apply::Write(head), _) => match self.exclusion(path, head.kind) {
+                None => return Some(Apply::Write(head)),
+                // The selection itself says what it leaves out.
+                Some(Reason::NotSelected) => drop(self.state.queue.waiting.remove(path)),
+                reason => self.wait(path, reason),
+            },
+            (plan, _) => return Some(plan),
+        }
+        None
+    }
+
+    /// Why a version must not be written at `path`.
+    pub(super) fn exclusion(&mut self, path: &RelPath, kind: Kind) -> Option<Reason> {
+        let heads = &self.state.trees.heads;
+        let is_file = |at: RelPath| heads.at(at.as_str()).iter().any(|it| it.kind == Kind::File);
+        if let Some(reason) = self.config.excludes(path, kind) {
+            Some(reason)
+        } else if self.disk.ignores(path, kind) {
+            Some(Reason::Ignored)
+        } else if kind == Kind::File && database_of(path).is_some_and(is_file)
+            || is_journal(self.disk, path, kind)
+        {
+            Some(Reason::DatabaseJournal)
+        } else {
+            None
+        }
+    }
+
+    /// Checks that the file at `path` may be replaced: its version has ended, it is no open
+    /// database, and it has no write that its stamp hides.
+    pub(super) fn check_replaceable(&mut self, path: &RelPath) -> Result<(), Failure> {
+        let Some(entry) = self.state.trees.agreed.get(path.as_str()).cloned() else {
+            return Ok(());
+        };
+        match self.store.lookup(entry.version.id)? {
+            // The store is ahead, and its next changes will say so.
+            Lookup::Found(it) if it.is_current() && it.path == *path => {
+                return Err(Failure::Changed);
+            }
+            Lookup::Found(it) if !it.is_current() => {}
+            Lookup::Expired => {}
+            Lookup::Found(_) | Lookup::Missing => {
+                self.force(path, Force::Save);
+                return Err(Failure::Changed);
+            }
+        }
+        if entry.version.kind == Kind::File && is_open_database(self.disk, path) {
+            return Err(Failure::Skip(Reason::DatabaseInUse));
+        }
+        let file = LocalFile::at(path, entry.found());
+        if entry.racy && file.hash(self.disk, self.observer)? != entry.version.sha256 {
+            self.force(path, Force::Rehash);
+            return Err(Failure::Changed);
+        }
+        Ok(())
+    }
+
+    /// Lists a path whose step failed, and schedules another attempt.
+    pub(super) fn put_off(&mut self, path: &RelPath, failure: Failure) -> Result<(), Pause> {
+        match failure {
+            Failure::Pause(pause) => return Err(pause),
+            Failure::Cancelled => drop(self.state.queue.ready.insert(path.clone())),
+            Failure::Skip(reason) => self.wait(path, Some(reason)),
+            Failure::Changed => {
+                self.requests.touch(path.clone(), false);
+                self.wait(path, None);
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn wait(&mut self, path: &RelPath, reason: Option<Reason>) {
+        self.state.queue.wait(path, reason, self.now_ms, &self.config.limits);
+    }
+
+    /// What [`Disk::place`](crate::Disk::place) or `remove` must find at `path`.
+    pub(super) fn expect(&mut self, path: &RelPath) -> Option<Expected> {
+        let entry = self.state.trees.agreed.get(path.as_str())?;
+        let check_ms = self.now_ms + self.config.limits.racy_ms;
+        self.state.displaced_ms = self.state.displaced_ms.min(check_ms);
+        Some(Expected { stamp: entry.stamp, version: entry.version.id, at_ms: self.now_ms })
+    }
+
+    /// Records a file or directory that this round put on the disk.
+    pub(super) fn arrived(&mut self, path: &RelPath, entry: Entry) {
+        self.agree(path, entry);
+        self.state.queue.waiting.remove(path);
+        self.done.written += 1;
+        let trees = &mut self.state.trees;
+        for parent in path.ancestors() {
+            trees.local.remove_missing(&parent);
+            if trees.agreed.get(parent.as_str()).is_none() {
+                let created = Changed::new(DIRECTORY, Force::No, self.now_ms, &self.config.limits);
+                trees.local.changed.entry(parent).or_insert(created);
+            }
+        }
+    }
+
+    /// Stages one batch of files, then places them.
+    fn arrive(&mut self) -> Result<(), Pause> {
+        let limits = self.config.limits;
+        let (mut intents, mut directories, mut bytes) = (Vec::new(), Vec::new(), 0_u64);
+        while intents.len() + directories.len() < limits.batch_files_max
+            && bytes < limits.batch_bytes_max
+            && !self.observer.is_cancelled()
+            && let Some(path) = self.state.queue.arriving.pop_first()
+        {
+            match self.examine(&path) {
+                None => {}
+                Some(Apply::Write(head)) if head.is_directory() => directories.push((path, head)),
+                Some(Apply::Write(head)) => match self.stage(&path, head) {
+                    Ok(intent) => {
+                        bytes = bytes.saturating_add(intent.entry.stamp.size);
+                        intents.push(intent);
+                    }
+                    Err(failure) => self.put_off(&path, failure)?,
+                },
+                Some(_) => drop(self.state.queue.ready.insert(path)),
+            }
+        }
+        if intents.is_empty() && directories.is_empty() {
+            return Ok(());
+        }
+        self.disk.flush()?;
+        self.state.trees.agreed.header_mut().intents = intents;
+        self.state.advance(self.disk)?;
+        for (path, head) in directories {
+            match self.disk.create_directory(&path) {
+                Ok(()) => self.arrived(&path, Entry::new(head, DIRECTORY, false)),
+                Err(error) => self.put_off(&path, write_failure(error))?,
+            }
+        }
+        for intent in std::mem::take(&mut self.state.trees.agreed.header_mut().intents) {
+            if let Err(failure) = self.place(&intent) {
+                self.put_off(&intent.path, failure)?;
+            }
+        }
+        self.disk.flush()?;
+        self.state.advance(self.disk)?;
+        Ok(self.disk.clear_staged()?)
+    }
+
+    fn stage(&mut self, path: &RelPath, head: Summary) -> Result<Intent, Failure> {
+        let version = self.current(head.id)?.ok_or(Failure::Changed)?;
+        self.check_replaceable(path)?;
+        let (kind, size, mtime_ms) = (version.kind, version.size, version.mtime_ms);
+        let executable = version.executable && !self.config.space;
+        let id = StageId(u64::from_be_bytes(self.ids.draw()));
+        let attributes = Attributes { kind, size, mtime_ms, executable };
+        download(self.store, self.observer, &version, |contents| {
+            self.disk.stage(id, attributes, contents).map_err(write_failure)
+        })?;
+        // After a crash, this stamp matches no file, so the file is read again.
+        let stamp = Stamp { size, ..Stamp::default() };
+        let mut entry =
+            Entry::new(head, Found { kind, stamp, executable: Some(executable) }, false);
+        let old = self.state.trees.agreed.get(path.as_str());
+        if let Some(old) = old.filter(|old| version.parents == [old.version.id]) {
+            entry = entry.after(old);
+        }
+        Ok(Intent { path: path.clone(), entry, step: Step::Write(id) })
+    }
+
+    fn place(&mut self, Intent { path, entry, step }: &Intent) -> Result<(), Failure> {
+        let Step::Write(id) = step else { unreachable!("only writes are staged") };
+        if is_open_database(self.disk, path) {
+            return Err(Failure::Skip(Reason::DatabaseInUse));
+        }
+        let replaces = self.expect(path);
+        let found = self.disk.place(*id, path, replaces).map_err(write_failure)?;
+        // Any later write moves the modification time away from the one that was set.
+        let modified = Stamp { ctime_ns: 0, ..found.stamp };
+        let racy = racy_until_ms(modified, self.now_ms, &self.config.limits).is_some();
+        let (stamp, disk_executable) = (found.stamp, found.executable);
+        self.arrived(path, Entry { stamp, disk_executable, racy, ..entry.clone() });
+        Ok(())
+    }
+}
+
+const DIRECTORY: Found = Found {
+    kind: Kind::Directory,
+    stamp: Stamp { size: 0, inode: 0, mtime_ns: 0, ctime_ns: 0 },
+    executable: None,
+};
+
+pub(super) fn write_failure(error: DiskError) -> Failure {
+    match error {
+        DiskError::Changed => Failure::Changed,
+        error => Failure::Skip(Reason::of_write(error)),
+    }
+}

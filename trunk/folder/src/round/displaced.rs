@@ -1,0 +1,117 @@
+//! Watches replaced and removed files. A program that had one open may still write to it, and such
+//! a write becomes a version.
+
+use super::Round;
+use crate::config::MINUTE_MS;
+use crate::content::{Failure, LocalFile, is_available};
+use crate::disk::{Displaced, Source, Stamp};
+use crate::local::quiet_at_ms;
+use crate::report::{Pause, Reason};
+use crate::resolve::derived;
+use crate::store::{Change, Lookup};
+use rhizome_files::{FileId, Version, VersionId};
+
+/// What is known about a displaced file.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Watch {
+    /// The version that holds its contents, as of `stamp`.
+    version: VersionId,
+    stamp: Stamp,
+    /// When it was displaced or last saved.
+    since_ms: u64,
+}
+
+impl Round<'_> {
+    pub(super) fn check_displaced(&mut self) -> Result<(), Pause> {
+        if self.state.displaced_ms > self.now_ms {
+            return Ok(());
+        }
+        let mut known = std::mem::take(&mut self.state.displaced);
+        let mut next_ms = u64::MAX;
+        for file in self.disk.displaced()? {
+            let (version, stamp) = (file.expected.version, file.expected.stamp);
+            let saved = known.remove(&file.id);
+            let mut watch =
+                saved.unwrap_or(Watch { version, stamp, since_ms: file.expected.at_ms });
+            let check_ms = match self.watch(&file, &mut watch) {
+                Ok(check_ms) => check_ms,
+                Err(Failure::Pause(pause)) => return Err(pause),
+                Err(_) => self.now_ms + MINUTE_MS,
+            };
+            next_ms = next_ms.min(check_ms);
+            if watch.stamp != stamp {
+                self.state.displaced.insert(file.id, watch);
+            }
+        }
+        self.state.displaced_ms = next_ms;
+        Ok(())
+    }
+
+    /// Saves or discards a file if it is time to, and returns when to look at it again.
+    fn watch(&mut self, file: &Displaced, watch: &mut Watch) -> Result<u64, Failure> {
+        let (limits, stamp) = (&self.config.limits, file.found.stamp);
+        if (stamp.size, stamp.mtime_ns) != (watch.stamp.size, watch.stamp.mtime_ns) {
+            let quiet_ms = quiet_at_ms(file.found, self.now_ms, limits);
+            // A time from another clock would never become old enough.
+            if quiet_ms > self.now_ms && quiet_ms != self.now_ms + limits.quiet_ms {
+                return Ok(quiet_ms);
+            }
+            let version = self.save_displaced(file, watch.version)?;
+            *watch = Watch { version, stamp, since_ms: self.now_ms };
+        }
+        let until_ms = watch.since_ms.saturating_add(limits.displaced_ms);
+        if self.now_ms < until_ms {
+            return Ok(until_ms.min(self.now_ms + MINUTE_MS));
+        }
+        let version = self.version(watch.version)?;
+        let is_in_history = version.map_or(Ok(false), |it| is_available(self.store, &it))?;
+        let until_ms = watch.since_ms.saturating_add(self.config.retention_ms);
+        if !is_in_history && self.now_ms < until_ms {
+            return Ok(until_ms);
+        }
+        self.disk.discard(file.id).map_err(|_| Failure::Changed)?;
+        Ok(u64::MAX)
+    }
+
+    /// The id derives from the contents, so saving them again after a crash adds nothing.
+    fn save_displaced(
+        &mut self,
+        file: &Displaced,
+        parent: VersionId,
+    ) -> Result<VersionId, Failure> {
+        if self.config.read_only {
+            return Err(Failure::Skip(Reason::ReadOnly));
+        }
+        let Displaced { id, path, found, .. } = file;
+        let local = LocalFile { source: Source::Displaced(*id), path, found: *found };
+        let (sha256, content) = local.upload(self.disk, self.store, self.observer)?;
+        let old = self.version(parent)?;
+        if old.as_ref().is_some_and(|old| old.sha256 == sha256) {
+            return Ok(parent);
+        }
+        let version = Version {
+            id: parent,
+            file: old.as_ref().map_or(FileId::split_from(parent), |old| old.file),
+            parents: vec![parent],
+            path: path.clone(),
+            kind: found.kind,
+            content,
+            size: found.stamp.size,
+            sha256,
+            mtime_ms: found.stamp.mtime_ns.div_euclid(1_000_000),
+            executable: old.is_some_and(|old| old.executable),
+            device: self.config.device.clone(),
+            from_ms: 0,
+            until_ms: 0,
+        };
+        let version = derived(version, self.now_ms);
+        let id = version.id;
+        if self.store.lookup(id)? == Lookup::Missing {
+            let end = self.state.trees.heads.contains(parent).then_some(parent);
+            let change = Change { add: vec![version], end: end.into_iter().collect() };
+            self.commit(&[change]).map_err(|error| Failure::Pause(error.into()))?;
+            self.done.saved += 1;
+        }
+        Ok(id)
+    }
+}

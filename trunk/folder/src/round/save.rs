@@ -1,0 +1,243 @@
+//! Turns local changes into versions.
+
+use super::Round;
+use crate::agreed::{Entry, Intent, Step};
+use crate::content::{Failure, LocalFile, is_available};
+use crate::heads::Summary;
+use crate::local::{Changed, racy_until_ms, to_ms};
+use crate::plan::Save;
+use crate::report::{Pause, Reason};
+use crate::scope::is_open_database;
+use crate::store::{Change, Lookup, StoreError};
+use crate::tree::below;
+use rhizome_files::{BlobRef, Digest, FileId, Kind, RelPath, UNTIL_MAX, Version, VersionId};
+
+impl Round<'_> {
+    /// Saves one batch of the changes that are ready.
+    pub(super) fn save(&mut self) -> Result<(), Pause> {
+        let limits = self.config.limits;
+        let changed = self.state.trees.local.changed.iter();
+        let ready = changed.filter(|(_, changed)| changed.ready_ms <= self.now_ms);
+        let ready = ready.take(limits.batch_files_max).map(|(path, it)| (path.clone(), it.clone()));
+        let (mut changes, mut intents, mut bytes) = (Vec::new(), Vec::new(), 0_u64);
+        for (path, mut changed) in ready.collect::<Vec<_>>() {
+            if bytes >= limits.batch_bytes_max || self.observer.is_cancelled() {
+                break;
+            }
+            match self.prepare(&path, &mut changed) {
+                Ok(prepared) => {
+                    bytes = bytes.saturating_add(changed.found.stamp.size);
+                    self.state.trees.local.changed.remove(&path);
+                    self.state.queue.wake_around(&path);
+                    let (change, intent) = prepared.unzip();
+                    changes.extend(change);
+                    intents.extend(intent);
+                    continue;
+                }
+                Err(Failure::Cancelled) => {}
+                Err(Failure::Pause(pause)) => return Err(pause),
+                Err(Failure::Skip(Reason::RateLimited)) => {
+                    changed.failure = Some((Reason::RateLimited, self.now_ms));
+                }
+                Err(Failure::Skip(reason)) => changed.fail(reason, self.now_ms, &limits),
+                Err(Failure::Changed) => {
+                    changed.ready_ms = self.now_ms + limits.quiet_ms.max(1);
+                    self.requests.touch(path.clone(), false);
+                }
+            }
+            self.state.trees.local.changed.insert(path, changed);
+        }
+        self.publish(&changes, intents)?;
+
+        let trees = &mut self.state.trees;
+        let is_open = |changed: &Changed| changed.joining && changed.is_pending();
+        if trees.agreed.header().joining && !trees.local.changed.values().any(is_open) {
+            trees.agreed.header_mut().joining = false;
+            trees.ended.clear();
+        }
+        Ok(())
+    }
+
+    fn publish(&mut self, changes: &[Change], intents: Vec<Intent>) -> Result<(), Pause> {
+        if intents.is_empty() {
+            return Ok(());
+        }
+        self.state.trees.agreed.header_mut().intents = intents;
+        self.state.advance(self.disk)?;
+        self.commit(changes)?;
+        for intent in std::mem::take(&mut self.state.trees.agreed.header_mut().intents) {
+            self.agree(&intent.path, intent.entry.clone());
+            self.state.trees.agreed.fulfil(intent);
+            self.done.saved += 1;
+        }
+        Ok(())
+    }
+
+    /// Reads a changed file. Returns its new version, or updates its entry if it needs none.
+    fn prepare(
+        &mut self,
+        path: &RelPath,
+        changed: &mut Changed,
+    ) -> Result<Option<(Change, Intent)>, Failure> {
+        let found = changed.found;
+        self.check_readable(path, changed)?;
+        let file = LocalFile::at(path, found);
+        let is_directory = found.kind == Kind::Directory;
+        let (sha256, mut content) = if is_directory || self.state.trees.may_be_known(path, changed)
+        {
+            (file.hash(self.disk, self.observer)?, None)
+        } else {
+            self.check_limits(path, changed)?;
+            file.upload(self.disk, self.store, self.observer)?
+        };
+        let racy = racy_until_ms(found.stamp, self.now_ms, &self.config.limits).is_some();
+        let old = self.state.trees.agreed.get(path.as_str()).cloned();
+        let plan = self.state.trees.save(path, changed, sha256);
+        let known = match (&plan, old) {
+            (Save::Restamp, Some(old)) => {
+                Entry { stamp: found.stamp, disk_executable: found.executable, racy, ..old }
+            }
+            (Save::Adopt(head), _) => Entry::new(*head, found, racy),
+            (Save::Stale(ended), _) => {
+                Entry { unconfirmed: true, ..Entry::new(*ended, found, racy) }
+            }
+            // A directory needs no version to hold the files that others write.
+            (Save::Create, None) if is_directory && self.config.read_only => return Ok(None),
+            _ => {
+                self.check_limits(path, changed)?;
+                let from = if let Save::Rename(from) = &plan { from } else { path };
+                if content.is_none() && found.stamp.size > 0 {
+                    content = self.content_for(file, from, sha256)?;
+                }
+                return Ok(Some(self.new_version(path, changed, &plan, (sha256, content))?));
+            }
+        };
+        self.agree(path, known);
+        Ok(None)
+    }
+
+    fn check_readable(&mut self, path: &RelPath, changed: &mut Changed) -> Result<(), Failure> {
+        if changed.found.kind == Kind::Directory {
+            let is_there =
+                matches!(self.disk.stat(path), Ok(Some(it)) if it.kind == Kind::Directory);
+            return if is_there { Ok(()) } else { Err(Failure::Changed) };
+        }
+        // A file that replaced a directory waits for the deletion of the files that were in it.
+        if below(self.state.trees.agreed.entries(), path).next().is_some() {
+            changed.ready_ms = self.now_ms + self.config.limits.quiet_ms.max(1);
+            return Err(Failure::Cancelled);
+        }
+        if is_open_database(self.disk, path) {
+            return Err(Failure::Skip(Reason::DatabaseInUse));
+        }
+        Ok(())
+    }
+
+    fn check_limits(&mut self, path: &RelPath, changed: &mut Changed) -> Result<(), Failure> {
+        if self.config.read_only {
+            return Err(Failure::Skip(Reason::ReadOnly));
+        }
+        if self.room == 0 {
+            self.is_at_limit = true;
+            return Err(Failure::Cancelled);
+        }
+        let allowed_ms = self.state.rates.allowed_ms(path, &self.config.limits);
+        if allowed_ms > self.now_ms {
+            changed.ready_ms = allowed_ms;
+            return Err(Failure::Skip(Reason::RateLimited));
+        }
+        Ok(())
+    }
+
+    /// Reuses the contents of the entry at `from` if they are equal and here, and uploads otherwise.
+    fn content_for(
+        &mut self,
+        file: LocalFile<'_>,
+        from: &RelPath,
+        sha256: Digest,
+    ) -> Result<Option<BlobRef>, Failure> {
+        let entry = self.state.trees.agreed.get(from.as_str());
+        if let Some(id) = entry.filter(|it| it.version.sha256 == sha256).map(|it| it.version.id)
+            && let Some(version) = self.version(id)?
+            && (version.sha256, version.size) == (sha256, file.found.stamp.size)
+            && version.content.is_some()
+            && is_available(self.store, &version)?
+        {
+            return Ok(version.content);
+        }
+        let (uploaded, content) = file.upload(self.disk, self.store, self.observer)?;
+        if uploaded == sha256 { Ok(content) } else { Err(Failure::Changed) }
+    }
+
+    fn new_version(
+        &mut self,
+        path: &RelPath,
+        changed: &Changed,
+        plan: &Save,
+        (sha256, content): (Digest, Option<BlobRef>),
+    ) -> Result<(Change, Intent), StoreError> {
+        let (found, limits) = (changed.found, &self.config.limits);
+        let from = if let Save::Rename(from) = plan { Some(from.clone()) } else { None };
+        let old_path = from.as_ref().unwrap_or(path);
+        let old = self.state.trees.agreed.get(old_path.as_str()).cloned();
+        let parent = old.as_ref().map(|old| self.state.trees.parent(old_path, old));
+        let mut version = Version {
+            id: VersionId(self.ids.draw()),
+            file: FileId(self.ids.draw()),
+            parents: Vec::new(),
+            path: path.clone(),
+            kind: found.kind,
+            content,
+            size: if found.kind == Kind::Directory { 0 } else { found.stamp.size },
+            sha256,
+            mtime_ms: found.stamp.mtime_ns.div_euclid(1_000_000),
+            executable: found.kind == Kind::File && found.executable == Some(true),
+            device: self.config.device.clone(),
+            from_ms: self.now_ms,
+            until_ms: UNTIL_MAX,
+        };
+        let mut end: Vec<_> = parent.iter().map(|parent| parent.id).collect();
+        let old = old.filter(|_| *plan != Save::Create);
+        if let (Some(old), Some(parent)) = (&old, parent) {
+            version.file = parent.file;
+            version.executable = old.next_executable(&found);
+            end.extend(self.surviving_ancestor(parent.id, old)?);
+            version.parents = end.clone();
+            if *plan == Save::Edit {
+                let previous_ms = to_ms(old.stamp.ctime_ns) + limits.quiet_ms;
+                self.state.rates.count(path, previous_ms, self.now_ms, limits);
+            }
+        }
+        end.retain(|id| self.state.trees.heads.contains(*id));
+        if let Some(from) = &from {
+            self.state.trees.local.remove_missing(from);
+            self.state.queue.wake_around(from);
+        }
+        self.room -= 1;
+        let racy = racy_until_ms(found.stamp, self.now_ms, limits).is_some();
+        let mut entry = Entry::new(Summary::of(&version), found, racy);
+        if let Some(old) = &old {
+            entry = entry.after(old);
+        }
+        let intent = Intent { path: path.clone(), entry, step: Step::Save { from } };
+        Ok((Change { add: vec![version], end }, intent))
+    }
+
+    /// If `parent` has vanished, its newest ancestor that was on this disk and has not.
+    fn surviving_ancestor(
+        &mut self,
+        parent: VersionId,
+        entry: &Entry,
+    ) -> Result<Option<VersionId>, StoreError> {
+        if self.state.trees.heads.contains(parent) || self.store.lookup(parent)? != Lookup::Missing
+        {
+            return Ok(None);
+        }
+        for id in &entry.earlier {
+            if self.store.lookup(*id)? != Lookup::Missing {
+                return Ok(Some(*id));
+            }
+        }
+        Ok(None)
+    }
+}

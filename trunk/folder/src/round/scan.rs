@@ -1,0 +1,215 @@
+//! Scans the disk, and records how it differs from the agreed tree.
+
+use super::Round;
+use crate::agreed::Agreed;
+use crate::config::Config;
+use crate::disk::{Disk, DiskError, Found, Scanned};
+use crate::local::{Changed, Force, Missing};
+use crate::plan::Trees;
+use crate::report::{Observer, Pause, Progress, Reason};
+use crate::scope::is_journal;
+use crate::tree::{ancestors, covering, take_within, within};
+use rhizome_files::{Kind, RelPath};
+use std::collections::BTreeMap;
+use std::ops::ControlFlow;
+
+/// The result of one scan.
+#[derive(Default)]
+pub(crate) struct Listing {
+    /// The agreed paths that exist, in order.
+    present: Vec<RelPath>,
+    pub changed: BTreeMap<RelPath, Found>,
+    pub opaque: BTreeMap<RelPath, Reason>,
+    pub unnamed: BTreeMap<String, Reason>,
+}
+
+impl Listing {
+    /// Scans `root`, unless the observer cancels.
+    pub fn scan(
+        root: Option<&RelPath>,
+        config: &Config,
+        agreed: &Agreed,
+        disk: &mut dyn Disk,
+        observer: &mut dyn Observer,
+    ) -> Result<Option<Self>, DiskError> {
+        let (mut listing, mut count, mut is_cancelled) = (Self::default(), 0, false);
+        disk.scan(root, &mut |scanned| {
+            listing.add(scanned, config, agreed);
+            count += 1;
+            observer.progress(Progress::Scanning(count));
+            is_cancelled |= observer.is_cancelled();
+            if is_cancelled { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        })?;
+        let Self { present, changed, opaque, .. } = &mut listing;
+        present.sort_unstable();
+        let journals = changed.iter().filter(|(path, found)| is_journal(disk, path, found.kind));
+        opaque.extend(journals.map(|(path, _)| (path.clone(), Reason::DatabaseJournal)));
+        changed.retain(|path, _| covering(opaque, path).is_none());
+        Ok((!is_cancelled).then_some(listing))
+    }
+
+    fn add(&mut self, scanned: Scanned, config: &Config, agreed: &Agreed) {
+        let is_top = |path: &RelPath| {
+            path.parent().is_none_or(|parent| config.excludes(&parent, Kind::Directory).is_none())
+        };
+        match scanned {
+            Scanned::Found(path, found) => match config.excludes(&path, found.kind) {
+                Some(reason) => self.opaque.extend(is_top(&path).then_some((path, reason))),
+                None => {
+                    let entry = agreed.entries().get_key_value(&path);
+                    self.present.extend(entry.map(|(path, _)| path.clone()));
+                    if !entry.is_some_and(|(_, entry)| entry.matches(&found)) {
+                        self.changed.insert(path, found);
+                    }
+                }
+            },
+            Scanned::Skipped(path, reason) => {
+                let reason = config.excludes(&path, Kind::Directory).unwrap_or(reason);
+                self.opaque.extend(is_top(&path).then_some((path, reason)));
+            }
+            Scanned::Unnamed(name, reason) => {
+                if RelPath::parse(&name).map_or(true, |path| is_top(&path)) {
+                    self.unnamed.insert(name, reason);
+                }
+            }
+        }
+    }
+}
+
+impl Round<'_> {
+    /// Runs the scans that are requested or due. One that is cancelled stays requested.
+    pub(super) fn scan(&mut self) -> Result<(), Pause> {
+        if self.requests.everything || self.full_scan_ms() <= self.now_ms {
+            self.requests.everything = true;
+            if !self.scan_root(None)? {
+                return Ok(());
+            }
+            self.requests.everything = false;
+            self.requests.touched.clear();
+            self.state.scanned_ms = Some(self.now_ms);
+            self.state.displaced_ms = self.now_ms;
+            self.state.rates.prune(self.now_ms);
+            self.state.queue.wake(|_| true);
+            self.state.unresolved.values_mut().for_each(|wait| wait.retry_ms = self.now_ms);
+        }
+        while let Some((path, ())) = self.requests.touched.pop_first() {
+            let Some(root) = self.root_for(&path) else { continue };
+            if !self.scan_root(Some(&root))? {
+                self.requests.touch(path, false);
+                return Ok(());
+            }
+            take_within(&mut self.requests.touched, Some(&root));
+            if self.state.queue.reason(&path) == Some(&Reason::DatabaseInUse) {
+                self.state.queue.ready.insert(path);
+            }
+        }
+        let now_ms = self.now_ms;
+        let mut due = std::mem::take(&mut self.requests.written);
+        let rechecks = self.state.trees.local.rechecks.extract_if(.., |_, at_ms| *at_ms <= now_ms);
+        due.extend(rechecks.map(|(path, _)| path));
+        due.iter().for_each(|path| self.force(path, Force::Rehash));
+        Ok(())
+    }
+
+    /// What to scan for a touched path: its topmost ancestor that is not a known directory.
+    fn root_for(&self, path: &RelPath) -> Option<RelPath> {
+        let Trees { local, agreed, .. } = &self.state.trees;
+        let is_known = |at: &str| match local.changed.get(at) {
+            Some(changed) => changed.found.kind == Kind::Directory,
+            None => {
+                agreed.get(at).is_some_and(|entry| entry.version.is_directory())
+                    && !local.opaque.contains_key(at)
+                    && !local.missing().contains_key(at)
+            }
+        };
+        let Some(top) = ancestors(path).find(|at| !is_known(at)) else { return Some(path.clone()) };
+        let is_excluded = local.opaque.get(top).is_some_and(Reason::is_exclusion);
+        RelPath::parse(top).ok().filter(|_| !is_excluded)
+    }
+
+    /// Returns whether the scan finished.
+    fn scan_root(&mut self, root: Option<&RelPath>) -> Result<bool, Pause> {
+        let agreed = &self.state.trees.agreed;
+        let listing = Listing::scan(root, self.config, agreed, self.disk, self.observer)?;
+        let Some(Listing { present, changed, opaque, unnamed }) = listing else { return Ok(false) };
+        let local = &mut self.state.trees.local;
+        take_within(&mut local.opaque, root);
+        local.opaque.extend(opaque);
+        let prefix = root.map_or(String::new(), |root| format!("{root}/"));
+        local.unnamed.retain(|name, _| !name.starts_with(&prefix));
+        local.unnamed.extend(unnamed);
+
+        self.record_missing(root, &present);
+        self.record_changed(root, changed);
+        let Trees { heads, agreed, .. } = &self.state.trees;
+        let agrees = |path: &RelPath| match (heads.at(path.as_str()), agreed.get(path.as_str())) {
+            ([head], Some(entry)) => head.id == entry.version.id,
+            _ => false,
+        };
+        let paths = within(heads.paths(), root).map(|(path, _)| path);
+        let paths = paths.chain(within(agreed.entries(), root).map(|(path, _)| path));
+        let queue = &mut self.state.queue;
+        let differing = paths.filter(|path| !agrees(path) && !queue.waiting.contains_key(*path));
+        queue.ready.extend(differing.cloned());
+        Ok(true)
+    }
+
+    fn record_missing(&mut self, root: Option<&RelPath>, present: &[RelPath]) {
+        let Trees { local, agreed, .. } = &mut self.state.trees;
+        let before = local.take_missing(root);
+        let (mut toggled, mut forgotten) = (Vec::new(), Vec::new());
+        for (path, entry) in within(agreed.entries(), root) {
+            let kind = entry.version.kind;
+            if let Some((_, reason)) = covering(&local.opaque, path) {
+                toggled.extend(
+                    (reason.is_exclusion() && !entry.detached).then(|| (path.clone(), true)),
+                );
+            } else if present.binary_search(path).is_ok() {
+                toggled.extend(entry.detached.then(|| (path.clone(), false)));
+                if entry.racy {
+                    local.rechecks.entry(path.clone()).or_insert(self.now_ms);
+                }
+            } else if entry.detached
+                || self.config.excludes(path, kind).is_some()
+                || self.disk.ignores(path, kind)
+            {
+                forgotten.push(path.clone());
+            } else {
+                let ready_ms = self.now_ms + self.config.limits.quiet_ms;
+                let new = Missing { sha256: entry.version.sha256, ready_ms, confirmed: false };
+                local.insert_missing(path.clone(), before.get(path).copied().unwrap_or(new));
+            }
+        }
+        toggled.iter().for_each(|(path, detached)| agreed.set_detached(path, *detached));
+        forgotten.iter().for_each(|path| agreed.remove(path));
+    }
+
+    fn record_changed(&mut self, root: Option<&RelPath>, found: BTreeMap<RelPath, Found>) {
+        let Trees { local, agreed, .. } = &mut self.state.trees;
+        let is_joining = agreed.header().joining && self.state.scanned_ms.is_none();
+        let mut before = take_within(&mut local.changed, root);
+        for (path, found) in found {
+            let mut changed = Changed::new(found, Force::No, self.now_ms, &self.config.limits);
+            changed.joining = is_joining;
+            if let Some(old) = before.remove(&path) {
+                changed.force = old.force;
+                if old.found == found || [old.found.kind, found.kind] == [Kind::Directory; 2] {
+                    changed.joining = old.joining;
+                    if old.failure.is_none() {
+                        changed.ready_ms = old.ready_ms;
+                    }
+                }
+            }
+            local.changed.insert(path, changed);
+        }
+        // The rest look unchanged, or are gone.
+        for (path, old) in before {
+            let entry = agreed.get(path.as_str()).filter(|_| local.is_clean(&path));
+            if let Some(entry) = entry.filter(|_| old.force != Force::No) {
+                let new = Changed::new(entry.found(), old.force, self.now_ms, &self.config.limits);
+                let is_same = old.found == new.found && old.failure.is_none();
+                local.changed.insert(path, if is_same { old } else { new });
+            }
+        }
+    }
+}

@@ -1,0 +1,297 @@
+//! Everything that the engine keeps in memory for a folder: loading it, recovering from a crash,
+//! following the store, and reporting on it.
+
+use crate::agreed::{Agreed, Intent, Step, Write};
+use crate::config::Config;
+use crate::disk::{Disk, DiskError, DisplacedId, Marker};
+use crate::heads::{Heads, Summary};
+use crate::ids::Ids;
+use crate::local::Local;
+use crate::plan::Trees;
+use crate::queue::{Queue, Wait};
+use crate::rate::Rates;
+use crate::report::{Pause, Reason, Report, Skipped};
+use crate::round::displaced::Watch;
+use crate::store::{Lookup, Store, StoreError, Update};
+use crate::tree::below;
+use rhizome_files::{Kind, RelPath, Version, VersionId};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A loaded folder.
+#[derive(Debug)]
+pub(crate) struct State {
+    pub trees: Trees,
+    pub queue: Queue,
+    pub rates: Rates,
+    /// Resolutions that wait for contents, by the lower version.
+    pub unresolved: BTreeMap<VersionId, Wait>,
+    pub displaced: BTreeMap<DisplacedId, Watch>,
+    /// When to look at the displaced files.
+    pub displaced_ms: u64,
+    /// When the last full scan was, if there has been one.
+    pub scanned_ms: Option<u64>,
+    /// Why version documents are invalid, by id.
+    invalid: BTreeMap<String, Reason>,
+}
+
+impl From<DiskError> for Pause {
+    fn from(error: DiskError) -> Self {
+        Self::Disk(error)
+    }
+}
+
+impl From<StoreError> for Pause {
+    fn from(error: StoreError) -> Self {
+        Self::Store(error.to_string())
+    }
+}
+
+impl State {
+    pub fn new(agreed: Agreed) -> Self {
+        let (heads, local) = (Heads::default(), Local::default());
+        Self {
+            trees: Trees { heads, local, agreed, ended: BTreeMap::new() },
+            queue: Queue::default(),
+            rates: Rates::default(),
+            unresolved: BTreeMap::new(),
+            displaced: BTreeMap::new(),
+            displaced_ms: 0,
+            scanned_ms: None,
+            invalid: BTreeMap::new(),
+        }
+    }
+
+    /// Loads the agreed tree if it belongs to this marker, and otherwise joins afresh.
+    pub fn load(
+        config: &Config,
+        marker: Marker,
+        disk: &mut dyn Disk,
+        store: &mut dyn Store,
+        ids: &mut Ids,
+    ) -> Result<Self, Pause> {
+        // The marker is written first, so a crash can leave it one ahead.
+        let stored = Agreed::decode(&disk.load_state()?).filter(|agreed| {
+            [agreed.header().folder, marker.folder] == [config.folder; 2]
+                && matches!(marker.counter.checked_sub(agreed.header().counter), Some(0 | 1))
+        });
+        let agreed = if let Some(mut agreed) = stored {
+            // A failed round may have left changes that are visible but not durable.
+            disk.flush()?;
+            agreed.header_mut().counter = marker.counter;
+            for intent in std::mem::take(&mut agreed.header_mut().intents) {
+                if was_carried_out(&intent, &agreed, disk, store)? {
+                    agreed.fulfil(intent);
+                }
+            }
+            agreed
+        } else {
+            // A random start keeps the counters of earlier joins from matching by chance.
+            let counter = 1 + (u64::from_be_bytes(ids.draw()) >> 16);
+            disk.set_marker(Marker { folder: config.folder, counter })?;
+            Agreed::new(config.folder, counter)
+        };
+        let mut state = Self::new(agreed);
+        state.persist(disk)?;
+        disk.clear_staged()?;
+        state.read_versions(store)?;
+        let racy = state.trees.agreed.entries().iter().filter(|(_, entry)| entry.racy);
+        state.trees.local.rechecks = racy.map(|(path, _)| (path.clone(), 0)).collect();
+        Ok(state)
+    }
+
+    /// The marker that the directory must have.
+    pub fn marker(&self) -> Marker {
+        let header = self.trees.agreed.header();
+        Marker { folder: header.folder, counter: header.counter }
+    }
+
+    /// Brings the state file up to date.
+    pub fn persist(&mut self, disk: &mut dyn Disk) -> Result<(), DiskError> {
+        match self.trees.agreed.take_write() {
+            Some(Write::Append(bytes)) => disk.append_state(&bytes),
+            Some(Write::Replace(bytes)) => disk.replace_state(&bytes),
+            None => Ok(()),
+        }
+    }
+
+    /// Advances the marker and stores the state, so that no earlier copy of the directory matches.
+    pub fn advance(&mut self, disk: &mut dyn Disk) -> Result<(), Pause> {
+        // Writing a marker into the mount point of a missing disk would make it look emptied.
+        if disk.marker()? != Some(self.marker()) {
+            return Err(Pause::MarkerMissing);
+        }
+        self.trees.agreed.header_mut().counter += 1;
+        disk.set_marker(self.marker())?;
+        Ok(self.persist(disk)?)
+    }
+
+    /// Reads all current versions, and the ended ones if the folder is joining.
+    pub fn read_versions(&mut self, store: &mut dyn Store) -> Result<(), StoreError> {
+        self.trees.heads = Heads::default();
+        self.trees.ended.clear();
+        self.invalid.clear();
+        store.current(&mut |update| self.update(update))?;
+        if self.trees.agreed.header().joining {
+            store
+                .ended(&mut |version| self.remember(version.path.clone(), Summary::of(&version)))?;
+        }
+        let Trees { heads, agreed, .. } = &self.trees;
+        let ended = agreed.entries().iter().filter(|(_, entry)| !heads.contains(entry.version.id));
+        self.queue.ready.extend(ended.map(|(path, _)| path.clone()));
+        Ok(())
+    }
+
+    /// Applies the store's changes.
+    pub fn follow(&mut self, store: &mut dyn Store) -> Result<(), StoreError> {
+        let Some(updates) = store.changes()? else { return self.read_versions(store) };
+        updates.into_iter().for_each(|update| self.update(update));
+        Ok(())
+    }
+
+    /// Records a version's present state.
+    pub fn learn(&mut self, version: &Version) {
+        let summary = Summary::of(version);
+        if version.is_current()
+            && self.trees.heads.get(version.id) == Some((&version.path, summary))
+        {
+            return;
+        }
+        self.forget(version.id);
+        if !version.is_current() {
+            return self.remember(version.path.clone(), summary);
+        }
+        // Both trees share one allocation of the path.
+        let agreed = self.trees.agreed.entries().get_key_value(&version.path);
+        let path = agreed.map_or(&version.path, |(path, _)| path).clone();
+        if agreed.is_none_or(|(_, entry)| entry.version.id != version.id) {
+            self.queue.wake_around(&path);
+        }
+        self.trees.heads.insert(&path, summary);
+    }
+
+    /// Records that a version is no longer current.
+    pub fn forget(&mut self, id: VersionId) {
+        if let Some((path, head)) = self.trees.heads.remove(id) {
+            self.queue.wake_around(&path);
+            self.remember(path, head);
+        }
+    }
+
+    /// The held deletions, each with whether it is incoming.
+    pub fn held(&self) -> impl Iterator<Item = (&RelPath, bool)> {
+        let Trees { local, agreed, .. } = &self.trees;
+        let missing = agreed.header().local.is_holding().then(|| local.missing());
+        let local = missing.into_iter().flatten().filter(|(path, missing)| {
+            let entry = agreed.get(path.as_str());
+            !missing.confirmed && entry.is_some_and(|entry| !entry.version.is_directory())
+        });
+        let incoming = self.queue.held.iter().map(|path| (path, true));
+        local.map(|(path, _)| (path, false)).chain(incoming)
+    }
+
+    pub fn skipped(&self) -> Vec<Skipped> {
+        let by_path: BTreeMap<_, _> = self.reasons().collect();
+        let skipped = |(path, reason): (&str, &Reason)| Skipped {
+            path: path.to_owned(),
+            reason: reason.clone(),
+        };
+        by_path.into_iter().map(skipped).collect()
+    }
+
+    /// The counts of a report.
+    pub fn report(&self) -> Report {
+        let Trees { local, agreed, .. } = &self.trees;
+        let is_holding = agreed.header().local.is_holding();
+        let is_blocked = |path| is_holding && below(local.missing(), path).next().is_some();
+        let changed =
+            local.changed.iter().filter(|(path, it)| it.is_pending() && !is_blocked(path));
+        let deleted = local.missing().values().filter(|missing| missing.confirmed || !is_holding);
+        let waits = self.queue.waiting.values().chain(self.unresolved.values());
+        let queued = self.queue.ready.len() + self.queue.arriving.len();
+        let failed: BTreeSet<_> =
+            self.reasons().filter(|(_, why)| why.is_failure()).map(|(path, _)| path).collect();
+        Report {
+            joining: agreed.header().joining,
+            files: agreed.files(),
+            bytes: agreed.bytes(),
+            to_save: (changed.count() + deleted.count()) as u64,
+            to_write: (queued + waits.filter(|wait| wait.is_for_content()).count()) as u64,
+            held_local: self.held().filter(|(_, incoming)| !incoming).count() as u64,
+            held_incoming: self.queue.held.len() as u64,
+            failed: failed.len() as u64,
+            ..Report::default()
+        }
+    }
+
+    fn reasons(&self) -> impl Iterator<Item = (&str, &Reason)> {
+        let Trees { local, heads, .. } = &self.trees;
+        let changed = local.changed.iter();
+        let changed = changed.filter_map(|(path, it)| Some((path, &it.failure.as_ref()?.0)));
+        let waiting = self.queue.waiting.iter();
+        let waiting = waiting.filter_map(|(path, wait)| Some((path, wait.reason.as_ref()?)));
+        let unresolved = self.unresolved.iter();
+        let unresolved =
+            unresolved.filter_map(|(id, wait)| Some((heads.get(*id)?.0, wait.reason.as_ref()?)));
+        let paths = waiting.chain(unresolved).chain(changed).chain(&local.opaque);
+        let names = local.unnamed.iter().chain(&self.invalid);
+        let names = names.map(|(name, reason)| (name.as_str(), reason));
+        paths.map(|(path, reason)| (path.as_str(), reason)).chain(names)
+    }
+
+    fn update(&mut self, update: Update) {
+        let id = match update {
+            Update::Version(version) => {
+                self.learn(&version);
+                version.id
+            }
+            Update::Gone(id) => {
+                self.forget(id);
+                id
+            }
+            Update::Invalid { id, reason } => {
+                id.parse().into_iter().for_each(|id| self.forget(id));
+                self.invalid.insert(id, Reason::InvalidVersion(reason));
+                return;
+            }
+        };
+        if !self.invalid.is_empty() {
+            self.invalid.remove(&id.to_string());
+        }
+    }
+
+    fn remember(&mut self, path: RelPath, ended: Summary) {
+        if self.trees.agreed.header().joining {
+            self.trees.ended.entry(path).or_insert_with(|| Vec::with_capacity(1)).push(ended);
+        }
+    }
+}
+
+/// Whether the step of an intent happened before the crash. The user may have changed the files
+/// since. A wrong "no" costs at most a conflict copy, and a wrong "yes" would lose a change.
+fn was_carried_out(
+    intent: &Intent,
+    agreed: &Agreed,
+    disk: &mut dyn Disk,
+    store: &mut dyn Store,
+) -> Result<bool, Pause> {
+    Ok(match &intent.step {
+        Step::Save { .. } => store.lookup(intent.entry.version.id)? != Lookup::Missing,
+        // The staged file is also gone if something emptied `.rhizome`.
+        Step::Write(id) => {
+            let old = agreed.get(intent.path.as_str());
+            let is_untouched = match disk.stat(&intent.path) {
+                Ok(Some(found)) => old.is_some_and(|old| old.matches(&found)),
+                Ok(None) => old.is_none(),
+                Err(_) => false,
+            };
+            !is_untouched && !disk.is_staged(*id)?
+        }
+        Step::Rename { from } => {
+            let inode = intent.entry.stamp.inode;
+            let moved = disk.stat(&intent.path).ok().flatten();
+            moved.filter(|moved| moved.kind != Kind::Directory).is_some_and(|moved| {
+                inode != 0 && moved.stamp.inode == inode || disk.stat(from) == Ok(None)
+            })
+        }
+    })
+}
