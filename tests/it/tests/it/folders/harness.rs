@@ -14,7 +14,7 @@ use tokio::task::block_in_place;
 pub const FOLDER: &str = "docs";
 
 /// The app that holds the version documents.
-const FILES_APP: &str = "org.rhizome.files";
+pub const FILES_APP: &str = "org.rhizome.files";
 
 /// Ana's laptop, desk and host. Both devices sync the empty folder [`FOLDER`].
 pub async fn pair(world: &World) -> (Device, Device, Node) {
