@@ -16,7 +16,7 @@ pub use conflict::{NAME_BYTES_MAX, conflict_path};
 pub use decode::DecodeError;
 pub use folder::{Folder, FolderName, FolderNameError, KEEP_DAYS_DEFAULT, KEEP_DAYS_MAX};
 pub use id::{Digest, FileId, FolderId, IdError, VersionId, derive as derive_id};
-pub use path::{PATH_BYTES_MAX, PathError, RelPath, STATE_DIRECTORY};
+pub use path::{PATH_BYTES_MAX, PathError, RelPath, STATE_DIRECTORY, nfc};
 pub use rhizome_schema::BlobRef;
 pub use version::{Kind, PARENTS_MAX, UNTIL_MAX, Version};
 

@@ -128,7 +128,8 @@ impl RelPath {
 }
 
 /// `text` in Normalization Form C.
-pub(crate) fn nfc(text: &str) -> String {
+#[must_use]
+pub fn nfc(text: &str) -> String {
     if text.is_ascii() { text.to_owned() } else { text.nfc().collect() }
 }
 
