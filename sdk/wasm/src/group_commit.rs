@@ -63,7 +63,8 @@ impl BlindWrite {
             }
             _ => return Ok(None),
         };
-        if wait > Some(Durability::Local) {
+        // The handlers check writes to the files app.
+        if wait > Some(Durability::Local) || app.as_deref() == Some(rhizome_handlers::files::APP) {
             return Ok(None);
         }
         let documents = Documents::new(&rhizome_request::app(app)?);

@@ -56,6 +56,15 @@ pub trait Context: Send + Sync {
         Ok(())
     }
 
+    /// Checks the caller's permission to write a collection of any app.
+    ///
+    /// # Errors
+    ///
+    /// Fails with `NOT_PERMITTED`.
+    fn check_write(&self, _app: &str, _collection: &CollectionPath) -> Result<(), ApiError> {
+        Ok(())
+    }
+
     /// The cache of compiled schemas.
     fn schemas(&self) -> &Registry;
 

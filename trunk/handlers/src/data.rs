@@ -269,7 +269,9 @@ pub(crate) async fn search(
     request: SearchRequest,
 ) -> Result<SearchAnswer, ApiError> {
     let replica = &*context.replica()?;
-    let apps = apps(replica, request.app.clone()).await?;
+    let mut apps = apps(replica, request.app.clone()).await?;
+    // Each version of a file would match its name.
+    apps.retain(|app| request.app.is_some() || app != crate::files::APP);
     replica
         .blocking(|| rhizome_request::search(&*replica.snapshot(Rows::Documents), &apps, &request))
 }

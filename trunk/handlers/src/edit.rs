@@ -125,7 +125,7 @@ async fn commit(
     batch: &Batch,
     wait: Wait,
 ) -> Result<WriteAnswer, ApiError> {
-    replica.check_attachments(&replica.documents(app), batch)?;
+    write::admit(replica, app, batch)?;
     guard.set_writing(true);
     let done = write::save(replica, app, batch).await;
     guard.set_writing(false);

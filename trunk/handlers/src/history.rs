@@ -81,7 +81,9 @@ pub async fn restore_in(
     let (past, events) = up_to(replica, &request).await?;
     let (app, wait) =
         (rhizome_request::app(request.app)?, Wait::of(request.wait, request.timeout_ms));
-    write::write_own(replica, &app, &Batch::new(vec![past.restoring(&events)?]), wait).await
+    let batch = Batch::new(vec![past.restoring(&events)?]);
+    crate::files::check_direct_write(replica.index(), &app, &batch)?;
+    write::write_own(replica, &app, &batch, wait).await
 }
 
 pub(crate) async fn version(

@@ -10,6 +10,7 @@ pub mod data;
 pub mod deleted;
 mod edit;
 mod events;
+pub mod files;
 pub mod history;
 mod methods;
 mod platform;

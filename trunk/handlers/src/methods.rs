@@ -3,7 +3,7 @@
 use crate::context::{Context, Events};
 use crate::platform::Pending;
 use crate::quarantine::review;
-use crate::{conflict, data, deleted, edit, events, history, schema, undelete};
+use crate::{conflict, data, deleted, edit, events, files, history, schema, undelete};
 use rhizome_api::{self as api, Method};
 
 /// The handler of a method with one response.
@@ -76,6 +76,18 @@ handlers! {
     QuarantineShow => review::show;
     QuarantineAccept => review::accept;
     QuarantineDiscard => review::discard;
+    FilesFolders => files::folders::list;
+    FilesCreate => files::folders::create;
+    FilesList => files::browse::list;
+    FilesStat => files::browse::stat;
+    FilesHistory => files::browse::history;
+    FilesTrash => files::browse::trash;
+    FilesRead => files::content::read;
+    FilesUpload => files::content::upload;
+    FilesPut => files::edit::put;
+    FilesMove => files::edit::rename;
+    FilesDelete => files::edit::delete;
+    FilesRestore => files::restore::restore;
 
     [streams]
     DataUndelete => undelete::undelete;

@@ -2,7 +2,7 @@
 
 use crate::context::Context;
 use crate::platform::{Platform, Reached};
-use crate::receipt;
+use crate::{files, receipt};
 use rhizome_api::data::{Read, WriteAnswer};
 use rhizome_api::{ApiError, Durability, Problem};
 use rhizome_doc::{Batch, BatchError, Mutation, READS_MAX, Terms};
@@ -59,8 +59,14 @@ pub async fn write(
     batch: &Batch,
     wait: Wait,
 ) -> Result<WriteAnswer, ApiError> {
-    replica.check_attachments(&replica.documents(app), batch)?;
+    admit(replica, app, batch)?;
     write_own(replica, app, batch, wait).await
+}
+
+/// Checks what only Rhizome itself may write: new attachments, and changes to file history.
+pub(crate) fn admit(replica: &dyn Platform, app: &str, batch: &Batch) -> Result<(), ApiError> {
+    files::check_direct_write(replica.index(), app, batch)?;
+    replica.check_attachments(&replica.documents(app), batch)
 }
 
 /// Writes a batch that Rhizome built, whose attachment references need no check.

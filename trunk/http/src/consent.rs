@@ -107,14 +107,15 @@ async fn ask(
     let (asked, code) = read_question(&text)?;
     let request = GrantRequest { origin, ..asked };
     app::check(&request)?;
-    let mut others = request.access.read.iter().chain(&request.access.write);
-    if request.app == DEFAULT_APP
-        || others.any(|entry| foreign::split(entry).is_some_and(|(app, _)| app == DEFAULT_APP))
-    {
-        // What the person typed and imported is there: too much for a page that asks by itself.
-        let message =
-            format!("apps cannot request access to {DEFAULT_APP}, the user's own documents");
-        let hint = format!("rhizome app grant {DEFAULT_APP} --help");
+    let others = request.access.read.iter().chain(&request.access.write);
+    let named = |app: &&str| {
+        let mut apps = others.clone().filter_map(|entry| foreign::split(entry));
+        request.app == *app || apps.any(|(other, _)| other == *app)
+    };
+    if let Some(app) = [DEFAULT_APP, rhizome_files::APP].into_iter().find(named) {
+        // These hold the user's notes, imports and files: too much for a page to request by itself.
+        let message = format!("apps cannot request access to {app}, the user's own documents");
+        let hint = format!("rhizome app grant {app} --help");
         return Err(ApiError::new(Problem::NOT_PERMITTED, message).hint(hint));
     }
     Caller::owner(node).identity()?;

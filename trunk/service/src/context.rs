@@ -66,6 +66,10 @@ impl Context for PodContext {
         check_access(&self.0, app, collection)
     }
 
+    fn check_write(&self, app: &str, collection: &CollectionPath) -> Result<(), ApiError> {
+        check_grant(&self.0, app, collection, true)
+    }
+
     fn schemas(&self) -> &rhizome_lens::registry::Registry {
         self.0.node().state()
     }
@@ -81,10 +85,20 @@ pub(crate) fn check_access(
     app: &str,
     path: &CollectionPath,
 ) -> Result<(), ApiError> {
-    let denied = caller.grant().filter(|grant| !foreign::may_read(grant, app, path));
+    check_grant(caller, app, path, false)
+}
+
+fn check_grant(
+    caller: &Caller,
+    app: &str,
+    path: &CollectionPath,
+    writing: bool,
+) -> Result<(), ApiError> {
+    let denied = caller.grant().filter(|grant| !foreign::allows(grant, app, path, writing));
     denied.map_or(Ok(()), |grant| {
+        let verb = if writing { "write" } else { "read" };
         let message =
-            format!("app {} does not have permission to read `{path}` of {app}", grant.app);
+            format!("app {} does not have permission to {verb} `{path}` of {app}", grant.app);
         Err(ApiError::new(Problem::NOT_PERMITTED, message).hint("rhizome app grant --help"))
     })
 }

@@ -3,7 +3,7 @@
 import { mapLeaves, stringify } from './json.js';
 
 /** Keys whose strings are derived from random keys or from the clock. */
-const ID_KEYS = /^(author|change|(committed|state)_hash|cursor|device(_id)?|event|group|id|link|member|next|order|paths|receipt|space|token|version)$/;
+const ID_KEYS = /^(author|change|(committed|state)_hash|cursor|device(_id)?|event|group|id|link|member|next|order|parents|part|paths|receipt|space|token|version)$/;
 /** Some of those keys also hold names and paths, which are compared. */
 const ID = /[a-z0-9]{12}|^[a-z0-9]{8,}$|^rhizome-space:/;
 const TIME_KEYS = /_ms$|_us$|^time$/;

@@ -2,6 +2,7 @@
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { CHUNK_BYTES } from '../../src/attachments.js';
 import { START } from './devices.js';
 import { mapLeaves, stringify } from './json.js';
 
@@ -10,6 +11,9 @@ const POLL_MS = 20;
 
 /** The names that a new WebAssembly replica has for its person and its device. */
 const SUBJECT_NAMES = { name: 'Guest', device_name: 'JavaScript' };
+
+/** One part of an upload, which is too long for a scenario's file. */
+const PART = Buffer.alloc(CHUNK_BYTES).toString('base64');
 
 const STEP_KEYS = new Set('note by on call watch next do to name with as gives fails events eventually'.split(' '));
 
@@ -43,7 +47,7 @@ class Player {
 
   constructor(devices, values) {
     this.#devices = devices;
-    this.#values = { ...values };
+    this.#values = { part: PART, ...values };
   }
 
   async run(step) {

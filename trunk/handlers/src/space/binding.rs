@@ -40,8 +40,8 @@ impl Spaces<'_> {
     pub(super) async fn bind(&self, request: BindRequest) -> Result<TransferAnswer, ApiError> {
         let space = &*self.manageable(&request.space)?.when_opened().await?;
         let (app, path) = (rhizome_request::app(request.app)?, canonical(&request.path)?);
-        if path.starts_with("rhizome.") {
-            // Streams and schemas are not read through bindings.
+        if path.starts_with("rhizome.") || app == rhizome_files::APP {
+            // Streams, schemas and files are not read through bindings.
             let message = format!("cannot bind `{path}`: the collection is reserved");
             return Err(ApiError::new(Problem::INVALID, message));
         }

@@ -1,5 +1,6 @@
 //! Apps that are let in ask over loopback; pages and programs that are not get nothing.
 
+mod files;
 mod spaces;
 
 use crate::client::{LIMIT, TestPod};

@@ -12,6 +12,7 @@ mod backup_schedule;
 mod client;
 mod conflicts;
 mod data;
+mod files;
 mod find_again;
 mod household;
 mod identities;

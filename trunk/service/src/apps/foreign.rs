@@ -12,12 +12,12 @@ pub fn split(entry: &str) -> Option<(&str, &str)> {
     entry.strip_prefix('/')?.split_once('/')
 }
 
-/// Whether the grant allows reading a collection of any app.
+/// Whether the grant allows reading, or writing, a collection of any app.
 #[must_use]
-pub fn may_read(grant: &Grant, app: &str, collection: &CollectionPath) -> bool {
+pub fn allows(grant: &Grant, app: &str, collection: &CollectionPath, writing: bool) -> bool {
     match app == grant.app {
-        true => grant.access.allows(collection, false),
-        false => access(grant, app).is_some_and(|access| access.allows(collection, false)),
+        true => grant.access.allows(collection, writing),
+        false => access(grant, app).is_some_and(|access| access.allows(collection, writing)),
     }
 }
 

@@ -82,6 +82,10 @@ fn check(grant: &Grant, touch: Touch<'_>) -> Result<(), ApiError> {
     };
     let writes = matches!(touch, Touch::Write(_));
     match scope {
+        // A version that an app made up could put a link or an executable on the user's disk.
+        _ if writes && grant.app == rhizome_handlers::files::APP => {
+            Err(refused(grant, "write versions directly; use the `files` methods"))
+        }
         Some(path) if !grant.access.allows(&path, writes) => {
             let verb = if writes { "write" } else { "read" };
             Err(refused(grant, &format!("{verb} `{}`", path.as_str())))

@@ -1,0 +1,203 @@
+//! Reads and stores contents, one chunk per request.
+//!
+//! An upload keeps no state between requests. Each part is stored as an encrypted block, and its
+//! token is that block's link. `files.put` reads the parts back, so the hash in a version is
+//! always computed here, never taken from the caller.
+
+use super::folders::{Use, open};
+use super::invalid;
+use crate::space::SpacePlatform;
+use crate::{Context, Platform};
+use data_encoding::{BASE64, HEXLOWER};
+use rhizome_api::files::{PART_BYTES, ReadAnswer, ReadRequest, UploadAnswer, UploadRequest};
+use rhizome_api::{ApiError, Problem};
+use rhizome_block::tree::{Builder, CHUNK_BYTES, FANOUT, TreeRef, Walk, node_links};
+use rhizome_block::{BLOCK_BYTES_MAX, Block, Cid, Link};
+use rhizome_files::{BlobRef, Digest};
+use rhizome_replica::PinSet;
+use rhizome_seal::{EpochSecret, open_block, seal_block_uncompressed};
+use sha2::{Digest as _, Sha256};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+const _: () = assert!(PART_BYTES == CHUNK_BYTES, "a part must be one block");
+
+/// How long to wait for a block from the connected devices.
+const FETCH_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The same while no device is connected. One may be about to connect.
+const OFFLINE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The blocks of one replica.
+pub(super) struct Blocks<'a> {
+    platform: Arc<dyn SpacePlatform>,
+    replica: &'a dyn Platform,
+}
+
+/// Encrypted contents that do not replicate until they are pinned.
+pub(super) struct Sealed {
+    pub(super) content: BlobRef,
+    pub(super) sha256: Digest,
+    pub(super) set: PinSet,
+}
+
+pub(crate) async fn read(
+    context: &dyn Context,
+    request: ReadRequest,
+) -> Result<ReadAnswer, ApiError> {
+    let replica = &*context.replica()?;
+    let version = open(context, replica, &request.folder, Use::Read)?.named(&request.version)?;
+    if request.offset > version.size || request.length == Some(0) {
+        let (path, size) = (&version.path, version.size);
+        return Err(invalid(format!("invalid range: `{path}` has {size} bytes")));
+    }
+    let Some(content) = version.content.filter(|_| request.offset < version.size) else {
+        return Ok(ReadAnswer::default());
+    };
+    let (number, skip) = (request.offset / CHUNK_BYTES as u64, request.offset % CHUNK_BYTES as u64);
+    let chunk = Blocks::of(context, replica)?.chunk(&content, number).await?;
+    let rest = &chunk[skip as usize..];
+    let length = request.length.unwrap_or(u64::MAX).min(rest.len() as u64);
+    let next = Some(request.offset + length).filter(|&next| next < version.size);
+    Ok(ReadAnswer { data: BASE64.encode(&rest[..length as usize]), next })
+}
+
+pub(crate) async fn upload(
+    context: &dyn Context,
+    request: UploadRequest,
+) -> Result<UploadAnswer, ApiError> {
+    let replica = &*context.replica()?;
+    open(context, replica, &request.folder, Use::Write)?;
+    let data = decode(&request.data)?;
+    if data.len() != PART_BYTES {
+        let message = format!("a part must have {PART_BYTES} bytes; pass the rest to `files.put`");
+        return Err(invalid(message));
+    }
+    let blocks = Blocks::of(context, replica)?;
+    let secret = blocks.secret().await?;
+    let sealed = replica.blocking(|| seal_block_uncompressed(&secret, &data));
+    let Link { cid, key } = sealed.link();
+    blocks.platform.keep(replica, vec![Block { cid, bytes: sealed.bytes }]).await?;
+    Ok(UploadAnswer { part: HEXLOWER.encode(&cid.to_bytes()) + &HEXLOWER.encode(&key) })
+}
+
+impl<'a> Blocks<'a> {
+    pub(super) fn of(context: &dyn Context, replica: &'a dyn Platform) -> Result<Self, ApiError> {
+        Ok(Self { platform: context.spaces()?, replica })
+    }
+
+    /// Encrypts uploaded parts, followed by base64 `data`, as one attachment.
+    ///
+    /// Encryption is deterministic, so a part is stored again only if the keys changed meanwhile.
+    pub(super) async fn seal(&self, parts: &[String], data: &str) -> Result<Sealed, ApiError> {
+        let (tail, secret) = (decode(data)?, self.secret().await?);
+        let (mut builder, mut hash) = (Builder::default(), Sha256::new());
+        let (mut cids, mut blocks) = (BTreeSet::new(), Vec::new());
+        let mut seal = |plain: &[u8], blocks: &mut Vec<Block>| {
+            let sealed = seal_block_uncompressed(&secret, plain);
+            let link = sealed.link();
+            if cids.insert(link.cid) {
+                blocks.push(Block { cid: link.cid, bytes: sealed.bytes });
+            }
+            link
+        };
+        for token in parts {
+            let (cid, part) = self.part(token).await?;
+            self.replica.blocking(|| {
+                hash.update(&part);
+                builder.push(&part, &mut |plain| seal(plain, &mut blocks));
+            });
+            blocks.retain(|block: &Block| block.cid != cid);
+            if !blocks.is_empty() {
+                self.platform.keep(self.replica, std::mem::take(&mut blocks)).await?;
+            }
+        }
+        hash.update(&tail);
+        builder.push(&tail, &mut |plain| seal(plain, &mut blocks));
+        let TreeRef { link, bytes, depth } = builder.finish(&mut |plain| seal(plain, &mut blocks));
+        let media_type = "application/octet-stream".to_owned();
+        Ok(Sealed {
+            content: BlobRef {
+                link: link.cid,
+                key: link.key,
+                bytes,
+                depth,
+                media_type,
+                name: None,
+            },
+            sha256: Digest(hash.finalize().into()),
+            set: PinSet::attachment(cids.into_iter().collect(), blocks),
+        })
+    }
+
+    /// Makes sealed contents durable, and offers them to the other devices.
+    pub(super) async fn pin(&self, set: PinSet) -> Result<(), ApiError> {
+        self.platform.pin(self.replica, set).await
+    }
+
+    async fn secret(&self) -> Result<EpochSecret, ApiError> {
+        let secret = self.replica.look(|replica, _| replica.keys().newest_secret().cloned());
+        secret.await?.ok_or_else(|| {
+            ApiError::new(Problem::LOCKED, "cannot store the file: this device has no keys")
+        })
+    }
+
+    /// The block and the bytes of an uploaded part.
+    async fn part(&self, token: &str) -> Result<(Cid, Vec<u8>), ApiError> {
+        let unknown = || invalid("a part is not stored on this device").hint("upload it again");
+        let bytes = HEXLOWER.decode(token.as_bytes()).map_err(|_| unknown())?;
+        let (cid, key) = bytes.split_last_chunk().ok_or_else(unknown)?;
+        let cid = Cid::from_bytes(cid).map_err(|_| unknown())?;
+        let sealed = self.platform.block(self.replica, cid).await?.ok_or_else(unknown)?;
+        let plain = open_block(&cid, key, &sealed, BLOCK_BYTES_MAX).ok();
+        Ok((cid, plain.filter(|plain| plain.len() == PART_BYTES).ok_or_else(unknown)?))
+    }
+
+    /// The chunk with this number, which must exist.
+    async fn chunk(&self, content: &BlobRef, number: u64) -> Result<Vec<u8>, ApiError> {
+        let corrupt = || ApiError::new(Problem::DAMAGED, "the contents do not match the version");
+        let BlobRef { link, key, bytes, depth, .. } = *content;
+        let mut link = Link { cid: link, key };
+        // Checks that the depth matches the length.
+        Walk::new(TreeRef { link, bytes, depth }, u64::MAX).map_err(|_| corrupt())?;
+        for level in (0..=depth).rev() {
+            let sealed = self.fetch(link.cid).await?;
+            let plain = open_block(&link.cid, &link.key, &sealed, BLOCK_BYTES_MAX);
+            let plain = plain.map_err(|_| corrupt())?;
+            if level == 0 {
+                let length = (bytes - number * CHUNK_BYTES as u64).min(CHUNK_BYTES as u64);
+                return Some(plain).filter(|it| it.len() as u64 == length).ok_or_else(corrupt);
+            }
+            let child = number / (FANOUT as u64).pow(u32::from(level) - 1) % FANOUT as u64;
+            let children = node_links(link.cid, &plain).map_err(|_| corrupt())?;
+            link = *children.get(child as usize).ok_or_else(corrupt)?;
+        }
+        Err(corrupt())
+    }
+
+    /// An encrypted block, from another device if it is not stored here.
+    async fn fetch(&self, cid: Cid) -> Result<Vec<u8>, ApiError> {
+        let Self { platform, replica } = self;
+        if let Some(block) = platform.block(*replica, cid).await? {
+            return Ok(block);
+        }
+        let is_offline = platform.connected(*replica).is_empty();
+        let limit = if is_offline { OFFLINE_TIMEOUT } else { FETCH_TIMEOUT };
+        replica.unblock_pipeline();
+        replica.timeout(limit, platform.fetch(*replica, &[cid])).await.transpose()?;
+        platform.block(*replica, cid).await?.ok_or_else(|| {
+            let message = "cannot read the file: no connected device has its contents";
+            ApiError::new(Problem::FILE_UNAVAILABLE, message).hint("rhizome status")
+        })
+    }
+}
+
+fn decode(data: &str) -> Result<Vec<u8>, ApiError> {
+    if data.len() > BASE64.encode_len(PART_BYTES) {
+        let message = format!("`data` has more than {PART_BYTES} bytes");
+        let hint = "send the beginning in parts, with `files.upload`";
+        return Err(ApiError::new(Problem::TOO_LARGE, message).hint(hint));
+    }
+    BASE64.decode(data.as_bytes()).map_err(|_| invalid("`data` is not valid base64"))
+}
