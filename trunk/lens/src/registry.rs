@@ -19,6 +19,9 @@ const COLLECTION: &str = "rhizome.schemas";
 /// The schema of the collections that importers write.
 pub const IMPORTED: &str = include_str!("../schemas/imported.json");
 
+/// The schema of synced folders and their versions.
+const FILES: &str = include_str!("../schemas/files.json");
+
 /// Limits on installed chains, which even a read-only app can add.
 const PER_APP_MAX: usize = 256;
 const CHAIN_BYTES_MAX: usize = 256 << 10;
@@ -111,14 +114,25 @@ pub fn list(index: &dyn Index) -> Result<Vec<InstalledSchema>, ApiError> {
 /// The built-in schema of imported data.
 #[must_use]
 pub fn imported() -> Chain {
-    let json = serde_json::from_str(IMPORTED).expect("the built-in schema is JSON");
+    built_in(IMPORTED)
+}
+
+/// The built-in schema of synced folders. It is listed once the identity has a folder.
+#[must_use]
+pub fn files() -> Chain {
+    built_in(FILES)
+}
+
+fn built_in(text: &str) -> Chain {
+    let json = serde_json::from_str(text).expect("the built-in schema is JSON");
     Chain::new(&json, &[], &[]).expect("the built-in schema is valid")
 }
 
 fn chains(index: &dyn Index) -> Result<Vec<Chain>, ApiError> {
     let collection = CollectionPath::parse(COLLECTION).expect("the name is valid");
-    let mut found = vec![(0, imported())];
+    let (mut found, mut files) = (vec![(0, imported())], Some(files()));
     for app in walk::apps(index)? {
+        found.extend(files.take_if(|files| files.schema.app == app).map(|files| (0, files)));
         Walk::new(index, &app, Some(&collection), None).each(|path, record| {
             let chain = record.value.as_deref().and_then(read);
             let is_it =

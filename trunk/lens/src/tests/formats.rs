@@ -30,7 +30,8 @@ fn the_published_schema_of_imports_keeps_its_cid() {
 
 #[test]
 fn json_schema_exports_import_without_loss() {
-    for schema in chain().schemas().chain([&registry::imported().schema]) {
+    for schema in chain().schemas().chain([&registry::imported().schema, &registry::files().schema])
+    {
         let imported = json_schema::import(&json_schema::export(schema), None).unwrap();
         assert_eq!(imported, (schema.clone(), Vec::new()));
     }
