@@ -4,6 +4,7 @@
 import { Connection } from './connection.js';
 import { Database } from './database.js';
 import { RhizomeError } from './error.js';
+import { Files } from './files/files.js';
 import { isolated, soon } from './isolated.js';
 import { devServer } from './neighbours.js';
 import { opaque } from './opaque.js';
@@ -103,6 +104,8 @@ export class Access {
     this.db = new Database(questions, app);
     /** The spaces that the app may use. */
     this.spaces = new Spaces(questions);
+    /** Files in the synced folders that the user granted. */
+    this.files = new Files(questions);
     /** What lets it in again: whoever has it may do the same. */
     this.token = token;
     this.#questions = questions;

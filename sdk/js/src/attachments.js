@@ -7,7 +7,7 @@ import { TAGS, base64, decode, encode } from './values.js';
 /** @typedef {Pick<import('./open-pod.js').OpenPod, 'ask' | 'status'>} OpenPod */
 
 /** The chunk size of `docs/format/tree.md`. */
-const CHUNK_BYTES = 63 * 16 * 1024 - 64;
+export const CHUNK_BYTES = 63 * 16 * 1024 - 64;
 
 /** A browser holds its own uploads in memory. */
 const UPLOAD_BYTES_MAX = 100e6;
@@ -30,17 +30,14 @@ const TIMEOUT_MS = 20_000;
  * @returns {Promise<Attachment>}
  */
 export async function uploadAttachment(pod, data, { name, type, signal, onProgress } = {}) {
-  const blob = toBlob(data);
+  const blob = toBlob('uploadAttachment', data);
   name ??= /** @type {Partial<File>} */ (blob).name;
   type ??= blob.type || 'application/octet-stream';
   for (const [option, text = ''] of Object.entries({ name, type })) {
     if (typeof text === 'string' && new Blob([text]).size <= TEXT_BYTES_MAX) continue;
     throw RhizomeError.invalid(`uploadAttachment(): ${option} must be a string of at most ${TEXT_BYTES_MAX} bytes`);
   }
-  if (blob.size > UPLOAD_BYTES_MAX) {
-    const message = `cannot store the attachment: it is larger than ${UPLOAD_BYTES_MAX / 1e6} MB`;
-    throw new RhizomeError({ code: 'resource-exhausted', id: 'RZ-0112', message });
-  }
+  checkUploadSize(blob);
   const id = crypto.getRandomValues(new Uint32Array(4)).join();
   for (let offset = 0; ; offset += CHUNK_BYTES) {
     signal?.throwIfAborted();
@@ -87,16 +84,23 @@ async function readChunk(pod, reference, chunk, signal) {
   }
 }
 
-/** @param {unknown} data */
-function toBlob(data) {
+/** @param {Blob} blob */
+export function checkUploadSize(blob) {
+  if (blob.size <= UPLOAD_BYTES_MAX) return;
+  const message = `cannot store the attachment: it is larger than ${UPLOAD_BYTES_MAX / 1e6} MB`;
+  throw new RhizomeError({ code: 'resource-exhausted', id: 'RZ-0112', message });
+}
+
+/** @param {string} caller @param {unknown} data */
+export function toBlob(caller, data) {
   const kind = Object.prototype.toString.call(data).slice(8, -1);
   if (kind === 'Blob' || kind === 'File') return /** @type {Blob} */ (data);
   if (kind === 'ArrayBuffer' || ArrayBuffer.isView(data)) return new Blob([/** @type {BlobPart} */ (data)]);
-  throw RhizomeError.invalid('uploadAttachment(): data must be a Blob, an ArrayBuffer or a typed array');
+  throw RhizomeError.invalid(`${caller}(): data must be a Blob, an ArrayBuffer or a typed array`);
 }
 
 /** @param {string} text */
-function fromBase64(text) {
+export function fromBase64(text) {
   const binary = atob(text);
   return new Uint8Array(binary.length).map((_, at) => binary.charCodeAt(at));
 }

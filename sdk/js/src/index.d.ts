@@ -1,6 +1,8 @@
+import type { Files } from './files/index.js';
 import type { Draft, Presence, Proposal, Proposals, Spaces } from './spaces/index.js';
 import type { ConnectOptions, EmitOptions, Lens, Schema, Stream, reduce } from './views/index.js';
 
+export * from './files/index.js';
 export * from './spaces/index.js';
 export * from './views/index.js';
 
@@ -101,6 +103,8 @@ export class Rhizome {
   reduce: typeof reduce;
   /** Documents shared with other people. */
   readonly spaces: Spaces;
+  /** Files in synced folders. */
+  readonly files: Files;
   status(): Promise<Status>;
   /**
    * Calls `listener` with the status now and after each change; returns what ends that. `fail`
@@ -166,6 +170,8 @@ export class Access {
   readonly db: Database;
   /** The spaces that the app may use. */
   readonly spaces: Spaces;
+  /** Files in the synced folders that the user granted with `rhizome app grant`. */
+  readonly files: Files;
   /** What lets it in again: whoever has it may do the same. */
   readonly token: string;
   /** What may be done with a collection; `undefined`: nothing. */

@@ -4,6 +4,7 @@ import { nameOf } from './arguments.js';
 import { downloadAttachment, uploadAttachment } from './attachments.js';
 import { Database } from './database.js';
 import { RhizomeError } from './error.js';
+import { Files } from './files/files.js';
 import { OpenPod } from './open-pod.js';
 import { platform } from './platform.js';
 import { Spaces } from './spaces/spaces.js';
@@ -12,6 +13,12 @@ import { reduce } from './views/reduce.js';
 /** An open pod. */
 export class Rhizome extends OpenPod {
   #spaces = new Spaces(this);
+  #files = new Files(this);
+
+  /** Files in synced folders. */
+  get files() {
+    return this.#files;
+  }
 
   /** Documents shared with other people. */
   get spaces() {

@@ -92,6 +92,10 @@ impl App {
             let inside = below.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
             inside && (scope.write || verb == Verb::Read)
         };
+        if verb == Verb::Write && self.name == rhizome_files::APP {
+            let message = format!("cannot write `{path}` directly; use `Rhizome::files`");
+            return Err(Error::new(Code::PermissionDenied, message));
+        }
         if self.scopes.is_empty() || self.scopes.iter().any(covers) {
             return Ok(());
         }

@@ -3,7 +3,7 @@
 mod contacts;
 mod review;
 
-use crate::{App, Database, Error, Presence, Rhizome};
+use crate::{App, Database, Error, Files, Presence, Rhizome};
 use rhizome_api::data::LsRequest;
 use rhizome_api::space::{
     CreateRequest, InviteRequest, JoinRequest, LeaveRequest, RemoveRequest, RenameRequest, Role,
@@ -119,6 +119,12 @@ impl Space {
     /// As for [`Rhizome::connect`].
     pub fn connect(&self, app: App) -> Result<Database, Error> {
         self.rhizome.connect(app)
+    }
+
+    /// The synced folders of this space.
+    #[must_use]
+    pub fn files(&self) -> Files {
+        self.rhizome.files()
     }
 
     /// A presence session for one topic, usually a document path.

@@ -4,6 +4,7 @@ mod alike;
 mod compaction;
 mod damaged_index;
 mod endings;
+mod files;
 mod given_up;
 mod joined;
 mod listeners;

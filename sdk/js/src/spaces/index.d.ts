@@ -54,7 +54,7 @@ export interface Spaces {
 }
 
 /** Documents shared with other people. Members are given by name or id. Status and attachments need an own replica. */
-export interface Space extends Pick<Rhizome, 'connect' | 'status' | 'watchStatus' | 'uploadAttachment' | 'downloadAttachment'> {
+export interface Space extends Pick<Rhizome, 'connect' | 'files' | 'status' | 'watchStatus' | 'uploadAttachment' | 'downloadAttachment'> {
   readonly id: string;
   readonly name: string;
   /** This member's id. */

@@ -6,6 +6,7 @@
 import { checkFunction, nameOf } from '../arguments.js';
 import { downloadAttachment, uploadAttachment } from '../attachments.js';
 import { Database } from '../database.js';
+import { Files } from '../files/files.js';
 import { isolated, unheard } from '../isolated.js';
 import { opaque } from '../opaque.js';
 import { inSpace } from './backend.js';
@@ -92,6 +93,7 @@ export class Space {
     this.id = id;
     this.name = name;
     this.member = member;
+    this.files = new Files(this.#backend);
   }
 
   /** @param {string} app @param {ConnectOptions} [options] */
