@@ -4,3 +4,4 @@ mod commands;
 mod conflicts;
 mod editors;
 pub mod harness;
+mod hazards;
