@@ -1,0 +1,264 @@
+//! How single files are detected, read, written and skipped.
+
+use super::{DESK, LAPTOP, Rig, path};
+use crate::network::HOST;
+use crate::oracle::contents;
+use rhizome_files::{Digest, FileId, Kind, Version, VersionId};
+use rhizome_folder::{Change, Pause, Reason};
+
+#[test]
+fn a_save_waits_for_a_second_of_quiet_and_becomes_one_version() {
+    let mut rig = Rig::with(["a"]);
+    for line in [1, 2] {
+        rig.write(LAPTOP, "a", &[line]);
+        rig.pass(900);
+        let report = rig.round(LAPTOP);
+        assert_eq!((report.done.saved, report.next_ms), (0, rig.world.borrow().now_ms + 100));
+    }
+    rig.pass(100);
+    assert_eq!(rig.round(LAPTOP).done.saved, 1);
+    rig.world.borrow_mut().send(LAPTOP, DESK, false);
+    assert_eq!(rig.round(DESK).done.written, 1);
+    rig.sync();
+    assert_eq!((rig.versions("a").len(), rig.read(DESK, "a")), (2, Some(vec![2])));
+}
+
+#[test]
+fn a_save_that_first_moves_the_file_away_is_an_edit() {
+    let mut rig = Rig::with(["a"]);
+    rig.remove(LAPTOP, "a");
+    rig.round(LAPTOP);
+    rig.pass(500);
+    rig.write(LAPTOP, "a", &[1]);
+    rig.sync();
+    let [one, other] = &rig.versions("a")[..] else { panic!("not two versions") };
+    assert_eq!(one.file, other.file);
+}
+
+#[test]
+fn changes_without_events_are_found_hourly_or_each_minute_without_watches() {
+    for (watched, interval_ms) in [(true, 3_600_000), (false, 60_000)] {
+        let mut rig = Rig::with(["a"]);
+        rig.configure(LAPTOP, |config| config.watched = watched);
+        let next_ms = rig.round(LAPTOP).next_ms;
+        assert_eq!(next_ms, rig.world.borrow().now_ms + interval_ms);
+        rig.write_quietly(LAPTOP, "a", &[1]);
+        rig.pass(interval_ms - 1);
+        assert_eq!(rig.round(LAPTOP).done.saved, 0);
+        rig.pass(1);
+        assert_eq!(rig.round(LAPTOP).done.saved, 1);
+    }
+}
+
+#[test]
+fn a_write_that_keeps_the_stamp_is_found_while_racy_or_on_close_and_bit_rot_is_not() {
+    let mut rig = Rig::with(["a"]);
+    rig.write(LAPTOP, "a", &[1]);
+    rig.pass(1000);
+    rig.round(LAPTOP);
+    rig.tamper(LAPTOP, "a", |node| node.contents = contents(&[2], false).into());
+    rig.sync();
+    assert_eq!(rig.read(DESK, "a"), Some(vec![2]));
+    rig.tamper(LAPTOP, "a", |node| node.contents = contents(&[3], false).into());
+    rig.restart(LAPTOP);
+    rig.sync();
+    assert_eq!(rig.read(DESK, "a"), Some(vec![2]));
+    rig.engine(LAPTOP).written(path("a"));
+    rig.sync();
+    assert_eq!(rig.read(DESK, "a"), Some(vec![3]));
+}
+
+#[test]
+fn a_file_gets_six_versions_a_minute_and_its_last_state_arrives() {
+    let mut rig = Rig::with(["other"]);
+    for line in 1..=9 {
+        rig.write(LAPTOP, "a", &[line]);
+        rig.run(LAPTOP);
+    }
+    assert_eq!((rig.versions("a").len(), rig.reason(LAPTOP, "a")), (6, Some(Reason::RateLimited)));
+    rig.pass(20_000);
+    rig.sync();
+    assert_eq!(rig.read(DESK, "a"), Some(vec![9]));
+}
+
+#[test]
+fn a_write_to_a_displaced_file_is_merged_and_the_file_goes_after_ten_minutes() {
+    let mut rig = Rig::with(["a"]);
+    rig.write(LAPTOP, "a", &[1, 2, 3]);
+    rig.sync();
+    rig.pass(600_000);
+    rig.write(LAPTOP, "a", &[4, 2, 3]);
+    rig.sync();
+    let now_ms = rig.world.borrow().now_ms as i64;
+    for (_, _, node) in rig.files(DESK).displaced.values_mut() {
+        (node.contents, node.mtime_ms) = (contents(&[1, 2, 5], false).into(), now_ms);
+    }
+    rig.pass(60_000);
+    rig.sync();
+    assert_eq!(rig.read(LAPTOP, "a"), Some(vec![4, 2, 5]));
+    assert_eq!(rig.files(DESK).displaced.len(), 2);
+    rig.pass(600_000);
+    rig.sync();
+    assert_eq!(rig.files(DESK).displaced.len(), 0);
+}
+
+#[test]
+fn a_displaced_file_that_the_history_lacks_stays_for_the_retention_period() {
+    let mut rig = Rig::with(["a"]);
+    rig.remove(LAPTOP, "a");
+    rig.sync();
+    rig.world.borrow_mut().network.replicas[DESK].contents.clear();
+    for (days, kept) in [(29, 1), (1, 0)] {
+        rig.pass(days * 86_400_000);
+        rig.round(DESK);
+        assert_eq!(rig.files(DESK).displaced.len(), kept);
+    }
+}
+
+#[test]
+fn a_name_that_collides_is_listed_and_never_deleted() {
+    let mut rig = Rig::with(["a", "docs/b"]);
+    rig.files(DESK).format.folds_case = true;
+    rig.write(LAPTOP, "A", &[5]);
+    rig.rename(LAPTOP, "docs", "Docs");
+    rig.sync();
+    rig.restart(DESK);
+    assert_eq!(rig.sync()[DESK].failed, 1);
+    assert_eq!(rig.reason(DESK, "A"), Some(Reason::Collides));
+    assert_eq!(rig.names(DESK), ["Docs/b", "a"]);
+    assert_eq!(rig.names(LAPTOP), ["A", "Docs/b", "a"]);
+}
+
+#[test]
+fn an_executable_bit_that_was_not_written_is_inherited() {
+    for space in [false, true] {
+        let mut rig = Rig::with(["other"]);
+        rig.configure(DESK, |config| config.space = space);
+        rig.files(DESK).format.coarse = !space;
+        rig.write(LAPTOP, "run", &[1]);
+        rig.tamper(LAPTOP, "run", |node| node.executable = true);
+        rig.sync();
+        assert!(!space || !rig.files(DESK).nodes["run"].executable);
+        rig.write(DESK, "run", &[2]);
+        rig.sync();
+        assert!(
+            rig.read(LAPTOP, "run") == Some(vec![2]) && rig.files(LAPTOP).nodes["run"].executable
+        );
+    }
+}
+
+#[test]
+fn a_space_writes_no_links_and_no_hidden_names() {
+    let mut rig = Rig::with(["a"]);
+    rig.configure(DESK, |config| config.space = true);
+    rig.write(LAPTOP, ".config/rc", &[1]);
+    rig.write(LAPTOP, "link", &[2]);
+    rig.tamper(LAPTOP, "link", |node| node.kind = Kind::Symlink);
+    assert!(rig.sync()[DESK].is_settled());
+    assert_eq!(rig.files(DESK).nodes.len(), 1);
+    assert_eq!(rig.reason(DESK, "link"), Some(Reason::NotInSpaces));
+}
+
+#[test]
+fn an_open_database_is_neither_read_nor_replaced() {
+    let mut rig = Rig::with(["read.db", "replaced.db", "travel-journal"]);
+    rig.write(LAPTOP, "read.db", &[5]);
+    rig.write(LAPTOP, "read.db-wal", &[]);
+    rig.write(LAPTOP, "read.db-shm", &[6]);
+    rig.write(LAPTOP, "replaced.db", &[7]);
+    rig.write(DESK, "replaced.db-journal", &[8]);
+    rig.sync();
+    assert_eq!(
+        [rig.read(DESK, "read.db"), rig.read(DESK, "replaced.db")],
+        [Some(vec![0]), Some(vec![1])]
+    );
+    assert_eq!(rig.reason(LAPTOP, "read.db"), Some(Reason::DatabaseInUse));
+    rig.remove(LAPTOP, "read.db-wal");
+    rig.write(DESK, "replaced.db-journal", &[]);
+    rig.sync();
+    assert_eq!(
+        [rig.read(DESK, "read.db"), rig.read(DESK, "replaced.db")],
+        [Some(vec![5]), Some(vec![7])]
+    );
+    assert_eq!(
+        rig.names(DESK),
+        ["read.db", "replaced.db", "replaced.db-journal", "travel-journal"]
+    );
+    assert_eq!(rig.read(LAPTOP, "replaced.db-journal"), None);
+}
+
+#[test]
+fn missing_contents_keep_the_old_file_while_others_continue() {
+    let mut rig = Rig::with(["a", "b"]);
+    rig.write(LAPTOP, "a", &[5]);
+    rig.write(LAPTOP, "b", &[]);
+    rig.run(LAPTOP);
+    let world = rig.world.get_mut();
+    world.network.send_batches(LAPTOP, DESK, usize::MAX, &mut world.rng);
+    assert_eq!(rig.run(DESK).to_write, 1);
+    assert_eq!([rig.read(DESK, "a"), rig.read(DESK, "b")], [Some(vec![0]), Some(vec![])]);
+    assert_eq!(rig.reason(DESK, "a"), Some(Reason::ContentMissing));
+    rig.sync();
+    assert_eq!(rig.read(DESK, "a"), Some(vec![5]));
+}
+
+#[test]
+fn a_full_disk_keeps_the_old_file_until_there_is_space() {
+    let mut rig = Rig::with(["a"]);
+    rig.world.borrow_mut().devices[DESK].disk_full = true;
+    rig.write(LAPTOP, "a", &[5]);
+    rig.sync();
+    assert_eq!((rig.read(DESK, "a"), rig.reason(DESK, "a")), (Some(vec![0]), Some(Reason::Full)));
+    rig.world.borrow_mut().devices[DESK].disk_full = false;
+    rig.pass(60_000);
+    rig.sync();
+    assert_eq!(rig.read(DESK, "a"), Some(vec![5]));
+}
+
+#[test]
+fn contents_that_do_not_match_their_hash_are_not_written() {
+    let mut rig = Rig::with(["a"]);
+    let old = rig.versions("a").remove(0);
+    let (id, file, sha256) = (VersionId([1; 16]), FileId([1; 16]), Digest::of(b"other"));
+    let forged = Version { id, file, sha256, path: path("b"), ..old };
+    rig.publish(Change { add: vec![forged], end: Vec::new() });
+    assert_eq!(rig.sync()[DESK].failed, 1);
+    assert_eq!(rig.names(DESK), ["a"]);
+}
+
+#[test]
+fn a_file_on_the_path_of_a_directory_gets_the_conflict_name() {
+    let mut rig = Rig::with(["other"]);
+    rig.write(LAPTOP, "a", &[1]);
+    rig.write(DESK, "a/b", &[2]);
+    rig.sync();
+    let names = rig.names(LAPTOP);
+    assert!(names[0].starts_with("a (conflict laptop ") && names[1] == "a/b", "{names:?}");
+    assert_eq!((rig.read(DESK, &names[0]), rig.names(DESK)), (Some(vec![1]), names));
+}
+
+#[test]
+fn an_edit_replaces_what_was_on_the_disk_and_not_what_the_pod_received() {
+    let mut rig = Rig::with(["a"]);
+    rig.write(LAPTOP, "a", &[1, 2, 3]);
+    rig.sync();
+    rig.write(LAPTOP, "a", &[4, 2, 3]);
+    rig.run(LAPTOP);
+    rig.world.borrow_mut().send(LAPTOP, HOST, false);
+    rig.world.borrow_mut().send(HOST, DESK, false);
+    rig.write(DESK, "a", &[1, 2, 5]);
+    rig.sync();
+    assert_eq!((rig.names(LAPTOP).len(), rig.read(LAPTOP, "a")), (1, Some(vec![4, 2, 5])));
+}
+
+#[test]
+fn at_the_version_limit_only_saving_stops() {
+    let mut rig = Rig::with(["a", "b"]);
+    rig.configure(LAPTOP, |config| config.limits.versions_max = 2);
+    rig.write(LAPTOP, "new", &[5]);
+    rig.write(DESK, "a", &[6]);
+    let [report, _] = rig.sync();
+    assert_eq!(report.pause, Some(Pause::VersionLimit(2)));
+    assert!(report.next_ms > rig.world.borrow().now_ms);
+    assert_eq!((rig.read(LAPTOP, "a"), rig.read(DESK, "new")), (Some(vec![6]), None));
+}
