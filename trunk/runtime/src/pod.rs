@@ -26,6 +26,8 @@ pub(crate) fn register(features: &mut Features, options: &PodOptions) {
     #[cfg(feature = "hosting")]
     rhizome_host::register(features, options);
     rhizome_sharing::register(features);
+    #[cfg(feature = "folders")]
+    rhizome_syncing::register(features, options);
     #[cfg(feature = "hosting")]
     rhizome_site::register(features);
     #[cfg(feature = "hosting")]
@@ -63,6 +65,8 @@ impl Pod {
             #[cfg(feature = "console")]
             rhizome_console::start(&pod.node);
             rhizome_enroll::linking::resume(&pod.node);
+            #[cfg(feature = "folders")]
+            rhizome_syncing::start(&pod.node);
             pod.node.accept_peers();
             Ok(pod)
         })
@@ -184,7 +188,7 @@ mod tests {
     use rhizome_service::methods::answer;
     use rhizome_service::reply::Reply;
 
-    /// Registers what a build without `hosting` and `pins` has.
+    /// Registers what a build without `folders`, `hosting` and `pins` has.
     #[tokio::test(flavor = "multi_thread")]
     async fn without_optional_features_status_works_and_their_methods_say_why_they_fail() {
         let dir = tempfile::tempdir().unwrap();
@@ -202,7 +206,7 @@ mod tests {
         };
         let status = call("status").await;
         assert!(status.contains("laptop"), "{status}");
-        for method in ["pin.list", "site.list", "admin.tenant.list"] {
+        for method in ["folder.list", "pin.list", "site.list", "admin.tenant.list"] {
             let response = call(method).await;
             assert!(response.contains("built without"), "{response}");
         }

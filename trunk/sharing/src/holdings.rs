@@ -16,7 +16,11 @@ use std::sync::Arc;
 const NOT_OWNED: &str = "you do not own it; its owners back it up";
 
 /// One holding for each space, including those that this device lacks or cannot open.
-pub(crate) async fn list(node: &Node, identity: &Arc<Identity>) -> Result<Vec<Holding>, ApiError> {
+///
+/// # Errors
+///
+/// Fails if the keyring is unreadable.
+pub async fn list(node: &Node, identity: &Arc<Identity>) -> Result<Vec<Holding>, ApiError> {
     let (entries, bindings) = (keyring::read(node, identity)?, binding::refresh(node, identity)?);
     let mut holdings = Vec::new();
     for entry in entries.iter().filter(|entry| entry.is_listed()) {

@@ -33,6 +33,7 @@ mod takeover;
 
 pub use access::{enter, id_of, open_now};
 pub use diagnosis::alarms;
+pub use holdings::list as holdings;
 pub use hosting::host;
 pub use moving::{MovedSpaces, move_spaces};
 pub use platform::platform;

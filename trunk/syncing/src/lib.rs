@@ -1,1 +1,95 @@
 //! Synced folders in a pod.
+//!
+//! `rhizome-folder` decides what to sync and `rhizome-directory` accesses the disk. This crate
+//! stores versions in an identity or a space, runs one worker per folder, and serves the
+//! `folder.*` methods. A pod without folders runs no task for them.
+#![expect(clippy::disallowed_methods, reason = "IO shell: owns tasks, timers and the folder list")]
+
+mod catalog;
+mod folders;
+mod holdings;
+mod list;
+mod methods;
+mod notes;
+mod store;
+mod worker;
+
+use folders::Folders;
+use rhizome_api::ApiError;
+use rhizome_api::status::Finding;
+use rhizome_identity::IdentityId;
+use rhizome_node::{Features, Identity, IdentityHook, Node, PodOptions, add_methods};
+use std::sync::Arc;
+
+/// Registers the `folder.*` methods, the holdings and the hook.
+pub fn register(features: &mut Features, options: &PodOptions) {
+    features.add_state(Folders::open(&options.dir));
+    features.add_holdings(holdings::FOLDER, |node, it| Box::pin(holdings::list(node, it)));
+    features.add_hook(Hook);
+    add_methods! { features;
+        plain FolderAdd => methods::add;
+        bare FolderList => methods::list;
+        plain FolderStatus => methods::status;
+        stream FolderWait => methods::wait;
+        plain FolderPause => methods::pause;
+        plain FolderResume => methods::resume;
+        plain FolderConfirm => methods::confirm;
+        plain FolderRestore => methods::restore;
+        plain FolderRemove => methods::remove;
+        plain FolderOnly => methods::only;
+        plain FolderKeep => methods::keep;
+    }
+}
+
+/// Starts to sync the folders of this device.
+pub fn start(node: &Node) {
+    let folders = Folders::of(node);
+    for entry in &folders.list().folders {
+        folders.worker(node, entry.key);
+    }
+}
+
+struct Hook;
+
+#[async_trait::async_trait]
+impl IdentityHook for Hook {
+    fn opened(&self, node: &Node, identity: &Arc<Identity>) {
+        if !identity.hosted {
+            Folders::of(node).wake_all();
+        }
+    }
+
+    async fn control_changed(&self, node: &Node, identity: &Arc<Identity>) {
+        self.opened(node, identity);
+    }
+
+    fn space_changed(&self, node: &Node, _: &Arc<Identity>) {
+        Folders::of(node).wake_all();
+    }
+
+    /// Folders do not follow a removed device back to its earlier identity. They pause instead,
+    /// because that identity's versions are outdated.
+    fn documents_moved(
+        &self,
+        node: &Node,
+        from: &IdentityId,
+        to: &IdentityId,
+    ) -> Result<(), ApiError> {
+        let (folders, from) = (Folders::of(node), from.to_string());
+        if folders.list().folders.iter().all(|entry| entry.identity != from) {
+            return Ok(());
+        }
+        folders.change(|entries| {
+            let moved = entries.iter_mut().filter(|entry| entry.identity == from);
+            moved.for_each(|entry| entry.identity = to.to_string());
+        })
+    }
+
+    fn warnings(&self, node: &Node, _: &Identity) -> Vec<Finding> {
+        let finding = |error: ApiError| {
+            let detail = format!("no folder syncs: {}", error.message);
+            Finding::problem(holdings::FOLDER, detail, error.hint.unwrap_or_default())
+        };
+        Vec::from_iter(Folders::of(node).checked_list().err().map(finding))
+    }
+}

@@ -1,0 +1,75 @@
+//! Lists folders as holdings. A folder is as safe as the identity or space that holds it.
+
+use crate::catalog::{self, Known};
+use crate::folders::Folders;
+use rhizome_api::ApiError;
+use rhizome_api::format::counted;
+use rhizome_api::status::Finding;
+use rhizome_node::holdings::{Backup, Copies, Holding};
+use rhizome_node::{Identity, Node};
+use std::sync::Arc;
+
+/// The kind of these holdings, and the `what` of their findings.
+pub(crate) const FOLDER: &str = "folder";
+
+const NO_SPACE: &str = "its space is not available on this device";
+
+/// One holding for each folder, including those that this device does not sync.
+pub(crate) async fn list(node: &Node, identity: &Arc<Identity>) -> Result<Vec<Holding>, ApiError> {
+    let known = catalog::all(node, identity)?;
+    let own = match known.iter().any(|it| it.space.is_none()) {
+        true => Copies::of(identity).await,
+        false => Copies::Elsewhere,
+    };
+    let spaces = match known.iter().any(|it| it.space.is_some()) {
+        true => rhizome_sharing::holdings(node, identity).await?,
+        false => Vec::new(),
+    };
+    let holding = |known: &Known| {
+        let (id, name) = (known.folder.id(), &known.folder.name);
+        let Some((space_id, space_name)) = &known.space else {
+            let (id, name) = (id.to_string(), name.to_string());
+            return Holding::new(FOLDER, id, name, own.clone(), Backup::InIdentity);
+        };
+        let space = spaces.iter().find(|space| space.id() == space_id);
+        let copies = space.map_or(Copies::Unknown(NO_SPACE.to_owned()), |it| it.copies().clone());
+        let backup = match space.map(Holding::backup) {
+            // The space's holding stands for it in backups, also if that fails.
+            Some(Backup::Replica(_) | Backup::InIdentity) => Backup::InIdentity,
+            Some(Backup::Excluded(why) | Backup::Missing(why)) => Backup::Excluded(why.clone()),
+            None => Backup::Excluded(NO_SPACE.to_owned()),
+        };
+        let (id, name) = (format!("{space_id}/{id}"), format!("{space_name}/{name}"));
+        Holding::new(FOLDER, id, name, copies, backup)
+    };
+    let with_findings = |known: &Known| {
+        let holding = holding(known);
+        let findings = findings(node, known, holding.name());
+        holding.with_findings(findings)
+    };
+    Ok(known.iter().map(with_findings).collect())
+}
+
+/// What keeps this device's directory from being in sync.
+fn findings(node: &Node, known: &Known, name: &str) -> Vec<Finding> {
+    let Some(entry) = &known.entry else { return Vec::new() };
+    let (view, argument) = (Folders::of(node).worker(node, entry.key).view(), known.argument());
+    let warning = |text: &str, action| Finding::warning(FOLDER, format!("{name}: {text}"), action);
+    if entry.paused {
+        let action = format!("rhizome folder resume {argument}");
+        return vec![warning("paused, so changes to its files are not saved", action)];
+    }
+    let mut findings = Vec::from_iter(
+        view.obstacle(entry).map(|it| warning(&format!("paused: {}", it.reason), it.hint)),
+    );
+    let report = view.report.unwrap_or_default();
+    if let held @ 1.. = report.held_local + report.held_incoming {
+        let text = format!("{} confirmation", counted(held, "deletion awaits", "deletions await"));
+        findings.push(warning(&text, format!("rhizome folder status {argument}")));
+    }
+    if report.failed > 0 {
+        let text = format!("{} not synced", counted(report.failed, "path is", "paths are"));
+        findings.push(warning(&text, format!("rhizome folder status {argument}")));
+    }
+    findings
+}

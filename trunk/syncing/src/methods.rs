@@ -1,0 +1,188 @@
+//! The `folder.*` methods that read or change one setting. See also `add` and `wait`.
+
+mod add;
+mod wait;
+
+pub(crate) use add::add;
+pub(crate) use wait::wait;
+
+use crate::catalog::{self, Known};
+use crate::folders::Folders;
+use crate::list::Entry;
+use crate::worker::{self, Worker};
+use rhizome_api::files::Changed;
+use rhizome_api::folder::{
+    FolderRequest, FolderStatus, KeepRequest, ListAnswer, OnlyRequest, RestoreRequest,
+    StatusRequest,
+};
+use rhizome_api::{ApiError, Problem};
+use rhizome_directory::{read_marker, remove_marker};
+use rhizome_files::{Folder, KEEP_DAYS_MAX, RelPath};
+use rhizome_folder::{Decision, Marker};
+use rhizome_handlers::files::{note_change, parse_path, parse_scope, save_folder};
+use rhizome_home::blocking::block_in_place;
+use rhizome_node::{Caller, Node};
+use std::io::ErrorKind;
+use std::sync::Arc;
+
+pub(crate) async fn list(caller: &Caller) -> Result<ListAnswer, ApiError> {
+    statuses(caller.node(), &catalog::visible(caller)?)
+}
+
+pub(crate) async fn status(
+    caller: &Caller,
+    request: StatusRequest,
+) -> Result<ListAnswer, ApiError> {
+    statuses(caller.node(), &chosen(caller, request.folder.as_deref())?)
+}
+
+/// Returns once no round is running.
+pub(crate) async fn pause(
+    caller: &Caller,
+    request: FolderRequest,
+) -> Result<FolderStatus, ApiError> {
+    let (node, known) = (caller.node(), catalog::find(caller, &request.folder)?);
+    let key = known.synced()?.key;
+    Folders::of(node).update(key, |entry| entry.paused = true)?;
+    Folders::of(node).worker(node, key).catch_up().await;
+    known.status(node)
+}
+
+pub(crate) async fn resume(
+    caller: &Caller,
+    request: FolderRequest,
+) -> Result<FolderStatus, ApiError> {
+    let (node, known) = (caller.node(), catalog::find(caller, &request.folder)?);
+    Folders::of(node).update(known.synced()?.key, |entry| entry.paused = false)?;
+    known.status(node)
+}
+
+pub(crate) async fn confirm(
+    caller: &Caller,
+    request: FolderRequest,
+) -> Result<FolderStatus, ApiError> {
+    let (node, known) = (caller.node(), catalog::find(caller, &request.folder)?);
+    let worker = running(node, &known).await?;
+    if !worker.view().held.is_empty() {
+        worker.decide(Decision::Confirm).await;
+    }
+    known.status(node)
+}
+
+pub(crate) async fn restore(caller: &Caller, request: RestoreRequest) -> Result<Changed, ApiError> {
+    let (node, known) = (caller.node(), catalog::find(caller, &request.folder)?);
+    let (scope, worker) = (parse_scope(&request.path)?, running(node, &known).await?);
+    let mut changed = Changed { dry_run: request.dry_run, ..Changed::default() };
+    let held = worker.view().held;
+    let is_chosen = |path: &RelPath| scope.as_ref().is_none_or(|scope| path.starts_with(scope));
+    for held in held.iter().filter(|held| is_chosen(&held.path)) {
+        note_change(&mut changed, &held.path);
+    }
+    if changed.changed > 0 && changed.changed < held.len() as u64 {
+        let message = "held deletions are restored together, and some are outside this path";
+        let hint = format!("rhizome folder restore {}", known.argument());
+        return Err(ApiError::new(Problem::PRECONDITION, message).hint(hint));
+    }
+    if changed.changed > 0 && !request.dry_run {
+        worker.decide(Decision::Restore).await;
+    }
+    Ok(changed)
+}
+
+pub(crate) async fn remove(
+    caller: &Caller,
+    request: FolderRequest,
+) -> Result<FolderStatus, ApiError> {
+    let (node, folders) = (caller.node(), Folders::of(caller.node()));
+    let _editing = folders.lock().await;
+    // A directory stays removable after its identity has left this device.
+    let list = folders.checked_list()?;
+    let by_path = list.folders.iter().find(|it| catalog::is_directory_of(it, &request.folder));
+    let known = catalog::find(caller, &request.folder)
+        .or_else(|error| by_path.map(|entry| Known::undocumented(entry, &[])).ok_or(error))?;
+    forget(node, known.synced()?).await?;
+    Known { entry: None, ..known }.status(node)
+}
+
+/// Stops an entry's worker, and deletes the entry, its marker and its state files.
+async fn forget(node: &Node, entry: &Entry) -> Result<(), ApiError> {
+    let (folders, key) = (Folders::of(node), entry.key);
+    let worker = folders.worker(node, key);
+    folders.change(|entries| entries.retain(|entry| entry.key != key))?;
+    worker.catch_up().await;
+    let is_ours = |marker: Marker| marker.folder == entry.id();
+    let unmark = || match read_marker(&entry.dir)? {
+        Some(marker) if is_ours(marker) => remove_marker(&entry.dir),
+        _ => Ok(()),
+    };
+    if let Err(error) = block_in_place(unmark) {
+        tracing::warn!(%error, "cannot delete the marker of a removed folder");
+    }
+    for path in [key.tree_file(node.dir()), key.notes_file(node.dir())] {
+        match std::fs::remove_file(&path) {
+            Err(error) if error.kind() != ErrorKind::NotFound => {
+                tracing::warn!(%error, path = %path.display(), "cannot delete a folder's state");
+            }
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+pub(crate) async fn only(caller: &Caller, request: OnlyRequest) -> Result<FolderStatus, ApiError> {
+    let (node, known) = (caller.node(), catalog::find(caller, &request.folder)?);
+    let only = selection(&request.paths)?;
+    Folders::of(node).update(known.synced()?.key, |entry| entry.only = only)?;
+    known.status(node)
+}
+
+pub(crate) async fn keep(caller: &Caller, request: KeepRequest) -> Result<FolderStatus, ApiError> {
+    if !(1..=KEEP_DAYS_MAX).contains(&request.days) {
+        let message = format!("the retention must be between 1 and {KEEP_DAYS_MAX} days");
+        return Err(ApiError::new(Problem::INVALID, message));
+    }
+    let (node, known) = (caller.node(), catalog::find(caller, &request.folder)?);
+    let replica = match &known.replica {
+        Some(replica) => Arc::clone(replica),
+        None => worker::replica_of(node, known.synced()?)?,
+    };
+    let folder = Folder { keep_days: Some(request.days), ..known.folder.clone() };
+    save_folder(&*replica, &folder).await?;
+    Known { folder, ..known }.status(node)
+}
+
+/// The named folder, or else all that this device syncs.
+fn chosen(caller: &Caller, folder: Option<&str>) -> Result<Vec<Known>, ApiError> {
+    match folder {
+        Some(folder) => Ok(vec![catalog::find(caller, folder)?]),
+        None => Ok(catalog::visible(caller)?.into_iter().filter(|it| it.entry.is_some()).collect()),
+    }
+}
+
+fn statuses(node: &Node, known: &[Known]) -> Result<ListAnswer, ApiError> {
+    Ok(ListAnswer { folders: known.iter().map(|it| it.status(node)).collect::<Result<_, _>>()? })
+}
+
+fn selection(paths: &[String]) -> Result<Vec<RelPath>, ApiError> {
+    let mut only = paths.iter().map(|path| parse_path(path)).collect::<Result<Vec<_>, _>>()?;
+    only.sort();
+    only.dedup();
+    Ok(only)
+}
+
+/// The worker of a folder that can act on its held deletions, after one more round.
+async fn running(node: &Node, known: &Known) -> Result<Arc<Worker>, ApiError> {
+    let entry = known.synced()?;
+    let worker = Folders::of(node).worker(node, entry.key);
+    worker.catch_up().await;
+    let view = worker.view();
+    let message = format!("the folder {} is paused", entry.name);
+    let (message, hint) = match view.obstacle(entry) {
+        _ if entry.paused => (message, format!("rhizome folder resume {}", known.argument())),
+        Some(obstacle) if !view.can_delete() => {
+            (format!("{message}: {}", obstacle.reason), obstacle.hint)
+        }
+        _ => return Ok(worker),
+    };
+    Err(ApiError::new(Problem::PRECONDITION, message).hint(hint))
+}

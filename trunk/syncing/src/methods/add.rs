@@ -1,0 +1,192 @@
+//! `folder.add`: checks a directory, then previews or starts its sync.
+
+use super::selection;
+use crate::catalog::Known;
+use crate::folders::Folders;
+use crate::list::{Entry, Key};
+use crate::notes;
+use crate::store::Condition;
+use crate::worker::{self, Blocked};
+use rhizome_api::folder::{AddAnswer, AddRequest, FolderStatus, Preview};
+use rhizome_api::{ApiError, Problem};
+use rhizome_directory::{Directory, read_marker};
+use rhizome_files::Folder;
+use rhizome_folder::{Action, Config, Disk, Engine, Marker, Observer, Pause};
+use rhizome_handlers::files::{find_folder, folder_name, save_folder};
+use rhizome_home::blocking::block_in_place;
+use rhizome_node::{Caller, Identity, Node, api_error};
+use rhizome_space::keyring;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How long a newly linked device waits for its identity's documents, which say whether the folder
+/// exists.
+const COMPLETE_WAIT: Duration = Duration::from_secs(10);
+
+pub(crate) async fn add(caller: &Caller, request: AddRequest) -> Result<AddAnswer, ApiError> {
+    let (node, replica) = (caller.node(), caller.identity()?);
+    let (folders, mut entry) = (Folders::of(node), entry_of(caller, &request)?);
+    let is_complete = replica.handle.until(rhizome_replica::Replica::is_as_far_as_its_admission);
+    drop(tokio::time::timeout(COMPLETE_WAIT, is_complete).await);
+
+    let editing = folders.lock().await;
+    let pod = resolve(node.dir()).map_err(|error| unusable(node.dir(), &error))?;
+    if let Some(existing) = folders.checked_list()?.check(&entry, &pod)? {
+        let only = if entry.only.is_empty() { existing.only.clone() } else { entry.only };
+        entry = Entry { only, notes: entry.notes || existing.notes, ..existing.clone() };
+    }
+    let (stored, condition) =
+        (find_folder(&*replica, &entry.id().to_string())?, Condition::of(&replica).await?);
+    let mut folder = stored.clone().unwrap_or_else(|| Folder::new(entry.name.clone()));
+    if entry.notes && !folder.notes {
+        block_in_place(|| notes::check_addable(&replica, &entry.name))?;
+        folder.notes = true;
+    }
+    let is_new = stored.as_ref() != Some(&folder);
+    check_allowed(&entry, &condition, is_new)?;
+    entry.notes = folder.notes;
+
+    let spaces = keyring::entries(caller.person()?.handle.index())?;
+    let (config, joined) = (worker::config(&entry, &folder, &condition), stored.is_some());
+    let known = Known { folder, ..Known::undocumented(&entry, &spaces) };
+    if request.dry_run {
+        drop(editing);
+        let folder = Known { entry: None, ..known }.status(node)?;
+        let folder = FolderStatus { dir: entry.dir.to_str().map(str::to_owned), ..folder };
+        let pod = node.clone();
+        let preview = tokio::task::spawn_blocking(move || dry_run(&pod, &replica, &entry, config));
+        let preview = preview.await.map_err(|error| api_error::internal(&error))??;
+        return Ok(AddAnswer { folder, joined, preview: Some(preview) });
+    }
+    let is_listed = folders.list().get(entry.key).is_some();
+    block_in_place(|| mark(node, &entry, is_listed))?;
+    if is_new {
+        save_folder(&*replica, &known.folder).await?;
+    }
+    folders.change(|entries| {
+        entries.retain(|other| other.key != entry.key);
+        entries.push(entry.clone());
+    })?;
+    folders.worker(node, entry.key).rescan();
+    Ok(AddAnswer { folder: known.status(node)?, joined, preview: None })
+}
+
+fn entry_of(caller: &Caller, request: &AddRequest) -> Result<Entry, ApiError> {
+    let given = Path::new(&request.dir);
+    if !given.is_absolute() {
+        let message = format!("`{}` is not an absolute path", request.dir);
+        return Err(ApiError::new(Problem::USAGE, message));
+    }
+    let dir = resolve(given).map_err(|error| unusable(given, &error))?;
+    if dir.exists() && !dir.is_dir() {
+        let message = format!("cannot sync {}: it is not a directory", given.display());
+        return Err(ApiError::new(Problem::INVALID, message));
+    }
+    if dir.to_str().is_none() {
+        let message = format!("cannot sync {}: its path is not valid UTF-8", dir.display());
+        return Err(ApiError::new(Problem::INVALID, message));
+    }
+    let last = given.file_name().or(dir.file_name()).and_then(|name| name.to_str());
+    let name = folder_name(request.name.as_deref().or(last).unwrap_or_default());
+    let replica = caller.identity()?;
+    Ok(Entry {
+        key: Key::random(),
+        identity: caller.person()?.id().to_string(),
+        space: replica.is_space().then(|| replica.id().to_string()),
+        name: name.map_err(|error| error.hint("choose a name with --name"))?,
+        dir,
+        notes: request.notes,
+        only: selection(&request.only)?,
+        paused: false,
+    })
+}
+
+/// The canonical form of a path whose last components need not exist.
+fn resolve(path: &Path) -> io::Result<PathBuf> {
+    match (path.canonicalize(), path.parent().zip(path.file_name())) {
+        // A dangling link could later lead into another folder.
+        (Err(error), Some((parent, name)))
+            if error.kind() == ErrorKind::NotFound && !path.is_symlink() =>
+        {
+            Ok(resolve(parent)?.join(name))
+        }
+        (resolved, _) => resolved,
+    }
+}
+
+fn check_allowed(entry: &Entry, condition: &Condition, is_new: bool) -> Result<(), ApiError> {
+    let message = match condition.pause {
+        Some(Pause::Removed) => Pause::Removed.to_string(),
+        _ if is_new && condition.is_read_only => {
+            "a reader of the space can only join an existing folder".to_owned()
+        }
+        _ => return Ok(()),
+    };
+    let message = format!("cannot add the folder {}: {message}", entry.name);
+    Err(ApiError::new(Problem::NOT_PERMITTED, message).hint("rhizome folder list"))
+}
+
+/// Creates the directory and its marker. A directory that syncs already keeps its marker.
+fn mark(node: &Node, entry: &Entry, is_listed: bool) -> Result<(), ApiError> {
+    std::fs::create_dir_all(&entry.dir).map_err(|error| unusable(&entry.dir, &error))?;
+    let found = read_marker(&entry.dir).ok().flatten();
+    if is_listed && found.is_some_and(|marker| marker.folder == entry.id()) {
+        return Ok(());
+    }
+    let mut directory = Directory::new(entry.dir.clone(), entry.key.tree_file(node.dir()));
+    directory.set_marker(Marker::new(entry.id())).map_err(|error| unusable(&entry.dir, &error))
+}
+
+fn unusable(dir: &Path, error: &(dyn std::error::Error + 'static)) -> ApiError {
+    let message = format!("cannot use the directory {}", dir.display());
+    ApiError::new(Problem::LOCAL_FILE, message).caused_by(error)
+}
+
+/// Ends a dry run when the pod stops or the replica closes.
+struct WhileOpen<'a>(&'a Node, &'a Identity);
+
+impl Observer for WhileOpen<'_> {
+    fn is_cancelled(&self) -> bool {
+        self.0.is_stopping() || self.1.is_closed()
+    }
+}
+
+fn dry_run(
+    node: &Node,
+    replica: &Arc<Identity>,
+    entry: &Entry,
+    config: Config,
+) -> Result<Preview, ApiError> {
+    let mut opened = worker::open_store(replica, &config, &Arc::default(), None)?;
+    // A directory that does not exist yet would be created empty.
+    let empty = (!entry.dir.exists()).then(tempfile::tempdir).transpose();
+    let empty = empty.map_err(|error| unusable(&std::env::temp_dir(), &error))?;
+    let dir = empty.as_ref().map_or(entry.dir.as_path(), tempfile::TempDir::path);
+    let mut directory = Directory::new(dir.to_owned(), entry.key.tree_file(node.dir()));
+    let observer = &mut WhileOpen(node, replica);
+    let plan = Engine::preview(config, &mut directory, &mut *opened.store, observer);
+    let plan = plan.map_err(|pause| {
+        let Blocked { reason, hint, .. } = Blocked::of(&pause, entry);
+        ApiError::new(Problem::PRECONDITION, format!("cannot preview the sync: {reason}"))
+            .hint(hint)
+    })?;
+    let mut preview = Preview { equal: plan.unchanged, ..Preview::default() };
+    for planned in plan.actions {
+        match planned.action {
+            Action::Upload => {
+                preview.upload += 1;
+                preview.upload_bytes += planned.bytes;
+            }
+            Action::Download => {
+                preview.download += 1;
+                preview.download_bytes = preview.download_bytes.saturating_add(planned.bytes);
+            }
+            Action::Update => preview.stale += 1,
+            Action::Conflict => preview.conflicts += 1,
+            Action::Hold => preview.deleted += 1,
+        }
+    }
+    Ok(preview)
+}

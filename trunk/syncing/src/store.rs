@@ -1,0 +1,274 @@
+//! A folder's [`Store`] in a pod: versions are documents, and contents are attachments.
+//!
+//! Every method blocks, so it must not run on a thread of the async runtime.
+
+mod condition;
+mod contents;
+mod uploads;
+
+pub(crate) use condition::Condition;
+pub(crate) use contents::Contents;
+
+use rhizome_api::{ApiError, Problem};
+use rhizome_block::tree::{CHUNK_BYTES, FANOUT};
+use rhizome_files::{APP, BlobRef, FolderId, RelPath, Version, VersionId};
+use rhizome_folder::{Change, Lookup, Status, Store, StoreError, Update};
+use rhizome_handlers::files::{Stored, Versions, Writer};
+use rhizome_handlers::write::Wait;
+use rhizome_home::blocking::lock;
+use rhizome_log::scan_prefix;
+use rhizome_node::Identity;
+use rhizome_node::api_error::{self, with_causes};
+use rhizome_node::listeners::changes::Changes;
+use rhizome_request::walk::{Walk, prefix};
+use rhizome_schema::{DocPath, Fields};
+use std::collections::BTreeSet;
+use std::io::Read;
+use std::ops::ControlFlow;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+use tokio::runtime;
+use tokio::sync::Notify;
+use uploads::Uploads;
+
+/// The largest file: its blocks must fit into one manifest.
+const FILE_BYTES_MAX: u64 = 50_000_000_000;
+
+const _: () = assert!(blocks_of(FILE_BYTES_MAX) <= rhizome_replica::PIN_BLOCKS_MAX as u64);
+
+/// While versions are being added, the replica's total is counted again after this long, to
+/// include those of other folders.
+const RECOUNT_AFTER: Duration = Duration::from_secs(60);
+
+/// The versions of one folder in an identity or a space.
+pub(crate) struct PodStore {
+    replica: Arc<Identity>,
+    folder: FolderId,
+    runtime: runtime::Handle,
+    changes: Changes,
+    contents: Contents,
+    uploads: Uploads,
+    condition: Condition,
+    count: Option<Count>,
+    /// The version documents that have conflicts to dismiss.
+    contested: BTreeSet<VersionId>,
+    conflict_copies: ConflictCopies,
+}
+
+/// The current versions that have a conflict name. Clones share the set.
+pub(crate) type ConflictCopies = Arc<Mutex<BTreeSet<VersionId>>>;
+
+/// An estimate of the replica's version documents.
+struct Count {
+    counted: u64,
+    at: Instant,
+    added: u64,
+}
+
+impl PodStore {
+    /// `wake` is notified whenever a version changes.
+    pub fn open(
+        replica: Arc<Identity>,
+        folder: FolderId,
+        runtime: runtime::Handle,
+        wake: Arc<Notify>,
+    ) -> Self {
+        Self {
+            changes: Changes::open(&replica, APP, folder.versions(), wake),
+            contents: Contents::new(Arc::clone(&replica), runtime.clone()),
+            uploads: Uploads::new(Arc::clone(&replica), runtime.clone()),
+            condition: Condition::default(),
+            count: None,
+            contested: BTreeSet::new(),
+            conflict_copies: ConflictCopies::default(),
+            replica,
+            folder,
+            runtime,
+        }
+    }
+
+    pub fn contents(&self) -> Contents {
+        self.contents.clone()
+    }
+
+    pub fn conflict_copies(&self) -> ConflictCopies {
+        Arc::clone(&self.conflict_copies)
+    }
+
+    fn versions(&self) -> Versions<'_> {
+        Versions::new(&*self.replica, self.folder)
+    }
+
+    fn count_versions(&mut self) -> Result<u64, ApiError> {
+        let is_fresh = |count: &&Count| count.added == 0 || count.at.elapsed() < RECOUNT_AFTER;
+        if let Some(count) = self.count.as_ref().filter(is_fresh) {
+            return Ok(count.counted + count.added);
+        }
+        let mut counted = 0;
+        let rows = prefix(APP, None);
+        let scanned = scan_prefix(self.replica.handle.index(), &rows, false, &mut |_, _| {
+            counted += 1;
+            ControlFlow::Continue(())
+        });
+        scanned.map_err(|error| api_error::index(&error))?;
+        self.count = Some(Count { counted, at: Instant::now(), added: 0 });
+        Ok(counted)
+    }
+
+    /// Racing devices write one resolution with different times and device names.
+    fn dismiss_conflicts(&mut self) -> Result<(), ApiError> {
+        if self.contested.is_empty() || self.condition.is_read_only {
+            return Ok(());
+        }
+        let mut writer = Writer::new(self.versions(), 0);
+        self.runtime.block_on(async {
+            for id in &self.contested {
+                writer.dismiss_conflicts(*id).await?;
+            }
+            writer.finish(Wait::of(None, None)).await
+        })?;
+        self.contested.clear();
+        Ok(())
+    }
+}
+
+impl Store for PodStore {
+    fn status(&mut self) -> Result<Status, StoreError> {
+        let condition = self.runtime.block_on(Condition::of(&self.replica));
+        self.condition = condition.map_err(|error| unavailable(&error))?;
+        // Contents of the last round that no commit followed would otherwise block collection.
+        self.uploads.finish()?;
+        if let Some(pause) = &self.condition.pause {
+            return Ok(Status::Paused(pause.clone()));
+        }
+        let versions = self.count_versions().map_err(|error| unavailable(&error))?;
+        Ok(Status::Ready { versions })
+    }
+
+    fn current(&mut self, visit: &mut dyn FnMut(Update)) -> Result<(), StoreError> {
+        let (snapshot, mut copies) = (self.changes.snapshot(), BTreeSet::new());
+        let walk = Walk::new(&snapshot, APP, Some(&self.folder.versions()), None);
+        let walked = walk.each(|path, record| {
+            if !record.conflicts.is_empty() {
+                self.contested.extend(path.id().parse::<VersionId>().ok());
+            }
+            match update_of(&path, record.value.as_deref(), &mut copies) {
+                Some(Update::Version(version)) if !version.is_current() => {}
+                update => update.into_iter().for_each(&mut *visit),
+            }
+            true
+        });
+        *lock(&self.conflict_copies) = copies;
+        walked.inspect_err(|_| self.changes.reset()).map_err(|error| unavailable(&error))
+    }
+
+    fn ended(&mut self, visit: &mut dyn FnMut(Version)) -> Result<(), StoreError> {
+        let walked = self.versions().each(&mut |version| {
+            version.into_iter().filter(|version| !version.is_current()).for_each(&mut *visit);
+        });
+        walked.map_err(|error| unavailable(&error))
+    }
+
+    fn changes(&mut self) -> Result<Option<Vec<Update>>, StoreError> {
+        let Some(changed) = self.changes.take() else { return Ok(None) };
+        let mut updates = Vec::with_capacity(changed.len());
+        for (path, document) in changed {
+            if document.as_ref().is_some_and(|document| document.conflicts > 0) {
+                self.contested.extend(path.id().parse::<VersionId>().ok());
+            }
+            let fields = document.as_ref().map(|document| &*document.fields);
+            updates.extend(update_of(&path, fields, &mut lock(&self.conflict_copies)));
+        }
+        if let Some(count) = &mut self.count {
+            let is_new = |it: &&Update| matches!(it, Update::Version(it) if it.is_current());
+            count.added += updates.iter().filter(is_new).count() as u64;
+        }
+        if let Err(error) = self.dismiss_conflicts() {
+            tracing::warn!(%error, "cannot dismiss the conflicts of file versions");
+        }
+        Ok(Some(updates))
+    }
+
+    fn lookup(&mut self, id: VersionId) -> Result<Lookup, StoreError> {
+        Ok(match self.versions().get(id).map_err(|error| unavailable(&error))? {
+            Stored::Version(version) => Lookup::Found(version),
+            Stored::Tombstone => Lookup::Expired,
+            Stored::Rejected(_) | Stored::Absent => Lookup::Missing,
+        })
+    }
+
+    fn has_content(&mut self, version: &Version) -> Result<bool, StoreError> {
+        let Some(blob) = &version.content else { return Ok(true) };
+        self.contents.has(blob).map_err(|error| unavailable(&api_error::replica(&error)))
+    }
+
+    fn read(&mut self, version: &Version) -> Result<Box<dyn Read + '_>, StoreError> {
+        let Some(blob) = &version.content else { return Ok(Box::new(std::io::empty())) };
+        let reader = self.contents.read(blob);
+        Ok(Box::new(reader.map_err(|error| StoreError::Content(error.to_string()))?))
+    }
+
+    fn write(
+        &mut self,
+        _: &RelPath,
+        size: u64,
+        contents: &mut dyn Read,
+    ) -> Result<BlobRef, StoreError> {
+        self.uploads.write(size, contents, self.condition.quota)
+    }
+
+    fn commit(&mut self, changes: &[Change], now_ms: u64) -> Result<(), StoreError> {
+        let _protects_contents = self.uploads.finish()?;
+        let mut writer = Writer::new(self.versions(), now_ms);
+        let written = self.runtime.block_on(async {
+            for change in changes {
+                writer.push(&change.add, &change.end).await?;
+            }
+            writer.finish(Wait::of(None, None)).await
+        });
+        written.map_err(|error| store_error(&error))
+    }
+}
+
+/// Decodes a document, and notes in `copies` whether it is a current conflict copy.
+fn update_of(
+    path: &DocPath,
+    fields: Option<&Fields>,
+    copies: &mut BTreeSet<VersionId>,
+) -> Option<Update> {
+    let id = path.id().parse().ok();
+    if let Some(id) = &id {
+        copies.remove(id);
+    }
+    let Some(fields) = fields else { return id.map(Update::Gone) };
+    Some(match Versions::decode(path, fields) {
+        Ok(version) => {
+            copies.extend(id.filter(|_| is_conflict_copy(&version)));
+            Update::Version(Box::new(version))
+        }
+        Err(rejected) => Update::Invalid { id: rejected.id, reason: rejected.error.to_string() },
+    })
+}
+
+/// Whether a version is current and still has the name that a conflict gave it.
+pub(crate) fn is_conflict_copy(version: &Version) -> bool {
+    version.is_current() && version.path.name().contains(" (conflict ")
+}
+
+/// An upper bound for the blocks of a file: its chunks, and the nodes above them.
+const fn blocks_of(bytes: u64) -> u64 {
+    match bytes.div_ceil(CHUNK_BYTES as u64) {
+        0 | 1 => 1,
+        chunks => chunks + chunks.div_ceil(FANOUT as u64) + 1,
+    }
+}
+
+fn unavailable(error: &ApiError) -> StoreError {
+    StoreError::Unavailable(with_causes(error))
+}
+
+/// The error for a failed write.
+fn store_error(error: &ApiError) -> StoreError {
+    let is_full = error.id == Problem::DISK.id && with_causes(error).contains("space");
+    if is_full { StoreError::Full } else { unavailable(error) }
+}

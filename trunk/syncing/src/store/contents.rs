@@ -1,0 +1,205 @@
+//! Reads file contents from the pod's block store, and tracks the blocks that have not arrived.
+//!
+//! Blocks are read without the actor, so a large download does not delay other writes.
+
+use rhizome_block::tree::{TreeError, TreeRef, WINDOW, Walk, node_links};
+use rhizome_block::{BLOCK_BYTES_MAX, Cid, Link};
+use rhizome_files::BlobRef;
+use rhizome_home::blocking::lock;
+use rhizome_log::Overlay;
+use rhizome_node::Identity;
+use rhizome_replica::{Access, ReplicaError, WANT_MAX, has_block, read_block};
+use rhizome_seal::open_block;
+use std::collections::BTreeMap;
+use std::io::{self, Cursor, Read};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+use tokio::runtime;
+
+/// Peers offer every pin set by themselves. After this long without a block, missing ones are also
+/// requested singly, because one damaged block withdraws its whole set.
+const STALL_MIN: Duration = Duration::from_secs(5);
+
+/// The wait doubles with each request that brings nothing, up to this.
+const STALL_MAX: Duration = Duration::from_secs(3600);
+
+/// The contents of one replica. Clones share the list of awaited blocks.
+#[derive(Clone)]
+pub(crate) struct Contents {
+    replica: Arc<Identity>,
+    runtime: runtime::Handle,
+    awaited: Arc<Mutex<Awaited>>,
+}
+
+struct Awaited {
+    /// The first missing blocks of each incomplete file, by its root. No list is empty.
+    files: BTreeMap<Cid, Vec<Cid>>,
+    /// When blocks last arrived or were requested.
+    since: Instant,
+    stall: Duration,
+    /// Whether a file left `files` that the engine has not asked about since.
+    has_news: bool,
+}
+
+/// Streams one file, holding one chunk in memory.
+pub(crate) struct Reader<'a> {
+    contents: &'a Contents,
+    walk: Walk,
+    chunk: Cursor<Vec<u8>>,
+}
+
+impl Contents {
+    pub fn new(replica: Arc<Identity>, runtime: runtime::Handle) -> Self {
+        let (files, since) = (BTreeMap::new(), Instant::now());
+        let awaited = Awaited { files, since, stall: STALL_MIN, has_news: false };
+        Self { replica, runtime, awaited: Arc::new(Mutex::new(awaited)) }
+    }
+
+    /// Whether every block of a file is stored. If not, the file is awaited.
+    pub fn has(&self, blob: &BlobRef) -> Result<bool, ReplicaError> {
+        let mut awaited = lock(&self.awaited);
+        let mut missing = Vec::new();
+        match awaited.files.get(&blob.link) {
+            Some(known) if !self.is_stored(&known[0])? => missing.clone_from(known),
+            _ => self.find_missing(Link { cid: blob.link, key: blob.key }, blob, &mut missing)?,
+        }
+        let was_empty = awaited.files.is_empty();
+        if missing.is_empty() {
+            if awaited.files.remove(&blob.link).is_some() {
+                awaited.note_arrival();
+            }
+            return Ok(true);
+        }
+        awaited.files.insert(blob.link, missing);
+        if was_empty {
+            awaited.note_arrival();
+        } else if awaited.since.elapsed() > awaited.stall {
+            self.request(&mut awaited);
+        }
+        Ok(false)
+    }
+
+    /// Whether any file is awaited.
+    pub fn is_awaiting(&self) -> bool {
+        !lock(&self.awaited).files.is_empty()
+    }
+
+    /// Whether [`Self::poll`] has found an arrival since the last call.
+    pub fn take_arrivals(&self) -> bool {
+        std::mem::take(&mut lock(&self.awaited).has_news)
+    }
+
+    /// Whether an awaited file may be complete now. It then stops being awaited.
+    pub fn poll(&self) -> bool {
+        let mut awaited = lock(&self.awaited);
+        let (mut is_progressing, before) = (false, awaited.files.len());
+        awaited.files.retain(|_, missing| {
+            // After an index error, the next round reports it.
+            let arrived = missing.iter().take_while(|cid| self.is_stored(cid).unwrap_or(true));
+            let arrived = arrived.count();
+            is_progressing |= arrived > 0;
+            missing.drain(..arrived);
+            !missing.is_empty()
+        });
+        if is_progressing {
+            awaited.note_arrival();
+        }
+        awaited.has_news |= awaited.files.len() < before;
+        awaited.has_news
+    }
+
+    pub fn read(&self, blob: &BlobRef) -> Result<Reader<'_>, TreeError> {
+        let link = Link { cid: blob.link, key: blob.key };
+        let walk = Walk::new(TreeRef { link, bytes: blob.bytes, depth: blob.depth }, u64::MAX)?;
+        Ok(Reader { contents: self, walk, chunk: Cursor::default() })
+    }
+
+    /// Lists up to [`WINDOW`] missing blocks. A malformed tree counts as complete, so that reading
+    /// it reports the fault.
+    fn find_missing(
+        &self,
+        root: Link,
+        blob: &BlobRef,
+        missing: &mut Vec<Cid>,
+    ) -> Result<(), ReplicaError> {
+        let mut stack = vec![(root, blob.depth)];
+        // A hostile tree can repeat one node, and so have far more links than the file has blocks.
+        let mut budget = 2 * super::blocks_of(blob.bytes.min(super::FILE_BYTES_MAX));
+        while let Some((link, depth)) = stack.pop().filter(|_| missing.len() < WINDOW && budget > 0)
+        {
+            budget -= 1;
+            if !self.is_stored(&link.cid)? {
+                missing.push(link.cid);
+            } else if let Some(below) = depth.checked_sub(1) {
+                let children = self.block(&link.cid).ok().and_then(|sealed| {
+                    let plain = open_block(&link.cid, &link.key, &sealed, BLOCK_BYTES_MAX).ok()?;
+                    node_links(link.cid, &plain).ok()
+                });
+                stack.extend(children.into_iter().flatten().map(|child| (child, below)));
+            }
+        }
+        Ok(())
+    }
+
+    /// Requests missing blocks from all peers, unless pin sets are being fetched.
+    fn request(&self, awaited: &mut Awaited) {
+        awaited.since = Instant::now();
+        let handle = &self.replica.handle;
+        if self.runtime.block_on(handle.look(|replica, _| replica.blocks_awaited())).ok() != Some(0)
+        {
+            return;
+        }
+        awaited.stall = STALL_MAX.min(awaited.stall * 2);
+        let cids = awaited.files.values().flatten().copied().take(WANT_MAX).collect();
+        // Only the request matters: the worker notices the arrivals.
+        let sent = async { tokio::time::timeout(Duration::ZERO, handle.want(cids)).await };
+        drop(self.runtime.block_on(sent));
+    }
+
+    fn is_stored(&self, cid: &Cid) -> Result<bool, ReplicaError> {
+        self.with_access(|access| has_block(access, cid))
+    }
+
+    fn block(&self, cid: &Cid) -> io::Result<Vec<u8>> {
+        if let Ok(Some(block)) = self.with_access(|access| read_block(access, cid)) {
+            return Ok(block);
+        }
+        // The actor knows where a compaction moved the block, and has a damaged one repaired.
+        let block = self.runtime.block_on(self.replica.handle.block(*cid));
+        let damaged = || io::Error::other("a block is damaged or missing on this device");
+        block.map_err(io::Error::other)?.ok_or_else(damaged)
+    }
+
+    fn with_access<T>(&self, read: impl FnOnce(&Access<'_, '_>) -> T) -> T {
+        let handle = &self.replica.handle;
+        read(&Access { index: &mut Overlay::new(handle.index()), blocks: handle.store() })
+    }
+}
+
+impl Awaited {
+    fn note_arrival(&mut self) {
+        (self.since, self.stall) = (Instant::now(), STALL_MIN);
+    }
+}
+
+impl Read for Reader<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        loop {
+            let count = self.chunk.read(buffer)?;
+            if count > 0 || buffer.is_empty() || self.walk.is_done() {
+                return Ok(count);
+            }
+            if let Some(chunk) = self.walk.next_chunk() {
+                self.chunk = Cursor::new(chunk);
+                continue;
+            }
+            for cid in self.walk.wanted(1) {
+                let supplied =
+                    self.walk.supply(&cid, &self.contents.block(&cid)?, &mut |link, sealed| {
+                        Ok(open_block(&link.cid, &link.key, sealed, BLOCK_BYTES_MAX)?)
+                    });
+                supplied.map_err(io::Error::other)?;
+            }
+        }
+    }
+}

@@ -1,0 +1,148 @@
+//! Encrypts file contents into attachments. Consecutive files share a pin set, so that small files
+//! cost one signature, one group commit and one offer per thousand.
+
+use super::{FILE_BYTES_MAX, blocks_of, store_error};
+use rhizome_api::format;
+use rhizome_files::BlobRef;
+use rhizome_folder::StoreError;
+use rhizome_home::disk_space::folder_bytes;
+use rhizome_node::Identity;
+use rhizome_node::documents::attachments::{Sealer, Sealing};
+use std::io::{ErrorKind, Read};
+use std::sync::Arc;
+use tokio::runtime;
+
+/// A set ends at this many blocks. A peer acknowledges only whole sets.
+const SET_BLOCKS_MAX: u64 = 1024;
+
+/// A set ends at this many bytes, so that peers fetch it while the next one is encrypted.
+const SET_BYTES_MAX: u64 = 12 << 20;
+
+/// The share of a host's quota that files may fill. The rest is for documents and checkpoints.
+const QUOTA_PERCENT: u64 = 90;
+
+const BUFFER_BYTES: usize = 256 << 10;
+
+/// The path, not the reference, determines a file's type.
+const MEDIA_TYPE: &str = "application/octet-stream";
+
+/// The contents that were written since the last commit.
+pub(super) struct Uploads {
+    replica: Arc<Identity>,
+    runtime: runtime::Handle,
+    /// While it exists, the pod collects no attachment.
+    sealer: Option<Sealer>,
+    set: Option<OpenSet>,
+    /// The failure of a set whose references the engine already has.
+    failure: Option<StoreError>,
+    /// The estimated size of the replica, if it was needed since the last commit.
+    stored_bytes: Option<u64>,
+    buffer: Vec<u8>,
+}
+
+struct OpenSet {
+    sealing: Sealing,
+    blocks: u64,
+    bytes: u64,
+}
+
+impl Uploads {
+    pub fn new(replica: Arc<Identity>, runtime: runtime::Handle) -> Self {
+        let (sealer, set, failure, stored_bytes, buffer) = Default::default();
+        Self { replica, runtime, sealer, set, failure, stored_bytes, buffer }
+    }
+
+    /// Adds a file of `size` bytes. `quota` is the smallest quota of the replica's hosts.
+    pub fn write(
+        &mut self,
+        size: u64,
+        contents: &mut dyn Read,
+        quota: Option<u64>,
+    ) -> Result<BlobRef, StoreError> {
+        self.check_size(size, quota)?;
+        let blocks = blocks_of(size);
+        let is_full = |set: &OpenSet| {
+            set.blocks + blocks > SET_BLOCKS_MAX || set.bytes + size > SET_BYTES_MAX
+        };
+        if self.set.as_ref().is_some_and(is_full) {
+            self.pin()?;
+        }
+        let mut set = self.set.take().map_or_else(|| self.begin(), Ok)?;
+        let written = self.fill(&mut set.sealing, size, contents);
+        if written.is_ok() {
+            (set.blocks, set.bytes) = (set.blocks + blocks, set.bytes + size);
+            self.stored_bytes = self.stored_bytes.map(|bytes| bytes + size);
+        } else {
+            set.sealing.discard_file();
+        }
+        let blob = written.map(|()| set.sealing.end_file(MEDIA_TYPE, None));
+        if set.sealing.has_failed() && set.blocks == 0 {
+            // No earlier file is in the set, so the others can still be committed.
+            return set.sealing.pin().map_err(|error| store_error(&error)).and(blob);
+        }
+        self.set = Some(set);
+        blob
+    }
+
+    /// Makes all files durable. The result protects them until their versions are written.
+    pub fn finish(&mut self) -> Result<Option<Sealer>, StoreError> {
+        let pinned = self.pin();
+        let (sealer, failure) = (self.sealer.take(), self.failure.take());
+        (self.stored_bytes, self.buffer) = (None, Vec::new());
+        pinned.and(failure.map_or(Ok(sealer), Err))
+    }
+
+    fn check_size(&mut self, size: u64, quota: Option<u64>) -> Result<(), StoreError> {
+        if size > FILE_BYTES_MAX {
+            let limit = format::bytes(FILE_BYTES_MAX);
+            return Err(StoreError::Content(format!("the file is larger than {limit}")));
+        }
+        let Some(quota) = quota else { return Ok(()) };
+        let measure = || folder_bytes(&self.replica.home.store_dir().join("segments"));
+        if *self.stored_bytes.get_or_insert_with(measure) + size > quota / 100 * QUOTA_PERCENT {
+            let quota = format::bytes(quota);
+            let reason = format!("the file does not fit into the cloud peer's quota of {quota}");
+            return Err(StoreError::Content(reason));
+        }
+        Ok(())
+    }
+
+    fn begin(&mut self) -> Result<OpenSet, StoreError> {
+        // A new one for each set, so that a key rotation takes effect at once.
+        let sealer = Sealer::new(Arc::clone(&self.replica), self.runtime.clone());
+        let sealer = self.sealer.insert(sealer.map_err(|error| store_error(&error))?);
+        Ok(OpenSet { sealing: sealer.begin(), blocks: 0, bytes: 0 })
+    }
+
+    fn fill(
+        &mut self,
+        sealing: &mut Sealing,
+        size: u64,
+        contents: &mut dyn Read,
+    ) -> Result<(), StoreError> {
+        self.buffer.resize(BUFFER_BYTES, 0);
+        let mut total = 0;
+        // The limit holds even if the file grows while it is read.
+        while total <= size && !sealing.has_failed() {
+            match contents.read(&mut self.buffer) {
+                Ok(0) if total == size => return Ok(()),
+                Ok(0) => break,
+                Ok(count) => {
+                    sealing.push(&self.buffer[..count]);
+                    total += count as u64;
+                }
+                Err(error) if error.kind() == ErrorKind::Interrupted => {}
+                Err(error) => return Err(StoreError::Content(error.to_string())),
+            }
+        }
+        Err(match sealing.has_failed() {
+            true => StoreError::Content("the pod cannot store the file".to_owned()),
+            false => StoreError::Content("the file changed while it was read".to_owned()),
+        })
+    }
+
+    fn pin(&mut self) -> Result<(), StoreError> {
+        let pinned = self.set.take().map_or(Ok(()), |set| set.sealing.pin());
+        pinned.map_err(|error| self.failure.insert(store_error(&error)).clone())
+    }
+}

@@ -1,0 +1,218 @@
+//! One engine over one open replica and one directory. All of it blocks.
+
+use super::meter::Meter;
+use super::{Inbox, Worker};
+use crate::list::{Entry, STATE_DIRECTORY};
+use crate::notes::Vault;
+use crate::store::{Condition, ConflictCopies, Contents, PodStore};
+use rhizome_api::{ApiError, Problem};
+use rhizome_directory::Directory;
+use rhizome_files::{Folder, KEEP_DAYS_DEFAULT};
+use rhizome_folder::{Config, Engine, Observer, Progress, Report, Store};
+use rhizome_handlers::files::{find_folder, save_folder};
+use rhizome_home::blocking::lock;
+use rhizome_home::clock;
+use rhizome_node::{Identity, Node};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+use tokio::runtime;
+use tokio::sync::Notify;
+
+const DAY_MS: u64 = 86_400_000;
+
+/// How often progress is published. A shorter round publishes none.
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
+
+/// A folder that is being synced.
+pub(super) struct Session {
+    replica: Arc<Identity>,
+    engine: Engine,
+    directory: Directory,
+    store: OpenStore,
+    is_vault: bool,
+    meter: Meter,
+    next_ms: u64,
+}
+
+/// A folder's store, with the parts that the worker reads.
+pub(crate) struct OpenStore {
+    pub store: Box<dyn Store + Send>,
+    contents: Contents,
+    conflict_copies: ConflictCopies,
+}
+
+/// Publishes the progress of one round, and cancels it when it is no longer wanted.
+struct Watch<'a> {
+    node: &'a Node,
+    worker: &'a Worker,
+    replica: &'a Identity,
+    meter: &'a mut Meter,
+    published: Instant,
+    has_scanned: bool,
+}
+
+/// The engine's settings for an entry.
+pub(crate) fn config(entry: &Entry, folder: &Folder, condition: &Condition) -> Config {
+    Config {
+        space: entry.space.is_some(),
+        notes: folder.notes,
+        only: entry.only.clone(),
+        read_only: condition.is_read_only,
+        retention_ms: u64::from(folder.keep_days.unwrap_or(KEEP_DAYS_DEFAULT)) * DAY_MS,
+        ..Config::new(entry.id(), &condition.device)
+    }
+}
+
+/// The settings for the next round. It writes the folder's document again if that has vanished,
+/// as after a restore from an older backup.
+pub(super) fn prepare(replica: &Identity, entry: &Entry) -> Result<Config, ApiError> {
+    let runtime = runtime::Handle::current();
+    let condition = runtime.block_on(Condition::of(replica))?;
+    let stored = find_folder(replica, &entry.id().to_string())?;
+    let mut folder = stored.clone().unwrap_or_else(|| Folder::new(entry.name.clone()));
+    folder.notes |= entry.notes;
+    if stored.as_ref() != Some(&folder) && condition.pause.is_none() && !condition.is_read_only {
+        runtime.block_on(save_folder(replica, &folder))?;
+    }
+    Ok(config(entry, &folder, &condition))
+}
+
+/// Opens a folder's store. Without `notes_file`, a vault writes nothing.
+pub(crate) fn open_store(
+    replica: &Arc<Identity>,
+    config: &Config,
+    wake: &Arc<Notify>,
+    notes_file: Option<PathBuf>,
+) -> Result<OpenStore, ApiError> {
+    let (replica, runtime) = (Arc::clone(replica), runtime::Handle::current());
+    let own =
+        PodStore::open(Arc::clone(&replica), config.folder, runtime.clone(), Arc::clone(wake));
+    let (contents, conflict_copies) = (own.contents(), own.conflict_copies());
+    let mut store: Box<dyn Store + Send> = Box::new(own);
+    if config.notes {
+        store = Box::new(Vault::open(replica, runtime, Arc::clone(wake), store, notes_file)?);
+    }
+    Ok(OpenStore { store, contents, conflict_copies })
+}
+
+impl Session {
+    pub fn open(
+        node: &Node,
+        worker: &Worker,
+        entry: &Entry,
+        replica: Arc<Identity>,
+        config: Config,
+    ) -> Result<Self, ApiError> {
+        let states = node.dir().join(STATE_DIRECTORY);
+        rhizome_store::create_private_folder(&states).map_err(|error| {
+            let message = format!("cannot create {}", states.display());
+            ApiError::new(Problem::of_unwritten(&error), message).caused_by(&error)
+        })?;
+        let notes_file = Some(entry.key.notes_file(node.dir()));
+        let store = open_store(&replica, &config, &worker.wake, notes_file)?;
+        let mut directory = Directory::new(entry.dir.clone(), entry.key.tree_file(node.dir()));
+        let wake = Arc::clone(&worker.wake);
+        directory.watch(move || wake.notify_one());
+        worker.view.send_modify(|view| view.stop(view.served, None));
+        let (is_vault, engine) = (config.notes, Engine::new(config, clock::random()));
+        Ok(Self {
+            replica,
+            engine,
+            directory,
+            store,
+            is_vault,
+            meter: Meter::default(),
+            next_ms: 0,
+        })
+    }
+
+    /// Whether it can continue with this replica and these settings.
+    pub fn suits(&self, replica: &Arc<Identity>, config: &Config) -> bool {
+        Arc::ptr_eq(&self.replica, replica) && self.is_vault == config.notes
+    }
+
+    pub fn replica(&self) -> &Identity {
+        &self.replica
+    }
+
+    pub const fn contents(&self) -> &Contents {
+        &self.store.contents
+    }
+
+    /// When the next round is due, in Unix milliseconds.
+    pub const fn next_ms(&self) -> u64 {
+        self.next_ms
+    }
+
+    /// Runs one round and publishes its result.
+    pub fn round(&mut self, node: &Node, worker: &Worker, config: Config, inbox: Inbox) {
+        let (changes, engine) = (self.directory.changes(), &mut self.engine);
+        engine.configure(Config { watched: changes.watched, ..config });
+        changes.touched.into_iter().for_each(|path| engine.touch(path));
+        changes.written.into_iter().for_each(|path| engine.written(path));
+        if changes.rescan || inbox.rescan {
+            engine.rescan();
+        }
+        if let Some(decision) = inbox.decision {
+            engine.decide(decision);
+        }
+        if self.store.contents.take_arrivals() {
+            engine.contents_arrived();
+        }
+        let (replica, meter, published) = (&*self.replica, &mut self.meter, Instant::now());
+        let mut watch = Watch { node, worker, replica, meter, published, has_scanned: false };
+        let report =
+            engine.round(&mut self.directory, &mut *self.store.store, &mut watch, clock::now_ms());
+        let has_scanned = watch.has_scanned || inbox.rescan || self.next_ms == 0;
+        if watch.is_cancelled() {
+            self.next_ms = 0;
+            return;
+        }
+        self.next_ms = report.next_ms;
+        self.publish(worker, report, inbox.requests, has_scanned, changes.watched);
+    }
+
+    fn publish(
+        &mut self,
+        worker: &Worker,
+        report: Report,
+        served: u64,
+        has_scanned: bool,
+        is_watching: bool,
+    ) {
+        let (mut view, now_ms) = (worker.view(), clock::now_ms());
+        let held = report.held_local + report.held_incoming;
+        // Listing them costs time for each path, which consecutive rounds would repeat.
+        let is_continuing = report.next_ms <= now_ms && !report.is_settled();
+        if !is_continuing || served > view.served || held != view.held.len() as u64 {
+            view.note_paths(&self.engine);
+        }
+        if has_scanned && report.pause.is_none() {
+            view.scanned_ms = Some(now_ms);
+        }
+        view.progress = self.meter.end_round(&report);
+        view.conflicts = lock(&self.store.conflict_copies).len() as u64;
+        (view.served, view.is_current, view.is_watching) = (served, true, is_watching);
+        view.report = Some(report);
+        worker.view.send_replace(view);
+    }
+}
+
+impl Observer for Watch<'_> {
+    fn progress(&mut self, step: Progress<'_>) {
+        self.has_scanned |= matches!(step, Progress::Scanning(_));
+        let progress = self.meter.step(step);
+        if self.published.elapsed() >= PROGRESS_INTERVAL {
+            self.published = Instant::now();
+            self.worker.view.send_modify(|view| view.progress = Some(progress));
+        }
+    }
+
+    fn is_cancelled(&self) -> bool {
+        self.worker.is_interrupted.load(Ordering::Relaxed)
+            || self.replica.is_closed()
+            || self.node.is_stopping()
+    }
+}

@@ -1,0 +1,110 @@
+//! What a worker publishes about its folder, so that requests never wait for a round.
+
+use crate::list::Entry;
+use rhizome_api::folder::{Progress, Skipped};
+use rhizome_api::{ApiError, Problem, word};
+use rhizome_folder::{Engine, Held, Pause, Report};
+use rhizome_node::api_error::with_causes;
+use std::sync::Arc;
+
+/// The most skipped paths that a status names.
+const SKIPPED_MAX: usize = 1_000;
+
+/// A folder's state after its last round, and the progress of the current one.
+#[derive(Clone, Default)]
+pub(crate) struct View {
+    /// The number of requests that this state reflects.
+    pub served: u64,
+    /// The last round, if one has finished since the pod started.
+    pub report: Option<Report>,
+    /// Whether that round belongs to the running session.
+    pub is_current: bool,
+    /// Why no rounds run, unless the user paused the folder.
+    pub blocked: Option<Blocked>,
+    pub progress: Option<Progress>,
+    /// The first skipped paths, failures first.
+    pub skipped: Arc<[Skipped]>,
+    pub skipped_count: u64,
+    pub held: Arc<[Held]>,
+    pub conflicts: u64,
+    pub is_watching: bool,
+    pub scanned_ms: Option<u64>,
+    /// Whether the worker has ended.
+    pub has_ended: bool,
+}
+
+/// Why a folder does not sync.
+#[derive(Clone, Debug)]
+pub(crate) struct Blocked {
+    pub reason: String,
+    pub hint: String,
+    /// Whether it usually ends by itself within moments.
+    pub is_transient: bool,
+}
+
+impl View {
+    /// Notes that no session runs.
+    pub(super) fn stop(&mut self, served: u64, blocked: Option<Blocked>) {
+        (self.served, self.blocked, self.progress) = (served, blocked, None);
+        (self.is_current, self.is_watching) = (false, false);
+    }
+
+    /// Copies the skipped and held paths.
+    pub(super) fn note_paths(&mut self, engine: &Engine) {
+        let mut skipped = engine.skipped();
+        skipped.sort_by_key(|it| !it.reason.is_failure());
+        self.skipped_count = skipped.len() as u64;
+        let convert = |it: rhizome_folder::Skipped| Skipped {
+            path: it.path,
+            reason: it.reason.to_string(),
+            failed: it.reason.is_failure(),
+        };
+        self.skipped = skipped.into_iter().take(SKIPPED_MAX).map(convert).collect();
+        self.held = engine.held().into();
+    }
+
+    /// Why the folder does not sync although the user has not paused it.
+    pub fn obstacle(&self, entry: &Entry) -> Option<Blocked> {
+        let pause = self.report.as_ref().and_then(|report| report.pause.as_ref());
+        let paused = || pause.filter(|_| self.is_current).map(|pause| Blocked::of(pause, entry));
+        self.blocked.clone().or_else(paused).filter(|_| !entry.paused)
+    }
+
+    /// Whether rounds apply deletions, which they also do at the version limit.
+    pub fn can_delete(&self) -> bool {
+        let is_running = |it: &Report| matches!(it.pause, None | Some(Pause::VersionLimit(_)));
+        self.is_current && self.report.as_ref().is_some_and(is_running)
+    }
+
+    /// Whether the last round left nothing to do.
+    pub fn is_settled(&self) -> bool {
+        self.is_current && self.report.as_ref().is_some_and(Report::is_settled)
+    }
+}
+
+impl Blocked {
+    pub(super) fn by(error: &ApiError) -> Self {
+        let hint = error.hint.clone().unwrap_or_else(|| "rhizome doctor".to_owned());
+        let transient = [Problem::SPACE_NOT_READY, Problem::POD_UNREACHABLE, Problem::ABORTED];
+        let is_transient = transient.iter().any(|problem| error.id == problem.id);
+        Self { reason: with_causes(error), hint, is_transient }
+    }
+
+    pub fn of(pause: &Pause, entry: &Entry) -> Self {
+        let (dir, name) = (entry.dir.to_string_lossy(), word(entry.name.as_str()));
+        let space = entry.space.as_ref().map(|id| format!(" --space {id}")).unwrap_or_default();
+        let hint = match pause {
+            Pause::MarkerMissing => format!(
+                "mount the disk, or start afresh: rhizome folder add {} --name {name}{space}",
+                word(&dir)
+            ),
+            Pause::Disk(_) => format!("check the permissions and free space of {}", word(&dir)),
+            Pause::Incomplete => "bring another device or the cloud peer online".to_owned(),
+            Pause::Removed => format!("rhizome folder remove {}", word(&dir)),
+            Pause::Quota => "ask the host for a larger quota; see rhizome peer list".to_owned(),
+            Pause::VersionLimit(_) => "sync further files in a space: rhizome space create".into(),
+            Pause::Store(_) => "rhizome doctor".to_owned(),
+        };
+        Self { reason: pause.to_string(), hint, is_transient: *pause == Pause::Incomplete }
+    }
+}
