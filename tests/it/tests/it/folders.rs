@@ -2,6 +2,9 @@
 
 mod commands;
 mod conflicts;
+mod crashes;
 mod editors;
 pub mod harness;
 mod hazards;
+mod replicas;
+mod shared;

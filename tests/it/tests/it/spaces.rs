@@ -93,7 +93,7 @@ pub async fn person(world: &World, name: &str) -> Node {
 }
 
 /// Ana, who owns the hosted space Trip; Ben, who is not in it; and the host.
-async fn trip(world: &World) -> (Node, Node, Node) {
+pub async fn trip(world: &World) -> (Node, Node, Node) {
     let mut cloud = world.host("cloud").await;
     let (ana, ben, ()) = tokio::join!(person(world, "Ana"), person(world, "Ben"), cloud.start());
     add_peer(&ana, &cloud).await;

@@ -14,9 +14,11 @@ pub enum Row {
     JoinedSpace,
     BoundDocument,
     Site,
+    File,
+    SpaceFile,
 }
 
-pub const ROWS: [Row; 9] = [
+pub const ROWS: [Row; 11] = [
     Row::Document,
     Row::Attachment,
     Row::DeletedDocument,
@@ -26,6 +28,8 @@ pub const ROWS: [Row; 9] = [
     Row::JoinedSpace,
     Row::BoundDocument,
     Row::Site,
+    Row::File,
+    Row::SpaceFile,
 ];
 
 #[derive(Clone, Copy, Eq, PartialEq)]
@@ -39,6 +43,7 @@ pub enum Outcome {
 }
 
 const PICTURE: [u8; 5_000] = [7; 5_000];
+const SCAN: [u8; 5_000] = [8; 5_000];
 
 impl Row {
     /// The kind and name of its holding.
@@ -50,6 +55,8 @@ impl Row {
             Self::JoinedSpace => ("space", "Club"),
             Self::BoundDocument => ("space", "Family"),
             Self::Site => ("site", "blog"),
+            Self::File => ("folder", "Papers"),
+            Self::SpaceFile => ("folder", "Trip/Photos"),
         }
     }
 
@@ -82,6 +89,10 @@ impl Row {
             run(&scene.ben, &format!("space create {name} --local"));
             join_command(scene, name)
         };
+        let sync = |name, flags| {
+            let dir = folder(scene, name, &[("scan.png", &SCAN)]);
+            format!("folder add {dir}{flags}\nfolder wait {name}")
+        };
         let write = format!("data set plans/1 v=new --space {name}");
         let script = match self {
             Self::Document => "data set plans/1 v=new".to_owned(),
@@ -99,6 +110,8 @@ impl Row {
                 let site = folder(scene, name, &[("index.html", b"<p>Hello")]);
                 format!("site publish {site}")
             }
+            Self::File => sync("Papers", ""),
+            Self::SpaceFile => sync("Photos", " --space Trip"),
         };
         script.lines().for_each(|line| drop(run(&scene.ana, line)));
     }
@@ -115,7 +128,17 @@ impl Row {
             let files = crate::support::folder::files(to.path());
             files.values().any(|bytes| *bytes == PICTURE).then_some(()).ok_or(saved.to_string())
         };
+        // From the pod, not from the synced directory.
+        let file = |folder: &str| {
+            let to = tempfile::tempdir_in(scene.world.dir()).unwrap();
+            let saved =
+                command(&format!("folder restore {folder} --at 0s --to {}", to.path().display()))?;
+            let files = crate::support::folder::files(to.path());
+            files.values().any(|bytes| *bytes == SCAN).then_some(()).ok_or(saved.to_string())
+        };
         match self {
+            Self::File => file("Papers"),
+            Self::SpaceFile => file("Photos --space Trip"),
             Self::Document => document("plans/1"),
             Self::Attachment => attachment(""),
             Self::DeletedDocument => {
@@ -139,7 +162,12 @@ impl Row {
                 Some(format!("later/1 --space {}", self.holding().1))
             }
             Self::BoundDocument => Some("mine/later".to_owned()),
-            Self::Attachment | Self::DeletedDocument | Self::SpaceAttachment | Self::Site => None,
+            Self::Attachment
+            | Self::DeletedDocument
+            | Self::SpaceAttachment
+            | Self::Site
+            | Self::File
+            | Self::SpaceFile => None,
         }
     }
 }

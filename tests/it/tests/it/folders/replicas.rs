@@ -1,0 +1,127 @@
+//! Folders whose pod loses state, is rebuilt, restored, linked or removed, or runs out of quota.
+
+use super::harness::{Device, FOLDER, conflict_copies, converge, pair, single};
+use crate::quota::limit;
+use crate::spaces::{empty, person, refused, run};
+use crate::support::{World, folder, link};
+use rhizome_api::DeviceKind;
+use serde_json::Value as Json;
+use std::fs;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn lost_state_and_an_older_pod_delete_nothing() {
+    let world = World::new();
+    let (mut laptop, desk, _cloud) = pair(&world).await;
+    for name in ["kept", "edited", "missing"] {
+        laptop.files.write(name, name);
+    }
+    desk.files.receives("missing", "missing").await;
+
+    // An index rebuild keeps the list and the agreed tree, so a deletion still counts.
+    laptop.files.write("deleted", "deleted");
+    laptop.upload().await;
+    desk.files.receives("deleted", "deleted").await;
+    laptop.folder(&["pause", FOLDER]);
+    laptop.files.remove("deleted");
+    laptop.folder(&["resume", FOLDER]);
+    run(&laptop, "doctor --rebuild");
+    desk.files.loses("deleted").await;
+
+    // Without the agreed tree, an absent file is not a deletion and a stale one is updated.
+    laptop.go_offline().await;
+    let older_pod = folder::files(&laptop.dir);
+    fs::remove_dir_all(laptop.dir.join("folder-state")).unwrap();
+    laptop.files.remove("missing");
+    desk.files.write("edited", "newer");
+    desk.upload().await;
+    laptop.go_online().await;
+    laptop.files.receives("missing", "missing").await;
+    laptop.files.receives("edited", "newer").await;
+
+    // The pod's folder goes back in time, and the directory does not.
+    laptop.files.write("later", "later");
+    laptop.go_offline().await;
+    folder::put_back(&laptop, &older_pod);
+    laptop.go_online().await;
+    laptop.files.write("last", "last");
+    desk.files.receives("last", "last").await;
+    let tree = converge(&[&laptop.files, &desk.files]).await;
+    assert_eq!(Vec::from_iter(tree.keys()), ["edited", "kept", "last", "later", "missing"]);
+    assert_eq!(tree["edited"].contents(), Some(&b"newer"[..]));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_pod_restored_from_a_backup_saves_newer_files_again() {
+    let world = World::new();
+    let mut laptop = single(&world).await;
+    laptop.files.write("old", "in the backup");
+    laptop.files.write("lost", "only in the backup");
+    laptop.add(&[]);
+    laptop.folder(&["wait"]);
+    let [backup, words] = ["backup.car", "words"].map(|name| world.dir().join(name));
+    fs::write(&words, run(&laptop, "recovery kit")["words"].as_str().unwrap()).unwrap();
+    run(&laptop, &format!("backup create {}", backup.display()));
+    laptop.files.write("new", "after the backup");
+    laptop.folder(&["wait"]);
+    laptop.kill();
+    laptop.files.remove("lost");
+
+    let restored = Device { node: empty(&world, "new").await, files: laptop.files.clone() };
+    let (backup, words) = (backup.display(), words.display());
+    run(
+        &restored,
+        &format!("backup restore {backup} --words-file {words} --retire laptop --offline"),
+    );
+    assert_eq!(restored.add(&[])["joined"], true);
+    restored.folder(&["wait"]);
+    assert_eq!(Vec::from_iter(restored.files.tree().into_keys()), ["lost", "new", "old"]);
+    assert_eq!(restored.versions().await.len(), 3);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_folder_follows_its_device_into_another_identity_and_pauses_on_removal() {
+    let world = World::new();
+    let (laptop, desk) = (single(&world).await, Device::new(&world, person(&world, "desk").await));
+    desk.files.write("before", "before linking");
+    desk.add(&[]);
+    desk.folder(&["wait"]);
+    link(&laptop, &desk, DeviceKind::Desktop).await;
+    laptop.join(&[]).await;
+    desk.files.write("after", "after linking");
+    laptop.files.receives("before", "before linking").await;
+    laptop.files.receives("after", "after linking").await;
+    let tree = converge(&[&laptop.files, &desk.files]).await;
+    assert_eq!((tree.len(), conflict_copies(&tree).len()), (2, 0));
+    assert_eq!(laptop.versions().await.len(), 2);
+
+    let words = world.dir().join("words");
+    fs::write(&words, run(&laptop, "recovery kit")["words"].as_str().unwrap()).unwrap();
+    run(&laptop, &format!("device remove desk --confirm=desk --words-file {}", words.display()));
+    desk.eventually(&["status"], |it| it["folders"][0]["state"] != "idle").await;
+    desk.folder(&["remove", desk.files.as_str()]);
+    assert_eq!(desk.files.tree(), tree);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn overlaps_and_files_beyond_the_quota_are_refused_and_the_rest_continues() {
+    let world = World::new();
+    let (laptop, desk, cloud) = pair(&world).await;
+    let link = world.dir().join("link");
+    std::os::unix::fs::symlink(&laptop.files.root, &link).unwrap();
+    for dir in [link.join("inner"), laptop.dir.join("inner"), world.dir().to_owned()] {
+        let error = laptop.attempt(&["folder", "add", dir.to_str().unwrap()]).unwrap_err();
+        assert!(error.to_string().contains("overlaps"), "{error}");
+    }
+    assert!(laptop.files.tree().is_empty());
+
+    limit(&cloud, 8 << 20).await;
+    let has_quota = |peers: &Json| peers["peers"][0]["quota_bytes"].is_u64();
+    crate::spaces::eventually(&laptop, "peer list", has_quota).await;
+    laptop.files.write("huge", vec![1; 9 << 20]);
+    laptop.files.write("small", "fits");
+    desk.files.receives("small", "fits").await;
+    refused(&laptop, "folder wait", 9, "");
+    assert!(laptop.folder(&["status"]).to_string().contains("quota"));
+    let warnings = laptop.status().await.warnings;
+    assert!(warnings.iter().any(|it| it.detail == "docs: 1 path is not synced"), "{warnings:?}");
+}

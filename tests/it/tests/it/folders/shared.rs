@@ -1,0 +1,54 @@
+//! A folder in a space, between several people.
+
+use super::harness::{Device, FOLDER, conflict_copies, converge};
+use crate::spaces::{admit, eventually, person, run, trip};
+use crate::support::World;
+
+const TRIP: &[&str] = &["--space", "Trip"];
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn members_share_a_folder_a_reader_only_receives_and_leaving_keeps_the_files() {
+    let world = World::new();
+    let ((ana, ben, _cloud), cleo) = tokio::join!(trip(&world), person(&world, "Cleo"));
+    let [ana, mut ben, cleo] = [ana, ben, cleo].map(|node| Device::new(&world, node));
+    admit(&ana, &ben);
+    let invite = run(&ana, "space invite Trip --role reader");
+    run(&cleo, &format!("space join {}", invite["link"].as_str().unwrap()));
+
+    ana.files.write("plan.txt", "day 1\n\nday 2\n\nday 3\n");
+    ana.add(TRIP);
+    tokio::join!(ben.join(TRIP), cleo.join(TRIP));
+    ben.files.write("photos/rome.jpg", [7; 50_000]);
+    ana.files.receives("photos/rome.jpg", [7; 50_000]).await;
+    converge(&[&ana.files, &ben.files, &cleo.files]).await;
+
+    // Ben's space opens after his pod has started.
+    ben.folder(&["wait"]);
+    ben.stop().await;
+    ben.files.write("plan.txt", "day 1: Rome\n\nday 2\n\nday 3\n");
+    ana.files.write("plan.txt", "day 1\n\nday 2\n\nday 3: Pisa\n");
+    cleo.files.write("mine.txt", "a reader's file");
+    ana.folder(&["wait"]);
+    ben.start().await;
+    for device in [&ana, &ben, &cleo] {
+        device.files.receives("plan.txt", "day 1: Rome\n\nday 2\n\nday 3: Pisa\n").await;
+    }
+    assert_eq!(cleo.attempt(&["folder", "wait"]).unwrap_err()["exit"], 9);
+    assert_eq!(cleo.folder(&["status"])["folders"][0]["skipped"][0]["path"], "mine.txt");
+    let tree = converge(&[&ana.files, &ben.files]).await;
+    assert!(conflict_copies(&tree).is_empty() && !tree.contains_key("mine.txt"), "{tree:#?}");
+
+    // Racing merges leave no document conflicts behind.
+    eventually(&ana, "status", |status| status["conflicts"] == 0).await;
+    let holdings = ana.status().await.holdings;
+    assert!(
+        holdings.iter().any(|it| it.kind == "folder" && it.name == "Trip/docs"),
+        "{holdings:?}"
+    );
+
+    run(&ben, "data settle --space Trip");
+    run(&ben, "space leave Trip");
+    ben.eventually(&["status"], |it| it["folders"][0]["state"] == "paused").await;
+    ben.folder(&["remove", FOLDER]);
+    assert_eq!(ben.files.tree(), tree);
+}
