@@ -5,7 +5,8 @@ use crate::Platform;
 use crate::write::{self, Wait};
 use rhizome_api::{ApiError, Problem};
 use rhizome_doc::{Batch, Documents, FieldOp, Merge, Mutation, Op};
-use rhizome_files::{APP, UNTIL_MAX, Version, VersionId};
+use rhizome_files::{APP, FOLDERS, UNTIL_MAX, Version, VersionId};
+use rhizome_log::Index;
 use rhizome_request::api_error;
 use rhizome_schema::{Fields, Number, Value};
 
@@ -15,8 +16,8 @@ const BATCH_BYTES: usize = 512 << 10;
 /// An upper bound for a mutation's path, field operations and framing.
 const MUTATION_BYTES: usize = 256;
 
-/// Collects changes into as few batches as possible. Nothing is lost by dropping it, except the
-/// changes since the last full batch.
+/// Collects changes into as few batches as possible. Dropping it without [`Writer::finish`]
+/// discards the changes since the last full batch.
 pub struct Writer<'a> {
     versions: Versions<'a>,
     now_ms: u64,
@@ -141,15 +142,15 @@ pub async fn device_name(replica: &dyn Platform) -> Result<String, ApiError> {
 /// # Errors
 ///
 /// Fails with `NOT_PERMITTED`.
-pub fn check_direct_write(
-    index: &dyn rhizome_log::Index,
-    app: &str,
-    batch: &Batch,
-) -> Result<(), ApiError> {
+pub fn check_direct_write(index: &dyn Index, app: &str, batch: &Batch) -> Result<(), ApiError> {
     if app != APP {
         return Ok(());
     }
     for Mutation { path, op, .. } in &batch.ops {
+        // The app's installed schemas are ordinary documents.
+        if path.segments().next() != Some(FOLDERS) {
+            continue;
+        }
         let existing = Documents::new(APP).get(index, path);
         let is_harmless = match (existing.map_err(|error| api_error::documents(&error))?, op) {
             (None, Op::Set { .. }) => true,
