@@ -30,6 +30,13 @@ impl Progress {
         Self { bar }
     }
 
+    /// A spinner for work that reports no count.
+    pub(crate) fn spinner(context: &Context, what: &'static str) -> Self {
+        let progress = Self::new(context, what);
+        progress.bar.set_style(style("{spinner} {prefix}"));
+        progress
+    }
+
     /// Passes each event of a stream to `show`, with a bar for `what`. Returns the response.
     pub(crate) async fn follow<M: Method<Answer: Clone, Event: Clone>>(
         context: &Context,

@@ -8,6 +8,7 @@ mod wait;
 use super::snapshot::absolute;
 use crate::context::Context;
 use crate::format::read_span;
+use crate::progress::Progress;
 use crate::prompt;
 use crate::render::folder as render;
 use clap::{Args, Subcommand};
@@ -214,7 +215,11 @@ async fn add(args: AddArgs, context: &Context) -> Result<(), ApiError> {
         notes: args.notes,
         dry_run: args.dry_run,
     };
-    let added = context.answer::<api::FolderAdd>(&request, render::added).await?;
+    let client = context.client().await?;
+    let spinner = args.dry_run.then(|| Progress::spinner(context, "comparing files"));
+    let (added, warnings) = client.call::<api::FolderAdd>(&request).await?;
+    drop(spinner);
+    context.show::<api::FolderAdd>(&added, &warnings, render::added);
     if args.dry_run || context.json {
         return Ok(());
     }
@@ -222,7 +227,7 @@ async fn add(args: AddArgs, context: &Context) -> Result<(), ApiError> {
         if context.may_animate() {
             context.say("Syncing. If you press Ctrl-C, it continues in the background.");
         }
-        let at = Location::new(context.client().await?, added.folder.clone(), String::new());
+        let at = Location::new(client, added.folder.clone(), String::new());
         let synced = wait::quietly(&at, None, context).await?;
         context.print(&synced.map(|it| render::waited(&it, &context.data)).unwrap_or_default());
     }

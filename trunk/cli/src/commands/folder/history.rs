@@ -143,15 +143,21 @@ async fn in_place(
     context: &Context,
 ) -> Result<Changed, ApiError> {
     let is_undelete = request.version.is_none() && request.at_ms.is_none();
-    if is_undelete {
-        let cancelled = cancel_held(at, request).await?;
-        if cancelled.changed > 0 {
-            return Ok(cancelled);
+    let preview = RestoreRequest { dry_run: true, ..request.clone() };
+    // The versions of held deletions are still current, so `files.restore` would skip them.
+    let mut cancelled = Changed::default();
+    if at.folder.held.is_some() && (request.version.is_none() || !at.path.is_empty()) {
+        if !is_undelete {
+            // A wrong version or time must change nothing.
+            at.client.call::<api::FilesRestore>(&preview).await?;
         }
+        cancelled = cancel_held(at, request).await?;
+    }
+    if is_undelete && cancelled.changed > 0 {
+        return Ok(cancelled);
     }
     // Repeating the command that cancelled held deletions must not empty the trash by surprise.
     if is_undelete && at.path.is_empty() && !request.dry_run {
-        let preview = RestoreRequest { dry_run: true, ..request.clone() };
         let count = at.client.call::<api::FilesRestore>(&preview).await?.0.changed;
         if count > 0 {
             let items = counted(count, "item", "items");
@@ -159,9 +165,7 @@ async fn in_place(
         }
     }
     let (mut changed, _) = at.client.call::<api::FilesRestore>(request).await?;
-    // The versions of held deletions are still current, so `files.restore` skipped them.
-    if !is_undelete && (request.version.is_none() || !at.path.is_empty()) {
-        let cancelled = cancel_held(at, request).await?;
+    if cancelled.changed > 0 {
         let twice = cancelled.paths.iter().filter(|path| changed.paths.contains(path)).count();
         let added = cancelled.changed.saturating_sub(twice as u64);
         changed.changed += added;
@@ -174,9 +178,6 @@ async fn in_place(
 }
 
 async fn cancel_held(at: &Location, request: &RestoreRequest) -> Result<Changed, ApiError> {
-    if at.folder.held.is_none() {
-        return Ok(Changed::default());
-    }
     let (folder, path) = (at.key(), at.path.clone());
     let request = folder::RestoreRequest { folder, path, dry_run: request.dry_run };
     Ok(at.client.call::<api::FolderRestore>(&request).await?.0)
