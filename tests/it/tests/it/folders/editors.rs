@@ -3,7 +3,7 @@
 //! Needs `vim`, `rsync` and `git`.
 
 use super::harness::{Device, Dir, conflict_copies, converge, pair};
-use crate::support::World;
+use crate::support::{World, skip};
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt;
 use std::process::{Command, Stdio};
@@ -24,6 +24,10 @@ const EDITED: [&str; 6] = [
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn saves_by_vim_rsync_git_and_rename_arrive_once() {
+    let is_missing = |tool: &&str| Command::new(tool).arg("--version").output().is_err();
+    if let Some(tool) = ["vim", "rsync", "git"].into_iter().find(is_missing) {
+        return skip(&format!("{tool} is not installed"));
+    }
     let world = World::new();
     let (laptop, desk, _cloud) = pair(&world).await;
     let (files, source) = (&laptop.files, Dir::create(world.dir().join("source")));
@@ -118,8 +122,7 @@ fn run(dir: &Dir, program: &str, words: &[&str]) {
     // A hook that runs the tests exports these, and they would select the project's repository.
     command.env_remove("GIT_DIR").env_remove("GIT_WORK_TREE").env_remove("GIT_INDEX_FILE");
     command.env("GIT_CONFIG_GLOBAL", "/dev/null");
-    let output = block_in_place(|| command.output());
-    let output = output.unwrap_or_else(|error| panic!("this test needs `{program}`: {error}"));
+    let output = block_in_place(|| command.output()).unwrap();
     assert!(output.status.success(), "{program} {words:?}: {output:?}");
 }
 
