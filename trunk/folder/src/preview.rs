@@ -35,7 +35,7 @@ pub(crate) fn preview(
         on_disk.insert(path.clone());
         match action(&state.trees, config, &path, found, disk, observer) {
             Ok(Some(action)) => {
-                preview.actions.push(Planned { path, action, bytes: found.stamp.size })
+                preview.actions.push(Planned { path, action, bytes: found.stamp.size });
             }
             Ok(None) => preview.unchanged += 1,
             Err(Failure::Pause(pause)) => return Err(pause),

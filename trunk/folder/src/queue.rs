@@ -23,6 +23,10 @@ pub(crate) struct Queue {
     pub held: BTreeSet<RelPath>,
     /// Files whose removal the user has confirmed.
     pub confirmed: BTreeSet<RelPath>,
+    /// For the new path of a moved file, the old path, which stays until the new one is written.
+    pub sources: BTreeMap<RelPath, RelPath>,
+    /// Whether a tree has changed since the waits without a reason were last tried.
+    has_changed: bool,
 }
 
 /// Why a step was put off, and for how long.
@@ -73,9 +77,17 @@ impl Queue {
         self.ready.extend(due.map(|(path, _)| path.clone()));
     }
 
+    /// Tries the paths again whose delay is over, or whose obstacle may be gone.
+    pub fn wake_due(&mut self, now_ms: u64) {
+        let has_changed = std::mem::take(&mut self.has_changed);
+        self.wake(|wait| wait.retry_ms <= now_ms || has_changed && wait.reason.is_none());
+        self.sources.retain(|_, from| self.waiting.contains_key(from));
+    }
+
     /// Examines `path` again, and the waiting paths above and below it.
     pub fn wake_around(&mut self, path: &RelPath) {
         self.ready.insert(path.clone());
+        self.has_changed = true;
         let above = ancestors(path).filter_map(|at| self.waiting.get_key_value(at));
         self.ready.extend(above.chain(below(&self.waiting, path)).map(|(path, _)| path.clone()));
     }

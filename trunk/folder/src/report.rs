@@ -57,7 +57,7 @@ pub struct Report {
 }
 
 impl Report {
-    /// Whether nothing remains that the engine can do by itself. Paths may still be skipped or held.
+    /// Whether the engine has nothing left to do by itself. Paths may still be skipped or held.
     #[must_use]
     pub fn is_settled(&self) -> bool {
         self.pause.is_none() && self.to_save == 0 && self.to_write == 0

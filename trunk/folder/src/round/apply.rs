@@ -14,8 +14,7 @@ use rhizome_files::{Kind, RelPath};
 
 impl Round<'_> {
     pub(super) fn apply(&mut self) -> Result<(), Pause> {
-        let now_ms = self.now_ms;
-        self.state.queue.wake(|wait| wait.retry_ms <= now_ms);
+        self.state.queue.wake_due(self.now_ms);
         let mut leaving = Vec::new();
         for path in std::mem::take(&mut self.state.queue.ready) {
             self.state.queue.held.remove(&path);
@@ -132,7 +131,9 @@ impl Round<'_> {
     /// Records a file or directory that this round put on the disk.
     pub(super) fn arrived(&mut self, path: &RelPath, entry: Entry) {
         self.agree(path, entry);
-        self.state.queue.waiting.remove(path);
+        let queue = &mut self.state.queue;
+        queue.waiting.remove(path);
+        queue.ready.extend(queue.sources.remove(path));
         self.done.written += 1;
         let trees = &mut self.state.trees;
         for parent in path.ancestors() {

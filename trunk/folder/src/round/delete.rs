@@ -72,8 +72,8 @@ impl Round<'_> {
             let is_file = !entry.version.is_directory();
             let may_be_renamed = is_file && sizes.contains(&entry.stamp.size);
             let is_due = missing.ready_ms <= self.now_ms && !may_be_renamed;
-            let counts = is_file && !missing.confirmed && self.version_to_end(path).is_some();
-            pending += u64::from(counts && (is_holding || !may_be_renamed));
+            let counts = is_file && !missing.confirmed && (is_holding || !may_be_renamed);
+            pending += u64::from(counts && self.version_to_end(path).is_some());
             due.extend(is_due.then(|| path.clone()));
         }
         (due, pending)

@@ -85,6 +85,7 @@ impl Round<'_> {
                 steps.renames.insert(to.clone(), Intent { path: to, entry, step });
             }
             Apply::Move(to, _) => {
+                self.state.queue.sources.insert(to.clone(), path.clone());
                 self.check_written(&to)?;
                 steps.superseded.push(path.clone());
             }
@@ -171,7 +172,7 @@ impl Round<'_> {
             }
             // The next attempt writes the target and removes the source separately.
             Err(failure) => {
-                self.state.queue.ready.insert(from);
+                self.wait(&from, None);
                 self.put_off(&path, failure)
             }
         }

@@ -149,7 +149,7 @@ impl Round<'_> {
         Ok(())
     }
 
-    /// Reuses the contents of the entry at `from` if they are equal and here, and uploads otherwise.
+    /// Reuses the contents of the entry at `from` if they are equal and here, or else uploads.
     fn content_for(
         &mut self,
         file: LocalFile<'_>,

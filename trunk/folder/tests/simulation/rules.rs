@@ -9,7 +9,7 @@ use crate::plan::Plan;
 use crate::volume::{Files, Format, Node};
 use crate::world::{FOLDER, Handle, NAMES, World};
 use rhizome_files::{Kind, RelPath, Version};
-use rhizome_folder::{Change, Config, Engine, Reason, Report};
+use rhizome_folder::{Change, Config, Engine, Observer, Reason, Report};
 use std::cell::{RefCell, RefMut};
 
 const LAPTOP: usize = 0;
@@ -135,10 +135,14 @@ impl Rig {
     }
 
     fn round(&mut self, device: usize) -> Report {
+        self.observed_round(device, &mut ())
+    }
+
+    fn observed_round(&mut self, device: usize, observer: &mut dyn Observer) -> Report {
         self.engine(device);
         let now_ms = self.world.borrow().now_ms;
         let [mut disk, mut store] = [Handle { world: &self.world, device }; 2];
-        self.engines[device].as_mut().unwrap().round(&mut disk, &mut store, &mut (), now_ms)
+        self.engines[device].as_mut().unwrap().round(&mut disk, &mut store, observer, now_ms)
     }
 
     /// Runs one device for five seconds, without the network.
@@ -158,7 +162,8 @@ impl Rig {
             self.world.borrow_mut().send(device, HOST, false);
             report
         };
-        [LAPTOP, DESK].map(&mut turn);
+        turn(LAPTOP);
+        turn(DESK);
         [LAPTOP, DESK].map(turn)
     }
 }

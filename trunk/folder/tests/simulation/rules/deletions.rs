@@ -10,7 +10,8 @@ fn a_missing_marker_pauses_and_deletes_nothing() {
     let files = std::mem::take(&mut *rig.files(LAPTOP));
     rig.engine(LAPTOP).rescan();
     assert_eq!(rig.sync()[LAPTOP].pause, Some(Pause::MarkerMissing));
-    assert_eq!((rig.files(LAPTOP).marker, rig.read(DESK, "a")), (None, Some(vec![0])));
+    assert_eq!(rig.files(LAPTOP).marker, None);
+    assert_eq!(rig.read(DESK, "a"), Some(vec![0]));
     *rig.files(LAPTOP) = files;
     assert!(rig.sync()[LAPTOP].is_settled());
     assert_eq!(rig.versions("a").len(), 1);

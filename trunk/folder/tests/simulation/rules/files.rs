@@ -4,7 +4,8 @@ use super::{DESK, LAPTOP, Rig, path};
 use crate::network::HOST;
 use crate::oracle::contents;
 use rhizome_files::{Digest, FileId, Kind, Version, VersionId};
-use rhizome_folder::{Change, Pause, Reason};
+use rhizome_folder::{Change, Observer, Pause, Reason};
+use std::cell::Cell;
 
 #[test]
 fn a_save_waits_for_a_second_of_quiet_and_becomes_one_version() {
@@ -40,6 +41,7 @@ fn changes_without_events_are_found_hourly_or_each_minute_without_watches() {
     for (watched, interval_ms) in [(true, 3_600_000), (false, 60_000)] {
         let mut rig = Rig::with(["a"]);
         rig.configure(LAPTOP, |config| config.watched = watched);
+        rig.engine(LAPTOP).rescan();
         let next_ms = rig.round(LAPTOP).next_ms;
         assert_eq!(next_ms, rig.world.borrow().now_ms + interval_ms);
         rig.write_quietly(LAPTOP, "a", &[1]);
@@ -261,4 +263,52 @@ fn at_the_version_limit_only_saving_stops() {
     assert_eq!(report.pause, Some(Pause::VersionLimit(2)));
     assert!(report.next_ms > rig.world.borrow().now_ms);
     assert_eq!((rig.read(LAPTOP, "a"), rig.read(DESK, "new")), (Some(vec![6]), None));
+}
+
+/// Cancels a round after so many checks.
+struct Countdown(Cell<u32>);
+
+impl Observer for Countdown {
+    fn is_cancelled(&self) -> bool {
+        self.0.replace(self.0.get().saturating_sub(1)) == 0
+    }
+}
+
+#[test]
+fn the_next_round_continues_one_that_was_cancelled_at_any_point() {
+    for checks in 0..30 {
+        let mut rig = Rig::with(["edited", "removed", "renamed"]);
+        rig.write(LAPTOP, "edited", &[5]);
+        rig.remove(LAPTOP, "removed");
+        rig.rename(LAPTOP, "renamed", "to");
+        for device in [LAPTOP, DESK] {
+            rig.world.borrow_mut().send(LAPTOP, device, false);
+            rig.engine(device).rescan();
+            for _ in 0..2 {
+                let mut countdown = Countdown(Cell::new(checks));
+                let report = rig.observed_round(device, &mut countdown);
+                assert!(checks > 0 || !report.is_settled());
+                rig.pass(1000);
+            }
+            rig.run(device);
+        }
+        assert_eq!([rig.names(LAPTOP), rig.names(DESK)], [["edited", "to"]; 2], "{checks}");
+        assert_eq!((rig.read(DESK, "edited"), rig.versions("edited").len()), (Some(vec![5]), 2));
+    }
+}
+
+#[test]
+fn many_files_share_a_commit_and_one_save_appends_little_state() {
+    let mut rig = Rig::with(["a"]);
+    (0..200).for_each(|line| rig.write(LAPTOP, &format!("{line}"), &[line]));
+    rig.pass(3000);
+    let writes = rig.world.borrow().writes;
+    assert_eq!(rig.round(LAPTOP).done.saved, 200);
+    // The contents, the marker, the intents, the commit and the entries.
+    assert_eq!(rig.world.borrow().writes - writes, 200 + 4);
+    let state = rig.world.borrow().devices[LAPTOP].state.clone();
+    rig.write(LAPTOP, "a", &[1]);
+    rig.run(LAPTOP);
+    let world = rig.world.borrow();
+    assert!(world.devices[LAPTOP].state.strip_prefix(&state[..]).unwrap().len() < 1500);
 }
