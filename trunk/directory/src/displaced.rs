@@ -76,7 +76,7 @@ impl DisplacedFiles {
         Ok(files)
     }
 
-    /// Chooses a name for the file at `path`, and logs the path. Call [`Self::keep`] after the move.
+    /// Chooses a name for the file at `path`, and logs the path. [`Self::keep`] follows the move.
     pub(crate) fn prepare(
         &mut self,
         area: &Dir,

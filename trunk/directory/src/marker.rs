@@ -117,6 +117,6 @@ fn decode(bytes: &[u8]) -> io::Result<Marker> {
         }
         _ => None,
     };
-    let damaged = || io::Error::other("it is damaged; remove the folder and add it again");
+    let damaged = || io::Error::other("it is damaged; add the directory again to rewrite it");
     marker.map(|(folder, counter)| Marker { folder, counter }).ok_or_else(damaged)
 }

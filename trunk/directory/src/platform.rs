@@ -28,7 +28,6 @@ pub(crate) enum Type {
 
 /// What is known about a file system from its type.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-#[cfg_attr(not(target_os = "linux"), expect(dead_code, reason = "only Linux is classified"))]
 pub(crate) enum Family {
     /// A local one on which `syncfs` makes everything durable.
     Native,

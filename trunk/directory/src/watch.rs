@@ -101,7 +101,7 @@ impl Watcher {
         }
     }
 
-    /// Drops the watches of a directory that was replaced, and asks for the scan that adds new ones.
+    /// Drops the watches of a replaced directory, and asks for the scan that adds new ones.
     pub(crate) fn reset(&mut self) {
         if self.backend.take().is_some() {
             self.shared.update(|pending| pending.rescan = true);

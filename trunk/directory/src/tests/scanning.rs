@@ -130,9 +130,9 @@ fn names_are_normalized_and_those_that_collide_or_are_not_utf_8_are_listed() {
 #[test]
 fn the_default_rules_match_temporary_files_and_no_documents() {
     let mut folder = Fixture::new();
-    let ignored = ".git/config a/.git .GIT/hooks/x .a.md.swp d/.a.swo .a.swx a.md~ .#a #a# ~$a.docx \
-        .~lock.a.odt# ~WRL0001.tmp d/.DS_Store ._a v/.obsidian/workspace-mobile.json a.crdownload \
-        .nfs000000000123456700000001 lost+found/x";
+    let ignored = ".git/config a/.git .GIT/hooks/x .a.md.swp d/.a.swo .a.swx a.md~ .#a #a# \
+        ~$a.docx .~lock.a.odt# ~WRL0001.tmp d/.DS_Store ._a v/.obsidian/workspace-mobile.json \
+        a.crdownload .nfs000000000123456700000001 lost+found/x";
     let synced = "a.md .gitignore .env.backup movie.swf a.swp #tag a.tmp 4913 ~a .rhizomeignore \
         .obsidian/app.json workspace.json d/lost+found .nfs-notes";
     for (names, expected) in [(ignored, true), (synced, false)] {
