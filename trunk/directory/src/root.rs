@@ -12,6 +12,9 @@ pub(crate) const STAGING: &str = "tmp";
 /// The directory for displaced files, in `.rhizome`.
 pub(crate) const DISPLACED: &str = "displaced";
 
+/// The coarsest resolution of file times: that of FAT.
+const TICK_NS_MAX: i64 = 2_000_000_000;
+
 /// The top directory, open for one operation. An idle folder must not keep its disk busy.
 #[derive(Debug)]
 pub(crate) struct Root {
@@ -42,11 +45,13 @@ impl Volume {
     }
 
     pub(crate) fn stamp(self, status: &Status) -> Stamp {
+        // A truncated time would make a file that is being written look quiet.
+        let is_truncated = status.ctime_ns % 1_000_000_000 == 0;
         Stamp {
             size: status.size,
             inode: if self.has_inodes { status.inode } else { 0 },
             mtime_ns: status.mtime_ns,
-            ctime_ns: status.ctime_ns,
+            ctime_ns: status.ctime_ns.saturating_add(if is_truncated { TICK_NS_MAX } else { 0 }),
         }
     }
 

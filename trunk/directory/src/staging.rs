@@ -6,6 +6,7 @@ use crate::root::{Root, STAGING};
 use rhizome_files::{Kind, PATH_BYTES_MAX};
 use rhizome_folder::{Attributes, DiskError, StageId};
 use std::ffi::{OsStr, OsString};
+use std::fs::FileTimes;
 use std::io::{self, BufWriter, ErrorKind, Read, Write};
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -46,8 +47,9 @@ pub(crate) fn stage(
             0.. => UNIX_EPOCH.checked_add(distance),
             _ => UNIX_EPOCH.checked_sub(distance),
         };
-        // A file system that cannot store the time can still store the file.
-        let _ = time.map(|time| file.set_modified(time));
+        // FUSE 2 sets both times or neither. A file system that cannot can still store the file.
+        let times = time.map(|time| FileTimes::new().set_accessed(time).set_modified(time));
+        let _ = times.map(|times| file.set_times(times));
         Ok(())
     });
     drop(file);

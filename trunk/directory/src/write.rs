@@ -126,8 +126,12 @@ impl Writer<'_> {
                 let parent = self.names.open(self.root, parent_of(to))?;
                 let (area, record) = self.displace(&source, Intent::Rename)?;
                 let moved = area.rename_new(&record.name(), &parent.dir, name);
-                moved
-                    .map_err(|error| self.put_back(&area, &record, &source, not_created(error)))?;
+                // Linux may still have the new spelling cached as an alias of the old one.
+                let moved = moved.map_err(|error| match not_created(error) {
+                    DiskError::Changed => DiskError::Collides,
+                    other => other,
+                });
+                moved.map_err(|error| self.put_back(&area, &record, &source, error))?;
                 parent
             }
             vacancy => {
@@ -257,7 +261,7 @@ impl Writer<'_> {
     ) -> Result<Found, DiskError> {
         let volume = self.root.volume;
         let is_same = |after: &Status| {
-            let stamp = Stamp { ctime_ns: after.ctime_ns, ..volume.stamp(before) };
+            let stamp = volume.stamp(&Status { ctime_ns: after.ctime_ns, ..*before });
             volume.matches(after, stamp) && after.mode == before.mode
         };
         let after = parent.dir.status(name).ok().filter(is_same);

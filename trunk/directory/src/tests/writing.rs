@@ -189,3 +189,32 @@ fn a_large_batch_is_flushed_and_the_log_of_paths_shrinks() {
     folder.restart();
     assert_eq!(folder.displaced(), ["0/é0: 0/é0"]);
 }
+
+#[test]
+fn a_program_that_appends_during_replacements_loses_no_line() {
+    const LINES: usize = 2000;
+    let mut folder = Fixture::new();
+    folder.write("log", "");
+    let log = folder.top.join("log");
+    let program = std::thread::spawn(move || {
+        for line in 0..LINES {
+            let mut file = File::options().create(true).append(true).open(&log).unwrap();
+            file.write_all(format!("{line}\n").as_bytes()).unwrap();
+            std::thread::yield_now();
+        }
+    });
+    let mut staged = folder.stage("");
+    while !program.is_finished() {
+        let expected = folder.expected("log");
+        match folder.disk.place(staged, &path("log"), Some(expected)) {
+            Ok(placed) => {
+                assert_eq!(placed.stamp.size, 0, "the stamp includes no later write");
+                staged = folder.stage("");
+            }
+            Err(error) => assert_eq!(error, DiskError::Changed),
+        }
+    }
+    program.join().unwrap();
+    let text = folder.displaced().concat() + &folder.text("log");
+    assert_eq!(text.matches('\n').count(), LINES);
+}

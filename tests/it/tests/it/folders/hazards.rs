@@ -11,13 +11,13 @@ use super::harness::{Device, Dir, Entry, conflict_copies, pair};
 use crate::support::{PATIENCE, World, skip, until};
 use rhizome_api::folder::{FolderStatus, StatusRequest};
 use std::ffi::OsStr;
-use std::fs::{self, File, Permissions};
+use std::fs::{self, File, FileTimes, Permissions};
 use std::io::{BufRead, BufReader, Write};
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 use std::os::unix::net::UnixListener;
 use std::process::{Command, Stdio};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 use tokio::task::block_in_place;
 use tokio::time::Instant;
 
@@ -51,8 +51,8 @@ async fn a_write_that_keeps_size_and_time_arrives(laptop: &Device, desk: &Device
     }
 }
 
-async fn a_half_written_file_waits(laptop: &Device, desk: &Device) {
-    let path = laptop.files.path("download");
+async fn a_half_written_file_waits(from: &Device, to: &Device) {
+    let path = from.files.path("download");
     let writer = tokio::spawn(async move {
         let (mut since, mut stalls) = (Instant::now(), 0);
         let mut file = File::create(path).unwrap();
@@ -67,8 +67,8 @@ async fn a_half_written_file_waits(laptop: &Device, desk: &Device) {
         stalls
     });
     let stalls = writer.await.unwrap();
-    desk.files.receives("download", "part".repeat(30)).await;
-    assert!(laptop.count_versions("download").await <= 1 + stalls);
+    to.files.receives("download", "part".repeat(30)).await;
+    assert!(from.count_versions("download").await <= 1 + stalls);
 }
 
 async fn a_busy_file_gets_six_versions_a_minute(laptop: &Device, desk: &Device) {
@@ -254,7 +254,11 @@ async fn events_are_lost_in_an_overflow(laptop: &Device, desk: &Device) {
 fn write_backdated(dir: &Dir, path: &str, text: &str) {
     let mut file = File::create(dir.path(path)).unwrap();
     file.write_all(text.as_bytes()).unwrap();
-    file.set_modified(std::time::UNIX_EPOCH + Duration::from_secs(1_600_000_000)).unwrap();
+    file.set_times(FileTimes::new().set_accessed(long_ago()).set_modified(long_ago())).unwrap();
+}
+
+fn long_ago() -> SystemTime {
+    SystemTime::UNIX_EPOCH + Duration::from_secs(1_600_000_000)
 }
 
 /// Sends a new file each way. Earlier changes that would sync have arrived afterwards.

@@ -3,7 +3,9 @@
 //! Needs root for a loop device, and Debian's `exfat-fuse` and `exfatprogs`.
 
 use super::super::harness::{Device, Dir, Entry, FOLDER, conflict_copies, unsynced_pair};
-use super::{listed, read, restart_under, round_trip, write_backdated};
+use super::{
+    a_half_written_file_waits, listed, long_ago, read, restart_under, round_trip, write_backdated,
+};
 use crate::support::{World, skip};
 use std::fs::{self, Permissions};
 use std::io::{BufRead, BufReader};
@@ -78,6 +80,7 @@ async fn a_case_insensitive_disk_syncs_what_fits_and_deletes_nothing() {
         renames_change_only_the_case(&laptop, &desk),
         the_executable_bit_is_inherited(&laptop, &desk),
         a_write_that_changes_no_metadata_arrives(&laptop, &desk),
+        a_half_written_file_waits(&desk, &laptop),
     );
     assert_eq!(desk.attempt(&["folder", "wait"]).unwrap_err()["exit"], 9);
     let (tree, versions) = (laptop.files.tree(), laptop.versions().await.len());
@@ -158,4 +161,7 @@ async fn a_write_that_changes_no_metadata_arrives(laptop: &Device, desk: &Device
         write_backdated(&desk.files, "backdated", text);
         laptop.files.receives("backdated", text).await;
     }
+    write_backdated(&laptop.files, "backdated", "three");
+    desk.files.receives("backdated", "three").await;
+    assert_eq!(desk.files.path("backdated").metadata().unwrap().modified().unwrap(), long_ago());
 }
