@@ -7,11 +7,14 @@ pub(crate) mod content;
 pub(crate) mod edit;
 pub(crate) mod folders;
 mod lineage;
+mod notes;
 pub(crate) mod restore;
 mod versions;
 mod writer;
 
 pub use folders::{find_folder, folder_info, folder_name, folders, save_folder};
+pub(crate) use notes::check_bindable;
+pub use notes::check_vault;
 pub use rhizome_files::APP;
 pub use versions::{Rejected, Stored, Versions};
 pub use writer::{Writer, check_direct_write, device_name};

@@ -3,17 +3,20 @@
 //! Sets are sorted vectors, because each new B-tree type adds to the browser's download.
 
 use super::versions::no_such_version;
-use super::{Stored, Versions, folders, invalid, no_such_path};
+use super::{Stored, Versions, invalid, no_such_path, notes};
 use rhizome_api::ApiError;
 use rhizome_block::SharedSort;
-use rhizome_files::{FileId, NOTES, RelPath, Version};
-use rhizome_request::DEFAULT_APP;
-use rhizome_request::walk::Walk;
+use rhizome_files::{RelPath, Version};
 
 /// Every version that had this path, and their ancestors, newest first.
 pub(super) fn history(versions: Versions<'_>, path: &RelPath) -> Result<Vec<Version>, ApiError> {
     let mut found = versions.at(path)?;
-    if found.is_empty() {
+    if let Some(note) = notes::at(versions, path)? {
+        // Its earlier texts may all have had another path.
+        versions.each(&mut |version| {
+            found.extend(version.ok().filter(|it| it.file == note.file && it.path != *path));
+        })?;
+    } else if found.is_empty() {
         return Err(no_such_path(path.as_str()));
     }
     let mut seen: Vec<_> = found.iter().map(|version| version.id).collect();
@@ -53,7 +56,11 @@ pub(super) fn deleted(
     scope: Option<&RelPath>,
 ) -> Result<Vec<Version>, ApiError> {
     // `used_ids` holds parents, and with `true` the files that exist.
-    let (mut ended, mut used_ids, mut used_paths) = (Vec::new(), note_files(versions)?, Vec::new());
+    let (mut ended, mut used_ids, mut used_paths) = (Vec::new(), Vec::new(), Vec::new());
+    notes::each(versions, &mut |note| {
+        used_ids.push((true, note.file.0));
+        used_paths.extend(note.path);
+    })?;
     versions.each(&mut |version| {
         let Ok(version) = version else { return };
         used_ids.extend(version.parents.iter().map(|parent| (false, parent.0)));
@@ -74,23 +81,6 @@ pub(super) fn deleted(
     ended.shared_sort_by(|a, b| a.path.cmp(&b.path).then(b.until_ms.cmp(&a.until_ms)));
     ended.dedup_by(|older, newer| older.path == newer.path);
     Ok(ended)
-}
-
-/// The files of existing notes, if the folder holds them. A note has no current version, and its
-/// ended versions are earlier texts.
-fn note_files(versions: Versions<'_>) -> Result<Vec<(bool, [u8; 16])>, ApiError> {
-    let (replica, mut files) = (versions.replica(), Vec::new());
-    if folders::read(replica.index(), versions.folder())?.is_some_and(|folder| folder.notes) {
-        let notes = rhizome_request::collection(NOTES)?;
-        let walk = Walk::new(replica.index(), DEFAULT_APP, Some(&notes), None);
-        replica.blocking(|| {
-            walk.each(|path, _| {
-                files.push((true, FileId::of_note(path.id()).0));
-                true
-            })
-        })?;
-    }
-    Ok(files)
 }
 
 /// Sorts by time, newest first, except that no version precedes its children: clocks can be wrong.
@@ -122,7 +112,7 @@ fn children_first(mut versions: Vec<Version>) -> Vec<Version> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rhizome_files::{Digest, Kind, VersionId};
+    use rhizome_files::{Digest, FileId, Kind, VersionId};
 
     /// Sorts ended versions, given as (id, parents, time), and compares their ids.
     #[track_caller]

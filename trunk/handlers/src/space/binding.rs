@@ -46,6 +46,7 @@ impl Spaces<'_> {
             return Err(ApiError::new(Problem::INVALID, message));
         }
         let binding = Binding { space: space.id().to_string(), app, path, unbinding: false };
+        crate::files::check_bindable(&*self.platform().identity(), &binding)?;
         let _lock = self.platform().transfer_lock().lock().await;
         let overlaps = |other: &&Binding| {
             let (a, b) = (&binding.path, &other.path);
