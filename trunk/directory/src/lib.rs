@@ -16,7 +16,7 @@ mod root;
 mod rules;
 mod scan;
 mod staging;
-mod state;
+pub mod state;
 mod watch;
 mod write;
 

@@ -1,4 +1,5 @@
-//! The file that holds a folder's agreed tree. The engine defines its contents.
+//! The files that hold a folder's local state, such as its agreed tree. Their owners define the
+//! contents.
 
 use crate::error::about;
 use crate::platform::Dir;
@@ -7,14 +8,24 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 
-pub(crate) fn load(path: &Path) -> Result<Vec<u8>, DiskError> {
+/// Reads the file, or no bytes if there is none.
+///
+/// # Errors
+///
+/// Fails if it exists and is unreadable.
+pub fn load(path: &Path) -> Result<Vec<u8>, DiskError> {
     match fs::read(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
         other => other.map_err(|error| about("read the sync state", error)),
     }
 }
 
-pub(crate) fn append(path: &Path, bytes: &[u8]) -> Result<(), DiskError> {
+/// Appends to the file durably.
+///
+/// # Errors
+///
+/// A failure may leave a prefix of `bytes`.
+pub fn append(path: &Path, bytes: &[u8]) -> Result<(), DiskError> {
     match File::options().append(true).open(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => replace(path, bytes),
         opened => opened
@@ -23,7 +34,12 @@ pub(crate) fn append(path: &Path, bytes: &[u8]) -> Result<(), DiskError> {
     }
 }
 
-pub(crate) fn replace(path: &Path, bytes: &[u8]) -> Result<(), DiskError> {
+/// Replaces or creates the file atomically and durably.
+///
+/// # Errors
+///
+/// A failure leaves the old file.
+pub fn replace(path: &Path, bytes: &[u8]) -> Result<(), DiskError> {
     let parts = path.parent().zip(path.file_name());
     parts
         .ok_or_else(|| io::Error::from(ErrorKind::InvalidFilename))

@@ -10,6 +10,7 @@ mod config;
 mod content;
 mod disk;
 mod engine;
+pub mod frame;
 mod guard;
 mod heads;
 mod ids;

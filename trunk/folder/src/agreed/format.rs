@@ -4,11 +4,12 @@ use super::{Entry, Intent, Step};
 use crate::disk::{StageId, Stamp};
 use crate::guard::Guard;
 use crate::heads::Summary;
+use crate::tree::ancestors;
 use rhizome_block::Version;
 use rhizome_files::{Digest, FileId, FolderId, Kind, RelPath, VersionId};
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteArray;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The entries per frame of a snapshot, which bounds the memory for decoding one.
 const SNAPSHOT_FRAME_ENTRIES: usize = 1024;
@@ -28,9 +29,17 @@ pub(crate) struct Header {
     pub counter: u64,
     /// Whether files without an entry are still matched against ended versions.
     pub joining: bool,
+    /// The subtrees for which that is still so, because the join could not see them.
+    pub unjoined: BTreeSet<RelPath>,
     pub local: Guard,
     pub incoming: Guard,
     pub intents: Vec<Intent>,
+}
+
+impl Header {
+    pub fn is_unjoined(&self, path: &RelPath) -> bool {
+        ancestors(path).chain([path.as_str()]).any(|at| self.unjoined.contains(at))
+    }
 }
 
 /// A decoded frame.
@@ -49,6 +58,7 @@ struct WireFrame {
     folder: ByteArray<16>,
     counter: u64,
     joining: bool,
+    unjoined: BTreeSet<RelPath>,
     complete: bool,
     local: Guard,
     incoming: Guard,
@@ -74,6 +84,7 @@ struct WireEntry(
 enum WireStep {
     Save(Option<RelPath>),
     Write(u64),
+    Directory,
     Rename(RelPath),
 }
 
@@ -100,27 +111,23 @@ pub(super) fn append<'a>(
 
 /// Decodes the first frame and advances `bytes` past it, unless it is damaged or unknown.
 pub(super) fn read(bytes: &mut &[u8]) -> Option<Frame> {
-    let (length, rest) = bytes.split_first_chunk()?;
-    let (checksum, rest) = rest.split_first_chunk()?;
-    let (body, rest) = rest.split_at_checked(usize::try_from(u64::from_be_bytes(*length)).ok()?)?;
-    if Digest::of(body) != Digest(*checksum) {
-        return None;
-    }
+    let (body, rest) = crate::frame::split(bytes)?;
     let frame: WireFrame = rhizome_block::decode_own(body).ok()?;
     *bytes = rest;
     let intent = |(path, entry, step): (_, WireEntry, _)| {
         let step = match step {
             WireStep::Save(from) => Step::Save { from },
             WireStep::Write(id) => Step::Write(StageId(id)),
+            WireStep::Directory => Step::Directory,
             WireStep::Rename(from) => Step::Rename { from },
         };
         Intent { path, entry: entry.into(), step }
     };
-    let WireFrame { counter, joining, local, incoming, .. } = frame;
+    let WireFrame { counter, joining, unjoined, local, incoming, .. } = frame;
     let folder = FolderId(*frame.folder);
     let intents = frame.intents.into_iter().map(intent).collect();
     let records = frame.records.into_iter().map(|(path, entry)| (path, entry.map(Entry::from)));
-    let header = Header { folder, counter, joining, local, incoming, intents };
+    let header = Header { folder, counter, joining, unjoined, local, incoming, intents };
     Some(Frame { header, records: records.collect(), is_complete: frame.complete })
 }
 
@@ -134,6 +141,7 @@ fn write<'a>(
         let step = match intent.step.clone() {
             Step::Save { from } => WireStep::Save(from),
             Step::Write(id) => WireStep::Write(id.0),
+            Step::Directory => WireStep::Directory,
             Step::Rename { from } => WireStep::Rename(from),
         };
         (intent.path.clone(), WireEntry::from(&intent.entry), step)
@@ -144,6 +152,7 @@ fn write<'a>(
         folder: header.folder.0.into(),
         counter: header.counter,
         joining: header.joining,
+        unjoined: header.unjoined.clone(),
         complete,
         local: header.local.clone(),
         incoming: header.incoming.clone(),
@@ -151,9 +160,7 @@ fn write<'a>(
         intents: header.intents.iter().filter(|_| complete).map(intent).collect(),
     };
     let body = rhizome_block::encode(&frame).expect("a frame has only strings, bytes and integers");
-    bytes.extend((body.len() as u64).to_be_bytes());
-    bytes.extend(Digest::of(&body).0);
-    bytes.extend(body);
+    crate::frame::append(bytes, &body);
 }
 
 impl From<&Entry> for WireEntry {
@@ -227,11 +234,16 @@ mod tests {
         agreed.remove(&path("a"));
         agreed.insert(path("c"), entry(3).after(&entry(1)));
         agreed.guard(false).count(1000, 3);
-        let steps =
-            [Step::Save { from: None }, Step::Write(StageId(8)), Step::Rename { from: path("c") }];
+        let steps = [
+            Step::Save { from: None },
+            Step::Write(StageId(8)),
+            Step::Directory,
+            Step::Rename { from: path("c") },
+        ];
         let intents = steps.map(|step| Intent { path: path("d"), entry: entry(4), step });
         agreed.header_mut().intents = intents.into();
         agreed.header_mut().counter = 41;
+        agreed.header_mut().unjoined.insert(path("e"));
         store(&mut agreed, &mut file);
         (agreed, file, first)
     }
