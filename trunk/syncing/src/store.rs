@@ -252,7 +252,11 @@ fn update_of(
 
 /// Whether a version is current and still has the name that a conflict gave it.
 pub(crate) fn is_conflict_copy(version: &Version) -> bool {
-    version.is_current() && version.path.name().contains(" (conflict ")
+    version.is_current() && has_conflict_name(&version.path)
+}
+
+pub(crate) fn has_conflict_name(path: &RelPath) -> bool {
+    path.name().contains(" (conflict ")
 }
 
 /// An upper bound for the blocks of a file: its chunks, and the nodes above them.
@@ -268,7 +272,7 @@ fn unavailable(error: &ApiError) -> StoreError {
 }
 
 /// The error for a failed write.
-fn store_error(error: &ApiError) -> StoreError {
+pub(crate) fn store_error(error: &ApiError) -> StoreError {
     let is_full = error.id == Problem::DISK.id && with_causes(error).contains("space");
     if is_full { StoreError::Full } else { unavailable(error) }
 }

@@ -210,10 +210,18 @@ async fn next_round(session: &mut Session, worker: &Worker) {
             sleep(PACE).await;
         }
     };
+    let vault = session.vault();
+    let note_edit = async {
+        match &vault {
+            Some(vault) => vault.deleted_note_edited().await,
+            None => std::future::pending().await,
+        }
+    };
     let due = async {
         tokio::select! {
             () = worker.wake.notified() => {}
             () = deadline => {}
+            () = note_edit => {}
             () = arrival, if contents.is_awaiting() => {}
         }
         sleep_until(earliest).await;

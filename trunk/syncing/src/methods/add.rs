@@ -4,7 +4,6 @@ use super::selection;
 use crate::catalog::Known;
 use crate::folders::Folders;
 use crate::list::{Entry, Key};
-use crate::notes;
 use crate::store::Condition;
 use crate::worker::{self, Blocked};
 use rhizome_api::folder::{AddAnswer, AddRequest, FolderStatus, Preview};
@@ -41,7 +40,7 @@ pub(crate) async fn add(caller: &Caller, request: AddRequest) -> Result<AddAnswe
         (find_folder(&*replica, &entry.id().to_string())?, Condition::of(&replica).await?);
     let mut folder = stored.clone().unwrap_or_else(|| Folder::new(entry.name.clone()));
     if entry.notes && !folder.notes {
-        block_in_place(|| notes::check_addable(&replica, &entry.name))?;
+        block_in_place(|| rhizome_handlers::files::check_vault(&*replica, &entry.name))?;
         folder.notes = true;
     }
     let is_new = stored.as_ref() != Some(&folder);

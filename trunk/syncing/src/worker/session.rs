@@ -3,7 +3,7 @@
 use super::meter::Meter;
 use super::{Inbox, Worker};
 use crate::list::{Entry, STATE_DIRECTORY};
-use crate::notes::Vault;
+use crate::notes::{Vault, VaultWatch};
 use crate::store::{Condition, ConflictCopies, Contents, PodStore};
 use rhizome_api::{ApiError, Problem};
 use rhizome_directory::Directory;
@@ -41,6 +41,7 @@ pub(crate) struct OpenStore {
     pub store: Box<dyn Store + Send>,
     contents: Contents,
     conflict_copies: ConflictCopies,
+    vault: Option<VaultWatch>,
 }
 
 /// Publishes the progress of one round, and cancels it when it is no longer wanted.
@@ -91,10 +92,13 @@ pub(crate) fn open_store(
         PodStore::open(Arc::clone(&replica), config.folder, runtime.clone(), Arc::clone(wake));
     let (contents, conflict_copies) = (own.contents(), own.conflict_copies());
     let mut store: Box<dyn Store + Send> = Box::new(own);
+    let mut vault = None;
     if config.notes {
-        store = Box::new(Vault::open(replica, runtime, Arc::clone(wake), store, notes_file)?);
+        let opened = Vault::open(replica, runtime, Arc::clone(wake), store, notes_file)?;
+        vault = Some(opened.watch());
+        store = Box::new(opened);
     }
-    Ok(OpenStore { store, contents, conflict_copies })
+    Ok(OpenStore { store, contents, conflict_copies, vault })
 }
 
 impl Session {
@@ -139,6 +143,10 @@ impl Session {
 
     pub const fn contents(&self) -> &Contents {
         &self.store.contents
+    }
+
+    pub fn vault(&self) -> Option<VaultWatch> {
+        self.store.vault.clone()
     }
 
     /// When the next round is due, in Unix milliseconds.
@@ -194,6 +202,7 @@ impl Session {
         }
         view.progress = self.meter.end_round(&report);
         view.conflicts = lock(&self.store.conflict_copies).len() as u64;
+        view.conflicts += self.store.vault.as_ref().map_or(0, VaultWatch::conflict_copies);
         (view.served, view.is_current, view.is_watching) = (served, true, is_watching);
         view.report = Some(report);
         worker.view.send_replace(view);

@@ -1,0 +1,119 @@
+//! Finds notes by their path and by their file id. No IO.
+
+use super::note::{self, Note};
+use rhizome_doc::Record;
+use rhizome_files::{FileId, RelPath, Version};
+use rhizome_schema::DocPath;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What is known about every document in `notes`.
+#[derive(Default)]
+pub(super) struct Catalog {
+    /// Where each existing note has its file.
+    paths: BTreeMap<DocPath, RelPath>,
+    /// The same notes by their path in lower case.
+    holders: BTreeMap<String, BTreeSet<DocPath>>,
+    /// Includes deleted notes.
+    files: BTreeMap<FileId, DocPath>,
+    /// Why a note's path is not used.
+    refusals: BTreeMap<DocPath, String>,
+    is_refusal_changed: bool,
+    /// The notes that refer to files, or did.
+    linking: BTreeSet<DocPath>,
+}
+
+impl Catalog {
+    /// Reads a document. A note without a usable path keeps its file, which was at `last`.
+    pub fn update(&mut self, document: &DocPath, record: Option<&Record>, last: Option<&RelPath>) {
+        let file = FileId::of_note(document.id());
+        match record {
+            Some(_) => self.files.insert(file, document.clone()),
+            None => self.files.remove(&file),
+        };
+        let (path, refusal) = match record.and_then(note::fields_of).map(note::stated_path) {
+            None => (None, None),
+            Some(Some(Ok(path))) => (Some(path), None),
+            Some(other) => (self.path(document).or(last).cloned(), other.and_then(Result::err)),
+        };
+        self.is_refusal_changed |= self.refusals.get(document) != refusal.as_ref();
+        match refusal {
+            Some(reason) => self.refusals.insert(document.clone(), reason),
+            None => self.refusals.remove(document),
+        };
+        self.linking.remove(document);
+        self.place(document, path);
+    }
+
+    /// Moves a note's file, or takes it away.
+    pub fn place(&mut self, document: &DocPath, path: Option<RelPath>) {
+        if let Some(old) = self.paths.remove(document) {
+            let mut holders = self.holders.remove(&key(&old)).unwrap_or_default();
+            holders.remove(document);
+            self.holders.extend((!holders.is_empty()).then(|| (key(&old), holders)));
+        }
+        if let Some(path) = path {
+            self.holders.entry(key(&path)).or_default().insert(document.clone());
+            self.paths.insert(document.clone(), path);
+        }
+    }
+
+    pub fn documents(&self) -> impl Iterator<Item = &DocPath> {
+        self.files.values()
+    }
+
+    pub fn paths(&self) -> impl Iterator<Item = &RelPath> {
+        self.paths.values()
+    }
+
+    pub fn path(&self, document: &DocPath) -> Option<&RelPath> {
+        self.paths.get(document)
+    }
+
+    /// The note in a record, if it has a file.
+    pub fn note(&self, document: &DocPath, record: &Record) -> Option<Note> {
+        Some(Note::of(self.path(document)?, note::fields_of(record)?))
+    }
+
+    /// The notes with exactly this path, in id order.
+    pub fn at<'a>(&'a self, path: &'a RelPath) -> impl Iterator<Item = &'a DocPath> {
+        let holders = self.holders.get(&key(path)).into_iter().flatten();
+        holders.filter(move |document| self.path(document) == Some(path))
+    }
+
+    /// Whether a note other than `document` has this path on a case-insensitive disk.
+    pub fn is_taken(&self, path: &RelPath, document: &DocPath) -> bool {
+        self.holders.get(&key(path)).into_iter().flatten().any(|holder| holder != document)
+    }
+
+    /// The document of a file, which may be deleted.
+    pub fn of_file(&self, file: FileId) -> Option<&DocPath> {
+        self.files.get(&file)
+    }
+
+    /// Whether a note has this version's path or file.
+    pub fn collides_with(&self, version: &Version) -> bool {
+        self.at(&version.path).next().is_some()
+            || self.of_file(version.file).is_some_and(|document| self.path(document).is_some())
+    }
+
+    pub fn refusals(&self) -> impl Iterator<Item = (&DocPath, &str)> {
+        self.refusals.iter().map(|(document, reason)| (document, reason.as_str()))
+    }
+
+    pub fn take_refusals_changed(&mut self) -> bool {
+        std::mem::take(&mut self.is_refusal_changed)
+    }
+
+    pub fn set_linking(&mut self, document: &DocPath) {
+        self.linking.insert(document.clone());
+    }
+
+    /// The notes that a change of the folder's files can affect.
+    pub fn linking(&self) -> impl Iterator<Item = &DocPath> {
+        self.linking.iter()
+    }
+}
+
+fn key(path: &RelPath) -> String {
+    path.as_str().to_lowercase()
+}

@@ -1,0 +1,169 @@
+//! A note as a Markdown file and as the fields of a document. No IO.
+
+use rhizome_doc::{FieldOp, Record};
+use rhizome_files::{Digest, NOTES, RelPath};
+use rhizome_import::{Field, note_fields, note_text};
+use rhizome_node::documents::import::value::preview;
+use rhizome_schema::{DocPath, FieldPath, Fields, Value};
+use serde::{Deserialize, Serialize};
+
+/// Larger Markdown files are ordinary files: their edit history would not fit a document.
+pub(super) const NOTE_BYTES_MAX: u64 = 512 << 10;
+
+pub(super) const PATH: &str = "path";
+pub(super) const TITLE: &str = "title";
+pub(super) const FRONT_MATTER: &str = "frontMatter";
+pub(super) const BODY: &str = "body";
+pub(super) const BYTE_ORDER_MARK: &str = "byteOrderMark";
+
+/// Marks a note that belongs to the vault, which also makes `import undo` keep it. It is `true`, or
+/// the title that the note's file is named after.
+pub(super) const VAULT: &str = "vault";
+
+/// The fields that hold the file's text, in order.
+pub(super) const TEXTS: [&str; 2] = [FRONT_MATTER, BODY];
+
+/// The fields that the importer reads out of the text and the path.
+pub(super) const DERIVED: [&str; 6] =
+    [TITLE, "tags", "links", "properties", "createdAt", "modifiedAt"];
+
+/// Everything that determines a note's file.
+#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
+pub(super) struct Note {
+    pub path: RelPath,
+    pub has_bom: bool,
+    /// The values of [`TEXTS`].
+    pub texts: [String; 2],
+}
+
+impl Note {
+    /// Splits a file as the importer does. `None` if it is an ordinary file.
+    pub fn parse(path: &RelPath, bytes: &[u8]) -> Option<Self> {
+        if !may_be_note(path, bytes.len() as u64) {
+            return None;
+        }
+        let text = std::str::from_utf8(bytes).ok()?;
+        let rest = text.strip_prefix('\u{feff}');
+        let fields = note_fields(path.as_str(), rest.unwrap_or(text));
+        let text = |name| fields.get(name).and_then(Field::as_text).unwrap_or_default().to_owned();
+        Some(Self { path: path.clone(), has_bom: rest.is_some(), texts: TEXTS.map(text) })
+    }
+
+    /// The note in a document. A field that is not text counts as empty.
+    pub fn of(path: &RelPath, fields: &Fields) -> Self {
+        let has_bom = fields.get(BYTE_ORDER_MARK) == Some(&Value::Bool(true));
+        let texts = TEXTS.map(|name| text(fields, name).unwrap_or_default().to_owned());
+        Self { path: path.clone(), has_bom, texts }
+    }
+
+    /// The file's text without its byte order mark.
+    pub fn text(&self) -> String {
+        let texts = TEXTS.into_iter().zip(self.texts.iter().map(String::as_str));
+        // Any Markdown path makes `note_text` join the texts and add nothing.
+        let fields = texts.chain([(PATH, "note.md")]);
+        note_text(&fields.map(|(name, text)| (name.to_owned(), Field::text(text))).collect(), &[])
+    }
+
+    /// The file's contents.
+    pub fn bytes(&self) -> Vec<u8> {
+        let bom = if self.has_bom { "\u{feff}" } else { "" };
+        format!("{bom}{}", self.text()).into_bytes()
+    }
+
+    pub fn sha256(&self) -> Digest {
+        Digest::of(&self.bytes())
+    }
+
+    /// The fields of a new document.
+    pub fn to_fields(&self) -> Fields {
+        let imported = note_fields(self.path.as_str(), &self.text());
+        let mut fields: Fields =
+            imported.iter().map(|(name, field)| (name.clone(), preview(field))).collect();
+        fields.insert(VAULT.to_owned(), Value::Bool(true));
+        self.write_into(&mut fields);
+        fields
+    }
+
+    /// Replaces the fields that [`Note::of`] reads, and the path.
+    pub fn write_into(&self, fields: &mut Fields) {
+        let [front_matter, body] = &self.texts;
+        let values = [
+            (PATH, Some(self.path.as_str().into())),
+            (BYTE_ORDER_MARK, self.has_bom.then_some(Value::Bool(true))),
+            (FRONT_MATTER, (!front_matter.is_empty()).then(|| front_matter.as_str().into())),
+            (BODY, Some(body.as_str().into())),
+        ];
+        values.into_iter().for_each(|(name, value)| put(fields, name, value));
+    }
+}
+
+/// Whether a file is a note if its contents are UTF-8.
+pub(super) fn may_be_note(path: &RelPath, size: u64) -> bool {
+    size <= NOTE_BYTES_MAX && is_note_path(path)
+}
+
+/// Apps can set a note's path, so it must not name a script, or a hidden file such as a plugin.
+pub(super) fn is_note_path(path: &RelPath) -> bool {
+    let extension = path.name().rsplit_once('.').map(|(_, extension)| extension);
+    extension.is_some_and(|it| it.eq_ignore_ascii_case("md")) && !path.is_hidden()
+}
+
+/// The path that a document asks for: `None` if it has none, or why it is refused.
+pub(super) fn stated_path(fields: &Fields) -> Option<Result<RelPath, String>> {
+    let stated = text(fields, PATH)?;
+    Some(match RelPath::parse(stated) {
+        Ok(path) if is_note_path(&path) => Ok(path),
+        Ok(_) => Err(format!("the note's path {stated:?} is hidden or does not end in .md")),
+        Err(error) => Err(format!("the note's path is refused: {error}")),
+    })
+}
+
+/// The fields of a record that is a note. Other documents in the collection are left alone.
+pub(super) fn fields_of(record: &Record) -> Option<&Fields> {
+    record.value.as_deref().filter(|fields| match fields.get(BODY) {
+        Some(body) => matches!(body, Value::Text(_)),
+        None => text(fields, PATH).is_some(),
+    })
+}
+
+/// The document with an id that this module derived.
+pub(super) fn document(id: impl std::fmt::Display) -> DocPath {
+    DocPath::parse(&format!("{NOTES}/{id}")).expect("derived ids are hex")
+}
+
+/// The number of events that changed a record. It falls only if events are taken back.
+pub(super) fn revision(record: &Record) -> u64 {
+    record.changes + record.pending
+}
+
+pub(super) fn text<'a>(fields: &'a Fields, name: &str) -> Option<&'a str> {
+    match fields.get(name) {
+        Some(Value::Text(text)) => Some(text),
+        _ => None,
+    }
+}
+
+/// The items of an array field.
+pub(super) fn items<'a>(fields: &'a Fields, name: &str) -> &'a [Value] {
+    match fields.get(name) {
+        Some(Value::Array(items)) => items,
+        _ => &[],
+    }
+}
+
+/// Sets or removes a field.
+pub(super) fn put(fields: &mut Fields, name: &str, value: Option<Value>) {
+    match value {
+        Some(value) => fields.insert(name.to_owned(), value),
+        None => fields.remove(name),
+    };
+}
+
+pub(super) fn field(name: &str) -> FieldPath {
+    FieldPath::new(vec![name.to_owned()]).expect("this module's field names are valid")
+}
+
+/// The operation that sets or removes a field.
+pub(super) fn assign(name: &str, value: Option<Value>) -> (FieldPath, FieldOp) {
+    (field(name), value.map_or(FieldOp::DeleteField, FieldOp::Assign))
+}

@@ -1,0 +1,300 @@
+//! From the disk to the notes: applies the engine's commits.
+
+use super::Vault;
+use super::conflicts::copy_of;
+use super::documents::Write;
+use super::edit::{Actor, Base, Saved, Target, is_similar};
+use super::ledger::placeholder;
+use super::note::{self, BODY, DERIVED, Note, revision};
+use rhizome_doc::{Mutation, Record};
+use rhizome_files::{FileId, Kind, Version, VersionId, derive_id};
+use rhizome_folder::{Change, StoreError};
+use rhizome_schema::{DOCUMENT_BYTES_MAX, DocPath, Value};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A note that was not saved for this long starts a new burst of saves.
+const IDLE_MS: u64 = 10 * 60_000;
+
+/// How many saves of a burst get a derived actor. Each actor makes a text slower for good, so an
+/// editor that saves every few seconds continues with the device's own.
+const DERIVED_SAVES_MAX: u32 = 8;
+
+/// The last save and the length of the burst, for each note that was saved lately.
+#[derive(Default)]
+pub(super) struct Budget(BTreeMap<DocPath, (u64, u32)>);
+
+/// The writes of one commit. Whatever replaces a file is durable before that file is removed.
+#[derive(Default)]
+struct Plan {
+    now_ms: u64,
+    own_actor: [u8; 16],
+    /// The changes that add ordinary files.
+    first: Vec<Change>,
+    saves: Vec<Write>,
+    deletions: Vec<Write>,
+    /// The changes that only end ordinary files.
+    last: Vec<Change>,
+    documents: BTreeSet<DocPath>,
+}
+
+/// The note that a saved file belongs to.
+struct Origin {
+    document: DocPath,
+    /// What the file held before, if that is known.
+    base: Option<Base>,
+}
+
+impl Budget {
+    /// Counts a save, and chooses its actor.
+    pub fn actor(&mut self, document: &DocPath, now_ms: u64, own: [u8; 16]) -> Actor {
+        let (last_ms, saves) = self.0.entry(document.clone()).or_default();
+        *saves = if now_ms.abs_diff(*last_ms) < IDLE_MS { saves.saturating_add(1) } else { 1 };
+        *last_ms = now_ms;
+        if *saves <= DERIVED_SAVES_MAX { Actor::Derived } else { Actor::Own(own) }
+    }
+}
+
+impl Vault {
+    /// Applies the engine's changes. The caller then reads the changed notes again.
+    pub(super) fn save(&mut self, changes: &[Change], now_ms: u64) -> Result<(), StoreError> {
+        let lock = self.notes.edit_lock();
+        let guard = lock.acquire()?;
+        self.budget.0.retain(|_, (last_ms, _)| now_ms.abs_diff(*last_ms) < IDLE_MS);
+        let mut plan = Plan { now_ms, own_actor: guard.actor(), ..Plan::default() };
+        for change in changes {
+            self.plan_change(change, &mut plan)?;
+        }
+        self.carry_out(&mut plan)
+    }
+
+    /// The mutation that creates a note, or brings a deleted one back with its other fields.
+    pub(super) fn creation(
+        &self,
+        document: &DocPath,
+        record: Option<&Record>,
+        note: &Note,
+    ) -> Mutation {
+        let mut fields =
+            record.and_then(|_| self.notes.before_deletion(document)).unwrap_or_default();
+        fields.retain(|name, _| name.ends_with("At") || !DERIVED.contains(&name.as_str()));
+        fields.extend(note.to_fields());
+        note.write_into(&mut fields);
+        if Value::fields_size(&fields) > DOCUMENT_BYTES_MAX / 4 * 3 {
+            fields.retain(|name, _| name == note::VAULT);
+            note.write_into(&mut fields);
+        }
+        Mutation::set(document.clone(), fields)
+    }
+
+    fn carry_out(&mut self, plan: &mut Plan) -> Result<(), StoreError> {
+        let Plan { first, saves, deletions, last, documents, now_ms, .. } = std::mem::replace(
+            plan,
+            Plan { now_ms: plan.now_ms, own_actor: plan.own_actor, ..Plan::default() },
+        );
+        self.flush_ledger()?;
+        self.files.commit(&first, now_ms)?;
+        let failed = self.notes.write(&saves)?;
+        for document in documents.difference(&failed) {
+            self.ledger.end_saves(document, |_| true);
+        }
+        if let Some(document) = failed.first() {
+            let message =
+                format!("cannot save the note {document}: it changed or refused the edit");
+            return Err(StoreError::Unavailable(message));
+        }
+        // A note that changed meanwhile is not deleted, and its file comes back.
+        self.notes.write(&deletions)?.iter().for_each(|document| self.ledger.renew(document));
+        self.files.commit(&last, now_ms)
+    }
+
+    fn plan_change(&mut self, change: &Change, plan: &mut Plan) -> Result<(), StoreError> {
+        let (mut ended, end): (Vec<_>, Vec<_>) =
+            change.end.iter().copied().partition(|id| self.ledger.find(*id).is_some());
+        let mut add = Vec::new();
+        for version in &change.add {
+            let Some(bytes) = self.contents(version)? else {
+                add.push(version.clone());
+                continue;
+            };
+            let note = Note::parse(&version.path, &bytes).filter(|_| version.kind == Kind::File);
+            if let Some(note) = note {
+                let document = self.plan_save(version, note, &ended, plan)?;
+                ended.retain(|id| self.ledger.find(*id).is_some_and(|(of, _)| *of != document));
+            } else if version.size == 0 {
+                add.push(version.clone());
+            } else {
+                let (path, size) = (&version.path, version.size);
+                let content = self.files.store().write(path, size, &mut bytes.as_slice())?;
+                add.push(Version { content: Some(content), ..version.clone() });
+            }
+        }
+        for id in ended {
+            self.plan_deletion(id, plan)?;
+        }
+        match (add.is_empty(), end.is_empty()) {
+            (true, true) => {}
+            (true, false) => plan.last.push(Change { add, end }),
+            (false, _) => plan.first.push(Change { add, end }),
+        }
+        Ok(())
+    }
+
+    /// The contents of a new version, unless they are an attachment.
+    fn contents(&self, version: &Version) -> Result<Option<Vec<u8>>, StoreError> {
+        let Some(content) = &version.content else { return Ok(Some(Vec::new())) };
+        if *content != placeholder(version.sha256, version.size) {
+            return Ok(None);
+        }
+        let parents = version.parents.iter().filter_map(|id| Some(self.ledger.find(*id)?.1));
+        let states = parents.chain(self.ledger.states(true)).chain(self.ledger.states(false));
+        let mut known = states.map(|state| &state.base.note);
+        let bytes = self.buffered.get(&version.sha256).cloned();
+        let bytes = bytes.or_else(|| Some(known.find(|it| it.sha256() == version.sha256)?.bytes()));
+        let missing = || StoreError::Unavailable(format!("the text of {} is gone", version.path));
+        bytes.map(Some).ok_or_else(missing)
+    }
+
+    /// Deletes a note, unless it has changes that were not on this disk.
+    fn plan_deletion(&mut self, id: VersionId, plan: &mut Plan) -> Result<(), StoreError> {
+        let Some((document, state)) = self.ledger.find(id) else { return Ok(()) };
+        let (document, seen) = (document.clone(), state.base.note.clone());
+        let record = self.claim(&document, plan)?;
+        let fields = record.as_ref().and_then(note::fields_of);
+        let is_seen = fields.is_some_and(|fields| {
+            Note::of(&seen.path, fields) == seen
+                && note::stated_path(fields).and_then(Result::ok).is_none_or(|it| it == seen.path)
+        });
+        // Deleting a note would also dismiss a losing edit that has no conflict copy yet.
+        let is_settled = |it: &Record| !it.conflicts.iter().any(super::conflicts::is_lost_text);
+        if is_seen && record.as_ref().is_some_and(is_settled) {
+            let deletion = vec![Mutation::delete(document.clone())];
+            plan.deletions.extend(Write::new(&document, record.as_ref(), deletion));
+        } else {
+            self.ledger.renew(&document);
+        }
+        Ok(())
+    }
+
+    /// Reads a note that the plan will write. An earlier write to it is carried out first.
+    fn claim(&mut self, document: &DocPath, plan: &mut Plan) -> Result<Option<Record>, StoreError> {
+        if plan.documents.contains(document) {
+            self.carry_out(plan)?;
+        }
+        plan.documents.insert(document.clone());
+        self.dirty.insert(document.clone());
+        self.notes.record(document)
+    }
+
+    /// Plans the save of one file. Returns its note.
+    fn plan_save(
+        &mut self,
+        version: &Version,
+        note: Note,
+        ended: &[VersionId],
+        plan: &mut Plan,
+    ) -> Result<DocPath, StoreError> {
+        let Origin { document, base } = self.origin(version, &note, ended, plan)?;
+        let record = self.claim(&document, plan)?;
+        let current = record.as_ref().and_then(|record| {
+            let fields = record.value.as_deref()?;
+            let stated = note::stated_path(fields).and_then(Result::ok);
+            let path = stated.as_ref().or(self.catalog.path(&document)).unwrap_or(&note.path);
+            Some((record, Note::of(path, fields)))
+        });
+        let saved = if let Some((record, current)) = &current {
+            let target = Target { document: &document, record, current };
+            let actor = self.budget.actor(&document, plan.now_ms, plan.own_actor);
+            let base = base.or_else(|| {
+                (current.texts == note.texts).then(|| Base::of(current.clone(), record))
+            });
+            base.and_then(|base| target.save(&base, &note, actor, &|it| self.notes.allows(it)))
+        } else {
+            let mutations = vec![self.creation(&document, record.as_ref(), &note)];
+            Some(Saved { mutations, base: Base::plain(note.clone()) })
+        };
+        let Saved { mutations, base } = match saved {
+            Some(saved) => saved,
+            None => {
+                let (copy, copied) = copy_of(&document, &note, &version.device);
+                let existing = self.claim(&copy, plan)?;
+                plan.documents.insert(document.clone());
+                let is_there = existing.as_ref().is_some_and(|it| it.value.is_some());
+                let creation =
+                    (!is_there).then(|| self.creation(&copy, existing.as_ref(), &copied));
+                Saved { mutations: Vec::from_iter(creation), base: Base::plain(note) }
+            }
+        };
+        plan.saves.extend(Write::new(&document, record.as_ref(), mutations));
+        self.ledger.begin_save(&document, version, base);
+        Ok(document)
+    }
+
+    /// Finds the note of a saved file: by its parent, by its file id, and then by its path.
+    fn origin(
+        &mut self,
+        version: &Version,
+        note: &Note,
+        ended: &[VersionId],
+        plan: &Plan,
+    ) -> Result<Origin, StoreError> {
+        let parent = version.parents.iter().find_map(|id| self.ledger.find(*id));
+        // The engine gives a file a conflict name by ending it and adding a new one.
+        let mut ended = ended.iter().filter_map(|id| self.ledger.find(*id));
+        let renamed = || ended.find(|(_, state)| state.base.note.texts == note.texts);
+        if let Some((document, state)) = parent.or_else(renamed) {
+            return Ok(Origin { document: document.clone(), base: Some(state.base.clone()) });
+        }
+        if let Some(document) = self.catalog.of_file(version.file).cloned() {
+            let parent = version.parents.first().map(|id| self.files.find(*id)).transpose()?;
+            let before = parent.flatten().map(|it| self.files.read_note(&it)).transpose()?;
+            return Ok(Origin { document, base: before.flatten().map(Base::plain) });
+        }
+        if let Some(document) = self.catalog.at(&note.path).find(|it| !plan.documents.contains(it))
+            && let Some(record) = self.notes.record(document)?
+            && let Some(current) = self.catalog.note(document, &record)
+            && let Some(base) = self.adoption(
+                Target { document, record: &record, current: &current },
+                version,
+                note,
+            )
+        {
+            return Ok(Origin { document: document.clone(), base: Some(base) });
+        }
+        // Devices that join with the same files create the same documents. New files do not: two
+        // empty notes called Untitled are not the same note.
+        let parts = [note.path.as_str().as_bytes(), &version.sha256.0];
+        let shared = FileId(derive_id("rhizome joined note id v1", &parts));
+        let is_old = u64::try_from(version.mtime_ms).is_ok_and(|ms| ms <= self.ledger.since_ms());
+        let is_shared = is_old
+            && version.size > 0
+            && version.parents.is_empty()
+            && self.catalog.of_file(shared).is_none()
+            && !plan.documents.contains(&note::document(shared));
+        Ok(Origin {
+            document: note::document(if is_shared { shared } else { version.file }),
+            base: None,
+        })
+    }
+
+    /// The base from which a new file continues the note at its path, if it is that note.
+    fn adoption(&self, target: Target<'_>, version: &Version, note: &Note) -> Option<Base> {
+        let Target { document, record, current } = target;
+        if current.texts == note.texts {
+            return Some(Base::of(current.clone(), record));
+        }
+        let unchanged = Base::plain(note.clone());
+        if revision(record) > 1 && unchanged.is_in(record) {
+            return Some(unchanged);
+        }
+        // The user kept editing the file after importing it.
+        let is_newer = u64::try_from(version.mtime_ms).is_ok_and(|ms| ms > record.created_ms);
+        if !is_newer || !self.ledger.is_imported(document) {
+            return None;
+        }
+        let imported = match record.shared.contains_key(note::field(BODY).names()) {
+            true => Note::of(&current.path, &self.notes.original(document)?),
+            false => current.clone(),
+        };
+        is_similar(&imported, note).then(|| Base::plain(imported))
+    }
+}

@@ -1,0 +1,343 @@
+//! From the notes to the engine: prepares each changed note for its file, and records its state.
+
+use super::Vault;
+use super::attachments::{own_attachments, relink, versions_named};
+use super::conflicts::{copy_of, is_lost_text, settle};
+use super::documents::Write;
+use super::edit::Target;
+use super::ledger::{State, has_landed};
+use super::naming::{self, free_path, is_retitled};
+use super::note::{self, Note, PATH, VAULT, assign};
+use crate::store::has_conflict_name;
+use rhizome_doc::{Mutation, Record};
+use rhizome_files::{FileId, RelPath};
+use rhizome_folder::{Change, StoreError};
+use rhizome_home::clock;
+use rhizome_import::Embeds;
+use rhizome_schema::{DocPath, Fields, Value};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::Ordering;
+
+/// A note needs a pass each to be settled, named, separated from another note and linked.
+const PASSES_MAX: usize = 8;
+
+type Records = BTreeMap<DocPath, Option<Record>>;
+
+/// What one pass will write.
+#[derive(Default)]
+struct Pass {
+    writes: Vec<Write>,
+    /// The attachments that become files.
+    exports: Vec<Change>,
+    /// The notes to read in the next pass.
+    next: BTreeSet<DocPath>,
+    /// The notes with attachments whose contents have not arrived.
+    waiting: BTreeSet<DocPath>,
+}
+
+impl Vault {
+    /// Reads the dirty notes, and turns Markdown versions into notes.
+    pub(super) fn refresh(&mut self) -> Result<(), StoreError> {
+        self.read_dirty(&BTreeSet::new())?;
+        let replaced = self.absorb()?;
+        if !replaced.is_empty() {
+            self.read_dirty(&replaced)?;
+        }
+        self.files.store_kept(clock::now_ms())?;
+        self.flush_ledger()
+    }
+
+    /// Prepares and records the dirty notes. Those in `replaced` keep their previous text.
+    fn read_dirty(&mut self, replaced: &BTreeSet<DocPath>) -> Result<(), StoreError> {
+        if self.files.take_listing_changed() {
+            self.dirty.extend(self.catalog.linking().cloned());
+        }
+        if self.dirty.is_empty() {
+            return Ok(());
+        }
+        let may_write = self.notes.may_write()?;
+        let (mut records, mut next, mut waiting) =
+            (Records::new(), self.dirty.clone(), BTreeSet::new());
+        let mut contested = BTreeSet::new();
+        for remaining in (0..PASSES_MAX).rev() {
+            let documents = std::mem::take(&mut next);
+            for document in &documents {
+                let record = self.read_record(document)?;
+                if record.iter().flat_map(|it| &it.conflicts).any(is_lost_text) {
+                    contested.insert(document.clone());
+                }
+                records.insert(document.clone(), record);
+            }
+            let mut pass = Pass::default();
+            for document in &documents {
+                if let Some(record) = &records[document] {
+                    self.prepare(document, record, may_write && remaining > 0, &mut pass)?;
+                }
+            }
+            self.files.commit(&pass.exports, clock::now_ms())?;
+            self.notes.write(&pass.writes)?;
+            next = pass.next;
+            next.extend(pass.writes.into_iter().map(|write| write.document));
+            self.dirty.extend(next.iter().cloned());
+            waiting.append(&mut pass.waiting);
+            if next.is_empty() {
+                break;
+            }
+        }
+        for (document, record) in &records {
+            let is_required = replaced.contains(document) || contested.contains(document);
+            let replaced = self.record_state(document, record.as_ref())?.filter(|_| may_write);
+            if let Some((replaced, record)) = replaced.zip(record.as_ref()) {
+                let is_required = is_required || self.catalog.path(document).is_none();
+                let file = FileId::of_note(document.id());
+                self.files.keep_text(file, &replaced, record.changed_ms(), is_required);
+            }
+        }
+        self.dirty = waiting;
+        let copies = self.catalog.paths().filter(|path| has_conflict_name(path)).count();
+        self.conflict_copies.store(copies as u64, Ordering::Relaxed);
+        Ok(())
+    }
+
+    fn read_record(&mut self, document: &DocPath) -> Result<Option<Record>, StoreError> {
+        let record = self.notes.record(document)?;
+        // Before the note is written again, because that could hide whether a save arrived.
+        self.ledger
+            .end_saves(document, |base| record.as_ref().is_some_and(|it| has_landed(base, it)));
+        let last = self.ledger.newest(document).map(|state| &state.base.note.path);
+        self.catalog.update(document, record.as_ref(), last);
+        self.notes.watch(document, record.as_ref());
+        Ok(record)
+    }
+
+    /// Makes the note's state the engine's current version. Returns the state that it replaces.
+    fn record_state(
+        &mut self,
+        document: &DocPath,
+        record: Option<&Record>,
+    ) -> Result<Option<State>, StoreError> {
+        if record.is_none_or(|record| self.ledger.is_rolled_back(document, record)) {
+            self.ledger.forget(document);
+        }
+        let Some(record) = record else { return Ok(None) };
+        let (note, author) = (self.catalog.note(document, record), self.notes.author(record)?);
+        Ok(self.ledger.observe(document, record, note, &author))
+    }
+
+    /// Plans the next write that a note needs, if any.
+    fn prepare(
+        &mut self,
+        document: &DocPath,
+        record: &Record,
+        may_write: bool,
+        pass: &mut Pass,
+    ) -> Result<(), StoreError> {
+        let mut mutations = Vec::new();
+        if may_write && !record.conflicts.is_empty() {
+            mutations = self.settle(document, record, pass)?;
+        }
+        if let Some(fields) = note::fields_of(record).filter(|_| mutations.is_empty()) {
+            mutations = self.name(document, record, fields, may_write);
+            if let Some(current) = self.catalog.note(document, record).filter(|_| may_write) {
+                let target = Target { document, record, current: &current };
+                if mutations.is_empty() {
+                    mutations = self.separate(target, pass)?;
+                }
+                if mutations.is_empty() && note::stated_path(fields).is_some_and(|it| it.is_ok()) {
+                    mutations = self.link(target, fields, pass)?;
+                }
+            }
+        }
+        pass.writes.extend(Write::new(document, Some(record), mutations));
+        Ok(())
+    }
+
+    /// Settles conflicts: restores a deleted note that was edited, and copies losing texts.
+    fn settle(
+        &mut self,
+        document: &DocPath,
+        record: &Record,
+        pass: &mut Pass,
+    ) -> Result<Vec<Mutation>, StoreError> {
+        let Some(history) = self.notes.history(document, record)? else { return Ok(Vec::new()) };
+        let stated = history.lost.iter().find_map(|(_, it)| note::stated_path(it)?.ok());
+        let last = self.ledger.newest(document).map(|state| &state.base.note.path);
+        let known = self.catalog.path(document).or(last).cloned().or(stated);
+        let path = known.unwrap_or_else(|| naming::fallback_path(document.id()));
+        if record.value.is_some()
+            && note::fields_of(record).is_none()
+            && history.undeleted.is_none()
+        {
+            return Ok(Vec::new());
+        }
+        let settlement = settle(document, record, &path, history);
+        let mut mutations = Vec::new();
+        for (copy, note) in settlement.copies {
+            if self.notes.record(&copy)?.is_none() {
+                mutations.push(self.creation(&copy, None, &note));
+                pass.next.insert(copy);
+            }
+        }
+        mutations.extend(settlement.mutation);
+        Ok(mutations)
+    }
+
+    /// Gives a note a path, or marks one that has a path as part of the vault.
+    fn name(
+        &mut self,
+        document: &DocPath,
+        record: &Record,
+        fields: &Fields,
+        may_write: bool,
+    ) -> Vec<Mutation> {
+        let update =
+            |ops| Vec::from_iter(may_write.then(|| Mutation::update(document.clone(), ops)));
+        let mark = assign(VAULT, Some(Value::Bool(true)));
+        let is_new = match (note::stated_path(fields), self.ledger.newest(document)) {
+            (Some(Ok(path)), _) if may_write && is_retitled(fields, document.id(), &path) => false,
+            (Some(Ok(_)), known) if !fields.contains_key(VAULT) => {
+                if known.is_none() {
+                    self.ledger.set_imported(document);
+                }
+                return update(vec![mark]);
+            }
+            (Some(_), _) => return Vec::new(),
+            // An app replaced the whole document, which keeps its file.
+            (None, Some(state)) if !self.catalog.is_taken(&state.base.note.path, document) => {
+                return update(vec![
+                    assign(PATH, Some(state.base.note.path.as_str().into())),
+                    mark,
+                ]);
+            }
+            (None, _) => true,
+        };
+        let (catalog, files) = (&self.catalog, &mut self.files);
+        let is_taken =
+            |path: &RelPath| catalog.is_taken(path, document) || files.at(path).is_some();
+        let Some(path) = free_path(fields, document.id(), is_taken) else { return Vec::new() };
+        self.catalog.place(document, Some(path.clone()));
+        if !may_write {
+            return Vec::new();
+        }
+        let current = Note::of(&path, fields);
+        let target = Target { document, record, current: &current };
+        let mut mutations = if is_new { naming::complete(target, fields) } else { Vec::new() };
+        mutations.push(naming::name(target, fields, &path));
+        mutations
+    }
+
+    /// Of several notes on one path, the lowest id keeps it. Each other one is deleted if its text
+    /// is equal, and otherwise gets a conflict name. The engine cannot decide this: its ids for
+    /// notes differ between devices, which could then each delete another of two equal notes.
+    fn separate(
+        &mut self,
+        target: Target<'_>,
+        pass: &mut Pass,
+    ) -> Result<Vec<Mutation>, StoreError> {
+        let Target { document, record, current } = target;
+        let holders = Vec::from_iter(self.catalog.at(&current.path).cloned());
+        let [first, others @ ..] = holders.as_slice() else { return Ok(Vec::new()) };
+        if first == document {
+            pass.next.extend(others.iter().cloned());
+            return Ok(Vec::new());
+        }
+        let kept = self.notes.record(first)?;
+        let kept = kept.as_ref().and_then(note::fields_of);
+        let is_there = |fields: &&Fields| {
+            note::stated_path(fields).and_then(Result::ok).is_none_or(|it| it == current.path)
+        };
+        let Some(kept) = kept.filter(is_there) else {
+            pass.next.extend([first.clone(), document.clone()]);
+            return Ok(Vec::new());
+        };
+        let is_copy = Note::of(&current.path, kept).texts == current.texts
+            && record.conflicts.is_empty()
+            && record.value.as_deref().is_some_and(|it| {
+                own_attachments(document, it).iter().all(|own| {
+                    own_attachments(first, kept).contains(own)
+                        || self.files.get(own.version()).is_some()
+                })
+            });
+        if is_copy {
+            return Ok(vec![Mutation::delete(document.clone())]);
+        }
+        let path = copy_of(document, current, &self.notes.author(record)?).1.path;
+        let ops =
+            vec![assign(PATH, Some(path.as_str().into())), assign(VAULT, Some(Value::Bool(true)))];
+        Ok(vec![Mutation::update(document.clone(), ops)])
+    }
+
+    /// Makes files of a note's attachments, and attachments of the files that it links to.
+    fn link(
+        &mut self,
+        target: Target<'_>,
+        fields: &Fields,
+        pass: &mut Pass,
+    ) -> Result<Vec<Mutation>, StoreError> {
+        let Target { document, record, current } = target;
+        for attached in own_attachments(document, fields) {
+            let id = attached.version();
+            if self.files.is_known(id)? {
+                continue;
+            }
+            let author = self.notes.author(record)?;
+            if pass.exports.iter().any(|change| change.add[0].id == id) {
+                pass.next.insert(document.clone());
+            } else if let Some(it) =
+                self.files.version_of(&attached, &author, record.changed_ms())?
+            {
+                pass.exports.push(Change { add: vec![it], end: Vec::new() });
+                pass.next.insert(document.clone());
+            } else {
+                pass.waiting.insert(document.clone());
+            }
+        }
+        let (embeds, named) = (Embeds::of(&current.text()), versions_named(document, fields));
+        if embeds.is_empty() && named.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.catalog.set_linking(document);
+        let mut known = Vec::new();
+        for id in named {
+            known.extend(self.files.is_known(id)?.then_some(id));
+        }
+        Ok(relink(document, fields, &self.files.linked_entries(&current.path, &embeds), &known))
+    }
+
+    /// Turns the current versions that are notes into documents, and ends them. They come from a
+    /// restore, an upload, a rename, or a folder that became a vault. Returns their notes.
+    fn absorb(&mut self) -> Result<BTreeSet<DocPath>, StoreError> {
+        let arrived = self.files.arrived_notes()?;
+        if arrived.is_empty() || !self.notes.may_write()? {
+            return Ok(BTreeSet::new());
+        }
+        let (mut writes, mut absorbed) = (Vec::new(), BTreeMap::new());
+        for (version, note) in arrived {
+            let document = self.catalog.of_file(version.file).cloned();
+            let document = document.unwrap_or_else(|| note::document(version.file));
+            // Of concurrent versions of one file, each further one becomes a note of its own.
+            let document = match absorbed.contains_key(&document) {
+                true => note::document(FileId::split_from(version.id)),
+                false => document,
+            };
+            let record = self.notes.record(&document)?;
+            let current =
+                record.as_ref().and_then(|it| Some((it, self.catalog.note(&document, it)?)));
+            let mutations = match &current {
+                Some((record, current)) => {
+                    let target = Target { document: &document, record, current };
+                    target.replace(&note, &|it| self.notes.allows(it)).mutations
+                }
+                None => vec![self.creation(&document, record.as_ref(), &note)],
+            };
+            writes.extend(Write::new(&document, record.as_ref(), mutations));
+            absorbed.insert(document, version.id);
+        }
+        self.dirty.extend(absorbed.keys().cloned());
+        let failed = self.notes.write(&writes)?;
+        absorbed.retain(|document, _| !failed.contains(document));
+        let ends = absorbed.values().map(|id| Change { add: Vec::new(), end: vec![*id] });
+        self.files.commit(&ends.collect::<Vec<_>>(), clock::now_ms())?;
+        Ok(absorbed.into_keys().collect())
+    }
+}
