@@ -60,6 +60,11 @@ impl Entry {
         Found { kind: self.version.kind, stamp: self.stamp, executable: self.disk_executable }
     }
 
+    /// Whether it describes `head`. Racing resolutions can give one id either executable bit.
+    pub fn has(&self, head: &Summary) -> bool {
+        (self.version.id, self.version.executable) == (head.id, head.executable)
+    }
+
     /// Whether a scan shows no change.
     pub fn matches(&self, found: &Found) -> bool {
         *found == self.found() || self.version.is_directory() && found.kind == Kind::Directory
@@ -88,6 +93,8 @@ pub(crate) enum Step {
     Save { from: Option<RelPath> },
     /// Placing a staged file.
     Write(StageId),
+    /// Creating a directory, possibly as the ancestor of a file.
+    Directory,
     /// A rename on the disk.
     Rename { from: RelPath },
 }
@@ -120,9 +127,8 @@ struct Stored {
 impl Agreed {
     /// The state of a folder that joins.
     pub fn new(folder: FolderId, counter: u64) -> Self {
-        let (local, incoming) = Default::default();
-        let header =
-            Header { folder, counter, joining: true, local, incoming, intents: Vec::new() };
+        let (unjoined, local, incoming, intents) = Default::default();
+        let header = Header { folder, counter, joining: true, unjoined, local, incoming, intents };
         let (entries, unsaved) = Default::default();
         Self { header, entries, files: 0, bytes: 0, stored: None, unsaved }
     }

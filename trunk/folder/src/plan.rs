@@ -3,12 +3,16 @@
 use crate::agreed::{Agreed, Entry};
 use crate::heads::{Heads, Summary};
 use crate::local::{Changed, Force, Local};
-use crate::tree::{ancestors, below};
+use crate::report::Reason;
+use crate::tree::{ancestors, below, covering};
 use rhizome_files::{Digest, Kind, RelPath};
 use std::collections::BTreeMap;
 
 /// How many missing files with equal contents are compared to find the source of a rename.
 const RENAME_CANDIDATES_MAX: usize = 64;
+
+/// How many paths are remembered as left out of a join. Each frame of the state file lists them.
+const UNJOINED_MAX: usize = 256;
 
 /// The three trees.
 #[derive(Debug)]
@@ -69,6 +73,7 @@ impl Trees {
                 !heads.is_empty()
                     || !self.local.missing().is_empty()
                     || self.ended.contains_key(path)
+                    || changed.joining && !self.agreed.header().joining
             }
         }
     }
@@ -111,7 +116,7 @@ impl Trees {
     /// the caller must first check that the entry's version has ended and not vanished.
     pub fn apply(&self, path: &RelPath, space: bool) -> Apply {
         let (heads, entry) = (self.heads.at(path.as_str()), self.agreed.get(path.as_str()));
-        let is_current = |entry: &Entry| heads.iter().any(|head| head.id == entry.version.id);
+        let is_current = |entry: &Entry| heads.iter().any(|head| entry.has(head));
         if entry.map_or(heads.is_empty(), is_current) || !self.local.is_clean(path) {
             return Apply::Nothing;
         }
@@ -132,6 +137,30 @@ impl Trees {
         needs_no_write(entry, head, space)
             && self.agreed.get(to.as_str()).is_none()
             && self.apply(to, space) == Apply::Write(*head)
+    }
+
+    /// Ends a join once every readable file is matched. The paths that it could not read or did
+    /// not select stay unjoined, and are matched when they become available.
+    pub fn finish_joining(&mut self) {
+        let Self { local, agreed, ended, .. } = self;
+        let header = agreed.header_mut();
+        if !header.joining && header.unjoined.is_empty() {
+            return;
+        }
+        let joining = || local.changed.iter().filter(|(_, changed)| changed.joining);
+        if joining().any(|(_, changed)| changed.is_pending()) {
+            return;
+        }
+        let is_left_out = |(path, reason): &(&RelPath, &Reason)| {
+            matches!(reason, Reason::Unreadable(_) | Reason::OtherFileSystem | Reason::NotSelected)
+                && (header.joining || header.is_unjoined(path))
+        };
+        let hidden = header.unjoined.iter().filter(|path| covering(&local.opaque, path).is_some());
+        let opaque = local.opaque.iter().filter(is_left_out).map(|(path, _)| path);
+        let paths = hidden.chain(opaque).chain(joining().map(|(path, _)| path));
+        header.unjoined = paths.take(UNJOINED_MAX).cloned().collect();
+        header.joining = false;
+        ended.clear();
     }
 
     /// The ended version that a joining file equals, preferring one whose file still exists.

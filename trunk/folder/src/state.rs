@@ -163,7 +163,7 @@ impl State {
         // Both trees share one allocation of the path.
         let agreed = self.trees.agreed.entries().get_key_value(&version.path);
         let path = agreed.map_or(&version.path, |(path, _)| path).clone();
-        if agreed.is_none_or(|(_, entry)| entry.version.id != version.id) {
+        if agreed.is_none_or(|(_, entry)| !entry.has(&summary)) {
             self.queue.wake_around(&path);
         }
         self.trees.heads.insert(&path, summary);
@@ -285,6 +285,9 @@ fn was_carried_out(
                 Err(_) => false,
             };
             !is_untouched && !disk.is_staged(*id)?
+        }
+        Step::Directory => {
+            matches!(disk.stat(&intent.path), Ok(Some(found)) if found.kind == Kind::Directory)
         }
         Step::Rename { from } => {
             let inode = intent.entry.stamp.inode;

@@ -11,6 +11,7 @@ use crate::report::{Pause, Reason};
 use crate::scope::{database_of, is_journal, is_open_database};
 use crate::store::Lookup;
 use rhizome_files::{Kind, RelPath};
+use std::collections::BTreeSet;
 
 impl Round<'_> {
     pub(super) fn apply(&mut self) -> Result<(), Pause> {
@@ -80,9 +81,12 @@ impl Round<'_> {
             return Ok(());
         };
         match self.store.lookup(entry.version.id)? {
-            // The store is ahead, and its next changes will say so.
             Lookup::Found(it) if it.is_current() && it.path == *path => {
-                return Err(Failure::Changed);
+                // The store is ahead, unless only the executable bit has to be written.
+                let is_head = self.state.trees.heads.contains(it.id);
+                if !is_head || entry.has(&Summary::of(&it)) {
+                    return Err(Failure::Changed);
+                }
             }
             Lookup::Found(it) if !it.is_current() => {}
             Lookup::Expired => {}
@@ -135,6 +139,9 @@ impl Round<'_> {
         queue.waiting.remove(path);
         queue.ready.extend(queue.sources.remove(path));
         self.done.written += 1;
+        for intent in self.directory_intents(path.parent()) {
+            self.agree(&intent.path, intent.entry);
+        }
         let trees = &mut self.state.trees;
         for parent in path.ancestors() {
             trees.local.remove_missing(&parent);
@@ -143,6 +150,35 @@ impl Round<'_> {
                 trees.local.changed.entry(parent).or_insert(created);
             }
         }
+    }
+
+    /// Records the intents of `steps`, and of the directories that they and `directories` create.
+    /// A directory without an entry would be saved as the user's, even after its deletion.
+    pub(super) fn intend(
+        &mut self,
+        steps: &[Intent],
+        directories: Vec<RelPath>,
+    ) -> Result<(), Pause> {
+        let parents = steps.iter().filter_map(|intent| intent.path.parent());
+        let mut intents = self.directory_intents(parents.chain(directories));
+        intents.extend_from_slice(steps);
+        self.state.trees.agreed.header_mut().intents = intents;
+        self.state.advance(self.disk)?;
+        self.state.trees.agreed.header_mut().intents.clear();
+        Ok(())
+    }
+
+    /// An intent for each directory at or above `paths` that has a version and is not on the disk.
+    fn directory_intents(&self, paths: impl IntoIterator<Item = RelPath>) -> Vec<Intent> {
+        let trees = &self.state.trees;
+        let is_new = |path: &RelPath| trees.agreed.get(path.as_str()).is_none();
+        let new = paths.into_iter().flat_map(|path| path.ancestors().chain([path])).filter(is_new);
+        let intent = |path: RelPath| {
+            let head = trees.heads.at(path.as_str()).iter().find(|head| head.is_directory())?;
+            let entry = Entry::new(*head, DIRECTORY, false);
+            trees.local.is_clean(&path).then_some(Intent { path, entry, step: Step::Directory })
+        };
+        new.collect::<BTreeSet<_>>().into_iter().filter_map(intent).collect()
     }
 
     /// Stages one batch of files, then places them.
@@ -171,15 +207,14 @@ impl Round<'_> {
             return Ok(());
         }
         self.disk.flush()?;
-        self.state.trees.agreed.header_mut().intents = intents;
-        self.state.advance(self.disk)?;
+        self.intend(&intents, directories.iter().map(|(path, _)| path.clone()).collect())?;
         for (path, head) in directories {
             match self.disk.create_directory(&path) {
                 Ok(()) => self.arrived(&path, Entry::new(head, DIRECTORY, false)),
                 Err(error) => self.put_off(&path, write_failure(error))?,
             }
         }
-        for intent in std::mem::take(&mut self.state.trees.agreed.header_mut().intents) {
+        for intent in intents {
             if let Err(failure) = self.place(&intent) {
                 self.put_off(&intent.path, failure)?;
             }

@@ -84,7 +84,7 @@ impl Round<'_> {
         }
         let Displaced { id, path, found, .. } = file;
         let local = LocalFile { source: Source::Displaced(*id), path, found: *found };
-        let (sha256, content) = local.upload(self.disk, self.store, self.observer)?;
+        let sha256 = local.hash(self.disk, self.observer)?;
         let old = self.version(parent)?;
         if old.as_ref().is_some_and(|old| old.sha256 == sha256) {
             return Ok(parent);
@@ -95,7 +95,7 @@ impl Round<'_> {
             parents: vec![parent],
             path: path.clone(),
             kind: found.kind,
-            content,
+            content: None,
             size: found.stamp.size,
             sha256,
             mtime_ms: found.stamp.mtime_ns.div_euclid(1_000_000),
@@ -104,9 +104,14 @@ impl Round<'_> {
             from_ms: 0,
             until_ms: 0,
         };
-        let version = derived(version, self.now_ms);
+        let mut version = derived(version, self.now_ms);
         let id = version.id;
         if self.store.lookup(id)? == Lookup::Missing {
+            let uploaded;
+            (uploaded, version.content) = local.upload(self.disk, self.store, self.observer)?;
+            if uploaded != sha256 {
+                return Err(Failure::Changed);
+            }
             let end = self.state.trees.heads.contains(parent).then_some(parent);
             let change = Change { add: vec![version], end: end.into_iter().collect() };
             self.commit(&[change]).map_err(|error| Failure::Pause(error.into()))?;

@@ -41,9 +41,8 @@ impl Round<'_> {
         if renames.is_empty() && removals.is_empty() {
             return Ok(());
         }
-        self.state.trees.agreed.header_mut().intents = renames;
-        self.state.advance(self.disk)?;
-        for intent in std::mem::take(&mut self.state.trees.agreed.header_mut().intents) {
+        self.intend(&renames, Vec::new())?;
+        for intent in renames {
             self.rename(intent)?;
         }
         for path in removals {

@@ -9,7 +9,7 @@ use crate::plan::Save;
 use crate::report::{Pause, Reason};
 use crate::scope::is_open_database;
 use crate::store::{Change, Lookup, StoreError};
-use crate::tree::below;
+use crate::tree::{ancestors, below};
 use rhizome_files::{BlobRef, Digest, FileId, Kind, RelPath, UNTIL_MAX, Version, VersionId};
 
 impl Round<'_> {
@@ -49,12 +49,7 @@ impl Round<'_> {
         }
         self.publish(&changes, intents)?;
 
-        let trees = &mut self.state.trees;
-        let is_open = |changed: &Changed| changed.joining && changed.is_pending();
-        if trees.agreed.header().joining && !trees.local.changed.values().any(is_open) {
-            trees.agreed.header_mut().joining = false;
-            trees.ended.clear();
-        }
+        self.state.trees.finish_joining();
         Ok(())
     }
 
@@ -92,12 +87,21 @@ impl Round<'_> {
         };
         let racy = racy_until_ms(found.stamp, self.now_ms, &self.config.limits).is_some();
         let old = self.state.trees.agreed.get(path.as_str()).cloned();
+        if changed.joining && !self.state.trees.agreed.header().joining {
+            self.state.trees.agreed.header_mut().joining = true;
+            self.state.read_versions(self.store)?;
+        }
         let plan = self.state.trees.save(path, changed, sha256);
         let known = match (&plan, old) {
             (Save::Restamp, Some(old)) => {
                 Entry { stamp: found.stamp, disk_executable: found.executable, racy, ..old }
             }
-            (Save::Adopt(head), _) => Entry::new(*head, found, racy),
+            (Save::Adopt(head), _) => {
+                // If the disk's executable bit is not the version's, the file is written again.
+                let on_disk = found.executable.filter(|_| found.kind == Kind::File);
+                let executable = on_disk.unwrap_or(head.executable);
+                Entry::new(Summary { executable, ..*head }, found, racy)
+            }
             (Save::Stale(ended), _) => {
                 Entry { unconfirmed: true, ..Entry::new(*ended, found, racy) }
             }
@@ -117,6 +121,12 @@ impl Round<'_> {
     }
 
     fn check_readable(&mut self, path: &RelPath, changed: &mut Changed) -> Result<(), Failure> {
+        // A directory that replaced a file is saved before the files in it.
+        let agreed = &self.state.trees.agreed;
+        if ancestors(path).any(|at| agreed.get(at).is_some_and(|it| !it.version.is_directory())) {
+            changed.ready_ms = self.now_ms + self.config.limits.quiet_ms.max(1);
+            return Err(Failure::Cancelled);
+        }
         if changed.found.kind == Kind::Directory {
             let is_there =
                 matches!(self.disk.stat(path), Ok(Some(it)) if it.kind == Kind::Directory);

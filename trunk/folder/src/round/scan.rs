@@ -143,7 +143,7 @@ impl Round<'_> {
         self.record_changed(root, changed);
         let Trees { heads, agreed, .. } = &self.state.trees;
         let agrees = |path: &RelPath| match (heads.at(path.as_str()), agreed.get(path.as_str())) {
-            ([head], Some(entry)) => head.id == entry.version.id,
+            ([head], Some(entry)) => entry.has(head),
             _ => false,
         };
         let paths = within(heads.paths(), root).map(|(path, _)| path);
@@ -190,7 +190,7 @@ impl Round<'_> {
         let mut before = take_within(&mut local.changed, root);
         for (path, found) in found {
             let mut changed = Changed::new(found, Force::No, self.now_ms, &self.config.limits);
-            changed.joining = is_joining;
+            changed.joining = is_joining || agreed.header().is_unjoined(&path);
             if let Some(old) = before.remove(&path) {
                 changed.force = old.force;
                 if old.found == found || [old.found.kind, found.kind] == [Kind::Directory; 2] {

@@ -57,7 +57,12 @@ impl Handle<'_> {
             let shown = || node.as_ref().map(|node| crate::oracle::show(&node.contents));
             match &result {
                 Ok(()) => {
-                    trace!(world, self.device, "  {verb} {paths:?} {}", shown().unwrap_or_default())
+                    trace!(
+                        world,
+                        self.device,
+                        "  {verb} {paths:?} {}",
+                        shown().unwrap_or_default()
+                    );
                 }
                 Err(error) => trace!(world, self.device, "  FAILS: {verb} {paths:?}: {error}"),
             }

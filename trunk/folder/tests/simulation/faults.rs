@@ -6,6 +6,8 @@ use crate::plan::Fault;
 use crate::store::short;
 use crate::volume::Volume;
 use crate::world::{DAY_MS, World, trace};
+use rhizome_files::{Digest, RelPath, Version};
+use rhizome_folder::Lookup;
 use std::collections::BTreeSet;
 
 impl World {
@@ -14,7 +16,7 @@ impl World {
         // The choice stays the same when minimization leaves out other faults.
         let fault = self.rng.pick(&self.plan.drawn).filter(|it| self.plan.faults.contains(it));
         let Some(&fault) = fault else { return false };
-        // Without its state or its disk, the writer's unsaved changes would be concurrent.
+        // A join or a later restore would make the writer's unsaved changes concurrent.
         let is_writer = self.turn.as_ref().is_some_and(|(writer, _)| *writer == index);
         let (device, toss) = (&mut self.devices[index], self.rng.one_in(2));
         let (text, restarts) = match fault {
@@ -31,7 +33,7 @@ impl World {
             }
             Fault::Unreadable => (self.toggle_unreadable(index), false),
             Fault::LostState if !is_writer => (self.damage_state(index, toss), true),
-            Fault::RestoredDisk | Fault::RestoredPod if toss => {
+            Fault::RestoredDisk | Fault::RestoredPod if toss && !is_writer => {
                 device.disk_backup = device.volume.files().clone();
                 device.pod_backup = (self.network.replicas[index].clone(), device.state.clone());
                 ("is backed up".to_owned(), false)
@@ -90,6 +92,7 @@ impl World {
     /// Restores the directory from an image, or by copying, which changes inodes and ctimes.
     fn restore_disk(&mut self, index: usize) -> String {
         self.oracle.disk_replaced(census(self.files(index)).into_keys());
+        self.unsaved(index).into_iter().for_each(|line| self.oracle.destroyed(line));
         let mut files = self.devices[index].disk_backup.clone();
         let is_copy = self.rng.one_in(2);
         for node in files.nodes.values_mut().filter(|_| is_copy) {
@@ -135,20 +138,43 @@ impl World {
         format!("{text}, which destroys the lines {destroyed:?}")
     }
 
+    /// The lines that a user moved into a file that is not saved yet, out of a version that has
+    /// ended since. Other devices may still show that version, but are about to remove it.
+    fn unsaved(&self, index: usize) -> BTreeSet<Line> {
+        let replicas = &self.network.replicas;
+        let is_saved = |path: &RelPath, sha256: Digest| {
+            replicas[index]
+                .versions()
+                .any(|it| it.path == *path && it.sha256 == sha256 && it.is_current())
+        };
+        let nodes = self.files(index).nodes.iter();
+        let unsaved = nodes.filter(|(path, node)| !is_saved(path, Digest::of(&node.contents)));
+        let unsaved: BTreeSet<_> = unsaved.flat_map(|(_, node)| lines(&node.contents)).collect();
+        let has_ended = |id| match replicas[index].lookup(id) {
+            Lookup::Found(version) => !version.is_current(),
+            Lookup::Expired => true,
+            Lookup::Missing => false,
+        };
+        let current = replicas.iter().flat_map(Replica::current).filter(|it| !has_ended(it.id));
+        &unsaved - &self.lines_of(current)
+    }
+
+    fn lines_of<'a>(&self, versions: impl Iterator<Item = &'a Version>) -> BTreeSet<Line> {
+        let links = versions.filter_map(|version| Some(version.content.as_ref()?.link));
+        let contents = links.filter_map(|link| {
+            self.network.replicas.iter().find_map(|replica| replica.contents.get(&link))
+        });
+        contents.flat_map(|contents| lines(contents)).collect()
+    }
+
     /// The lines in any file, displaced file or current version.
     fn recoverable(&self) -> BTreeSet<Line> {
-        let mut found = BTreeSet::new();
+        let mut found = self.lines_of(self.network.replicas.iter().flat_map(Replica::current));
         for files in (0..HOST).map(|index| self.files(index)) {
             let displaced = files.displaced.values().map(|(_, _, node)| node);
             found.extend(
                 files.nodes.values().chain(displaced).flat_map(|node| lines(&node.contents)),
             );
-        }
-        let replicas = &self.network.replicas;
-        let current = replicas.iter().flat_map(Replica::current);
-        for link in current.filter_map(|version| Some(version.content.as_ref()?.link)) {
-            let contents = replicas.iter().find_map(|replica| replica.contents.get(&link));
-            found.extend(contents.into_iter().flat_map(|contents| lines(contents)));
         }
         found
     }
