@@ -49,6 +49,14 @@ impl Entry {
         }
     }
 
+    /// The entry of a file that was found to have a version's contents. It takes the disk's
+    /// executable bit, so the file is written again if the version has the other.
+    pub fn matched(version: Summary, found: Found, racy: bool) -> Self {
+        let on_disk = found.executable.filter(|_| found.kind == Kind::File);
+        let executable = on_disk.unwrap_or(version.executable);
+        Self::new(Summary { executable, ..version }, found, racy)
+    }
+
     /// Records that the version descends from that of `previous`.
     pub fn after(self, previous: &Self) -> Self {
         let ids = std::iter::once(previous.version.id).chain(previous.earlier.iter().copied());
@@ -77,7 +85,7 @@ impl Entry {
     }
 }
 
-/// A step that gives `path` a new entry. It is recorded before the step, so that a crash cannot
+/// A step that changes the entry of `path`. It is recorded before the step, so that a crash cannot
 /// leave the engine unsure of which version the user has seen.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) struct Intent {
@@ -91,6 +99,8 @@ pub(crate) struct Intent {
 pub(crate) enum Step {
     /// A commit of the entry's version, which may rename a file.
     Save { from: Option<RelPath> },
+    /// A commit that ends the entry's version. The path then has no entry.
+    End,
     /// Placing a staged file.
     Write(StageId),
     /// Creating a directory, possibly as the ancestor of a file.
@@ -133,7 +143,8 @@ impl Agreed {
         Self { header, entries, files: 0, bytes: 0, stored: None, unsaved }
     }
 
-    /// Reads a state file up to its first damaged frame.
+    /// Reads a state file, except for a last frame that a crash has torn. After damage to an earlier
+    /// frame, the frames before it would describe files that have changed since.
     pub fn decode(mut bytes: &[u8]) -> Option<Self> {
         let mut agreed = Self::new(FolderId([0; 16]), 0);
         let (mut records, mut is_complete) = (0, false);
@@ -143,6 +154,9 @@ impl Agreed {
                 agreed.replace(path, entry);
             }
             (agreed.header, is_complete) = (frame.header, frame.is_complete);
+        }
+        if (1..bytes.len()).any(|at| format::read(&mut &bytes[at..]).is_some()) {
+            return None;
         }
         agreed.stored = bytes.is_empty().then(|| Stored { header: agreed.header.clone(), records });
         is_complete.then_some(agreed)
@@ -220,6 +234,9 @@ impl Agreed {
 
     /// Records that an intent was carried out.
     pub fn fulfil(&mut self, intent: Intent) {
+        if intent.step == Step::End {
+            return self.remove(&intent.path);
+        }
         if let Step::Save { from: Some(from) } | Step::Rename { from } = &intent.step {
             self.remove(from);
         }

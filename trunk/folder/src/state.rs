@@ -276,6 +276,9 @@ fn was_carried_out(
 ) -> Result<bool, Pause> {
     Ok(match &intent.step {
         Step::Save { .. } => store.lookup(intent.entry.version.id)? != Lookup::Missing,
+        Step::End => {
+            !matches!(store.lookup(intent.entry.version.id)?, Lookup::Found(it) if it.is_current())
+        }
         // The staged file is also gone if something emptied `.rhizome`.
         Step::Write(id) => {
             let old = agreed.get(intent.path.as_str());

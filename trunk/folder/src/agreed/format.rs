@@ -83,6 +83,7 @@ struct WireEntry(
 #[serde(rename_all = "kebab-case")]
 enum WireStep {
     Save(Option<RelPath>),
+    End,
     Write(u64),
     Directory,
     Rename(RelPath),
@@ -118,6 +119,7 @@ pub(super) fn read(bytes: &mut &[u8]) -> Option<Frame> {
         let step = match step {
             WireStep::Save(from) => Step::Save { from },
             WireStep::Write(id) => Step::Write(StageId(id)),
+            WireStep::End => Step::End,
             WireStep::Directory => Step::Directory,
             WireStep::Rename(from) => Step::Rename { from },
         };
@@ -141,6 +143,7 @@ fn write<'a>(
         let step = match intent.step.clone() {
             Step::Save { from } => WireStep::Save(from),
             Step::Write(id) => WireStep::Write(id.0),
+            Step::End => WireStep::End,
             Step::Directory => WireStep::Directory,
             Step::Rename { from } => WireStep::Rename(from),
         };
@@ -236,6 +239,7 @@ mod tests {
         agreed.guard(false).count(1000, 3);
         let steps = [
             Step::Save { from: None },
+            Step::End,
             Step::Write(StageId(8)),
             Step::Directory,
             Step::Rename { from: path("c") },

@@ -1,7 +1,9 @@
 //! Turns missing files into deletions, subject to the mass deletion guard.
 
 use super::Round;
+use crate::agreed::{Entry, Intent, Step};
 use crate::engine::Decision;
+use crate::heads::Summary;
 use crate::local::Missing;
 use crate::plan::Trees;
 use crate::report::Pause;
@@ -109,18 +111,23 @@ impl Round<'_> {
                 continue;
             };
             counted += u64::from(!entry.version.is_directory() && !missing.confirmed);
-            changes.push((path, Change { add: Vec::new(), end: vec![id] }));
+            let entry = Entry { version: Summary { id, ..entry.version }, ..entry.clone() };
+            let intent = Intent { path: path.clone(), entry, step: Step::End };
+            changes.push((intent, Change { add: Vec::new(), end: vec![id] }));
             trees.local.remove_missing(path);
         }
         if changes.is_empty() {
             return Ok(());
         }
-        let (paths, changes): (Vec<_>, Vec<_>) = changes.into_iter().unzip();
+        let (intents, changes): (Vec<_>, Vec<_>) = changes.into_iter().unzip();
         self.state.trees.agreed.guard(false).count(self.now_ms, counted);
+        self.state.trees.agreed.header_mut().intents = intents;
         self.state.advance(self.disk)?;
         self.commit(&changes)?;
-        self.done.ended += paths.len() as u64;
-        paths.into_iter().for_each(|path| self.forget_missing(path));
+        for intent in std::mem::take(&mut self.state.trees.agreed.header_mut().intents) {
+            self.forget_missing(&intent.path);
+            self.done.ended += 1;
+        }
         Ok(())
     }
 

@@ -70,6 +70,10 @@ impl Round<'_> {
             return Ok(until_ms);
         }
         self.disk.discard(file.id).map_err(|_| Failure::Changed)?;
+        // If a power loss brought back a changed file, it would be saved again.
+        if watch.stamp != file.expected.stamp {
+            self.disk.flush().map_err(|_| Failure::Changed)?;
+        }
         Ok(u64::MAX)
     }
 

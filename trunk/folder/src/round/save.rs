@@ -96,14 +96,9 @@ impl Round<'_> {
             (Save::Restamp, Some(old)) => {
                 Entry { stamp: found.stamp, disk_executable: found.executable, racy, ..old }
             }
-            (Save::Adopt(head), _) => {
-                // If the disk's executable bit is not the version's, the file is written again.
-                let on_disk = found.executable.filter(|_| found.kind == Kind::File);
-                let executable = on_disk.unwrap_or(head.executable);
-                Entry::new(Summary { executable, ..*head }, found, racy)
-            }
+            (Save::Adopt(head), _) => Entry::matched(*head, found, racy),
             (Save::Stale(ended), _) => {
-                Entry { unconfirmed: true, ..Entry::new(*ended, found, racy) }
+                Entry { unconfirmed: true, ..Entry::matched(*ended, found, racy) }
             }
             // A directory needs no version to hold the files that others write.
             (Save::Create, None) if is_directory && self.config.read_only => return Ok(None),
