@@ -21,6 +21,9 @@ const SET_BYTES_MAX: u64 = 12 << 20;
 /// The share of a host's quota that files may fill. The rest is for documents and checkpoints.
 const QUOTA_PERCENT: u64 = 90;
 
+/// The space that files leave free on the pod's disk, for its documents and its index.
+const RESERVE_BYTES: u64 = 64 << 20;
+
 const BUFFER_BYTES: usize = 256 << 10;
 
 /// The path, not the reference, determines a file's type.
@@ -96,6 +99,11 @@ impl Uploads {
         if size > FILE_BYTES_MAX {
             let limit = format::bytes(FILE_BYTES_MAX);
             return Err(StoreError::Content(format!("the file is larger than {limit}")));
+        }
+        let unwritten = self.set.as_ref().map_or(0, |set| set.bytes);
+        let free = fs4::available_space(self.replica.home.dir());
+        if free.is_ok_and(|free| free < unwritten + size + RESERVE_BYTES) {
+            return Err(StoreError::Full);
         }
         let Some(quota) = quota else { return Ok(()) };
         let measure = || folder_bytes(&self.replica.home.store_dir().join("segments"));
