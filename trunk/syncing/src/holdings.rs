@@ -2,6 +2,8 @@
 
 use crate::catalog::{self, Known};
 use crate::folders::Folders;
+use crate::list::Entry;
+use crate::worker::Blocked;
 use rhizome_api::ApiError;
 use rhizome_api::format::counted;
 use rhizome_api::status::Finding;
@@ -72,4 +74,24 @@ fn findings(node: &Node, known: &Known, name: &str) -> Vec<Finding> {
         findings.push(warning(&text, format!("rhizome folder status {argument}")));
     }
     findings
+}
+
+/// The faults that no holding of `identity` shows: an unusable list, and the stopped folders of
+/// other identities, such as the one that this device was removed from.
+pub(crate) fn other_findings(node: &Node, identity: &Identity) -> Vec<Finding> {
+    if identity.hosted || identity.is_space() {
+        return Vec::new();
+    }
+    let (folders, id) = (Folders::of(node), identity.id().to_string());
+    if let Err(error) = folders.checked_list() {
+        let detail = format!("no folder syncs: {}", error.message);
+        return vec![Finding::problem(FOLDER, detail, error.hint.unwrap_or_default())];
+    }
+    let stopped = |entry: &Entry| {
+        let Blocked { reason, hint, .. } =
+            folders.worker(node, entry.key).view().obstacle(entry)?;
+        let detail = format!("{} of another identity: paused: {reason}", entry.name);
+        Some(Finding::warning(FOLDER, detail, hint))
+    };
+    folders.list().folders.iter().filter(|it| it.identity != id).filter_map(stopped).collect()
 }

@@ -85,11 +85,7 @@ impl IdentityHook for Hook {
         })
     }
 
-    fn warnings(&self, node: &Node, _: &Identity) -> Vec<Finding> {
-        let finding = |error: ApiError| {
-            let detail = format!("no folder syncs: {}", error.message);
-            Finding::problem(holdings::FOLDER, detail, error.hint.unwrap_or_default())
-        };
-        Vec::from_iter(Folders::of(node).checked_list().err().map(finding))
+    fn warnings(&self, node: &Node, identity: &Identity) -> Vec<Finding> {
+        holdings::other_findings(node, identity)
     }
 }

@@ -81,7 +81,7 @@ impl List {
         for entry in &self.folders {
             // A parent may have become a link since the entry was added.
             let dir = entry.dir.canonicalize().unwrap_or_else(|_| entry.dir.clone());
-            let remove = format!("rhizome folder remove {}", word(&entry.dir.to_string_lossy()));
+            let remove = entry.remove_command();
             if entry.is_same_folder(new) && dir == new.dir {
                 return Ok(Some(entry));
             }
@@ -102,6 +102,11 @@ impl List {
 impl Entry {
     pub fn id(&self) -> FolderId {
         FolderId::of(&self.name)
+    }
+
+    /// The command that removes it, whichever identity is selected.
+    pub fn remove_command(&self) -> String {
+        format!("rhizome folder remove {}", word(&self.dir.to_string_lossy()))
     }
 
     pub fn is_same_folder(&self, other: &Self) -> bool {

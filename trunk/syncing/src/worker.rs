@@ -179,10 +179,14 @@ pub(crate) fn replica_of(node: &Node, entry: &Entry) -> Result<Arc<Identity>, Ap
         ApiError::new(Problem::NO_IDENTITY, "its identity is not open on this device")
             .hint("rhizome identity list")
     })?;
-    match &entry.space {
-        Some(space) => rhizome_sharing::open_now(node, &identity, space),
-        None => Ok(identity),
-    }
+    let Some(space) = &entry.space else { return Ok(identity) };
+    rhizome_sharing::open_now(node, &identity, space).map_err(|error| {
+        if error.id != Problem::UNKNOWN_NAME.id {
+            return error;
+        }
+        ApiError::new(Problem::PRECONDITION, "you are no longer a member of its space")
+            .hint(entry.remove_command())
+    })
 }
 
 /// Resolves when a round is due. It does not poll, except for awaited blocks after a commit.

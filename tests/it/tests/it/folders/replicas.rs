@@ -2,7 +2,7 @@
 
 use super::harness::{Device, FOLDER, conflict_copies, converge, pair, single};
 use crate::quota::limit;
-use crate::spaces::{empty, person, refused, run};
+use crate::spaces::{empty, eventually, person, refused, run};
 use crate::support::{World, folder, link};
 use rhizome_api::DeviceKind;
 use serde_json::Value as Json;
@@ -97,7 +97,9 @@ async fn a_folder_follows_its_device_into_another_identity_and_pauses_on_removal
     let words = world.dir().join("words");
     fs::write(&words, run(&laptop, "recovery kit")["words"].as_str().unwrap()).unwrap();
     run(&laptop, &format!("device remove desk --confirm=desk --words-file {}", words.display()));
-    desk.eventually(&["status"], |it| it["folders"][0]["state"] != "idle").await;
+    let is_reported =
+        |status: &Json| status["warnings"].to_string().contains("paused: this device");
+    eventually(&desk, "status", is_reported).await;
     desk.folder(&["remove", desk.files.as_str()]);
     assert_eq!(desk.files.tree(), tree);
 }
@@ -116,7 +118,7 @@ async fn overlaps_and_files_beyond_the_quota_are_refused_and_the_rest_continues(
 
     limit(&cloud, 8 << 20).await;
     let has_quota = |peers: &Json| peers["peers"][0]["quota_bytes"].is_u64();
-    crate::spaces::eventually(&laptop, "peer list", has_quota).await;
+    eventually(&laptop, "peer list", has_quota).await;
     laptop.files.write("huge", vec![1; 9 << 20]);
     laptop.files.write("small", "fits");
     desk.files.receives("small", "fits").await;
