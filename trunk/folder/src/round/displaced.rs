@@ -11,6 +11,9 @@ use crate::resolve::derived;
 use crate::store::{Change, Lookup};
 use rhizome_files::{FileId, Version, VersionId};
 
+/// The most files that a round deletes. That takes milliseconds each on some disks.
+const DISCARDS_MAX: usize = 250;
+
 /// What is known about a displaced file.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Watch {
@@ -27,15 +30,23 @@ impl Round<'_> {
             return Ok(());
         }
         let mut known = std::mem::take(&mut self.state.displaced);
-        let mut next_ms = u64::MAX;
+        let (mut next_ms, mut discarded) = (u64::MAX, 0);
         for file in self.disk.displaced()? {
             let (version, stamp) = (file.expected.version, file.expected.stamp);
             let saved = known.remove(&file.id);
             let mut watch =
                 saved.unwrap_or(Watch { version, stamp, since_ms: file.expected.at_ms });
-            let check_ms = match self.watch(&file, &mut watch) {
-                Ok(check_ms) => check_ms,
+            let is_over = discarded >= DISCARDS_MAX || self.observer.is_cancelled();
+            let result =
+                if is_over { Err(Failure::Cancelled) } else { self.watch(&file, &mut watch) };
+            let check_ms = match result {
+                Ok(Some(check_ms)) => check_ms,
+                Ok(None) => {
+                    discarded += 1;
+                    continue;
+                }
                 Err(Failure::Pause(pause)) => return Err(pause),
+                Err(Failure::Cancelled) => self.now_ms,
                 Err(_) => self.now_ms + MINUTE_MS,
             };
             next_ms = next_ms.min(check_ms);
@@ -47,34 +58,39 @@ impl Round<'_> {
         Ok(())
     }
 
-    /// Saves or discards a file if it is time to, and returns when to look at it again.
-    fn watch(&mut self, file: &Displaced, watch: &mut Watch) -> Result<u64, Failure> {
+    /// Saves or discards a file if it is time to, and returns when to look at a kept one again.
+    fn watch(&mut self, file: &Displaced, watch: &mut Watch) -> Result<Option<u64>, Failure> {
         let (limits, stamp) = (&self.config.limits, file.found.stamp);
         if (stamp.size, stamp.mtime_ns) != (watch.stamp.size, watch.stamp.mtime_ns) {
             let quiet_ms = quiet_at_ms(file.found, self.now_ms, limits);
             // A time from another clock would never become old enough.
             if quiet_ms > self.now_ms && quiet_ms != self.now_ms + limits.quiet_ms {
-                return Ok(quiet_ms);
+                return Ok(Some(quiet_ms));
             }
             let version = self.save_displaced(file, watch.version)?;
             *watch = Watch { version, stamp, since_ms: self.now_ms };
         }
         let until_ms = watch.since_ms.saturating_add(limits.displaced_ms);
         if self.now_ms < until_ms {
-            return Ok(until_ms.min(self.now_ms + MINUTE_MS));
+            return Ok(Some(until_ms.min(self.now_ms + MINUTE_MS)));
         }
-        let version = self.version(watch.version)?;
-        let is_in_history = version.map_or(Ok(false), |it| is_available(self.store, &it))?;
+        let is_changed = watch.stamp != file.expected.stamp;
+        let is_in_history = match self.store.lookup(watch.version)? {
+            Lookup::Found(version) => is_available(self.store, &version)?,
+            // Its change was saved, and has been in the history for the retention period.
+            Lookup::Expired => is_changed,
+            Lookup::Missing => false,
+        };
         let until_ms = watch.since_ms.saturating_add(self.config.retention_ms);
         if !is_in_history && self.now_ms < until_ms {
-            return Ok(until_ms);
+            return Ok(Some(until_ms));
         }
         self.disk.discard(file.id).map_err(|_| Failure::Changed)?;
         // If a power loss brought back a changed file, it would be saved again.
-        if watch.stamp != file.expected.stamp {
+        if is_changed {
             self.disk.flush().map_err(|_| Failure::Changed)?;
         }
-        Ok(u64::MAX)
+        Ok(None)
     }
 
     /// The id derives from the contents, so saving them again after a crash adds nothing.
