@@ -6,5 +6,6 @@ mod crashes;
 mod editors;
 pub mod harness;
 mod hazards;
+mod notes;
 mod replicas;
 mod shared;

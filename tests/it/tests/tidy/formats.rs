@@ -76,6 +76,7 @@ const FORMATS: &[(&str, &str, &str)] = &[
     ("schema", "schema.md", "trunk/schema/fixtures/schema-v1.cbor"),
     ("support", "support.md", "root/replica/fixtures/support-v4.cbor"),
     ("space-request", "space.md", "root/replica/fixtures/space-request-v1.cbor"),
+    ("vault-ledger", "vault.md", "trunk/syncing/fixtures/vault-ledger-v1.bin"),
     ("tree", "tree.md", "root/block/fixtures/tree-node-v1.cbor"),
 ];
 

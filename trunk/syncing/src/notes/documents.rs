@@ -6,7 +6,9 @@ use crate::store::{Condition, store_error};
 use rhizome_api::conflict::ResolveRequest;
 use rhizome_api::data::VersionRequest;
 use rhizome_api::{ApiError, Problem};
-use rhizome_doc::{Batch, Conflict, Documents, FieldOp, Mutation, Op, Record, Summary, Why};
+use rhizome_doc::{
+    Batch, Conflict, Documents, FieldOp, HistoryEntry, Mutation, Op, Record, Summary, Why,
+};
 use rhizome_files::NOTES;
 use rhizome_folder::StoreError;
 use rhizome_handlers::{EditGuard, Platform, conflict, history, write};
@@ -220,7 +222,7 @@ impl Notes {
 
     /// The note as it was created, if its history is here.
     pub fn original(&self, document: &DocPath) -> Option<Fields> {
-        self.version(document, |changes| changes.first())
+        self.version(document, <[HistoryEntry]>::first)
     }
 
     /// The note as it was before its last deletion, if its history is here.
@@ -271,7 +273,7 @@ impl Notes {
     fn version(
         &self,
         document: &DocPath,
-        choose: impl FnOnce(&[rhizome_doc::HistoryEntry]) -> Option<&rhizome_doc::HistoryEntry>,
+        choose: impl FnOnce(&[HistoryEntry]) -> Option<&HistoryEntry>,
     ) -> Option<Fields> {
         let changes = Documents::new(DEFAULT_APP).history(self.replica.index(), document).ok()?;
         let event = choose(&changes)?.id.to_string();

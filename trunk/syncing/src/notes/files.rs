@@ -148,7 +148,9 @@ impl Files {
     /// Leaves a version to the engine, as an ordinary file.
     pub fn keep_as_file(&mut self, id: VersionId) {
         self.pending_notes.remove(&id);
-        self.unreported.iter_mut().for_each(|ids| drop(ids.insert(id)));
+        if let Some(unreported) = &mut self.unreported {
+            unreported.insert(id);
+        }
     }
 
     /// The contents of a version as a note, if they are here, intact and UTF-8.
@@ -295,7 +297,7 @@ impl Files {
             // In reverse, so that the lowest id has a contested path.
             let files = self.current.values().rev().filter(|version| is_linkable(version));
             let mut ids = BTreeMap::new();
-            files.for_each(|version| drop(ids.insert(version.path.clone(), version.id)));
+            ids.extend(files.map(|version| (version.path.clone(), version.id)));
             (VaultFiles::new(ids.keys().map(RelPath::as_str)), ids)
         })
     }
