@@ -243,6 +243,16 @@ impl Agreed {
         self.insert(intent.path, intent.entry);
     }
 
+    /// Forgets the paths of an intent whose outcome is unknown. Their files are matched by their
+    /// contents, as in a join.
+    pub fn unjoin(&mut self, intent: Intent) {
+        if let Step::Rename { from } = intent.step {
+            self.remove(&from);
+            self.header.unjoined.insert(from);
+        }
+        self.header.unjoined.insert(intent.path);
+    }
+
     fn replace(&mut self, path: RelPath, entry: Option<Entry>) {
         let size = |entry: &Entry| {
             (!entry.version.is_directory() && !entry.detached).then_some(entry.stamp.size)

@@ -79,8 +79,10 @@ impl State {
             disk.flush()?;
             agreed.header_mut().counter = marker.counter;
             for intent in std::mem::take(&mut agreed.header_mut().intents) {
-                if was_carried_out(&intent, &agreed, disk, store)? {
-                    agreed.fulfil(intent);
+                match was_carried_out(&intent, &agreed, disk, store)? {
+                    Some(true) => agreed.fulfil(intent),
+                    Some(false) => {}
+                    None => agreed.unjoin(intent),
                 }
             }
             agreed
@@ -267,14 +269,14 @@ impl State {
 }
 
 /// Whether the step of an intent happened before the crash. The user may have changed the files
-/// since. A wrong "no" costs at most a conflict copy, and a wrong "yes" would lose a change.
+/// since. `None` if the disk cannot tell now, because a wrong answer could lose a change.
 fn was_carried_out(
     intent: &Intent,
     agreed: &Agreed,
     disk: &mut dyn Disk,
     store: &mut dyn Store,
-) -> Result<bool, Pause> {
-    Ok(match &intent.step {
+) -> Result<Option<bool>, Pause> {
+    Ok(Some(match &intent.step {
         Step::Save { .. } => store.lookup(intent.entry.version.id)? != Lookup::Missing,
         Step::End => {
             !matches!(store.lookup(intent.entry.version.id)?, Lookup::Found(it) if it.is_current())
@@ -290,14 +292,17 @@ fn was_carried_out(
             !is_untouched && !disk.is_staged(*id)?
         }
         Step::Directory => {
-            matches!(disk.stat(&intent.path), Ok(Some(found)) if found.kind == Kind::Directory)
+            let Ok(found) = disk.stat(&intent.path) else { return Ok(None) };
+            found.is_some_and(|found| found.kind == Kind::Directory)
         }
         Step::Rename { from } => {
             let inode = intent.entry.stamp.inode;
-            let moved = disk.stat(&intent.path).ok().flatten();
-            moved.filter(|moved| moved.kind != Kind::Directory).is_some_and(|moved| {
-                inode != 0 && moved.stamp.inode == inode || disk.stat(from) == Ok(None)
-            })
+            let (Ok(moved), Ok(left)) = (disk.stat(&intent.path), disk.stat(from)) else {
+                return Ok(None);
+            };
+            moved
+                .filter(|moved| moved.kind != Kind::Directory)
+                .is_some_and(|moved| inode != 0 && moved.stamp.inode == inode || left.is_none())
         }
-    })
+    }))
 }

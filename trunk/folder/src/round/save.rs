@@ -5,7 +5,7 @@ use crate::agreed::{Entry, Intent, Step};
 use crate::content::{Failure, LocalFile, is_available};
 use crate::heads::Summary;
 use crate::local::{Changed, racy_until_ms, to_ms};
-use crate::plan::Save;
+use crate::plan::{Save, Trees};
 use crate::report::{Pause, Reason};
 use crate::scope::is_open_database;
 use crate::store::{Change, Lookup, StoreError};
@@ -116,9 +116,13 @@ impl Round<'_> {
     }
 
     fn check_readable(&mut self, path: &RelPath, changed: &mut Changed) -> Result<(), Failure> {
-        // A directory that replaced a file is saved before the files in it.
-        let agreed = &self.state.trees.agreed;
-        if ancestors(path).any(|at| agreed.get(at).is_some_and(|it| !it.version.is_directory())) {
+        // A directory is saved before the files in it, above all if it replaced a file.
+        let Trees { agreed, local, .. } = &self.state.trees;
+        let is_unsaved = |at: &str| {
+            agreed.get(at).is_some_and(|entry| !entry.version.is_directory())
+                || local.changed.get(at).is_some_and(Changed::is_pending)
+        };
+        if ancestors(path).any(is_unsaved) {
             changed.ready_ms = self.now_ms + self.config.limits.quiet_ms.max(1);
             return Err(Failure::Cancelled);
         }

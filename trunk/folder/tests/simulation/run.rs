@@ -13,6 +13,9 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 /// If users take turns, the steps of one turn.
 const TURN_STEPS: u64 = 50;
 
+/// How long settled devices have been idle: longer than the scan interval and the longest retry.
+const IDLE_MS: u64 = 12 * 60_000;
+
 /// The passes over all devices after which they count as never settling.
 const PASSES_MAX: usize = 1000;
 
@@ -193,7 +196,7 @@ impl Run<'_> {
     }
 
     /// Ends the faults, and runs rounds only when the engines ask for them or are woken, until none
-    /// has changed anything for longer than the interval of full scans.
+    /// has changed anything for [`IDLE_MS`].
     fn settle(&mut self) {
         self.world.borrow_mut().heal();
         trace!(self.world.borrow_mut(), HOST, "SETTLE");
@@ -212,7 +215,7 @@ impl Run<'_> {
             let next_ms = due.into_iter().min().unwrap();
             if is_active {
                 active_ms = now_ms;
-            } else if next_ms > active_ms + 2 * self.plan.limits.scan_ms {
+            } else if next_ms > active_ms + IDLE_MS {
                 return;
             }
             world.now_ms = next_ms + 1;
