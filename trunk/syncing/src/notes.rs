@@ -182,8 +182,8 @@ impl Store for Vault {
             self.poll()?;
         }
         self.ledger.touch(id);
-        match self.ledger.find(id) {
-            Some((_, state)) => Ok(Lookup::Found(Box::new(state.version()))),
+        match self.ledger.version(id) {
+            Some(version) => Ok(Lookup::Found(Box::new(version))),
             None => self.files.store().lookup(id),
         }
     }

@@ -1,5 +1,5 @@
 //! What the `files.*` methods and bindings must know about a vault: a folder whose Markdown files
-//! are the documents of `notes`. A note has no current version; its ended versions are earlier texts.
+//! are the documents of `notes`. A note has no current version, only ended ones with earlier texts.
 
 use super::{Versions, folders};
 use crate::Platform;

@@ -3,7 +3,7 @@
 use super::browse::version_and_time;
 use super::edit::{Author, at_path};
 use super::folders::{Use, open};
-use super::{Versions, Writer, lineage, no_such_path, note_change, parse_scope};
+use super::{Versions, Writer, lineage, no_such_path, note_change, notes, parse_scope};
 use crate::Context;
 use crate::write::Wait;
 use rhizome_api::files::{Changed, RestoreRequest};
@@ -98,6 +98,9 @@ fn at_time(
     }
     if found.is_empty() {
         let message = match scope {
+            Some(path) if notes::at(versions, path)?.is_some() => {
+                format!("no earlier text of the note `{path}` was kept for that time")
+            }
             Some(path) => format!("`{path}` did not exist at that time"),
             None => "the folder had no files at that time".to_owned(),
         };

@@ -11,7 +11,7 @@ use rhizome_files::{BlobRef, Digest, FileId, Kind, UNTIL_MAX, Version, VersionId
 use rhizome_folder::frame;
 use rhizome_schema::DocPath;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 kind!(
     /// `k` of the ledger's header.
@@ -23,6 +23,10 @@ const STATES_MAX: usize = 4;
 
 /// How long a deleted note's states are kept for a deletion that the engine holds.
 const DELETED_MS_MAX: u64 = 30 * 24 * 3_600_000;
+
+/// How many evicted states are remembered. The engine asks about each replaced file ten minutes
+/// later, and keeps it for the whole retention period if its version is unknown.
+const EVICTED_MAX: usize = 4_096;
 
 /// The file is rewritten when its appended records exceed its first size by this much.
 const GROWTH_BYTES_MIN: usize = 1 << 20;
@@ -91,6 +95,8 @@ pub(super) struct Ledger {
     since_ms: u64,
     entries: BTreeMap<DocPath, Entry>,
     documents: BTreeMap<VersionId, DocPath>,
+    /// The latest evicted states, without their contents.
+    evicted: VecDeque<Version>,
     counter: u64,
     unwritten: BTreeSet<DocPath>,
     unreported: BTreeSet<VersionId>,
@@ -195,6 +201,12 @@ impl Ledger {
     pub fn find(&self, id: VersionId) -> Option<(&DocPath, &State)> {
         let document = self.documents.get(&id)?;
         Some((document, self.entries.get(document)?.states.iter().find(|it| it.id == id)?))
+    }
+
+    /// A state as a version, also if it was evicted lately.
+    pub fn version(&self, id: VersionId) -> Option<Version> {
+        let evicted = || self.evicted.iter().rfind(|version| version.id == id).cloned();
+        self.find(id).map(|(_, state)| state.version()).or_else(evicted)
     }
 
     /// The note's newest state.
@@ -361,8 +373,10 @@ impl Ledger {
         states.push(state);
         if states.len() > STATES_MAX {
             let older = states[..states.len() - 2].iter().filter(|it| it.phase == Phase::Ended);
-            let evicted = older.min_by_key(|state| state.used).map(|state| state.id);
-            self.retain(document, |state| Some(state.id) != evicted);
+            let Some(evicted) = older.min_by_key(|it| it.used).map(State::version) else { return };
+            self.retain(document, |state| state.id != evicted.id);
+            self.evicted.drain(..self.evicted.len().saturating_sub(EVICTED_MAX - 1));
+            self.evicted.push_back(Version { content: None, ..evicted });
         }
     }
 

@@ -349,10 +349,12 @@ fn the_state_on_disk_outlives_any_number_of_later_ones() {
     ledger.touch(on_disk);
     replica.assign("color", "teal");
     assert_eq!(observe(&mut ledger, &replica), on_disk, "other fields make no version");
+    let mut later = Vec::new();
     for number in 1..20 {
         replica.assign("body", &number.to_string());
-        observe(&mut ledger, &replica);
+        later.push(observe(&mut ledger, &replica));
     }
+    assert!(ledger.find(later[0]).is_none() && ledger.version(later[0]).is_some());
     assert!(!ledger.find(on_disk).unwrap().1.version().is_current());
     assert_eq!([true, false].map(|is_current| ledger.states(is_current).count()), [1, 3]);
 }

@@ -10,7 +10,7 @@ use super::naming::{self, free_path, is_retitled};
 use super::note::{self, Note, PATH, VAULT, assign};
 use crate::store::has_conflict_name;
 use rhizome_doc::{Mutation, Record};
-use rhizome_files::{FileId, RelPath};
+use rhizome_files::{FileId, RelPath, Version, VersionId};
 use rhizome_folder::{Change, StoreError};
 use rhizome_home::clock;
 use rhizome_import::Embeds;
@@ -28,7 +28,7 @@ type Records = BTreeMap<DocPath, Option<Record>>;
 struct Pass {
     writes: Vec<Write>,
     /// The attachments that become files.
-    exports: Vec<Change>,
+    exports: BTreeMap<VersionId, Version>,
     /// The notes to read in the next pass.
     next: BTreeSet<DocPath>,
     /// The notes with attachments whose contents have not arrived.
@@ -74,7 +74,9 @@ impl Vault {
                     self.prepare(document, record, may_write && remaining > 0, &mut pass)?;
                 }
             }
-            self.files.commit(&pass.exports, clock::now_ms())?;
+            let add = |version| Change { add: vec![version], end: Vec::new() };
+            self.files
+                .commit(&Vec::from_iter(pass.exports.into_values().map(add)), clock::now_ms())?;
             self.notes.write(&pass.writes)?;
             next = pass.next;
             next.extend(pass.writes.into_iter().map(|write| write.document));
@@ -144,7 +146,8 @@ impl Vault {
                     mutations = self.separate(target, pass)?;
                 }
                 if mutations.is_empty() && note::stated_path(fields).is_some_and(|it| it.is_ok()) {
-                    mutations = self.link(target, fields, pass)?;
+                    self.export(target, pass)?;
+                    mutations = self.link(target, fields)?;
                 }
             }
         }
@@ -250,16 +253,12 @@ impl Vault {
             pass.next.extend([first.clone(), document.clone()]);
             return Ok(Vec::new());
         };
-        let is_copy = Note::of(&current.path, kept).texts == current.texts
-            && record.conflicts.is_empty()
-            && record.value.as_deref().is_some_and(|it| {
-                own_attachments(document, it).iter().all(|own| {
-                    own_attachments(first, kept).contains(own)
-                        || self.files.get(own.version()).is_some()
-                })
-            });
-        if is_copy {
-            return Ok(vec![Mutation::delete(document.clone())]);
+        if Note::of(&current.path, kept).texts == current.texts && record.conflicts.is_empty() {
+            // Its attachments must outlive it.
+            let is_exported = self.export(target, pass)?;
+            if is_exported || !pass.waiting.contains(document) {
+                return Ok(Vec::from_iter(is_exported.then(|| Mutation::delete(document.clone()))));
+            }
         }
         let path = copy_of(document, current, &self.notes.author(record)?).1.path;
         let ops =
@@ -267,31 +266,31 @@ impl Vault {
         Ok(vec![Mutation::update(document.clone(), ops)])
     }
 
-    /// Makes files of a note's attachments, and attachments of the files that it links to.
-    fn link(
-        &mut self,
-        target: Target<'_>,
-        fields: &Fields,
-        pass: &mut Pass,
-    ) -> Result<Vec<Mutation>, StoreError> {
-        let Target { document, record, current } = target;
-        for attached in own_attachments(document, fields) {
+    /// Makes files of a note's attachments. Returns whether all of them were files already.
+    fn export(&mut self, target: Target<'_>, pass: &mut Pass) -> Result<bool, StoreError> {
+        let Target { document, record, .. } = target;
+        let attachments = record.value.iter().flat_map(|it| own_attachments(document, it));
+        let mut is_done = true;
+        for attached in attachments {
             let id = attached.version();
             if self.files.is_known(id)? {
                 continue;
             }
-            let author = self.notes.author(record)?;
-            if pass.exports.iter().any(|change| change.add[0].id == id) {
-                pass.next.insert(document.clone());
-            } else if let Some(it) =
-                self.files.version_of(&attached, &author, record.changed_ms())?
-            {
-                pass.exports.push(Change { add: vec![it], end: Vec::new() });
-                pass.next.insert(document.clone());
-            } else {
-                pass.waiting.insert(document.clone());
+            is_done = false;
+            if !pass.exports.contains_key(&id) {
+                let author = self.notes.author(record)?;
+                let version = self.files.version_of(&attached, &author, record.changed_ms())?;
+                pass.exports.extend(version.map(|version| (id, version)));
             }
+            let is_planned = pass.exports.contains_key(&id);
+            if is_planned { &mut pass.next } else { &mut pass.waiting }.insert(document.clone());
         }
+        Ok(is_done)
+    }
+
+    /// Makes attachments of the files that a note links to.
+    fn link(&mut self, target: Target<'_>, fields: &Fields) -> Result<Vec<Mutation>, StoreError> {
+        let Target { document, current, .. } = target;
         let (embeds, named) = (Embeds::of(&current.text()), versions_named(document, fields));
         if embeds.is_empty() && named.is_empty() {
             return Ok(Vec::new());

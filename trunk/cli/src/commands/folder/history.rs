@@ -66,6 +66,9 @@ pub(super) async fn versions(path: &str, context: &Context) -> Result<(), ApiErr
     let at = at.scanned(context).await?;
     let page = all_pages::<api::FilesHistory>(&at).await?;
     context.show::<api::FilesHistory>(&page, &[], table::versions);
+    if at.folder.notes && page.entries.iter().all(|entry| entry.until_ms.is_some()) {
+        context.say("A note lists only its earlier texts, at most one every ten minutes.");
+    }
     if page.entries.iter().any(|entry| entry.until_ms.is_some()) {
         let command = format!("rhizome folder restore {} --version VERSION", word(path));
         context.next_steps(&[(&command, "restore a version")]);
