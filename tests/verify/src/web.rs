@@ -19,6 +19,8 @@ pub const PURE: &[&str] = &[
     "rhizome-cluster",
     "rhizome-replica",
     "rhizome-schema",
+    "rhizome-files",
+    "rhizome-folder",
     "rhizome-worker",
     "rhizome-doc",
     "rhizome-engine",
@@ -28,8 +30,6 @@ pub const PURE: &[&str] = &[
     "rhizome-space",
     "rhizome-lens",
     "rhizome-reduce",
-    "rhizome-files",
-    "rhizome-folder",
     "rhizome-handlers",
 ];
 
