@@ -20,6 +20,7 @@ pub(super) fn history(versions: Versions<'_>, path: &RelPath) -> Result<Vec<Vers
         return Err(no_such_path(path.as_str()));
     }
     let mut seen: Vec<_> = found.iter().map(|version| version.id).collect();
+    seen.shared_sort_by(Ord::cmp);
     let mut next = 0;
     while let Some(child) = found.get(next) {
         for parent in child.parents.clone() {

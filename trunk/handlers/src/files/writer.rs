@@ -152,14 +152,9 @@ pub fn check_direct_write(index: &dyn Index, app: &str, batch: &Batch) -> Result
             continue;
         }
         let existing = Documents::new(APP).get(index, path);
-        let is_harmless = match (existing.map_err(|error| api_error::documents(&error))?, op) {
-            (None, Op::Set { .. }) => true,
-            (Some(existing), Op::Set { value, merge: Merge::None, ops }) => {
-                existing.fields == *value && ops.is_empty()
-            }
-            _ => false,
-        };
-        if !is_harmless {
+        let exists = existing.map_err(|error| api_error::documents(&error))?.is_some();
+        // Even an equal value is refused: assigning `until` would undo a concurrent deletion.
+        if exists || !matches!(op, Op::Set { .. }) {
             let message = format!("cannot change `{path}`: app `{APP}` holds the history of files");
             let hint = "use the `files` methods, or `rhizome folder`";
             return Err(ApiError::new(Problem::NOT_PERMITTED, message).hint(hint));

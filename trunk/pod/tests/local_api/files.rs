@@ -222,7 +222,7 @@ async fn the_data_methods_read_versions_but_cannot_change_them() {
         ("data.restore", json!({ "path": path, "event": history["entries"][0]["event"] })),
     ] {
         request["app"] = APP.into();
-        assert_eq!(ask(&pod, method, request).await.unwrap_err(), "RZ-0102", "{method}");
+        assert_eq!(ask(&pod, method, request).await, Err("RZ-0102".to_owned()), "{method}");
     }
     assert_eq!(docs.read("unusual.txt").await.unwrap(), b"text");
     assert_eq!(ask(&pod, "data.search", json!({ "words": "unusual" })).await.unwrap()["found"], 0);
