@@ -18,13 +18,17 @@ const CONDA: [(&str, &str, &str); 3] = [
 ];
 
 /// The executable and its Debian package. `.ci/run` installs these.
-const DEBIAN: [(&str, &str); 6] = [
+const DEBIAN: [(&str, &str); 10] = [
     ("fusermount3", "fuse3"),
     ("ip", "iproute2"),
+    ("mkfs.exfat", "exfatprogs"),
+    ("mount.exfat-fuse", "exfat-fuse"),
     ("nft", "nftables"),
     ("openssl", "openssl"),
     ("pebble", "pebble"),
     ("rsync", "rsync"),
+    ("sqlite3", "sqlite3"),
+    ("vim", "vim"),
 ];
 
 /// Extracts promtool into the folder `$0`. Installing its package would start a Prometheus server.
