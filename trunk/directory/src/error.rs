@@ -1,5 +1,6 @@
 //! Converts system errors to the errors of the `Disk` trait.
 
+use crate::platform::is_illegal_sequence;
 use rhizome_folder::DiskError;
 use std::io::{self, ErrorKind};
 
@@ -34,11 +35,8 @@ pub(crate) fn invalid_name() -> DiskError {
 
 /// Whether the file system refuses the name itself.
 pub(crate) fn is_invalid_name(error: &io::Error) -> bool {
-    #[cfg(unix)]
-    if rustix::io::Errno::from_io_error(error) == Some(rustix::io::Errno::ILSEQ) {
-        return true;
-    }
     matches!(error.kind(), ErrorKind::InvalidFilename | ErrorKind::InvalidInput)
+        || is_illegal_sequence(error)
 }
 
 /// Names the file of ours that an operation failed on.

@@ -1,8 +1,9 @@
-#![expect(clippy::disallowed_methods, reason = "IO shell: owns the files of a synced folder")]
 //! A synced directory on disk: scanning, watching, ignore rules and safe writes.
 //!
 //! [`Directory`] implements [`rhizome_folder::Disk`], and leaves all sync decisions to that crate.
 //! `docs/format/folder-directory.md` describes the files that it keeps in `.rhizome`.
+
+#![expect(clippy::disallowed_methods, reason = "IO shell: owns the files of a synced folder")]
 
 mod directory;
 mod displaced;

@@ -12,7 +12,7 @@ pub const IGNORE_FILE: &str = ".rhizomeignore";
 
 /// The rules that precede those of [`IGNORE_FILE`], which can negate them with `!`.
 ///
-/// rsync's `.NAME.XXXXXX` is missing because it also matches names such as `.env.backup`.
+/// rsync's temporary names, such as `.notes.Ab3dEf`, are missing because `.env.backup` looks alike.
 pub const DEFAULT_RULES: &[&str] = &[
     // Syncing a repository file by file corrupts it.
     ".[gG][iI][tT]",

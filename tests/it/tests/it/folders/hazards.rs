@@ -8,7 +8,7 @@ mod exfat;
 mod hostile;
 
 use super::harness::{Device, Dir, Entry, conflict_copies, pair};
-use crate::support::{PATIENCE, World, skip, until};
+use crate::support::{Node, PATIENCE, World, skip, until};
 use rhizome_api::folder::{FolderStatus, StatusRequest};
 use std::ffi::OsStr;
 use std::fs::{self, File, FileTimes, Permissions};
@@ -24,7 +24,7 @@ use tokio::time::Instant;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn awkward_files_and_writes_lose_nothing() {
     let world = World::new();
-    let (laptop, desk, _cloud) = pair(&world).await;
+    let (laptop, desk, cloud) = pair(&world).await;
     let outside = Dir::create(world.dir().join("outside"));
     tokio::join!(
         a_write_that_keeps_size_and_time_arrives(&laptop, &desk),
@@ -42,6 +42,7 @@ async fn awkward_files_and_writes_lose_nothing() {
     assert!(conflict_copies(&tree).iter().all(|path| path.starts_with("late/")), "{tree:#?}");
     assert_eq!(laptop.attempt(&["folder", "wait"]).unwrap_err()["exit"], 9, "a name is invalid");
     events_are_lost_in_an_overflow(&laptop, &desk).await;
+    missing_blocks_keep_the_old_file(&laptop, &desk, &cloud).await;
 }
 
 async fn a_write_that_keeps_size_and_time_arrives(laptop: &Device, desk: &Device) {
@@ -248,6 +249,23 @@ async fn events_are_lost_in_an_overflow(laptop: &Device, desk: &Device) {
     laptop.files.write("unannounced/file", "text");
     signal("CONT");
     desk.files.receives("unannounced/file", "text").await;
+}
+
+/// The version crosses a slow network long before its contents could.
+async fn missing_blocks_keep_the_old_file(laptop: &Device, desk: &Device, cloud: &Node) {
+    laptop.files.write("video", "old");
+    desk.files.receives("video", "old").await;
+    let mut video = vec![0; 4 << 20];
+    getrandom::fill(&mut video).unwrap();
+    let cables = [&laptop.cable, &desk.cable, &cloud.cable];
+    cables.iter().for_each(|cable| cable.rate(50_000));
+    laptop.files.write("without-blocks", "");
+    laptop.files.write("video", &video);
+    listed(desk, "video", "waiting for the contents").await;
+    desk.files.receives("without-blocks", "").await;
+    assert_eq!(read(&desk.files, "video"), "old");
+    cables.iter().for_each(|cable| cable.rate(0));
+    desk.files.receives("video", video).await;
 }
 
 /// Writes a file in place, and gives it the same old modification time each time.

@@ -3,7 +3,7 @@
 use super::super::harness::{Device, Dir, Entry, FOLDER, single};
 use super::{listed, read, status};
 use crate::support::{World, random};
-use data_encoding::{BASE64, HEXLOWER};
+use data_encoding::HEXLOWER;
 use serde_json::{Value as Json, json};
 use std::os::unix::fs::symlink;
 
@@ -19,7 +19,7 @@ async fn hostile_versions_write_nothing_outside_the_folder() {
     laptop.add(&[]);
     laptop.folder(&["wait"]);
     unsafe_paths_are_refused(&laptop, &outside).await;
-    bad_contents_keep_the_old_file(&laptop).await;
+    contents_with_another_hash_are_refused(&laptop).await;
 
     laptop.folder(&["remove", FOLDER]);
     laptop.attempt(&["space", "create", "Trip"]).unwrap();
@@ -46,23 +46,14 @@ async fn unsafe_paths_are_refused(laptop: &Device, outside: &Dir) {
     assert!(!laptop.files.path(".RHIZOME").exists());
 }
 
-async fn bad_contents_keep_the_old_file(laptop: &Device) {
+async fn contents_with_another_hash_are_refused(laptop: &Device) {
     let real = laptop.versions().await.into_values().find(|it| it["path"] == "real").unwrap();
-    let mut forged = json!({ "path": "forged", "content": real["content"], "size": real["size"] });
+    let forged = json!({ "path": "forged", "content": real["content"], "size": real["size"] });
     plant(laptop, &[], &forged).await;
     listed(laptop, "forged", "hash").await;
-
-    let link = &mut forged["content"]["__blob__"]["link"]["$bytes"];
-    let mut cid = BASE64.decode(link.as_str().unwrap().as_bytes()).unwrap();
-    *cid.last_mut().unwrap() ^= 1;
-    *link = BASE64.encode(&cid).into();
-    forged["path"] = "missing".into();
-    plant(laptop, &[], &forged).await;
-    listed(laptop, "missing", "waiting for the contents").await;
     plant(laptop, &[], &json!({ "path": "later" })).await;
     laptop.files.receives("later", "").await;
-    assert!(!laptop.files.path("forged").exists() && !laptop.files.path("missing").exists());
-    assert_eq!(read(&laptop.files, "real"), "contents");
+    assert!(!laptop.files.path("forged").exists());
 }
 
 async fn a_space_writes_only_plain_files(laptop: &Device) {
