@@ -11,8 +11,11 @@ use rhizome_request::walk::Walk;
 use rhizome_schema::{DocPath, FieldPath, Fields, Value};
 use std::sync::Arc;
 
-/// Documents per query. It bounds memory, and the reads that a skipped directory wastes.
-const PAGE_DOCUMENTS: usize = 1_024;
+/// Documents in the first query of a scan, and after a skip: the rest may be skipped, too.
+const PAGE_DOCUMENTS_MIN: usize = 16;
+
+/// The most documents per query. It bounds memory.
+const PAGE_DOCUMENTS_MAX: usize = 1_024;
 
 /// The versions of one folder in one replica. All reads block.
 #[derive(Clone, Copy)]
@@ -190,12 +193,12 @@ impl<'a> Versions<'a> {
             order: order.map(|field| (field, Direction::Ascending)).into(),
             start: Some(cursor(from, true)),
             end: to.map(|to| cursor(to, false)),
-            limit: Some(PAGE_DOCUMENTS),
             ..Query::of(self.folder.versions())
         };
-        let mut floor = String::new();
+        let (mut floor, mut limit) = (String::new(), PAGE_DOCUMENTS_MIN);
         loop {
-            let page = self.query(&query)?;
+            query.limit = Some(limit);
+            let (page, is_indexed) = self.query(&query)?;
             for document in &page {
                 match Self::decode(&document.path, &document.fields) {
                     Ok(version) if version.path.as_str() >= floor.as_str() => {
@@ -208,9 +211,14 @@ impl<'a> Versions<'a> {
                     _ => {}
                 }
             }
-            let Some(last) = page.get(PAGE_DOCUMENTS - 1) else { return Ok(()) };
+            let Some(last) = page.get(limit - 1) else { return Ok(()) };
+            // Without the index, every query reads the whole collection.
+            limit = if is_indexed { PAGE_DOCUMENTS_MAX.min(4 * limit) } else { PAGE_DOCUMENTS_MAX };
             query.start = Some(match last.fields.get("path") {
-                Some(Value::Text(path)) if *path < floor => cursor(&floor, true),
+                Some(Value::Text(path)) if *path < floor => {
+                    limit = if is_indexed { PAGE_DOCUMENTS_MIN } else { limit };
+                    cursor(&floor, true)
+                }
                 Some(path @ Value::Text(_)) => {
                     let values = vec![path.clone(), Value::Reference(last.path.clone())];
                     Cursor { values, inclusive: false }
@@ -221,10 +229,14 @@ impl<'a> Versions<'a> {
         }
     }
 
-    fn query(self, query: &Query) -> Result<Vec<Arc<Doc>>, ApiError> {
+    /// The results of a query, and whether a field index answered it.
+    fn query(self, query: &Query) -> Result<(Vec<Arc<Doc>>, bool), ApiError> {
         let documents = self.replica.documents(APP);
-        let run = || documents.query(&*self.replica.prepare_query(&documents, query)?.0, query);
-        self.replica.blocking(run).map_err(|error| api_error::query(&error))
+        let found = self.replica.blocking(|| {
+            let (index, plan) = self.replica.prepare_query(&documents, query)?;
+            documents.query(&*index, query).map(|page| (page, plan.is_indexed()))
+        });
+        found.map_err(|error| api_error::query(&error))
     }
 }
 
