@@ -35,6 +35,8 @@ impl Catalog {
             Some(Some(Ok(path))) => (Some(path), None),
             Some(other) => (self.path(document).or(last).cloned(), other.and_then(Result::err)),
         };
+        let is_of_other_file = record.and_then(note::fields_of).is_some_and(note::is_of_other_file);
+        let refusal = refusal.filter(|_| path.is_some() || !is_of_other_file);
         self.is_refusal_changed |= self.refusals.get(document) != refusal.as_ref();
         match refusal {
             Some(reason) => self.refusals.insert(document.clone(), reason),

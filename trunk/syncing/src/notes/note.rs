@@ -2,7 +2,7 @@
 
 use rhizome_doc::{FieldOp, Record};
 use rhizome_files::{Digest, NOTES, RelPath};
-use rhizome_import::{Field, note_fields, note_text};
+use rhizome_import::{Field, note_fields, note_path, note_text};
 use rhizome_node::documents::import::value::preview;
 use rhizome_schema::{DocPath, FieldPath, Fields, Value};
 use serde::{Deserialize, Serialize};
@@ -115,6 +115,15 @@ pub(super) fn stated_path(fields: &Fields) -> Option<Result<RelPath, String>> {
         Ok(path) if is_note_path(&path) => Ok(path),
         Ok(_) => Err(format!("the note's path {stated:?} is hidden or does not end in .md")),
         Err(error) => Err(format!("the note's path is refused: {error}")),
+    })
+}
+
+/// Whether a note was imported from a file such as `a.markdown` or `a.txt`. That file syncs as an
+/// ordinary one, so nothing is missing from the folder.
+pub(super) fn is_of_other_file(fields: &Fields) -> bool {
+    let path = text(fields, PATH).and_then(|path| RelPath::parse(path).ok());
+    path.filter(|path| !path.is_hidden() && !is_note_path(path)).is_some_and(|path| {
+        note_path(&[(PATH.to_owned(), Field::text(path.as_str()))].into()).is_some()
     })
 }
 

@@ -7,7 +7,7 @@ use rhizome_api::data::{ExportEvent, ExportRequest};
 use rhizome_api::text::EditRequest;
 use rhizome_api::{DataExport, TextEdit};
 use serde_json::{Value as Json, json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 const NOTES: &[&str] = &["--notes"];
 
@@ -151,6 +151,12 @@ async fn history_trash_and_restore(device: &Device) {
     files.receives("plan.md", "three").await;
     assert_eq!(note(device, "plan.md", |it| it["body"] == "three").await, document);
     assert!(!is_trashed());
+
+    files.rename("plan.md", "moved.md");
+    let history = device.folder(&["history", &format!("{FOLDER}/moved.md")]);
+    let ids = history["entries"].as_array().unwrap().iter().map(|it| it["version"].to_string());
+    assert_eq!(BTreeSet::from_iter(ids.clone()).len(), ids.len(), "{history}");
+    assert!(history.to_string().contains(first));
 }
 
 async fn hostile_paths_are_refused(device: &Device) {
@@ -220,7 +226,7 @@ async fn concurrent_changes_keep_every_edit() {
         device.files.receives("moved/renamed.md", "renamed: milk\n").await;
         device.files.receives("a.md", "twice: milk, eggs\n").await;
         device.files.until("two copies", |tree| conflict_copies(tree).len() == 2).await;
-        eventually(device, "status", |status| status["conflicts"] == 0).await;
+        eventually(device, "status", |status| status["conflicts"].is_null()).await;
         device.folder(&["wait"]);
     }
     let tree = converge(&[&laptop.files, &desk.files]).await;
@@ -239,6 +245,7 @@ async fn an_import_is_adopted_and_devices_that_join_apart_share_their_notes() {
     write("tea.md", ODD);
     write("pot.png", "a picture");
     write("typed.md", "one two");
+    write("other.markdown", "stays an ordinary file");
     laptop.files.write("grown.md", "one two three");
     let import = laptop.attempt(&["import", "markdown", laptop.files.as_str()]).unwrap();
     type_into(&laptop, "typed.md", "one two, typed").await;
@@ -263,13 +270,13 @@ async fn an_import_is_adopted_and_devices_that_join_apart_share_their_notes() {
         device.files.receives("typed.md", "one two, typed").await;
         device.files.receives("changed.md", "as joined, then edited").await;
         note(device, "tea.md", |it| it["attachments"][0]["version"].is_string()).await;
-        eventually(device, "status", |status| status["conflicts"] == 0).await;
+        eventually(device, "status", |status| status["conflicts"].is_null()).await;
     }
     let undone = laptop.attempt(&["import", "undo", import["batch"].as_str().unwrap()]);
     assert_eq!(undone.unwrap_or_else(|it| it["data"].clone())["removed"], 0);
     laptop.folder(&["wait"]);
     let tree = converge(&[&laptop.files, &desk.files]).await;
-    assert_eq!((tree.len(), notes(&laptop).await.len()), (6, 5), "{tree:#?}");
+    assert_eq!((tree.len(), notes(&laptop).await.len()), (7, 6), "{tree:#?}");
     assert_eq!(tree["tea.md"].contents(), Some(ODD.as_bytes()));
 }
 
