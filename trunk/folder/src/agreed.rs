@@ -101,6 +101,8 @@ pub(crate) enum Step {
     Save { from: Option<RelPath> },
     /// A commit that ends the entry's version. The path then has no entry.
     End,
+    /// Removing the file or directory from the disk. The path then has no entry.
+    Remove,
     /// Placing a staged file.
     Write(StageId),
     /// Creating a directory, possibly as the ancestor of a file.
@@ -234,7 +236,7 @@ impl Agreed {
 
     /// Records that an intent was carried out.
     pub fn fulfil(&mut self, intent: Intent) {
-        if intent.step == Step::End {
+        if matches!(intent.step, Step::End | Step::Remove) {
             return self.remove(&intent.path);
         }
         if let Step::Save { from: Some(from) } | Step::Rename { from } = &intent.step {
@@ -250,6 +252,7 @@ impl Agreed {
             self.remove(&from);
             self.header.unjoined.insert(from);
         }
+        self.remove(&intent.path);
         self.header.unjoined.insert(intent.path);
     }
 

@@ -6,7 +6,7 @@ use crate::local::{Changed, Force, Local};
 use crate::report::Reason;
 use crate::tree::{ancestors, below, covering};
 use rhizome_files::{Digest, Kind, RelPath};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// How many missing files with equal contents are compared to find the source of a rename.
 const RENAME_CANDIDATES_MAX: usize = 64;
@@ -148,19 +148,21 @@ impl Trees {
             return;
         }
         let joining = || local.changed.iter().filter(|(_, changed)| changed.joining);
-        if joining().any(|(_, changed)| changed.is_pending()) {
-            return;
-        }
+        let is_open = joining().any(|(_, changed)| changed.is_pending());
         let is_left_out = |(path, reason): &(&RelPath, &Reason)| {
             matches!(reason, Reason::Unreadable(_) | Reason::OtherFileSystem | Reason::NotSelected)
                 && (header.joining || header.is_unjoined(path))
         };
-        let hidden = header.unjoined.iter().filter(|path| covering(&local.opaque, path).is_some());
+        let is_hidden = |path: &&RelPath| is_open || covering(&local.opaque, path).is_some();
+        let hidden = header.unjoined.iter().filter(is_hidden);
         let opaque = local.opaque.iter().filter(is_left_out).map(|(path, _)| path);
-        let paths = hidden.chain(opaque).chain(joining().map(|(path, _)| path));
-        header.unjoined = paths.take(UNJOINED_MAX).cloned().collect();
-        header.joining = false;
-        ended.clear();
+        let failed = joining().filter(|(_, changed)| !changed.is_pending()).map(|(path, _)| path);
+        let paths: BTreeSet<_> = hidden.chain(opaque).chain(failed).collect();
+        header.unjoined = paths.into_iter().take(UNJOINED_MAX).cloned().collect();
+        if !is_open {
+            header.joining = false;
+            ended.clear();
+        }
     }
 
     /// The ended version that a joining file equals, preferring one whose file still exists.

@@ -291,6 +291,10 @@ fn was_carried_out(
             };
             !is_untouched && !disk.is_staged(*id)?
         }
+        Step::Remove => {
+            let Ok(found) = disk.stat(&intent.path) else { return Ok(None) };
+            found.is_none()
+        }
         Step::Directory => {
             let Ok(found) = disk.stat(&intent.path) else { return Ok(None) };
             found.is_some_and(|found| found.kind == Kind::Directory)

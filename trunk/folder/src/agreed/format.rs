@@ -84,6 +84,7 @@ struct WireEntry(
 enum WireStep {
     Save(Option<RelPath>),
     End,
+    Remove,
     Write(u64),
     Directory,
     Rename(RelPath),
@@ -120,6 +121,7 @@ pub(super) fn read(bytes: &mut &[u8]) -> Option<Frame> {
             WireStep::Save(from) => Step::Save { from },
             WireStep::Write(id) => Step::Write(StageId(id)),
             WireStep::End => Step::End,
+            WireStep::Remove => Step::Remove,
             WireStep::Directory => Step::Directory,
             WireStep::Rename(from) => Step::Rename { from },
         };
@@ -144,6 +146,7 @@ fn write<'a>(
             Step::Save { from } => WireStep::Save(from),
             Step::Write(id) => WireStep::Write(id.0),
             Step::End => WireStep::End,
+            Step::Remove => WireStep::Remove,
             Step::Directory => WireStep::Directory,
             Step::Rename { from } => WireStep::Rename(from),
         };
@@ -240,6 +243,7 @@ mod tests {
         let steps = [
             Step::Save { from: None },
             Step::End,
+            Step::Remove,
             Step::Write(StageId(8)),
             Step::Directory,
             Step::Rename { from: path("c") },

@@ -10,7 +10,7 @@ use crate::plan::Apply;
 use crate::report::{Pause, Reason};
 use crate::scope::{database_of, is_journal, is_open_database};
 use crate::store::Lookup;
-use rhizome_files::{Kind, RelPath};
+use rhizome_files::{FileId, Kind, RelPath};
 use std::collections::BTreeSet;
 
 impl Round<'_> {
@@ -97,6 +97,12 @@ impl Round<'_> {
         }
         if entry.version.kind == Kind::File && is_open_database(self.disk, path) {
             return Err(Failure::Skip(Reason::DatabaseInUse));
+        }
+        let heads = &self.state.trees.heads;
+        let copy = heads.of_file(FileId::split_from(entry.version.id)).find_map(|id| heads.get(id));
+        // The contents stay on the disk until their conflict copy is there.
+        if let Some(copy) = copy.map(|(copy, _)| copy.clone()).filter(|copy| copy != path) {
+            self.check_written(path, &copy)?;
         }
         let file = LocalFile::at(path, entry.found());
         if entry.racy && file.hash(self.disk, self.observer)? != entry.version.sha256 {

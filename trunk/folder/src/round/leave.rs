@@ -41,7 +41,13 @@ impl Round<'_> {
         if renames.is_empty() && removals.is_empty() {
             return Ok(());
         }
-        self.intend(&renames, Vec::new())?;
+        // A removal that was not recorded would look like the user's deletion.
+        let removal = |path: &RelPath| {
+            let entry = self.state.trees.agreed.get(path.as_str())?.clone();
+            Some(Intent { path: path.clone(), entry, step: Step::Remove })
+        };
+        let intents = renames.iter().cloned().chain(removals.iter().filter_map(removal));
+        self.intend(&intents.collect::<Vec<_>>(), Vec::new())?;
         for intent in renames {
             self.rename(intent)?;
         }
@@ -84,8 +90,7 @@ impl Round<'_> {
                 steps.renames.insert(to.clone(), Intent { path: to, entry, step });
             }
             Apply::Move(to, _) => {
-                self.state.queue.sources.insert(to.clone(), path.clone());
-                self.check_written(&to)?;
+                self.check_written(path, &to)?;
                 steps.superseded.push(path.clone());
             }
             _ => drop(self.state.queue.ready.insert(path.clone())),
@@ -102,7 +107,8 @@ impl Round<'_> {
 
     /// Keeps the old file while its successor at `to` is on its way. If that cannot be written
     /// here at all, the old file goes: it may be the very thing that is in the way.
-    fn check_written(&self, to: &RelPath) -> Result<(), Failure> {
+    pub(super) fn check_written(&mut self, old: &RelPath, to: &RelPath) -> Result<(), Failure> {
+        self.state.queue.sources.insert(to.clone(), old.clone());
         let queue = &self.state.queue;
         if !matches!(self.state.trees.apply(to, self.config.space), Apply::Write(_)) {
             return Ok(());

@@ -159,7 +159,7 @@ impl World {
         &unsaved - &self.lines_of(current)
     }
 
-    fn lines_of<'a>(&self, versions: impl Iterator<Item = &'a Version>) -> BTreeSet<Line> {
+    pub fn lines_of<'a>(&self, versions: impl Iterator<Item = &'a Version>) -> BTreeSet<Line> {
         let links = versions.filter_map(|version| Some(version.content.as_ref()?.link));
         let contents = links.filter_map(|link| {
             self.network.replicas.iter().find_map(|replica| replica.contents.get(&link))

@@ -103,7 +103,8 @@ fn regression_seeds_keep_the_invariants() {
 fn a_crash_at_any_step_keeps_the_invariants() {
     for seed in 0..if is_long() { 20 } else { 1 } {
         let faults = [Fault::Interleaving].into();
-        let plan = Plan { faults, steps: (0..30).collect(), ..Plan::of(seed) };
+        let steps = (0..if is_long() { 40 } else { 12 }).collect();
+        let plan = Plan { faults, steps, ..Plan::of(seed) };
         let points = run(&plan, false).crash_points;
         assert!(points > 50, "seed {seed} has only {points} crash points");
         check((1..=points).map(|point| Plan { crash_at: Some(point), ..plan.clone() }));

@@ -64,15 +64,20 @@ impl Oracle {
     }
 
     /// Records what a user's action removed. Deleting one of two copies of a line does not excuse
-    /// the loss of the other, unless the disk is not in sync: the other may then be about to go.
-    pub fn user_changed(&mut self, before: &BTreeMap<Line, usize>, after: &Files, in_sync: bool) {
+    /// the loss of the other, unless that one is about to go: `lasting` limits the copies that count.
+    pub fn user_changed(
+        &mut self,
+        before: &BTreeMap<Line, usize>,
+        after: &Files,
+        lasting: impl Fn(Line) -> usize,
+    ) {
         let after = census(after);
         for (line, &copies) in before {
             let removed = copies.saturating_sub(after.get(line).copied().unwrap_or(0));
             if removed > 0 {
                 let fate = &mut self.fates[*line as usize];
                 fate.removed += removed;
-                fate.copies = fate.copies.min(if in_sync { copies } else { 1 });
+                fate.copies = fate.copies.min(copies).min(lasting(*line).max(1));
             }
         }
     }
@@ -96,8 +101,13 @@ impl Oracle {
     /// The lines that must be in `files` and are not.
     pub fn lost(&self, files: &Files) -> Vec<Line> {
         let present = census(files);
-        let owed = (0..).zip(&self.fates).filter(|(_, fate)| fate.removed < fate.copies);
-        owed.map(|(line, _)| line).filter(|line| !present.contains_key(line)).collect()
+        let all = 0..self.fates.len() as Line;
+        all.filter(|line| self.is_owed(*line) && !present.contains_key(line)).collect()
+    }
+
+    pub fn is_owed(&self, line: Line) -> bool {
+        let Fate { removed, copies } = self.fates[line as usize];
+        removed < copies
     }
 
     /// A line that occurs twice in one file. Only a user who removes a line and brings it back can

@@ -125,7 +125,8 @@ impl Run<'_> {
         }
         let previous = world.devices[device].report.take();
         if previous.is_some_and(|report| holds(&report)) && (!world.faulty || world.rng.one_in(3)) {
-            let restores = !self.plan.takes_turns && world.rng.one_in(3);
+            let is_wanted = world.wants_held(device, &engine.held());
+            let restores = !self.plan.takes_turns && (world.rng.one_in(3) || is_wanted);
             let decision = if restores { Decision::Restore } else { Decision::Confirm };
             trace!(world, device, "USER decides {decision:?} on {:?}", engine.held());
             engine.decide(decision);
@@ -221,8 +222,12 @@ impl Run<'_> {
             world.now_ms = next_ms + 1;
             drop(world);
             for device in (0..HOST).filter(|&device| due[device] == next_ms) {
+                let writes = self.world.borrow().writes;
                 self.round(device);
-                if self.world.borrow().devices[device].woken {
+                let world = self.world.borrow();
+                // A name that collides is tried again for ever.
+                let retries = world.devices[device].report.as_ref().is_some_and(|it| it.failed > 0);
+                if world.devices[device].woken || world.writes > writes && !retries {
                     active_ms = next_ms;
                 }
             }

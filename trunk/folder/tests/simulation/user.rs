@@ -1,10 +1,13 @@
 //! What users do to their files. Few names are in use, so that changes collide often.
 
 use crate::checks::listing;
+use crate::network::HOST;
 use crate::oracle::{BINARY, Line, census, contents, lines, show};
+use crate::plan::Fault;
 use crate::volume::{Files, Node, directory};
 use crate::world::{World, trace};
 use rhizome_files::{Kind, RelPath};
+use rhizome_folder::Held;
 
 const NAMES: [&str; 7] = ["a", "b", "c", "d", "e.txt", "A", "D"];
 
@@ -48,14 +51,38 @@ impl World {
         let now_ms = self.clock_ms(device) as i64;
         let Some(text) = action(&mut User { world: self, device, now_ms }) else { return };
         trace!(self, device, "USER {text}");
-        let in_sync = self.devices[device].report.as_ref().is_some_and(|report| {
-            report.is_settled() && report.failed + report.held_incoming == 0 && !report.joining
-        });
+        let mut oracle = std::mem::take(&mut self.oracle);
+        oracle.user_changed(&before, self.files(device), |line| self.lasting_copies(device, line));
+        self.oracle = oracle;
         let files = self.devices[device].volume.files();
-        self.oracle.user_changed(&before, files, in_sync);
         if let Some((_, expected)) = &mut self.turn {
             *expected = listing(files);
         }
+    }
+
+    /// A limit on how many of a device's copies of a line would stay. A second copy may be about
+    /// to go if the device is behind, or if another device has saved only half of a move.
+    fn lasting_copies(&self, device: usize, line: Line) -> usize {
+        let in_sync = self.devices[device].report.as_ref().is_some_and(|report| {
+            report.is_settled() && report.failed + report.held_incoming == 0 && !report.joining
+        });
+        let half_saved = (0..HOST).filter(|&other| other != device).filter_map(|other| {
+            let on_disk = *census(self.files(other)).get(&line)?;
+            let current = self.network.replicas[other].current();
+            let saved = current.filter(|it| self.lines_of([*it].into_iter()).contains(&line));
+            (saved.count() > on_disk).then_some(on_disk)
+        });
+        if in_sync { half_saved.min().unwrap_or(usize::MAX) } else { 1 }
+    }
+
+    /// Whether the user refuses to confirm a removal because nobody deleted the file. A file that
+    /// moves into an unreadable directory counts as deleted, and a later join asks about it.
+    pub fn wants_held(&self, device: usize, held: &[Held]) -> bool {
+        let has = |fault| self.plan.faults.contains(&fault);
+        let joins = has(Fault::LostState) || has(Fault::RestoredDisk) || has(Fault::RestoredPod);
+        let nodes = held.iter().filter_map(|held| self.files(device).nodes.get(&held.path));
+        let mut lines = nodes.flat_map(|node| lines(&node.contents));
+        joins && has(Fault::Unreadable) && lines.any(|line| self.oracle.is_owed(line))
     }
 }
 
