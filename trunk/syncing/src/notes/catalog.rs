@@ -2,7 +2,8 @@
 
 use super::note::{self, Note};
 use rhizome_doc::Record;
-use rhizome_files::{FileId, RelPath, Version};
+use rhizome_files::{FileId, RelPath, Version, VersionId};
+use rhizome_import::Embeds;
 use rhizome_schema::DocPath;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,8 +19,14 @@ pub(super) struct Catalog {
     /// Why a note's path is not used.
     refusals: BTreeMap<DocPath, String>,
     is_refusal_changed: bool,
-    /// The notes that refer to files, or did.
-    linking: BTreeSet<DocPath>,
+    linking: BTreeMap<DocPath, Linking>,
+}
+
+/// The references of a note, so that a new file does not make every note be read again.
+pub(super) struct Linking {
+    pub embeds: Embeds,
+    /// What they led to. `None` if the note names versions that have not arrived.
+    pub links: Option<Vec<(String, VersionId)>>,
 }
 
 impl Catalog {
@@ -106,13 +113,13 @@ impl Catalog {
         std::mem::take(&mut self.is_refusal_changed)
     }
 
-    pub fn set_linking(&mut self, document: &DocPath) {
-        self.linking.insert(document.clone());
+    pub fn set_linking(&mut self, document: &DocPath, linking: Linking) {
+        self.linking.insert(document.clone(), linking);
     }
 
-    /// The notes that a change of the folder's files can affect.
-    pub fn linking(&self) -> impl Iterator<Item = &DocPath> {
-        self.linking.iter()
+    /// The notes that a change of the folder's files can affect, with their paths.
+    pub fn linking(&self) -> impl Iterator<Item = (&DocPath, &RelPath, &Linking)> {
+        self.linking.iter().filter_map(|(it, linking)| Some((it, self.path(it)?, linking)))
     }
 }
 

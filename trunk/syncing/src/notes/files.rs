@@ -1,12 +1,11 @@
 //! The real versions of a vault's folder: its ordinary files, and earlier texts of its notes.
 
-use super::attachments::{Attached, linked_entry};
+use super::attachments::Attached;
 use super::ledger::State;
 use super::note::{Note, may_be_note};
 use rhizome_files::{Digest, FileId, Kind, RelPath, UNTIL_MAX, Version, VersionId};
 use rhizome_folder::{Change, Lookup, Store, StoreError, Update};
 use rhizome_import::{Embeds, VaultFiles};
-use rhizome_schema::Value;
 use sha2::{Digest as _, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
@@ -182,16 +181,14 @@ impl Files {
         self.get(id)
     }
 
-    /// An entry of `attachments` for each link of the note at `path` that leads to a file.
-    pub fn linked_entries(&mut self, path: &RelPath, embeds: &Embeds) -> Vec<Value> {
+    /// The target and the version of each link of the note at `path` that leads to a file.
+    pub fn links(&mut self, path: &RelPath, embeds: &Embeds) -> Vec<(String, VersionId)> {
         if embeds.is_empty() {
             return Vec::new();
         }
         let (files, ids) = self.listing();
         let links = files.resolve(path.as_str(), embeds).into_iter();
-        let links = links.filter_map(|(target, path)| Some((target, *ids.get(path.as_str())?)));
-        let links = links.collect::<Vec<_>>().into_iter();
-        links.filter_map(|(target, id)| linked_entry(&target, self.get(id)?)).collect()
+        links.filter_map(|(target, path)| Some((target, *ids.get(path.as_str())?))).collect()
     }
 
     /// The version that makes an attachment a file. `None` while its contents are not here.

@@ -1,7 +1,8 @@
 //! From the notes to the engine: prepares each changed note for its file, and records its state.
 
 use super::Vault;
-use super::attachments::{own_attachments, relink, versions_named};
+use super::attachments::{linked_entry, own_attachments, relink, versions_named};
+use super::catalog::Linking;
 use super::conflicts::{copy_of, is_lost_text, settle};
 use super::documents::Write;
 use super::edit::Target;
@@ -50,7 +51,10 @@ impl Vault {
     /// Prepares and records the dirty notes. Those in `replaced` keep their previous text.
     fn read_dirty(&mut self, replaced: &BTreeSet<DocPath>) -> Result<(), StoreError> {
         if self.files.take_listing_changed() {
-            self.dirty.extend(self.catalog.linking().cloned());
+            let outdated = self.catalog.linking().filter(|(_, path, Linking { embeds, links })| {
+                links.as_ref().is_none_or(|links| *links != self.files.links(path, embeds))
+            });
+            self.dirty.extend(outdated.map(|(document, ..)| document.clone()));
         }
         if self.dirty.is_empty() {
             return Ok(());
@@ -295,12 +299,17 @@ impl Vault {
         if embeds.is_empty() && named.is_empty() {
             return Ok(Vec::new());
         }
-        self.catalog.set_linking(document);
         let mut known = Vec::new();
-        for id in named {
+        for &id in &named {
             known.extend(self.files.is_known(id)?.then_some(id));
         }
-        Ok(relink(document, fields, &self.files.linked_entries(&current.path, &embeds), &known))
+        let links = self.files.links(&current.path, &embeds);
+        let entries =
+            links.iter().filter_map(|(target, id)| linked_entry(target, self.files.get(*id)?));
+        let mutations = relink(document, fields, &Vec::from_iter(entries), &known);
+        let links = (known == named).then_some(links);
+        self.catalog.set_linking(document, Linking { embeds, links });
+        Ok(mutations)
     }
 
     /// Turns the current versions that are notes into documents, and ends them. They come from a
