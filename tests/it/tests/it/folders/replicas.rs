@@ -96,7 +96,7 @@ async fn a_folder_follows_its_device_into_another_identity_and_pauses_on_removal
 
     let words = world.dir().join("words");
     fs::write(&words, run(&laptop, "recovery kit")["words"].as_str().unwrap()).unwrap();
-    run(&laptop, &format!("device remove desk --confirm=desk --words-file {}", words.display()));
+    run(&laptop, &format!("device lost desk --confirm=desk --words-file {}", words.display()));
     let is_reported =
         |status: &Json| status["warnings"].to_string().contains("paused: this device");
     eventually(&desk, "status", is_reported).await;

@@ -39,7 +39,7 @@ async fn members_share_a_folder_a_reader_only_receives_and_leaving_keeps_the_fil
     assert!(conflict_copies(&tree).is_empty() && !tree.contains_key("mine.txt"), "{tree:#?}");
 
     // Racing merges leave no document conflicts behind.
-    eventually(&ana, "status", |status| status["conflicts"] == 0).await;
+    eventually(&ana, "status", |status| status["conflicts"].is_null()).await;
     let holdings = ana.status().await.holdings;
     assert!(
         holdings.iter().any(|it| it.kind == "folder" && it.name == "Trip/docs"),

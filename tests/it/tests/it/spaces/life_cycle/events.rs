@@ -103,6 +103,8 @@ async fn export_and_import(scene: &mut Scene) -> String {
             &format!("data import {out}/spaces/{space}/documents.jsonl --space {space}"),
         );
     }
+    run(&scene.ana, &format!("folder add {out}/folders/Papers"));
+    run(&scene.ana, &format!("folder add {out}/spaces/Trip/folders/Photos --space Trip"));
     exported["excluded"].to_string()
 }
 
