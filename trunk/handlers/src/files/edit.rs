@@ -2,7 +2,7 @@
 //! seen without keeping that version's contents, in the new version or in the trash.
 
 use super::content::{Blocks, Sealed};
-use super::folders::{Use, open};
+use super::folders::{Use, check_changeable, open};
 use super::{Writer, device_name, entry, invalid, no_such_path, note_change, parse_path};
 use crate::write::Wait;
 use crate::{Context, Platform};
@@ -54,6 +54,7 @@ pub(crate) async fn put(context: &dyn Context, request: PutRequest) -> Result<En
     let replica = &*context.replica()?;
     let versions = open(context, replica, &request.folder, Use::Write)?;
     let path = parse_path(&request.path)?;
+    check_changeable(context, &path)?;
     let base = request.base.as_deref().map(|id| versions.named(id)).transpose()?;
     let has_contents = !request.parts.is_empty() || !request.data.is_empty();
     if request.directory && (has_contents || base.is_some()) {
@@ -119,6 +120,8 @@ pub(crate) async fn rename(
     let mut targets = Vec::new();
     for source in &sources {
         let target = parse_path(&format!("{to}{}", &source.path.as_str()[from.as_str().len()..]))?;
+        check_changeable(context, &source.path)?;
+        check_changeable(context, &target)?;
         if collides(&existing, &target, source.kind) {
             return Err(taken(&target).hint("delete it first, or choose another name"));
         }
@@ -156,6 +159,7 @@ pub(crate) async fn delete(
         let base = base.id;
         doomed.retain(|version| version.id == base || version.path != path);
     }
+    doomed.iter().try_for_each(|version| check_changeable(context, &version.path))?;
     let mut writer = Writer::new(versions, replica.tick().now_ms);
     let mut changed = Changed::default();
     // Children first, so that an interruption leaves no file in a deleted directory.

@@ -7,7 +7,7 @@ use rhizome_api::files::{CreateRequest, FolderInfo, FoldersAnswer};
 use rhizome_api::{ApiError, Empty, Problem};
 use rhizome_block::SharedSort;
 use rhizome_doc::{Batch, Documents, Mutation};
-use rhizome_files::{APP, FOLDERS, Folder, FolderId, FolderName, KEEP_DAYS_DEFAULT};
+use rhizome_files::{APP, FOLDERS, Folder, FolderId, FolderName, KEEP_DAYS_DEFAULT, RelPath};
 use rhizome_log::Index;
 use rhizome_request::api_error;
 use rhizome_request::walk::Walk;
@@ -108,6 +108,15 @@ pub(super) fn open<'a>(
         return Err(ApiError::new(Problem::FILE_NOT_FOUND, message).hint("rhizome folder list"));
     }
     Ok(Versions::new(replica, id))
+}
+
+/// Keeps apps from changing hidden paths. `.rhizomeignore` decides which private files are
+/// uploaded, and other programs run commands from files such as `.git/config`.
+pub(super) fn check_changeable(context: &dyn Context, path: &RelPath) -> Result<(), ApiError> {
+    context.grant().filter(|_| path.is_hidden()).map_or(Ok(()), |grant| {
+        let message = format!("app {} cannot change the hidden path `{path}`", grant.app);
+        Err(ApiError::new(Problem::NOT_PERMITTED, message))
+    })
 }
 
 pub(super) fn read(index: &dyn Index, id: FolderId) -> Result<Option<Folder>, ApiError> {

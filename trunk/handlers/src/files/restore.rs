@@ -2,14 +2,16 @@
 
 use super::browse::version_and_time;
 use super::edit::{Author, at_path};
-use super::folders::{Use, open};
+use super::folders::{Use, check_changeable, open};
 use super::{Versions, Writer, lineage, no_such_path, note_change, notes, parse_scope};
 use crate::Context;
-use crate::write::Wait;
+use crate::write::{self, Wait};
 use rhizome_api::files::{Changed, RestoreRequest};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::SharedSort;
+use rhizome_doc::Batch;
 use rhizome_files::{Kind, PARENTS_MAX, RelPath, Version};
+use rhizome_request::DEFAULT_APP;
 
 pub(crate) async fn restore(
     context: &dyn Context,
@@ -19,7 +21,16 @@ pub(crate) async fn restore(
     let usage = if request.dry_run { Use::Read } else { Use::Write };
     let versions = open(context, replica, &request.folder, usage)?;
     let scope = parse_scope(&request.path)?;
-    let wanted = wanted(versions, scope.as_ref(), &request)?;
+    let rewind = match request.at_ms.filter(|_| request.version.is_none()) {
+        Some(at_ms) => notes::rewind(versions, scope.as_ref(), at_ms).await?,
+        None => notes::Rewind::default(),
+    };
+    let has_notes = rewind.unchanged > 0 || !rewind.changes.is_empty();
+    let mut wanted = match wanted(versions, scope.as_ref(), &request) {
+        Err(error) if has_notes && error.id == Problem::FILE_NOT_FOUND.id => Vec::new(),
+        other => other?,
+    };
+    wanted.retain(|version| rewind.files.binary_search(&version.file).is_err());
 
     let (mut current, mut files) = (Vec::new(), Vec::new());
     versions.each(&mut |version| {
@@ -32,21 +43,27 @@ pub(crate) async fn restore(
     files.shared_sort_by(Ord::cmp);
     current.shared_sort_by(|a, b| a.path.cmp(&b.path));
 
-    let author = Author::of(replica).await?;
-    let mut writer = Writer::new(versions, author.now_ms);
     let mut changed = Changed { dry_run: request.dry_run, ..Changed::default() };
+    let mut outdated = Vec::new();
     for old in &wanted {
         let there = at_path(&current, &old.path);
         if there.iter().any(|it| it.has_same_contents(old) && it.executable == old.executable) {
             changed.unchanged += u64::from(old.kind != Kind::Directory);
-            continue;
+        } else {
+            check_changeable(context, &old.path)?;
+            note_change(&mut changed, &old.path);
+            outdated.push((old, there));
         }
-        note_change(&mut changed, &old.path);
-        if !request.dry_run {
-            let is_file_in_use = files.binary_search(&old.file).is_ok();
-            let version = restored(&author, old, there, is_file_in_use);
-            writer.push(std::slice::from_ref(&version), &version.parents).await?;
-        }
+    }
+    if request.dry_run {
+        return Ok(changed);
+    }
+
+    let author = Author::of(replica).await?;
+    let mut writer = Writer::new(versions, author.now_ms);
+    for (old, there) in outdated {
+        let version = restored(&author, old, there, files.binary_search(&old.file).is_ok());
+        writer.push(std::slice::from_ref(&version), &version.parents).await?;
     }
     writer.finish(Wait::of(None, None)).await.map(|()| changed)
 }
@@ -99,7 +116,7 @@ fn at_time(
     if found.is_empty() {
         let message = match scope {
             Some(path) if notes::at(versions, path)?.is_some() => {
-                format!("no earlier text of the note `{path}` was kept for that time")
+                format!("this device has no text of the note `{path}` from that time")
             }
             Some(path) => format!("`{path}` did not exist at that time"),
             None => "the folder had no files at that time".to_owned(),

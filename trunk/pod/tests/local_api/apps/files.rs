@@ -81,3 +81,32 @@ async fn an_app_uses_files_only_as_far_as_its_grant_allows() {
     let response = socket.next().await.unwrap().unwrap().into_text().unwrap();
     assert!(response.contains("RZ-0102"), "{response}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_app_cannot_change_hidden_files() {
+    let pod = pod_with_a_port_of_its_own().await;
+    let app = grant(&pod, json!({ "write": [ALL] })).await;
+    call(&app, "files.create", &json!({ "name": "docs" })).await;
+    for (method, path) in
+        [("put", "a"), ("put", "dir/.rhizomeignore"), ("put", ".old"), ("delete", ".old")]
+    {
+        let request = json!({ "folder": "docs", "path": path }).to_string();
+        let response = pod.ask(&format!("files.{method}"), &request).await.unwrap();
+        assert!(response.contains(r#""ok":true"#), "{response}");
+    }
+    for (method, mut request) in [
+        ("files.put", json!({ "path": ".rhizomeignore" })),
+        ("files.put", json!({ "path": ".git/config" })),
+        ("files.move", json!({ "path": "a", "to": ".rhizomeignore" })),
+        ("files.move", json!({ "path": "dir/.rhizomeignore", "to": "b" })),
+        ("files.move", json!({ "path": "dir", "to": "b" })),
+        ("files.delete", json!({ "path": "dir", "recursive": true })),
+        ("files.restore", json!({})),
+    ] {
+        request["folder"] = "docs".into();
+        assert_eq!(call(&app, method, &request).await["error"]["id"], "RZ-0102", "{request}");
+    }
+    let listed = call(&app, "files.list", &json!({ "folder": "docs", "recursive": true })).await;
+    let entries = listed["data"]["entries"].as_array().unwrap();
+    assert_eq!(Vec::from_iter(entries.iter().map(|it| &it["path"])), ["a", "dir/.rhizomeignore"]);
+}
