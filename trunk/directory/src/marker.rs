@@ -80,7 +80,7 @@ pub(crate) fn read(dir: &Dir) -> Result<Option<Marker>, DiskError> {
 
 pub(crate) fn write(dir: &Dir, marker: Marker) -> io::Result<()> {
     if dir.find(STATE_DIRECTORY.as_ref())?.is_none() {
-        dir.create_dir(STATE_DIRECTORY.as_ref())?;
+        dir.create_private_dir(STATE_DIRECTORY.as_ref())?;
         dir.sync()?;
     }
     let (state, text) = (dir.child(STATE_DIRECTORY.as_ref())?, encode(marker));

@@ -45,6 +45,16 @@ fn a_replaced_file_keeps_its_permissions() {
 }
 
 #[test]
+fn other_users_cannot_read_staged_or_displaced_files() {
+    let mut folder = Fixture::new();
+    folder.write("a", "old");
+    folder.replace("a", "new");
+    for name in [".rhizome", ".rhizome/tmp", ".rhizome/displaced"] {
+        assert_eq!(folder.top.join(name).metadata().unwrap().mode() & 0o077, 0, "{name}");
+    }
+}
+
+#[test]
 fn nothing_unexpected_is_overwritten_or_removed() {
     let mut folder = Fixture::new();
     folder.write("a", "old");
