@@ -24,8 +24,8 @@ use plan::{Fault, Plan};
 use run::run;
 use std::ops::Range;
 
-/// Seeds that have found bugs.
-const REGRESSIONS: &[u64] = &[];
+/// Seeds that have found bugs, beyond the default range.
+const REGRESSIONS: &[u64] = &[81, 121, 151, 156, 172, 197, 204, 217, 1994, 2872, 3818, 4428, 6122];
 
 fn is_long() -> bool {
     std::env::var_os("RHIZOME_LONG").is_some()
@@ -101,13 +101,13 @@ fn regression_seeds_keep_the_invariants() {
 
 #[test]
 fn a_crash_at_any_step_keeps_the_invariants() {
-    for seed in 0..if is_long() { 20 } else { 1 } {
+    let (seeds, steps) = if is_long() { (1..7, 100) } else { (1..2, 40) };
+    for seed in seeds {
         let faults = [Fault::Interleaving].into();
-        let steps = (0..if is_long() { 40 } else { 12 }).collect();
-        let plan = Plan { faults, steps, ..Plan::of(seed) };
+        let plan = Plan { faults, steps: (0..steps).collect(), ..Plan::of(seed) };
         let points = run(&plan, false).crash_points;
-        assert!(points > 50, "seed {seed} has only {points} crash points");
-        check((1..=points).map(|point| Plan { crash_at: Some(point), ..plan.clone() }));
+        assert!(points.len() > 50, "seed {seed} has only the crash points {points:?}");
+        check(points.into_iter().map(|point| Plan { crash_at: Some(point), ..plan.clone() }));
     }
 }
 

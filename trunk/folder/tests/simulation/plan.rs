@@ -81,7 +81,7 @@ impl Plan {
         if takes_turns {
             // A device that has lost versions saves its files again, concurrently with the writer.
             faults.remove(&Fault::RestoredPod);
-            // Without the ended versions, a stale disk that joins cannot be told from an edited one.
+            // Without ended versions, a stale disk that joins looks like an edited one.
             if faults.contains(&Fault::LostState) || faults.contains(&Fault::RestoredDisk) {
                 faults.remove(&Fault::Expiry);
             }

@@ -2,6 +2,7 @@
 
 mod deletions;
 mod files;
+mod recovery;
 
 use crate::network::{HOST, Write};
 use crate::oracle::{Line, contents, lines};

@@ -22,12 +22,14 @@ const PASSES_MAX: usize = 1000;
 pub struct Outcome {
     pub violation: Option<Violation>,
     pub trace: Vec<String>,
-    pub crash_points: u64,
+    /// The crash points that the steps passed, without those of settling.
+    pub crash_points: Vec<u64>,
 }
 
 pub fn run(plan: &Plan, traces: bool) -> Outcome {
     let world = RefCell::new(World::new(plan.clone(), traces));
-    let mut run = Run { world: &world, plan, engines: [None, None, None] };
+    let mut run =
+        Run { world: &world, plan, engines: [None, None, None], crash_points: Vec::new() };
     let violation = catch_unwind(AssertUnwindSafe(|| run.all())).err().map(|payload| {
         payload.downcast::<Violation>().map_or_else(
             |panic| {
@@ -38,7 +40,8 @@ pub fn run(plan: &Plan, traces: bool) -> Outcome {
             |violation| *violation,
         )
     });
-    let World { trace, crash_points, .. } = world.into_inner();
+    let crash_points = run.crash_points;
+    let trace = world.into_inner().trace;
     Outcome { violation, trace: trace.unwrap_or_default(), crash_points }
 }
 
@@ -47,6 +50,7 @@ struct Run<'a> {
     plan: &'a Plan,
     /// A stopped pod has none.
     engines: [Option<Engine>; 3],
+    crash_points: Vec<u64>,
 }
 
 impl Run<'_> {
@@ -67,7 +71,9 @@ impl Run<'_> {
                 world.turn = Some((writer, listing(world.files(writer))));
                 trace!(world, writer, "TURN");
             }
+            let passed = self.world.borrow().crash_points;
             self.step(step);
+            self.crash_points.extend(passed + 1..=self.world.borrow().crash_points);
         }
         self.finish();
         self.check_quiet();

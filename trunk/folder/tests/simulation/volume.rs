@@ -224,8 +224,10 @@ impl Volume {
 
     pub fn apply(&mut self, operation: Operation, now_ms: i64) -> Result<(), DiskError> {
         if let Operation::Place(id, path, _) = &operation {
-            let stages = |(other, _): &(Operation, i64)| matches!(other, Operation::Stage(staged, _) if staged == id);
-            assert!(!self.unflushed.iter().any(stages), "{path} is placed before it is flushed");
+            let mut unflushed = self.unflushed.iter().map(|(other, _)| other);
+            let is_unflushed =
+                unflushed.any(|it| matches!(it, Operation::Stage(at, _) if at == id));
+            assert!(!is_unflushed, "{path} is placed before it is flushed");
         }
         self.durable.get_or_insert_with(|| self.files.clone());
         self.files.apply(&operation, now_ms)?;
