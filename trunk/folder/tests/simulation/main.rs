@@ -101,7 +101,7 @@ fn regression_seeds_keep_the_invariants() {
 
 #[test]
 fn a_crash_at_any_step_keeps_the_invariants() {
-    let (seeds, steps) = if is_long() { (1..7, 100) } else { (1..2, 40) };
+    let (seeds, steps) = if is_long() { (1..7, 150) } else { (1..2, 70) };
     for seed in seeds {
         let faults = [Fault::Interleaving].into();
         let plan = Plan { faults, steps: (0..steps).collect(), ..Plan::of(seed) };
