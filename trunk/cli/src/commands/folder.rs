@@ -8,6 +8,7 @@ mod wait;
 use super::snapshot::absolute;
 use crate::context::Context;
 use crate::format::read_span;
+use crate::look::clean_line;
 use crate::progress::Progress;
 use crate::prompt;
 use crate::render::folder as render;
@@ -187,6 +188,11 @@ pub(super) async fn perform(command: FolderCommand, context: &Context) -> Result
             let paths = locate::selection(&paths, at.folder.dir.as_deref().map(Path::new))?;
             let request = OnlyRequest { folder: at.key(), paths };
             at.show::<api::FolderOnly>(&request, context, render::selected).await?;
+            for path in &request.paths {
+                if !at.has(path).await && !context.json {
+                    context.warn(&clean_line(&format!("the folder has no `{path}` yet")));
+                }
+            }
         }
         C::History { path } => history::versions(&path, context).await?,
         C::Trash { folder } => history::trash(&folder, context).await?,
@@ -207,7 +213,8 @@ fn request(at: &Location) -> FolderRequest {
 async fn add(args: AddArgs, context: &Context) -> Result<(), ApiError> {
     let dir = locate::resolve(Path::new(&absolute(&args.directory)?));
     // A link to a directory gives the folder the name that the user typed.
-    let typed = args.directory.file_name().and_then(|name| name.to_str()).map(str::to_owned);
+    let typed = args.directory.file_name().filter(|name| dir.file_name() != Some(name));
+    let typed = typed.and_then(|name| name.to_str()).map(str::to_owned);
     let request = AddRequest {
         only: locate::selection(&args.only, Some(&dir))?,
         dir: absolute(&dir)?,

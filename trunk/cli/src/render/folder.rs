@@ -139,7 +139,8 @@ fn details(folder: &FolderStatus, look: &Look) -> String {
         _ => {}
     }
     let lines: String = lines.iter().map(|line| format!("  {}\n", clean_line(line))).collect();
-    format!("{}\n{lines}{}", format!("{name}  {dir}").trim_end(), problems(folder, look))
+    let title = format!("{name}  {dir}");
+    format!("{}\n{lines}{}{}", title.trim_end(), left_out(folder), problems(folder, look))
 }
 
 /// The response to `folder wait`.
@@ -170,24 +171,37 @@ fn problems(folder: &FolderStatus, look: &Look) -> String {
         out += &format!("  To delete them: {}\n", clean_line(&command("confirm", folder)));
         out += &format!("  To keep them:   {}\n", clean_line(&command("restore", folder)));
     }
-    if folder.skipped_count > 0 {
-        let lines = folder.skipped.iter().take(PATHS_SHOWN).map(|it| {
-            format!(
-                "{} {}: {}",
-                if it.failed { "failed: " } else { "skipped:" },
-                it.path,
-                it.reason
-            )
-        });
-        let title = counted(folder.skipped_count, "path is", "paths are") + " not synced:";
-        out += &problem(&title, &with_rest(lines.collect(), folder.skipped_count), look);
+    let (failed, total) = skipped(folder, true);
+    if total > 0 {
+        out += &problem(&format!("{} failed:", counted(total, "path", "paths")), &failed, look);
     }
     if folder.conflicts > 0 {
         let title = counted(folder.conflicts, "conflict copy", "conflict copies");
-        let advice = "Look for `(conflict ` in file names, take what you need, and delete them.";
-        out += &problem(&title, &[advice.to_owned()], look);
+        let dir = folder.dir.as_deref();
+        let find = dir.map(|dir| format!("find {} -name '* (conflict *'", word(dir)));
+        let title = format!("{title}: take what you need, then delete the copy.");
+        out += &problem(&title, find.as_slice(), look);
     }
     out
+}
+
+/// The paths that rules leave out, or that are on their way. They need no action.
+fn left_out(folder: &FolderStatus) -> String {
+    let lines = skipped(folder, false).0;
+    lines.iter().map(|line| format!("  skipped {}\n", clean_line(line))).collect()
+}
+
+/// Lines for the failed paths or for the other skipped ones, and the number of such paths.
+fn skipped(folder: &FolderStatus, failed: bool) -> (Vec<String>, u64) {
+    let failures = folder.skipped.iter().filter(|it| it.failed).count();
+    // Failures are listed first, so the paths beyond the list count as its last one does.
+    let failures = match folder.skipped.last() {
+        Some(last) if last.failed => folder.skipped_count,
+        _ => failures as u64,
+    };
+    let total = if failed { failures } else { folder.skipped_count.saturating_sub(failures) };
+    let chosen = folder.skipped.iter().filter(|it| it.failed == failed).take(PATHS_SHOWN);
+    (with_rest(chosen.map(|it| format!("{}: {}", it.path, it.reason)).collect(), total), total)
 }
 
 fn pause(folder: &FolderStatus, look: &Look) -> String {
@@ -292,6 +306,10 @@ mod tests {
     use expect_test::expect;
     use rhizome_api::folder::{HeldDeletions, Progress, Skipped};
 
+    fn ignored() -> Skipped {
+        Skipped { path: ".git".to_owned(), reason: "ignored".to_owned(), failed: false }
+    }
+
     fn folders() -> ListAnswer {
         let docs = FolderStatus {
             name: "My docs".to_owned(),
@@ -305,8 +323,11 @@ mod tests {
         let reason = "name collides with a.txt".to_owned();
         let troubled = FolderStatus {
             held: Some(HeldDeletions { outgoing: 30, incoming: 0, paths: vec!["a".to_owned()] }),
-            skipped: vec![Skipped { path: "A\u{1b}.txt".to_owned(), reason, failed: true }],
-            skipped_count: 1,
+            skipped: vec![
+                Skipped { path: "A\u{1b}.txt".to_owned(), reason, failed: true },
+                ignored(),
+            ],
+            skipped_count: 2,
             ..docs.clone()
         };
         let progress =
@@ -323,13 +344,14 @@ mod tests {
         expect![[r#"
             My docs  /media/docs
               deletions held · 1 200 files, 2.0 KiB
+              skipped .git: ignored
             ! Deletions are held: 30 files gone from this disk but still on your other devices.
               a
               … and 29 more; see --json
               To delete them: rhizome folder confirm 'My docs'
               To keep them:   rhizome folder restore 'My docs'
-            ! 1 path is not synced:
-              failed:  A\u{1b}.txt: name collides with a.txt
+            ! 1 path failed:
+              A\u{1b}.txt: name collides with a.txt
 
             My docs  /media/docs
               syncing · 1 200 files, 2.0 KiB
@@ -347,6 +369,15 @@ mod tests {
         .assert_eq(&status(&folders(), &Look::bare()));
         let attention: Vec<_> = folders().folders.iter().map(needs_attention).collect();
         assert_eq!(attention, [true, false, true, false]);
+    }
+
+    #[test]
+    fn ignored_paths_are_no_problem_after_a_wait() {
+        let troubled = folders().folders.remove(0);
+        let folder =
+            FolderStatus { held: None, skipped: vec![ignored()], skipped_count: 1, ..troubled };
+        let text = waited(&ListAnswer { folders: vec![folder] }, &Look::bare());
+        assert_eq!(text, "✔ My docs is in sync: 1 200 files, 2.0 KiB.\n");
     }
 
     #[test]

@@ -233,7 +233,7 @@ async fn an_export_has_the_current_files_of_each_folder_vault_and_space() {
     files.write("deleted.txt", "deleted");
     std::fs::create_dir(files.path("empty")).unwrap();
     symlink("../..", files.path("up")).unwrap();
-    vault.write("daily/soup.md", "---\r\ntags: [food]\r\n---\r\n# Soup\r\n");
+    vault.write("daily/soup.md", "\u{feff}---\r\ntags: [food]\r\n---\r\n# Soup\r\n");
     vault.write("soup.png", [0, 1, 2]);
     shared.write("plan.txt", "Rome");
     device.add(&[]);
@@ -256,10 +256,17 @@ async fn an_export_has_the_current_files_of_each_folder_vault_and_space() {
     assert_eq!(tree("folders/vault"), vault.tree());
     assert_eq!(tree("spaces/Trip/folders/shared"), shared.tree());
     assert!(!out.path("files").exists(), "earlier versions are not exported");
+
+    // Notes have no current version, yet a copy of an earlier time has them, and no later ones.
+    let (before, then) = (vault.tree(), now());
+    vault.write("later.md", "# Later");
+    let copy = Dir::create(world.dir().join("copy"));
+    device.folder(&["restore", "vault", "--at", &then, "--to", copy.as_str()]);
+    assert_eq!(copy.tree(), before);
 }
 
 /// The time with milliseconds, as `--at` takes it. Later versions have a later time.
-fn now() -> String {
+pub(super) fn now() -> String {
     let now_ms = rhizome_pod::now_ms();
     while rhizome_pod::now_ms() == now_ms {
         std::thread::yield_now();

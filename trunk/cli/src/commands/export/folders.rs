@@ -3,20 +3,21 @@
 use super::target::{Renamed, Target, unwritten};
 use super::{Exported, fields};
 use crate::context::Context;
+use crate::platform::{make_executable, make_link};
 use crate::progress::Progress;
 use data_encoding::{BASE64, HEXLOWER};
-use rhizome_api::data::{ExportEvent, ExportRequest};
+use rhizome_api::data::{ExportDocument, ExportEvent, ExportRequest, GetRequest};
 use rhizome_api::files::{Entry, Kind, ListRequest, ReadRequest};
 use rhizome_api::import::Item;
 use rhizome_api::{self as api, ApiError, Empty, Problem};
-use rhizome_files::{PATH_BYTES_MAX, RelPath};
+use rhizome_files::{NOTES, PATH_BYTES_MAX, RelPath};
 use rhizome_import::{disk_path, note_path, note_text};
 use rhizome_pod::{Client, DEFAULT_APP, Next};
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
 use std::fs::{self, File};
-use std::io::{self, Write};
+use std::io::Write;
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -83,7 +84,7 @@ pub(super) async fn write(
     for folder in folders {
         let mut sources = list(client, &folder.id, "", None).await?;
         if folder.notes {
-            add_notes(client, "", &mut sources).await?;
+            add_notes(client, "", None, &mut sources).await?;
         }
         let to = copier.directory(&format!("{FOLDERS}/{}", folder.name))?;
         let copied = copier.write(client, &folder.id, &sources, &to, context).await?;
@@ -117,30 +118,54 @@ pub(crate) async fn list(
 }
 
 /// Adds the notes of a vault that are at or below `path`, unless a version has their path.
+///
+/// With `at_ms` it adds only notes that have not changed since, and returns those that have.
 pub(crate) async fn add_notes(
     client: &Client,
     path: &str,
+    at_ms: Option<u64>,
     sources: &mut Vec<Source>,
-) -> Result<(), ApiError> {
+) -> Result<Vec<Item>, ApiError> {
     let taken: BTreeSet<String> = sources.iter().map(|it| it.entry.path.clone()).collect();
     let app = Some(DEFAULT_APP.to_owned());
-    let request = ExportRequest { app, collection: Some("notes".to_owned()) };
+    let request = ExportRequest { app, collection: Some(NOTES.to_owned()) };
     let mut events = client.stream::<api::DataExport>(&request).await?;
+    let mut changed = Vec::new();
     while let Next::Event(ExportEvent::Document(document)) = events.next().await? {
-        let (fields, _) = fields::of(&document)?;
-        let has_text = fields.get("body").is_some_and(|body| body.as_text().is_some());
-        let Some(note) = note_path(&fields).and_then(|it| RelPath::parse(&it).ok()) else {
+        let Some(source) = note_file(&document)? else { continue };
+        if !Path::new(&source.entry.path).starts_with(path) || taken.contains(&source.entry.path) {
+            continue;
+        }
+        let Some(at_ms) = at_ms else {
+            sources.push(source);
             continue;
         };
-        let is_wanted = Path::new(note.as_str()).starts_with(path) && !note.is_hidden();
-        if has_text && is_wanted && !taken.contains(note.as_str()) {
-            let text = note_text(&fields, &[]);
-            let (path, bytes) = (note.to_string(), text.len() as u64);
-            let entry = Entry { path, bytes, ..Entry::default() };
-            sources.push(Source { entry, text: Some(text) });
+        let request = GetRequest { path: document.path, ..GetRequest::default() };
+        let note = client.call::<api::DataGet>(&request).await?.0.document;
+        if note.updated_ms.is_some_and(|updated_ms| updated_ms <= at_ms) {
+            sources.push(source);
+        } else if note.created_ms.is_none_or(|created_ms| created_ms <= at_ms) {
+            let reason = "the note's text of that time can only be restored without --to";
+            changed.push(Item { path: source.entry.path, reason: reason.to_owned() });
         }
     }
-    Ok(())
+    Ok(changed)
+}
+
+/// The file that a vault has for a note, if it has one.
+fn note_file(document: &ExportDocument) -> Result<Option<Source>, ApiError> {
+    let (fields, _) = fields::of(document)?;
+    let has_text = fields.get("body").is_some_and(|body| body.as_text().is_some());
+    let is_markdown = |path: &RelPath| {
+        Path::new(path.name()).extension().is_some_and(|it| it.eq_ignore_ascii_case("md"))
+    };
+    let path = note_path(&fields).and_then(|path| RelPath::parse(&path).ok());
+    Ok(path.filter(|path| has_text && is_markdown(path) && !path.is_hidden()).map(|path| {
+        let mark = if document.fields["byteOrderMark"] == true { "\u{feff}" } else { "" };
+        let text = format!("{mark}{}", note_text(&fields, &[]));
+        let entry = Entry { path: path.to_string(), bytes: text.len() as u64, ..Entry::default() };
+        Source { entry, text: Some(text) }
+    }))
 }
 
 /// Writes files into a [`Target`], which never overwrites one.
@@ -275,33 +300,6 @@ async fn download(
         return Ok(());
     }
     Err(ApiError::new(Problem::DAMAGED, "the contents do not match the version's checksum"))
-}
-
-#[cfg(unix)]
-fn make_executable(file: &File) -> io::Result<()> {
-    use std::os::unix::fs::PermissionsExt;
-    let mode = file.metadata()?.permissions().mode();
-    file.set_permissions(fs::Permissions::from_mode(mode | ((mode & 0o444) >> 2)))
-}
-
-#[cfg(not(unix))]
-fn make_executable(_: &File) -> io::Result<()> {
-    Ok(())
-}
-
-/// Replaces a placeholder with its link. It stays if the disk or the target allows no link.
-#[cfg(unix)]
-fn make_link(path: &Path) -> io::Result<()> {
-    use std::os::unix::ffi::OsStrExt;
-    let target = fs::read(path)?;
-    fs::remove_file(path)?;
-    let linked = std::os::unix::fs::symlink(std::ffi::OsStr::from_bytes(&target), path);
-    linked.or_else(|_| File::create_new(path)?.write_all(&target))
-}
-
-#[cfg(not(unix))]
-fn make_link(_: &Path) -> io::Result<()> {
-    Ok(())
 }
 
 #[cfg(unix)]

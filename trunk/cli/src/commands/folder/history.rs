@@ -11,6 +11,7 @@ use crate::prompt;
 use crate::render::folder::{self as render, history as table};
 use clap::Args;
 use rhizome_api::files::{Changed, Kind, Page, PageRequest, RestoreRequest, StatRequest};
+use rhizome_api::import::Item;
 use rhizome_api::{self as api, ApiError, Exit, Method, Problem, folder, word};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -193,7 +194,7 @@ async fn copy(
     to: &Path,
     context: &Context,
 ) -> Result<Exit, ApiError> {
-    let mut sources = select(at, request).await?;
+    let (mut sources, omitted) = select(at, request).await?;
     let directory = format!("{}/", at.path);
     for Source { entry, .. } in &mut sources {
         let path = match entry.path.strip_prefix(directory.trim_start_matches('/')) {
@@ -216,14 +217,20 @@ async fn copy(
         copied.renamed = std::mem::take(&mut target.renamed);
         target.finish().await?;
     }
+    copied.skipped.extend(omitted);
     copied.to = absolute(to)?;
     let text = table::copied(&copied, request, &context.data);
     context.show_local(COPY, &copied, &[], &text);
     Ok(if copied.skipped.is_empty() { Exit::Ok } else { Exit::Partial })
 }
 
-/// The files that a request selects, without the directory that it names.
-async fn select(at: &Location, request: &RestoreRequest) -> Result<Vec<Source>, ApiError> {
+/// The files that a request selects, without the directory that it names, and the notes whose text
+/// of that time no version has.
+async fn select(
+    at: &Location,
+    request: &RestoreRequest,
+) -> Result<(Vec<Source>, Vec<Item>), ApiError> {
+    let mut omitted = Vec::new();
     let mut sources = match (&request.version, request.at_ms) {
         (None, None) => {
             let trash = all_pages::<api::FilesTrash>(at).await?.entries;
@@ -239,21 +246,21 @@ async fn select(at: &Location, request: &RestoreRequest) -> Result<Vec<Source>, 
             };
             // A note that has not changed since then has no version.
             if at.folder.notes {
-                add_notes(&at.client, &at.path, &mut sources).await?;
+                omitted = add_notes(&at.client, &at.path, request.at_ms, &mut sources).await?;
             }
             sources
         }
     };
     sources.retain(|it| it.entry.kind != Kind::Directory || it.entry.path != at.path);
-    if sources.is_empty() {
+    if sources.is_empty() && omitted.is_empty() {
         let (state, hint) = match request.at_ms {
-            Some(_) => ("had no files at that time", "a later time"),
+            Some(_) => ("had no files at that time", "rhizome folder history PATH"),
             None => ("has no deleted files", "… --at TIME"),
         };
         let message = format!("nothing to restore: {} {state}", at.shown());
         return Err(ApiError::new(Problem::FILE_NOT_FOUND, message).hint(hint));
     }
-    Ok(sources)
+    Ok((sources, omitted))
 }
 
 async fn versions_at(at: &Location, request: &RestoreRequest) -> Result<Vec<Source>, ApiError> {

@@ -3,8 +3,9 @@
 use super::wait;
 use crate::context::Context;
 use crate::look::Look;
+use rhizome_api::files::StatRequest;
 use rhizome_api::folder::FolderStatus;
-use rhizome_api::{ApiError, Empty, FolderList, Method, Problem, word};
+use rhizome_api::{ApiError, Empty, FilesStat, FolderList, Method, Problem, word};
 use rhizome_files::{FolderName, RelPath};
 use rhizome_pod::Client;
 use std::path::{Component, Path, PathBuf};
@@ -57,6 +58,15 @@ impl Location {
             self.folder = folder;
         }
         Ok(self)
+    }
+
+    /// Whether `path` is in the folder or on its disk.
+    pub(super) async fn has(&self, path: &str) -> bool {
+        let on_disk = self.folder.dir.as_ref().map(|dir| Path::new(dir).join(path));
+        let (folder, path) = (self.folder.id.clone(), path.to_owned());
+        let request = StatRequest { folder, path, ..StatRequest::default() };
+        on_disk.is_some_and(|path| path.symlink_metadata().is_ok())
+            || self.client.call::<FilesStat>(&request).await.is_ok()
     }
 
     /// Names the folder in a `folder.*` request. Ids repeat across spaces; directories do not.

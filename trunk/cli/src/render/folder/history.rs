@@ -12,6 +12,9 @@ use std::collections::BTreeSet;
 
 /// The response to `folder history`.
 pub(crate) fn versions(page: &Page, look: &Look) -> String {
+    if page.entries.is_empty() && !look.plain {
+        return "No earlier versions.\n".to_owned();
+    }
     let replaced: BTreeSet<&String> = page.entries.iter().flat_map(|it| &it.parents).collect();
     let mut table = Table::new(&["version", "saved", "device", "size", "state", "path"]);
     for entry in &page.entries {
@@ -92,7 +95,8 @@ pub(crate) fn copied(copied: &Copied, request: &RestoreRequest, look: &Look) -> 
     let (files, size) = (counted(copied.files, "file", "files"), bytes(copied.bytes));
     let what = format!("{files} ({size}){} to {}", as_of(request), copied.to);
     if request.dry_run {
-        return format!("This would write {}.\nDry run: nothing was changed.\n", clean_line(&what));
+        let (omitted, what) = (changes(&[], &copied.skipped, look), clean_line(&what));
+        return format!("{omitted}This would write {what}.\nDry run: nothing was changed.\n");
     }
     changes(&copied.renamed, &copied.skipped, look) + &done(&format!("Wrote {what}."), look)
 }
