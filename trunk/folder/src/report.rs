@@ -165,7 +165,7 @@ pub enum Reason {
     #[error("symbolic links and hidden names do not sync in a space")]
     NotInSpaces,
     /// It was changed locally, and this device may not write to the space.
-    #[error("changed on this device, which can only read the space")]
+    #[error("changed on this device, which can only read the space; move it out of the folder")]
     ReadOnly,
     /// It changes so often that its next version is delayed.
     #[error("changes too often; its next version is delayed")]

@@ -123,6 +123,12 @@ impl Known {
         self.space.as_ref().map(|(id, _)| id.as_str())
     }
 
+    /// Its name for messages: `NAME`, or `SPACE/NAME`.
+    pub fn label(&self) -> String {
+        let space = self.space.as_ref().map(|(_, name)| format!("{name}/"));
+        format!("{}{}", space.unwrap_or_default(), self.folder.name)
+    }
+
     /// The arguments that name it in a command.
     pub fn argument(&self) -> String {
         let space = self.space.as_ref().map(|(_, name)| format!(" --space {}", word(name)));

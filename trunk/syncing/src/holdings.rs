@@ -28,10 +28,9 @@ pub(crate) async fn list(node: &Node, identity: &Arc<Identity>) -> Result<Vec<Ho
         false => Vec::new(),
     };
     let holding = |known: &Known| {
-        let (id, name) = (known.folder.id(), &known.folder.name);
-        let Some((space_id, space_name)) = &known.space else {
-            let (id, name) = (id.to_string(), name.to_string());
-            return Holding::new(FOLDER, id, name, own.clone(), Backup::InIdentity);
+        let (id, name) = (known.folder.id(), known.label());
+        let Some(space_id) = known.space_id() else {
+            return Holding::new(FOLDER, id.to_string(), name, own.clone(), Backup::InIdentity);
         };
         let space = spaces.iter().find(|space| space.id() == space_id);
         let copies = space.map_or(Copies::Unknown(NO_SPACE.to_owned()), |it| it.copies().clone());
@@ -41,8 +40,7 @@ pub(crate) async fn list(node: &Node, identity: &Arc<Identity>) -> Result<Vec<Ho
             Some(Backup::Excluded(why) | Backup::Missing(why)) => Backup::Excluded(why.clone()),
             None => Backup::Excluded(NO_SPACE.to_owned()),
         };
-        let (id, name) = (format!("{space_id}/{id}"), format!("{space_name}/{name}"));
-        Holding::new(FOLDER, id, name, copies, backup)
+        Holding::new(FOLDER, format!("{space_id}/{id}"), name, copies, backup)
     };
     let with_findings = |known: &Known| {
         let holding = holding(known);

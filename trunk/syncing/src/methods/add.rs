@@ -1,20 +1,21 @@
 //! `folder.add`: checks a directory, then previews or starts its sync.
 
-use super::selection;
-use crate::catalog::Known;
+use super::{forget, selection};
+use crate::catalog::{self, Known};
 use crate::folders::Folders;
-use crate::list::{Entry, Key};
+use crate::list::{Entry, Key, List};
 use crate::store::Condition;
 use crate::worker::{self, Blocked};
 use rhizome_api::folder::{AddAnswer, AddRequest, FolderStatus, Preview};
-use rhizome_api::{ApiError, Problem};
+use rhizome_api::{ApiError, Problem, word};
 use rhizome_directory::{Directory, read_marker};
-use rhizome_files::Folder;
+use rhizome_files::{Folder, FolderId};
 use rhizome_folder::{Action, Config, Disk, Engine, Marker, Observer, Pause};
 use rhizome_handlers::files::{find_folder, folder_name, save_folder};
 use rhizome_home::blocking::block_in_place;
 use rhizome_node::{Caller, Identity, Node, api_error};
 use rhizome_space::keyring;
+use rhizome_store::create_private_folder;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -25,17 +26,14 @@ use std::time::Duration;
 const COMPLETE_WAIT: Duration = Duration::from_secs(10);
 
 pub(crate) async fn add(caller: &Caller, request: AddRequest) -> Result<AddAnswer, ApiError> {
-    let (node, replica) = (caller.node(), caller.identity()?);
-    let (folders, mut entry) = (Folders::of(node), entry_of(caller, &request)?);
-    let is_complete = replica.handle.until(rhizome_replica::Replica::is_as_far_as_its_admission);
+    let (node, target) = (caller.node(), caller.identity()?);
+    let (folders, wanted) = (Folders::of(node), entry_of(caller, &request)?);
+    let is_complete = target.handle.until(rhizome_replica::Replica::is_as_far_as_its_admission);
     drop(tokio::time::timeout(COMPLETE_WAIT, is_complete).await);
 
     let editing = folders.lock().await;
-    let pod = resolve(node.dir()).map_err(|error| unusable(node.dir(), &error))?;
-    if let Some(existing) = folders.checked_list()?.check(&entry, &pod)? {
-        let only = if entry.only.is_empty() { existing.only.clone() } else { entry.only };
-        entry = Entry { only, notes: entry.notes || existing.notes, ..existing.clone() };
-    }
+    let (mut entry, moved) = block_in_place(|| identify(caller, wanted, request.name.is_some()))?;
+    let replica = worker::replica_of(node, &entry)?;
     let (stored, condition) =
         (find_folder(&*replica, &entry.id().to_string())?, Condition::of(&replica).await?);
     let mut folder = stored.clone().unwrap_or_else(|| Folder::new(entry.name.clone()));
@@ -63,6 +61,9 @@ pub(crate) async fn add(caller: &Caller, request: AddRequest) -> Result<AddAnswe
     block_in_place(|| mark(node, &entry, is_listed))?;
     if is_new {
         save_folder(&*replica, &known.folder).await?;
+    }
+    if let Some(moved) = &moved {
+        forget(node, moved).await?;
     }
     folders.change(|entries| {
         entries.retain(|other| other.key != entry.key);
@@ -102,6 +103,67 @@ fn entry_of(caller: &Caller, request: &AddRequest) -> Result<Entry, ApiError> {
     })
 }
 
+/// Decides which folder a directory belongs to. Returns its entry, and the entry that this replaces
+/// if the directory was moved. A moved directory joins afresh, because it may be a partial copy.
+fn identify(
+    caller: &Caller,
+    mut entry: Entry,
+    is_named: bool,
+) -> Result<(Entry, Option<Entry>), ApiError> {
+    let node = caller.node();
+    let mut list = List::clone(&*Folders::of(node).checked_list()?);
+    let marked = |dir: &Path| read_marker(dir).ok().flatten().map(|marker| marker.folder);
+    let marker = marked(&entry.dir);
+    let has_moved = |old: &Entry| {
+        (old.identity == entry.identity && Some(old.id()) == marker && marked(&old.dir) != marker)
+            && (!is_named || old.name == entry.name)
+            && (entry.space.is_none() || old.space == entry.space)
+    };
+    let moved = list.folders.iter().position(has_moved).map(|at| list.folders.remove(at));
+    let pod = resolve(node.dir()).map_err(|error| unusable(node.dir(), &error))?;
+    if let Some(old) = &moved {
+        (entry.name, entry.space) = (old.name.clone(), old.space.clone());
+    }
+    let repeated = list.check(&entry, &pod)?;
+    match repeated.or(moved.as_ref()) {
+        Some(old) if entry.only.is_empty() => entry.only.clone_from(&old.only),
+        None if !is_named => check_unambiguous(caller, &entry, marker)?,
+        _ => {}
+    }
+    if let Some(same) = repeated {
+        (entry.key, entry.paused) = (same.key, same.paused);
+    }
+    Ok((entry, moved))
+}
+
+/// Refuses to create a folder from a directory's name if the user probably means an existing one.
+/// Folders cannot be deleted, so that mistake would last.
+fn check_unambiguous(
+    caller: &Caller,
+    entry: &Entry,
+    marker: Option<FolderId>,
+) -> Result<(), ApiError> {
+    let known = catalog::all(caller.node(), &caller.person()?)?;
+    let is_it =
+        |it: &Known| it.folder.name == entry.name && it.space_id() == entry.space.as_deref();
+    if known.iter().any(is_it) {
+        return Ok(());
+    }
+    let is_meant = |it: &&Known| {
+        Some(it.folder.id()) == marker || entry.space.is_none() && it.folder.name == entry.name
+    };
+    let Some(meant) = known.iter().find(is_meant) else { return Ok(()) };
+    let (dir, name) = (entry.dir.to_string_lossy(), entry.name.as_str());
+    let message = format!("cannot tell whether {dir} should join the folder {}", meant.label());
+    let hint = format!(
+        "to create a separate folder, add --name {}; to join: rhizome folder add {} --name {}",
+        word(name),
+        word(&dir),
+        meant.argument()
+    );
+    Err(ApiError::new(Problem::USAGE, message).hint(hint))
+}
+
 /// The canonical form of a path whose last components need not exist.
 fn resolve(path: &Path) -> io::Result<PathBuf> {
     match (path.canonicalize(), path.parent().zip(path.file_name())) {
@@ -129,7 +191,8 @@ fn check_allowed(entry: &Entry, condition: &Condition, is_new: bool) -> Result<(
 
 /// Creates the directory and its marker. A directory that syncs already keeps its marker.
 fn mark(node: &Node, entry: &Entry, is_listed: bool) -> Result<(), ApiError> {
-    std::fs::create_dir_all(&entry.dir).map_err(|error| unusable(&entry.dir, &error))?;
+    // Permissions do not sync, so a new directory must not expose files that were private.
+    create_private_folder(&entry.dir).map_err(|error| unusable(&entry.dir, &error))?;
     let found = read_marker(&entry.dir).ok().flatten();
     if is_listed && found.is_some_and(|marker| marker.folder == entry.id()) {
         return Ok(());

@@ -95,8 +95,8 @@ impl Blocked {
         let space = entry.space.as_ref().map(|id| format!(" --space {id}")).unwrap_or_default();
         let hint = match pause {
             Pause::MarkerMissing => format!(
-                "mount the disk, or start afresh: rhizome folder add {} --name {name}{space}",
-                word(&dir)
+                "mount the disk; if you moved the directory or want a new copy: \
+                 rhizome folder add DIR --name {name}{space}"
             ),
             Pause::Disk(_) => format!("check the permissions and free space of {}", word(&dir)),
             Pause::Incomplete => "bring another device or the cloud peer online".to_owned(),

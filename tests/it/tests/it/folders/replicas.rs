@@ -105,9 +105,9 @@ async fn a_folder_follows_its_device_into_another_identity_and_pauses_on_removal
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn overlaps_and_files_beyond_the_quota_are_refused_and_the_rest_continues() {
+async fn a_moved_directory_continues_and_overlaps_and_files_over_quota_are_refused() {
     let world = World::new();
-    let (laptop, desk, cloud) = pair(&world).await;
+    let (mut laptop, desk, cloud) = pair(&world).await;
     let link = world.dir().join("link");
     std::os::unix::fs::symlink(&laptop.files.root, &link).unwrap();
     for dir in [link.join("inner"), laptop.dir.join("inner"), world.dir().to_owned()] {
@@ -115,6 +115,19 @@ async fn overlaps_and_files_beyond_the_quota_are_refused_and_the_rest_continues(
         assert!(error.to_string().contains("overlaps"), "{error}");
     }
     assert!(laptop.files.tree().is_empty());
+
+    // A moved directory continues its folder, and a copy does not silently become a new one.
+    laptop.files.write("moving", "moving");
+    laptop.folder(&["wait"]);
+    let [moved, copy] = ["moved", "copy"].map(|name| world.dir().join(name));
+    fs::rename(&laptop.files.root, &moved).unwrap();
+    laptop.files.root = moved;
+    assert_eq!(laptop.folder(&["add", laptop.files.as_str()])["folder"]["name"], FOLDER);
+    laptop.folder(&["wait"]);
+    assert_eq!(laptop.versions().await.len(), 1);
+    fs::create_dir_all(copy.join(".rhizome")).unwrap();
+    fs::copy(laptop.files.path(".rhizome/id"), copy.join(".rhizome/id")).unwrap();
+    refused(&laptop, &format!("folder add {}", copy.display()), 2, "should join the folder docs");
 
     limit(&cloud, 8 << 20).await;
     let has_quota = |peers: &Json| peers["peers"][0]["quota_bytes"].is_u64();

@@ -1,7 +1,7 @@
 //! A folder in a space, between several people.
 
 use super::harness::{Device, FOLDER, conflict_copies, converge};
-use crate::spaces::{admit, eventually, person, run, trip};
+use crate::spaces::{admit, eventually, person, refused, run, trip};
 use crate::support::World;
 
 const TRIP: &[&str] = &["--space", "Trip"];
@@ -18,6 +18,8 @@ async fn members_share_a_folder_a_reader_only_receives_and_leaving_keeps_the_fil
     ana.files.write("plan.txt", "day 1\n\nday 2\n\nday 3\n");
     ana.add(TRIP);
     tokio::join!(ben.join(TRIP), cleo.join(TRIP));
+    let private = format!("folder add {}", world.dir().join(FOLDER).display());
+    refused(&ben, &private, 2, "--space Trip");
     ben.files.write("photos/rome.jpg", [7; 50_000]);
     ana.files.receives("photos/rome.jpg", [7; 50_000]).await;
     converge(&[&ana.files, &ben.files, &cleo.files]).await;
