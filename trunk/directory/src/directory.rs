@@ -30,6 +30,8 @@ pub struct Directory {
     state_file: PathBuf,
     attached: Attached,
     rules: Option<Arc<Rules>>,
+    /// The rules that a dry run adds to those on the disk.
+    assumed_rules: Vec<u8>,
     watcher: Option<Watcher>,
 }
 
@@ -52,7 +54,8 @@ impl Directory {
     /// tree, in an existing directory outside the folder.
     #[must_use]
     pub fn new(path: PathBuf, state_file: PathBuf) -> Self {
-        Self { path, state_file, attached: Attached::default(), rules: None, watcher: None }
+        let (attached, assumed_rules) = Default::default();
+        Self { path, state_file, attached, rules: None, assumed_rules, watcher: None }
     }
 
     /// Watches the directories that scans visit from the next full scan on. Calls `wake`, possibly
@@ -103,7 +106,10 @@ impl Directory {
 
     fn load_rules(&mut self, root: &Root) -> Result<Arc<Rules>, DiskError> {
         let known = self.rules.take();
-        let source = Rules::read(&root.dir)?;
+        let mut source = Rules::read(&root.dir)?;
+        if !self.assumed_rules.is_empty() {
+            source.extend(b"\n".iter().chain(&self.assumed_rules));
+        }
         let rules = match known {
             Some(rules) if rules.source() == source => rules,
             _ => Arc::new(Rules::compile(source)?),
@@ -204,6 +210,10 @@ impl Disk for Directory {
             let _ = self.open().and_then(|root| self.load_rules(&root));
         }
         self.rules.as_ref().is_none_or(|rules| rules.covers(path, kind == Kind::Directory))
+    }
+
+    fn assume_rules(&mut self, rules: &[u8]) {
+        (self.assumed_rules, self.rules) = (rules.to_vec(), None);
     }
 
     fn read(

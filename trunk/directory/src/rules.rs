@@ -5,10 +5,8 @@ use crate::platform::Dir;
 use ignore::gitignore::{Gitignore, GitignoreBuilder};
 use rhizome_files::RelPath;
 use rhizome_folder::DiskError;
+pub use rhizome_folder::IGNORE_FILE;
 use std::path::Path;
-
-/// The file of ignore rules, in gitignore syntax. It syncs like any other file.
-pub const IGNORE_FILE: &str = ".rhizomeignore";
 
 /// The rules that precede those of [`IGNORE_FILE`], which can negate them with `!`.
 ///

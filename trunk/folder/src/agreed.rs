@@ -145,8 +145,8 @@ impl Agreed {
         Self { header, entries, files: 0, bytes: 0, stored: None, unsaved }
     }
 
-    /// Reads a state file, except for a last frame that a crash has torn. After damage to an earlier
-    /// frame, the frames before it would describe files that have changed since.
+    /// Reads a state file, except for a last frame that a crash has torn. After damage to an
+    /// earlier frame, the frames before it would describe files that have changed since.
     pub fn decode(mut bytes: &[u8]) -> Option<Self> {
         let mut agreed = Self::new(FolderId([0; 16]), 0);
         let (mut records, mut is_complete) = (0, false);

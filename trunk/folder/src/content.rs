@@ -61,6 +61,21 @@ impl<'a> LocalFile<'a> {
         })
     }
 
+    /// Asks the store whether it would merge this file into the note at its path.
+    pub fn would_merge(
+        self,
+        disk: &mut dyn Disk,
+        store: &mut dyn Store,
+        observer: &mut dyn Observer,
+    ) -> Result<bool, Failure> {
+        let (mtime_ms, mut merges) = (self.found.stamp.mtime_ns.div_euclid(1_000_000), false);
+        self.read(disk, observer, |reader| {
+            merges = store.would_merge(self.path, mtime_ms, reader)?;
+            Ok(None)
+        })?;
+        Ok(merges)
+    }
+
     fn read(
         self,
         disk: &mut dyn Disk,
@@ -99,6 +114,22 @@ pub(crate) fn download<T>(
     let mut reader = Checked::new(&mut *inner, &version.path, version.size, expected, observer);
     let result = sink(&mut reader);
     Ok(reader.finish(result)?.1)
+}
+
+/// Reads a version's contents into memory. They count as damaged if they are too large to merge.
+pub(crate) fn read_all(
+    store: &mut dyn Store,
+    observer: &mut dyn Observer,
+    version: &Version,
+) -> Result<Vec<u8>, Failure> {
+    if version.size > crate::MERGE_BYTES_MAX {
+        return Err(Failure::Skip(Reason::Content("they are too large".into())));
+    }
+    download(store, observer, version, |reader| {
+        let mut bytes = Vec::new();
+        let result = reader.read_to_end(&mut bytes).map(|_| bytes);
+        result.map_err(|error| Failure::Skip(Reason::Content(error.to_string())))
+    })
 }
 
 /// Whether a version's contents are on this device.

@@ -81,6 +81,9 @@ pub trait Disk {
     /// Whether the ignore rules match `path` or one of its ancestors. It need not exist.
     fn ignores(&mut self, path: &RelPath, kind: Kind) -> bool;
 
+    /// Adds the text of an ignore file to the disk's own rules, in memory. Only a dry run calls it.
+    fn assume_rules(&mut self, rules: &[u8]);
+
     /// Calls `consume` once with a file's contents or a link's target.
     ///
     /// # Errors

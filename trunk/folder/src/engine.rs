@@ -82,6 +82,12 @@ impl Engine {
         self.requests.rescan();
     }
 
+    /// Like [`Engine::rescan`], and also exempts the changes made so far from the rate limit.
+    pub fn flush(&mut self) {
+        self.requests.flush = true;
+        self.rescan();
+    }
+
     /// Makes the next round check again for contents that were missing.
     pub fn contents_arrived(&mut self) {
         self.requests.contents_arrived = true;

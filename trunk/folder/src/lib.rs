@@ -16,6 +16,7 @@ mod heads;
 mod ids;
 mod local;
 mod merge;
+pub mod notes;
 mod plan;
 mod preview;
 mod queue;
@@ -38,4 +39,5 @@ pub use merge::{MERGE_BYTES_MAX, merge_text};
 pub use report::{
     Action, Done, Observer, Pause, Planned, Preview, Progress, Reason, Report, Skipped,
 };
+pub use scope::IGNORE_FILE;
 pub use store::{Change, Lookup, Status, Store, StoreError, Update};

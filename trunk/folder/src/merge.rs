@@ -2,6 +2,7 @@
 
 use rhizome_files::RelPath;
 use similar::TextMerge;
+use std::collections::BTreeSet;
 
 /// The largest text that is merged. All three versions are held in memory.
 pub const MERGE_BYTES_MAX: u64 = 4 << 20;
@@ -27,6 +28,22 @@ pub fn merge_text(path: &RelPath, base: &[u8], ours: &[u8], theirs: &[u8]) -> Op
     let was_json = |side: &str| (is_named || side.starts_with(['{', '['])) && is_json(side);
     let is_broken = was_json(ours) && was_json(theirs) && !is_json(&merged);
     (!is_broken).then(|| merged.into_bytes())
+}
+
+/// `first`, followed by the lines of `second` that it lacks.
+pub(crate) fn unite_lines(first: &[u8], second: &[u8]) -> Vec<u8> {
+    let known: BTreeSet<_> = first.split(|byte| *byte == b'\n').collect();
+    let second = second.strip_prefix("\u{feff}".as_bytes()).unwrap_or(second);
+    let mut united = first.to_vec();
+    for line in
+        second.split(|byte| *byte == b'\n').filter(|it| !it.is_empty() && !known.contains(it))
+    {
+        if united.last().is_some_and(|last| *last != b'\n') {
+            united.push(b'\n');
+        }
+        united.extend(line.iter().chain(b"\n"));
+    }
+    united
 }
 
 fn text(bytes: &[u8]) -> Option<&str> {

@@ -2,13 +2,15 @@
 
 use crate::agreed::Agreed;
 use crate::config::Config;
-use crate::content::{Failure, LocalFile};
+use crate::content::{Failure, LocalFile, read_all};
 use crate::disk::{Disk, Found};
 use crate::local::{Changed, Force};
+use crate::merge::unite_lines;
+use crate::notes::may_be_note;
 use crate::plan::{Save, Trees};
 use crate::report::{Action, Observer, Pause, Planned, Preview, Reason};
 use crate::round::scan::Listing;
-use crate::scope::is_open_database;
+use crate::scope::{IGNORE_FILE, is_open_database};
 use crate::state::State;
 use crate::store::{Lookup, Status, Store};
 use rhizome_files::{Kind, RelPath};
@@ -26,6 +28,7 @@ pub(crate) fn preview(
     }
     let mut state = State::new(Agreed::new(config.folder, 0));
     state.read_versions(store)?;
+    disk.assume_rules(&folder_rules(&state.trees, config, store, observer)?);
     let listing = Listing::scan(None, config, &state.trees.agreed, disk, observer)?;
     let Listing { changed, opaque, unnamed, .. } = listing.unwrap_or_default();
     (state.trees.local.opaque, state.trees.local.unnamed) = (opaque, unnamed);
@@ -33,7 +36,7 @@ pub(crate) fn preview(
     let (mut preview, mut on_disk) = (Preview::default(), BTreeSet::new());
     for (path, found) in changed.into_iter().filter(|(_, found)| found.kind != Kind::Directory) {
         on_disk.insert(path.clone());
-        match action(&state.trees, config, &path, found, disk, observer) {
+        match action(&state.trees, config, &path, found, disk, store, observer) {
             Ok(Some(action)) => {
                 preview.actions.push(Planned { path, action, bytes: found.stamp.size });
             }
@@ -67,6 +70,28 @@ pub(crate) fn preview(
     Ok(Preview { skipped: state.skipped(), ..preview })
 }
 
+/// The folder's ignore rules, which a join writes before it saves anything.
+fn folder_rules(
+    trees: &Trees,
+    config: &Config,
+    store: &mut dyn Store,
+    observer: &mut dyn Observer,
+) -> Result<Vec<u8>, Pause> {
+    let mut rules = Vec::new();
+    for head in
+        trees.heads.at(IGNORE_FILE).iter().filter(|it| it.kind == Kind::File && !config.space)
+    {
+        let Lookup::Found(version) = store.lookup(head.id)? else { continue };
+        match read_all(store, observer, &version) {
+            Ok(text) => rules = unite_lines(&rules, &text),
+            Err(Failure::Pause(pause)) => return Err(pause),
+            Err(Failure::Skip(Reason::ContentMissing)) => return Err(Pause::Incomplete),
+            Err(_) => {}
+        }
+    }
+    Ok(rules)
+}
+
 /// What would happen to a local file, if anything.
 fn action(
     trees: &Trees,
@@ -74,6 +99,7 @@ fn action(
     path: &RelPath,
     found: Found,
     disk: &mut dyn Disk,
+    store: &mut dyn Store,
     observer: &mut dyn Observer,
 ) -> Result<Option<Action>, Failure> {
     if is_open_database(disk, path) {
@@ -85,12 +111,19 @@ fn action(
         true => trees.save(path, &changed, LocalFile::at(path, found).hash(disk, observer)?),
         false => Save::Create,
     };
+    let is_note = config.notes && found.kind == Kind::File && may_be_note(path, found.stamp.size);
     Ok(match plan {
         Save::Adopt(_) => None,
         Save::Stale(ended) if is_taken || trees.heads.of_file(ended.file).next().is_some() => {
             Some(Action::Update)
         }
         Save::Stale(_) => Some(Action::Hold),
+        _ if is_taken
+            && is_note
+            && LocalFile::at(path, found).would_merge(disk, store, observer)? =>
+        {
+            Some(Action::Upload)
+        }
         _ if is_taken || trees.heads.has_below(path) => Some(Action::Conflict),
         _ => Some(Action::Upload),
     })

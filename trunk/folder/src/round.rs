@@ -19,9 +19,10 @@ use crate::heads::Summary;
 use crate::ids::Ids;
 use crate::local::{Changed, Force, racy_until_ms};
 use crate::report::{Done, Observer, Pause, Report};
+use crate::scope::IGNORE_FILE;
 use crate::state::State;
 use crate::store::{Change, Lookup, Store, StoreError};
-use rhizome_files::{RelPath, Version, VersionId};
+use rhizome_files::{Kind, RelPath, Version, VersionId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// With more touched paths, one scan of everything is about as fast and needs no list.
@@ -32,6 +33,7 @@ const TOUCHED_MAX: usize = 50_000;
 pub(crate) struct Requests {
     pub decision: Option<Decision>,
     pub contents_arrived: bool,
+    pub flush: bool,
     everything: bool,
     touched: BTreeMap<RelPath, ()>,
     written: BTreeSet<RelPath>,
@@ -39,7 +41,7 @@ pub(crate) struct Requests {
 
 impl Requests {
     pub fn touch(&mut self, path: RelPath, written: bool) {
-        self.everything |= path.name() == ".rhizomeignore" || self.touched.len() >= TOUCHED_MAX;
+        self.everything |= path.as_str() == IGNORE_FILE || self.touched.len() >= TOUCHED_MAX;
         if written && self.written.len() < TOUCHED_MAX {
             self.written.insert(path.clone());
         }
@@ -78,6 +80,9 @@ pub(crate) struct Round<'a> {
 
 impl Round<'_> {
     pub fn run(mut self) -> Result<Report, Pause> {
+        if std::mem::take(&mut self.requests.flush) {
+            self.state.flushed_ms = self.now_ms;
+        }
         self.state.follow(self.store)?;
         self.scan()?;
         let phases = [Self::save, Self::delete, Self::resolve, Self::apply, Self::check_displaced];
@@ -110,7 +115,13 @@ impl Round<'_> {
         if !queue.ready.is_empty() || !queue.arriving.is_empty() {
             return self.now_ms;
         }
-        let soonest_save_ms = if self.is_at_limit { self.now_ms + MINUTE_MS } else { 0 };
+        let soonest_save_ms = if self.is_at_limit {
+            self.now_ms + MINUTE_MS
+        } else if self.awaits_rules() {
+            self.now_ms + self.config.limits.quiet_ms
+        } else {
+            0
+        };
         let changed = trees.local.changed.values().map(|it| it.ready_ms.max(soonest_save_ms));
         // A deletion that is due and still here waits for a decision or for one of the changes.
         let missing = trees.local.missing().values();
@@ -120,6 +131,24 @@ impl Round<'_> {
         let rechecks = trees.local.rechecks.values().copied();
         let times = changed.chain(missing).chain(waits).chain(rechecks);
         times.fold(self.full_scan_ms().min(*displaced_ms), u64::min)
+    }
+
+    /// Whether new ignore rules are on their way to the disk. Nothing else is saved until they are
+    /// there, because a secret that they exclude could not be taken out of the history again.
+    fn awaits_rules(&self) -> bool {
+        let State { trees, queue, .. } = &*self.state;
+        let Some((path, heads)) = trees.heads.paths().get_key_value(IGNORE_FILE) else {
+            return false;
+        };
+        let entry = trees.agreed.get(IGNORE_FILE);
+        let is_new = |head: &Summary| {
+            head.kind == Kind::File && entry.is_none_or(|it| it.version.sha256 != head.sha256)
+        };
+        heads.iter().any(is_new)
+            && !self.config.space
+            && !trees.local.opaque.contains_key(path)
+            && trees.local.changed.get(path).is_none_or(Changed::is_pending)
+            && queue.reason(path).is_none_or(|why| !why.is_failure() && !why.is_exclusion())
     }
 
     fn full_scan_ms(&self) -> u64 {

@@ -30,6 +30,8 @@ pub(crate) struct State {
     pub displaced_ms: u64,
     /// When the last full scan was, if there has been one.
     pub scanned_ms: Option<u64>,
+    /// Changes up to this time are exempt from the rate limit.
+    pub flushed_ms: u64,
     /// Why version documents are invalid, by id.
     invalid: BTreeMap<String, Reason>,
 }
@@ -57,6 +59,7 @@ impl State {
             displaced: BTreeMap::new(),
             displaced_ms: 0,
             scanned_ms: None,
+            flushed_ms: 0,
             invalid: BTreeMap::new(),
         }
     }

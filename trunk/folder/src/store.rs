@@ -89,6 +89,22 @@ pub trait Store {
     ///
     /// Fails unless all changes are durable. The engine then recovers as from a crash.
     fn commit(&mut self, changes: &[Change], now_ms: u64) -> Result<(), StoreError>;
+
+    /// Whether a commit would merge this new file into the note at its path, instead of making a
+    /// conflict copy. It reads `contents` to their end, and stores nothing. Only a dry run asks.
+    ///
+    /// # Errors
+    ///
+    /// As for [`Store::write`].
+    fn would_merge(
+        &mut self,
+        _path: &RelPath,
+        _mtime_ms: i64,
+        contents: &mut dyn Read,
+    ) -> Result<bool, StoreError> {
+        let read = std::io::copy(contents, &mut std::io::sink());
+        read.map(|_| false).map_err(|error| StoreError::Content(error.to_string()))
+    }
 }
 
 /// Whether a store can be synced with.

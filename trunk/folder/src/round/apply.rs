@@ -8,7 +8,7 @@ use crate::heads::Summary;
 use crate::local::{Changed, Force, racy_until_ms};
 use crate::plan::Apply;
 use crate::report::{Pause, Reason};
-use crate::scope::{database_of, is_journal, is_open_database};
+use crate::scope::{IGNORE_FILE, is_journal, is_open_database};
 use crate::store::Lookup;
 use rhizome_files::{FileId, Kind, RelPath};
 use std::collections::BTreeSet;
@@ -59,15 +59,11 @@ impl Round<'_> {
 
     /// Why a version must not be written at `path`.
     pub(super) fn exclusion(&mut self, path: &RelPath, kind: Kind) -> Option<Reason> {
-        let heads = &self.state.trees.heads;
-        let is_file = |at: RelPath| heads.at(at.as_str()).iter().any(|it| it.kind == Kind::File);
         if let Some(reason) = self.config.excludes(path, kind) {
             Some(reason)
         } else if self.disk.ignores(path, kind) {
             Some(Reason::Ignored)
-        } else if kind == Kind::File && database_of(path).is_some_and(is_file)
-            || is_journal(self.disk, path, kind)
-        {
+        } else if kind == Kind::File && is_journal(self.disk, path) {
             Some(Reason::DatabaseJournal)
         } else {
             None
@@ -145,6 +141,9 @@ impl Round<'_> {
         queue.waiting.remove(path);
         queue.ready.extend(queue.sources.remove(path));
         self.done.written += 1;
+        if path.as_str() == IGNORE_FILE {
+            self.requests.rescan();
+        }
         for intent in self.directory_intents(path.parent()) {
             self.agree(&intent.path, intent.entry);
         }

@@ -1,15 +1,16 @@
 //! Carries out resolutions: reads the versions, merges texts, and commits the results.
 
 use super::Round;
-use crate::content::{Failure, download, is_available};
+use crate::content::{Failure, is_available, read_all};
 use crate::heads::Contest;
 use crate::local::RETRY_MS_MAX;
-use crate::merge::merge_text;
+use crate::merge::{MERGE_BYTES_MAX, merge_text, unite_lines};
 use crate::queue::Wait;
 use crate::report::{Pause, Reason};
 use crate::resolve::{Contents, Pair, move_aside};
+use crate::scope::IGNORE_FILE;
 use crate::store::{Change, Lookup};
-use rhizome_files::{Digest, Version, VersionId};
+use rhizome_files::{Digest, Kind, Version, VersionId};
 use std::collections::BTreeSet;
 
 impl Contest {
@@ -77,6 +78,7 @@ impl Round<'_> {
                 Some(contents) => contents,
                 None => self.merge(&pair)?,
             };
+            let contents = if contents == Contents::Both { self.unite(&pair)? } else { contents };
             let is_conflict = contents == Contents::Both;
             (pair.resolve(contents, self.now_ms), is_conflict)
         };
@@ -109,9 +111,29 @@ impl Round<'_> {
         if !results.all(|other| other.as_ref() == Some(&merged)) {
             return Ok(Contents::Both);
         }
+        self.store_merged(pair, &merged)
+    }
+
+    /// Joins two sets of ignore rules. A conflict copy would switch one of them off.
+    fn unite(&mut self, pair: &Pair) -> Result<Contents, Failure> {
+        let is_rules = |it: &Version| {
+            it.path.as_str() == IGNORE_FILE && it.kind == Kind::File && it.size <= MERGE_BYTES_MAX
+        };
+        if !is_rules(&pair.lower) || !is_rules(&pair.higher) {
+            return Ok(Contents::Both);
+        }
+        match (self.read_all(&pair.lower), self.read_all(&pair.higher)) {
+            (Ok(lower), Ok(higher)) => self.store_merged(pair, &unite_lines(&lower, &higher)),
+            (Err(Failure::Skip(Reason::Content(_))), _)
+            | (_, Err(Failure::Skip(Reason::Content(_)))) => Ok(Contents::Both),
+            (Err(failure), _) | (_, Err(failure)) => Err(failure),
+        }
+    }
+
+    fn store_merged(&mut self, pair: &Pair, merged: &[u8]) -> Result<Contents, Failure> {
         let size = merged.len() as u64;
         let content = (size > 0).then(|| self.store.write(pair.path(), size, &mut &merged[..]));
-        Ok(Contents::Merged { content: content.transpose()?, size, sha256: Digest::of(&merged) })
+        Ok(Contents::Merged { content: content.transpose()?, size, sha256: Digest::of(merged) })
     }
 
     fn has_waited_too_long(&self, pair: &Pair) -> bool {
@@ -120,10 +142,6 @@ impl Round<'_> {
     }
 
     fn read_all(&mut self, version: &Version) -> Result<Vec<u8>, Failure> {
-        download(self.store, self.observer, version, |reader| {
-            let mut bytes = Vec::new();
-            let result = reader.read_to_end(&mut bytes).map(|_| bytes);
-            result.map_err(|error| Failure::Skip(Reason::Content(error.to_string())))
-        })
+        read_all(self.store, self.observer, version)
     }
 }

@@ -7,7 +7,7 @@ use crate::heads::Summary;
 use crate::local::{Changed, racy_until_ms, to_ms};
 use crate::plan::{Save, Trees};
 use crate::report::{Pause, Reason};
-use crate::scope::is_open_database;
+use crate::scope::{IGNORE_FILE, is_open_database};
 use crate::store::{Change, Lookup, StoreError};
 use crate::tree::{ancestors, below};
 use rhizome_files::{BlobRef, Digest, FileId, Kind, RelPath, UNTIL_MAX, Version, VersionId};
@@ -17,6 +17,8 @@ impl Round<'_> {
     pub(super) fn save(&mut self) -> Result<(), Pause> {
         let limits = self.config.limits;
         let changed = self.state.trees.local.changed.iter();
+        let awaits_rules = self.awaits_rules();
+        let changed = changed.filter(|(path, _)| !awaits_rules || path.as_str() == IGNORE_FILE);
         let ready = changed.filter(|(_, changed)| changed.ready_ms <= self.now_ms);
         let ready = ready.take(limits.batch_files_max).map(|(path, it)| (path.clone(), it.clone()));
         let (mut changes, mut intents, mut bytes) = (Vec::new(), Vec::new(), 0_u64);
@@ -150,8 +152,14 @@ impl Round<'_> {
             self.is_at_limit = true;
             return Err(Failure::Cancelled);
         }
-        let allowed_ms = self.state.rates.allowed_ms(path, &self.config.limits);
-        if allowed_ms > self.now_ms {
+        let mut limits = self.config.limits;
+        // Saving a note stores only the edit, and editors save every few seconds all day.
+        if self.config.notes && crate::notes::may_be_note(path, changed.found.stamp.size) {
+            limits.versions_per_day_max = u32::MAX;
+        }
+        let allowed_ms = self.state.rates.allowed_ms(path, &limits);
+        let is_flushed = to_ms(changed.found.stamp.ctime_ns) <= self.state.flushed_ms + 1;
+        if allowed_ms > self.now_ms && !is_flushed {
             changed.ready_ms = allowed_ms;
             return Err(Failure::Skip(Reason::RateLimited));
         }

@@ -42,7 +42,9 @@ impl Listing {
         })?;
         let Self { present, changed, opaque, .. } = &mut listing;
         present.sort_unstable();
-        let journals = changed.iter().filter(|(path, found)| is_journal(disk, path, found.kind));
+        let journals = changed
+            .iter()
+            .filter(|(path, found)| found.kind == Kind::File && is_journal(disk, path));
         opaque.extend(journals.map(|(path, _)| (path.clone(), Reason::DatabaseJournal)));
         changed.retain(|path, _| covering(opaque, path).is_none());
         Ok((!is_cancelled).then_some(listing))

@@ -184,6 +184,10 @@ impl Disk for Handle<'_> {
         false
     }
 
+    fn assume_rules(&mut self, rules: &[u8]) {
+        assert!(rules.is_empty(), "the simulated disk has no ignore rules");
+    }
+
     fn read(
         &mut self,
         source: Source<'_>,

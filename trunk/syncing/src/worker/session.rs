@@ -160,7 +160,9 @@ impl Session {
         engine.configure(Config { watched: changes.watched, ..config });
         changes.touched.into_iter().for_each(|path| engine.touch(path));
         changes.written.into_iter().for_each(|path| engine.written(path));
-        if changes.rescan || inbox.rescan {
+        if inbox.rescan {
+            engine.flush();
+        } else if changes.rescan {
             engine.rescan();
         }
         if let Some(decision) = inbox.decision {

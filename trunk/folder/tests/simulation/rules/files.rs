@@ -4,7 +4,7 @@ use super::{DESK, LAPTOP, Rig, path};
 use crate::network::HOST;
 use crate::oracle::contents;
 use rhizome_files::{Digest, FileId, Kind, Version, VersionId};
-use rhizome_folder::{Change, Observer, Pause, Reason};
+use rhizome_folder::{Change, IGNORE_FILE, Observer, Pause, Reason};
 use std::cell::Cell;
 
 #[test]
@@ -78,9 +78,15 @@ fn a_file_gets_six_versions_a_minute_and_its_last_state_arrives() {
         rig.run(LAPTOP);
     }
     assert_eq!((rig.versions("a").len(), rig.reason(LAPTOP, "a")), (6, Some(Reason::RateLimited)));
+    rig.engine(LAPTOP).flush();
+    assert_eq!(rig.round(LAPTOP).done.saved, 1);
+    rig.pass(10);
+    rig.write(LAPTOP, "a", &[10]);
+    rig.run(LAPTOP);
+    assert_eq!(rig.reason(LAPTOP, "a"), Some(Reason::RateLimited));
     rig.pass(20_000);
     rig.sync();
-    assert_eq!(rig.read(DESK, "a"), Some(vec![9]));
+    assert_eq!(rig.read(DESK, "a"), Some(vec![10]));
 }
 
 #[test]
@@ -163,30 +169,61 @@ fn a_space_writes_no_links_and_no_hidden_names() {
 
 #[test]
 fn an_open_database_is_neither_read_nor_replaced() {
-    let mut rig = Rig::with(["read.db", "replaced.db", "travel-journal"]);
-    rig.write(LAPTOP, "read.db", &[5]);
-    rig.write(LAPTOP, "read.db-wal", &[]);
-    rig.write(LAPTOP, "read.db-shm", &[6]);
-    rig.write(LAPTOP, "replaced.db", &[7]);
-    rig.write(DESK, "replaced.db-journal", &[8]);
+    // A multiple of 512 bytes.
+    let pages = |line| vec![line; 512];
+    let mut rig = Rig::with(["travel", "travel-journal"]);
+    rig.write(LAPTOP, "read.db", &pages(0));
+    rig.write(LAPTOP, "replaced.db", &pages(1));
+    rig.write(LAPTOP, "text", &pages(2));
+    rig.write(LAPTOP, "text-wal", &[3]);
     rig.sync();
-    assert_eq!(
-        [rig.read(DESK, "read.db"), rig.read(DESK, "replaced.db")],
-        [Some(vec![0]), Some(vec![1])]
-    );
+    rig.write(LAPTOP, "read.db", &pages(5));
+    rig.write(LAPTOP, "replaced.db", &pages(7));
+    rig.write(LAPTOP, "read.db-wal", &[]);
+    for (device, name) in [(LAPTOP, "read.db-shm"), (DESK, "replaced.db-journal")] {
+        rig.write(device, name, &[]);
+        rig.tamper(device, name, |node| node.contents = contents(&[8], true).into());
+    }
+    rig.sync();
+    let first_lines =
+        |rig: &Rig| ["read.db", "replaced.db"].map(|it| rig.read(DESK, it).unwrap()[0]);
+    assert_eq!(first_lines(&rig), [0, 1]);
     assert_eq!(rig.reason(LAPTOP, "read.db"), Some(Reason::DatabaseInUse));
     rig.remove(LAPTOP, "read.db-wal");
     rig.write(DESK, "replaced.db-journal", &[]);
     rig.sync();
-    assert_eq!(
-        [rig.read(DESK, "read.db"), rig.read(DESK, "replaced.db")],
-        [Some(vec![5]), Some(vec![7])]
-    );
-    assert_eq!(
-        rig.names(DESK),
-        ["read.db", "replaced.db", "replaced.db-journal", "travel-journal"]
-    );
-    assert_eq!(rig.read(LAPTOP, "replaced.db-journal"), None);
+    assert_eq!(first_lines(&rig), [5, 7]);
+    let (laptop, mut synced) = (rig.names(LAPTOP), rig.names(DESK));
+    synced.retain(|name| laptop.contains(name));
+    assert_eq!(synced, ["read.db", "replaced.db", "text", "text-wal", "travel", "travel-journal"]);
+}
+
+#[test]
+fn incoming_ignore_rules_are_written_before_anything_is_saved() {
+    let mut rig = Rig::with(["in/a"]);
+    rig.configure(DESK, |config| config.only = vec![path("in")]);
+    rig.write(LAPTOP, IGNORE_FILE, &[1]);
+    rig.run(LAPTOP);
+    rig.write(DESK, "in/new", &[2]);
+    let world = rig.world.get_mut();
+    world.network.send_batches(LAPTOP, DESK, usize::MAX, &mut world.rng);
+    let report = rig.run(DESK);
+    assert!(report.to_save == 1 && report.next_ms > rig.world.borrow().now_ms, "{report:?}");
+    rig.world.borrow_mut().send(LAPTOP, DESK, false);
+    rig.engine(DESK).contents_arrived();
+    let [first, second] = [(); 2].map(|()| rig.round(DESK).done);
+    assert_eq!((first.written, first.saved, second.saved), (1, 0, 1));
+}
+
+#[test]
+fn two_sets_of_ignore_rules_are_united() {
+    let mut rig = Rig::with(["a"]);
+    rig.write(LAPTOP, IGNORE_FILE, &[1, 2]);
+    rig.write(DESK, IGNORE_FILE, &[1, 3]);
+    rig.sync();
+    let mut rules = rig.read(LAPTOP, IGNORE_FILE).unwrap();
+    rules.sort_unstable();
+    assert_eq!((rules, rig.names(DESK).len()), (vec![1, 2, 3], 2));
 }
 
 #[test]
