@@ -100,6 +100,28 @@ async fn joining_with_an_old_copy_updates_stale_files_and_holds_deleted_ones() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_joining_directory_uploads_nothing_that_the_folder_ignores() {
+    let world = World::new();
+    let device = single(&world).await;
+    device.files.write(".rhizomeignore", ".env\n");
+    device.add(&[]);
+    device.folder(&["wait"]);
+    device.folder(&["remove", FOLDER]);
+
+    let other = Dir::create(world.dir().join("other"));
+    other.write(".env", "secret");
+    other.write("public", "public");
+    let add = ["add", other.as_str(), "--name", FOLDER];
+    assert_eq!(device.folder(&[&add[..], &["--dry-run"]].concat())["preview"]["upload"], 1);
+    device.folder(&add);
+    device.folder(&["wait"]);
+    assert_eq!(
+        [device.count_versions("public").await, device.count_versions(".env").await],
+        [1, 0]
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_mass_deletion_is_held_across_a_restart_until_restored_or_confirmed() {
     let world = World::new();
     let (mut laptop, desk, _cloud) = pair(&world).await;
