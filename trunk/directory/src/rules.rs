@@ -35,6 +35,11 @@ pub const DEFAULT_RULES: &[&str] = &[
     ".syncthing.*.tmp",
     ".fuse_hidden*",
     ".nfs????????????????*",
+    // Rhizome's backups and pins. Each would contain all earlier ones.
+    "rhizome-????-??-??T*Z-*.car",
+    "rhizome-????-??-??T*Z-*.car.spaces",
+    "rhizome-pins",
+    ".rhizome-unfinished-*",
     // File managers.
     ".DS_Store",
     "._*",

@@ -6,10 +6,13 @@ use crate::store::is_conflict_copy;
 use crate::worker::View;
 use rhizome_api::folder::{FolderStatus, HeldDeletions, Phase, State};
 use rhizome_api::{ApiError, Problem, word};
-use rhizome_files::{Folder, Kind};
+use rhizome_files::{Folder, Kind, NOTES};
 use rhizome_handlers::files::{Versions, folder_info, folders};
 use rhizome_home::blocking::block_in_place;
 use rhizome_node::{Caller, Identity, Node};
+use rhizome_request::DEFAULT_APP;
+use rhizome_request::walk::Walk;
+use rhizome_schema::Value;
 use rhizome_space::keyring;
 use std::path::Path;
 use std::sync::Arc;
@@ -174,9 +177,26 @@ impl Known {
                     status.conflicts += u64::from(is_conflict_copy(&version));
                 }
             })?;
+            if self.folder.notes {
+                block_in_place(|| count_notes(replica, &mut status))?;
+            }
         }
         Ok(status)
     }
+}
+
+/// Adds a vault's notes, which have no current versions.
+fn count_notes(replica: &Identity, status: &mut FolderStatus) -> Result<(), ApiError> {
+    let notes = rhizome_request::collection(NOTES)?;
+    Walk::new(replica.handle.index(), DEFAULT_APP, Some(&notes), None).each(|_, record| {
+        let length = |name: &str| match record.value.as_ref().and_then(|fields| fields.get(name)) {
+            Some(Value::Text(text)) => text.len() as u64,
+            _ => 0,
+        };
+        status.files += 1;
+        status.bytes = status.bytes.saturating_add(length("frontMatter") + length("body"));
+        true
+    })
 }
 
 /// Fills in what this device's worker knows.

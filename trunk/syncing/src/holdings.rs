@@ -4,9 +4,10 @@ use crate::catalog::{self, Known};
 use crate::folders::Folders;
 use crate::list::Entry;
 use crate::worker::Blocked;
-use rhizome_api::ApiError;
+use rhizome_api::folder::Phase;
 use rhizome_api::format::counted;
 use rhizome_api::status::Finding;
+use rhizome_api::{ApiError, word};
 use rhizome_node::holdings::{Backup, Copies, Holding};
 use rhizome_node::{Identity, Node};
 use std::sync::Arc;
@@ -42,17 +43,16 @@ pub(crate) async fn list(node: &Node, identity: &Arc<Identity>) -> Result<Vec<Ho
         };
         Holding::new(FOLDER, format!("{space_id}/{id}"), name, copies, backup)
     };
-    let with_findings = |known: &Known| {
-        let holding = holding(known);
-        let findings = findings(node, known, holding.name());
-        holding.with_findings(findings)
+    let with_findings = |one: &Known| {
+        holding(one).with_findings(findings(node, one)).with_findings(second_vault(one, &known))
     };
     Ok(known.iter().map(with_findings).collect())
 }
 
 /// What keeps this device's directory from being in sync.
-fn findings(node: &Node, known: &Known, name: &str) -> Vec<Finding> {
+fn findings(node: &Node, known: &Known) -> Vec<Finding> {
     let Some(entry) = &known.entry else { return Vec::new() };
+    let name = known.label();
     let (view, argument) = (Folders::of(node).worker(node, entry.key).view(), known.argument());
     let warning = |text: &str, action| Finding::warning(FOLDER, format!("{name}: {text}"), action);
     if entry.paused {
@@ -62,7 +62,15 @@ fn findings(node: &Node, known: &Known, name: &str) -> Vec<Finding> {
     let mut findings = Vec::from_iter(
         view.obstacle(entry).map(|it| warning(&format!("paused: {}", it.reason), it.hint)),
     );
-    let report = view.report.unwrap_or_default();
+    let report = view.report.clone().unwrap_or_default();
+    let is_saving = view.progress.is_some_and(|progress| progress.phase == Phase::Uploading);
+    if findings.is_empty() && (report.to_save > 0 || is_saving || !view.is_current) {
+        let text = match report.to_save {
+            0 => "its directory may have changes that are not saved yet".to_owned(),
+            count => format!("{} not saved yet", counted(count, "change is", "changes are")),
+        };
+        findings.push(warning(&text, format!("rhizome folder wait {argument}")));
+    }
     if let held @ 1.. = report.held_local + report.held_incoming {
         let text = format!("{} confirmation", counted(held, "deletion awaits", "deletions await"));
         findings.push(warning(&text, format!("rhizome folder status {argument}")));
@@ -72,6 +80,22 @@ fn findings(node: &Node, known: &Known, name: &str) -> Vec<Finding> {
         findings.push(warning(&text, format!("rhizome folder status {argument}")));
     }
     findings
+}
+
+/// Linking, or adding vaults offline, can leave two in one replica. They share the notes but not
+/// their other files, so every device is told to use the first by name.
+fn second_vault(one: &Known, all: &[Known]) -> Option<Finding> {
+    let entry = one.entry.as_ref().filter(|_| one.folder.notes)?;
+    let first = all.iter().find(|it| it.folder.notes && it.space_id() == one.space_id());
+    let first = first.filter(|first| first.folder.name != one.folder.name)?;
+    let detail = format!("{}: the folder {} also holds the notes", one.label(), first.label());
+    let action = format!(
+        "to share pictures too: {}, then: rhizome folder add {} --name {}",
+        entry.remove_command(),
+        word(&entry.dir.to_string_lossy()),
+        first.argument()
+    );
+    Some(Finding::warning(FOLDER, detail, action))
 }
 
 /// The faults that no holding of `identity` shows: an unusable list, and the stopped folders of

@@ -3,7 +3,7 @@
 use super::harness::{Device, FOLDER, conflict_copies, converge, pair, single};
 use crate::quota::limit;
 use crate::spaces::{empty, eventually, person, refused, run};
-use crate::support::{World, folder, link};
+use crate::support::{PATIENCE, World, folder, link, until};
 use rhizome_api::DeviceKind;
 use serde_json::Value as Json;
 use std::fs;
@@ -61,8 +61,24 @@ async fn a_pod_restored_from_a_backup_saves_newer_files_again() {
     let [backup, words] = ["backup.car", "words"].map(|name| world.dir().join(name));
     fs::write(&words, run(&laptop, "recovery kit")["words"].as_str().unwrap()).unwrap();
     run(&laptop, &format!("backup create {}", backup.display()));
+    // Backups and pins inside the folder are not synced: each would contain the earlier ones.
+    run(&laptop, &format!("backup create {}", laptop.files.as_str()));
+    run(&laptop, &format!("pin add disk {}", laptop.files.as_str()));
     laptop.files.write("new", "after the backup");
     laptop.folder(&["wait"]);
+    assert_eq!(laptop.versions().await.len(), 3);
+    let tree = laptop.files.tree();
+    let copies = tree.keys().filter(|it| it.starts_with("rhizome-") && !it.contains('/'));
+    assert_eq!(copies.inspect(|path| laptop.files.remove(path)).count(), 2);
+
+    // A file that never stays quiet is not saved, and the status says so.
+    let is_reported = async || {
+        laptop.files.write("new", "after the backup");
+        let warnings = laptop.status().await.warnings;
+        let found = warnings.iter().any(|it| it.detail == "docs: 1 change is not saved yet");
+        found.then_some(()).ok_or(format!("{warnings:?}"))
+    };
+    until("the status names the unsaved file", PATIENCE, is_reported).await;
     laptop.kill();
     laptop.files.remove("lost");
 
