@@ -23,6 +23,7 @@ test('screens', { skip }, async (t) => {
   await step('a note merges with an edit from another tab, and takes attachments', notes);
   await step('apps connect by token or code, until access is revoked', apps);
   await step('identities keep their documents apart', identities);
+  await step('home names a synced folder, and not its version documents', folders);
   await step('a downloaded backup restores on an empty pod', backup);
 });
 
@@ -197,6 +198,16 @@ async function identities(tab) {
   await tab.click('Done', 'Verify and repair', 'Start');
   await tab.sees('No damage found');
   await tab.click('Done');
+}
+
+async function folders(tab, pod) {
+  await pod.run('folder', 'add', await folderWith('Letters', { 'to-ben.txt': 'Dear Ben' }));
+  await pod.run('folder', 'wait');
+  await tab.go('Home');
+  await tab.sees('Synced folders');
+  await tab.sees(/^Letters$/);
+  await tab.sees(/^notes$/);
+  assert.equal(await tab.top.getByText('org.rhizome.files').count(), 0);
 }
 
 async function backup(tab, pod, t) {

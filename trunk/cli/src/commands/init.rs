@@ -56,7 +56,8 @@ pub(super) async fn perform(args: InitArgs, context: &Context) -> Result<Exit, A
         render::identity::created(answer, &dir, look)
     });
     context.next_steps(&[
-        ("rhizome import markdown FOLDER", "import your notes"),
+        ("rhizome folder add DIR", "sync a folder; add --notes for Markdown notes"),
+        ("rhizome import auto FILE", "import data from another service"),
         ("rhizome device link", "link your other devices"),
         ("rhizome recovery kit", "write down your recovery kit"),
     ]);

@@ -67,6 +67,11 @@ fn state(folder: &FolderStatus, look: &Look) -> &'static str {
     }
 }
 
+/// Only a device that has joined a vault counts its notes as files.
+fn uncounted_notes(folder: &FolderStatus, look: &Look) -> &'static str {
+    if folder.notes && folder.dir.is_none() { look.cell(" + notes", "") } else { "" }
+}
+
 fn contents(folder: &FolderStatus) -> String {
     format!("{}, {}", counted(folder.files, "file", "files"), bytes(folder.bytes))
 }
@@ -84,6 +89,7 @@ pub(crate) fn list(answer: &ListAnswer, look: &Look) -> String {
         let notes = if folder.notes && !look.plain { " (notes)" } else { "" };
         let size = if look.plain { folder.bytes.to_string() } else { bytes(folder.bytes) };
         let (name, files) = (format!("{}{notes}", folder.name), look.count(folder.files));
+        let files = files + uncounted_notes(folder, look);
         let dir = folder.dir.as_deref().unwrap_or_default();
         let space = folder.space_name.as_deref().unwrap_or_default();
         table.row(&[name.as_str(), state(folder, look), &files, &size, dir, space][..columns]);

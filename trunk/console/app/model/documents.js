@@ -6,6 +6,9 @@ import { hasCode } from './error.js';
 /** The app that owns notes and imports. */
 export const OWN_APP = 'org.rhizome.pod';
 
+/** Holds the versions of synced files, which are not collections to the user. */
+const FILES_APP = 'org.rhizome.files';
+
 /** The pod's own records, which it neither counts nor searches. */
 const INTERNAL = /^(imports|quarantine)(\/|$)/;
 
@@ -27,8 +30,9 @@ export async function findDocument(backend, ref) {
 /** @param {Backend} backend */
 export async function listCollections(backend) {
   const own = await backend.call('data.ls', {});
+  const apps = (own.apps ?? []).filter((app) => app !== FILES_APP);
   const others = await Promise.all(
-    (own.apps ?? []).map(async (app) => ({ app, ...(await backend.call('data.ls', { app })) })),
+    apps.map(async (app) => ({ app, ...(await backend.call('data.ls', { app })) })),
   );
   return [{ app: OWN_APP, ...own }, ...others]
     .flatMap(({ app, collections = [] }) => collections.map((collection) => ({ app, ...collection })))

@@ -37,6 +37,7 @@ export function home(context) {
       withStatus(context, deviceMap),
       h('a', { href: href('devices') }, 'Manage devices'),
     ),
+    withStatus(context, syncedFolders),
     h(
       'div.columns.cards',
       card(
@@ -208,6 +209,13 @@ function deviceMap({ devices, linked = [] }) {
     self ? node(self) : h('div.node.vacant', 'This device is not linked'),
     h('ul', others.length > 0 ? others : h('li', h('div.node.vacant', 'No other copy yet'))),
   );
+}
+
+/** @param {Status} status */
+function syncedFolders({ holdings = [] }) {
+  const names = holdings.filter(({ kind }) => kind === 'folder').map(({ name }) => h('strong.clip', name));
+  const help = h('small', 'Manage them with the command rhizome folder.');
+  return names.length > 0 && card('Synced folders', h('div.padded.stack', names, help));
 }
 
 /** @param {Awaited<ReturnType<typeof listCollections>>} collections */
