@@ -2,19 +2,37 @@
 //! are the documents of `notes`. A note has no current version, only ended ones with earlier texts.
 
 use super::{Versions, folders};
-use crate::Platform;
+use crate::{Platform, history};
 use rhizome_api::binding::Binding;
+use rhizome_api::data::RestoreRequest;
 use rhizome_api::{ApiError, Problem};
+use rhizome_block::SharedSort;
+use rhizome_doc::{Documents, Mutation, Record};
 use rhizome_files::{FileId, FolderName, NOTES, RelPath};
 use rhizome_request::DEFAULT_APP;
 use rhizome_request::walk::Walk;
-use rhizome_schema::Value;
+use rhizome_schema::{DocPath, Fields, Value};
 use rhizome_space::binding::{self, is_within};
+use std::sync::Arc;
+
+/// The fields that determine a note's file.
+const FILE_FIELDS: [&str; 4] = ["path", "byteOrderMark", "frontMatter", "body"];
 
 /// A note that exists.
 pub(super) struct Note {
     pub file: FileId,
     pub path: Option<RelPath>,
+}
+
+/// What restoring the notes to a time does. Their documents' history has every text, whereas the
+/// folder keeps only some.
+#[derive(Default)]
+pub(super) struct Rewind {
+    /// The notes that differ, each with the path that it had.
+    pub changes: Vec<(RelPath, Mutation)>,
+    pub unchanged: u64,
+    /// The files of the notes whose state at that time is known, sorted.
+    pub files: Vec<FileId>,
 }
 
 /// Checks that the folder `name` may become the replica's vault.
@@ -44,23 +62,91 @@ pub(crate) fn check_bindable(identity: &dyn Platform, binding: &Binding) -> Resu
     Err(ApiError::new(Problem::PRECONDITION, message).hint(hint))
 }
 
-/// Visits the notes, if the folder holds them.
+/// Visits the existing notes, if the folder holds them.
 pub(super) fn each(versions: Versions<'_>, visit: &mut dyn FnMut(Note)) -> Result<(), ApiError> {
+    each_record(versions, &mut |document, record| {
+        if let Some(fields) = &record.value {
+            visit(Note { file: FileId::of_note(document.id()), path: path_of(fields) });
+        }
+    })
+}
+
+/// Plans to restore the notes that are or were within `scope`. A note whose history is not on this
+/// device is left to its ended versions.
+pub(super) async fn rewind(
+    versions: Versions<'_>,
+    scope: Option<&RelPath>,
+    at_ms: u64,
+) -> Result<Rewind, ApiError> {
+    let is_within = |path: &RelPath| scope.is_none_or(|scope| path.starts_with(scope));
+    let (mut rewind, mut changed) = (Rewind::default(), Vec::new());
+    each_record(versions, &mut |document, record| {
+        if record.changed_ms() > at_ms {
+            changed.push((document, record.value));
+        } else if record.value.as_deref().and_then(path_of).is_some_and(|it| is_within(&it)) {
+            rewind.unchanged += 1;
+        }
+    })?;
+    for (document, now) in changed {
+        let Some(then) = fields_at(versions.replica(), &document, at_ms).await else { continue };
+        rewind.files.push(FileId::of_note(document.id()));
+        let path_now = now.as_deref().and_then(path_of);
+        let path = then.as_deref().and_then(path_of).or_else(|| path_now.clone());
+        let Some((path, then)) = path.zip(then) else { continue };
+        let is_named = scope.is_some() && path_now.as_ref() == scope;
+        if !is_within(&path) && !is_named {
+            continue;
+        }
+        let mut then = Arc::unwrap_or_clone(then);
+        // Like a file, it returns under the name that the request gives it.
+        let path = scope.filter(|_| is_named).cloned().unwrap_or(path);
+        then.insert("path".to_owned(), path.as_str().into());
+        if now.is_some_and(|now| FILE_FIELDS.iter().all(|&it| now.get(it) == then.get(it))) {
+            rewind.unchanged += 1;
+        } else {
+            rewind.changes.push((path, Mutation::set(document, then)));
+        }
+    }
+    rewind.files.shared_sort_by(Ord::cmp);
+    Ok(rewind)
+}
+
+/// A document at a time: `Some(None)` if it was deleted, `None` if its history does not tell.
+async fn fields_at(
+    replica: &dyn Platform,
+    document: &DocPath,
+    at_ms: u64,
+) -> Option<Option<Arc<Fields>>> {
+    let changes = Documents::new(DEFAULT_APP).history(replica.index(), document).ok()?;
+    let event = changes.iter().rfind(|change| change.hlc.ms() <= at_ms)?.id.to_string();
+    let path = document.as_str().to_owned();
+    let request = RestoreRequest { app: None, path, event, wait: None, timeout_ms: None };
+    let (past, events) = history::up_to(replica, &request).await.ok()?;
+    replica.blocking(|| past.version(&events)).ok()
+}
+
+fn each_record(
+    versions: Versions<'_>,
+    visit: &mut dyn FnMut(DocPath, Record),
+) -> Result<(), ApiError> {
     let replica = versions.replica();
     if !folders::read(replica.index(), versions.folder())?.is_some_and(|folder| folder.notes) {
         return Ok(());
     }
     let notes = rhizome_request::collection(NOTES)?;
     replica.blocking(|| {
-        Walk::new(replica.index(), DEFAULT_APP, Some(&notes), None).each(|document, record| {
-            let path = match record.value.as_deref().and_then(|fields| fields.get("path")) {
-                Some(Value::Text(path)) => RelPath::parse(path).ok(),
-                _ => None,
-            };
-            visit(Note { file: FileId::of_note(document.id()), path });
+        Walk::new(replica.index(), DEFAULT_APP, Some(&notes), None).each_record(|path, record| {
+            visit(path, record);
             true
         })
     })
+}
+
+fn path_of(fields: &Fields) -> Option<RelPath> {
+    match fields.get("path") {
+        Some(Value::Text(path)) => RelPath::parse(path).ok(),
+        _ => None,
+    }
 }
 
 /// The note at a path.

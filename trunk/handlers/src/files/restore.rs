@@ -55,10 +55,19 @@ pub(crate) async fn restore(
             outdated.push((old, there));
         }
     }
+    changed.unchanged += rewind.unchanged;
+    for (path, _) in &rewind.changes {
+        check_changeable(context, path)?;
+        note_change(&mut changed, path);
+    }
     if request.dry_run {
         return Ok(changed);
     }
 
+    for (_, mutation) in rewind.changes {
+        let batch = Batch::new(vec![mutation]);
+        write::write_own(replica, DEFAULT_APP, &batch, Wait::of(None, None)).await?;
+    }
     let author = Author::of(replica).await?;
     let mut writer = Writer::new(versions, author.now_ms);
     for (old, there) in outdated {
