@@ -4,13 +4,15 @@
 //! engine's scans, renames, safe writes and deletion guard serve notes too. These versions exist
 //! only on this device. See `docs/decision/folders.md` and `docs/format/vault.md`.
 //!
-//! - Without IO: `note`, `edit`, `naming`, `attachments`, `conflicts`, `catalog`, `ledger`
+//! - Without IO: `note`, `edit`, `naming`, `attachments`, `conflicts`, `conversion`, `catalog`,
+//!   `ledger`
 //! - Storage: `documents` for the notes, `files` for the folder's real versions
 //! - Directions: `saving` from the disk to the notes, `upkeep` from the notes to the engine
 
 mod attachments;
 mod catalog;
 mod conflicts;
+mod conversion;
 mod documents;
 mod edit;
 mod files;
@@ -115,7 +117,10 @@ impl Vault {
             self.dirty.extend(self.ledger.documents().cloned());
             self.dirty.extend(self.catalog.documents().cloned());
         }
-        self.refresh()
+        self.refresh()?;
+        // A version precedes the change of a note that it causes, so the engine must not see the
+        // note without it.
+        self.files.poll()
     }
 
     fn flush_ledger(&mut self) -> Result<(), StoreError> {
@@ -127,10 +132,20 @@ impl Vault {
         written.map_err(|error| StoreError::Unavailable(error.to_string()))
     }
 
-    /// A version that will replace a note is hidden until then. The engine would otherwise resolve
-    /// the two as a conflict.
-    fn is_visible(&self, version: &Version) -> bool {
-        !self.files.is_pending_note(version.id) || !self.catalog.collides_with(version)
+    /// Takes the versions to report to the engine, or `None` if it must read all of them. One that
+    /// collides with a note is held back until the vault has separated the two.
+    fn take_visible(&mut self) -> Option<BTreeSet<VersionId>> {
+        let mut ids = self.files.take_unreported();
+        for version in self.colliding() {
+            ids.iter_mut().for_each(|ids| _ = ids.remove(&version.id));
+            self.files.report(version.id);
+        }
+        ids
+    }
+
+    /// The current versions that have a note's path or file.
+    fn colliding(&self) -> Vec<Version> {
+        self.files.current().filter(|it| self.catalog.collides_with(it)).cloned().collect()
     }
 }
 
@@ -143,9 +158,9 @@ impl Store for Vault {
     fn current(&mut self, visit: &mut dyn FnMut(Update)) -> Result<(), StoreError> {
         self.poll()?;
         self.ledger.take_unreported();
-        self.files.take_unreported();
+        self.take_visible();
         self.catalog.take_refusals_changed();
-        let files = self.files.current().filter(|version| self.is_visible(version)).cloned();
+        let files = self.files.current().filter(|it| !self.catalog.collides_with(it)).cloned();
         let notes = self.ledger.states(true).map(ledger::State::version);
         files.chain(notes).for_each(|version| visit(Update::Version(Box::new(version))));
         let refused = self.catalog.refusals().map(|(path, reason)| (path.to_string(), reason));
@@ -163,11 +178,11 @@ impl Store for Vault {
     fn changes(&mut self) -> Result<Option<Vec<Update>>, StoreError> {
         self.poll()?;
         let is_refusal_changed = self.catalog.take_refusals_changed();
-        let Some(files) = self.files.take_unreported().filter(|_| !is_refusal_changed) else {
+        let Some(files) = self.take_visible().filter(|_| !is_refusal_changed) else {
             return Ok(None);
         };
         let notes = self.ledger.take_unreported();
-        let file = |id| (id, self.files.get(id).filter(|it| self.is_visible(it)).cloned());
+        let file = |id| (id, self.files.get(id).cloned());
         let note = |id| (id, self.ledger.find(id).map(|(_, state)| state.version()));
         let updates = files.into_iter().map(file).chain(notes.into_iter().map(note));
         let update = |(id, version): (VersionId, Option<Version>)| match version {
@@ -221,5 +236,17 @@ impl Store for Vault {
     fn commit(&mut self, changes: &[Change], now_ms: u64) -> Result<(), StoreError> {
         self.save(changes, now_ms)?;
         self.refresh()
+    }
+
+    fn would_merge(
+        &mut self,
+        path: &RelPath,
+        mtime_ms: i64,
+        contents: &mut dyn Read,
+    ) -> Result<bool, StoreError> {
+        let mut bytes = Vec::new();
+        contents.read_to_end(&mut bytes).map_err(|error| StoreError::Content(error.to_string()))?;
+        let Some(note) = note::Note::parse(path, &bytes) else { return Ok(false) };
+        Ok(self.adopt(&note, mtime_ms, &BTreeSet::new())?.is_some())
     }
 }

@@ -2,7 +2,7 @@
 
 use super::note::{self, Note};
 use rhizome_doc::Record;
-use rhizome_files::{FileId, RelPath, Version, VersionId};
+use rhizome_files::{FileId, Kind, RelPath, Version, VersionId};
 use rhizome_import::Embeds;
 use rhizome_schema::DocPath;
 use std::collections::{BTreeMap, BTreeSet};
@@ -99,9 +99,11 @@ impl Catalog {
         self.files.get(&file)
     }
 
-    /// Whether a note has this version's path or file.
+    /// Whether a note has this version's path or file. The engine moves a note out of the way of a
+    /// directory, which ends nothing.
     pub fn collides_with(&self, version: &Version) -> bool {
-        self.at(&version.path).next().is_some()
+        let may_share_path = version.kind != Kind::Directory && note::is_note_path(&version.path);
+        may_share_path && self.at(&version.path).next().is_some()
             || self.of_file(version.file).is_some_and(|document| self.path(document).is_some())
     }
 

@@ -8,6 +8,9 @@ use rhizome_folder::merge_text;
 use rhizome_schema::{DocPath, Fields, Value};
 use serde::{Deserialize, Serialize};
 
+/// The most characters that a change can remove without the previous text being kept.
+const REMOVED_CHARS_MAX: usize = 200;
+
 /// A note as it was at one moment, to which a later save applies.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(super) struct Base {
@@ -221,8 +224,18 @@ pub(super) fn merge(base: &Note, ours: &Note, theirs: &Note) -> Option<Note> {
 /// Whether `new` keeps at least half of `old`, and so is probably a later state of the same note.
 pub(super) fn is_similar(old: &Note, new: &Note) -> bool {
     let old = old.text();
-    let deleted: usize = splices(&old, &new.text()).iter().map(|splice| splice.delete).sum();
-    2 * deleted <= old.chars().count()
+    2 * deleted(&old, new) <= old.chars().count()
+}
+
+/// Whether replacing `old` by `new` may be an accident: it removes half of it, or a paragraph.
+pub(super) fn removes_much(old: &Note, new: &Note) -> bool {
+    let old = old.text();
+    let deleted = deleted(&old, new);
+    deleted > REMOVED_CHARS_MAX || 2 * deleted > old.chars().count()
+}
+
+fn deleted(old: &str, new: &Note) -> usize {
+    splices(old, &new.text()).iter().map(|splice| splice.delete).sum()
 }
 
 fn current_version(record: &Record, name: &str) -> Option<String> {

@@ -147,6 +147,11 @@ impl Files {
     /// Leaves a version to the engine, as an ordinary file.
     pub fn keep_as_file(&mut self, id: VersionId) {
         self.pending_notes.remove(&id);
+        self.report(id);
+    }
+
+    /// Has the engine told about a version.
+    pub fn report(&mut self, id: VersionId) {
         if let Some(unreported) = &mut self.unreported {
             unreported.insert(id);
         }

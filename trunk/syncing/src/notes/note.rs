@@ -2,13 +2,11 @@
 
 use rhizome_doc::{FieldOp, Record};
 use rhizome_files::{Digest, NOTES, RelPath};
+pub(super) use rhizome_folder::notes::{is_note_path, may_be_note};
 use rhizome_import::{Field, note_fields, note_path, note_text};
 use rhizome_node::documents::import::value::preview;
 use rhizome_schema::{DocPath, FieldPath, Fields, Value};
 use serde::{Deserialize, Serialize};
-
-/// Larger Markdown files are ordinary files: their edit history would not fit a document.
-pub(super) const NOTE_BYTES_MAX: u64 = 512 << 10;
 
 pub(super) const PATH: &str = "path";
 pub(super) const TITLE: &str = "title";
@@ -95,17 +93,6 @@ impl Note {
         ];
         values.into_iter().for_each(|(name, value)| put(fields, name, value));
     }
-}
-
-/// Whether a file is a note if its contents are UTF-8.
-pub(super) fn may_be_note(path: &RelPath, size: u64) -> bool {
-    size <= NOTE_BYTES_MAX && is_note_path(path)
-}
-
-/// Apps can set a note's path, so it must not name a script, or a hidden file such as a plugin.
-pub(super) fn is_note_path(path: &RelPath) -> bool {
-    let extension = path.name().rsplit_once('.').map(|(_, extension)| extension);
-    extension.is_some_and(|it| it.eq_ignore_ascii_case("md")) && !path.is_hidden()
 }
 
 /// The path that a document asks for: `None` if it has none, or why it is refused.

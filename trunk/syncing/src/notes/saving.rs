@@ -2,6 +2,7 @@
 
 use super::Vault;
 use super::conflicts::copy_of;
+use super::conversion::{as_own_file, replaces};
 use super::documents::Write;
 use super::edit::{Actor, Base, Saved, Target, is_similar};
 use super::ledger::placeholder;
@@ -28,12 +29,9 @@ pub(super) struct Budget(BTreeMap<DocPath, (u64, u32)>);
 struct Plan {
     now_ms: u64,
     own_actor: [u8; 16],
-    /// The changes that add ordinary files.
-    first: Vec<Change>,
+    files: Vec<Change>,
     saves: Vec<Write>,
     deletions: Vec<Write>,
-    /// The changes that only end ordinary files.
-    last: Vec<Change>,
     documents: BTreeSet<DocPath>,
 }
 
@@ -87,12 +85,12 @@ impl Vault {
     }
 
     fn carry_out(&mut self, plan: &mut Plan) -> Result<(), StoreError> {
-        let Plan { first, saves, deletions, last, documents, now_ms, .. } = std::mem::replace(
+        let Plan { files, saves, deletions, documents, now_ms, .. } = std::mem::replace(
             plan,
             Plan { now_ms: plan.now_ms, own_actor: plan.own_actor, ..Plan::default() },
         );
         self.flush_ledger()?;
-        self.files.commit(&first, now_ms)?;
+        self.files.commit(&files, now_ms)?;
         let failed = self.notes.write(&saves)?;
         for document in documents.difference(&failed) {
             self.ledger.end_saves(document, |_| true);
@@ -104,7 +102,7 @@ impl Vault {
         }
         // A note that changed meanwhile is not deleted, and its file comes back.
         self.notes.write(&deletions)?.iter().for_each(|document| self.ledger.renew(document));
-        self.files.commit(&last, now_ms)
+        Ok(())
     }
 
     fn plan_change(&mut self, change: &Change, plan: &mut Plan) -> Result<(), StoreError> {
@@ -116,7 +114,9 @@ impl Vault {
                 add.push(version.clone());
                 continue;
             };
-            let note = Note::parse(&version.path, &bytes).filter(|_| version.kind == Kind::File);
+            // A file that becomes a note is first replaced by a version, which is atomic.
+            let is_note = version.kind == Kind::File && end.is_empty();
+            let note = Note::parse(&version.path, &bytes).filter(|_| is_note);
             if let Some(note) = note {
                 let document = self.plan_save(version, note, &ended, plan)?;
                 ended.retain(|id| self.ledger.find(*id).is_some_and(|(of, _)| *of != document));
@@ -131,11 +131,19 @@ impl Vault {
         for id in ended {
             self.plan_deletion(id, plan)?;
         }
-        match (add.is_empty(), end.is_empty()) {
-            (true, true) => {}
-            (true, false) => plan.last.push(Change { add, end }),
-            (false, _) => plan.first.push(Change { add, end }),
+        let mut ordinary = Change { add: Vec::new(), end };
+        for version in add {
+            match version.parents.iter().find_map(|id| self.ledger.find(*id)) {
+                Some((document, state)) => {
+                    let parent = replaces(document, state.first_ms, &state.base.note);
+                    let Change { add, end } = as_own_file(version, Some(parent));
+                    ordinary.add.extend(add);
+                    ordinary.end.extend(end);
+                }
+                None => ordinary.add.push(version),
+            }
         }
+        plan.files.extend((ordinary != Change::default()).then_some(ordinary));
         Ok(())
     }
 
@@ -249,16 +257,8 @@ impl Vault {
             let before = parent.flatten().map(|it| self.files.read_note(&it)).transpose()?;
             return Ok(Origin { document, base: before.flatten().map(Base::plain) });
         }
-        if let Some(document) = self.catalog.at(&note.path).find(|it| !plan.documents.contains(it))
-            && let Some(record) = self.notes.record(document)?
-            && let Some(current) = self.catalog.note(document, &record)
-            && let Some(base) = self.adoption(
-                Target { document, record: &record, current: &current },
-                version,
-                note,
-            )
-        {
-            return Ok(Origin { document: document.clone(), base: Some(base) });
+        if let Some((document, base)) = self.adopt(note, version.mtime_ms, &plan.documents)? {
+            return Ok(Origin { document, base: Some(base) });
         }
         // Devices that join with the same files create the same documents. New files do not: two
         // empty notes called Untitled are not the same note.
@@ -276,8 +276,24 @@ impl Vault {
         })
     }
 
-    /// The base from which a new file continues the note at its path, if it is that note.
-    fn adoption(&self, target: Target<'_>, version: &Version, note: &Note) -> Option<Base> {
+    /// The note that a new file continues, other than those in `claimed`, and the base of its save.
+    pub(super) fn adopt(
+        &self,
+        note: &Note,
+        mtime_ms: i64,
+        claimed: &BTreeSet<DocPath>,
+    ) -> Result<Option<(DocPath, Base)>, StoreError> {
+        let Some(document) = self.catalog.at(&note.path).find(|it| !claimed.contains(it)) else {
+            return Ok(None);
+        };
+        Ok(self.notes.record(document)?.and_then(|record| {
+            let current = &self.catalog.note(document, &record)?;
+            let target = Target { document, record: &record, current };
+            Some((document.clone(), self.adoption(target, mtime_ms, note)?))
+        }))
+    }
+
+    fn adoption(&self, target: Target<'_>, mtime_ms: i64, note: &Note) -> Option<Base> {
         let Target { document, record, current } = target;
         if current.texts == note.texts {
             return Some(Base::of(current.clone(), record));
@@ -287,7 +303,7 @@ impl Vault {
             return Some(unchanged);
         }
         // The user kept editing the file after importing it.
-        let is_newer = u64::try_from(version.mtime_ms).is_ok_and(|ms| ms > record.created_ms);
+        let is_newer = u64::try_from(mtime_ms).is_ok_and(|ms| ms > record.created_ms);
         if !is_newer || !self.ledger.is_imported(document) {
             return None;
         }

@@ -5,10 +5,11 @@ use super::conflicts::{History, settle};
 use super::edit::{Actor, Base, Saved, Target};
 use super::ledger::{Ledger, Output, has_landed, placeholder};
 use super::naming::{complete, free_path, is_retitled};
-use super::note::{self, NOTE_BYTES_MAX, Note, assign, items, stated_path};
+use super::note::{self, Note, assign, items, stated_path};
 use super::saving::Budget;
 use rhizome_doc::{Batch, Conflict, Documents, Mutation, Record, Why};
 use rhizome_files::{Digest, FileId, RelPath, Version, VersionId};
+use rhizome_folder::notes::NOTE_BYTES_MAX;
 use rhizome_schema::{DocPath, Fields, Value, json};
 use std::collections::BTreeMap;
 

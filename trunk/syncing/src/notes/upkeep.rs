@@ -4,8 +4,9 @@ use super::Vault;
 use super::attachments::{linked_entry, own_attachments, relink, versions_named};
 use super::catalog::Linking;
 use super::conflicts::{copy_of, is_lost_text, settle};
+use super::conversion::{as_own_file, replaces};
 use super::documents::Write;
-use super::edit::Target;
+use super::edit::{Target, removes_much};
 use super::ledger::{State, has_landed};
 use super::naming::{self, free_path, is_retitled};
 use super::note::{self, Note, PATH, VAULT, assign};
@@ -43,6 +44,9 @@ impl Vault {
         let replaced = self.absorb()?;
         if !replaced.is_empty() {
             self.read_dirty(&replaced)?;
+        }
+        if self.separate_files()? {
+            self.read_dirty(&BTreeSet::new())?;
         }
         self.files.store_kept(clock::now_ms())?;
         self.flush_ledger()
@@ -94,7 +98,9 @@ impl Vault {
             let is_required = replaced.contains(document) || contested.contains(document);
             let replaced = self.record_state(document, record.as_ref())?.filter(|_| may_write);
             if let Some((replaced, record)) = replaced.zip(record.as_ref()) {
-                let is_required = is_required || self.catalog.path(document).is_none();
+                let new = self.catalog.note(document, record);
+                let is_required =
+                    is_required || new.is_none_or(|new| removes_much(&replaced.base.note, &new));
                 let file = FileId::of_note(document.id());
                 self.files.keep_text(file, &replaced, record.changed_ms(), is_required);
             }
@@ -242,7 +248,9 @@ impl Vault {
         pass: &mut Pass,
     ) -> Result<Vec<Mutation>, StoreError> {
         let Target { document, record, current } = target;
-        let holders = Vec::from_iter(self.catalog.at(&current.path).cloned());
+        let mut holders = Vec::from_iter(self.catalog.at(&current.path).cloned());
+        // Importing a vault again must not replace its notes. Only the id is the same everywhere.
+        holders.sort_by_key(|holder| has_import_id(holder.id()));
         let [first, others @ ..] = holders.as_slice() else { return Ok(Vec::new()) };
         if first == document {
             pass.next.extend(others.iter().cloned());
@@ -264,10 +272,7 @@ impl Vault {
                 return Ok(Vec::from_iter(is_exported.then(|| Mutation::delete(document.clone()))));
             }
         }
-        let path = copy_of(document, current, &self.notes.author(record)?).1.path;
-        let ops =
-            vec![assign(PATH, Some(path.as_str().into())), assign(VAULT, Some(Value::Bool(true)))];
-        Ok(vec![Mutation::update(document.clone(), ops)])
+        Ok(vec![self.move_aside(target)?])
     }
 
     /// Makes files of a note's attachments. Returns whether all of them were files already.
@@ -312,6 +317,52 @@ impl Vault {
         Ok(mutations)
     }
 
+    /// Separates notes from the ordinary files that have their path or file id, in the same way on
+    /// every device. Returns whether there were any.
+    fn separate_files(&mut self) -> Result<bool, StoreError> {
+        let mut colliding = self.colliding();
+        colliding.retain(|version| !self.files.is_pending_note(version.id));
+        if colliding.is_empty() || !self.notes.may_write()? {
+            return Ok(false);
+        }
+        let (mut writes, mut changes) = (Vec::new(), Vec::new());
+        for version in colliding {
+            let Some(document) = self.catalog.at(&version.path).next().cloned() else {
+                changes.push(as_own_file(version, None));
+                continue;
+            };
+            self.dirty.insert(document.clone());
+            let Some(record) = self.notes.record(&document)? else { continue };
+            let stated = note::fields_of(&record).and_then(note::stated_path).and_then(Result::ok);
+            let note = self.catalog.note(&document, &record);
+            let Some(note) = note.filter(|note| stated.is_none_or(|path| path == note.path)) else {
+                continue;
+            };
+            let is_replaced =
+                version.parents.contains(&replaces(&document, record.created_ms, &note))
+                    && !record.conflicts.iter().any(is_lost_text);
+            let mutation = match is_replaced {
+                true => Mutation::delete(document.clone()),
+                false => self.move_aside(Target {
+                    document: &document,
+                    record: &record,
+                    current: &note,
+                })?,
+            };
+            writes.extend(Write::new(&document, Some(&record), vec![mutation]));
+        }
+        self.files.commit(&changes, clock::now_ms())?;
+        self.notes.write(&writes).map(|_| true)
+    }
+
+    /// Gives a note a conflict name.
+    fn move_aside(&mut self, target: Target<'_>) -> Result<Mutation, StoreError> {
+        let Target { document, record, current } = target;
+        let path = copy_of(document, current, &self.notes.author(record)?).1.path;
+        let mark = assign(VAULT, Some(Value::Bool(true)));
+        Ok(Mutation::update(document.clone(), vec![assign(PATH, Some(path.as_str().into())), mark]))
+    }
+
     /// Turns the current versions that are notes into documents, and ends them. They come from a
     /// restore, an upload, a rename, or a folder that became a vault. Returns their notes.
     fn absorb(&mut self) -> Result<BTreeSet<DocPath>, StoreError> {
@@ -348,4 +399,9 @@ impl Vault {
         self.files.commit(&ends.collect::<Vec<_>>(), clock::now_ms())?;
         Ok(absorbed.into_keys().collect())
     }
+}
+
+/// Whether an id has the form that importers produce: 20 characters of base32.
+fn has_import_id(id: &str) -> bool {
+    id.len() == 20 && id.bytes().all(|it| matches!(it, b'a'..=b'z' | b'2'..=b'7'))
 }

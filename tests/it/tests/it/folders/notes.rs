@@ -96,6 +96,7 @@ async fn files_and_notes_are_the_same_data() {
 
     console_notes_become_files(&device).await;
     history_trash_and_restore(&device).await;
+    restore_to_a_time(&device).await;
     hostile_paths_are_refused(&device).await;
     let other = world.dir().join("other");
     std::fs::create_dir(&other).unwrap();
@@ -157,6 +158,25 @@ async fn history_trash_and_restore(device: &Device) {
     let ids = history["entries"].as_array().unwrap().iter().map(|it| it["version"].to_string());
     assert_eq!(BTreeSet::from_iter(ids.clone()).len(), ids.len(), "{history}");
     assert!(history.to_string().contains(first));
+}
+
+async fn restore_to_a_time(device: &Device) {
+    let files = &device.files;
+    for text in ["a draft", "a draft, longer", "a draft, longer still"] {
+        files.write("draft.md", text);
+        device.folder(&["wait"]);
+    }
+    let (before, then) = (files.tree(), super::commands::now());
+    files.write("draft.md", "a draft, longer still!");
+    files.write("tea.md", "ENCRYPTED");
+    files.remove("List.md");
+    assert_eq!(device.folder(&["restore", FOLDER, "--at", &then])["changed"], 3);
+    files.until("the earlier texts", |tree| *tree == before).await;
+
+    // A change that removes much keeps the text, however recently another was kept.
+    files.write("draft.md", "oops");
+    let history = device.folder(&["history", &format!("{FOLDER}/draft.md")]);
+    assert_eq!(history["entries"][0]["bytes"], "a draft, longer still".len(), "{history}");
 }
 
 async fn hostile_paths_are_refused(device: &Device) {
@@ -255,6 +275,7 @@ async fn an_import_is_adopted_and_devices_that_join_apart_share_their_notes() {
     note(&desk, "typed.md", |it| it["body"] == "one two, typed").await;
 
     tokio::join!(desk.stop(), cloud.stop());
+    assert_eq!(laptop.add(&["--notes", "--dry-run"])["preview"]["conflicts"], 0);
     laptop.add(NOTES);
     laptop.folder(&["wait"]);
     laptop.files.write("changed.md", "as joined, then edited");
@@ -273,11 +294,45 @@ async fn an_import_is_adopted_and_devices_that_join_apart_share_their_notes() {
         eventually(device, "status", |status| status["conflicts"].is_null()).await;
     }
     let undone = laptop.attempt(&["import", "undo", import["batch"].as_str().unwrap()]);
-    assert_eq!(undone.unwrap_or_else(|it| it["data"].clone())["removed"], 0);
+    assert_eq!(undone.unwrap_or_else(|it| it["data"].clone())["removed"], 1, "only other.markdown");
     laptop.folder(&["wait"]);
     let tree = converge(&[&laptop.files, &desk.files]).await;
-    assert_eq!((tree.len(), notes(&laptop).await.len()), (7, 6), "{tree:#?}");
+    assert_eq!((tree.len(), notes(&laptop).await.len()), (7, 5), "{tree:#?}");
     assert_eq!(tree["tea.md"].contents(), Some(ODD.as_bytes()));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_device_that_sees_half_of_a_conversion_loses_nothing() {
+    let world = World::new();
+    let (laptop, desk, _cloud) = unsynced_pair(&world).await;
+    let (files, large) = (&laptop.files, "x".repeat((512 << 10) + 1));
+    (0..8).for_each(|number| files.write(&format!("{number}.md"), format!("note {number}")));
+    files.write("shrinks.md", &large);
+    files.write("slow.md", "[[link]] ".repeat(4_000));
+    laptop.add(NOTES);
+    desk.join(&[]).await;
+    converge(&[files, &desk.files]).await;
+
+    // One commit, in which a long edit separates the new versions from the notes' deletion.
+    laptop.folder(&["pause", FOLDER]);
+    (0..6).for_each(|it| files.rename(&format!("{it}.md"), &format!("{it}.txt")));
+    files.write("6.md", &large);
+    files.write("7.md", b"caf\xe9");
+    files.write("shrinks.md", "small");
+    files.write("slow.md", "[[links]] ".repeat(4_000));
+    let expected = files.tree();
+    laptop.folder(&["resume", FOLDER]);
+    laptop.upload().await;
+    desk.files.until("the conversions", |tree| *tree == expected).await;
+    desk.upload().await;
+    laptop.folder(&["wait"]);
+    assert_eq!(converge(&[files, &desk.files]).await, expected);
+    assert_eq!(notes(&laptop).await.len(), 2);
+
+    // A note that an app puts on a file's path gives way.
+    desk.set("notes/late", json!({"path": "7.md", "body": "late"})).await;
+    let tree = files.until("the copy", |tree| conflict_copies(tree).len() == 1).await;
+    assert_eq!(tree["7.md"], expected["7.md"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
