@@ -2,7 +2,9 @@
 
 use super::note::{self, BODY, BYTE_ORDER_MARK, DERIVED, Note, PATH, TEXTS, VAULT};
 use super::note::{assign, field, items};
-use rhizome_doc::{FieldOp, Mutation, Record, SharedError, SharedVersion, Splice, Text, splices};
+use rhizome_doc::{
+    EDIT_OPS_MAX, FieldOp, Mutation, Record, SharedError, SharedVersion, Splice, Text, splices,
+};
 use rhizome_files::derive_id;
 use rhizome_folder::merge_text;
 use rhizome_schema::{DocPath, Fields, Value};
@@ -153,6 +155,9 @@ impl Target<'_> {
         actor: Actor,
         mutations: &mut Vec<Mutation>,
     ) -> Result<SharedVersion, SharedError> {
+        if splices.iter().map(|it| it.insert.chars().count()).sum::<usize>() > EDIT_OPS_MAX {
+            return Err(SharedError::Long);
+        }
         let (field, derived) = (field(name), derived_actor(seen, splices));
         let mut text = self.record.text(&field)?;
         let (id, edit) = match actor {

@@ -152,7 +152,7 @@ fn equal_edits_apply_once_even_if_one_device_has_moved_on() {
 fn a_long_burst_of_saves_stops_adding_actors() {
     let mut budget = Budget::default();
     let mut is_derived = |ms| matches!(budget.actor(&document(), ms, [7; 16]), Actor::Derived);
-    assert_eq!((0..100).filter(|save| is_derived(save * 10_000)).count(), 8);
+    assert_eq!((0..100_u64).filter(|save| is_derived(save * 10_000)).count(), 8);
     assert!(is_derived(99 * 10_000 + 600_000));
 }
 
@@ -185,15 +185,17 @@ fn a_save_refreshes_only_the_fields_that_it_changed() {
         assert_eq!(replica.fields()[&name], value);
     }
     replica.save(&replica.base(), "# Coffee\n");
-    assert_eq!(replica.fields()["title"], "Coffee".into());
+    assert_eq!(replica.fields()["title"], Value::from("Coffee"));
     assert_eq!(replica.fields()["pinned"], Value::Bool(true));
 }
 
 #[test]
 fn console_notes_get_safe_and_free_names() {
     let name = |title: &str, id: &str| {
-        let fields = [("title", title), ("body", "x")].map(|(k, v)| (k.to_owned(), v.into()));
-        free_path(&fields.into(), id, |path| path.as_str() == "Taken.md").unwrap().to_string()
+        let fields = [("title", title), ("body", "x")].map(|(k, v)| (k.to_owned(), Value::from(v)));
+        free_path(&Fields::from(fields), id, |path| path.as_str() == "Taken.md")
+            .unwrap()
+            .to_string()
     };
     assert_eq!(name("../.ssh/a: b", "id"), "-.ssh-a- b.md");
     assert_eq!(name("Taken", "id"), "Taken (2).md");
@@ -288,8 +290,8 @@ fn the_lowest_new_path_wins_and_typed_titles_are_left_to_the_user() {
     let history = History { original: Some(replica.fields().clone()), ..History::default() };
     replica.apply(Vec::from_iter(settle(&document(), &replica.0, &path("a.md"), history).mutation));
     assert_eq!(
-        [&replica.fields()["path"], &replica.fields()["title"]],
-        [&"m.md".into(), &"m".into()]
+        ["path", "title"].map(|it| note::text(replica.fields(), it)),
+        [Some("m.md"), Some("m")]
     );
 }
 
