@@ -2,11 +2,15 @@
 
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { CHUNK_BYTES } from '../src/attachments.js';
 import { Rhizome, requestAccess } from '../src/index.js';
 import { NativePod, skip, until } from './native.js';
+import { hostedTrip } from './spaces-support.js';
 
 const content = (length) => createHash('shake128', { outputLength: length }).update(`${length}`).digest();
 const sha256 = (bytes) => createHash('sha256').update(new Uint8Array(bytes)).digest('hex');
@@ -42,6 +46,21 @@ test('a replica writes, moves and restores files by itself', async (t) => {
   await exercise(rhizome.files);
 });
 
+test('a member’s replica shares files through a space', { skip }, async (t) => {
+  const [{ ana, id, invite }, ben] = [await hostedTrip(t), await Rhizome.open()];
+  t.after(() => ben.close());
+  const { files } = await ben.spaces.join(await invite(), { memberName: 'Ben' });
+  await files.create('docs');
+  const { version } = await files.upload('docs', 'plan.txt', new Blob(['By train']));
+  const read = () => ana.ask('files.read', { space: id, folder: 'docs', version }).catch(() => undefined);
+  await until('the file arrives', async () => (await read())?.data === btoa('By train'));
+
+  await ana.ask('files.put', { space: id, folder: 'docs', path: 'reply.txt', data: btoa('By bus') });
+  await until('the reply arrives', async () => (await files.list('docs')).length === 2);
+  assert.equal(await (await files.download('docs', 'reply.txt')).text(), 'By bus');
+  assert.deepEqual(await ben.files.folders(), []);
+});
+
 test('the example of the guide runs', async (t) => {
   const rhizome = await Rhizome.open();
   t.after(() => rhizome.close());
@@ -54,7 +73,7 @@ test('the example of the guide runs', async (t) => {
   assert.equal(await (await rhizome.files.download('docs', 'plans/todo.txt')).text(), 'Pack\nBuy milk\n');
 });
 
-test('an app with a grant and a linked replica read each other’s files', { skip }, async (t) => {
+test('an app with a grant and a linked replica read each other’s files, which reach a disk', { skip }, async (t) => {
   const [pod, app] = [await NativePod.start(t), 'org.example.photos'];
   const { address, token } = await pod.ask('app.grant', { app, write: ['/org.rhizome.files/folders'] });
   const access = await requestAccess({ app, address, token });
@@ -72,4 +91,16 @@ test('an app with a grant and a linked replica read each other’s files', { ski
   await phone.files.upload('docs', 'photo.jpg', photo);
   await arrived(access.files, 'photo.jpg');
   assert.equal(await hashOf(access.files, 'photo.jpg'), sha256(photo));
+
+  // Two uploads replace one version, and the pod that syncs the folder merges them.
+  const { version: base } = await phone.files.upload('docs', 'list.txt', new Blob(['a\nb\nc\nd\n']));
+  await arrived(access.files, 'list.txt');
+  await phone.files.upload('docs', 'list.txt', new Blob(['A\nb\nc\nd\n']), { base });
+  await access.files.upload('docs', 'list.txt', new Blob(['a\nb\nc\nD\n']), { base });
+  const dir = mkdtempSync(join(tmpdir(), 'rhizome-'));
+  t.after(() => rmSync(dir, { recursive: true }));
+  await pod.ask('folder.add', { dir, name: 'docs' });
+  const onDisk = (path) => readFile(join(dir, path)).catch(() => Buffer.alloc(0));
+  await until('the edits are merged', async () => `${await onDisk('list.txt')}` === 'A\nb\nc\nD\n');
+  await until('the photo is written', async () => photo.equals(await onDisk('photo.jpg')));
 });
