@@ -17,7 +17,7 @@ use locate::Location;
 use rhizome_api::folder::{
     AddRequest, FolderRequest, FolderStatus, KeepRequest, ListAnswer, OnlyRequest, StatusRequest,
 };
-use rhizome_api::{self as api, ApiError, Empty, Exit, Method};
+use rhizome_api::{self as api, ApiError, Empty, Exit, Method, Problem};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -178,11 +178,7 @@ pub(super) async fn perform(command: FolderCommand, context: &Context) -> Result
             at.show::<api::FolderResume>(&request(&at), context, render::resumed).await?;
         }
         C::Confirm(named) => confirm(&named.folder, context).await?,
-        C::Remove(named) => {
-            let at = Location::of_folder(&named.folder, context).await?;
-            let removed = |_: &FolderStatus, look: &_| render::removed(&at.folder, look);
-            at.show::<api::FolderRemove>(&request(&at), context, removed).await?;
-        }
+        C::Remove(named) => remove(&named.folder, context).await?,
         C::Only { named, paths, all: _ } => {
             let at = Location::of_folder(&named.folder, context).await?;
             let paths = locate::selection(&paths, at.folder.dir.as_deref().map(Path::new))?;
@@ -242,6 +238,22 @@ async fn add(args: AddArgs, context: &Context) -> Result<(), ApiError> {
     let steps = [("rhizome folder status", "check on it"), (join.as_str(), "on another device")];
     context.next_steps(&steps[..if added.joined { 1 } else { 2 }]);
     Ok(())
+}
+
+async fn remove(folder: &str, context: &Context) -> Result<(), ApiError> {
+    let at = match Location::of_folder(folder, context).await {
+        // The list leaves out the folders of other identities, which the pod finds by directory.
+        Err(error) if error.id == Problem::FILE_NOT_FOUND.id && Path::new(folder).is_absolute() => {
+            let (name, dir) = (folder.to_owned(), Some(folder.to_owned()));
+            let unlisted = FolderStatus { name, dir, ..FolderStatus::default() };
+            Location::new(context.client().await?, unlisted, String::new())
+        }
+        found => found?,
+    };
+    let removed = |answer: &FolderStatus, look: &_| {
+        render::removed(&FolderStatus { name: answer.name.clone(), ..at.folder.clone() }, look)
+    };
+    at.show::<api::FolderRemove>(&request(&at), context, removed).await
 }
 
 fn suggest_joining(answer: &ListAnswer, context: &Context) {

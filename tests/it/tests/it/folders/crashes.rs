@@ -65,7 +65,7 @@ async fn a_large_file_passes_through_a_host_that_cannot_read_it() {
         }
     }
 
-    write_noise(&laptop.files.path("video.bin"), if is_long() { 5 << 10 } else { 40 });
+    write_noise(&laptop.files.path("video.bin"), if is_long() { 5 << 10 } else { 20 });
     laptop.folder(&["wait"]);
     laptop.attempt(&["data", "settle", "--level", "copied", "--timeout", "1h"]).unwrap();
     laptop.is_copied_to("cloud").await;

@@ -116,6 +116,8 @@ async fn a_folder_follows_its_device_into_another_identity_and_pauses_on_removal
     let is_reported =
         |status: &Json| status["warnings"].to_string().contains("paused: this device");
     eventually(&desk, "status", is_reported).await;
+    // Its directory can be released while another identity is selected.
+    desk.create("Other", DeviceKind::Desktop).await;
     desk.folder(&["remove", desk.files.as_str()]);
     assert_eq!(desk.files.tree(), tree);
 }

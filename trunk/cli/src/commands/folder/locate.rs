@@ -18,6 +18,9 @@ const SCAN_TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) struct Location {
     /// Routed to the folder's space, if it has one.
     pub(super) client: Client,
+    /// For `folder.*` requests with [`Self::key`]. A directory needs no space, so they also work
+    /// after the user has left it.
+    pub(super) sync_client: Client,
     pub(super) folder: FolderStatus,
     /// Empty for the whole folder.
     pub(super) path: String,
@@ -25,11 +28,12 @@ pub(super) struct Location {
 
 impl Location {
     pub(super) fn new(client: Client, folder: FolderStatus, path: String) -> Self {
-        let client = match &folder.space {
-            Some(space) => client.in_space(space),
-            None => client,
+        let routed = match &folder.space {
+            Some(space) => client.clone().in_space(space),
+            None => client.clone(),
         };
-        Self { client, folder, path }
+        let sync_client = if folder.dir.is_some() { client } else { routed.clone() };
+        Self { client: routed, sync_client, folder, path }
     }
 
     /// Resolves a path on disk, a folder's name or id, or `NAME/PATH`.
@@ -86,7 +90,8 @@ impl Location {
         context: &Context,
         render: impl FnOnce(&M::Answer, &Look) -> String,
     ) -> Result<(), ApiError> {
-        let (answer, warnings) = self.client.call::<M>(request).await?;
+        let client = if M::NAME.starts_with("folder.") { &self.sync_client } else { &self.client };
+        let (answer, warnings) = client.call::<M>(request).await?;
         context.show::<M>(&answer, &warnings, render);
         Ok(())
     }
@@ -100,7 +105,7 @@ pub(super) async fn one_or_all(
     let Some(text) = text else { return Ok((context.client().await?, None)) };
     let at = Location::of(text, context).await?;
     let key = at.key();
-    Ok((at.client, Some(key)))
+    Ok((at.sync_client, Some(key)))
 }
 
 /// Makes selected paths relative to the folder in `dir`. Only absolute paths are taken as paths on

@@ -36,7 +36,7 @@ pub(super) async fn quietly(
     if at.folder.dir.is_none() {
         return Ok(None);
     }
-    let mut events = at.client.stream::<FolderWait>(&request(Some(at.key()), timeout)).await?;
+    let mut events = at.sync_client.stream::<FolderWait>(&request(Some(at.key()), timeout)).await?;
     let progress = Progress::new(context, FIRST_PHASE);
     loop {
         match events.next().await {
