@@ -220,11 +220,12 @@ async fn an_open_database_is_neither_read_nor_replaced(laptop: &Device, desk: &D
     sql(laptop, "pragma journal_mode = wal; create table t(a)");
     arrives(laptop, desk).await;
 
+    let versions = laptop.count_versions("app.db").await;
     let mut writer = open(laptop, "insert into t values (1); pragma wal_checkpoint");
     listed(laptop, "app.db", "in use").await;
     let mut reader = open(desk, "begin");
     let before = fs::read(desk.files.path("app.db")).unwrap();
-    assert_eq!(laptop.count_versions("app.db").await, 1);
+    assert_eq!(laptop.count_versions("app.db").await, versions);
     writer.wait().unwrap();
     listed(desk, "app.db", "in use").await;
     assert_eq!(fs::read(desk.files.path("app.db")).unwrap(), before);

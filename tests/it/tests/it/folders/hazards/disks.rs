@@ -120,7 +120,9 @@ async fn a_full_disk_keeps_the_old_file(laptop: &Device, desk: &Confined) {
 }
 
 async fn a_restored_disk_joins_afresh(laptop: &Device, desk: &Confined) {
+    desk.device.folder(&["pause", FOLDER]);
     desk.run("cp -a stick backup");
+    desk.device.folder(&["resume", FOLDER]);
     laptop.files.write("restored/edited", "newer");
     laptop.files.write("restored/added", "newer");
     laptop.files.remove("restored/deleted");

@@ -83,6 +83,7 @@ async fn a_case_insensitive_disk_syncs_what_fits_and_deletes_nothing() {
         a_half_written_file_waits(&desk, &laptop),
     );
     assert_eq!(desk.attempt(&["folder", "wait"]).unwrap_err()["exit"], 9);
+    round_trip(&laptop, &desk, "settled").await;
     let (tree, versions) = (laptop.files.tree(), laptop.versions().await.len());
     assert_eq!(conflict_copies(&tree), [""; 0]);
     desk.kill();
