@@ -218,7 +218,8 @@ mod tests {
     #[test]
     fn arguments_are_paths_on_disk_or_start_with_a_name() {
         let temporary = tempfile::tempdir().unwrap();
-        let (home, docs) = (temporary.path(), &temporary.path().join("Documents"));
+        let (home, docs) = (temporary.path(), temporary.path().join("Documents"));
+        let docs = docs.as_path();
         std::fs::create_dir_all(docs.join("photos")).unwrap();
         std::os::unix::fs::symlink(docs, home.join("alias")).unwrap();
         std::os::unix::fs::symlink(home, docs.join("link")).unwrap();
