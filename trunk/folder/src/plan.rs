@@ -9,7 +9,7 @@ use rhizome_files::{Digest, Kind, RelPath};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How many missing files with equal contents are compared to find the source of a rename.
-const RENAME_CANDIDATES_MAX: usize = 64;
+pub(crate) const RENAME_CANDIDATES_MAX: usize = 64;
 
 /// How many paths are remembered as left out of a join. Each frame of the state file lists them.
 const UNJOINED_MAX: usize = 256;

@@ -131,7 +131,7 @@ impl Round<'_> {
         Ok(())
     }
 
-    fn forget_missing(&mut self, path: &RelPath) {
+    pub(super) fn forget_missing(&mut self, path: &RelPath) {
         self.state.trees.local.remove_missing(path);
         self.state.trees.agreed.remove(path);
         self.state.queue.wake_around(path);

@@ -90,6 +90,14 @@ impl Round<'_> {
                 steps.renames.insert(to.clone(), Intent { path: to, entry, step });
             }
             Apply::Move(to, _) => {
+                // If the user moved the file from there to here, this is its only copy.
+                if self.state.trees.agreed.get(to.as_str()).is_some()
+                    && self.disk.stat(&to).map_err(write_failure)?.is_none()
+                {
+                    self.state.trees.local.changed.remove(&to);
+                    self.forget_missing(&to);
+                    return Err(Failure::Changed);
+                }
                 self.check_written(path, &to)?;
                 steps.superseded.push(path.clone());
             }

@@ -5,7 +5,7 @@ use crate::agreed::{Entry, Intent, Step};
 use crate::content::{Failure, LocalFile, is_available};
 use crate::heads::Summary;
 use crate::local::{Changed, racy_until_ms, to_ms};
-use crate::plan::{Save, Trees};
+use crate::plan::{RENAME_CANDIDATES_MAX, Save, Trees};
 use crate::report::{Pause, Reason};
 use crate::scope::{IGNORE_FILE, is_open_database};
 use crate::store::{Change, Lookup, StoreError};
@@ -98,7 +98,10 @@ impl Round<'_> {
             (Save::Restamp, Some(old)) => {
                 Entry { stamp: found.stamp, disk_executable: found.executable, racy, ..old }
             }
-            (Save::Adopt(head), _) => Entry::matched(*head, found, racy),
+            (Save::Adopt(head), _) => {
+                self.forget_source(head);
+                Entry::matched(*head, found, racy)
+            }
             (Save::Stale(ended), _) => {
                 Entry { unconfirmed: true, ..Entry::matched(*ended, found, racy) }
             }
@@ -115,6 +118,17 @@ impl Round<'_> {
         };
         self.agree(path, known);
         Ok(None)
+    }
+
+    /// The user made the same rename as another device, so the old path is no deletion.
+    fn forget_source(&mut self, head: &Summary) {
+        let Trees { local, agreed, .. } = &self.state.trees;
+        let is_source = |from: &&RelPath| {
+            agreed.get(from.as_str()).is_some_and(|entry| entry.version.file == head.file)
+        };
+        let candidates = local.missing_with(head.sha256).take(RENAME_CANDIDATES_MAX);
+        let sources: Vec<_> = candidates.filter(is_source).cloned().collect();
+        sources.iter().for_each(|from| self.forget_missing(from));
     }
 
     fn check_readable(&mut self, path: &RelPath, changed: &mut Changed) -> Result<(), Failure> {

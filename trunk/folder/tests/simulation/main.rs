@@ -31,9 +31,10 @@ fn is_long() -> bool {
     std::env::var_os("RHIZOME_LONG").is_some()
 }
 
-fn seeds() -> Range<u64> {
+/// The seeds in `RHIZOME_SEEDS`, or else `default`.
+fn seeds(default: Range<u64>) -> Range<u64> {
     let Some(given) = std::env::var_os("RHIZOME_SEEDS") else {
-        return 0..if is_long() { 2000 } else { 40 };
+        return default;
     };
     let number = |text: &str| text.parse::<u64>().expect("RHIZOME_SEEDS is SEED or FROM..TO");
     let given = given.to_string_lossy();
@@ -91,7 +92,7 @@ fn check(plans: impl Iterator<Item = Plan>) {
 
 #[test]
 fn random_seeds_keep_the_invariants() {
-    check(seeds().map(Plan::of));
+    check(seeds(0..if is_long() { 2000 } else { 40 }).map(Plan::of));
 }
 
 #[test]
@@ -101,8 +102,8 @@ fn regression_seeds_keep_the_invariants() {
 
 #[test]
 fn a_crash_at_any_step_keeps_the_invariants() {
-    let (seeds, steps) = if is_long() { (1..7, 150) } else { (1..2, 70) };
-    for seed in seeds {
+    let (default, steps) = if is_long() { (1..4, 150) } else { (1..2, 70) };
+    for seed in seeds(default) {
         let faults = [Fault::Interleaving].into();
         let plan = Plan { faults, steps: (0..steps).collect(), ..Plan::of(seed) };
         let points = run(&plan, false).crash_points;

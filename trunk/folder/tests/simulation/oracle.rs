@@ -64,7 +64,7 @@ impl Oracle {
     }
 
     /// Records what a user's action removed. Deleting one of two copies of a line does not excuse
-    /// the loss of the other, unless that one is about to go: `lasting` limits the copies that count.
+    /// the loss of the other, unless that one is about to go: `lasting` limits the count.
     pub fn user_changed(
         &mut self,
         before: &BTreeMap<Line, usize>,

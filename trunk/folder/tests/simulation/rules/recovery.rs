@@ -1,8 +1,11 @@
 //! Crashes and joins that random seeds once got wrong. Unlike a seed, a script still reaches its
 //! case after the engine has changed.
 
-use super::{DESK, LAPTOP, Rig};
+use super::{DESK, LAPTOP, Rig, path};
+use crate::network::HOST;
 use crate::world::Crash;
+use rhizome_files::{Version, VersionId};
+use rhizome_folder::Change;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// For each point at which `device` can crash after `before`: crashes there, then runs `after`.
@@ -149,5 +152,35 @@ fn damage_anywhere_in_the_state_saves_nothing_again() {
         rig.restart(LAPTOP);
         rig.sync();
         assert_eq!(rig.versions("b").len(), 1, "byte {at}");
+    }
+}
+
+#[test]
+fn a_rename_that_another_device_also_made_and_that_loses_deletes_nothing() {
+    for sees_both_paths in [true, false] {
+        let mut rig = Rig::with(["a"]);
+        let old = rig.versions("a").remove(0);
+        // The lower id wins, and keeps the file at its path.
+        let child = |id, name| Version {
+            id: VersionId([id; 16]),
+            parents: vec![old.id],
+            path: path(name),
+            ..old.clone()
+        };
+        rig.publish(Change { add: vec![child(0, "b")], end: vec![old.id] });
+        rig.sync();
+        if sees_both_paths {
+            rig.rename(DESK, "b", "c");
+        } else {
+            let node = rig.files(DESK).nodes.remove("b").unwrap();
+            rig.files(DESK).nodes.insert(path("c"), node);
+            rig.engine(DESK).touch(path("c"));
+        }
+        rig.publish(Change { add: vec![child(1, "c")], end: vec![] });
+        rig.world.borrow_mut().send(HOST, DESK, false);
+        rig.run(DESK);
+        rig.engine(DESK).rescan();
+        rig.sync();
+        assert_eq!([rig.names(LAPTOP), rig.names(DESK)], [["b"]; 2]);
     }
 }
