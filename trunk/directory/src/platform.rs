@@ -198,7 +198,7 @@ mod unix {
             Ok(names)
         }
 
-        /// Opens a file for reading. It does not block if a pipe has taken the file's place.
+        /// Opens a file for reading, without blocking if a pipe has taken its place.
         pub(crate) fn open_file(&self, name: &OsStr) -> io::Result<File> {
             let flags = OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
             Ok(fs::openat(&self.0, name, OFlags::RDONLY | flags, Mode::empty())?.into())
@@ -286,7 +286,7 @@ mod unix {
         /// Makes the directory's entries durable.
         pub(crate) fn sync(&self) -> io::Result<()> {
             match self.0.sync_all() {
-                // Some network file systems cannot sync a directory; their renames are synchronous.
+                // Some network file systems cannot sync a directory, and need not.
                 Err(it)
                     if matches!(it.kind(), ErrorKind::InvalidInput | ErrorKind::Unsupported) =>
                 {
@@ -354,7 +354,7 @@ mod unix {
         file.set_permissions(Permissions::from_mode(wanted))
     }
 
-    /// Gives `file` the permissions of the file that it replaces, and its owner if that is allowed.
+    /// Gives `file` the permissions of the file that it replaces, and its owner if possible.
     pub(crate) fn copy_permissions(file: &File, old: &Status) -> io::Result<()> {
         let (user, group) = old.owner;
         let is_same_group = file_status(file)?.owner == old.owner
@@ -545,7 +545,7 @@ mod portable {
         Ok(())
     }
 
-    /// Refuses separators, drive letters, streams and device names, and names that Windows would trim.
+    /// Refuses separators, drive letters, streams, device names, and names that Windows trims.
     fn fits_windows(name: &str) -> bool {
         let stem = name.split('.').next().unwrap_or(name).trim_end().to_ascii_uppercase();
         let number = stem.strip_prefix("COM").or_else(|| stem.strip_prefix("LPT"));
