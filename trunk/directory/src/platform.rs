@@ -301,7 +301,7 @@ mod unix {
             self.open_file(name)?.sync_all()
         }
 
-        /// Makes the whole file system durable in one call. Returns false where that is not possible.
+        /// Makes the whole file system durable in one call. Returns false if it cannot.
         pub(crate) fn sync_file_system(&self) -> io::Result<bool> {
             #[cfg(target_os = "linux")]
             if self.family() == Family::Native {
