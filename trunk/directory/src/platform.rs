@@ -170,7 +170,9 @@ mod unix {
 
         #[cfg(target_os = "linux")]
         fn extended_status(&self, name: &OsStr) -> rustix::io::Result<Status> {
-            let flags = AtFlags::SYMLINK_NOFOLLOW | AtFlags::NO_AUTOMOUNT;
+            // FUSE would answer from its cache, where a removed name lives on in another case.
+            let flags =
+                AtFlags::SYMLINK_NOFOLLOW | AtFlags::NO_AUTOMOUNT | AtFlags::STATX_FORCE_SYNC;
             let found = fs::statx(&self.0, name, flags, fs::StatxFlags::BASIC_STATS)?;
             Ok(Status {
                 kind: kind(FileType::from_raw_mode(found.stx_mode.into())),

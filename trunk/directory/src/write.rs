@@ -42,7 +42,8 @@ impl Writer<'_> {
         let staged = area.status(&name).map_err(unavailable)?;
         let Some(expected) = replaces else {
             let parent = self.vacancy(path)?;
-            area.rename_new(&name, &parent.dir, path.name().as_ref()).map_err(not_created)?;
+            area.rename_new(&name, &parent.dir, path.name().as_ref())
+                .map_err(|error| self.not_created(&parent, error))?;
             self.added(&parent, path.name());
             return self.arrived(&parent, path.name().as_ref(), &staged);
         };
@@ -138,7 +139,7 @@ impl Writer<'_> {
                 let (parent, old) = (vacancy?, &source.parent.dir);
                 old.rename_new(&source.entry.name, &parent.dir, name).map_err(|error| {
                     let is_gone = matches!(old.find(&source.entry.name), Ok(None));
-                    if is_gone { DiskError::Changed } else { not_created(error) }
+                    if is_gone { DiskError::Changed } else { self.not_created(&parent, error) }
                 })?;
                 parent
             }
@@ -155,7 +156,10 @@ impl Writer<'_> {
             let entry = match self.names.find(self.root, &location, name) {
                 Err(Obstacle::Absent) => {
                     self.check_fit(name)?;
-                    location.dir.create_dir(name.as_ref()).map_err(not_created)?;
+                    location
+                        .dir
+                        .create_dir(name.as_ref())
+                        .map_err(|error| self.not_created(&location, error))?;
                     self.added(&location, name);
                     self.names.find(self.root, &location, name)?
                 }
@@ -208,6 +212,14 @@ impl Writer<'_> {
             Err(Obstacle::Absent) => Ok(parent),
             Err(obstacle) => Err(obstacle.into()),
         }
+    }
+
+    /// A directory that another program has just removed fails like a forbidden name.
+    fn not_created(&mut self, parent: &Location, error: io::Error) -> DiskError {
+        let inode = |location: &Location| location.dir.own_status().ok().map(|it| it.inode);
+        let now = self.names.open(self.root, &parent.path);
+        let is_there = now.is_ok_and(|now| inode(&now) == inode(parent));
+        if is_there { not_created(error) } else { DiskError::Changed }
     }
 
     /// FAT drivers drop a trailing dot or space without an error, which would look like a rename.

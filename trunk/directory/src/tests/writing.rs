@@ -228,3 +228,14 @@ fn a_program_that_appends_during_replacements_loses_no_line() {
     let text = folder.displaced().concat() + &folder.text("log");
     assert_eq!(text.matches('\n').count(), LINES);
 }
+
+/// On a case-insensitive FUSE disk, Linux caches the first lookup as an alias of the old directory.
+#[test]
+fn a_removed_directory_can_return_in_another_case() {
+    let mut folder = Fixture::new();
+    folder.disk.create_directory(&path("Album")).unwrap();
+    assert_eq!(folder.disk.stat(&path("album")), Ok(None));
+    folder.disk.remove_directory(&path("Album")).unwrap();
+    folder.create("album/photo", "pixels").unwrap();
+    assert_eq!(folder.scan(None), ["album Directory", "album/photo File"]);
+}
