@@ -170,14 +170,15 @@ mod tests {
     }
 
     #[test]
-    fn apps_ask_about_documents_and_nothing_else() {
+    fn apps_ask_about_documents_and_files_and_nothing_else() {
         let open: Vec<&str> = METHOD_NAMES
             .iter()
             .copied()
             .filter(|name| ask(name, "{}") != Err("RZ-0102".to_owned()))
             .collect();
         let views = ["schema.add", "stream.", "cache.", "reducer."];
-        let nouns = [&["data.", "text.", "list.", "conflict.", "presence."][..], &views].concat();
+        let data = ["data.", "text.", "list.", "conflict.", "presence.", "files."];
+        let nouns = [&data[..], &views].concat();
         assert!(open.iter().all(|name| nouns.iter().any(|noun| name.starts_with(noun))));
         assert!(!open.contains(&"data.export") && !open.contains(&"data.hash"), "{open:?}");
     }
