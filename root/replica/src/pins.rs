@@ -63,6 +63,12 @@ impl PinSet {
         Self { purpose: PinPurpose::Attachment, cut_at: None, root: Vec::new(), cids, blocks }
     }
 
+    /// The set for the contents of synced files; see [`Manifest::is_file_set`].
+    #[must_use]
+    pub fn files(cids: Vec<Cid>, blocks: Vec<Block>) -> Self {
+        Self { root: manifest::FILE_SET_MARKER.to_vec(), ..Self::attachment(cids, blocks) }
+    }
+
     /// Whether a flat manifest is sure to list it. One for which that is not sure may still fit.
     #[must_use]
     pub const fn surely_fits(&self) -> bool {

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 /// The support level of this build. A device without a statement has level 0.
-pub const SUPPORT_LEVEL: u32 = 1;
+pub const SUPPORT_LEVEL: u32 = 2;
 
 /// Statements travel in [`Message::Seals`], where level 0 builds skip versions above 3.
 pub(crate) const VERSION: u8 = 4;
@@ -40,6 +40,8 @@ pub enum Feature {
     Release,
     /// Version 2 of the merge rules.
     Fold2,
+    /// File sets that expire and are fetched on demand, and releases in spaces.
+    FileSets,
 }
 
 impl Feature {
@@ -47,6 +49,7 @@ impl Feature {
     const fn level(self) -> u32 {
         match self {
             Self::ManifestTree | Self::Release | Self::Fold2 => 1,
+            Self::FileSets => 2,
         }
     }
 }

@@ -30,6 +30,9 @@ const ROOT_CHUNK_BYTES: usize = 512 << 10;
 /// Bounds the memory that a root can claim: 128 MiB.
 const ROOT_CHUNKS_MAX: usize = 256;
 
+/// The `root` of a file set starts with these bytes. No CID does.
+pub(crate) const FILE_SET_MARKER: &[u8] = b"files";
+
 const SIGN_DOMAIN: &str = "manifest";
 
 kind! {
@@ -115,6 +118,13 @@ impl Manifest {
             root_chunks: Vec::new(),
             author: DeviceId([0; 32]),
         }
+    }
+
+    /// Whether it lists the contents of files in synced folders. Unlike other attachments, these
+    /// expire with their versions, and a pod may leave them to a cloud peer.
+    #[must_use]
+    pub fn is_file_set(&self) -> bool {
+        self.purpose == PinPurpose::Attachment && self.root.starts_with(FILE_SET_MARKER)
     }
 
     /// Whether it has version 2, which requires [`crate::Feature::ManifestTree`].
