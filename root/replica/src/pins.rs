@@ -63,10 +63,23 @@ impl PinSet {
         Self { purpose: PinPurpose::Attachment, cut_at: None, root: Vec::new(), cids, blocks }
     }
 
-    /// The set for the contents of synced files; see [`Manifest::is_file_set`].
+    /// The set for the contents of one synced file; see [`Manifest::is_file_set`].
     #[must_use]
     pub fn files(cids: Vec<Cid>, blocks: Vec<Block>) -> Self {
         Self { root: manifest::FILE_SET_MARKER.to_vec(), ..Self::attachment(cids, blocks) }
+    }
+
+    /// The set for synced files of one block each; see [`Manifest::has_small_files`].
+    #[must_use]
+    pub fn small_files(cids: Vec<Cid>, blocks: Vec<Block>) -> Self {
+        Self { root: manifest::SMALL_FILES_MARKER.to_vec(), ..Self::attachment(cids, blocks) }
+    }
+
+    /// A set with the kind and the block list of an attachment's manifest, to be signed again.
+    #[must_use]
+    pub fn like(manifest: &Manifest) -> Self {
+        let set = Self::attachment(manifest.blocks.clone(), Vec::new());
+        Self { root: manifest.marker().to_vec(), ..set }
     }
 
     /// Whether a flat manifest is sure to list it. One for which that is not sure may still fit.

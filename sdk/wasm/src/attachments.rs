@@ -24,13 +24,13 @@ pub(crate) struct Transfers {
 
 /// An attachment in the journal.
 pub(crate) struct Stored {
-    blocks: Vec<Cid>,
+    set: PinSet,
     is_acknowledged: bool,
 }
 
 impl Stored {
     pub(crate) fn has(&self, block: &Cid) -> bool {
-        self.blocks.contains(block)
+        self.set.cids.contains(block)
     }
 }
 
@@ -65,7 +65,7 @@ impl Replica {
             sets.into_values().filter(|(manifest, _)| manifest.purpose == PinPurpose::Attachment);
         Ok(sets
             .map(|(set, holders)| Stored {
-                blocks: set.blocks,
+                set: PinSet::like(&set),
                 is_acknowledged: !holders.is_empty(),
             })
             .collect())
@@ -78,14 +78,12 @@ impl Replica {
         from: &Self,
         stored: Stored,
     ) -> Result<(), ApiError> {
-        for cid in &stored.blocks {
+        for cid in &stored.set.cids {
             // A corrupt attachment must not hold up the documents.
             let Some(bytes) = from.stored_block(cid)? else { return Ok(()) };
             self.submit(clock, |ticket| Input::Keep(ticket, vec![Block { cid: *cid, bytes }]))?;
         }
-        self.submit(clock, |ticket| {
-            Input::Pin(ticket, PinSet::attachment(stored.blocks, Vec::new()))
-        })
+        self.submit(clock, |ticket| Input::Pin(ticket, stored.set))
     }
 
     /// Pins the released uploads that this device still refers to, so that they replicate again.

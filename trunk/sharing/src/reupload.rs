@@ -29,7 +29,7 @@ pub(crate) async fn sign_again(space: &Identity) -> Result<(), ApiError> {
         if !space.handle.look(move |replica, _| replica.is_released(&set)).await?
             && let Some(manifest) = pins::manifest(index, &set)?
         {
-            space.handle.pin(PinSet::attachment(manifest.blocks, Vec::new())).await?;
+            space.handle.pin(PinSet::like(&manifest)).await?;
         }
     }
     Ok(())

@@ -33,6 +33,9 @@ const ROOT_CHUNKS_MAX: usize = 256;
 /// The `root` of a file set starts with these bytes. No CID does.
 pub(crate) const FILE_SET_MARKER: &[u8] = b"files";
 
+/// The `root` of a file set in which every block is a whole file starts with these bytes.
+pub(crate) const SMALL_FILES_MARKER: &[u8] = b"files*";
+
 const SIGN_DOMAIN: &str = "manifest";
 
 kind! {
@@ -127,6 +130,21 @@ impl Manifest {
         self.purpose == PinPurpose::Attachment && self.root.starts_with(FILE_SET_MARKER)
     }
 
+    /// Whether it is a file set in which every block is a whole file, and expires by itself.
+    #[must_use]
+    pub fn has_small_files(&self) -> bool {
+        self.is_file_set() && self.root.starts_with(SMALL_FILES_MARKER)
+    }
+
+    /// The start of `root` that determines an attachment's kind. Empty for an ordinary one.
+    pub(crate) fn marker(&self) -> &'static [u8] {
+        match (self.is_file_set(), self.has_small_files()) {
+            (_, true) => SMALL_FILES_MARKER,
+            (true, false) => FILE_SET_MARKER,
+            (false, false) => &[],
+        }
+    }
+
     /// Whether it has version 2, which requires [`crate::Feature::ManifestTree`].
     #[must_use]
     pub fn is_tree(&self) -> bool {
@@ -176,8 +194,16 @@ impl Manifest {
     #[must_use]
     pub fn sign(mut self, keys: &SigningKeys) -> Block {
         self.author = keys.device_id();
-        let bytes = encode(&self).expect("a manifest has a DAG-CBOR form");
-        let sig = keys.sign(SIGN_DOMAIN, &bytes);
+        let sig = self.signature(keys);
+        self.with_signature(sig)
+    }
+
+    pub(crate) fn signature(&self, keys: &SigningKeys) -> Signature {
+        keys.sign(SIGN_DOMAIN, &encode(self).expect("a manifest has a DAG-CBOR form"))
+    }
+
+    /// Encodes it without checking the signature.
+    pub(crate) fn with_signature(self, sig: Signature) -> Block {
         let signed = SignedManifest { k: ManifestKind, v: self.v, manifest: self, sig };
         Block::encode(&signed).expect("a manifest has a DAG-CBOR form")
     }

@@ -127,7 +127,7 @@ impl<'a> Blocks<'a> {
                 name: None,
             },
             sha256: Digest(hash.finalize().into()),
-            set: PinSet::attachment(cids.into_iter().collect(), blocks),
+            set: PinSet::files(cids.into_iter().collect(), blocks),
         })
     }
 

@@ -1,5 +1,6 @@
-//! Encrypts file contents into attachments. Consecutive files share a pin set, so that small files
-//! cost one signature, one group commit and one offer per thousand.
+//! Encrypts file contents into file sets. Files of one block share a set, so that they cost one
+//! signature, one group commit and one offer per thousand. A larger file has its own, so that
+//! expiry can tell its blocks from the manifest alone.
 
 use super::{FILE_BYTES_MAX, blocks_of, store_error};
 use rhizome_api::format;
@@ -8,6 +9,7 @@ use rhizome_folder::StoreError;
 use rhizome_home::disk_space::folder_bytes;
 use rhizome_node::Identity;
 use rhizome_node::documents::attachments::{Sealer, Sealing};
+use rhizome_replica::PinSet;
 use std::io::{ErrorKind, Read};
 use std::sync::Arc;
 use tokio::runtime;
@@ -63,18 +65,34 @@ impl Uploads {
         quota: Option<u64>,
     ) -> Result<BlobRef, StoreError> {
         self.check_size(size, quota)?;
-        let blocks = blocks_of(size);
-        let is_full = |set: &OpenSet| {
-            set.blocks + blocks > SET_BLOCKS_MAX || set.bytes + size > SET_BYTES_MAX
+        let blob = match blocks_of(size) {
+            1 => self.write_small(size, contents)?,
+            _ => self.write_large(size, contents)?,
         };
+        self.stored_bytes = self.stored_bytes.map(|bytes| bytes + size);
+        Ok(blob)
+    }
+
+    fn write_large(&mut self, size: u64, contents: &mut dyn Read) -> Result<BlobRef, StoreError> {
+        let mut sealing = self.sealer()?.begin_as(PinSet::files);
+        let written = self.fill(&mut sealing, size, contents);
+        // After a failure of the store, finishing returns the cause.
+        if !sealing.has_failed() {
+            written?;
+        }
+        sealing.finish(MEDIA_TYPE, None).map_err(|error| store_error(&error))
+    }
+
+    fn write_small(&mut self, size: u64, contents: &mut dyn Read) -> Result<BlobRef, StoreError> {
+        let is_full =
+            |set: &OpenSet| set.blocks == SET_BLOCKS_MAX || set.bytes + size > SET_BYTES_MAX;
         if self.set.as_ref().is_some_and(is_full) {
             self.pin()?;
         }
         let mut set = self.set.take().map_or_else(|| self.begin(), Ok)?;
         let written = self.fill(&mut set.sealing, size, contents);
         if written.is_ok() {
-            (set.blocks, set.bytes) = (set.blocks + blocks, set.bytes + size);
-            self.stored_bytes = self.stored_bytes.map(|bytes| bytes + size);
+            (set.blocks, set.bytes) = (set.blocks + 1, set.bytes + size);
         } else {
             set.sealing.discard_file();
         }
@@ -116,10 +134,13 @@ impl Uploads {
     }
 
     fn begin(&mut self) -> Result<OpenSet, StoreError> {
+        Ok(OpenSet { sealing: self.sealer()?.begin_as(PinSet::small_files), blocks: 0, bytes: 0 })
+    }
+
+    fn sealer(&mut self) -> Result<&Sealer, StoreError> {
         // A new one for each set, so that a key rotation takes effect at once.
         let sealer = Sealer::new(Arc::clone(&self.replica), self.runtime.clone());
-        let sealer = self.sealer.insert(sealer.map_err(|error| store_error(&error))?);
-        Ok(OpenSet { sealing: sealer.begin(), blocks: 0, bytes: 0 })
+        Ok(self.sealer.insert(sealer.map_err(|error| store_error(&error))?))
     }
 
     fn fill(

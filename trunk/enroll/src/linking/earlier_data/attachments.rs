@@ -7,7 +7,7 @@ use rhizome_api::ApiError;
 use rhizome_block::{Block, Cid};
 use rhizome_node::identity::Identity;
 use rhizome_replica::{PinPurpose, PinSet};
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 /// Bytes of blocks that are made durable at once, so that a video needs little memory.
 const KEEP_BYTES: usize = 16 << 20;
@@ -16,26 +16,26 @@ const KEEP_BYTES: usize = 16 << 20;
 /// are not read again.
 pub async fn bring(earlier: &Identity, to: &Identity) -> Result<(), ApiError> {
     let here = sets(to).await?;
-    for set in sets(earlier).await? {
-        if !here.contains(&set) {
+    for (key, set) in sets(earlier).await? {
+        if !here.contains_key(&key) {
             keep(earlier, to, set).await?;
         }
     }
     Ok(())
 }
 
-/// The blocks of each attachment.
-async fn sets(identity: &Identity) -> Result<BTreeSet<Vec<Cid>>, ApiError> {
+/// The attachments, by their blocks and whether they can expire.
+async fn sets(identity: &Identity) -> Result<BTreeMap<(Vec<Cid>, bool), PinSet>, ApiError> {
     let pins = identity.handle.look(rhizome_replica::Replica::pins).await?;
     let pins = pins.map_err(|error| rhizome_node::api_error::replica(&error))?;
     let manifests = pins.into_values().map(|(manifest, _)| manifest);
     let attachments = manifests.filter(|one| one.purpose == PinPurpose::Attachment);
-    Ok(attachments.map(|manifest| manifest.blocks).collect())
+    Ok(attachments.map(|it| ((it.blocks.clone(), it.is_file_set()), PinSet::like(&it))).collect())
 }
 
-async fn keep(earlier: &Identity, to: &Identity, cids: Vec<Cid>) -> Result<(), ApiError> {
+async fn keep(earlier: &Identity, to: &Identity, set: PinSet) -> Result<(), ApiError> {
     let (mut blocks, mut size) = (Vec::new(), 0);
-    for cid in &cids {
+    for cid in &set.cids {
         let Some(bytes) = earlier.handle.block(*cid).await? else {
             tracing::error!(%cid, "cannot migrate a corrupt attachment");
             return Ok(());
@@ -47,6 +47,6 @@ async fn keep(earlier: &Identity, to: &Identity, cids: Vec<Cid>) -> Result<(), A
             size = 0;
         }
     }
-    to.handle.pin(PinSet::attachment(cids, blocks)).await?;
+    to.handle.pin(PinSet { blocks, ..set }).await?;
     Ok(())
 }

@@ -15,6 +15,9 @@ const KEEP_BYTES: usize = 16 << 20;
 /// Longest name and media type in a reference.
 const TEXT_BYTES_MAX: usize = 255;
 
+/// A constructor of [`PinSet`].
+type NewSet = fn(Vec<Cid>, Vec<Block>) -> PinSet;
+
 /// Seals under one secret of an identity.
 #[derive(Clone)]
 pub struct Sealer {
@@ -42,10 +45,15 @@ impl Sealer {
         Self { _import: identity.collector.import_guard(), identity, runtime, secret }
     }
 
-    /// Begins a pin set.
+    /// Begins the pin set of an ordinary attachment.
     pub fn begin(&self) -> Sealing {
+        self.begin_as(PinSet::attachment)
+    }
+
+    /// Begins a pin set of the kind that `new_set` creates, such as [`PinSet::files`].
+    pub fn begin_as(&self, new_set: NewSet) -> Sealing {
         let (builder, shelf) = Default::default();
-        Sealing { sealer: self.clone(), builder, shelf, file_start: 0 }
+        Sealing { sealer: self.clone(), builder, shelf, new_set, file_start: 0 }
     }
 }
 
@@ -55,6 +63,7 @@ pub struct Sealing {
     sealer: Sealer,
     builder: tree::Builder,
     shelf: Shelf,
+    new_set: NewSet,
     /// How many of the set's blocks belong to earlier files.
     file_start: usize,
 }
@@ -153,7 +162,7 @@ impl Sealing {
         if !cids.is_empty() {
             cids.sort_unstable();
             cids.dedup();
-            let set = PinSet::attachment(cids, blocks);
+            let set = (self.new_set)(cids, blocks);
             self.sealer.runtime.block_on(self.sealer.identity.handle.pin(set))?;
         }
         Ok(())
