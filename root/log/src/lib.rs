@@ -11,6 +11,7 @@ mod event;
 mod fixture;
 mod ids;
 mod index;
+mod packs;
 mod parts;
 mod run;
 mod session;
@@ -26,6 +27,7 @@ pub use index::{
     Index, IndexError, MemoryIndex, Overlay, Visit, WriteBatch, is_empty_range, prefix_end,
     scan_prefix,
 };
+pub use packs::{PackError, PackWriter};
 pub use parts::{BodyPart, PART_BYTES_MAX};
 pub use rhizome_identity::ChainPosition;
 pub use run::{

@@ -4,8 +4,8 @@
 //! deliveries and acknowledgements wait for [`crate::Input::Durable`]. If the append fails, the
 //! driver drops the replica and opens it again from the disk.
 
-use crate::{Base, Effect, Outcome, Part, Ticket};
-use rhizome_block::{Block, Cid};
+use crate::{Base, Effect, Outcome, Part, Placement, Ticket};
+use rhizome_block::{Block, Cid, Codec};
 use rhizome_cluster::{Certificate, OrderedEntry};
 use rhizome_identity::ControlRecord;
 use rhizome_log::{EventId, LogId, Payload, RunSignature};
@@ -61,6 +61,10 @@ pub(crate) enum Staged {
     Fork(LogId, Vec<u8>),
     /// The last block of a good copy of indexed data.
     Copy(Part),
+    /// An intact copy of a block that is corrupt in this pack.
+    PackRepair(u32),
+    /// A discard record.
+    Discard(Vec<u8>),
     /// A block whose index row is already correct.
     Bare,
     /// A repair record, which says where copies belong.
@@ -95,6 +99,16 @@ impl Batch {
 
     pub(crate) fn staged(&self) -> &[Staged] {
         &self.staged
+    }
+
+    pub(crate) fn placements(&self) -> Vec<Placement> {
+        let placement = |staged: &Staged| match staged {
+            Staged::Command(..) => None,
+            Staged::Block(cid) if cid.codec() == Codec::Raw => Some(Placement::Pack),
+            Staged::PackRepair(pack) => Some(Placement::Repair(*pack)),
+            _ => Some(Placement::Journal),
+        };
+        self.staged.iter().filter_map(placement).collect()
     }
 
     /// Whether a log has staged events, which are neither durable nor indexed.

@@ -22,7 +22,7 @@
 //! - `pins` (`Transfers`): fetching attachments and snapshots
 //! - `batch`: the blocks of the next append
 //!
-//! `access` and `rows` define the index.
+//! `access` and `rows` define the index. `packed` and `discard` track the blocks in packs.
 
 mod access;
 mod batch;
@@ -31,6 +31,7 @@ mod checkpoints;
 mod collection;
 mod control;
 mod damage;
+mod discard;
 mod disk_usage;
 mod equivocation;
 #[cfg(test)]
@@ -39,6 +40,7 @@ mod input;
 mod keys;
 mod logs;
 mod order;
+mod packed;
 mod peers;
 mod pins;
 mod replica;
@@ -67,6 +69,7 @@ pub use damage::inventory::{Inventory, LOST_MAX, Lost};
 pub use damage::mend::{Mend, MendKind, Mends, Moved, Stored, arranged};
 pub use damage::repair::{Repair, RepairStatus, Source, give_up_block};
 pub use damage::unvouched::{Missing, Traces};
+pub use discard::{DISCARD_SETS_MAX, Discard};
 pub use disk_usage::{block_bytes, event_bytes};
 pub use equivocation::evidence::{Evidence, EvidenceKind, Lie};
 pub use equivocation::forked_log::Fork;
@@ -80,6 +83,7 @@ pub use logs::decrypt::{APP_BYTES_MAX, is_app_name};
 pub use logs::knowledge::Known;
 pub use order::past_control;
 pub use order::reform::{ReformPlan, outlasts_rewind};
+pub use packed::{PackedRef, Placement, block_location, live_in_pack, lost_in_packs, visit_blocks};
 pub use peers::message::{
     ControlHead, Hello, MESSAGE_BYTES_MAX, Message, MessageError, MessageKind, Part,
 };

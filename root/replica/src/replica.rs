@@ -94,6 +94,10 @@ impl Replica {
             Input::Opened => self.resume(io)?,
             Input::Write(write) => self.write(io, tick, write)?,
             Input::BringBack(wanted) => self.bring_back(io, tick, &wanted)?,
+            Input::Command(ticket, crate::Command::Discard(discard)) => {
+                crate::discard::stage(transfers, batch, io.access, *discard)?;
+                batch.acknowledge(ticket, crate::Outcome::Unchanged, io.effects);
+            }
             Input::Command(ticket, command) => {
                 self.command(io, tick, ticket, command);
                 // The command's records may lead to a winning reform.
@@ -126,6 +130,12 @@ impl Replica {
             Input::Durable(places) => self.complete(io, &places)?,
         }
         Ok(effects)
+    }
+
+    /// Where each block of the last [`Effect::Append`] belongs, if the driver has packs.
+    #[must_use]
+    pub fn placements(&self) -> Vec<crate::Placement> {
+        self.batch.placements()
     }
 
     /// This device.

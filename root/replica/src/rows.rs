@@ -84,6 +84,8 @@ pub mod order_rows {
     pub const OVERTAKEN: u8 = 8;
     /// Raft groups that this device may have joined on an order that it has left.
     pub const PAST_GROUPS: u8 = 9;
+    /// The discard records of the journal, with their positions.
+    pub const DISCARD: u8 = 21;
 }
 
 /// A row is not what we wrote: the index is damaged and must be rebuilt.

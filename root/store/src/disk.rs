@@ -13,11 +13,20 @@ mod watched;
 
 pub use fault::{FaultDisk, Faults, Flip};
 #[cfg(not(target_family = "wasm"))]
-pub use file::{FileDisk, has_room_for, is_short_of_room};
+pub use file::{FileDisk, has_room_for, has_space_for, is_short_of_room};
 pub use memory::{Crash, MemoryDisk};
 pub use watched::{Change, Watch, WatchedDisk};
 
 use std::io;
+
+/// How close to a full disk an append may go, compared with an ordinary one.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Priority {
+    /// File contents stop earlier, so that documents can still be written and deleted.
+    Bulk,
+    /// The records that free space stop later, but leave enough for the rewrite that follows.
+    Freeing,
+}
 
 /// One folder of files that grow at their end.
 ///
@@ -33,6 +42,11 @@ pub trait Disk: Send + Sync {
     /// The same for a file that takes the place of larger ones: a disk that keeps room in reserve
     /// lends some of it, or no room could be made once it is full.
     fn append_to_free_room(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
+        self.append(name, bytes)
+    }
+
+    /// Like [`Self::append`], but stops earlier or later on a disk that keeps a reserve.
+    fn append_with_priority(&self, name: &str, bytes: &[u8], _: Priority) -> io::Result<()> {
         self.append(name, bytes)
     }
 

@@ -13,13 +13,19 @@ mod format;
 #[cfg(not(target_family = "wasm"))]
 mod index;
 #[cfg(not(target_family = "wasm"))]
+mod packs;
+#[cfg(not(target_family = "wasm"))]
 mod platform;
 #[cfg(not(target_family = "wasm"))]
 mod private;
+mod reserve;
 mod segments;
 mod store;
 
-pub use disk::{Change, Crash, Disk, FaultDisk, Faults, Flip, MemoryDisk, Watch, WatchedDisk};
+pub use disk::{
+    Change, Crash, Disk, FaultDisk, Faults, Flip, MemoryDisk, Priority, Watch, WatchedDisk,
+};
+pub use reserve::ReserveGuard;
 pub use segments::{
     CompactError, Compacted, Damage, DamageKind, Mark, Mended, OpenError, ReadError, Report,
     Section, SectionVisit, Segments, SegmentsConfig, StoreError, Torn,
@@ -30,7 +36,7 @@ pub use store::{PreparedCompaction, QUEUE_BYTES_MAX, Store};
 pub use rhizome_log::BlockLocation;
 
 #[cfg(not(target_family = "wasm"))]
-pub use disk::{FileDisk, has_room_for, is_short_of_room};
+pub use disk::{FileDisk, has_room_for, has_space_for, is_short_of_room};
 #[cfg(not(target_family = "wasm"))]
 pub use format::{Arrival, FolderError, INDEX_FOLDER, STORE_VERSION, StoreFolder};
 #[cfg(not(target_family = "wasm"))]
@@ -38,6 +44,8 @@ pub use index::{
     BufferedIndex, Carry, FlushIndex, Moment, PENDING_BYTES_MAX, PointInTime, PrefixIndex, Readers,
     SledConfig, SledIndex, UNDO_BYTES_MAX,
 };
+#[cfg(not(target_family = "wasm"))]
+pub use packs::{PACK_BYTES_MAX, PackUsage, Packs, Reclaim, pack_name, pack_number};
 #[cfg(not(target_family = "wasm"))]
 pub use platform::{LockError, is_short_of_descriptors, sync_folder};
 #[cfg(not(target_family = "wasm"))]

@@ -5,7 +5,7 @@
 //! `docs/format/segment.md`. Sharing one writer among threads is left to [`crate::Store`], meaning
 //! of the blocks to its callers.
 
-mod car;
+pub(crate) mod car;
 mod compact;
 mod layout;
 mod read;
@@ -20,11 +20,14 @@ pub use read::ReadError;
 pub(crate) use read::{Span, read};
 use rhizome_block::planted::{Bug, planted};
 use scan::Scanned;
+#[cfg(not(target_family = "wasm"))]
+pub(crate) use scan::scan_file;
 pub use scan::{Damage, DamageKind, Report, SectionVisit, Torn};
 pub(crate) use scan::{is_hole, scan};
 
 use crate::disk::{is_full, is_write_protected};
-use crate::{BlockLocation, Disk};
+use crate::reserve::Reserve;
+use crate::{BlockLocation, Disk, Priority};
 use rhizome_block::{BLOCK_BYTES_READ_MAX, Cid};
 use serde::{Deserialize, Serialize};
 use std::io;
@@ -254,6 +257,7 @@ pub struct Segments {
     /// Where the file of the active segment ends, if that is behind what is written.
     preallocated: u64,
     pending: Encoded,
+    reserve: Arc<Reserve>,
     pub(crate) failed: Option<Arc<str>>,
 }
 
@@ -296,6 +300,7 @@ impl Segments {
             begun: scanned.end.offset,
             preallocated: 0,
             pending: Encoded::default(),
+            reserve: Arc::default(),
             failed,
         };
         scanned.report.count();
@@ -326,6 +331,10 @@ impl Segments {
     #[must_use]
     pub fn end(&self) -> Mark {
         Mark { generation: self.layout.generation(), ..self.active }
+    }
+
+    pub(crate) fn reserve(&self) -> Arc<Reserve> {
+        Arc::clone(&self.reserve)
     }
 
     /// Which segments count.
@@ -443,7 +452,11 @@ impl Segments {
         if create {
             self.disk.create(name).map_err(refusal)?;
         }
-        let Err(error) = self.disk.append(name, bytes) else { return Ok(()) };
+        let appended = match self.reserve.is_open() {
+            true => self.disk.append_with_priority(name, bytes, Priority::Freeing),
+            false => self.disk.append(name, bytes),
+        };
+        let Err(error) = appended else { return Ok(()) };
         tracing::warn!(segment = name, %error, "write failed; truncating the segment");
         metrics::counter!("rhizome_store_write_errors_total").increment(1);
         let cut = match create {
@@ -497,7 +510,7 @@ impl Segments {
     }
 }
 
-fn refusal(error: io::Error) -> StoreError {
+pub(crate) fn refusal(error: io::Error) -> StoreError {
     let source = Arc::new(error);
     match is_full(&source) {
         true => StoreError::Full { source },

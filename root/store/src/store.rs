@@ -8,6 +8,7 @@ mod prepared;
 
 pub use prepared::PreparedCompaction;
 
+use crate::reserve::{Reserve, ReserveGuard};
 use crate::segments::{Base, Encoded, Layout, Span, check_sizes, read, scan};
 use crate::{
     BlockLocation, CompactError, Compacted, Disk, Mark, Mended, OpenError, ReadError, Report,
@@ -38,6 +39,9 @@ pub struct Store {
 struct Shared {
     disk: Arc<dyn Disk>,
     segments: Mutex<Segments>,
+    #[cfg(not(target_family = "wasm"))]
+    packs: crate::Packs,
+    reserve: Arc<Reserve>,
     queue: Mutex<Queue>,
     written: Condvar,
     segment_bytes_max: u64,
@@ -86,6 +90,9 @@ impl Store {
             refused_bytes: 0,
         };
         let shared = Shared {
+            #[cfg(not(target_family = "wasm"))]
+            packs: crate::Packs::open(Arc::clone(&disk), segment_bytes_max)?,
+            reserve: segments.reserve(),
             disk,
             segments: Mutex::new(segments),
             queue: Mutex::new(queue),
@@ -97,6 +104,18 @@ impl Store {
         };
         let store = Self { shared: Arc::new(shared), generation: 0, frozen: None };
         Ok((store.renewed(), report))
+    }
+
+    /// The packs beside the segments.
+    #[cfg(not(target_family = "wasm"))]
+    #[must_use]
+    pub fn packs(&self) -> &crate::Packs {
+        &self.shared.packs
+    }
+
+    /// Lets journal appends use a part of a full disk's reserve, for an operation that frees space.
+    pub fn borrow_reserve(&self) -> ReserveGuard {
+        self.shared.reserve.open()
     }
 
     /// Appends `sections`, all or none, and returns where they lie once they are durable. Blocks
@@ -162,6 +181,10 @@ impl Store {
         location: BlockLocation,
         expected: Option<&Cid>,
     ) -> Result<Vec<u8>, ReadError> {
+        #[cfg(not(target_family = "wasm"))]
+        if let (Some(_), Some(cid)) = (location.pack(), expected) {
+            return self.packs().read(location, cid);
+        }
         match read(&*self.shared.disk, location, expected) {
             Err(ReadError::Damaged { .. }) if location.segment < self.queue().layout.first() => {
                 Err(ReadError::Compacted { location })
@@ -258,6 +281,10 @@ impl Store {
     /// Whether an append was refused for want of room, and none as large was taken since.
     #[must_use]
     pub fn is_full(&self) -> bool {
+        #[cfg(not(target_family = "wasm"))]
+        if self.packs().is_full() {
+            return true;
+        }
         self.queue().refused_bytes > 0
     }
 

@@ -1,7 +1,7 @@
 //! The operations that an engine needs from the segments: read, durable append and rewrite.
 
 use rhizome_block::{Block, Cid};
-use rhizome_log::{BlockLocation, Blocks, Gap};
+use rhizome_log::{BlockLocation, Blocks, Gap, PackWriter};
 use rhizome_replica::Mends;
 use std::sync::Arc;
 
@@ -38,6 +38,11 @@ pub trait Journal: Blocks {
     /// Fails if the blocks could not be written.
     fn begin_append(&self, blocks: Vec<Block>) -> Result<Appending, JournalError> {
         Ok(Appending { locations: self.append(&blocks)?, sync: None })
+    }
+
+    /// The packs for the blocks of sets. Without any, those blocks are appended like all others.
+    fn packs(&self) -> Option<&dyn PackWriter> {
+        None
     }
 
     /// Up to where the index is folded once everything appended so far has its rows, in the

@@ -16,6 +16,7 @@ mod engine;
 mod fold;
 mod history;
 mod journal;
+mod packing;
 mod prune;
 mod remove_rows;
 mod rewind;

@@ -116,7 +116,7 @@ impl Engine {
         &self,
         index: &dyn Index,
         journal: &J,
-        Pruned { first, mut keep, is_mended }: Pruned,
+        Pruned { mut first, mut keep, is_mended }: Pruned,
         is_obsolete: &dyn Fn(&[u8]) -> bool,
     ) -> Result<J::Summary, PruneRefusal<J::Error>> {
         let damage = unrepaired(index, journal).filter(|damage| !keep.misses(damage));
@@ -125,8 +125,12 @@ impl Engine {
         let mut repairs = repairs.map_err(PruneRefusal::Journal)?;
         let needless = self.needless_gaps(index, journal, &damage, &keep);
         repairs.gaps.extend(needless.map_err(PruneRefusal::Unreadable)?);
+        let adopted = crate::packing::adopt_attachments(index, journal, &mut keep);
+        first.extend(adopted.map_err(PruneRefusal::Unreadable)?);
         let filter = &mut |_, cid: &Cid, bytes: &[u8]| {
-            keep.wants(cid, bytes) && (cid.codec() == Codec::Raw || !is_obsolete(bytes))
+            // Keeping a discarded block loses nothing, so an unreadable row counts as live.
+            keep.wants_live(index, cid, bytes).unwrap_or(true)
+                && (cid.codec() == Codec::Raw || !is_obsolete(bytes))
         };
         journal.rewrite(&first, repairs, filter).map_err(PruneRefusal::Journal)
     }

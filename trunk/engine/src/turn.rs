@@ -2,6 +2,7 @@
 
 use crate::engine::{Engine, EngineError, is_answer, split};
 use crate::journal::{Appending, Journal, PendingSync};
+use crate::packing::begin_append;
 use rhizome_block::Gather;
 use rhizome_block::planted::{Bug, planted};
 use rhizome_doc::Rules;
@@ -130,7 +131,7 @@ impl<'a> Turn<'a> {
             };
             self.await_sync()?;
             let count = blocks.len();
-            let places = match self.journal.begin_append(blocks) {
+            let places = match begin_append(&self.engine.replica, self.journal, blocks) {
                 Ok(Appending { locations, sync }) => {
                     let answers = || self.effects.iter().filter(|it| is_answer(it)).cloned();
                     self.syncing = sync.map(|sync| (sync, answers().collect()));

@@ -62,7 +62,10 @@ impl Volume {
         let mut backlog = lock(&self.backlog);
         backlog.entries += 1;
         backlog.bytes += bytes;
-        backlog.frees_space |= operations.iter().any(|one| matches!(one, Operation::Remove(_)));
+        backlog.frees_space |= operations.iter().any(|one| match one {
+            Operation::Rename(_, replaced) => rhizome_store::pack_number(replaced).is_some(),
+            other => matches!(other, Operation::Remove(_)),
+        });
         if backlog.has_packer || !backlog.take() {
             return;
         }

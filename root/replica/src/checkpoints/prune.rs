@@ -16,14 +16,14 @@ use crate::equivocation::lost_branch::LOST_BRANCHES;
 use crate::pins::{read_block, stored_manifests, with_root};
 use crate::rows::{self, LogRow, space};
 use crate::{
-    Access, Base, Damage, Forks, LOST_MAX, Lost, Manifest, Membership, Order, Part, Peers,
-    PinPurpose, Releases, Repair, ReplicaKeys, Result,
+    Access, Base, Damage, Forks, LOST_MAX, Lost, Manifest, Membership, Order, PackedRef, Part,
+    Peers, PinPurpose, Releases, Repair, ReplicaKeys, Result, block_location,
 };
 use rhizome_block::planted::{Bug, planted};
 use rhizome_block::{Block, Cid, Codec, Gather, SharedSort, peek_kind};
 use rhizome_cluster::{Certificate, Entry};
 use rhizome_identity::{ControlRecord, DeviceId};
-use rhizome_log::{EventId, Gap, Index, LogId, RunSignature, read_header};
+use rhizome_log::{BlockLocation, EventId, Gap, Index, LogId, RunSignature, read_header};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
@@ -128,7 +128,7 @@ impl Keep {
     }
 
     /// Also drops these blocks, whatever their kind.
-    pub(crate) fn omit(&mut self, blocks: impl Iterator<Item = Cid>) {
+    pub fn omit(&mut self, blocks: impl Iterator<Item = Cid>) {
         self.front.extend(blocks);
     }
 
@@ -165,6 +165,52 @@ impl Keep {
         self.placed.is_some_and(|placed| i > placed)
     }
 
+    /// Like [`Self::wants`], but also drops discarded sets and blocks and outdated references.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index is unreadable.
+    pub fn wants_live(&mut self, index: &dyn Index, cid: &Cid, bytes: &[u8]) -> Result<bool> {
+        let is_body = self.body.is_some_and(|(hash, _)| hash == *cid.digest());
+        if !self.wants(cid, bytes) {
+            return Ok(false);
+        }
+        let is_inline = || Ok(block_location(index, cid)?.is_some_and(|it| it.pack().is_none()));
+        if cid.codec() == Codec::Raw {
+            return if is_body { Ok(true) } else { is_inline() };
+        }
+        match peek_kind(bytes) {
+            Some("manifest") => Ok(index.get(&rows::pin_key(cid))?.is_some()),
+            Some("manifest-node") => is_inline(),
+            Some("packed") => PackedRef::read(bytes).map_or(Ok(false), |(block, location)| {
+                Ok(block_location(index, &block)? == Some(location))
+            }),
+            _ => Ok(true),
+        }
+    }
+
+    /// The kept blocks of attachments that are stored in the journal itself, as in store format 1.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index is unreadable.
+    pub fn inline_attachments(&self, index: &dyn Index) -> Result<BTreeMap<Cid, BlockLocation>> {
+        let (mut inline, mut listed) = (BTreeMap::new(), BTreeMap::new());
+        crate::visit_blocks(index, &mut |cid, location| {
+            let is_inline = cid.codec() == Codec::Raw && location.pack().is_none();
+            if is_inline && self.keeps_block(&cid) && !self.front.contains(&cid) {
+                inline.insert(cid, location);
+            }
+        })?;
+        rhizome_log::scan_prefix(index, &[space::PIN], false, &mut |_, row| {
+            let set = Manifest::of_row(row).filter(|set| set.purpose == PinPurpose::Attachment);
+            let blocks = set.iter().flat_map(|set| &set.blocks);
+            listed.extend(blocks.filter_map(|cid| inline.remove_entry(cid)));
+            if inline.is_empty() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        })?;
+        Ok(listed)
+    }
+
     /// Whether the next block is kept.
     pub fn wants(&mut self, cid: &Cid, bytes: &[u8]) -> bool {
         if self.front.contains(cid) {
@@ -196,7 +242,8 @@ impl Keep {
             }
             Some("base" | "base-part") if self.is_unpruned => true,
             // Copies lie where they belong from now on.
-            Some("base" | "base-part" | "mend") => false,
+            Some("base" | "base-part" | "mend" | "discard") => false,
+            Some("packed") => PackedRef::read(bytes).is_some_and(|it| self.keeps_block(&it.0)),
             Some("manifest" | "manifest-node" | "seal" | "release") => self.keeps_block(cid),
             // What the driver keeps here, and what came since.
             _ => true,
@@ -368,7 +415,9 @@ fn add_set(access: &Access, manifest: Cid, first: &mut Vec<Block>) -> Result<boo
     let Ok(list) = Manifest::read(&bytes) else { return Ok(false) };
     for cid in list.all_blocks(access)?.blocks {
         let Some(bytes) = read_block(access, &cid)? else { return Ok(false) };
-        first.push(Block { cid, bytes });
+        let row: Option<rows::BlockRow> = rows::get(access.index, &rows::block_key(&cid))?;
+        let reference = row.and_then(|row| PackedRef::block(cid, row.location));
+        first.push(reference.unwrap_or(Block { cid, bytes }));
     }
     first.push(Block { cid: manifest, bytes });
     Ok(true)
@@ -390,6 +439,12 @@ pub(crate) fn kept_above(
             kept.extend(manifest.all_blocks(access)?.blocks);
         }
     }
+    // Cached blocks of the file sets that a cloud peer stores.
+    access.index.scan_prefix(&[space::LISTED], &mut |_, row| {
+        let set = Manifest::of_row(row).filter(Manifest::is_file_set);
+        kept.extend(set.into_iter().flat_map(|set| set.blocks));
+        ControlFlow::Continue(())
+    })?;
     access.index.scan_prefix(&[space::SEAL], &mut |_, bytes| {
         kept.insert(Cid::of(Codec::DagCbor, bytes));
         ControlFlow::Continue(())

@@ -83,6 +83,8 @@ pub enum Command {
     Seal,
     /// Sign a release. The engine has checked that nothing refers to its sets.
     Release(Box<Release>),
+    /// Forget sets and blocks on this replica only.
+    Discard(Box<crate::Discard>),
     /// Take a control record that somebody else signed (the recovery kit, say).
     Take(Box<ControlRecord>),
 }

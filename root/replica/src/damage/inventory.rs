@@ -9,6 +9,8 @@ use crate::access::ReplicaError;
 use crate::checkpoints::base::Base;
 use crate::checkpoints::base_parts::stored_as;
 use crate::damage::mend::Mend;
+use crate::discard;
+use crate::packed::{PackedRef, base_blocks};
 use crate::peers::message::Part;
 use crate::pins::manifest::Manifest;
 use crate::rows::{self, BlockRow, EntryRow, EventRow, RowError, space};
@@ -192,8 +194,11 @@ impl Inventory {
             }
         })?;
         let mut spots = Spots { inventory: self, index, moved: moved(index)? };
+        let base = base_blocks(index)?;
         for (block, stood) in known {
-            let spot = spots.of(&block, &stood)?;
+            // A replay reads the base's checkpoint, so the references to its blocks come first.
+            let is_first = PackedRef::read(&block.bytes).is_some_and(|it| base.contains(&it.0));
+            let spot = if is_first { Some(Spot::default()) } else { spots.of(&block, &stood)? };
             if let Some(spot) = spot {
                 spots.moved.insert(block.cid, (spot, None));
             }
@@ -209,6 +214,9 @@ impl Inventory {
         let mut cut: BTreeMap<u32, Gap> = BTreeMap::new();
         for one in lost.iter().filter(|one| !one.is_unread()) {
             let Lost::Part { spot, .. } = *one else { continue };
+            if spot.pack().is_some() {
+                continue;
+            }
             let end = self.ends.get(&spot.segment).copied().unwrap_or(0);
             if spot.offset >= end && !found.iter().any(|gap| gap.held(spot)) {
                 let at = Spot { offset: end, ..spot };
@@ -320,6 +328,9 @@ impl Spots<'_> {
     fn behind_block(&self, cid: &Cid) -> Result<Option<Spot>, ReplicaError> {
         let Some(row) = self.index.get(&rows::block_key(cid))? else { return Ok(None) };
         let row: BlockRow = rows::parse(&row)?;
+        if let Some(reference) = PackedRef::block(*cid, row.location) {
+            return Ok(self.named(&reference.cid));
+        }
         let moved = self.moved.get(cid).map(|(spot, _)| *spot);
         Ok(Some(behind(moved.unwrap_or_else(|| row.location.into()))))
     }
@@ -384,7 +395,8 @@ fn start_of(cid: &Cid) -> u64 {
 const GROUND: [u8; 3] = [space::CONTROL, space::BLOCK, space::PIN];
 
 /// The others.
-const SPACES: [u8; 9] = [
+const SPACES: [u8; 10] = [
+    space::ORDER,
     space::EVENT,
     space::SIGNATURE,
     space::ENTRY,
@@ -466,8 +478,16 @@ fn row(space: u8, key: &[u8], value: &[u8]) -> Result<Option<Row>, RowError> {
         space::BLOCK => {
             let row: BlockRow = rows::parse(value)?;
             let cid = Cid::from_bytes(key).ok();
-            cid.map(|cid| Row::Part(Part::Block { cid }, [Some(row.location), None]))
+            cid.map(|cid| match PackedRef::block(cid, row.location) {
+                Some(reference) => Row::Known(reference, Stood::Anywhere),
+                None => Row::Part(Part::Block { cid }, [Some(row.location), None]),
+            })
         }
+        space::ORDER if key.first() == discard::ROWS.last() => {
+            let (spot, bytes) = discard::parse_row(value)?;
+            Some(Row::Known(named(bytes), Stood::At(spot)))
+        }
+        space::ORDER => None,
         space::SIGNATURE => {
             let row: RunSignature = rows::parse(value)?;
             let stood = Stood::BehindEvent(row.log, row.head.seq);

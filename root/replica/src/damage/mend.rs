@@ -185,16 +185,17 @@ pub fn arranged(blocks: Vec<Stored>, begin: Spot, known: bool) -> Vec<Stored> {
 }
 
 /// Records of voters are read from the index in the order of their places, and never from there.
+/// The rows of discard records also keep the position at which the record belongs.
 fn kept_location(
     location: BlockLocation,
     (spot, rank): (Spot, usize),
     cid: &Cid,
     bytes: &[u8],
 ) -> BlockLocation {
-    let is_voters = rank > 0
+    let keeps_spot = rank > 0
         && cid.codec() == Codec::DagCbor
-        && peek_kind(bytes).is_some_and(|kind| kind.starts_with("raft-"));
-    if is_voters {
+        && peek_kind(bytes).is_some_and(|kind| kind.starts_with("raft-") || kind == "discard");
+    if keeps_spot {
         BlockLocation { segment: spot.segment, offset: spot.offset, ..location }
     } else {
         location

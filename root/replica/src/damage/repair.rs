@@ -276,7 +276,13 @@ pub(crate) fn stage_copy_of(batch: &mut Batch, block: Block, spot: Spot) {
     stage_copies(batch, vec![Copied { blocks: vec![(block, Some(spot))], part }]);
 }
 
-fn stage_copies(batch: &mut Batch, copied: Vec<Copied>) {
+fn stage_copies(batch: &mut Batch, mut copied: Vec<Copied>) {
+    for one in &mut copied {
+        if let Some(pack) = one.blocks[0].1.and_then(|spot| spot.pack()) {
+            batch.push(Staged::PackRepair(pack), one.blocks.remove(0).0);
+        }
+    }
+    copied.retain(|one| !one.blocks.is_empty());
     // The blocks that the repair record names follow it directly.
     let is_named = |one: &Copied| one.blocks.iter().all(|(_, spot)| spot.is_some());
     let (mut copied, others): (Vec<_>, Vec<_>) = copied.into_iter().partition(is_named);
@@ -404,7 +410,8 @@ fn copy_of(access: &Access, part: Part, gaps: &[Gap], given: &Given) -> Result<O
     };
     let Some(blocks) = blocks else { return Ok(None) };
     // An event stays together: its row names the copies of both blocks.
-    let is_gap = blocks.iter().any(|(_, spot)| gaps.iter().any(|gap| gap.held(*spot)));
+    let is_lost = |spot: Spot| spot.pack().is_some() || gaps.iter().any(|gap| gap.held(spot));
+    let is_gap = blocks.iter().any(|(_, spot)| is_lost(*spot));
     let blocks = blocks.into_iter().map(|(block, spot)| (block, is_gap.then_some(spot)));
     Ok(Some(Copied { blocks: blocks.collect(), part: Some(part) }))
 }

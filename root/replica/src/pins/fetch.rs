@@ -164,6 +164,11 @@ impl Pace {
 }
 
 impl Transfers {
+    /// The manifests of the sets that are being fetched.
+    pub(crate) fn incoming_manifests(&self) -> impl Iterator<Item = &[u8]> {
+        self.fetching.values().map(|fetch| &fetch.manifest[..])
+    }
+
     /// Abandons the sets that have been idle longest, while there are too many: any peer can offer
     /// sets that no device has. They are offered again after the next hello.
     pub(crate) fn evict_fetches(&mut self) {

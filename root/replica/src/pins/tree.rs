@@ -52,7 +52,7 @@ pub struct Listing {
 
 impl Listing {
     /// Follows `links`, skipping and extending `visited`.
-    pub(super) fn below<E>(
+    pub(crate) fn below<E>(
         links: &[Cid],
         visited: &mut BTreeSet<Cid>,
         read_node: &mut ReadBlock<'_, E>,

@@ -144,6 +144,7 @@ impl Replica {
                 .releases
                 .sign_release(&self.keys, &self.members, &mut self.batch, *release)
                 .map(|()| None)?,
+            Command::Discard(_) => unreachable!("`step` stages discards"),
             Command::Seal => {
                 self.seals.want_seal();
                 None

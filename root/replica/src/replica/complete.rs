@@ -87,6 +87,8 @@ impl Replica {
         let done = &mut news.done;
         match staged {
             Staged::Header | Staged::Bare => {}
+            Staged::PackRepair(_) => news.repaired = true,
+            Staged::Discard(bytes) => crate::discard::note(access, bytes, location.into()),
             Staged::Mend(block) => {
                 access.index.put(rows::mend_key(&block.cid), block.bytes);
                 news.repaired = true;

@@ -113,6 +113,12 @@ impl Replica {
             Some("evidence") => staged = self.forks.read_fork(bytes),
             Some("release") => staged = Some(Staged::Release(block())),
             Some("seal") => staged = Some(Staged::Seal { bytes: bytes.to_vec() }),
+            Some("discard") => staged = Some(Staged::Discard(bytes.to_vec())),
+            Some("packed") => {
+                if let Some((cid, location)) = crate::PackedRef::read(bytes) {
+                    index_block(access, &cid, location)?;
+                }
+            }
             Some("manifest-node") => index_block(access, &cid, location)?,
             Some("manifest") if Manifest::read(bytes).is_ok() => {
                 staged = Some(Staged::Pin { manifest: cid, bytes: bytes.to_vec(), ticket: None });

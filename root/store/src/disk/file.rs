@@ -1,6 +1,6 @@
 //! Real files in a real folder.
 
-use super::Disk;
+use super::{Disk, Priority};
 use crate::platform;
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -78,6 +78,23 @@ pub fn is_short_of_room(folder: &Path) -> io::Result<bool> {
 /// Whether a [`FileDisk`] in `folder` would take so many bytes more.
 pub fn has_room_for(folder: &Path, bytes: u64) -> io::Result<bool> {
     Ok(platform::free_bytes(folder)? >= reserve_bytes(folder)?.saturating_add(bytes))
+}
+
+/// Whether a [`FileDisk`] in `folder` would accept `bytes` more with this priority.
+///
+/// # Errors
+///
+/// Fails if the free space cannot be measured.
+pub fn has_space_for(folder: &Path, bytes: u64, priority: Priority) -> io::Result<bool> {
+    let reserve = reserve_for(reserve_bytes(folder)?, priority);
+    Ok(platform::free_bytes(folder)? >= reserve.saturating_add(bytes))
+}
+
+const fn reserve_for(reserve_bytes: u64, priority: Priority) -> u64 {
+    match priority {
+        Priority::Bulk => reserve_bytes + reserve_bytes / 2,
+        Priority::Freeing => reserve_bytes - reserve_bytes / 4,
+    }
 }
 
 fn reserve_bytes(folder: &Path) -> io::Result<u64> {
@@ -199,6 +216,10 @@ impl Disk for FileDisk {
 
     fn append_to_free_room(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
         self.append_leaving(self.reserve_bytes / 2, name, bytes)
+    }
+
+    fn append_with_priority(&self, name: &str, bytes: &[u8], priority: Priority) -> io::Result<()> {
+        self.append_leaving(reserve_for(self.reserve_bytes, priority), name, bytes)
     }
 
     fn preallocate(&self, name: &str, len: u64) -> io::Result<()> {

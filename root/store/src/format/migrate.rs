@@ -13,8 +13,11 @@ const MIGRATION: &str = "MIGRATION";
 /// What opens MIGRATION, in front of three numbers.
 const MIGRATION_START: &str = "rhizome-migration 1 ";
 
-/// The way from every released version to the next one. Version 1 is the first.
-pub(super) const STEPS: &[Step<'static>] = &[];
+/// The way from every released version to the next one.
+pub(super) const STEPS: &[Step<'static>] = &[
+    // No data moves. The new number stops older programs, which would not see packed blocks.
+    Step { from: 1, name: "allow packs", run: &|_, _| Ok(()) },
+];
 
 /// The way from one version to the next.
 pub(super) struct Step<'a> {
@@ -45,7 +48,7 @@ pub(super) struct UnderWay {
 
 impl Progress<'_> {
     /// The number saved last; 0 at the beginning.
-    #[cfg_attr(not(test), expect(dead_code, reason = "for steps, of which there are none yet"))]
+    #[cfg_attr(not(test), expect(dead_code, reason = "no step resumes yet"))]
     pub(super) fn done(&self) -> u64 {
         self.under_way.done
     }

@@ -6,44 +6,44 @@ use rhizome_block::{BLOCK_BYTES_READ_MAX, Cid};
 
 /// The header of every segment: length 17, then `{roots: [], version: 1}` in DAG-CBOR. A segment
 /// has no roots, because nobody knows what it will hold when it begins.
-pub(super) const HEADER: [u8; 18] = *b"\x11\xa2\x65roots\x80\x67version\x01";
+pub(crate) const HEADER: [u8; 18] = *b"\x11\xa2\x65roots\x80\x67version\x01";
 
 /// Most bytes in front of a section's data.
-pub(super) const HEAD_BYTES_MAX: usize = SECTION_OVERHEAD_MAX;
+pub(crate) const HEAD_BYTES_MAX: usize = SECTION_OVERHEAD_MAX;
 
 /// Most bytes of a section's length.
-pub(super) const LENGTH_BYTES_MAX: usize = SECTION_OVERHEAD_MAX - Cid::BYTES;
+pub(crate) const LENGTH_BYTES_MAX: usize = SECTION_OVERHEAD_MAX - Cid::BYTES;
 
 /// What stands in front of a section's data.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Head {
+pub(crate) struct Head {
     /// Bytes of the head itself.
-    pub(super) bytes: usize,
+    pub(crate) bytes: usize,
     /// Bytes of the data.
-    pub(super) data_bytes: usize,
+    pub(crate) data_bytes: usize,
     /// The name of the data.
-    pub(super) cid: Cid,
+    pub(crate) cid: Cid,
 }
 
 /// The file that holds a segment.
-pub(super) fn segment_name(segment: u32) -> String {
+pub(crate) fn segment_name(segment: u32) -> String {
     format!("{segment:08}.car")
 }
 
 /// The segment that a file holds.
-pub(super) fn segment_number(name: &str) -> Option<u32> {
+pub(crate) fn segment_number(name: &str) -> Option<u32> {
     let segment = name.strip_suffix(".car")?.parse().ok().filter(|segment| *segment > 0)?;
     (segment_name(segment) == name).then_some(segment)
 }
 
 /// Adds a section to `buffer`; returns where its data begins.
-pub(super) fn put_section(buffer: &mut Vec<u8>, cid: &Cid, data: &[u8]) -> usize {
+pub(crate) fn put_section(buffer: &mut Vec<u8>, cid: &Cid, data: &[u8]) -> usize {
     rhizome_block::car::write_section(buffer, cid, data);
     buffer.len() - data.len()
 }
 
 /// Reads the head at the start of `bytes`, if they hold one.
-pub(super) fn read_head(bytes: &[u8]) -> Option<Head> {
+pub(crate) fn read_head(bytes: &[u8]) -> Option<Head> {
     let (length, length_bytes) = read_length(bytes)?;
     let data_bytes = length.checked_sub(Cid::BYTES)?;
     if data_bytes > BLOCK_BYTES_READ_MAX {

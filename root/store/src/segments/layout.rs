@@ -123,7 +123,11 @@ pub(super) fn tidy(disk: &dyn Disk) -> io::Result<Layout> {
 /// Removes files that do not count. What cannot be removed does not count later either.
 pub(crate) fn remove(disk: &dyn Disk, names: &[String]) {
     for name in names {
-        if let Err(error) = disk.remove(name) {
+        #[cfg(not(target_family = "wasm"))]
+        let removed = crate::packs::remove_unless_adopted(disk, name);
+        #[cfg(target_family = "wasm")]
+        let removed = disk.remove(name);
+        if let Err(error) = removed {
             tracing::warn!(name, %error, "cannot delete an obsolete file");
         }
     }

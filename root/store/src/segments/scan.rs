@@ -274,6 +274,18 @@ pub(super) fn scan_closed(
     Ok(())
 }
 
+/// Visits every intact section in the first `end` bytes of a CAR file, and skips the rest.
+#[cfg(not(target_family = "wasm"))]
+pub(crate) fn scan_file(
+    disk: &dyn Disk,
+    name: &str,
+    end: u64,
+    visit: &mut SectionVisit<'_>,
+) -> io::Result<()> {
+    let (window, start) = (Window::new(disk, name, end, Vec::new()), Mark::default());
+    One { start, window, visit, report: &mut Report::default() }.run(start).map(drop)
+}
+
 /// Visits every whole section of one segment from a mark up to an end, using the memory of
 /// `buffer`.
 fn scan_segment(

@@ -86,6 +86,10 @@ impl Journal for Segments {
         }
     }
 
+    fn packs(&self) -> Option<&dyn rhizome_log::PackWriter> {
+        Some(self.store.packs())
+    }
+
     fn mark(&self) -> Vec<u8> {
         self.fence.mark(&self.store).to_bytes()
     }

@@ -156,6 +156,10 @@ impl Journal for Uncommitted {
         Err(JournalError { what: "a snapshot is read-only".into() })
     }
 
+    fn packs(&self) -> Option<&dyn rhizome_log::PackWriter> {
+        self.live.packs()
+    }
+
     fn mark(&self) -> Vec<u8> {
         self.end.to_bytes()
     }
