@@ -18,7 +18,7 @@ pub(crate) use write::remove_unless_adopted;
 
 use crate::reserve::{Reserve, ReserveGuard};
 use crate::segments::car;
-use crate::{BlockLocation, Disk, ReadError};
+use crate::{BlockLocation, Disk, Priority, ReadError};
 use rhizome_block::{BLOCK_BYTES_READ_MAX, Cid};
 use std::io::{self, ErrorKind};
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -87,6 +87,12 @@ impl Packs {
     /// Lets appends use a part of a full disk's reserve, for the checkpoint that a prune needs.
     pub fn borrow_reserve(&self) -> ReserveGuard {
         self.reserve.open()
+    }
+
+    /// The priority that an append has now.
+    #[must_use]
+    pub fn priority(&self) -> Priority {
+        if self.reserve.is_open() { Priority::Freeing } else { Priority::Bulk }
     }
 
     /// The numbers of the stored packs.

@@ -7,7 +7,7 @@ use crate::story::{admin, heal, mend, pass};
 use crate::world::World;
 use rhizome_block::{Block, Cid};
 use rhizome_doc::{Batch, Mutation};
-use rhizome_engine::{Rescuer, Sweep, release_checkpoints, release_history};
+use rhizome_engine::{DiscardPlan, Rescuer, Sweep, release_checkpoints, release_history};
 use rhizome_identity::DeviceKind;
 use rhizome_replica::{Command, Input, JournalBase, PinSet, Replica};
 use rhizome_schema::{BlobRef, Fields};
@@ -125,7 +125,7 @@ fn sweep_at(world: &mut World, at: usize) {
     let releases = world.devices[at].look(Replica::releases).expect("the device is on");
     let due = releases.expect("memory answers").iter().map(|one| one.id).collect();
     let (stored, referenced) = (attachments::stored(world, at), attachments::referenced(world, at));
-    if !world.devices[at].collect(&Sweep { due, ..Sweep::default() }) {
+    if !delete_released(world, at, &Sweep { due, ..Sweep::default() }) {
         return;
     }
     world.note("collects", format!("{at}").as_bytes());
@@ -133,6 +133,19 @@ fn sweep_at(world: &mut World, at: usize) {
     assert!(deleted.is_disjoint(&referenced), "device {at} deleted a referenced attachment");
     world.counts.collected += deleted.len() as u64;
     world.reconnect(at);
+}
+
+/// Discards, rewrites and reclaims as a pod does. Returns whether anything was deleted.
+pub fn delete_released(world: &mut World, at: usize, sweep: &Sweep) -> bool {
+    let DiscardPlan { discard, needs_rewrite } = world.devices[at].plan_discard(sweep);
+    let discards = !discard.sets.is_empty();
+    if discards {
+        world.command(at, Command::Discard(Box::new(discard)));
+    }
+    let device = &mut world.devices[at];
+    let is_rewritten = needs_rewrite && device.takes_writes() && device.collect(sweep);
+    device.reclaim();
+    device.is_on() && (discards || is_rewritten)
 }
 
 fn rescue(world: &mut World, at: usize) {

@@ -17,11 +17,11 @@ use rhizome_log::{
 };
 use rhizome_replica::{
     Access, Effect, Input, Inventory, JournalStart, Mend, Mends, Repair, Replica, ReplicaKeys,
-    Stored, Tick, arranged, space,
+    Stored, Tick, arranged, live_in_pack, lost_in_packs, space, visit_blocks,
 };
 use rhizome_store::{
     CompactError, Compacted, Crash, Damage, Disk as _, FaultDisk, Mark, MemoryDisk, Mended,
-    Section, SegmentsConfig, Store,
+    PackUsage, Reclaim, Section, SegmentsConfig, Store,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Bound, ControlFlow};
@@ -83,6 +83,10 @@ impl Journal for SimJournal<'_> {
         self.1.store(blocks);
         let appended = self.0.append_durable(&sections(blocks));
         appended.map_err(|error| JournalError { what: error.to_string().into() })
+    }
+
+    fn packs(&self) -> Option<&dyn rhizome_log::PackWriter> {
+        Some(self.0.packs())
     }
 
     fn mark(&self) -> Vec<u8> {
@@ -265,6 +269,27 @@ impl Device {
         pruned.expect("memory answers").map(|_| self.rebuild(&store)).is_ok()
     }
 
+    /// The released sets that need no journal rewrite.
+    #[must_use]
+    pub fn plan_discard(&self, sweep: &Sweep) -> rhizome_engine::DiscardPlan {
+        let engine = self.engine.as_ref().expect("only a device that is on collects");
+        let store = self.store.as_ref().expect("a device that is on has a store");
+        engine.plan_discard(&self.index, store, sweep).expect("memory answers")
+    }
+
+    /// Erases the dead blocks from its packs, and returns the bytes freed. A failing disk ends it.
+    pub fn reclaim(&self) -> u64 {
+        let is_certain = self.replica().is_some_and(|it| it.missing_tail_row().is_none());
+        let Some(store) = self.store.as_ref().filter(|_| is_certain && self.takes_writes()) else {
+            return 0;
+        };
+        let mut usage = PackUsage::default();
+        visit_blocks(&self.index, &mut |_, location| usage.add(location)).expect("memory answers");
+        let access = Access { index: &mut Overlay::new(&self.index), blocks: store };
+        let live = &mut |pack, cids| Ok(live_in_pack(&access, pack, cids).expect("memory answers"));
+        store.packs().reclaim(&usage, Reclaim::All, live).unwrap_or(0)
+    }
+
     /// Deletes released data. Returns whether the journal was rewritten.
     pub fn collect(&mut self, sweep: &Sweep) -> bool {
         let engine = self.engine.as_ref().expect("only a device that is on collects");
@@ -361,13 +386,24 @@ impl Device {
         let mut blocks = Vec::new();
         let mut visit = |place, cid, bytes: &[u8]| blocks.push((place, cid, bytes.to_vec()));
         let disk = Arc::new(self.memory.fork());
-        Store::open(disk, CONFIG, None, &mut visit).expect("segments that were written open");
+        let opened = Store::open(disk, CONFIG, None, &mut visit);
+        let (store, _) = opened.expect("segments that were written open");
+        let mut live = BTreeSet::new();
+        let insert = &mut |cid, at: BlockLocation| live.extend(at.pack().map(|pack| (pack, cid)));
+        visit_blocks(&self.index, insert).expect("memory answers");
+        for pack in store.packs().numbers().expect("memory answers") {
+            let intact = store.packs().verify(pack).expect("memory answers").into_iter();
+            let read = |(cid, at)| (at, cid, store.read(at, Some(&cid)).expect("it is intact"));
+            blocks.extend(intact.filter(|(cid, _)| live.contains(&(pack, *cid))).map(read));
+        }
+        blocks.sort_by_key(|(location, ..)| *location);
         blocks
     }
 
     /// Blocks go bad, from one to another in the same segment: a bit of the first, or all bytes.
     pub fn rot(&self, begin: BlockLocation, end: BlockLocation, bit: Option<u8>) {
-        let name = format!("{:08}.car", begin.segment);
+        let segment = || format!("{:08}.car", begin.segment);
+        let name = begin.pack().map_or_else(segment, rhizome_store::pack_name);
         let at = |offset: u64| usize::try_from(offset).expect("memory has room for it");
         let (from, to) = (at(begin.offset), at(end.offset) + end.bytes as usize);
         self.memory.rot(&name, |bytes| match bit {
@@ -404,7 +440,10 @@ impl Device {
         let (_, report) = visited.expect("segments that were written can be read");
         let mut gaps: Vec<Gap> =
             report.damages.iter().map(Damage::gap).filter(|gap| !mended.contains(gap)).collect();
-        let lost = inventory.lost(&self.index).expect("memory answers");
+        let mut lost = inventory.lost(&self.index).expect("memory answers");
+        let cids = |intact: Vec<(Cid, _)>| intact.into_iter().map(|(cid, _)| cid).collect();
+        let packed = lost_in_packs(&self.index, &mut |pack| store.packs().verify(pack).map(cids));
+        lost.extend(packed.expect("memory answers").expect("packs that were written can be read"));
         gaps.extend(inventory.cut_off(&lost, &gaps));
         Repair { lost, gaps }
     }

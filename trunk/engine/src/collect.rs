@@ -1,18 +1,21 @@
-//! Garbage collection: rewrites the journal without the data that releases name.
+//! Garbage collection: deletes the data that releases name, from packs or from the journal.
 //!
 //! A device never relies on a release alone. It deletes an attachment only if its own data does not
 //! refer to it.
 //!
 //! In this folder:
 //!
+//! - `discard`: deleting packed sets without a rewrite
 //! - `references`: scanning the retained data for attachments
 //! - `release`: choosing what to release
 //! - `rescue`: publishing a released attachment again
 
+mod discard;
 mod references;
 mod release;
 mod rescue;
 
+pub use discard::{DiscardPlan, ScanPoint};
 pub use release::{release_checkpoints, release_history};
 pub use rescue::Rescuer;
 
@@ -37,12 +40,24 @@ pub struct Sweep {
     pub spared: Option<Cid>,
 }
 
+impl Sweep {
+    fn justifies_rewrite(
+        &self,
+        index: &dyn Index,
+        garbage: &Garbage,
+        blocks: &BTreeSet<Cid>,
+    ) -> Result<bool, ReplicaError> {
+        Ok(has_attachments(garbage)
+            || block_bytes(index, blocks)? + manifest_bytes(garbage) >= self.checkpoint_bytes_min)
+    }
+}
+
 /// The result of a rewrite, or `None` if there was nothing to delete.
 pub type Swept<J> = Option<Result<<J as Rewrite>::Summary, PruneRefusal<<J as Rewrite>::Error>>>;
 
 impl Engine {
-    /// Deletes released data. It is idempotent. After a rewrite the caller must reopen the engine,
-    /// as after [`Engine::prune`].
+    /// Rewrites the journal without the released data that [`Engine::plan_discard`] leaves. It is
+    /// idempotent. After a rewrite the caller must reopen the engine, as after [`Engine::prune`].
     ///
     /// # Errors
     ///
@@ -56,14 +71,10 @@ impl Engine {
     ) -> Result<Swept<J>, EngineError> {
         let mut overlay = Overlay::new(index);
         let access = Access { index: &mut overlay, blocks: journal };
-        let mut garbage = self.replica.garbage(&access, &sweep.due)?;
-        garbage.sets.retain(|cid, _| Some(*cid) != sweep.spared);
-        self.spare_referenced(&access, &mut garbage)?;
+        let garbage = self.garbage(&access, sweep)?;
         let start = sweep.start.as_ref().or(garbage.start.as_ref());
         let blocks = self.replica.exclusive_blocks(&access, &garbage.sets)?.unwrap_or_default();
-        let is_worthwhile = has_attachments(&garbage)
-            || block_bytes(index, &blocks)? + manifest_bytes(&garbage)
-                >= sweep.checkpoint_bytes_min;
+        let is_worthwhile = sweep.justifies_rewrite(index, &garbage, &blocks)?;
         let plan = match start {
             Some(start) => self.pruned(index, journal, start)?,
             None if is_worthwhile && !blocks.is_empty() => Some(self.replica.unpruned(&access)?),
@@ -73,6 +84,14 @@ impl Engine {
         plan.keep.discard(blocks);
         self.save_lost_branches(index, journal)?;
         Ok(Some(self.rewrite(index, journal, plan, hooks.is_obsolete)))
+    }
+
+    /// The released data that this replica does not need.
+    fn garbage(&self, access: &Access<'_, '_>, sweep: &Sweep) -> Result<Garbage, ReplicaError> {
+        let mut garbage = self.replica.garbage(access, &sweep.due)?;
+        garbage.sets.retain(|cid, _| Some(*cid) != sweep.spared);
+        self.spare_referenced(access, &mut garbage)?;
+        Ok(garbage)
     }
 
     /// Removes the attachments from `garbage` that this device still needs.

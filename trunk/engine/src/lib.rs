@@ -30,7 +30,9 @@ pub use checkpoint::{
     BLOCKS_AT_ONCE, Checkpoint, CheckpointError, Cut, DOCUMENTS_MAX, Outline, StateHash,
     record_at_start, supply,
 };
-pub use collect::{Rescuer, Sweep, Swept, release_checkpoints, release_history};
+pub use collect::{
+    DiscardPlan, Rescuer, ScanPoint, Sweep, Swept, release_checkpoints, release_history,
+};
 pub use device_name::{device_name, member_name, short_device_name};
 pub use engine::{Done, Edit, Edited, Engine, EngineError, Work};
 pub use fold::Others;

@@ -18,12 +18,13 @@ pub use timers::is_grace_over;
 use crate::api_error;
 use crate::identity::Identity;
 use crate::identity::actor::PruneOutcome;
+use crate::identity::packs::{self, Reclaimer};
 use crate::peers::session;
 use crate::quota::Quota;
+use crate::snapshot::retention::segment_bytes;
 use crate::snapshot::scheduled_prune::ScheduledPrune;
 use rhizome_api::{ApiError, Problem};
 use rhizome_engine::{Rescuer, Sweep};
-use rhizome_home::disk_space::folder_bytes;
 use rhizome_home::json_file::JsonFile;
 use rhizome_home::{IdentityHome, clock};
 use rhizome_replica::{CloseReason, Command, ReleaseStatus, Replica};
@@ -125,16 +126,18 @@ async fn sweep(identity: &Identity, due: &[ReleaseStatus], is_full: bool) -> Res
     if due.is_empty() {
         return Ok(0);
     }
-    let stored = block_in_place(|| folder_bytes(&identity.home.store_dir().join("segments")));
+    let stored = segment_bytes(identity);
     let checkpoint_bytes_min = if is_full { 0 } else { stored / 4 };
     let due = due.iter().map(|one| one.id).collect();
     let _permit = identity.handle.while_open(REWRITES.acquire()).await?;
     let failed = |why| ApiError::new(Problem::DISK, format!("cannot delete released data: {why}"));
     let spared = ScheduledPrune::load(&identity.home).map(|it| it.checkpoint());
     let sweep = Sweep { due, start: None, checkpoint_bytes_min, spared };
-    match identity.handle.collect(sweep, identity.collector.imports()).await? {
-        PruneOutcome::Pruned(done) => Ok(done.bytes_before.saturating_sub(done.bytes_after)),
-        PruneOutcome::Needed(_) => Ok(0),
+    let outcome = identity.handle.collect(sweep, identity.collector.imports()).await?;
+    let reclaimed = packs::reclaim(identity, rhizome_store::Reclaim::All).await?;
+    match outcome {
+        PruneOutcome::Pruned(_) => Ok(stored.saturating_sub(segment_bytes(identity))),
+        PruneOutcome::Needed(_) => Ok(reclaimed),
         PruneOutcome::NoRoom => Err(failed("not enough disk space to copy the live data".into())),
         PruneOutcome::Refused(why) => Err(failed(why)),
     }
@@ -144,7 +147,9 @@ async fn sweep(identity: &Identity, due: &[ReleaseStatus], is_full: bool) -> Res
 /// its history. Devices resend refused data only in a new session.
 async fn update_quota(identity: &Identity) -> Result<(), ApiError> {
     let Some(quota) = &identity.quota else { return Ok(()) };
-    let mut reconnects = quota.recount(identity.handle.store.renewed().start().generation.into());
+    let store = identity.handle.store.renewed();
+    let rewrites = u64::from(store.start().generation) + store.packs().reclaimed_bytes();
+    let mut reconnects = quota.recount(rewrites);
     let awaited = match quota.is_full() {
         true => identity.handle.look(Replica::awaited_checkpoint).await?,
         false => Ok(None),
@@ -194,6 +199,7 @@ pub(crate) async fn release_checkpoints(identity: &Identity) -> Result<(), ApiEr
 /// Rescues and collects until the identity closes. With `keeps_all` it only rescues.
 pub(crate) async fn run(weak: Weak<Identity>, keeps_all: bool) {
     let Some(mut changes) = weak.upgrade().map(|identity| identity.handle.pulse()) else { return };
+    let mut reclaimer = Reclaimer::default();
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(identity) = weak.upgrade().filter(|it| !it.handle.ask.is_closed()) else { return };
@@ -202,6 +208,7 @@ pub(crate) async fn run(weak: Weak<Identity>, keeps_all: bool) {
         if result.is_ok() && !keeps_all {
             result = collect(&identity, clock::now_ms()).await.map(drop);
         }
+        let result = result.and(reclaimer.run_if_due(&identity).await);
         let error = result.err().filter(|_| !identity.handle.ask.is_closed());
         // Spaces release nothing, so no timer is waiting there.
         let idle = if identity.is_space() { Duration::MAX } else { IDLE_INTERVAL };

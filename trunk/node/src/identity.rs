@@ -35,6 +35,7 @@ pub mod journal;
 pub mod membership;
 pub mod notices;
 mod open;
+pub mod packs;
 pub mod pins;
 pub mod rebuild;
 pub mod repair;

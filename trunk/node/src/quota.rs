@@ -60,7 +60,7 @@ pub struct Quota {
     closed_for_blocks: AtomicBool,
     /// Bytes of the voters' calls since the folder was found to have room for them.
     called: AtomicU64,
-    /// The compaction generation of the store at the last recount.
+    /// A number that grows with each rewrite of the journal or a pack, as of the last recount.
     generation: AtomicU64,
     /// The usage at the last recount, if the quota was full then.
     full_at: AtomicU64,

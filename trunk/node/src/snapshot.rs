@@ -59,7 +59,11 @@ const AUDIT_TRIPS: u32 = 20;
 
 /// Cuts a checkpoint and keeps it; cloud peers fetch it as they connect.
 pub async fn create(caller: &Caller) -> Result<CreateAnswer, ApiError> {
-    cut(&*caller.identity()?).await
+    let identity = caller.identity()?;
+    // Freeing a full disk starts with a checkpoint.
+    let store = &identity.handle.store;
+    let _reserve = (store.borrow_reserve(), store.packs().borrow_reserve());
+    cut(&identity).await
 }
 
 /// Cuts a checkpoint of one identity.

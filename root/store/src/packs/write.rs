@@ -49,7 +49,7 @@ impl PackWriter for Packs {
         if let Some(block) = blocks.iter().find(|block| block.bytes.len() > BLOCK_BYTES_READ_MAX) {
             return Err(StoreError::TooLarge { cid: block.cid, bytes: block.bytes.len() }.into());
         }
-        let priority = if self.reserve.is_open() { Priority::Freeing } else { Priority::Bulk };
+        let priority = self.priority();
         let (mut active, mut locations) = (lock(&self.active), Vec::with_capacity(blocks.len()));
         while locations.len() < blocks.len() {
             let done = locations.len();

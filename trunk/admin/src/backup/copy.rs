@@ -1,13 +1,13 @@
 //! Copies a host's folder while it changes.
 //!
 //! Everything is copied unless it is known to be rebuildable, so new features are covered by
-//! default. Apart from segments, the host replaces files atomically.
+//! default. Apart from segments and packs, the host replaces files atomically.
 
 use super::manifest::{Entry, Manifest};
 use super::{Progress, UNFINISHED, failed, names, remove, segments};
 use crate::platform::create_private;
 use rhizome_api::{ApiError, Problem};
-use rhizome_store::create_private_folder;
+use rhizome_store::{create_private_folder, pack_number};
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::path::Path;
@@ -105,11 +105,33 @@ impl Copier<'_> {
         let children = children.map_err(|it| self.failure(name, it))?;
         create_private_folder(&to).map_err(failed("create", &to)).map_err(Failure::Fatal)?;
         self.manifest.folders.insert(name.to_owned());
-        let needs_all = is_journal(name) || is_in_identity(name);
+        if is_journal(name) {
+            return self.journal(name, &children);
+        }
+        let needs_all = is_in_identity(name);
         for child in children {
             match self.entry(&format!("{name}/{child}")) {
                 Err(Failure::Changed) if !needs_all => {}
                 copied => copied?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Copies the segments, and then the packs, which are written before the segments refer to them.
+    fn journal(&mut self, name: &str, children: &[String]) -> Result<(), Failure> {
+        let folder = self.from.join(name);
+        let before = segments::packs(&folder).map_err(|it| self.failure(name, it))?;
+        for child in children.iter().filter(|child| pack_number(child).is_none()) {
+            self.entry(&format!("{name}/{child}"))?;
+        }
+        let after = segments::packs(&folder).map_err(|it| self.failure(name, it))?;
+        for (pack, bytes) in before.iter().chain(&after) {
+            let path = format!("{name}/{pack}");
+            self.entry(&path)?;
+            // A rewrite may have dropped blocks that are live in the copied segments.
+            if self.manifest.files.get(&path).is_none_or(|copy| copy.bytes < *bytes) {
+                return Err(Failure::Changed);
             }
         }
         Ok(())

@@ -16,6 +16,13 @@ pub(super) fn list(folder: &Path) -> io::Result<Vec<String>> {
     if first == names(folder)? { Ok(first) } else { Err(io::ErrorKind::NotFound.into()) }
 }
 
+/// The names and sizes of the packs beside a journal.
+pub(super) fn packs(folder: &Path) -> io::Result<Vec<(String, u64)>> {
+    let packs =
+        names(folder)?.into_iter().filter(|name| rhizome_store::pack_number(name).is_some());
+    packs.map(|name| folder.join(&name).metadata().map(|file| (name, file.len()))).collect()
+}
+
 /// The content that a segment has now, whatever is appended while it is read.
 ///
 /// Appends overwrite preallocated zeros, so a plain copy could see zeros followed by newer data,

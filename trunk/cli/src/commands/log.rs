@@ -74,7 +74,10 @@ pub(super) async fn perform(command: LogCommand, context: &Context) -> Result<Ex
                 return Ok(Exit::Ok);
             }
             // Segments of tenants are named with their folder.
-            let is_own = |one: &Damage| one.segment.ends_with(".car") && !one.segment.contains('/');
+            let is_own = |one: &Damage| {
+                [".car", ".pack"].iter().any(|it| one.segment.ends_with(it))
+                    && !one.segment.contains('/')
+            };
             match answer.away.as_slice() {
                 _ if !answer.damage.iter().any(|one| !one.repaired && is_own(one)) => context
                     .next_steps(&[

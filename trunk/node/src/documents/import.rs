@@ -83,6 +83,7 @@ pub async fn run(
 /// Takes an import back, as far as nothing was built on it.
 pub async fn undo(caller: &Caller, request: UndoRequest) -> Result<UndoAnswer, ApiError> {
     let identity = caller.identity()?;
+    let _reserve = identity.handle.store.borrow_reserve();
     // Dropped with this future once nobody waits for the answer any more.
     let (asking, asked) = tokio::sync::oneshot::channel::<()>();
     let undone = on_pool(move || undo::undo(&identity, &request, &asking)).await;

@@ -103,7 +103,9 @@ impl Platform for Identity {
     }
 
     fn append<'a>(&'a self, app: &'a str, body: Vec<u8>) -> Pending<'a, WriteDone> {
+        let reserve = self.reserve_for_deletion(&body);
         Box::pin(self.handle.write(app, None, body).map_err(|error| {
+            drop(reserve);
             match error {
                 AskError::Refused(CommandError::Removed) if self.is_space() => {
                     ApiError::new(Problem::NOT_PERMITTED, "this device was removed from the space")

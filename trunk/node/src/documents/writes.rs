@@ -8,13 +8,14 @@ use crate::identity::pins;
 use crate::pipelining;
 use futures_util::FutureExt;
 use rhizome_api::{ApiError, Durability, Problem};
-use rhizome_doc::{Batch, Documents};
+use rhizome_doc::{Batch, Documents, Op};
 use rhizome_handlers::write::WAIT_MAX;
 pub use rhizome_handlers::write::{WAIT_DEFAULT, Wait, place, save, write, write_own};
 use rhizome_home::blocking::block_in_place;
 use rhizome_log::LogId;
 use rhizome_replica::Replica;
 use rhizome_schema::BlobRef;
+use rhizome_store::ReserveGuard;
 use std::pin::pin;
 use std::time::{Duration, Instant};
 
@@ -22,6 +23,9 @@ use std::time::{Duration, Instant};
 /// so that long waits cost nothing.
 const PAUSE_MIN: Duration = Duration::from_millis(2);
 const PAUSE_MAX: Duration = Duration::from_millis(100);
+
+/// The first operation of a batch is named within this many bytes.
+const DELETE_OFFSET_MAX: usize = 2048;
 
 impl Handle {
     /// Checks that what a batch refers to is what its documents have, or is stored here.
@@ -50,6 +54,15 @@ fn not_here(blob: &BlobRef) -> ApiError {
 }
 
 impl Identity {
+    /// Opens the reserve of a full disk for a batch that only deletes.
+    pub(super) fn reserve_for_deletion(&self, body: &[u8]) -> Option<ReserveGuard> {
+        // The search spares other batches from being decoded.
+        let mentions_deletion = body.windows(6).take(DELETE_OFFSET_MAX).any(|it| it == b"delete");
+        let batch = mentions_deletion.then(|| Batch::from_body(body).ok())??;
+        let only_deletes = batch.ops.iter().all(|mutation| mutation.op == Op::Delete);
+        only_deletes.then(|| self.handle.store.borrow_reserve())
+    }
+
     /// Waits until a write has travelled as far as `level`, for an hour at most.
     pub async fn reached(
         &self,

@@ -59,7 +59,10 @@ async fn repair_first(identity: &Identity) -> Result<(), ApiError> {
 fn check_readable(home: &IdentityHome) -> Result<(), ApiError> {
     let read = || {
         for file in std::fs::read_dir(home.store_dir().join("segments"))? {
-            io::copy(&mut File::open(file?.path())?, &mut io::sink())?;
+            let path = file?.path();
+            if path.extension().is_some_and(|extension| extension == "car") {
+                io::copy(&mut File::open(path)?, &mut io::sink())?;
+            }
         }
         Ok::<_, io::Error>(())
     };

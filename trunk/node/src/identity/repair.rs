@@ -6,6 +6,7 @@
 
 use crate::identity::Identity;
 use crate::identity::facts::{Facts, Member};
+use crate::identity::packs;
 use rhizome_api::log::{Damage, RepairEvent, VerifyAnswer};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Cid, Codec, peek_kind};
@@ -13,8 +14,10 @@ use rhizome_home::clock;
 use rhizome_home::disk_space::folder_bytes;
 use rhizome_identity::DeviceId;
 use rhizome_log::{BlockLocation, Gap, RunSignature, Spot, read_header};
-use rhizome_replica::{Inventory, LOST_MAX, Lost, Mend, Missing, Outcome, Repair, Source, Traces};
-use rhizome_store::{DamageKind, Mark};
+use rhizome_replica::{
+    Inventory, LOST_MAX, Lost, Mend, Missing, Outcome, Repair, Source, Traces, block_location,
+};
+use rhizome_store::{DamageKind, Mark, pack_name};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -106,6 +109,13 @@ impl Reading {
         let again = self.mended.iter().filter(|gap| spots.clone().any(|spot| gap.held(spot)));
         let found = self.gaps.iter().map(|(gap, _)| gap).filter(|gap| !self.missing.contains(gap));
         found.chain(&self.cut_off).chain(again).copied().collect()
+    }
+
+    /// The lost blocks that have no index row.
+    fn unreferenced(&self, identity: &Identity) -> BTreeSet<Cid> {
+        let has_no_row =
+            |cid: &Cid| matches!(block_location(identity.handle.index(), cid), Ok(None));
+        self.lost.iter().filter_map(Lost::block).filter(has_no_row).collect()
     }
 
     fn needs_others(&self) -> bool {
@@ -211,6 +221,9 @@ pub async fn mend(
     let mut repaired = Vec::new();
     let mut answer = loop {
         let mut reading = read(identity, events).await?;
+        if packs::recover(identity, reading.unreferenced(identity)).await? {
+            reading = read(identity, events).await?;
+        }
         if reading.gaps.is_empty() && reading.lost.is_empty() {
             reading.answer.damage = reading.wrong;
             break reading.answer;
@@ -397,7 +410,17 @@ async fn missing(
     missing.await?.map_err(|error| crate::api_error::replica(&error))
 }
 
-/// Reads the index, then every segment.
+/// Whether the segments have corruption that no repair covers. It blocks its thread.
+pub(super) fn has_journal_gaps(identity: &Identity) -> Result<bool, ApiError> {
+    let mut mended = BTreeSet::new();
+    let visited = identity.handle.store.visit_from(Mark::default(), &mut |_, cid, bytes| {
+        mended.extend(Mend::of(&cid, bytes).into_iter().flat_map(|mend| mend.gaps));
+    });
+    let (_, report) = visited.map_err(|error| ApiError::from_error(Problem::DISK, &error))?;
+    Ok(report.damages.iter().any(|damage| !mended.contains(&damage.gap())))
+}
+
+/// Reads the index, then every segment and pack.
 fn read_segments(identity: &Identity, events: Option<&Events>) -> Result<Reading, ApiError> {
     let since = Instant::now();
     let index = identity.handle.index();
@@ -426,12 +449,16 @@ fn read_segments(identity: &Identity, events: Option<&Events>) -> Result<Reading
             }
         }
         let unread = |error| crate::api_error::replica(&error);
-        let lost = inventory.lost(index).map_err(unread)?;
+        let mut lost = inventory.lost(index).map_err(unread)?;
         (answer.blocks, answer.bytes) = (report.sections, report.bytes);
         answer.segments = segments.len() as u64;
+        let needs_index = !lost.iter().all(Lost::is_unread);
+        lost.extend(packs::lost(identity, &mut |blocks, bytes| {
+            (answer.blocks, answer.bytes) = (answer.blocks + blocks, answer.bytes + bytes);
+            tell(events, RepairEvent::Reading { bytes: answer.bytes, total });
+        })?);
         answer.mended = (report.damages.len() - gaps.len()) as u64;
         answer.took_ms = u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX);
-        let needs_index = !lost.iter().all(Lost::is_unread);
         let found: Vec<Gap> = gaps.iter().map(|(gap, _)| *gap).collect();
         let cut_off = inventory.cut_off(&lost, &found);
         Ok(Reading { answer, gaps, cut_off, mended, lost, missing: Vec::new(), needs_index, wrong })
@@ -486,7 +513,7 @@ impl Scan {
 }
 
 fn damaged(at: Spot, what: String) -> Damage {
-    let segment = format!("{:08}.car", at.segment);
+    let segment = at.pack().map_or_else(|| format!("{:08}.car", at.segment), pack_name);
     Damage { segment, offset: at.offset, what, ..Damage::default() }
 }
 
@@ -528,7 +555,11 @@ fn damage(
     }
     for lost in cut.into_values() {
         let first = lost.iter().map(|(spot, _)| *spot).min().unwrap_or_default();
-        let what = format!("{} blocks are missing from their recorded locations", lost.len());
+        let what = match (first.pack(), lost.len()) {
+            (Some(_), 1) => "1 block is corrupt or missing".to_owned(),
+            (Some(_), count) => format!("{count} blocks are corrupt or missing"),
+            (None, count) => format!("{count} blocks are missing from their recorded locations"),
+        };
         found.push(report(first, what, &mut lost.iter().map(|(_, from)| *from)));
     }
     let unread: Vec<_> = both().filter(|(lost, _)| lost.is_unread()).collect();

@@ -13,7 +13,7 @@ use rhizome_api::{ApiError, Problem, word};
 use rhizome_block::Cid;
 use rhizome_log::Overlay;
 use rhizome_replica::{
-    Command, Lost, PinPurpose, ReformPlan, Repair, Replica, RevokeReason, give_up_block,
+    Command, Discard, Lost, PinPurpose, ReformPlan, Repair, Replica, RevokeReason, give_up_block,
 };
 use rhizome_request::salvage::Salvage;
 use std::collections::BTreeSet;
@@ -44,11 +44,13 @@ pub async fn salvage(identity: &Identity) -> Result<SalvageAnswer, ApiError> {
     // Last, so that whoever is interrupted finds the damage again.
     if answer.unnamed == 0 {
         (answer.given_up, answer.blocks) = (missing.len() as u64, blocks.len() as u64);
+        let discard = Discard { sets: Vec::new(), blocks: blocks.clone() };
         let give_up = move |index: &mut Overlay<'_>| {
             blocks.iter().for_each(|cid| give_up_block(index, cid));
             Ok(())
         };
         identity.handle.edit(give_up).await.map_err(|error| api_error::internal(&error))?;
+        identity.handle.command(Command::Discard(Box::new(discard))).await?;
         let gaps = gaps.into_iter().map(|(gap, _)| gap).collect();
         identity.handle.repair(Repair { lost, gaps }).await?;
     }

@@ -11,7 +11,7 @@ use rhizome_doc::DocumentError;
 use rhizome_engine::{Checkpoint, Cut, Outline};
 use rhizome_home::clock;
 use rhizome_replica::{Access, Feature, LogStatus, Outcome, PinSet, Replica, block_bytes};
-use rhizome_store::has_room_for;
+use rhizome_store::has_space_for;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::{block_in_place, spawn_blocking};
@@ -124,7 +124,8 @@ fn check_room(identity: &Identity, set: &PinSet) -> Result<(), ApiError> {
     let stored = stored.map_err(|error| api_error::replica(&error))?;
     let all: u64 = set.blocks.iter().map(|block| block.bytes.len() as u64).sum();
     let new = all.saturating_sub(stored);
-    if has_room_for(&identity.home.store_dir(), new).unwrap_or(true) {
+    let priority = identity.handle.store.packs().priority();
+    if has_space_for(&identity.home.store_dir(), new, priority).unwrap_or(true) {
         return Ok(());
     }
     let megabytes = new.div_ceil(1_000_000);

@@ -13,7 +13,7 @@ use crate::identity::Identity;
 use crate::identity::actor::PruneOutcome;
 use crate::identity::device::describe;
 use crate::identity::membership::give_up;
-use crate::identity::repair;
+use crate::identity::{packs, repair};
 use crate::peers::dial::is_removed;
 use crate::snapshot::scheduled_prune::ScheduledPrune;
 use crate::{api_error, snapshot};
@@ -46,6 +46,8 @@ const PUT_OFF_MAX: u32 = 6;
 /// Drops the history below a checkpoint here, or says who still needs it.
 pub async fn prune(caller: &Caller, request: PruneRequest) -> Result<PruneAnswer, ApiError> {
     let identity = caller.identity()?;
+    let (before, _reserve) = (segment_bytes(&identity), identity.handle.store.borrow_reserve());
+    let reclaimed = identity.handle.store.packs().reclaimed_bytes();
     let (outcome, released) = if !request.forget {
         (drop_history(&identity, false).await?, Ok(false))
     } else if identity.collector.is_importing() {
@@ -57,7 +59,14 @@ pub async fn prune(caller: &Caller, request: PruneRequest) -> Result<PruneAnswer
         count_if_pruned(&identity, &forgotten.0);
         forgotten
     };
+    packs::reclaim(&identity, rhizome_store::Reclaim::All).await?;
+    let reclaimed = identity.handle.store.packs().reclaimed_bytes() - reclaimed;
+    let is_done = reclaimed > 0 && matches!(outcome, PruneOutcome::Needed(PruneObstacle::Nothing));
     let mut answer = describe_outcome(caller, outcome).await?;
+    answer.needed.take_if(|_| is_done);
+    // A segment that became a pack has left the journal, but not the disk.
+    let shrunk = before.saturating_sub(answer.bytes).max(reclaimed);
+    answer.freed_bytes = if reclaimed > 0 { shrunk } else { answer.freed_bytes };
     match released {
         Ok(true) => (answer.released, answer.needed) = (true, None),
         Ok(false) => {}
@@ -102,8 +111,8 @@ async fn describe_outcome(caller: &Caller, outcome: PruneOutcome) -> Result<Prun
             Ok(PruneAnswer { bytes, needed, waiting_for, ..PruneAnswer::default() })
         }
         PruneOutcome::NoRoom => {
-            let message = "cannot prune history: not enough disk space to copy the checkpoint \
-                           and attachments; free some up and try again";
+            let message = "cannot prune history: not enough disk space; it needs up to 32 MiB, \
+                           plus the size of the changes since the checkpoint";
             Err(ApiError::new(Problem::DISK, message).hint("rhizome snapshot list"))
         }
         PruneOutcome::Refused(what) => {
@@ -156,7 +165,8 @@ fn awaited(obstacle: &PruneObstacle) -> BTreeSet<DeviceId> {
     }
 }
 
-fn segment_bytes(identity: &Identity) -> u64 {
+/// The size of the segments and the packs.
+pub(crate) fn segment_bytes(identity: &Identity) -> u64 {
     block_in_place(|| folder_bytes(&identity.home.store_dir().join("segments")))
 }
 

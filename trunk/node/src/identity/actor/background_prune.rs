@@ -17,8 +17,11 @@ mod split_index;
 use super::collect::{Collect, Releases};
 use super::{Actor, Ask, PruneOutcome};
 use draft::{Documents, Draft, check_ordinary};
-use rhizome_engine::{Engine, EngineError, PruneAt, Sealing, prune_start};
-use rhizome_replica::{Input, JournalStart};
+use rhizome_block::Cid;
+use rhizome_engine::{
+    DiscardPlan, Engine, EngineError, PruneAt, ScanPoint, Sealing, Sweep, prune_start,
+};
+use rhizome_replica::{Input, JournalStart, PruneObstacle};
 use rhizome_store::Compacted;
 use snapshot::Snapshot;
 use split_index::SplitIndex;
@@ -44,7 +47,9 @@ pub(super) struct Pruner {
 /// The result of a step on the worker.
 enum Step {
     /// The documents were scanned for references.
-    Scanned(Releases),
+    Scanned(ScanPoint, Releases),
+    /// The released sets to discard were chosen.
+    Planned(ScanPoint, DiscardPlan),
     /// The new segments are folded, except for the latest appends.
     Folded(Box<Draft>),
     /// The old segments are deleted. The index is absent if its rows could not be saved.
@@ -128,19 +133,55 @@ impl Actor {
             self.pruner.spawn(request, move || snapshot.add_history(*history).map(Step::Folded));
             return Ok(());
         }
-        let Some(start) = self.background_start(&request)? else { return self.collect(request) };
+        if request.meets_import() {
+            return self.collect(request);
+        }
         if let Err(reason) = check_ordinary(&*self.index) {
             self.pruner.fall_back(request, &reason);
             return Ok(());
         }
+        let point = ScanPoint::of(self.engine.replica());
+        let sweep = match (&request, self.background_start(&request)?) {
+            (Collect::Sweep(sweep, ..), _) => Sweep::clone(sweep),
+            (Collect::Released(..), start @ Some(_)) => {
+                let due = self.engine.replica().release_ids().into_iter().collect();
+                Sweep { due, start, ..Sweep::default() }
+            }
+            (Collect::Forget(..), Some(start)) => {
+                let snapshot = Snapshot::take(self);
+                let step = move || Ok(Step::Scanned(point, snapshot.releases(&start)?));
+                self.pruner.spawn(request, step);
+                return Ok(());
+            }
+            (_, start) => return self.start_copy(request, start),
+        };
         let snapshot = Snapshot::take(self);
-        if let Collect::Forget(..) = request {
-            self.pruner.spawn(request, move || snapshot.releases(&start).map(Step::Scanned));
-        } else {
-            let sweeps = matches!(request, Collect::Released(..));
-            self.pruner.spawn(request, move || snapshot.copy(start, sweeps).map(Step::Folded));
-        }
+        self.pruner
+            .spawn(request, move || Ok(Step::Planned(point, snapshot.plan_discard(&sweep)?)));
         Ok(())
+    }
+
+    /// Rewrites the journal, on the worker if there is a `start` for that.
+    fn start_copy(
+        &mut self,
+        request: Collect,
+        start: Option<JournalStart>,
+    ) -> Result<(), EngineError> {
+        let Some(start) = start else { return self.collect(request) };
+        let (snapshot, sweeps) = (Snapshot::take(self), matches!(request, Collect::Released(..)));
+        self.pruner.spawn(request, move || snapshot.copy(start, sweeps).map(Step::Folded));
+        Ok(())
+    }
+
+    /// Whether the worker's finding that nothing needs these sets still holds.
+    fn are_unused(
+        &self,
+        request: &Collect,
+        point: &ScanPoint,
+        sets: &[Cid],
+    ) -> Result<bool, EngineError> {
+        let unused = self.read(|replica, access| point.still_unused(replica, access, sets))?;
+        Ok(unused == sets && !request.meets_import() && check_ordinary(&*self.index).is_ok())
     }
 
     /// The checkpoint to prune at, if the request can run in the background. Readers of a shared
@@ -162,7 +203,22 @@ impl Actor {
         step: Result<Step, Fallback>,
     ) -> Result<(), EngineError> {
         match step {
-            Ok(Step::Scanned(releases)) => {
+            Ok(Step::Planned(point, DiscardPlan { discard, needs_rewrite })) => {
+                if !self.are_unused(&request, &point, &discard.sets)? || !self.discard(discard)? {
+                    self.pruner.fall_back(request, &"the planned sets were not discarded".into());
+                } else if needs_rewrite {
+                    let start = self.background_start(&request)?;
+                    return self.start_copy(request, start);
+                } else {
+                    request.respond(PruneOutcome::Needed(PruneObstacle::Nothing));
+                }
+            }
+            Ok(Step::Scanned(point, releases)) => {
+                let sets = releases.iter().flatten().flat_map(|release| release.sets.clone());
+                if !self.are_unused(&request, &point, &Vec::from_iter(sets))? {
+                    self.pruner.fall_back(request, &"a write may refer to a released set".into());
+                    return Ok(());
+                }
                 let released = self.sign_releases(releases)?;
                 self.pruner.queue.push_front(request.after_release(released));
             }

@@ -1,5 +1,5 @@
 //! Deletes released data. Nothing else runs on the actor meanwhile, so no reference can appear
-//! between the scan and the rewrite.
+//! between the scan and the deletion. Ordinary requests use `background_prune` instead.
 
 use super::ask::Reply;
 use super::{Actor, Ask, PruneOutcome};
@@ -10,7 +10,8 @@ use rhizome_engine::{EngineError, PruneAt, PruneHooks, Sweep, release_history};
 use rhizome_log::Overlay;
 use rhizome_replica::checkpoint_sync::{CertifiedCheckpoint, History};
 use rhizome_replica::{
-    Access, Command, JournalBase, JournalStart, PruneObstacle, Release, ReleaseObstacle, Replica,
+    Access, CloseReason, Command, DISCARD_SETS_MAX, Discard, JournalBase, JournalStart,
+    PruneObstacle, Release, ReleaseObstacle, Replica,
 };
 use tokio::sync::oneshot;
 
@@ -36,6 +37,12 @@ impl Collect {
             Self::Forget(imports, reply) => Self::Released(released, imports, reply),
             other => other,
         }
+    }
+
+    /// Whether an import may have stored attachments whose documents are not written yet.
+    pub(super) fn meets_import(&self) -> bool {
+        matches!(self, Self::Sweep(_, imports, _) | Self::Forget(imports, _)
+            | Self::Released(_, imports, _) if imports.are_running())
     }
 
     pub(super) fn respond(self, outcome: PruneOutcome) {
@@ -161,7 +168,33 @@ impl Actor {
         Ok(if is_stored { Ok(true) } else { Err(ReleaseObstacle::NotStored) })
     }
 
+    /// Forgets released sets, and returns whether that succeeded. Sessions restart, because peers
+    /// still count on those sets.
+    pub(super) fn discard(
+        &mut self,
+        Discard { sets, blocks }: Discard,
+    ) -> Result<bool, EngineError> {
+        let _reserve = self.journal.store().borrow_reserve();
+        for sets in sets.chunks(DISCARD_SETS_MAX) {
+            let discard = Box::new(Discard { sets: sets.to_vec(), blocks: blocks.clone() });
+            let (reply, mut done) = oneshot::channel();
+            self.turn(vec![Ask::Command(Command::Discard(discard), reply)])?;
+            if !matches!(done.try_recv(), Ok(Ok(_))) {
+                return Ok(false);
+            }
+        }
+        for device in Vec::from_iter(self.peers.keys().copied().filter(|_| !sets.is_empty())) {
+            self.hang_up(device, CloseReason::Anew);
+        }
+        Ok(true)
+    }
+
     fn sweep(&mut self, sweep: &Sweep) -> Result<PruneOutcome, EngineError> {
+        let plan = self.engine.plan_discard(&*self.index, &self.journal, sweep)?;
+        // A rewrite may use more of a full disk's reserve than a discard record.
+        if self.discard(plan.discard)? && !plan.needs_rewrite {
+            return Ok(PruneOutcome::Needed(PruneObstacle::Nothing));
+        }
         let generation = self.engine.replica().control().committed_state().generation();
         let is_obsolete = &order::needless(&*self.index, generation)?;
         let hooks = PruneHooks { is_obsolete, ..PruneHooks::default() };

@@ -8,15 +8,15 @@ use crate::identity::journal::{Fence, Segments, sections};
 use crate::order;
 use rhizome_block::{Block, Cid};
 use rhizome_engine::{
-    BlockFilter, BlockVisitor, Engine, Journal, JournalError, PruneHooks, Rewrite, Sweep,
-    release_history,
+    BlockFilter, BlockVisitor, DiscardPlan, Engine, Journal, JournalError, PruneHooks, Rewrite,
+    Sweep, release_history,
 };
 use rhizome_log::{
     BlockLocation, Blocks, ChainPosition, Gap, Index, IndexError, Overlay, ReadError, Visit,
     WriteBatch,
 };
 use rhizome_replica::checkpoint_sync::History;
-use rhizome_replica::{Access, JournalBase, JournalStart, Mends, PinPurpose, known_sets, space};
+use rhizome_replica::{Access, JournalBase, JournalStart, Mends, PinPurpose, space};
 use rhizome_store::{CompactError, Mark, Mended, Moment, PointInTime, PreparedCompaction};
 use std::ops::Bound;
 use std::sync::Arc;
@@ -52,14 +52,13 @@ impl Snapshot {
         let index = ReadOnly { rows: self.moment.of(&*self.index), end: self.frozen.store().end() };
         let engine = (self.reopen)(&index, &self.frozen)?;
         let access = Access { index: &mut Overlay::new(&index), blocks: &self.live };
-        let releases = release_history(engine.replica(), &access, checkpoint)?;
-        let mut checkpoints = known_sets(access.index)?;
-        checkpoints.retain(|_, (manifest, _)| manifest.purpose == PinPurpose::Snapshot);
-        let mut sets = releases.iter().flatten().flat_map(|release| &release.sets);
-        if sets.any(|set| !checkpoints.contains_key(set)) {
-            return Err(DELETES_ATTACHMENTS.into());
-        }
-        Ok(releases)
+        Ok(release_history(engine.replica(), &access, checkpoint)?)
+    }
+
+    /// Chooses the released sets that need no journal rewrite.
+    pub(super) fn plan_discard(self, sweep: &Sweep) -> Result<DiscardPlan, Fallback> {
+        let index = ReadOnly { rows: self.moment.of(&*self.index), end: self.frozen.store().end() };
+        Ok((self.reopen)(&index, &self.frozen)?.plan_discard(&index, &self.live, sweep)?)
     }
 
     /// Writes and folds the new segments. With `sweeps`, released checkpoints are dropped too.

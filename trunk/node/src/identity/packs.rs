@@ -1,0 +1,113 @@
+//! Returns the space of discarded blocks, and checks packs for corruption.
+
+use crate::api_error;
+use crate::identity::Identity;
+use rhizome_api::{ApiError, Problem};
+use rhizome_block::{Block, Cid};
+use rhizome_log::scan_prefix;
+use rhizome_replica::{Lost, live_in_pack, lost_in_packs, order_rows, space, visit_blocks};
+use rhizome_store::{PackUsage, Reclaim};
+use std::collections::BTreeSet;
+use std::io;
+use std::ops::ControlFlow;
+use tokio::runtime::Handle;
+use tokio::task::block_in_place;
+
+/// Reclaims sparse packs after blocks have died.
+#[derive(Default)]
+pub(crate) struct Reclaimer {
+    /// The journal's generation, its last discard record, and whether an append had failed.
+    handled: Option<(u32, Vec<u8>, bool)>,
+}
+
+impl Reclaimer {
+    pub(crate) async fn run_if_due(&mut self, identity: &Identity) -> Result<(), ApiError> {
+        let (store, mut last) = (&identity.handle.store, Vec::new());
+        let discards = [space::ORDER, order_rows::DISCARD];
+        let scanned = block_in_place(|| {
+            scan_prefix(identity.handle.index(), &discards, true, &mut |key, _| {
+                last = key.to_vec();
+                ControlFlow::Break(())
+            })
+        });
+        scanned.map_err(|error| api_error::index(&error))?;
+        let now = Some((store.renewed().start().generation, last, store.is_full()));
+        if self.handled != now && !identity.is_damaged() {
+            let freed = reclaim(identity, Reclaim::Sparse).await?;
+            tracing::debug!(freed, "reclaimed sparse packs");
+            self.handled = now;
+        }
+        Ok(())
+    }
+}
+
+/// Rewrites or deletes packs with dead blocks while writes continue, and returns the bytes freed.
+///
+/// A journal that may have lost references frees nothing, because their blocks would look dead.
+///
+/// # Errors
+///
+/// Fails if the index or the disk does, or if the identity closes.
+pub async fn reclaim(identity: &Identity, which: Reclaim) -> Result<u64, ApiError> {
+    let (handle, mut usage) = (&identity.handle, PackUsage::default());
+    if handle.look(|replica, _| replica.missing_tail_row().is_some()).await? {
+        return Ok(0);
+    }
+    let select_live = &mut |pack, cids| {
+        let live = handle.look(move |_, access| live_in_pack(access, pack, cids));
+        Handle::current().block_on(live).map_err(io::Error::other)?.map_err(io::Error::other)
+    };
+    block_in_place(|| {
+        if identity.is_damaged() && super::repair::has_journal_gaps(identity)? {
+            return Ok(0);
+        }
+        let counted = visit_blocks(handle.index(), &mut |_, location| usage.add(location));
+        counted.map_err(|error| api_error::replica(&error))?;
+        handle.store.packs().reclaim(&usage, which, select_live).map_err(|error| {
+            ApiError::new(
+                Problem::DISK,
+                format!("cannot return the space of deleted data: {error}"),
+            )
+        })
+    })
+}
+
+/// Verifies the packs with live blocks, and returns the blocks that they lack. `progress` receives
+/// the number and size of each pack's intact blocks.
+pub(super) fn lost(
+    identity: &Identity,
+    progress: &mut dyn FnMut(u64, u64),
+) -> Result<Vec<Lost>, ApiError> {
+    let intact = &mut |pack| {
+        let blocks = identity.handle.store.packs().verify(pack)?;
+        progress(blocks.len() as u64, blocks.iter().map(|(_, at)| u64::from(at.bytes)).sum());
+        Ok::<_, io::Error>(blocks.into_iter().map(|(cid, _)| cid).collect())
+    };
+    let lost = lost_in_packs(identity.handle.index(), intact);
+    lost.map_err(|error| api_error::replica(&error))?.map_err(|error| unreadable(&error))
+}
+
+/// Stores those of `cids` again that are intact in a pack, after the journal and the index have
+/// both lost their references. Returns whether there were any.
+pub(super) async fn recover(
+    identity: &Identity,
+    mut cids: BTreeSet<Cid>,
+) -> Result<bool, ApiError> {
+    let (store, wanted) = (&identity.handle.store, cids.len());
+    for pack in store.packs().numbers().map_err(|error| unreadable(&error))? {
+        if cids.is_empty() {
+            break;
+        }
+        let blocks = block_in_place(|| {
+            let found = store.packs().verify(pack)?.into_iter().filter(|it| cids.remove(&it.0));
+            let read = |(cid, at)| store.read(at, Some(&cid)).map(|bytes| Block { cid, bytes });
+            found.map(read).collect::<Result<Vec<_>, _>>().map_err(io::Error::other)
+        });
+        identity.handle.keep(blocks.map_err(|error| unreadable(&error))?).await?;
+    }
+    Ok(cids.len() < wanted)
+}
+
+fn unreadable(error: &io::Error) -> ApiError {
+    ApiError::new(Problem::DISK, "cannot read a pack").caused_by(error)
+}
