@@ -50,6 +50,7 @@ pub fn open(
     }
     let mine = ReplicaKeys::trusted(genesis.root(), keys.clone());
     let mut engine = Engine::open(mine, genesis.clone(), index).map_err(EngineError::from)?;
+    engine.refresh_counters(index)?;
     let begin = since.unwrap_or_else(|| store.start());
     let begin = Spot { segment: begin.segment, offset: begin.offset };
     let blocks = arranged(blocks, begin, since.is_some());

@@ -8,6 +8,7 @@ use crate::filter::{Operator, is_null_or_nan};
 use crate::plan::{Keys, Plan, Step, bounds};
 use crate::query::Query;
 use crate::run_query::AnswerError;
+use crate::scope::Scope;
 use rhizome_log::Index;
 use rhizome_schema::{FieldPath, Number, Value};
 use std::ops::{Bound, ControlFlow};
@@ -76,10 +77,18 @@ impl Documents {
         Ok(Aggregate::over(asked, &self.select(index, query, Some(&named))?))
     }
 
-    /// How many documents a query finds, without reading them: where one range of an index holds
-    /// them and no others.
+    /// How many documents a query finds, without reading them: where it selects a whole
+    /// collection, or one range of an index holds them and no others.
     fn count_entries(&self, index: &dyn Index, query: &Query) -> Result<Option<i64>, AnswerError> {
-        let Plan::Read(steps) = self.plan(index, query)? else { return Ok(None) };
+        let plan = self.plan(index, query)?;
+        if let Query { scope: Scope::Collection(collection), start: None, end: None, .. } = query
+            && query.conditions.is_empty()
+            && query.order.is_empty()
+        {
+            let limit = query.limit.map_or(u64::MAX, |limit| limit as u64);
+            return Ok(i64::try_from(self.count_collection(index, collection)?.min(limit)).ok());
+        }
+        let Plan::Read(steps) = plan else { return Ok(None) };
         let branches = query.branches();
         let ([Step::Range { number, parts, .. }], [branch]) =
             (steps.as_slice(), branches.as_slice())

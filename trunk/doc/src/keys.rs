@@ -26,8 +26,12 @@ pub const ENTRY: u8 = 0x17;
 /// Documents of event streams in commit order.
 pub(crate) const COMMIT_ORDER: u8 = 0x20;
 
-/// The spaces that pruning leaves unchanged: documents, pending events and field indexes.
-pub const STATE_SPACES: [u8; 6] = [VIEW, COMMITTED, PENDING, PENDING_OF, FIELD_INDEX, ENTRY];
+/// Counters over the views.
+pub const COUNTERS: u8 = 0x22;
+
+/// The spaces that pruning leaves unchanged: documents, pending events, field indexes, counters.
+pub const STATE_SPACES: [u8; 7] =
+    [VIEW, COMMITTED, PENDING, PENDING_OF, FIELD_INDEX, ENTRY, COUNTERS];
 
 /// Bytes of a stamp in a key.
 const STAMP_BYTES: usize = 68;

@@ -15,7 +15,7 @@
 //! - Queries: `query` and its `condition`, `filter` and `scope`; `plan` and `run_query` answer it,
 //!   `aggregate` counts; `field_index`, its `index_maintenance` and `index_damage`; `listen`
 //! - What lies in the index: `keys`, `record` (a document), `event_rows`; `state` is the whole of
-//!   it, `change` is what readers see
+//!   it, `change` is what readers see, `counters` replace scans
 
 mod aggregate;
 mod attached;
@@ -23,6 +23,7 @@ mod change;
 mod commit_order;
 mod compact;
 mod condition;
+mod counters;
 mod data;
 mod documents;
 mod earlier;
@@ -63,6 +64,7 @@ pub use aggregate::Aggregate;
 pub use change::{Change, Doc};
 pub use commit_order::{EVENTS, OrderHead, OrderRow};
 pub use condition::Condition;
+pub use counters::{ATTACHMENT_COUNTERS, recount, referenced_attachments};
 pub use data::{Data, DataError};
 pub use documents::{DocumentError, Documents, WriteError};
 pub use event_rows::{HistoryEntry, Outcome, OutcomeKind, Said, Summary};
@@ -73,8 +75,8 @@ pub use fold::{MERGED_BYTES_MAX, Refusal, find};
 pub use index_damage::WantedIndex;
 pub use index_maintenance::{Building, UNUSED_DAYS_MAX};
 pub use keys::{
-    COMMITTED as COMMITTED_SPACE, ENTRY as ENTRY_SPACE, PENDING as PENDING_SPACE, STATE_SPACES,
-    VIEW as VIEW_SPACE,
+    COMMITTED as COMMITTED_SPACE, COUNTERS as COUNTER_SPACE, ENTRY as ENTRY_SPACE,
+    PENDING as PENDING_SPACE, STATE_SPACES, VIEW as VIEW_SPACE,
 };
 pub use list::{List, ListSplice};
 pub use listen::{DocChange, Kind, Listener, Snapshot, Target};

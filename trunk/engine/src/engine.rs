@@ -282,7 +282,7 @@ impl Engine {
             Ok(changes) => changes,
             Err(error) => return Err(EngineError::from(error).after(effects)),
         };
-        if let Err(error) = write(index, journal, overlay) {
+        if let Err(error) = write(self, index, journal, overlay) {
             return Err(error.after(effects));
         }
         edited.into_iter().for_each(|tell| tell());
@@ -357,6 +357,7 @@ pub(crate) fn split(effects: Vec<Effect>) -> (Vec<Delivery>, Vec<Effect>) {
 
 /// Writes rows, documents and the mark as one batch, unless nothing changed.
 fn write(
+    engine: &Engine,
     index: &dyn Index,
     journal: &dyn Journal,
     mut overlay: Overlay<'_>,
@@ -364,7 +365,7 @@ fn write(
     if overlay.is_empty() {
         return Ok(());
     }
-    overlay.put(vec![space::MARK], journal.mark());
+    engine.put_mark(&mut overlay, journal.mark());
     let batch: WriteBatch = overlay.into_batch();
     let written = index.write(batch);
     written.map_err(|error| EngineError::Index(error).after(Vec::new()))

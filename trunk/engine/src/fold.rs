@@ -7,7 +7,7 @@ use rhizome_block::planted::{Bug, planted};
 use rhizome_block::{Codec, peek_kind};
 use rhizome_doc::DocumentError;
 use rhizome_log::{BlockLocation, Index, Overlay};
-use rhizome_replica::{Access, Base, Replay, Replica, Stored, space};
+use rhizome_replica::{Access, Base, Replay, Replica, Stored};
 
 /// Folds blocks that lie in the same journal and are not the replica's: the log of a group of
 /// voters.
@@ -58,9 +58,9 @@ impl Engine {
         journal: &dyn Journal,
     ) -> Result<(), EngineError> {
         self.stretch(&mut fold, index, journal, &[], &mut |_, _, _, _| {}, true)?;
-        let mut batch = rhizome_log::WriteBatch::default();
-        batch.put(vec![space::MARK], journal.mark());
-        Ok(index.write(batch)?)
+        let mut overlay = Overlay::new(index);
+        self.put_mark(&mut overlay, journal.mark());
+        Ok(index.write(overlay.into_batch())?)
     }
 
     fn stretch(

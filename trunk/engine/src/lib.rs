@@ -11,6 +11,7 @@
 
 mod checkpoint;
 mod collect;
+mod counters;
 mod device_name;
 mod engine;
 mod fold;

@@ -3,6 +3,7 @@
 mod checkpoint_sync;
 mod collection;
 mod convergence;
+mod counters;
 mod large_batch;
 mod pipelining;
 mod random_writes;

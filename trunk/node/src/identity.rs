@@ -22,6 +22,7 @@
 //! - `control`: shared reads of the control log
 //! - `membership`: changing who belongs and who orders, with or without the recovery kit
 //! - `pins`: which sets of blocks are kept where
+//! - `scan_cache`: cached results of scans over those sets
 
 pub mod actor;
 pub mod close;
@@ -41,6 +42,7 @@ pub mod rebuild;
 pub mod repair;
 pub mod resilient_index;
 pub mod salvage;
+pub(crate) mod scan_cache;
 pub mod shared_index;
 mod unattended;
 pub mod usage;

@@ -173,8 +173,12 @@ pub fn unreadable(error: &CheckpointError) -> ApiError {
 type Kept = (Cid, Manifest, Result<Checkpoint, CheckpointError>, Vec<String>);
 
 async fn manifests(identity: &Identity) -> Result<Vec<Kept>, ApiError> {
-    let mut snapshots = block_in_place(|| sets(identity))?;
-    snapshots.retain(|_, (manifest, _)| manifest.purpose == PinPurpose::Snapshot);
+    let snapshots = identity.handle.listeners.barrier.scans.get("checkpoints", || {
+        let mut sets = block_in_place(|| sets(identity))?;
+        sets.retain(|_, (manifest, _)| manifest.purpose == PinPurpose::Snapshot);
+        Ok(sets)
+    })?;
+    let mut snapshots = KnownSets::clone(&snapshots);
     let look = identity.handle.look(move |replica, access| {
         snapshots.retain(|_, (manifest, _)| !replica.is_fenced(&manifest.seen));
         let described = snapshots.into_iter().map(|(cid, (manifest, holders))| {
@@ -202,8 +206,9 @@ async fn describe(
     (cid, manifest, checkpoint, pinned_by): &Kept,
     earlier: &[Kept],
 ) -> Result<Snapshot, ApiError> {
-    let (bytes, new_bytes) =
-        block_in_place(|| sizes(identity.handle.index(), cid, manifest, earlier))?;
+    let key = ("checkpoint sizes", *cid, Vec::from_iter(earlier.iter().map(|it| it.0)));
+    let scan = || block_in_place(|| sizes(identity.handle.index(), cid, manifest, earlier));
+    let (bytes, new_bytes) = *identity.handle.listeners.barrier.scans.get(key, scan)?;
     let at = checkpoint.as_ref().map_or(manifest.seen, |checkpoint| checkpoint.base.seen);
     let sealed = identity.handle.look(move |replica, _| replica.sealed_at(&at).is_some()).await;
     Ok(Snapshot {

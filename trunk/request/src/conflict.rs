@@ -1,7 +1,6 @@
 //! Values that lost against others whose writers did not know them: telling them, and settling it.
 
 use crate::api_error::{self, command_for, missing};
-use crate::walk::Walk;
 use crate::{Left, fields_json, value_json};
 use rhizome_api::conflict::{Contested, ListAnswer, ListRequest, Lost, ResolveRequest};
 use rhizome_api::data::RestoreRequest;
@@ -24,7 +23,7 @@ pub fn conflicts(
     name: impl Fn(&LogId) -> String,
 ) -> Result<ListAnswer, ApiError> {
     let app = crate::app(request.app)?;
-    let limit = request.limit.unwrap_or(DEFAULT).clamp(1, MAX);
+    let limit = request.limit.unwrap_or(DEFAULT).clamp(1, MAX) as usize;
     if let Some(path) = request.path.as_deref().and_then(|path| DocPath::parse(path).ok()) {
         let record = Documents::new(&app).record(index, &path);
         let record = record.map_err(|error| api_error::documents(&error))?;
@@ -38,16 +37,13 @@ pub fn conflicts(
         return Ok(ListAnswer { documents, more: false });
     }
     let collection = request.path.as_deref().map(crate::collection).transpose()?;
-    let (mut documents, mut more) = (Vec::new(), false);
-    Walk::new(index, &app, collection.as_ref(), None).each_record(|path, record| {
-        if let Some(found) = contested(&path, &record, &name) {
-            more = documents.len() as u64 == limit;
-            if !more {
-                documents.push(found);
-            }
-        }
-        !more
-    })?;
+    let (store, failed) = (Documents::new(&app), |error| api_error::documents(&error));
+    let paths = store.conflicted(index, collection.as_ref(), limit + 1).map_err(failed)?;
+    let (mut documents, more) = (Vec::new(), paths.len() > limit);
+    for path in paths.iter().take(limit) {
+        let record = store.record(index, path).map_err(failed)?;
+        documents.extend(record.and_then(|record| contested(path, &record, &name)));
+    }
     let of = |one: &Left| collection.as_ref().is_none_or(|of| one.path.collection() == *of);
     add(index, &app, &mut documents, left.into_iter().filter(of).collect())?;
     Ok(ListAnswer { documents, more })

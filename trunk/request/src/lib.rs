@@ -38,7 +38,9 @@ pub use deleted::{Selected, TrashPage, UndeleteScope};
 pub use history::{FETCH_HISTORY, LastVersion, Past, assigned};
 pub use list::{ListEdit, list_splice, list_splice_json, read_list};
 pub use ls::ls;
-pub use name::{DEFAULT_APP, KEYRING_APP, app, collection, document, field, is_note, value};
+pub use name::{
+    DEFAULT_APP, KEYRING_APP, app, collection, document, field, is_internal, is_note, value,
+};
 pub use outcome::{OutcomeError, check_outcome, write_conflict};
 pub use plain_batch::plain_batch;
 pub use refused::{Left, Refused, refused};

@@ -36,7 +36,12 @@ const METADATA: [&str; 3] = ["rhizome.proposals", "rhizome.reducers", "rhizome.s
 /// Whether a document is such a note, metadata, or part of the keyring.
 #[must_use]
 pub fn is_note(app: &str, path: &DocPath) -> bool {
-    let first = path.segments().next().unwrap_or_default();
+    is_internal(app, path.segments().next().unwrap_or_default())
+}
+
+/// Whether [`is_note`] holds for the documents whose paths start with the segment `first`.
+#[must_use]
+pub fn is_internal(app: &str, first: &str) -> bool {
     app == KEYRING_APP || METADATA.contains(&first) || app == DEFAULT_APP && NOTES.contains(&first)
 }
 

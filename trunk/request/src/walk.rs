@@ -5,7 +5,7 @@
 
 use crate::api_error;
 use rhizome_api::{ApiError, Problem};
-use rhizome_doc::Record;
+use rhizome_doc::{Documents, Record};
 use rhizome_log::{Index, prefix_end};
 use rhizome_schema::{CollectionPath, DocPath};
 use std::collections::BTreeMap;
@@ -137,9 +137,9 @@ pub fn apps(index: &dyn Index) -> Result<Vec<String>, ApiError> {
 /// How many documents each collection holds.
 pub fn collections(index: &dyn Index, app: &str) -> Result<BTreeMap<String, u64>, ApiError> {
     let mut found = BTreeMap::new();
-    Walk::new(index, app, None, None).each(|path, _| {
-        *found.entry(path.collection().as_str().to_owned()).or_default() += 1;
-        true
-    })?;
+    let read = Documents::new(app).each_collection(index, &mut |path, count| {
+        *found.entry(path.to_owned()).or_default() += count;
+    });
+    read.map_err(|error| api_error::documents(&error))?;
     Ok(found)
 }

@@ -384,12 +384,14 @@ fn version_4_of_every_space_is_as_its_fixture_says() {
     let ops = [merge("n/a", "{\"u\":2}"), set("n/a", "{}").if_exists(false)];
     replica.pend(&event(2, 1, 7, &[(1, 1)], body(&ops)));
     replica.pend(&event(2, 2, 8, &[(1, 1)], body(&[assign("n/a", "t", "2")])));
-    let mut bytes = Vec::new();
-    for (key, value) in replica.dump() {
-        rhizome_schema::binary::put_bytes(&mut bytes, &key);
-        rhizome_schema::binary::put_bytes(&mut bytes, &value);
+    let (mut rows, mut bytes) = (replica.dump(), Vec::new());
+    // Counters have their own fixture.
+    rows.retain(|(key, _)| key[0] != keys::COUNTERS);
+    for (key, value) in &rows {
+        rhizome_schema::binary::put_bytes(&mut bytes, key);
+        rhizome_schema::binary::put_bytes(&mut bytes, value);
     }
-    let spaces: BTreeSet<u8> = replica.dump().iter().map(|(key, _)| key[0]).collect();
+    let spaces: BTreeSet<u8> = rows.iter().map(|(key, _)| key[0]).collect();
     assert_eq!(spaces.into_iter().collect::<Vec<_>>(), (0x10..=0x17).collect::<Vec<u8>>());
     let at = "index-v4.bin";
     assert_eq!(rhizome_fixture::read(at, || bytes.clone()), bytes);

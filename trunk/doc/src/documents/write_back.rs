@@ -6,6 +6,7 @@
 use super::{DocumentError, Work, load};
 use crate::change::{Change, Doc};
 use crate::commit_order;
+use crate::counters::Contribution;
 use crate::field_index::{self, FieldIndex};
 use crate::record::Record;
 use crate::scope::Scope;
@@ -25,6 +26,8 @@ struct Cached {
     path: DocPath,
     /// What readers see until the call ends.
     shown: Option<Arc<Doc>>,
+    /// What the counters include until then.
+    counted: Contribution,
     view: Record,
     /// What is to be stored beneath the view, if the index has something else.
     committed: Option<Box<Record>>,
@@ -98,6 +101,7 @@ impl Work<'_, '_> {
         self.overlay.put(key, bytes);
         commit_order::set_listed(self.keys, self.overlay, path, true)?;
         self.index(path, None, record.value.as_deref())?;
+        Contribution::default().replace(self.keys, self.overlay, path, record)?;
         Ok(true)
     }
 
@@ -109,16 +113,16 @@ impl Work<'_, '_> {
         let view = load(self.overlay, &self.keys.view(path))?;
         let (path, shown) = (path.clone(), Doc::of(path, &view));
         places.insert(path.clone(), all.len());
-        Ok(all.push_mut(Cached { path, shown, view, committed: None, is_dirty: false }))
+        let counted = Contribution::of(&view);
+        Ok(all.push_mut(Cached { path, shown, counted, view, committed: None, is_dirty: false }))
     }
 
     /// Ends the call: folds what is stale, writes what changed, and returns what readers notice.
     pub(crate) fn finish(mut self) -> Result<Vec<Change>, DocumentError> {
         self.refold()?;
         let mut changes = Vec::with_capacity(self.cache.all.len());
-        let all = std::mem::take(&mut self.cache.all);
-        for Cached { path, shown, view, committed, .. } in all.into_iter().filter(|it| it.is_dirty)
-        {
+        let all = std::mem::take(&mut self.cache.all).into_iter();
+        for Cached { path, shown, counted, view, committed, .. } in all.filter(|it| it.is_dirty) {
             commit_order::set_listed(self.keys, self.overlay, &path, false)?;
             self.write_record(self.keys.view(&path), &view);
             if let Some(committed) = committed {
@@ -126,6 +130,7 @@ impl Work<'_, '_> {
             }
             commit_order::set_listed(self.keys, self.overlay, &path, true)?;
             self.index(&path, shown.as_ref().map(|doc| &*doc.fields), view.value.as_deref())?;
+            counted.replace(self.keys, self.overlay, &path, &view)?;
             let (before, after) = (shown, Doc::of(&path, &view));
             if before != after {
                 let is_compactable = view.shared.values().any(|stored| shared::is_loose(stored));

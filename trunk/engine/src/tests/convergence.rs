@@ -51,7 +51,12 @@ impl Device {
 
     /// Writes, and returns a run that ends with that; some begin with earlier events.
     pub(super) fn write_any(&mut self, dice: &mut Dice) -> Sent {
-        let body = random_writes::batch(self, dice).to_body().unwrap();
+        let batch = random_writes::batch(self, dice);
+        self.write_and_pack(&batch, dice)
+    }
+
+    pub(super) fn write_and_pack(&mut self, batch: &Batch, dice: &mut Dice) -> Sent {
+        let body = batch.to_body().unwrap();
         let write = Write { ticket: Ticket(1), app: APP.to_owned(), schema: None, body };
         let effects = self.work(Input::Write(write)).unwrap();
         let written = effects.iter().find(|effect| matches!(effect, Effect::Written { .. }));

@@ -29,7 +29,7 @@ use rhizome_node::Node;
 use rhizome_node::api_error;
 use rhizome_node::device_kind;
 use rhizome_node::documents::quarantine::review;
-use rhizome_node::documents::totals::Totals;
+use rhizome_node::documents::totals::{Totals, newest_ms};
 use rhizome_node::identity::Identity;
 use rhizome_node::identity::control::take_records;
 use rhizome_node::identity::device::checked_name;
@@ -344,7 +344,7 @@ async fn restored(
         attachments_missing: block_in_place(|| totals.missing(identity.handle.index()))?,
         set_aside: review::summary(identity, &facts).await?.waiting,
         waiting_for,
-        newest_ms: totals.newest_ms,
+        newest_ms: block_in_place(|| newest_ms(identity.handle.index()))?,
         ..RestoreAnswer::default()
     })
 }

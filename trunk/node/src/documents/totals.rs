@@ -1,22 +1,23 @@
 //! How many documents there are, and which attachments they refer to.
 //!
-//! Both cost a walk over all documents, so they are kept for as long as nothing changes.
+//! Both are read from the counters that `trunk/doc` maintains.
 
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
 use crate::identity::pins;
+use crate::identity::scan_cache::ScanCache;
 use rhizome_api::ApiError;
 use rhizome_block::Cid;
-use rhizome_identity::IdentityId;
-use rhizome_log::{ChainPosition, Index};
-use rhizome_request::is_note;
+use rhizome_doc::{Documents, referenced_attachments};
+use rhizome_log::Index;
 use rhizome_request::walk::{Walk, apps};
-use rhizome_schema::{BlobRef, DocPath};
+use rhizome_request::{api_error, is_internal};
+use rhizome_schema::DocPath;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 /// What an identity's documents are.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub struct Totals {
     /// How many there are that people or apps wrote.
     pub documents: u64,
@@ -24,59 +25,54 @@ pub struct Totals {
     pub(crate) records: u64,
     /// The documents with conflicts, by app.
     pub(crate) conflicted: BTreeMap<String, BTreeSet<DocPath>>,
-    /// When one was changed last, by the clock of who did, in milliseconds since 1970.
-    pub newest_ms: Option<u64>,
     /// The first block of each attachment that they refer to, and the bytes of its contents.
-    attachments: BTreeMap<Cid, u64>,
+    attachments: Arc<BTreeMap<Cid, u64>>,
+    scans: Arc<ScanCache>,
 }
-
-/// Of which state something was counted: how far each log is held and effective, and the order.
-type State = (Vec<(u64, u64)>, ChainPosition);
-
-static COUNTED: Mutex<BTreeMap<IdentityId, (State, Arc<Totals>)>> = Mutex::new(BTreeMap::new());
 
 /// How many documents there are that people or apps wrote.
 pub fn count(index: &dyn Index) -> Result<u64, ApiError> {
-    let mut count = 0;
+    apps(index)?.iter().map(|app| count_in(index, app)).sum()
+}
+
+fn count_in(index: &dyn Index, app: &str) -> Result<u64, ApiError> {
+    let count = Documents::new(app).count_documents(index, &|first| !is_internal(app, first));
+    count.map_err(|error| api_error::documents(&error))
+}
+
+/// When a document last changed, in milliseconds by its writer's clock. Reads all documents.
+///
+/// # Errors
+///
+/// Fails if the index is unreadable or corrupt.
+pub fn newest_ms(index: &dyn Index) -> Result<Option<u64>, ApiError> {
+    let mut newest = None;
     for app in apps(index)? {
-        Walk::new(index, &app, None, None).each(|path, _| {
-            count += u64::from(!is_note(&app, &path));
+        Walk::new(index, &app, None, None).each(|_, record| {
+            newest = newest.max(Some(record.changed_ms()));
             true
         })?;
     }
-    Ok(count)
+    Ok(newest)
 }
 
 impl Totals {
-    /// Looks through all apps, unless nothing changed since that was done.
-    pub fn of(identity: &Identity, facts: &Facts) -> Result<Arc<Self>, ApiError> {
-        let logs = facts.status.logs.iter().map(|log| (log.held, log.effective)).collect();
-        let state = (logs, facts.status.applied);
-        let counted = || COUNTED.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, known)) = counted().get(&identity.id()).filter(|(of, _)| *of == state) {
-            return Ok(Arc::clone(known));
-        }
-        let mut totals = Self::default();
+    /// Reads the counters of all apps.
+    pub fn of(identity: &Identity, facts: &Facts) -> Result<Self, ApiError> {
+        let (index, failed) = (identity.handle.index(), |error| api_error::documents(&error));
+        let attachments = facts.scans.get("referenced attachments", || {
+            referenced_attachments(index).map(BTreeMap::from_iter).map_err(failed)
+        })?;
+        let mut totals = Self { attachments, scans: Arc::clone(&facts.scans), ..Self::default() };
         for app in facts.apps() {
-            Walk::new(identity.handle.index(), &app, None, None).each_record(|path, record| {
-                totals.records += 1;
-                if !record.conflicts.is_empty() {
-                    totals.conflicted.entry(app.clone()).or_default().insert(path.clone());
-                }
-                if record.value.is_none() {
-                    return true;
-                }
-                totals.documents += u64::from(!is_note(&app, &path));
-                totals.newest_ms = totals.newest_ms.max(Some(record.changed_ms()));
-                let mut found = Vec::new();
-                let fields = record.value.iter().flat_map(|fields| fields.values());
-                fields.for_each(|value| BlobRef::gather(value, &mut found));
-                totals.attachments.extend(found.into_iter().map(|blob| (blob.link, blob.bytes)));
-                true
-            })?;
+            let documents = Documents::new(&app);
+            totals.documents += count_in(index, &app)?;
+            totals.records += documents.count_records(index).map_err(failed)?;
+            let conflicted = documents.conflicted(index, None, usize::MAX).map_err(failed)?;
+            if !conflicted.is_empty() {
+                totals.conflicted.insert(app, BTreeSet::from_iter(conflicted));
+            }
         }
-        let totals = Arc::new(totals);
-        counted().insert(identity.id(), (state, Arc::clone(&totals)));
         Ok(totals)
     }
 
@@ -95,6 +91,12 @@ impl Totals {
 
     /// How many attachments are not on this device as a whole.
     pub fn missing(&self, index: &dyn Index) -> Result<u64, ApiError> {
+        // Comparing this key is cheap while it shares the allocation of the cached one.
+        let key = ("missing attachments", Arc::clone(&self.attachments));
+        Ok(*self.scans.get(key, || self.scan_missing(index))?)
+    }
+
+    fn scan_missing(&self, index: &dyn Index) -> Result<u64, ApiError> {
         let kept = pins::kept_of(index, self.attachments.keys().copied())?;
         Ok((self.attachments.len() - kept.len()) as u64)
     }

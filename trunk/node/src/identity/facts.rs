@@ -6,6 +6,7 @@
 use crate::device_kind;
 use crate::identity::Identity;
 use crate::identity::pins;
+use crate::identity::scan_cache::ScanCache;
 use crate::peers::last_seen::{Instead, Missed};
 use rhizome_api::device::{Device, DeviceKind, HeardOf, Role};
 use rhizome_api::net::NetPath;
@@ -108,6 +109,7 @@ pub struct Facts {
     relayed_voters: BTreeSet<DeviceId>,
     missed: BTreeMap<DeviceId, Missed>,
     logs: BTreeMap<LogId, usize>,
+    pub(crate) scans: Arc<ScanCache>,
 }
 
 /// What was known after a batch, for all who wake at once and want to know: listeners do.
@@ -157,6 +159,7 @@ impl Facts {
         let cloud = facts.others().filter(|one| one.kind == DeviceKind::CloudPeer);
         let cloud = cloud.filter(|one| facts.keeps_copy(one)).map(|one| one.id).collect();
         let (index, applied) = (identity.handle.index(), facts.status.applied.i);
+        facts.scans = Arc::clone(&identity.handle.listeners.barrier.scans);
         let kept = &identity.handle.listeners.barrier.kept_places;
         facts.pinned = kept.frontier(index, cloud, (applied, &facts.fences))?;
         Ok(facts)
@@ -180,6 +183,17 @@ impl Facts {
 
     /// Counts which attachments other devices lack. Most questions are not about that.
     pub fn count_attachments(&mut self, index: &dyn Index) -> Result<(), ApiError> {
+        let members = self.members.values().map(|it| (it.id, it.live, self.keeps_copy(it)));
+        let key = ("attachment copies", Vec::from_iter(members));
+        let counts = Arc::clone(&self.scans).get(key, || {
+            self.scan_attachments(index)?;
+            Ok((self.attachments_only_here, self.attachments_lacking.clone()))
+        })?;
+        (self.attachments_only_here, self.attachments_lacking) = Arc::unwrap_or_clone(counts);
+        Ok(())
+    }
+
+    fn scan_attachments(&mut self, index: &dyn Index) -> Result<(), ApiError> {
         let is_live = |device: &DeviceId| self.members.get(device).is_some_and(|one| one.live);
         let released = rhizome_replica::released_sets(&rhizome_log::Overlay::new(index), is_live);
         let released = released.map_err(|error| crate::api_error::replica(&error))?;
@@ -271,6 +285,7 @@ impl Facts {
             relayed,
             missed: BTreeMap::new(),
             logs,
+            scans: Arc::default(),
         }
     }
 

@@ -162,7 +162,7 @@ fn open_over(
     let arrival = if hosted { Arrival::default() } else { folder.arrival() };
     let (index, renewal) = open_index(rows, &folder, failures)?;
     go_on_doubting(handover.and_then(|one| one.missing_tail.clone()), &*index)?;
-    let mut engine = Engine::open(keys, genesis, &*index)?;
+    let mut engine = open_engine(keys, genesis, &*index)?;
     let ((since, has_mark), fence) = (read_mark(&*index)?, Fence::default());
     let Segmented { journal, report, blocks, had_damage } =
         open_segments(&folder, disk, since, &fence, hosted)?;
@@ -215,6 +215,17 @@ fn open_over(
     });
     crate::listeners::durability::start(&open);
     Ok((open, notices))
+}
+
+/// Opens the engine over an index that an earlier release may have written.
+fn open_engine(
+    keys: ReplicaKeys,
+    genesis: Genesis,
+    index: &dyn Index,
+) -> Result<Engine, OpenIdentityError> {
+    let engine = Engine::open(keys, genesis, index)?;
+    engine.refresh_counters(index)?;
+    Ok(engine)
 }
 
 /// The index's mark if it can be decoded, and whether the index has one at all.

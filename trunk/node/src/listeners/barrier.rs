@@ -6,8 +6,10 @@
 
 use super::lock;
 use crate::identity::pins::KeptPlaces;
+use crate::identity::scan_cache::ScanCache;
 use rhizome_doc::{
-    AnswerError, COMMITTED_SPACE, DocumentError, Documents, FOOTPRINT_MIN, Query, VIEW_SPACE,
+    AnswerError, COMMITTED_SPACE, COUNTER_SPACE, DocumentError, Documents, FOOTPRINT_MIN, Query,
+    VIEW_SPACE,
 };
 use rhizome_log::{Index, IndexError, Visit, WriteBatch};
 use rhizome_store::{Moment, PointInTime, Readers};
@@ -26,6 +28,7 @@ pub(crate) struct Barrier {
     published: Condvar,
     /// It is here because every batch comes by.
     pub(crate) kept_places: KeptPlaces,
+    pub(crate) scans: Arc<ScanCache>,
 }
 
 #[derive(Default)]
@@ -39,7 +42,7 @@ struct Writes {
 impl Barrier {
     /// The documents of all apps in `index`, as the last whole batch left them.
     pub(crate) fn all_documents<'a>(&self, index: &'a dyn Index) -> PointInTime<'a> {
-        self.readers.begin(index).narrowed(vec![vec![VIEW_SPACE]])
+        self.readers.begin(index).narrowed(vec![vec![VIEW_SPACE], vec![COUNTER_SPACE]])
     }
 
     /// Like [`Self::all_documents`], with the committed records beneath pending changes.
@@ -77,6 +80,7 @@ impl Barrier {
     pub(super) fn renewed(&self) {
         self.readers.renewed();
         self.kept_places.outdate();
+        self.scans.invalidate();
     }
 
     /// Reads for a listener, which nobody would ask again: at a later moment, if too much was
@@ -133,9 +137,13 @@ impl Index for Publishing {
     fn write(&self, batch: WriteBatch) -> Result<(), IndexError> {
         lock(&self.barrier.writes).begun += 1;
         let changes_sets = KeptPlaces::is_changed_by(&batch);
+        let changes_scans = ScanCache::is_changed_by(&batch);
         let written = self.barrier.readers.write(&*self.index, batch);
         if changes_sets {
             self.barrier.kept_places.outdate();
+        }
+        if changes_scans {
+            self.barrier.scans.invalidate();
         }
         written
     }
