@@ -58,6 +58,7 @@ pub(crate) fn stage(
     sets.retain(|set| batch.blocks().iter().all(|block| block.cid != *set));
     sets.truncate(DISCARD_SETS_MAX);
     remove_rows(access, &sets, &[]);
+    sets.iter().try_for_each(|set| crate::pins::cache::unlist(access, set))?;
     let given_up = if sets.is_empty() { without_rows(batch, access, &blocks)? } else { Vec::new() };
     let blocks = [unlisted(transfers, batch, access, blocks.gather())?, given_up].concat();
     remove_rows(access, &[], &blocks);

@@ -101,6 +101,8 @@ fn messages() -> Vec<(&'static str, Message)> {
         ("want-releases", Message::WantReleases { ids: vec![cid(b"release")] }),
         ("release", Message::Release { block: bytes(b"release") }),
         ("kept", Message::Kept { pins }),
+        ("declined", Message::Declined { pins: vec![cid(b"manifest")] }),
+        ("lacks", Message::Lacks { cids: vec![cid(b"block")] }),
         ("reach", Message::Reach { devices: vec![keys().device_id()], order: 7 }),
     ]
 }

@@ -89,6 +89,8 @@ pub use peers::message::{
 };
 pub use peers::support::{Feature, SUPPORT_LEVEL};
 pub use peers::verified_run::{RunKey, VerifiedRun};
+pub use pins::cache::plan::{CachePlan, CachePolicy, CacheView};
+pub use pins::cache::{CacheChange, VisitSet, held_file_sets, listed_file_sets};
 pub use pins::manifest::{Manifest, ManifestError, ManifestKind, PIN_BLOCKS_MAX, PinPurpose};
 pub use pins::tree::{Listing, ManifestNode};
 pub use pins::{KnownSets, PinSet, WANT_MAX, has_block, known_sets, read_block};

@@ -5,19 +5,25 @@
 //!
 //! In this folder:
 //!
+//! - `cache`: file sets that a pod fetches on demand
 //! - `fetch`: who is asked for which blocks of a set
 //! - `manifest`: the signed list of a set
 //! - `remote`: sets that cloud peers keep and this device does not
+//! - `requests`: which peer is asked for a single block
 //! - `tree`: the block list of a large manifest
 
+pub(crate) mod cache;
 pub(crate) mod fetch;
 pub(crate) mod manifest;
 pub(crate) mod remote;
+mod requests;
 pub(crate) mod tree;
 
 use crate::damage::repair::stage_copy_of;
 use crate::logs::read::{BYTES_SHIPPED, read_or_report};
+use crate::pins::cache::HAS_CACHE;
 use crate::pins::fetch::Fetch;
+use crate::pins::requests::Requests;
 use crate::pins::remote::take_list;
 use crate::rows::{self, BlockRow, space};
 use crate::{
@@ -101,6 +107,10 @@ pub(crate) struct Transfers {
     wanted: BTreeSet<Cid>,
     /// Pin sets, by manifest.
     fetching: BTreeMap<Cid, Fetch>,
+    /// The outstanding requests for `wanted` blocks.
+    requests: Requests,
+    /// Whether offered file sets are listed instead of fetched.
+    is_on_demand: bool,
 }
 
 impl Transfers {
@@ -113,8 +123,17 @@ impl Transfers {
         self.wanted.len()
     }
 
+    pub(crate) const fn requests(&mut self) -> &mut Requests {
+        &mut self.requests
+    }
+
+    pub(crate) fn is_requested(&self, cid: &Cid) -> bool {
+        self.requests.contains(cid)
+    }
+
     /// Returns whether the engine was waiting for this block.
     pub(crate) fn note_arrived(&mut self, cid: &Cid) -> bool {
+        self.requests.finish(cid);
         self.wanted.remove(cid)
     }
 
@@ -146,13 +165,18 @@ impl Transfers {
         Ok(())
     }
 
-    /// Requests blocks for the engine from every peer.
+    /// Requests blocks for the engine.
     pub(crate) fn request_blocks(
         &mut self,
+        members: &Membership,
         peers: &Peers,
         io: &mut Io,
         cids: Vec<Cid>,
     ) -> Result<()> {
+        if HAS_CACHE && self.wanted.len() + cids.len() > WANTED_MAX {
+            // Blocks that no peer has must not crowd out the others.
+            self.wanted.retain(|cid| self.requests.contains(cid));
+        }
         let mut here = Vec::new();
         let mut missing = Vec::new();
         for cid in cids {
@@ -166,19 +190,16 @@ impl Transfers {
         if !here.is_empty() {
             io.effects.push(Effect::Arrived(here));
         }
-        let greeted = peers.iter().filter(|(_, peer)| peer.greeted).map(|(device, _)| *device);
-        for device in greeted {
-            for cids in missing.chunks(WANT_MAX) {
-                io.send(device, Message::WantBlocks { cids: cids.to_vec() });
-            }
-        }
+        self.requests.send(members, peers, &missing, io.effects);
         Ok(())
     }
 
     /// Requests the blocks that are still wanted from a peer that has just connected.
-    pub(crate) fn want_again(&self, device: DeviceId, effects: &mut Vec<Effect>) {
+    pub(crate) fn want_again(&mut self, peers: &Peers, device: DeviceId, effects: &mut Vec<Effect>) {
         let cids: Vec<Cid> = self.wanted.iter().copied().take(WANT_MAX).collect();
-        if !cids.is_empty() {
+        if HAS_CACHE && peers.supports(&device, Feature::FileSets) {
+            self.requests.send_idle(device, cids.into_iter(), effects);
+        } else if !cids.is_empty() {
             effects.push(Effect::Send(device, Message::WantBlocks { cids }));
         }
     }
@@ -311,6 +332,9 @@ pub(crate) fn send_blocks(
     }
     if lacking.is_empty() {
         return Ok(());
+    }
+    if peers.supports(&device, Feature::FileSets) {
+        io.send(device, Message::Lacks { cids: lacking.clone() });
     }
     peers.withdraw_offers(members, releases, io, device, &lacking)
 }

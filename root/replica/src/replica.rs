@@ -28,6 +28,7 @@ mod upkeep;
 mod write;
 
 use crate::checkpoints::bootstrap::retry_bootstrap;
+use crate::pins::cache::HAS_CACHE;
 use crate::pins::store_blocks;
 use crate::rows::{self, OrderRow};
 use crate::{
@@ -71,7 +72,7 @@ impl Replica {
             seals: Seals::open(access)?,
             checkpoints: Checkpoints::default(),
             releases: Releases::open(access.index)?,
-            transfers: Transfers::default(),
+            transfers: Transfers::open(access)?,
             batch: Batch::default(),
             keys,
             members,
@@ -98,6 +99,9 @@ impl Replica {
                 crate::discard::stage(transfers, batch, io.access, *discard)?;
                 batch.acknowledge(ticket, crate::Outcome::Unchanged, io.effects);
             }
+            Input::Command(ticket, crate::Command::Cache(change)) if HAS_CACHE => {
+                self.change_cache(io, ticket, *change)?;
+            }
             Input::Command(ticket, command) => {
                 self.command(io, tick, ticket, command);
                 // The command's records may lead to a winning reform.
@@ -119,12 +123,13 @@ impl Replica {
             Input::Repair(ticket, repair) => {
                 damage.begin_repair(members, peers, batch, io, ticket, *repair)?;
             }
-            Input::PeerStalled(device) => peers.note_stalled(logs, transfers, device, io.effects),
+            Input::PeerStalled(device) => { peers.note_stalled(logs, transfers, device, io.effects);
+transfers.requests().note_gone(members, peers, device, io.effects); }
             Input::NoRoom => peers.note_disk_full(members, order, io.effects),
             Input::EndRepair => damage.end_repair(batch, io)?,
             Input::Seal(seen, state) => seals.seal_state(keys, members, batch, seen, state),
             Input::Resume => self.resume_order(io)?,
-            Input::Want(cids) => transfers.request_blocks(peers, io, cids)?,
+            Input::Want(cids) => transfers.request_blocks(members, peers, io, cids)?,
             Input::Audit(device, cids) => peers.audit(device, cids, io.effects),
             Input::Flush => self.flush(io, tick)?,
             Input::Durable(places) => self.complete(io, &places)?,

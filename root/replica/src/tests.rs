@@ -2,6 +2,7 @@
 
 mod batches;
 mod bring_back;
+mod cache;
 mod clock;
 mod collection;
 mod diverged;

@@ -79,6 +79,8 @@ pub enum Command {
         /// Whether it is absent from here on.
         dormant: bool,
     },
+    /// Evict file sets, or change whether they are fetched on demand.
+    Cache(Box<crate::CacheChange>),
     /// Say what the state is, at the next place at which everything held has taken effect.
     Seal,
     /// Sign a release. The engine has checked that nothing refers to its sets.

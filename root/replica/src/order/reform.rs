@@ -121,7 +121,8 @@ pub fn outlasts_rewind(key: &[u8]) -> bool {
     key == rows::void_places_key()
         || key == rows::dropped_key()
         || key == rows::past_groups_key()
-        || outlasts_prune(key)
+        // Peers report their sets again; a reform often follows the loss of a holder.
+        || outlasts_prune(key) && !matches!(key, [rows::space::KEPT | rows::space::LISTED, ..])
 }
 
 impl Order {

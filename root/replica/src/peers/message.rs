@@ -186,6 +186,17 @@ pub enum Message {
         /// Their manifests.
         pins: Vec<Cid>,
     },
+    /// The sender does not hold these file sets, and wants no offers of them until its next hello.
+    /// This and the next require [`crate::Feature::FileSets`].
+    Declined {
+        /// Their manifests.
+        pins: Vec<Cid>,
+    },
+    /// The sender does not have these requested blocks.
+    Lacks {
+        /// Their CIDs.
+        cids: Vec<Cid>,
+    },
     /// The sender reaches these devices now, and passes on what they say. It travels beside the
     /// session's stream, so it may overtake other messages, and earlier programs do not see it.
     Reach {

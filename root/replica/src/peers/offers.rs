@@ -11,6 +11,7 @@ use crate::{
 };
 use rhizome_block::Cid;
 use rhizome_identity::{DeviceId, DeviceKind};
+use std::collections::BTreeSet;
 
 /// This many offers may be unacknowledged, whatever their size.
 const SETS_AT_ONCE: usize = 4;
@@ -30,9 +31,16 @@ pub(crate) struct Offers {
     waiting: Vec<Cid>,
     /// Those that it was offered and has not acknowledged, and how many blocks each has.
     open: Vec<(Cid, usize)>,
+    /// The sets held here that it has declined since its last hello.
+    declined: BTreeSet<Cid>,
 }
 
 impl Offers {
+    /// Whether the peer has declined sets, and has all others.
+    pub(crate) fn is_rest_declined(&self) -> bool {
+        !self.declined.is_empty() && self.open.is_empty()
+    }
+
     fn has_room_for(&self, blocks: usize) -> bool {
         self.open.len() < SETS_AT_ONCE
             || self.open.iter().map(|(_, blocks)| blocks).sum::<usize>() + blocks <= BLOCKS_AT_ONCE
@@ -78,7 +86,8 @@ impl Peers {
         let Some(peer) = peer.filter(|peer| peer.greeted) else { return Ok(()) };
         let wants_all = kind == Some(DeviceKind::CloudPeer);
         let (offers, kept) = (&mut peer.offers, &peer.kept);
-        let is_done = |cid: &Cid| kept.contains(cid) || releases.any_names(&valid, cid);
+        let declined = &offers.declined;
+        let is_done = |cid: &Cid| kept.contains(cid) || declined.contains(cid) || releases.any_names(&valid, cid);
         offers.open.retain(|(cid, _)| !is_done(cid));
         offers.waiting.extend(sets.iter().filter(|cid| !kept.contains(cid)));
         while let Some(cid) = offers.waiting.pop() {
@@ -124,6 +133,30 @@ impl Peers {
         }
         if peer.offers.open.len() < before {
             io.send(device, Message::Blocks { blocks: Vec::new() });
+        }
+        self.offer(members, releases, io, device, &[])
+    }
+
+    /// Notes that a peer does not hold these sets, and wants no offers of them.
+    pub(crate) fn peer_declined(
+        &mut self,
+        members: &Membership,
+        releases: &Releases,
+        io: &mut Io,
+        device: DeviceId,
+        sets: &[Cid],
+    ) -> Result<()> {
+        let Some(peer) = self.peers.get_mut(&device) else { return Ok(()) };
+        for set in sets {
+            peer.kept.remove(set);
+            let key = rows::kept_key(&device, set);
+            if io.access.index.get(&key)?.is_some() {
+                io.access.index.remove(key);
+            }
+            let is_offered = peer.offers.open.iter().any(|(open, _)| open == set);
+            if is_offered || io.access.index.get(&rows::pin_key(set))?.is_some() {
+                peer.offers.declined.insert(*set);
+            }
         }
         self.offer(members, releases, io, device, &[])
     }

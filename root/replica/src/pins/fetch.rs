@@ -66,6 +66,10 @@ impl Fetch {
         Self { manifest, is_tree, ..Self::default() }
     }
 
+    pub(super) fn manifest(&self) -> &[u8] {
+        &self.manifest
+    }
+
     /// Adds the blocks at and below `links` that are not stored here.
     pub(super) fn add(&mut self, access: &Access, links: &[Cid]) -> Result<()> {
         let read_node = &mut |cid: &Cid| access.index.get(&rows::node_key(cid));
@@ -250,6 +254,21 @@ impl Transfers {
             fetch.lose(&gone);
             !fetch.asked.is_empty()
         });
+        self.ask_all_for_blocks(peers, effects);
+    }
+
+    /// Stops expecting these sets from a peer that has evicted them.
+    pub(crate) fn forget_holder(
+        &mut self,
+        peers: &Peers,
+        holder: &DeviceId,
+        sets: &[Cid],
+        effects: &mut Vec<Effect>,
+    ) {
+        for set in sets {
+            self.fetching.entry(*set).and_modify(|fetch| fetch.lose(holder));
+        }
+        self.fetching.retain(|_, fetch| !fetch.asked.is_empty());
         self.ask_all_for_blocks(peers, effects);
     }
 

@@ -5,12 +5,15 @@
 //! it has a new one; their lists are asked for like any block. All of it is asked for again when
 //! the index is made anew.
 
+use crate::peers::offers::NAMES_MAX;
+use crate::pins::cache::HAS_CACHE;
 use crate::{
     Access, Io, Manifest, Membership, Message, Peers, PinPurpose, Releases, ReplicaKeys, Result,
     rows,
 };
 use rhizome_block::{Block, Cid, Codec};
 use rhizome_identity::DeviceId;
+use std::ops::ControlFlow;
 
 /// Most lists asked for at once: one can be as large as a block, and the newest are what counts.
 const LISTS_MAX: usize = 16;
@@ -42,6 +45,31 @@ pub(crate) fn learn_sets(
     }
     if !unknown.is_empty() {
         io.send(device, Message::WantBlocks { cids: unknown });
+    }
+    Ok(())
+}
+
+/// Forgets a peer's acknowledgements of the attachments that its hello no longer names. It has
+/// evicted them, or was restored from a backup.
+pub(crate) fn forget_unnamed(peers: &Peers, access: &mut Access, device: DeviceId) -> Result<()> {
+    let Some(named) = peers.get(&device).map(|peer| &peer.kept).filter(|_| HAS_CACHE) else {
+        return Ok(());
+    };
+    // A full hello names the lowest CIDs, and the others follow.
+    let last = named.last().filter(|_| named.len() >= NAMES_MAX);
+    let (prefix, mut unnamed) = ([&[rows::space::KEPT], &device.0[..]].concat(), Vec::new());
+    access.index.scan_prefix(&prefix, &mut |key, _| {
+        let is_unnamed = |set: &Cid| !named.contains(set) && last.is_none_or(|last| set < last);
+        unnamed.extend(Cid::from_bytes(&key[prefix.len()..]).ok().filter(is_unnamed));
+        ControlFlow::Continue(())
+    })?;
+    for set in unnamed {
+        let listed = access.index.get(&rows::listed_key(&set))?;
+        let row = access.index.get(&rows::pin_key(&set))?.or(listed);
+        let manifest = row.and_then(|row| Manifest::of_row(&row));
+        if manifest.is_none_or(|manifest| manifest.purpose == PinPurpose::Attachment) {
+            access.index.remove(rows::kept_key(&device, &set));
+        }
     }
     Ok(())
 }

@@ -1,5 +1,8 @@
 //! Pin sets and single blocks.
 
+use crate::peers::hello::send_hello;
+use crate::pins::cache::plan::CacheView;
+use crate::pins::cache::{CacheChange, HAS_CACHE, may_cache};
 use crate::pins::{can_send_manifest, read_block, store_block, with_root};
 use crate::{
     Access, CloseReason, CommandError, Feature, Io, KnownSets, Manifest, ManifestError, Message,
@@ -94,10 +97,60 @@ impl Replica {
         if self.keys.can_read() && manifest.purpose == PinPurpose::Snapshot {
             return Ok(());
         }
+        // An older peer cannot be told, and would stop offering other sets.
+        if self.transfers.is_on_demand()
+            && manifest.is_file_set()
+            && self.peers.supports(&device, Feature::FileSets)
+        {
+            self.transfers.decline(io, device, block, &manifest.blocks);
+            return Ok(());
+        }
         if !self.keys.can_read() {
             self.transfers.evict_fetches();
         }
         self.transfers.fetch_set(&self.peers, &mut self.batch, io, device, block, &manifest)
+    }
+
+    pub(super) fn receive_declined(&mut self, io: &mut Io, from: DeviceId, sets: &[Cid]) -> Result<()> {
+        if HAS_CACHE {
+            self.transfers.forget_holder(&self.peers, &from, sets, io.effects);
+        }
+        self.peers.peer_declined(&self.members, &self.releases, io, from, sets)
+    }
+
+    pub(super) fn change_cache(&mut self, io: &mut Io, ticket: Ticket, change: CacheChange) -> Result<()> {
+        let Self { members, logs, order, peers, releases, transfers, batch, .. } = self;
+        if transfers.change_cache(members, peers, releases, batch, io, change)? {
+            for device in peers.greeted() {
+                send_hello(members, logs, order, io, device)?;
+            }
+        }
+        batch.acknowledge(ticket, crate::Outcome::Unchanged, io.effects);
+        Ok(())
+    }
+
+    /// The state from which the driver plans the next [`crate::Command::Cache`].
+    #[must_use]
+    pub fn cache_view(&self) -> CacheView {
+        self.transfers.cache_view(&self.members, &self.peers, &self.releases)
+    }
+
+    /// Whether this device may leave file sets to a cloud peer, once all devices support that.
+    #[must_use]
+    pub fn may_cache(&self) -> bool {
+        may_cache(&self.members)
+    }
+
+    /// Whether offered file sets are declined, so that their blocks must be requested.
+    #[must_use]
+    pub const fn is_on_demand(&self) -> bool {
+        self.transfers.is_on_demand()
+    }
+
+    /// Whether a peer has yet to respond to a request for this wanted block.
+    #[must_use]
+    pub fn is_requested(&self, cid: &Cid) -> bool {
+        self.transfers.is_requested(cid)
     }
 
     /// Reads a stored block or manifest.

@@ -145,6 +145,8 @@ impl Replica {
                 .sign_release(&self.keys, &self.members, &mut self.batch, *release)
                 .map(|()| None)?,
             Command::Discard(_) => unreachable!("`step` stages discards"),
+            // Only a browser, which has no cache, gets here.
+            Command::Cache(_) => None,
             Command::Seal => {
                 self.seals.want_seal();
                 None

@@ -126,6 +126,7 @@ impl Replica {
             }
             Staged::Pin { manifest, bytes, ticket } => {
                 access.index.put(rows::pin_key(&manifest), bytes);
+                crate::pins::cache::unlist(access, &manifest)?;
                 transfers.cancel_fetch(&manifest);
                 news.kept.push(manifest);
                 let outcome = Outcome::Pinned { manifest };

@@ -13,7 +13,8 @@ use crate::peers::offers::NAMES_MAX;
 use crate::peers::support::{Statement, VERSION};
 use crate::peers::verified_run::{Contents, current_payloads};
 use crate::peers::{Peer, is_full};
-use crate::pins::remote::learn_sets;
+use crate::pins::cache::HAS_CACHE;
+use crate::pins::remote::{forget_unnamed, learn_sets};
 use crate::pins::{pins_held, send_blocks};
 use crate::{
     Access, CloseReason, Effect, Feature, Hello, Io, Message, Replica, Result, RunKey, Tick,
@@ -104,6 +105,11 @@ impl Replica {
                 releases.take_release(members, peers, batch, device, &block, io.effects);
             }
             Message::Kept { pins } => peers.peer_kept(keys, members, releases, io, device, pins)?,
+            Message::Declined { pins } => self.receive_declined(io, device, &pins)?,
+            Message::Lacks { cids } if HAS_CACHE => {
+                transfers.requests().note_lacking(members, peers, device, cids, io.effects);
+            }
+            Message::Lacks { .. } => {}
             Message::Reach { devices, order: position } => {
                 peers.receive_reach(members, order, device, devices, position, io.effects);
             }
@@ -267,6 +273,7 @@ impl Replica {
         // An earlier connection may have ended unnoticed. Its heads count until the new hello.
         self.peers.connect(&self.members, &self.logs, device);
         self.transfers.fetch_from_others(&self.peers, device, io.effects);
+        self.transfers.requests().note_gone(&self.members, &self.peers, device, io.effects);
         self.damage.repair_without(&self.members, &self.peers, &mut self.batch, io, device)?;
         self.peers.send_reach(&self.members, &self.order, io.effects);
         self.greet_known(io)
@@ -277,6 +284,7 @@ impl Replica {
         self.peers.send_reach(&self.members, &self.order, io.effects);
         self.peers.want_from_others(&self.logs, device, io.effects);
         self.transfers.fetch_from_others(&self.peers, device, io.effects);
+        self.transfers.requests().note_gone(&self.members, &self.peers, device, io.effects);
         self.damage.repair_without(&self.members, &self.peers, &mut self.batch, io, device)
     }
 
@@ -337,6 +345,8 @@ impl Replica {
             return Ok(());
         }
         let Hello { control, order: end, heads, pins } = hello;
+        forget_unnamed(&self.peers, io.access, device)?;
+        self.transfers.decline_listed(&self.peers, io, device)?;
         learn_sets(&self.keys, &self.members, &self.releases, io, device, &pins)?;
         if self.members.height_of(&control.record).is_some() {
             self.peers.compare_end(&self.members, &self.order, io, device, end)?;
@@ -351,7 +361,7 @@ impl Replica {
         self.heads_moved(io, device, heads)?;
         // Repeat our heads: they may have moved since our hello, and acknowledge the peer's events.
         self.session_step(io, device, SessionInput::OursMoved(ours))?;
-        self.transfers.want_again(device, io.effects);
+        self.transfers.want_again(&self.peers, device, io.effects);
         self.members.send_lost_epochs(&self.keys, &mut self.peers, device, io.effects);
         self.forks.send_fork_proofs(device, io.effects);
         send_unsequenced_heads(&self.logs, &self.peers, io, device)?;

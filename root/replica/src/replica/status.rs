@@ -67,6 +67,8 @@ pub struct PeerStatus {
     pub ahead: u64,
     /// How far it holds the order.
     pub order_at: u64,
+    /// Whether the only sets that it lacks are those that it fetches on demand.
+    pub is_rest_declined: bool,
 }
 
 /// The replication status.
@@ -119,6 +121,7 @@ impl Replica {
                 // A peer can announce any number.
                 .fold(0, u64::saturating_add),
             order_at: peer.order_at,
+            is_rest_declined: peer.offers.is_rest_declined(),
         });
         let control = self.members.control();
         let devices = control.state().devices().filter(|(_, one)| one.is_live()).map(|(id, _)| id);

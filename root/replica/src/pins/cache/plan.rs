@@ -1,0 +1,189 @@
+//! Measures the file cache and chooses what to evict, oldest first. It reads only the index.
+
+use super::{CacheChange, file_set, held_file_sets, listed_file_sets};
+use crate::rows::{self, BlockRow, space};
+use crate::{Manifest, Result};
+use rhizome_block::Cid;
+use rhizome_identity::DeviceId;
+use rhizome_log::{BlockLocation, Index, scan_prefix};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow;
+
+/// An eviction frees this fraction of the limit beyond what it must, so that evictions are rare.
+const SLACK_DIVISOR: u64 = 8;
+
+/// The driver's settings for one plan.
+#[derive(Clone, Debug, Default)]
+pub struct CachePolicy {
+    /// The size of the cache. `None` keeps everything.
+    pub limit_bytes: Option<u64>,
+    /// Whether to fetch on demand even before the cache is full.
+    pub has_selection: bool,
+    /// Whether to evict nothing for now.
+    pub spares_all: bool,
+    /// Blocks that are in use.
+    pub spared_blocks: BTreeSet<Cid>,
+    /// The first blocks of files that are in use. The sets that list one are spared whole.
+    pub spared_files: BTreeSet<Cid>,
+}
+
+/// The replica's state that a plan depends on; see [`crate::Replica::cache_view`].
+#[derive(Clone, Debug)]
+pub struct CacheView {
+    pub(super) is_on_demand: bool,
+    pub(super) may_cache: bool,
+    pub(super) is_supported: bool,
+    pub(super) live: BTreeSet<DeviceId>,
+    pub(super) evictable: BTreeSet<Cid>,
+    /// The manifests of the sets that are being fetched.
+    pub(super) incoming: Vec<Vec<u8>>,
+}
+
+/// The result of [`CacheView::plan`].
+#[derive(Clone, Debug)]
+pub struct CachePlan {
+    /// What the driver passes to [`crate::Command::Cache`], unless there is nothing to do.
+    pub change: Option<CacheChange>,
+    /// The size of the stored blocks of file sets, after the change.
+    pub used_bytes: u64,
+    /// The number of file sets that were not held before the change.
+    pub listed_sets: u64,
+}
+
+/// A file set of which something is stored.
+struct CachedSet {
+    cid: Cid,
+    is_held: bool,
+    is_complete: bool,
+    /// Its stored blocks.
+    blocks: Vec<Cid>,
+}
+
+struct CachedBlock {
+    location: BlockLocation,
+    /// The number of file sets that list it and are not evicted.
+    references: u32,
+    /// Whether it must stay, whichever set is evicted.
+    is_spared: bool,
+}
+
+/// The stored blocks, and the file sets that list them.
+struct Survey {
+    blocks: BTreeMap<Cid, CachedBlock>,
+    sets: Vec<CachedSet>,
+    used_bytes: u64,
+}
+
+impl CacheView {
+    /// Plans the next change of the cache.
+    ///
+    /// A replica fetches everything until its file sets exceed the limit or it has a selection. It
+    /// then fetches on demand for as long as it lacks any set.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index is unreadable.
+    pub fn plan(&self, index: &dyn Index, policy: &CachePolicy) -> Result<CachePlan> {
+        let (mut survey, mut change) = (Survey::of_blocks(index)?, CacheChange::default());
+        let mut listed_sets = 0;
+        held_file_sets(index, &mut |cid, manifest, _| survey.add(cid, manifest, true, policy))?;
+        listed_file_sets(index, &mut |cid, manifest, holders| {
+            listed_sets += 1;
+            let removed = holders.iter().filter(|holder| !self.live.contains(holder));
+            change.void.extend(removed.map(|holder| (*holder, cid)));
+            survey.add(cid, manifest, false, policy);
+        })?;
+        for manifest in self.incoming.iter().filter_map(|bytes| file_set(bytes)) {
+            survey.reference(manifest.blocks, policy);
+        }
+        if let Some(limit) = policy.limit_bytes.filter(|_| self.may_cache) {
+            let is_full = survey.used_bytes > limit;
+            // Support is unknown for a moment after each enrollment. That starts no download.
+            change.is_on_demand = (self.is_supported || self.is_on_demand)
+                && (is_full || listed_sets > 0 || policy.has_selection);
+            if is_full && !policy.spares_all {
+                change.evict = survey.evict(&self.evictable, limit - limit / SLACK_DIVISOR);
+            }
+        }
+        let complete = survey.sets.iter().filter(|set| set.is_complete && !set.is_held);
+        change.complete = complete.map(|set| set.cid).collect();
+        let unchanged = CacheChange { is_on_demand: self.is_on_demand, ..CacheChange::default() };
+        let change = (change != unchanged).then_some(change);
+        Ok(CachePlan { change, used_bytes: survey.used_bytes, listed_sets })
+    }
+}
+
+impl Survey {
+    fn of_blocks(index: &dyn Index) -> Result<Self> {
+        let (mut blocks, mut failure) = (BTreeMap::new(), None);
+        scan_prefix(index, &[space::BLOCK], false, &mut |key, row| {
+            match rows::parse::<BlockRow>(row) {
+                Ok(BlockRow { location, .. }) => {
+                    let block = CachedBlock { location, references: 0, is_spared: false };
+                    blocks.extend(Cid::from_bytes(&key[1..]).ok().map(|cid| (cid, block)));
+                }
+                Err(error) => failure = Some(error),
+            }
+            ControlFlow::Continue(())
+        })?;
+        let survey = Self { blocks, sets: Vec::new(), used_bytes: 0 };
+        failure.map_or(Ok(survey), |error| Err(error.into()))
+    }
+
+    fn add(&mut self, cid: Cid, manifest: Manifest, is_held: bool, policy: &CachePolicy) {
+        let count = manifest.blocks.len();
+        let blocks = self.reference(manifest.blocks, policy);
+        if !blocks.is_empty() {
+            self.sets.push(CachedSet { cid, is_held, is_complete: blocks.len() == count, blocks });
+        }
+    }
+
+    /// Counts the blocks of one set, and returns those that are stored.
+    fn reference(&mut self, mut cids: Vec<Cid>, policy: &CachePolicy) -> Vec<Cid> {
+        let is_spared = cids.iter().any(|cid| policy.spared_files.contains(cid));
+        cids.retain(|cid| {
+            let Some(block) = self.blocks.get_mut(cid) else { return false };
+            if block.references == 0 {
+                self.used_bytes += u64::from(block.location.bytes);
+            }
+            block.references += 1;
+            block.is_spared |= is_spared || policy.spared_blocks.contains(cid);
+            true
+        });
+        cids
+    }
+
+    /// Takes sets out until at most `target` bytes are used. A block goes with its last set.
+    fn evict(&mut self, evictable: &BTreeSet<Cid>, target: u64) -> Vec<(Cid, Vec<Cid>)> {
+        let (Self { blocks, sets, used_bytes }, mut evicted) = (self, Vec::new());
+        sets.sort_by_cached_key(|set| set.blocks.iter().map(|cid| blocks[cid].location).max());
+        let mut taken = Vec::new();
+        for set in sets.iter().filter(|set| evictable.contains(&set.cid)) {
+            if *used_bytes <= target {
+                break;
+            }
+            for cid in &set.blocks {
+                let block = blocks.get_mut(cid).expect("a cached set lists only stored blocks");
+                block.references -= 1;
+                if block.is_unused() {
+                    *used_bytes -= u64::from(block.location.bytes);
+                }
+            }
+            taken.push(set);
+        }
+        for set in taken {
+            let unused = set.blocks.iter().copied().filter(|cid| blocks[cid].is_unused());
+            let unused = Vec::from_iter(unused);
+            // A set that loses no block stays held.
+            evicted.extend((!unused.is_empty()).then_some((set.cid, unused)));
+        }
+        sets.retain(|set| !set.blocks.iter().any(|cid| blocks[cid].is_unused()));
+        evicted
+    }
+}
+
+impl CachedBlock {
+    const fn is_unused(&self) -> bool {
+        self.references == 0 && !self.is_spared
+    }
+}
