@@ -23,8 +23,8 @@ use crate::damage::repair::stage_copy_of;
 use crate::logs::read::{BYTES_SHIPPED, read_or_report};
 use crate::pins::cache::HAS_CACHE;
 use crate::pins::fetch::Fetch;
-use crate::pins::requests::Requests;
 use crate::pins::remote::take_list;
+use crate::pins::requests::Requests;
 use crate::rows::{self, BlockRow, space};
 use crate::{
     Access, Batch, CloseReason, Effect, Feature, Io, Manifest, ManifestNode, Membership, Message,
@@ -195,7 +195,12 @@ impl Transfers {
     }
 
     /// Requests the blocks that are still wanted from a peer that has just connected.
-    pub(crate) fn want_again(&mut self, peers: &Peers, device: DeviceId, effects: &mut Vec<Effect>) {
+    pub(crate) fn want_again(
+        &mut self,
+        peers: &Peers,
+        device: DeviceId,
+        effects: &mut Vec<Effect>,
+    ) {
         let cids: Vec<Cid> = self.wanted.iter().copied().take(WANT_MAX).collect();
         if HAS_CACHE && peers.supports(&device, Feature::FileSets) {
             self.requests.send_idle(device, cids.into_iter(), effects);

@@ -123,8 +123,10 @@ impl Replica {
             Input::Repair(ticket, repair) => {
                 damage.begin_repair(members, peers, batch, io, ticket, *repair)?;
             }
-            Input::PeerStalled(device) => { peers.note_stalled(logs, transfers, device, io.effects);
-transfers.requests().note_gone(members, peers, device, io.effects); }
+            Input::PeerStalled(device) => {
+                peers.note_stalled(logs, transfers, device, io.effects);
+                transfers.requests().note_gone(members, peers, device, io.effects);
+            }
             Input::NoRoom => peers.note_disk_full(members, order, io.effects),
             Input::EndRepair => damage.end_repair(batch, io)?,
             Input::Seal(seen, state) => seals.seal_state(keys, members, batch, seen, state),

@@ -107,6 +107,9 @@ pub struct FolderStatus {
     pub dir: Option<String>,
     /// The paths that are written to this disk. Empty means all.
     pub only: Vec<String>,
+    /// The contents that this pod leaves to its peers, if any. Only `folder.status` counts them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remote: Option<RemoteFiles>,
     /// What it is doing.
     pub state: State,
     /// Why it is paused, unless the user paused it.
@@ -138,6 +141,47 @@ pub struct FolderStatus {
     /// When the last scan finished.
     #[serde(default)]
     pub scanned_ms: Option<u64>,
+}
+
+/// The versions of a folder whose contents are fetched on demand. Backups and the directories of
+/// other devices do not count as copies.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct RemoteFiles {
+    /// Files that are neither in this pod nor synced with its disk.
+    pub files: u64,
+    /// How many of those only one device is known to store.
+    pub files_with_one_copy: u64,
+    /// Ended versions that only one other device is known to store.
+    pub old_with_one_copy: u64,
+    /// Versions that no device is known to store.
+    pub unavailable: u64,
+}
+
+/// Reads or sets the size of this pod's cache of file contents.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[schemars(rename = "FolderCacheRequest")]
+pub struct CacheRequest {
+    /// The new size.
+    #[serde(default)]
+    pub limit_bytes: Option<u64>,
+    /// Keep all files and versions in this pod instead.
+    #[serde(default)]
+    pub keep_all: bool,
+}
+
+/// The file contents in this pod, for all of its identities and spaces.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[schemars(rename = "FolderCacheAnswer")]
+pub struct CacheAnswer {
+    /// The size of the cache. Null if the pod keeps everything.
+    #[serde(default)]
+    pub limit_bytes: Option<u64>,
+    /// The contents in the cache. Files in transfer and last copies can exceed the limit.
+    pub cached_bytes: u64,
+    /// The contents that no limit applies to, such as those without a cloud peer.
+    pub kept_bytes: u64,
+    /// Whether any contents are fetched on demand.
+    pub on_demand: bool,
 }
 
 /// What a folder is doing.
@@ -244,6 +288,9 @@ pub struct OnlyRequest {
     pub folder: String,
     /// Files and directories within the folder. Empty means all.
     pub paths: Vec<String>,
+    /// Also leave out files that then have one copy, on a cloud peer.
+    #[serde(default)]
+    pub force: bool,
 }
 
 /// Sets the retention of ended versions, for all devices.

@@ -719,6 +719,9 @@ methods! {
     /// Cancels a folder's held deletions. Supports a dry run.
     FolderRestore = "folder.restore": folder::RestoreRequest => files::Changed
         { apps: No, space: Named, lens: No, console: Yes, audit: No };
+    /// Returns or sets how much file content this pod stores.
+    FolderCache = "folder.cache": folder::CacheRequest => folder::CacheAnswer
+        { apps: No, space: No, lens: No, console: Yes, audit: No };
     /// Stops syncing a folder on this device. Its files and versions stay.
     FolderRemove = "folder.remove": folder::FolderRequest => folder::FolderStatus
         { apps: No, space: Named, lens: No, console: Yes, audit: No };

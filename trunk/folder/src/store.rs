@@ -57,6 +57,15 @@ pub trait Store {
     /// Fails if the replica cannot be read.
     fn has_content(&mut self, version: &Version) -> Result<bool, StoreError>;
 
+    /// Whether a version's contents are on this device or could be fetched, without fetching them.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the replica cannot be read.
+    fn keeps_content(&mut self, version: &Version) -> Result<bool, StoreError> {
+        self.has_content(version)
+    }
+
     /// Streams a version's contents. It is not called for empty contents.
     ///
     /// # Errors

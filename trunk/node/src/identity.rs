@@ -125,6 +125,7 @@ pub struct Identity {
     /// The devices whose own addresses were received since the identity was opened.
     pub(crate) announced: tokio::sync::watch::Sender<std::collections::BTreeSet<DeviceId>>,
     pub(crate) collector: crate::collection::Collector,
+    pub(crate) file_cache: crate::file_cache::FileCache,
     pub(crate) presence: tokio::sync::watch::Sender<rhizome_space::Presence>,
     pub(crate) checkpoint_failure: crate::snapshot::health::CheckpointFailure,
     /// Locks the folder for as long as the identity is open.

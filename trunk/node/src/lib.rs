@@ -18,6 +18,7 @@ pub mod collection;
 pub mod device_kind;
 pub mod documents;
 mod features;
+pub mod file_cache;
 #[cfg(test)]
 mod fixture;
 pub mod holdings;

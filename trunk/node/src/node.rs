@@ -29,6 +29,7 @@ pub use unserved::Unserved;
 use crate::PodOptions;
 use crate::Tasks;
 use crate::features::{Features, IdentityHook};
+use crate::file_cache::CacheSettings;
 use crate::identity::Identity;
 use crate::identity::shared_index::SharedIndex;
 use crate::local_port::LocalPort;
@@ -82,6 +83,7 @@ struct Inner {
     domains: domains::Domains,
     tasks: Tasks,
     local_port: LocalPort,
+    cache_settings: CacheSettings,
     /// An identity was opened, or its records changed; the local network listens.
     identities_moved: Notify,
     ring: Arc<Ring>,
@@ -148,6 +150,7 @@ impl Node {
             features,
             tasks: Tasks::default(),
             local_port: LocalPort::default(),
+            cache_settings: CacheSettings::open(&options.dir),
             shared: SharedIndex::new(&home.hosting_index()),
             spaces_index: SharedIndex::new(&home.spaces_index()),
             home,
@@ -228,6 +231,12 @@ impl Node {
     #[must_use]
     pub fn options(&self) -> &PodOptions {
         &self.inner.options
+    }
+
+    /// The size of its file cache.
+    #[must_use]
+    pub fn cache_settings(&self) -> &CacheSettings {
+        &self.inner.cache_settings
     }
 
     /// The settings it was started with.

@@ -123,6 +123,8 @@ pub fn attend(node: Node, identity: Arc<Identity>, notices: NoticeReceiver) {
         node.tasks().spawn(retention.in_current_span());
         let refetch = crate::collection::refetch::run(Arc::downgrade(&identity));
         node.tasks().spawn(refetch.in_current_span());
+        let cache = crate::file_cache::run(node.clone(), Arc::downgrade(&identity));
+        node.tasks().spawn(cache.in_current_span());
         crate::checkpoint_sync::spawn_backfill(&identity);
         node.tasks().spawn(dial::keep_connected(node, identity).in_current_span());
     }

@@ -51,6 +51,7 @@ pub async fn host(caller: &Caller, request: SpaceRequest) -> Result<SpaceInfo, A
 
 /// Removes a host that no longer votes, so that it stops counting as a copy.
 pub(crate) async fn remove_host(space: &Identity, device: DeviceId) -> Result<(), ApiError> {
+    let _lease = Box::pin(rhizome_node::file_cache::evacuate(space, device)).await?;
     command(space, Command::Revoke { device, reason: RevokeReason::Retired }).await?;
     confirmation(space, "the removal of the old cloud peer").await
 }

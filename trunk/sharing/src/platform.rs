@@ -13,6 +13,7 @@ use rhizome_handlers::{BoxFuture, Pending, Platform};
 use rhizome_home::addresses_of;
 use rhizome_home::blocking::block_in_place;
 use rhizome_identity::{ControlLog, DeviceId, DeviceKeys, Genesis, IdentityId, SigningKeys};
+use rhizome_node::file_cache::Lease;
 use rhizome_node::{Identity, Node};
 use rhizome_replica::PinSet;
 use rhizome_space::keyring::Entry;
@@ -24,6 +25,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 const FOREIGN: &str = "every replica in a pod is an `Identity`";
+
+/// How long fetched blocks stay in the cache at least. The caller reads them at once.
+const READ_LEASE: Duration = Duration::from_secs(2);
+
+/// The same for the parts of an upload, which have no manifest yet.
+const UPLOAD_LEASE: Duration = Duration::from_mins(10);
 
 /// The platform for the spaces of one of the pod's identities.
 #[must_use]
@@ -147,7 +154,13 @@ impl SpacePlatform for Pod {
     }
 
     fn fetch<'a>(&'a self, replica: &'a dyn Platform, cids: &'a [Cid]) -> Pending<'a, ()> {
-        Box::pin(async { Ok(as_identity(replica).handle.want(cids.to_vec()).await?) })
+        let identity = as_identity(replica);
+        Box::pin(async move {
+            let lease = identity.file_cache().lease(cids);
+            identity.handle.want(cids.to_vec()).await?;
+            Lease::drop_after(vec![lease], identity, READ_LEASE);
+            Ok(())
+        })
     }
 
     fn block<'a>(&'a self, replica: &'a dyn Platform, cid: Cid) -> Pending<'a, Option<Vec<u8>>> {
@@ -155,7 +168,10 @@ impl SpacePlatform for Pod {
     }
 
     fn keep<'a>(&'a self, replica: &'a dyn Platform, blocks: Vec<Block>) -> Pending<'a, ()> {
-        Box::pin(async { Ok(as_identity(replica).handle.keep(blocks).await.map(drop)?) })
+        let (identity, cids) =
+            (as_identity(replica), Vec::from_iter(blocks.iter().map(|it| it.cid)));
+        Lease::drop_after(vec![identity.file_cache().lease(&cids)], identity, UPLOAD_LEASE);
+        Box::pin(async move { Ok(identity.handle.keep(blocks).await.map(drop)?) })
     }
 
     fn pin<'a>(&'a self, replica: &'a dyn Platform, set: PinSet) -> Pending<'a, ()> {

@@ -36,6 +36,7 @@ pub fn register(features: &mut Features, options: &PodOptions) {
         plain FolderConfirm => methods::confirm;
         plain FolderRestore => methods::restore;
         plain FolderRemove => methods::remove;
+        plain FolderCache => methods::cache;
         plain FolderOnly => methods::only;
         plain FolderKeep => methods::keep;
     }

@@ -1,9 +1,11 @@
 //! The `folder.*` methods that read or change one setting. See also `add` and `wait`.
 
 mod add;
+mod cache;
 mod wait;
 
 pub(crate) use add::add;
+pub(crate) use cache::cache;
 pub(crate) use wait::wait;
 
 use crate::catalog::{self, Known};
@@ -33,7 +35,12 @@ pub(crate) async fn status(
     caller: &Caller,
     request: StatusRequest,
 ) -> Result<ListAnswer, ApiError> {
-    statuses(caller.node(), &chosen(caller, request.folder.as_deref())?)
+    let known = chosen(caller, request.folder.as_deref())?;
+    let mut answer = statuses(caller.node(), &known)?;
+    for (status, known) in answer.folders.iter_mut().zip(&known) {
+        status.remote = cache::remote_files(known).await?;
+    }
+    Ok(answer)
 }
 
 /// Returns once no round is running.
@@ -132,6 +139,9 @@ async fn forget(node: &Node, entry: &Entry) -> Result<(), ApiError> {
 pub(crate) async fn only(caller: &Caller, request: OnlyRequest) -> Result<FolderStatus, ApiError> {
     let (node, known) = (caller.node(), catalog::find(caller, &request.folder)?);
     let only = selection(&request.paths)?;
+    if !request.force {
+        cache::check_copies(node, &known, &only).await?;
+    }
     Folders::of(node).update(known.synced()?.key, |entry| entry.only = only)?;
     known.status(node)
 }

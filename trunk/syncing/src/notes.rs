@@ -207,6 +207,10 @@ impl Store for Vault {
         Ok(self.ledger.find(version.id).is_some() || self.files.store().has_content(version)?)
     }
 
+    fn keeps_content(&mut self, version: &Version) -> Result<bool, StoreError> {
+        Ok(self.ledger.find(version.id).is_some() || self.files.store().keeps_content(version)?)
+    }
+
     fn read(&mut self, version: &Version) -> Result<Box<dyn Read + '_>, StoreError> {
         self.ledger.touch(version.id);
         match self.ledger.find(version.id) {

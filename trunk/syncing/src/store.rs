@@ -4,10 +4,13 @@
 
 mod condition;
 mod contents;
+mod downloads;
+mod recovery;
 mod uploads;
 
 pub(crate) use condition::Condition;
 pub(crate) use contents::Contents;
+pub(crate) use recovery::Recovery;
 
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::tree::{CHUNK_BYTES, FANOUT};
@@ -199,7 +202,12 @@ impl Store for PodStore {
 
     fn has_content(&mut self, version: &Version) -> Result<bool, StoreError> {
         let Some(blob) = &version.content else { return Ok(true) };
-        self.contents.has(blob).map_err(|error| unavailable(&api_error::replica(&error)))
+        self.contents.has(blob).map_err(|error| unavailable(&error))
+    }
+
+    fn keeps_content(&mut self, version: &Version) -> Result<bool, StoreError> {
+        let Some(blob) = &version.content else { return Ok(true) };
+        self.contents.is_kept(blob).map_err(|error| unavailable(&error))
     }
 
     fn read(&mut self, version: &Version) -> Result<Box<dyn Read + '_>, StoreError> {
@@ -214,6 +222,7 @@ impl Store for PodStore {
         size: u64,
         contents: &mut dyn Read,
     ) -> Result<BlobRef, StoreError> {
+        self.replica.file_cache().note_stored(size);
         self.uploads.write(size, contents, self.condition.quota)
     }
 

@@ -221,11 +221,13 @@ async fn next_round(session: &mut Session, worker: &Worker) {
             None => std::future::pending().await,
         }
     };
+    let mut losses = session.recovery().losses();
     let due = async {
         tokio::select! {
             () = worker.wake.notified() => {}
             () = deadline => {}
             () = note_edit => {}
+            Ok(()) = losses.changed() => {}
             () = arrival, if contents.is_awaiting() => {}
         }
         sleep_until(earliest).await;

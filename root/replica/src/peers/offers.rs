@@ -87,7 +87,9 @@ impl Peers {
         let wants_all = kind == Some(DeviceKind::CloudPeer);
         let (offers, kept) = (&mut peer.offers, &peer.kept);
         let declined = &offers.declined;
-        let is_done = |cid: &Cid| kept.contains(cid) || declined.contains(cid) || releases.any_names(&valid, cid);
+        let is_done = |cid: &Cid| {
+            kept.contains(cid) || declined.contains(cid) || releases.any_names(&valid, cid)
+        };
         offers.open.retain(|(cid, _)| !is_done(cid));
         offers.waiting.extend(sets.iter().filter(|cid| !kept.contains(cid)));
         while let Some(cid) = offers.waiting.pop() {

@@ -12,7 +12,7 @@ use crate::{
     Access, Batch, Discard, Feature, Io, Manifest, Membership, Message, Peers, Releases, Result,
     Transfers, has_block,
 };
-use plan::CacheView;
+use plan::{CachePolicy, CacheView};
 use rhizome_block::{Block, Cid};
 use rhizome_identity::{DeviceId, DeviceKind};
 use rhizome_log::{Index, scan_prefix};
@@ -34,8 +34,18 @@ pub struct CacheChange {
     void: Vec<(DeviceId, Cid)>,
 }
 
+impl CacheChange {
+    /// Cancels the evictions of blocks that have come into use since the plan began.
+    pub fn spare(&mut self, policy: &CachePolicy) {
+        let is_used =
+            |cid: &Cid| policy.spared_blocks.contains(cid) || policy.spared_files.contains(cid);
+        let is_free = |blocks: &[Cid]| !policy.spares_all && !blocks.iter().any(is_used);
+        self.evict.retain(|(_, blocks)| is_free(blocks));
+    }
+}
+
 impl Transfers {
-    /// A replica that has listed file sets keeps fetching on demand until its driver says otherwise.
+    /// A replica with listed file sets keeps fetching on demand until its driver says otherwise.
     pub(crate) fn open(access: &Access) -> Result<Self> {
         let mut is_on_demand = false;
         if HAS_CACHE {
@@ -89,7 +99,7 @@ impl Transfers {
             is_supported: peers.lacking(members, Feature::FileSets).is_empty(),
             live: live.map(|(id, _)| id).collect(),
             evictable: candidates.filter(|set| evictable.contains(set)).copied().collect(),
-            incoming: self.fetching.values().map(|fetch| fetch.manifest().to_vec()).collect(),
+            incoming: self.incoming_manifests().map(<[u8]>::to_vec).collect(),
         }
     }
 
@@ -114,7 +124,7 @@ impl Transfers {
             declined.extend(files.map(|(set, fetch)| (set, fetch.manifest().to_vec())));
         }
         let evictable = Evictable::new(members, peers, releases);
-        let mut discard = Discard { sets: Vec::new(), blocks: Vec::new() };
+        let mut discard = Discard::default();
         for (set, blocks) in change.evict {
             if self.is_on_demand && evictable.contains(&set) {
                 discard.blocks.extend(blocks);
@@ -127,8 +137,14 @@ impl Transfers {
         if !discard.sets.is_empty() || !discard.blocks.is_empty() {
             crate::discard::stage(self, batch, io.access, discard)?;
         }
-        let sets = Vec::from_iter(declined.iter().map(|(set, _)| *set));
-        declined.into_iter().for_each(|(set, row)| io.access.index.put(rows::listed_key(&set), row));
+        let mut sets = Vec::new();
+        for (set, manifest) in declined {
+            // A discard may keep some of its sets.
+            if io.access.index.get(&rows::pin_key(&set))?.is_none() {
+                io.access.index.put(rows::listed_key(&set), manifest);
+                sets.push(set);
+            }
+        }
         // A peer that has not answered our hello yet has seen these sets in it.
         for (device, _) in peers.iter().filter(|(_, peer)| peer.hello_sent) {
             send_declined(peers, io, *device, &sets);

@@ -111,14 +111,24 @@ impl Replica {
         self.transfers.fetch_set(&self.peers, &mut self.batch, io, device, block, &manifest)
     }
 
-    pub(super) fn receive_declined(&mut self, io: &mut Io, from: DeviceId, sets: &[Cid]) -> Result<()> {
+    pub(super) fn receive_declined(
+        &mut self,
+        io: &mut Io,
+        from: DeviceId,
+        sets: &[Cid],
+    ) -> Result<()> {
         if HAS_CACHE {
             self.transfers.forget_holder(&self.peers, &from, sets, io.effects);
         }
         self.peers.peer_declined(&self.members, &self.releases, io, from, sets)
     }
 
-    pub(super) fn change_cache(&mut self, io: &mut Io, ticket: Ticket, change: CacheChange) -> Result<()> {
+    pub(super) fn change_cache(
+        &mut self,
+        io: &mut Io,
+        ticket: Ticket,
+        change: CacheChange,
+    ) -> Result<()> {
         let Self { members, logs, order, peers, releases, transfers, batch, .. } = self;
         if transfers.change_cache(members, peers, releases, batch, io, change)? {
             for device in peers.greeted() {

@@ -70,6 +70,15 @@ pub(crate) enum FolderCommand {
         /// Sync the whole folder again.
         #[arg(long, conflicts_with = "paths")]
         all: bool,
+        /// Also leave out files that then have one copy, on the cloud peer.
+        #[arg(long)]
+        force: bool,
+    },
+    /// Show or set how much file content this pod stores.
+    Cache {
+        /// A size such as 10GiB, or `all` to keep everything.
+        #[arg(value_parser = read_cache_size)]
+        size: Option<api::folder::CacheRequest>,
     },
     /// List the versions of a file.
     History {
@@ -129,6 +138,15 @@ pub(crate) struct AddArgs {
     no_wait: bool,
 }
 
+fn read_cache_size(text: &str) -> Result<api::folder::CacheRequest, String> {
+    let limit_bytes = match text {
+        "all" => None,
+        "0" => Some(0),
+        size => Some(api::format::read_bytes(size).map_err(|why| format!("{why}, or `all`"))?),
+    };
+    Ok(api::folder::CacheRequest { limit_bytes, keep_all: limit_bytes.is_none() })
+}
+
 fn read_days(text: &str) -> Result<u32, String> {
     let days = text.strip_suffix('d').unwrap_or(text).parse().ok();
     let max = rhizome_files::KEEP_DAYS_MAX;
@@ -149,6 +167,7 @@ impl FolderCommand {
             Self::Confirm(_) => api::FolderConfirm::NAME,
             Self::Remove(_) => api::FolderRemove::NAME,
             Self::Only { .. } => api::FolderOnly::NAME,
+            Self::Cache { .. } => api::FolderCache::NAME,
             Self::History { .. } => api::FilesHistory::NAME,
             Self::Trash { .. } => api::FilesTrash::NAME,
             Self::Restore(args) => args.method(),
@@ -179,16 +198,21 @@ pub(super) async fn perform(command: FolderCommand, context: &Context) -> Result
         }
         C::Confirm(named) => confirm(&named.folder, context).await?,
         C::Remove(named) => remove(&named.folder, context).await?,
-        C::Only { named, paths, all: _ } => {
+        C::Only { named, paths, all: _, force } => {
             let at = Location::of_folder(&named.folder, context).await?;
             let paths = locate::selection(&paths, at.folder.dir.as_deref().map(Path::new))?;
-            let request = OnlyRequest { folder: at.key(), paths };
+            let request = OnlyRequest { folder: at.key(), paths, force };
             at.show::<api::FolderOnly>(&request, context, render::selected).await?;
             for path in &request.paths {
                 if !at.has(path).await && !context.json {
                     context.warn(&clean_line(&format!("the folder has no `{path}` yet")));
                 }
             }
+        }
+        C::Cache { size } => {
+            let (client, request) = (context.client().await?, size.unwrap_or_default());
+            let (answer, warnings) = client.call::<api::FolderCache>(&request).await?;
+            context.show::<api::FolderCache>(&answer, &warnings, render::cache::usage);
         }
         C::History { path } => history::versions(&path, context).await?,
         C::Trash { folder } => history::trash(&folder, context).await?,

@@ -1,5 +1,6 @@
 //! Synced folders: their state, their problems, and the command that solves each.
 
+pub(crate) mod cache;
 pub(crate) mod history;
 
 use crate::format::{ago, bytes, count, counted};
@@ -137,6 +138,7 @@ fn details(folder: &FolderStatus, look: &Look) -> String {
     if !folder.only.is_empty() {
         lines.push(format!("only: {}", folder.only.join(", ")));
     }
+    lines.extend(folder.remote.iter().flat_map(cache::remote_files));
     match folder.state {
         State::Remote => lines.push(format!("to sync it here: {}", join_command(folder))),
         State::Idle if !folder.watching => {

@@ -3,7 +3,7 @@
 
 use super::Round;
 use crate::config::MINUTE_MS;
-use crate::content::{Failure, LocalFile, is_available};
+use crate::content::{Failure, LocalFile};
 use crate::disk::{Displaced, Source, Stamp};
 use crate::local::quiet_at_ms;
 use crate::report::{Pause, Reason};
@@ -76,7 +76,7 @@ impl Round<'_> {
         }
         let is_changed = watch.stamp != file.expected.stamp;
         let is_in_history = match self.store.lookup(watch.version)? {
-            Lookup::Found(version) => is_available(self.store, &version)?,
+            Lookup::Found(version) => version.size == 0 || self.store.keeps_content(&version)?,
             // Its change was saved, and has been in the history for the retention period.
             Lookup::Expired => is_changed,
             Lookup::Missing => false,

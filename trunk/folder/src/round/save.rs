@@ -2,7 +2,7 @@
 
 use super::Round;
 use crate::agreed::{Entry, Intent, Step};
-use crate::content::{Failure, LocalFile, is_available};
+use crate::content::{Failure, LocalFile};
 use crate::heads::Summary;
 use crate::local::{Changed, racy_until_ms, to_ms};
 use crate::plan::{RENAME_CANDIDATES_MAX, Save, Trees};
@@ -180,7 +180,7 @@ impl Round<'_> {
         Ok(())
     }
 
-    /// Reuses the contents of the entry at `from` if they are equal and here, or else uploads.
+    /// Reuses the contents of the entry at `from` if they are equal and kept, or else uploads.
     fn content_for(
         &mut self,
         file: LocalFile<'_>,
@@ -192,7 +192,7 @@ impl Round<'_> {
             && let Some(version) = self.version(id)?
             && (version.sha256, version.size) == (sha256, file.found.stamp.size)
             && version.content.is_some()
-            && is_available(self.store, &version)?
+            && self.store.keeps_content(&version)?
         {
             return Ok(version.content);
         }

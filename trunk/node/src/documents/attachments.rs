@@ -10,6 +10,7 @@ mod references;
 mod sealing;
 mod store;
 
+pub use crate::file_cache::fetch_blocks;
 pub use mend::{Mending, mend};
 pub use patience::Patience;
 pub use sealing::{Sealer, Sealing};
@@ -198,6 +199,7 @@ async fn fill(identity: &Identity, file: &mut Draft, blob: &BlobRef) -> Result<S
         let wait = std::mem::replace(&mut next_wait, PART_WAIT);
         let patience = if is_alone { Duration::ZERO } else { wait };
         let wanted = tree.wanted(PARTS);
+        let _lease = identity.file_cache.lease(&wanted);
         // What did not come by then is missing below.
         tokio::select! {
             biased;

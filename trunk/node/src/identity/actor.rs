@@ -434,6 +434,7 @@ impl Actor {
             Ask::NoRoom => Some(Input::NoRoom),
             Ask::EndRepair => Some(Input::EndRepair),
             Ask::Want(cids, reply) => {
+                self.wanted.retain(|(_, reply)| !reply.is_closed());
                 self.wanted.push((cids.iter().copied().collect(), reply));
                 Some(Input::Want(cids))
             }

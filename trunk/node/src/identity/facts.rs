@@ -223,7 +223,8 @@ impl Facts {
     #[must_use]
     pub fn fetches_attachments(&self, member: &Member) -> bool {
         let fetches = member.kind != DeviceKind::Browser && self.is_connected(&member.id);
-        fetches && self.lacks_attachments(&member.id) > 0
+        let declines = |peer: &PeerStatus| peer.device == member.id && peer.is_rest_declined;
+        fetches && self.lacks_attachments(&member.id) > 0 && !self.status.peers.iter().any(declines)
     }
 
     fn inside(replica: &Replica, access: &Access<'_, '_>) -> Self {

@@ -183,6 +183,7 @@ fn open_over(
     handle.refuse_writes(meta.adopted_by.is_some());
     let open = Arc::new(Identity {
         collector: crate::collection::Collector::open(&home),
+        file_cache: crate::file_cache::FileCache::default(),
         quota: Quota::of(&home, &meta),
         home,
         handle,

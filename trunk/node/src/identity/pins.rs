@@ -268,8 +268,8 @@ pub fn manifest(index: &dyn Index, set: &Cid) -> Result<Option<Manifest>, ApiErr
     Ok(row.map_err(|error| api_error::index(&error))?.and_then(|row| Manifest::of_row(&row)))
 }
 
-/// Which of these files are kept here, each named by its first block: they are here as a whole, and
-/// stay.
+/// Which of these files, each named by its first block, are held here, or left to a peer that has
+/// acknowledged them.
 pub fn kept_of(
     index: &dyn Index,
     files: impl Iterator<Item = Cid>,
@@ -284,6 +284,13 @@ pub fn kept_of(
         if kept.len() < files.len() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     });
     scanned.map_err(|error| api_error::index(&error))?;
+    if kept.len() < files.len() {
+        let listed = rhizome_replica::listed_file_sets(index, &mut |_, set, holders| {
+            let blocks = set.blocks.into_iter().filter(|_| !holders.is_empty());
+            kept.extend(blocks.filter(|block| files.contains(block)));
+        });
+        listed.map_err(|error| api_error::replica(&error))?;
+    }
     Ok(kept)
 }
 

@@ -11,6 +11,7 @@ use rhizome_identity::{ControlBody, ControlRecord, DeviceId, DeviceKind, EpochId
 use rhizome_node::Caller;
 use rhizome_node::Node;
 use rhizome_node::documents::totals::Totals;
+use rhizome_node::file_cache::{self, Lease};
 use rhizome_node::identity::Identity;
 use rhizome_node::identity::device::checked_name;
 use rhizome_node::identity::facts::{Facts, Member};
@@ -153,10 +154,7 @@ pub async fn lost(caller: &Caller, request: LostRequest) -> Result<LostAnswer, A
         return Ok(answer);
     }
     check_typed_name(&request, &member)?;
-    if !member.trusted {
-        // Those that stay must be there in fact, to confirm that a cloud peer is gone.
-        rhizome_node::peers::session::part_from_silent(node, &identity, member.id).await;
-    }
+    let _lease = prepare_removal(node, &identity, &member).await?;
     match (&request.words, alone) {
         (Some(words), _) => {
             let kit = recovery::parse_kit(words)?;
@@ -179,6 +177,21 @@ pub async fn lost(caller: &Caller, request: LostRequest) -> Result<LostAnswer, A
     answer.done = true;
     answer.key_after = Some(key_name(&Facts::of(&identity).await?.epoch));
     Ok(answer)
+}
+
+/// Downloads the synced files that depend on a cloud peer. The result keeps them on this device.
+async fn prepare_removal(
+    node: &Node,
+    identity: &Identity,
+    leaving: &Member,
+) -> Result<Option<Lease>, ApiError> {
+    if leaving.trusted {
+        return Ok(None);
+    }
+    let lease = Box::pin(file_cache::evacuate(identity, leaving.id)).await?;
+    // The devices that stay must be connected in fact, to confirm the removal.
+    rhizome_node::peers::session::part_from_silent(node, identity, leaving.id).await;
+    Ok(Some(lease))
 }
 
 /// A device is removed only by somebody who has typed its name.
@@ -322,6 +335,9 @@ async fn cautions(
     }
     cautions.extend(may_be_cut_off(facts, leaving));
     cautions.extend(block_in_place(|| may_have_attachments(identity, facts, leaving)));
+    cautions.extend(file_cache::removal_caution(identity, id).await.unwrap_or_else(|error| {
+        Some(format!("cannot check which synced files only {name} stores: {}", error.message))
+    }));
     if rhizome_node::checkpoint_sync::progress(identity).is_some() {
         cautions.push(format!(
             "this device is still downloading older versions of your documents, and {name} may \

@@ -2,12 +2,15 @@
 //!
 //! Blocks are read without the actor, so a large download does not delay other writes.
 
+use super::downloads::Downloads;
+use rhizome_api::ApiError;
 use rhizome_block::tree::{TreeError, TreeRef, WINDOW, Walk, node_links};
 use rhizome_block::{BLOCK_BYTES_MAX, Cid, Link};
 use rhizome_files::BlobRef;
 use rhizome_home::blocking::lock;
 use rhizome_log::Overlay;
-use rhizome_node::Identity;
+use rhizome_node::file_cache::{Holders, Placement, fetch_blocks, trim_if_due};
+use rhizome_node::{Identity, api_error};
 use rhizome_replica::{Access, ReplicaError, WANT_MAX, has_block, read_block};
 use rhizome_seal::open_block;
 use std::collections::BTreeMap;
@@ -39,6 +42,9 @@ struct Awaited {
     stall: Duration,
     /// Whether a file left `files` that the engine has not asked about since.
     has_news: bool,
+    downloads: Downloads,
+    /// The blocks that were left to peers, once this round has needed them.
+    remote: Option<Placement>,
 }
 
 /// Streams one file, holding one chunk in memory.
@@ -51,12 +57,51 @@ pub(crate) struct Reader<'a> {
 impl Contents {
     pub fn new(replica: Arc<Identity>, runtime: runtime::Handle) -> Self {
         let (files, since) = (BTreeMap::new(), Instant::now());
-        let awaited = Awaited { files, since, stall: STALL_MIN, has_news: false };
+        let (downloads, remote) = Default::default();
+        let awaited =
+            Awaited { files, since, stall: STALL_MIN, has_news: false, downloads, remote };
         Self { replica, runtime, awaited: Arc::new(Mutex::new(awaited)) }
     }
 
-    /// Whether every block of a file is stored. If not, the file is awaited.
-    pub fn has(&self, blob: &BlobRef) -> Result<bool, ReplicaError> {
+    pub fn begin_round(&self) {
+        self.runtime.block_on(trim_if_due(&self.replica));
+        // If the replica is closed, the round reports that.
+        drop(self.runtime.block_on(lock(&self.awaited).downloads.begin_round(&self.replica)));
+    }
+
+    /// Requests the blocks that the round has found missing.
+    pub fn end_round(&self) {
+        let mut awaited = lock(&self.awaited);
+        awaited.remote = None;
+        self.want(awaited.downloads.end_round(&self.replica));
+    }
+
+    /// Whether a file can be read now. If not, it is awaited.
+    pub fn has(&self, blob: &BlobRef) -> Result<bool, ApiError> {
+        // A dry run cannot wait for a later round, so its reader fetches the blocks.
+        if lock(&self.awaited).downloads.is_dry_run() {
+            return self.is_kept(blob);
+        }
+        self.has_blocks(blob).map_err(|error| api_error::replica(&error))
+    }
+
+    /// Whether a file is stored here, or was left to a peer that has acknowledged it.
+    pub fn is_kept(&self, blob: &BlobRef) -> Result<bool, ApiError> {
+        let mut missing = Vec::new();
+        let found = self.find_missing(Link { cid: blob.link, key: blob.key }, blob, &mut missing);
+        found.map_err(|error| api_error::replica(&error))?;
+        if missing.is_empty() {
+            return Ok(true);
+        }
+        let mut awaited = lock(&self.awaited);
+        let remote = match &mut awaited.remote {
+            Some(remote) => remote,
+            unread => unread.insert(self.runtime.block_on(Placement::of_remote(&self.replica))?),
+        };
+        Ok(remote.holders(&blob.link).is_some_and(|holders| holders != Holders::Nobody))
+    }
+
+    fn has_blocks(&self, blob: &BlobRef) -> Result<bool, ReplicaError> {
         let mut awaited = lock(&self.awaited);
         let mut missing = Vec::new();
         match awaited.files.get(&blob.link) {
@@ -68,12 +113,14 @@ impl Contents {
             if awaited.files.remove(&blob.link).is_some() {
                 awaited.note_arrival();
             }
+            awaited.downloads.note_complete(&self.replica, blob);
             return Ok(true);
         }
+        awaited.downloads.note_missing(&self.replica, blob, &missing);
         awaited.files.insert(blob.link, missing);
         if was_empty {
             awaited.note_arrival();
-        } else if awaited.since.elapsed() > awaited.stall {
+        } else if awaited.since.elapsed() > awaited.stall && !awaited.downloads.is_on_demand() {
             self.request(&mut awaited);
         }
         Ok(false)
@@ -141,7 +188,7 @@ impl Contents {
         Ok(())
     }
 
-    /// Requests missing blocks from all peers, unless pin sets are being fetched.
+    /// Requests missing blocks, unless pin sets are being fetched.
     fn request(&self, awaited: &mut Awaited) {
         awaited.since = Instant::now();
         let handle = &self.replica.handle;
@@ -150,7 +197,14 @@ impl Contents {
             return;
         }
         awaited.stall = STALL_MAX.min(awaited.stall * 2);
-        let cids = awaited.files.values().flatten().copied().take(WANT_MAX).collect();
+        self.want(awaited.files.values().flatten().copied().take(WANT_MAX).collect());
+    }
+
+    fn want(&self, cids: Vec<Cid>) {
+        if cids.is_empty() {
+            return;
+        }
+        let handle = &self.replica.handle;
         // Only the request matters: the worker notices the arrivals.
         let sent = async { tokio::time::timeout(Duration::ZERO, handle.want(cids)).await };
         drop(self.runtime.block_on(sent));
@@ -164,10 +218,9 @@ impl Contents {
         if let Ok(Some(block)) = self.with_access(|access| read_block(access, cid)) {
             return Ok(block);
         }
-        // The actor knows where a compaction moved the block, and has a damaged one repaired.
-        let block = self.runtime.block_on(self.replica.handle.block(*cid));
+        let blocks = self.runtime.block_on(fetch_blocks(&self.replica, &[*cid]));
         let damaged = || io::Error::other("a block is damaged or missing on this device");
-        block.map_err(io::Error::other)?.ok_or_else(damaged)
+        blocks.map_err(io::Error::other)?.pop().flatten().ok_or_else(damaged)
     }
 
     fn with_access<T>(&self, read: impl FnOnce(&Access<'_, '_>) -> T) -> T {

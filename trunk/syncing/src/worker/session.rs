@@ -4,7 +4,7 @@ use super::meter::Meter;
 use super::{Inbox, Worker};
 use crate::list::{Entry, STATE_DIRECTORY};
 use crate::notes::{Vault, VaultWatch};
-use crate::store::{Condition, ConflictCopies, Contents, PodStore};
+use crate::store::{Condition, ConflictCopies, Contents, PodStore, Recovery};
 use rhizome_api::{ApiError, Problem};
 use rhizome_directory::Directory;
 use rhizome_files::{Folder, KEEP_DAYS_DEFAULT};
@@ -12,6 +12,7 @@ use rhizome_folder::{Config, Engine, Observer, Progress, Report, Store};
 use rhizome_handlers::files::{find_folder, save_folder};
 use rhizome_home::blocking::lock;
 use rhizome_home::clock;
+use rhizome_node::file_cache::Lease;
 use rhizome_node::{Identity, Node};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -34,6 +35,11 @@ pub(super) struct Session {
     is_vault: bool,
     meter: Meter,
     next_ms: u64,
+    recovery: Recovery,
+    /// Suspends eviction until the first round has leased the downloads that a restart interrupted.
+    resuming: Option<Lease>,
+    /// Held while only some paths are synced.
+    selection: Option<Lease>,
 }
 
 /// A folder's store, with the parts that the worker reads.
@@ -120,8 +126,12 @@ impl Session {
         let wake = Arc::clone(&worker.wake);
         directory.watch(move || wake.notify_one());
         worker.view.send_modify(|view| view.stop(view.served, None));
+        let recovery = Recovery::new(Arc::clone(&replica), config.folder);
         let (is_vault, engine) = (config.notes, Engine::new(config, clock::random()));
         Ok(Self {
+            recovery,
+            resuming: Some(replica.file_cache().lease_all()),
+            selection: None,
             replica,
             engine,
             directory,
@@ -149,6 +159,10 @@ impl Session {
         self.store.vault.clone()
     }
 
+    pub const fn recovery(&self) -> &Recovery {
+        &self.recovery
+    }
+
     /// When the next round is due, in Unix milliseconds.
     pub const fn next_ms(&self) -> u64 {
         self.next_ms
@@ -156,6 +170,11 @@ impl Session {
 
     /// Runs one round and publishes its result.
     pub fn round(&mut self, node: &Node, worker: &Worker, config: Config, inbox: Inbox) {
+        if config.only.is_empty() == self.selection.is_some() {
+            self.selection = (!config.only.is_empty()).then(|| self.replica.file_cache().select());
+        }
+        let may_write = !config.read_only;
+        self.store.contents.begin_round();
         let (changes, engine) = (self.directory.changes(), &mut self.engine);
         engine.configure(Config { watched: changes.watched, ..config });
         changes.touched.into_iter().for_each(|path| engine.touch(path));
@@ -175,12 +194,23 @@ impl Session {
         let mut watch = Watch { node, worker, replica, meter, published, has_scanned: false };
         let report =
             engine.round(&mut self.directory, &mut *self.store.store, &mut watch, clock::now_ms());
+        self.store.contents.end_round();
+        self.resuming.take();
         let has_scanned = watch.has_scanned || inbox.rescan || self.next_ms == 0;
         if watch.is_cancelled() {
             self.next_ms = 0;
             return;
         }
         self.next_ms = report.next_ms;
+        let (recovery, can_recover) = (&mut self.recovery, may_write && report.pause.is_none());
+        let stepped = recovery.search(can_recover, has_scanned).and_then(|()| {
+            Ok(can_recover && recovery.step(&mut self.directory, &|| watch.is_cancelled())?)
+        });
+        match stepped {
+            Ok(true) => self.next_ms = clock::now_ms(),
+            Ok(false) => {}
+            Err(error) => tracing::warn!(%error, "cannot recover lost files from the directory"),
+        }
         self.publish(worker, report, inbox.requests, has_scanned, changes.watched);
     }
 

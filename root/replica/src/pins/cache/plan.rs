@@ -1,6 +1,6 @@
 //! Measures the file cache and chooses what to evict, oldest first. It reads only the index.
 
-use super::{CacheChange, file_set, held_file_sets, listed_file_sets};
+use super::{CacheChange, file_set, listed_file_sets};
 use crate::rows::{self, BlockRow, space};
 use crate::{Manifest, Result};
 use rhizome_block::Cid;
@@ -48,6 +48,8 @@ pub struct CachePlan {
     pub used_bytes: u64,
     /// The number of file sets that were not held before the change.
     pub listed_sets: u64,
+    /// How many of those no device has acknowledged.
+    pub lost_sets: u64,
 }
 
 /// A file set of which something is stored.
@@ -85,10 +87,18 @@ impl CacheView {
     /// Fails if the index is unreadable.
     pub fn plan(&self, index: &dyn Index, policy: &CachePolicy) -> Result<CachePlan> {
         let (mut survey, mut change) = (Survey::of_blocks(index)?, CacheChange::default());
-        let mut listed_sets = 0;
-        held_file_sets(index, &mut |cid, manifest, _| survey.add(cid, manifest, true, policy))?;
+        let (mut listed_sets, mut lost_sets) = (0, 0);
+        scan_prefix(index, &[space::PIN], false, &mut |key, row| {
+            match Cid::from_bytes(&key[1..]).ok().zip(Manifest::of_row(row)) {
+                Some((cid, set)) if set.is_file_set() => survey.add(cid, set, true, policy),
+                Some((_, set)) => survey.spare(&set.blocks),
+                None => {}
+            }
+            ControlFlow::Continue(())
+        })?;
         listed_file_sets(index, &mut |cid, manifest, holders| {
             listed_sets += 1;
+            lost_sets += u64::from(!holders.iter().any(|holder| self.live.contains(holder)));
             let removed = holders.iter().filter(|holder| !self.live.contains(holder));
             change.void.extend(removed.map(|holder| (*holder, cid)));
             survey.add(cid, manifest, false, policy);
@@ -109,7 +119,7 @@ impl CacheView {
         change.complete = complete.map(|set| set.cid).collect();
         let unchanged = CacheChange { is_on_demand: self.is_on_demand, ..CacheChange::default() };
         let change = (change != unchanged).then_some(change);
-        Ok(CachePlan { change, used_bytes: survey.used_bytes, listed_sets })
+        Ok(CachePlan { change, used_bytes: survey.used_bytes, listed_sets, lost_sets })
     }
 }
 
@@ -138,6 +148,13 @@ impl Survey {
         }
     }
 
+    /// Spares the blocks of an ordinary attachment, which a synced file may share.
+    fn spare(&mut self, cids: &[Cid]) {
+        for cid in cids {
+            self.blocks.entry(*cid).and_modify(|block| block.is_spared = true);
+        }
+    }
+
     /// Counts the blocks of one set, and returns those that are stored.
     fn reference(&mut self, mut cids: Vec<Cid>, policy: &CachePolicy) -> Vec<Cid> {
         let is_spared = cids.iter().any(|cid| policy.spared_files.contains(cid));
@@ -156,7 +173,11 @@ impl Survey {
     /// Takes sets out until at most `target` bytes are used. A block goes with its last set.
     fn evict(&mut self, evictable: &BTreeSet<Cid>, target: u64) -> Vec<(Cid, Vec<Cid>)> {
         let (Self { blocks, sets, used_bytes }, mut evicted) = (self, Vec::new());
-        sets.sort_by_cached_key(|set| set.blocks.iter().map(|cid| blocks[cid].location).max());
+        // A set that exceeds the cache by itself goes first, instead of displacing all others.
+        sets.sort_by_cached_key(|set| {
+            let locations = || set.blocks.iter().map(|cid| blocks[cid].location);
+            (locations().map(|it| u64::from(it.bytes)).sum::<u64>() <= target, locations().max())
+        });
         let mut taken = Vec::new();
         for set in sets.iter().filter(|set| evictable.contains(&set.cid)) {
             if *used_bytes <= target {

@@ -5,6 +5,7 @@
 
 use rhizome_api::ApiError;
 use rhizome_block::{Block, Cid};
+use rhizome_node::file_cache::fetch_blocks;
 use rhizome_node::identity::Identity;
 use rhizome_replica::{PinPurpose, PinSet};
 use std::collections::BTreeMap;
@@ -15,7 +16,7 @@ const KEEP_BYTES: usize = 16 << 20;
 /// Keeps the attachments of another identity of this device here, too; those that are already kept
 /// are not read again.
 pub async fn bring(earlier: &Identity, to: &Identity) -> Result<(), ApiError> {
-    let here = sets(to).await?;
+    let (here, _lease) = (sets(to).await?, to.file_cache().lease_all());
     for (key, set) in sets(earlier).await? {
         if !here.contains_key(&key) {
             keep(earlier, to, set).await?;
@@ -36,8 +37,8 @@ async fn sets(identity: &Identity) -> Result<BTreeMap<(Vec<Cid>, bool), PinSet>,
 async fn keep(earlier: &Identity, to: &Identity, set: PinSet) -> Result<(), ApiError> {
     let (mut blocks, mut size) = (Vec::new(), 0);
     for cid in &set.cids {
-        let Some(bytes) = earlier.handle.block(*cid).await? else {
-            tracing::error!(%cid, "cannot migrate a corrupt attachment");
+        let Some(bytes) = fetch_blocks(earlier, &[*cid]).await?.pop().flatten() else {
+            tracing::error!(%cid, "cannot migrate an attachment that is corrupt or not stored here");
             return Ok(());
         };
         size += bytes.len();

@@ -13,7 +13,7 @@ use crate::identity::facts::Facts;
 use rhizome_api::ApiError;
 use rhizome_api::file::{MendAnswer, MendRequest};
 use rhizome_block::{Cid, tree};
-use rhizome_replica::{PinPurpose, Replica, block_bytes};
+use rhizome_replica::{PinPurpose, Replica, block_bytes, listed_file_sets};
 use rhizome_seal::{EpochSecret, seal_block};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -106,7 +106,12 @@ fn whole(identity: &Identity, runtime: &runtime::Handle) -> Result<BTreeSet<Cid>
     let sets = sets.map_err(|error| api_error::replica(&error))?.into_values();
     let files = sets.filter(|(list, _)| list.purpose == PinPurpose::Attachment);
     let files = files.map(|(list, _)| list.blocks);
-    Ok(files.filter(|blocks| blocks.iter().all(is_here)).flatten().collect())
+    let mut whole = BTreeSet::from_iter(files.filter(|it| it.iter().all(is_here)).flatten());
+    // Evicted files are not missing while a peer has them.
+    let listed = listed_file_sets(identity.handle.index(), &mut |_, set, holders| {
+        whole.extend(set.blocks.into_iter().filter(|_| !holders.is_empty()));
+    });
+    listed.map(|()| whole).map_err(|error| api_error::replica(&error))
 }
 
 /// The first block of contents that are sealed under a secret.

@@ -75,6 +75,8 @@ struct Shelf {
     blocks: Vec<Block>,
     bytes: usize,
     failed: Option<ApiError>,
+    /// Protect the durable blocks that an evictable set also lists.
+    leases: Vec<crate::file_cache::Lease>,
 }
 
 impl Shelf {
@@ -102,6 +104,8 @@ impl Sealing {
     fn keep(&mut self) {
         self.shelf.bytes = 0;
         let blocks = std::mem::take(&mut self.shelf.blocks);
+        let cids = Vec::from_iter(blocks.iter().map(|block| block.cid));
+        self.shelf.leases.push(self.sealer.identity.file_cache.lease(&cids));
         if self.shelf.failed.is_none()
             && let Err(error) =
                 self.sealer.runtime.block_on(self.sealer.identity.handle.keep(blocks))

@@ -102,7 +102,9 @@ fn weight(message: &Message) -> usize {
         Message::Offer { manifest } | Message::Checkpoint { manifest, .. } => manifest.len(),
         Message::Release { block } => block.len(),
         Message::Begin { base, manifest, .. } => base.len() + manifest.len(),
-        Message::Kept { pins: cids } | Message::WantBlocks { cids } => NAME_BYTES * cids.len(),
+        Message::Kept { pins: cids } | Message::WantBlocks { cids } | Message::Lacks { cids } => {
+            NAME_BYTES * cids.len()
+        }
         Message::Heads { heads } => NAME_BYTES * heads.len(),
         Message::Hello(hello) => NAME_BYTES * (hello.heads.len() + hello.pins.len()),
         _ => 0,

@@ -57,6 +57,7 @@ async fn an_app_uses_files_only_as_far_as_its_grant_allows() {
         ("files.list", at(json!({ "space": "Trip" })), 1),
         ("data.set", json!({ "app": APP, "path": forged, "fields": {} }), 0),
         ("folder.list", json!({}), 0),
+        ("folder.cache", json!({}), 0),
         ("folder.confirm", at(json!({})), 0),
     ] {
         for (index, app) in [&none, &elsewhere, &reader, &writer].into_iter().enumerate() {

@@ -1,0 +1,264 @@
+//! Keeps the stored contents of synced files within the cache size.
+//!
+//! The replica decides what may be evicted ([`rhizome_replica::CacheView`]). This module supplies
+//! the limit, protects the blocks that are in use, and runs the plans.
+//!
+//! - `settings`: the pod's cache size, which its identities and spaces share
+//! - `lease`: protection from eviction
+//! - `fetch`: reading blocks that may be on a peer
+//! - `placement`: which devices have a file's contents
+//! - `evacuate`: fetching last copies before their holder is removed
+
+mod evacuate;
+mod fetch;
+mod lease;
+mod placement;
+mod settings;
+
+pub use evacuate::{evacuate, removal_caution};
+pub use fetch::fetch_blocks;
+pub use lease::Lease;
+pub use placement::{Holders, Placement};
+pub use settings::CacheSettings;
+
+use crate::{Identity, Node, api_error};
+use lease::{Hold, Leases};
+use rhizome_api::ApiError;
+use rhizome_block::Cid;
+use rhizome_home::blocking::{block_in_place, lock};
+use rhizome_home::disk_space::folder_bytes;
+use rhizome_identity::DeviceKind;
+use rhizome_replica::{Command, Replica};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, Weak};
+use std::time::{Duration, Instant};
+use tokio::sync::watch;
+use tokio::time::sleep;
+
+/// The least time between two checks. The first leaves folders time to lease their downloads.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// A check reads every manifest, so the next one waits this many times as long as it took.
+const PAUSE_FACTOR: u32 = 20;
+
+/// A transfer trims the cache itself after storing an eighth of the limit, and at least this much.
+const UNTRIMMED_BYTES_MIN: u64 = 16 << 20;
+
+/// The file cache of one identity or space.
+#[derive(Default)]
+pub struct FileCache {
+    leases: Arc<Leases>,
+    usage: Mutex<Usage>,
+    /// The limit of the last trim. Locked during a trim.
+    limit: tokio::sync::Mutex<Option<u64>>,
+    untrimmed_bytes: AtomicU64,
+    losses: watch::Sender<u64>,
+    /// The number of blocks that the last evacuation could not fetch.
+    unfetched: AtomicU64,
+}
+
+/// The state of a cache at its last trim.
+#[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
+pub struct Usage {
+    /// The size of the stored file contents.
+    pub bytes: u64,
+    /// Whether the limit applies to them.
+    pub is_limited: bool,
+    listed_sets: u64,
+    lost_sets: u64,
+}
+
+impl Identity {
+    /// The cache of its synced files.
+    #[must_use]
+    pub const fn file_cache(&self) -> &FileCache {
+        &self.file_cache
+    }
+}
+
+impl FileCache {
+    /// Protects these blocks from eviction.
+    pub fn lease(&self, cids: &[Cid]) -> Lease {
+        self.leases.add(Hold::Blocks(cids.to_vec()))
+    }
+
+    /// Protects the file with this first block, and the rest of its set.
+    pub fn lease_file(&self, root: Cid) -> Lease {
+        self.leases.add(Hold::File(root))
+    }
+
+    /// Suspends eviction.
+    pub fn lease_all(&self) -> Lease {
+        self.leases.add(Hold::All)
+    }
+
+    /// Has new files fetched on demand even before the cache is full.
+    pub fn select(&self) -> Lease {
+        self.leases.add(Hold::Selection)
+    }
+
+    /// Counts the events after which contents may be lost: the start, a removal, a reform, and a
+    /// change of the sets without a holder. Each is counted once the peers have reported their sets.
+    pub fn losses(&self) -> watch::Receiver<u64> {
+        self.losses.subscribe()
+    }
+
+    /// Counts file contents that were stored, for [`trim_if_due`].
+    pub fn note_stored(&self, bytes: u64) {
+        self.untrimmed_bytes.fetch_add(bytes, Ordering::Relaxed);
+    }
+
+    fn usage(&self) -> Usage {
+        *lock(&self.usage)
+    }
+}
+
+/// Applies the pod's cache size to one identity or space now.
+///
+/// # Errors
+///
+/// Fails if the index is unreadable or the eviction cannot be recorded.
+pub async fn trim(node: &Node, identity: &Identity) -> Result<Usage, ApiError> {
+    let mut limit = identity.file_cache.limit.lock().await;
+    *limit = limit_of(node, identity).await?;
+    trim_to(identity, *limit).await
+}
+
+/// Trims the cache if much was stored since the last time, so that no transfer outruns eviction.
+pub async fn trim_if_due(identity: &Identity) {
+    let untrimmed = || identity.file_cache.untrimmed_bytes.load(Ordering::Relaxed);
+    if untrimmed() < UNTRIMMED_BYTES_MIN {
+        return;
+    }
+    let limit = identity.file_cache.limit.lock().await;
+    if limit.is_some_and(|limit| untrimmed() >= limit / 8)
+        && let Err(error) = trim_to(identity, *limit).await
+    {
+        tracing::debug!(%error, "cannot trim the file cache");
+    }
+}
+
+/// This replica's share of the cache: what the others leave, and at least an equal part. `None` if
+/// it keeps everything.
+///
+/// # Errors
+///
+/// Fails if the replica is closed, or the settings are unreadable.
+pub async fn limit_of(node: &Node, identity: &Identity) -> Result<Option<u64>, ApiError> {
+    if node.options().host || !identity.handle.look(|replica, _| replica.may_cache()).await? {
+        return Ok(None);
+    }
+    let Some(limit) = node.cache_settings().limit_bytes()? else { return Ok(None) };
+    // A space does not know the kinds of its members' devices.
+    for person in node.identities().iter().filter(|it| identity.is_space() && !it.hosted) {
+        if person.handle.look(|replica, _| is_home_server(replica)).await? {
+            return Ok(None);
+        }
+    }
+    let all = [node.identities(), node.spaces()].concat();
+    let others = all.iter().filter(|it| it.id() != identity.id()).map(|it| it.file_cache.usage());
+    let others = others.filter(|it| it.is_limited && it.bytes > 0);
+    let (count, used) = others.fold((1, 0), |(count, used), it| (count + 1, used + it.bytes));
+    Ok(Some(limit.saturating_sub(used).max(limit / count)))
+}
+
+fn is_home_server(replica: &Replica) -> bool {
+    let own = replica.control().state().device(&replica.device());
+    own.is_some_and(|own| own.certificate.body().kind == DeviceKind::HomeServer)
+}
+
+async fn trim_to(identity: &Identity, limit: Option<u64>) -> Result<Usage, ApiError> {
+    let (cache, handle) = (&identity.file_cache, &identity.handle);
+    cache.untrimmed_bytes.store(0, Ordering::Relaxed);
+    let view = handle.look(|replica, _| replica.cache_view()).await?;
+    let plan = block_in_place(|| view.plan(handle.index(), &cache.leases.policy(limit)));
+    let plan = plan.map_err(|error| api_error::replica(&error))?;
+    if let Some(mut change) = plan.change {
+        change.spare(&cache.leases.policy(limit));
+        handle.command(Command::Cache(Box::new(change))).await?;
+    }
+    let (listed_sets, lost_sets) = (plan.listed_sets, plan.lost_sets);
+    let usage =
+        Usage { bytes: plan.used_bytes, is_limited: limit.is_some(), listed_sets, lost_sets };
+    *lock(&cache.usage) = usage;
+    Ok(usage)
+}
+
+/// Trims the cache after changes, until the identity closes.
+pub(crate) async fn run(node: Node, weak: Weak<Identity>) {
+    let parts = |it: Arc<Identity>| (it.handle.pulse(), Arc::clone(&it.file_cache.leases));
+    let Some((mut changes, leases)) = weak.upgrade().map(parts) else { return };
+    let (mut pause, mut watch) = (CHECK_INTERVAL, LossWatch::default());
+    loop {
+        sleep(pause).await;
+        let Some(identity) = weak.upgrade().filter(|it| !it.is_closed()) else { return };
+        changes.mark_unchanged();
+        let started = Instant::now();
+        if let Err(error) = check(&node, &identity).await {
+            tracing::debug!(%error, "cannot trim the file cache");
+        }
+        pause = (started.elapsed() * PAUSE_FACTOR).clamp(CHECK_INTERVAL, 30 * CHECK_INTERVAL);
+        let is_unsettled = watch.observe(&identity).await.unwrap_or(false);
+        drop(identity);
+        if !is_unsettled {
+            tokio::select! {
+                _ = changes.changed() => {}
+                () = leases.changed() => {}
+            }
+        }
+    }
+}
+
+/// Trims the cache, unless the replica holds everything and its store is far below the limit.
+async fn check(node: &Node, identity: &Identity) -> Result<(), ApiError> {
+    let (cache, before) = (&identity.file_cache, identity.file_cache.usage());
+    let mut limit = cache.limit.lock().await;
+    *limit = limit_of(node, identity).await?;
+    let is_large =
+        |limit: u64| block_in_place(|| folder_bytes(&identity.home.store_dir())) > limit / 8;
+    let is_due = before.listed_sets > 0
+        || limit.is_some_and(|limit| cache.leases.has_selection() || is_large(limit))
+        || identity.handle.look(|replica, _| replica.is_on_demand()).await?;
+    if is_due && trim_to(identity, *limit).await?.bytes > before.bytes {
+        // The shares of the others have shrunk.
+        let all = [node.identities(), node.spaces()].concat();
+        let others = all.iter().filter(|other| other.id() != identity.id());
+        others.for_each(|other| other.file_cache.leases.notify());
+    }
+    Ok(())
+}
+
+/// The numbers of removed devices, of reforms and of sets without a holder.
+type LossCounts = (usize, u64, u64);
+
+/// Finds the events that [`FileCache::losses`] counts.
+#[derive(Default)]
+struct LossWatch {
+    reported: Option<LossCounts>,
+    /// The counts and the number of listed sets at the last check.
+    previous: Option<(LossCounts, u64)>,
+}
+
+impl LossWatch {
+    /// Returns whether another check must follow. Offers may be arriving until two checks agree.
+    async fn observe(&mut self, identity: &Identity) -> Result<bool, ApiError> {
+        let usage = identity.file_cache.usage();
+        let look = identity.handle.look(move |replica, _| {
+            let (state, status) = (replica.control().state(), replica.status());
+            let hosts = || state.devices().filter(|(_, it)| it.is_live() && !it.holds_keys());
+            let is_greeted = |host| status.peers.iter().any(|it| it.device == host && it.greeted);
+            let is_informed = hosts().next().is_none() || hosts().any(|(id, _)| is_greeted(id));
+            let removed = state.devices().filter(|(_, it)| !it.is_live()).count();
+            let counts = (removed, status.generation, usage.lost_sets);
+            (is_informed && replica.blocks_awaited() == 0).then_some(counts)
+        });
+        let counts = look.await?.filter(|counts| Some(*counts) != self.reported);
+        let now = counts.map(|counts| (counts, usage.listed_sets));
+        if std::mem::replace(&mut self.previous, now) == now && now.is_some() {
+            self.reported = counts;
+            identity.file_cache.losses.send_modify(|count| *count += 1);
+            return Ok(false);
+        }
+        Ok(now.is_some())
+    }
+}

@@ -1,0 +1,127 @@
+//! Before a device is removed, fetches the file contents that depend on it, or names the loss.
+
+use super::{Holders, Lease, Placement, fetch_blocks};
+use crate::identity::facts::Facts;
+use crate::{Identity, api_error};
+use rhizome_api::format::counted;
+use rhizome_api::{ApiError, DeviceKind, Problem};
+use rhizome_block::tree::WINDOW;
+use rhizome_block::{Block, Cid};
+use rhizome_handlers::files::{Versions, folders};
+use rhizome_home::blocking::block_in_place;
+use rhizome_identity::DeviceId;
+use rhizome_replica::listed_file_sets;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+/// The download stops with this much disk space left, so that the removal can still be written.
+const RESERVE_BYTES: u64 = 64 << 20;
+
+/// The download stops after this long without a block.
+const STALL_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Describes the files whose contents only `leaving` has, if there are any.
+///
+/// # Errors
+///
+/// Fails if the replica cannot be read.
+pub async fn removal_caution(
+    identity: &Identity,
+    leaving: DeviceId,
+) -> Result<Option<String>, ApiError> {
+    let (placement, mut parts) = (Placement::of_remote(identity).await?, Vec::new());
+    for folder in if placement.is_empty() { Vec::new() } else { folders(identity)? } {
+        let (mut files, mut old) = (0, 0);
+        Versions::new(identity, folder.id()).each(&mut |version| {
+            if let Ok(version) = version
+                && let Some(content) = &version.content
+                && placement.holders(&content.link) == Some(Holders::One(leaving))
+            {
+                *(if version.is_current() { &mut files } else { &mut old }) += 1;
+            }
+        })?;
+        if files + old > 0 {
+            let old = counted(old, "old version", "old versions");
+            parts.push(format!("{} and {old} in {}", counted(files, "file", "files"), folder.name));
+        }
+    }
+    let facts = Facts::of(identity).await?;
+    let outcome = match is_reachable_host(&facts, leaving) {
+        true => "They are downloaded to this device first",
+        false => "They are lost, unless a synced directory, another device or a backup has them",
+    };
+    let (name, what) = (facts.name(&leaving), parts.join("; "));
+    Ok((!parts.is_empty()).then(|| format!("only {name} is known to store {what}. {outcome}")))
+}
+
+fn is_reachable_host(facts: &Facts, device: DeviceId) -> bool {
+    facts.is_connected(&device) && facts.members.get(&device).is_some_and(|it| !it.trusted)
+}
+
+/// If `leaving` is a connected cloud peer, downloads its file sets that no other cloud peer or home
+/// server has. The caller keeps the result until the removal, so that nothing is evicted again.
+///
+/// # Errors
+///
+/// Fails if blocks remain. It succeeds if a repeated attempt gets no further from the peer, which
+/// could otherwise prevent its own removal.
+pub async fn evacuate(identity: &Identity, leaving: DeviceId) -> Result<Lease, ApiError> {
+    let (cache, facts) = (&identity.file_cache, Facts::of(identity).await?);
+    let lease = cache.lease_all();
+    if !is_reachable_host(&facts, leaving) {
+        return Ok(lease);
+    }
+    // A trim that is running may not have seen the lease.
+    drop(cache.limit.lock().await);
+    let keeps_all = |kind| matches!(kind, DeviceKind::CloudPeer | DeviceKind::HomeServer);
+    let keepers = facts.others().filter(|it| it.id != leaving && keeps_all(it.kind));
+    let (keepers, mut sets) = (Vec::from_iter(keepers.map(|it| it.id)), Vec::new());
+    let scanned = block_in_place(|| {
+        listed_file_sets(identity.handle.index(), &mut |cid, set, holders| {
+            if holders.contains(&leaving) && !holders.iter().any(|it| keepers.contains(it)) {
+                sets.push((cid, set.blocks));
+            }
+        })
+    });
+    scanned.map_err(|error| api_error::replica(&error))?;
+    let (mut left, mut progressed) = (0, Instant::now());
+    for (cid, blocks) in sets {
+        left += fetch_set(identity, cid, &blocks, &mut progressed).await?;
+    }
+    if left == cache.unfetched.swap(left, Ordering::Relaxed) || left == 0 {
+        return Ok(lease);
+    }
+    let (name, left) = (facts.name(&leaving), counted(left, "block", "blocks"));
+    let message = format!("{name} was not removed: it did not send {left} of your synced files");
+    let hint = "repeat the command to resume; if nothing more arrives, those files are given up";
+    Err(ApiError::new(Problem::FILE_UNAVAILABLE, message).hint(hint))
+}
+
+/// Stores a set, and returns the number of its blocks that did not arrive.
+async fn fetch_set(
+    identity: &Identity,
+    cid: Cid,
+    blocks: &[Cid],
+    progressed: &mut Instant,
+) -> Result<u64, ApiError> {
+    let mut left = blocks.len();
+    for cids in blocks.chunks(WINDOW) {
+        if progressed.elapsed() > STALL_TIMEOUT {
+            break;
+        }
+        if fs4::available_space(identity.home.dir()).is_ok_and(|free| free < RESERVE_BYTES) {
+            let message = "cannot remove the cloud peer: its files do not fit on this disk";
+            let hint = "free disk space, or copy them to a new one: rhizome peer move INVITATION";
+            return Err(ApiError::new(Problem::DISK, message).hint(hint));
+        }
+        if let count @ 1.. = fetch_blocks(identity, cids).await?.iter().flatten().count() {
+            (left, *progressed) = (left - count, Instant::now());
+        }
+    }
+    if left == 0
+        && let Some(bytes) = fetch_blocks(identity, &[cid]).await?.pop().flatten()
+    {
+        identity.handle.keep(vec![Block { cid, bytes }]).await?;
+    }
+    Ok(left as u64)
+}

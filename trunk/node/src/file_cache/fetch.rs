@@ -1,0 +1,103 @@
+//! Reads blocks from the store, or else from a peer.
+
+use super::trim_if_due;
+use crate::{Identity, api_error};
+use rhizome_api::ApiError;
+use rhizome_block::{Cid, Codec};
+use rhizome_home::blocking::block_in_place;
+use rhizome_home::clock;
+use rhizome_log::Overlay;
+use rhizome_replica::{Access, read_block, space};
+use std::time::Duration;
+
+/// How long a peer may send nothing before the others are asked.
+const TIMEOUT: Duration = Duration::from_secs(20);
+
+/// An identity that has just opened waits until this time for its first peer.
+const CONNECT_MS: u64 = 5_000;
+
+/// The second attempt follows a timeout, or an eviction that preceded the lease.
+const ATTEMPTS: usize = 2;
+
+/// Returns the bytes of each block or known manifest, in order. `None` means that neither this
+/// device nor a connected peer has an intact copy. Pass about 16 MiB at a time.
+///
+/// # Errors
+///
+/// Fails if the identity is closed, or its store fails.
+pub async fn fetch_blocks(
+    identity: &Identity,
+    cids: &[Cid],
+) -> Result<Vec<Option<Vec<u8>>>, ApiError> {
+    let lease = identity.file_cache.lease(cids);
+    let mut blocks = vec![None; cids.len()];
+    let (mut missing, stored_bytes) =
+        (read_stored(identity, cids, &mut blocks).await?, size(&blocks));
+    for _ in 0..ATTEMPTS {
+        if missing.is_empty() || !has_peer(identity).await? {
+            break;
+        }
+        request(identity, missing).await?;
+        missing = read_stored(identity, cids, &mut blocks).await?;
+    }
+    identity.file_cache.note_stored(size(&blocks) - stored_bytes);
+    drop(lease);
+    trim_if_due(identity).await;
+    Ok(blocks)
+}
+
+fn size(blocks: &[Option<Vec<u8>>]) -> u64 {
+    blocks.iter().flatten().map(|block| block.len() as u64).sum()
+}
+
+/// Fills the gaps in `blocks`, and returns the CIDs that a peer may supply.
+async fn read_stored(
+    identity: &Identity,
+    cids: &[Cid],
+    blocks: &mut [Option<Vec<u8>>],
+) -> Result<Vec<Cid>, ApiError> {
+    let (handle, mut missing) = (&identity.handle, Vec::new());
+    block_in_place(|| {
+        let access = Access { index: &mut Overlay::new(handle.index()), blocks: handle.store() };
+        for (cid, block) in cids.iter().zip(&mut *blocks).filter(|(_, block)| block.is_none()) {
+            *block = read_block(&access, cid).ok().flatten();
+        }
+    });
+    for (cid, block) in cids.iter().zip(blocks).filter(|(_, block)| block.is_none()) {
+        // The actor knows where a compaction moved the block, and reports errors and damage.
+        *block = handle.block(*cid).await?;
+        match cid.codec() {
+            _ if block.is_some() => {}
+            Codec::Raw => missing.push(*cid),
+            _ => {
+                let row = handle.index().get(&[&[space::LISTED], &cid.to_bytes()[..]].concat());
+                *block = row.map_err(|error| api_error::index(&error))?;
+            }
+        }
+    }
+    Ok(missing)
+}
+
+async fn has_peer(identity: &Identity) -> Result<bool, ApiError> {
+    let left_ms = CONNECT_MS.saturating_sub(clock::now_ms().abs_diff(identity.opened_ms));
+    let greeted = identity.handle.until(|replica| {
+        !replica.is_on_demand() || replica.status().peers.iter().any(|peer| peer.greeted)
+    });
+    tokio::time::timeout(Duration::from_millis(left_ms), greeted).await.unwrap_or(Ok(()))?;
+    Ok(!identity.links().is_empty())
+}
+
+/// Resolves once the blocks are stored, every peer has said that it lacks them, or on timeout.
+async fn request(identity: &Identity, cids: Vec<Cid>) -> Result<(), ApiError> {
+    let handle = &identity.handle;
+    let (stored, asked) = (handle.want(cids.clone()), cids);
+    // The actor receives this after the request, which is polled first.
+    let answered = handle.until(move |replica| !asked.iter().any(|it| replica.is_requested(it)));
+    tokio::select! {
+        biased;
+        result = stored => result?,
+        result = answered => result?,
+        () = identity.inflow.silent_for(TIMEOUT) => {}
+    }
+    Ok(())
+}

@@ -1,0 +1,92 @@
+//! Which devices have the contents of synced files, according to their acknowledgements.
+
+use crate::identity::facts::Facts;
+use crate::{Identity, api_error};
+use rhizome_api::{ApiError, DeviceKind};
+use rhizome_block::Cid;
+use rhizome_home::blocking::block_in_place;
+use rhizome_identity::DeviceId;
+use rhizome_replica::{Manifest, held_file_sets, listed_file_sets};
+use std::collections::BTreeMap;
+
+/// The other devices that have a block. Browsers do not count, because they evict storage.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Holders {
+    /// None has it.
+    Nobody,
+    /// Exactly one has it.
+    One(DeviceId),
+    /// Several have it.
+    Several,
+}
+
+/// The holders of the blocks of file sets, at one moment.
+pub struct Placement {
+    devices: Vec<DeviceId>,
+    /// The lowest and the highest position in `devices` among each block's holders.
+    blocks: BTreeMap<Cid, Option<(u16, u16)>>,
+}
+
+impl Placement {
+    /// Covers the blocks that are in no set held here.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the replica is closed or its index is unreadable.
+    pub async fn of_remote(identity: &Identity) -> Result<Self, ApiError> {
+        Self::read(identity, false).await
+    }
+
+    /// Covers all blocks.
+    ///
+    /// # Errors
+    ///
+    /// As for [`Self::of_remote`].
+    pub async fn of_all(identity: &Identity) -> Result<Self, ApiError> {
+        Self::read(identity, true).await
+    }
+
+    /// Whether it covers no block.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.blocks.is_empty()
+    }
+
+    /// The holders of a block, if it is covered.
+    #[must_use]
+    pub fn holders(&self, block: &Cid) -> Option<Holders> {
+        Some(match *self.blocks.get(block)? {
+            None => Holders::Nobody,
+            Some((low, high)) if low == high => Holders::One(self.devices[usize::from(low)]),
+            Some(_) => Holders::Several,
+        })
+    }
+
+    async fn read(identity: &Identity, covers_held: bool) -> Result<Self, ApiError> {
+        let (facts, index) = (Facts::of(identity).await?, identity.handle.index());
+        let pods = facts.others().filter(|it| it.kind != DeviceKind::Browser);
+        let mut all = Self { devices: pods.map(|it| it.id).collect(), blocks: BTreeMap::new() };
+        let scanned = block_in_place(|| {
+            listed_file_sets(index, &mut |_, set, holders| all.add(set, holders))?;
+            if all.is_empty() && !covers_held {
+                return Ok(());
+            }
+            held_file_sets(index, &mut |_, set, holders| match covers_held {
+                true => all.add(set, holders),
+                false => set.blocks.iter().for_each(|block| _ = all.blocks.remove(block)),
+            })
+        });
+        scanned.map(|()| all).map_err(|error| api_error::replica(&error))
+    }
+
+    fn add(&mut self, set: Manifest, holders: &[DeviceId]) {
+        let known = (0..=u16::MAX).zip(&self.devices).filter(|(_, it)| holders.contains(it));
+        let positions = Vec::from_iter(known.map(|(at, _)| at));
+        for block in set.blocks {
+            let range = self.blocks.entry(block).or_default();
+            for &at in &positions {
+                *range = Some(range.map_or((at, at), |(low, high)| (low.min(at), high.max(at))));
+            }
+        }
+    }
+}

@@ -1,0 +1,111 @@
+//! `folder.cache`, and the counts of files that have one copy.
+
+use crate::catalog::Known;
+use rhizome_api::folder::{CacheAnswer, CacheRequest, RemoteFiles};
+use rhizome_api::format::counted;
+use rhizome_api::{ApiError, Problem};
+use rhizome_files::{RelPath, Version};
+use rhizome_handlers::files::Versions;
+use rhizome_home::blocking::block_in_place;
+use rhizome_node::file_cache::{self, Holders, Placement};
+use rhizome_node::identity::facts::Facts;
+use rhizome_node::{Caller, Identity, Node};
+
+pub(crate) async fn cache(caller: &Caller, request: CacheRequest) -> Result<CacheAnswer, ApiError> {
+    let (node, settings) = (caller.node(), caller.node().cache_settings());
+    match (request.limit_bytes, request.keep_all) {
+        (None, false) => {}
+        (Some(_), true) => {
+            return Err(ApiError::new(Problem::USAGE, "give either `limit_bytes` or `keep_all`"));
+        }
+        (limit, _) => block_in_place(|| settings.set_limit_bytes(limit))?,
+    }
+    let mut answer = CacheAnswer { limit_bytes: settings.limit_bytes()?, ..Default::default() };
+    let replicas = [node.identities(), node.spaces()].concat();
+    for replica in replicas.into_iter().filter(|it| !it.hosted && !it.is_closed()) {
+        let usage = file_cache::trim(node, &replica).await?;
+        match usage.is_limited {
+            true => answer.cached_bytes += usage.bytes,
+            false => answer.kept_bytes += usage.bytes,
+        }
+        answer.on_demand |= replica.handle.look(|it, _| it.is_on_demand()).await?;
+    }
+    Ok(answer)
+}
+
+/// Counts the versions whose contents are neither in this pod nor in its synced directory.
+pub(super) async fn remote_files(known: &Known) -> Result<Option<RemoteFiles>, ApiError> {
+    let Some(replica) = &known.replica else { return Ok(None) };
+    let (placement, mut counts) = (Placement::of_remote(replica).await?, RemoteFiles::default());
+    each_placed(replica, known, &placement, &mut |version, holders| {
+        let is_synced = known.entry.as_ref().is_some_and(|it| selects(&it.only, &version.path));
+        let is_elsewhere = version.is_current() && !is_synced;
+        counts.files += u64::from(is_elsewhere);
+        match holders {
+            Holders::Nobody => counts.unavailable += 1,
+            Holders::One(_) if !version.is_current() => counts.old_with_one_copy += 1,
+            Holders::One(_) => counts.files_with_one_copy += u64::from(is_elsewhere),
+            Holders::Several => {}
+        }
+    })?;
+    Ok((counts != RemoteFiles::default()).then_some(counts))
+}
+
+/// Refuses a selection that leaves out synced files which only a cloud peer is sure to keep.
+pub(super) async fn check_copies(
+    node: &Node,
+    known: &Known,
+    only: &[RelPath],
+) -> Result<(), ApiError> {
+    let before = &known.synced()?.only;
+    let Some(replica) = known.replica.as_ref().filter(|_| !only.is_empty()) else { return Ok(()) };
+    let placement = match file_cache::limit_of(node, replica).await? {
+        Some(_) => Placement::of_all(replica).await?,
+        None => Placement::of_remote(replica).await?,
+    };
+    let (facts, mut count, mut example) = (Facts::of(replica).await?, 0, None);
+    let is_host = |device| facts.members.get(&device).is_some_and(|it| !it.trusted);
+    each_placed(replica, known, &placement, &mut |version, holders| {
+        let is_left = selects(before, &version.path) && !selects(only, &version.path);
+        // A file that no peer has yet is evicted as soon as the cloud peer does.
+        let is_single =
+            holders == Holders::Nobody || matches!(holders, Holders::One(it) if is_host(it));
+        if version.is_current() && is_left && is_single {
+            count += 1;
+            example.get_or_insert_with(|| version.path.clone());
+        }
+    })?;
+    let Some(example) = example else { return Ok(()) };
+    let files = counted(count, "file", "files");
+    let message = format!(
+        "this selection leaves {files}, such as `{example}`, with one copy, on the cloud peer"
+    );
+    let hint = "make a backup and add --force, or keep a copy here: rhizome folder cache all";
+    Err(ApiError::new(Problem::PRECONDITION, message).hint(hint))
+}
+
+fn selects(only: &[RelPath], path: &RelPath) -> bool {
+    only.is_empty()
+        || path.as_str() == rhizome_folder::IGNORE_FILE
+        || only.iter().any(|selected| path.starts_with(selected))
+}
+
+/// Visits the versions whose contents `placement` covers.
+fn each_placed(
+    replica: &Identity,
+    known: &Known,
+    placement: &Placement,
+    visit: &mut dyn FnMut(&Version, Holders),
+) -> Result<(), ApiError> {
+    if placement.is_empty() {
+        return Ok(());
+    }
+    Versions::new(replica, known.folder.id()).each(&mut |version| {
+        if let Ok(version) = version
+            && let Some(holders) =
+                version.content.as_ref().and_then(|it| placement.holders(&it.link))
+        {
+            visit(&version, holders);
+        }
+    })
+}
