@@ -98,6 +98,7 @@ const OTHERS: &[(&str, &str)] = &[
     ("event.md", "root/log/fixtures/event-body-v1.bin"),
     ("files.md", "trunk/files/fixtures/folder-v1.cbor"),
     ("files.md", "trunk/files/fixtures/version-v1.cbor"),
+    ("folder-list.md", "trunk/node/fixtures/file-cache-v1.json"),
     ("folder-list.md", "trunk/syncing/fixtures/folders-v1.json"),
     ("folder-directory.md", "trunk/directory/fixtures/id-v1.txt"),
     ("folder-directory.md", "trunk/directory/fixtures/paths-v1.bin"),

@@ -182,7 +182,7 @@ pub async fn lost(caller: &Caller, request: LostRequest) -> Result<LostAnswer, A
 /// Downloads the synced files that depend on a cloud peer. The result keeps them on this device.
 async fn prepare_removal(
     node: &Node,
-    identity: &Identity,
+    identity: &std::sync::Arc<Identity>,
     leaving: &Member,
 ) -> Result<Option<Lease>, ApiError> {
     if leaving.trusted {

@@ -40,6 +40,9 @@ impl Scene {
         ROWS.iter().for_each(|row| row.plant(&scene));
         scene.ana.ordered_by(&["cloud"]).await;
         run(&scene.ana, "data settle");
+        rows::evict(&scene).await;
+        let archive = run(&scene.ana, "folder status Archive");
+        assert_eq!(archive["folders"][0]["remote"]["files_with_one_copy"], 1, "{archive}");
         let listed = scene.ana.status().await.holdings;
         let listed: BTreeSet<_> = listed.iter().map(|it| (&*it.kind, &*it.name)).collect();
         assert_eq!(listed, ROWS.iter().map(|row| row.holding()).collect());
@@ -115,8 +118,16 @@ async fn check(event: Event) {
     Scene::planted().await.undergo(event, ROWS.to_vec()).await;
     let earlier = [Event::HostLost, Event::HostRolledBack, Event::Prune];
     for first in earlier.into_iter().filter(|first| is_long() && *first != event) {
-        let mut scene = Scene::planted().await;
-        let mut rows = scene.undergo(first, ROWS.to_vec()).await;
+        let (mut scene, mut rows) = (Scene::planted().await, ROWS.to_vec());
+        if first == Event::HostLost {
+            // A lost file would make every later backup and export incomplete.
+            let is_fetched = |it: &serde_json::Value| it["folders"][0]["remote"].is_null();
+            run(&scene.ana, "folder cache all");
+            super::eventually(&scene.ana, "folder status Archive", is_fetched).await;
+            rows.retain(|row| *row != Row::EvictedFile);
+        }
+        let mut rows = scene.undergo(first, rows).await;
+        rows::evict(&scene).await;
         // Reading it has restored it.
         rows.retain(|row| *row != Row::DeletedDocument);
         scene.undergo(event, rows).await;

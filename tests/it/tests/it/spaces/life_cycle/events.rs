@@ -104,6 +104,7 @@ async fn export_and_import(scene: &mut Scene) -> String {
         );
     }
     run(&scene.ana, &format!("folder add {out}/folders/Papers"));
+    run(&scene.ana, &format!("folder add {out}/folders/Archive"));
     run(&scene.ana, &format!("folder add {out}/spaces/Trip/folders/Photos --space Trip"));
     exported["excluded"].to_string()
 }

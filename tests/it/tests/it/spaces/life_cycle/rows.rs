@@ -1,6 +1,6 @@
 //! The kinds of data: how to plant and read each one, and what each event does to it.
 
-use super::super::{attempt, refused, run};
+use super::super::{attempt, eventually, refused, run};
 use super::{Event, Scene};
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -16,9 +16,11 @@ pub enum Row {
     Site,
     File,
     SpaceFile,
+    /// A file that exceeds the cache and is in no synced directory, so that only the host has it.
+    EvictedFile,
 }
 
-pub const ROWS: [Row; 11] = [
+pub const ROWS: [Row; 12] = [
     Row::Document,
     Row::Attachment,
     Row::DeletedDocument,
@@ -30,6 +32,7 @@ pub const ROWS: [Row; 11] = [
     Row::Site,
     Row::File,
     Row::SpaceFile,
+    Row::EvictedFile,
 ];
 
 #[derive(Clone, Copy, Eq, PartialEq)]
@@ -57,6 +60,7 @@ impl Row {
             Self::Site => ("site", "blog"),
             Self::File => ("folder", "Papers"),
             Self::SpaceFile => ("folder", "Trip/Photos"),
+            Self::EvictedFile => ("folder", "Archive"),
         }
     }
 
@@ -71,6 +75,7 @@ impl Row {
             }
             (Self::LocalSpace, KitRestore | LocalCopyMissing)
             | (Self::JoinedSpace, BackupRestore | PinRestore)
+            | (Self::EvictedFile, HostLost)
             | (Self::Site, BackupRestore | PinRestore | ExportImport | HostLost) => {
                 Outcome::Reported
             }
@@ -112,6 +117,10 @@ impl Row {
             }
             Self::File => sync("Papers", ""),
             Self::SpaceFile => sync("Photos", " --space Trip"),
+            Self::EvictedFile => {
+                let dir = folder(scene, name, &[("film", &film())]);
+                format!("folder add {dir}\nfolder wait {name}\nfolder remove {name}")
+            }
         };
         script.lines().for_each(|line| drop(run(&scene.ana, line)));
     }
@@ -129,16 +138,17 @@ impl Row {
             files.values().any(|bytes| *bytes == PICTURE).then_some(()).ok_or(saved.to_string())
         };
         // From the pod, not from the synced directory.
-        let file = |folder: &str| {
+        let file = |folder: &str, contents: &[u8]| {
             let to = tempfile::tempdir_in(scene.world.dir()).unwrap();
             let saved =
                 command(&format!("folder restore {folder} --at 0s --to {}", to.path().display()))?;
             let files = crate::support::folder::files(to.path());
-            files.values().any(|bytes| *bytes == SCAN).then_some(()).ok_or(saved.to_string())
+            files.values().any(|bytes| bytes == contents).then_some(()).ok_or(saved.to_string())
         };
         match self {
-            Self::File => file("Papers"),
-            Self::SpaceFile => file("Photos --space Trip"),
+            Self::File => file("Papers", &SCAN),
+            Self::EvictedFile => file("Archive", &film()),
+            Self::SpaceFile => file("Photos --space Trip", &SCAN),
             Self::Document => document("plans/1"),
             Self::Attachment => attachment(""),
             Self::DeletedDocument => {
@@ -167,9 +177,20 @@ impl Row {
             | Self::SpaceAttachment
             | Self::Site
             | Self::File
+            | Self::EvictedFile
             | Self::SpaceFile => None,
         }
     }
+}
+
+fn film() -> Vec<u8> {
+    crate::folders::cache::noise(1, 200_000)
+}
+
+/// Waits until the cache has dropped [`Row::EvictedFile`].
+pub async fn evict(scene: &Scene) {
+    eventually(&scene.ana, "folder cache 100kB", |it| it["cached_bytes"].as_u64() < Some(100_000))
+        .await;
 }
 
 pub fn assert_deleted(scene: &Scene) {
