@@ -98,7 +98,7 @@ impl FileCache {
     }
 
     /// Counts the events after which contents may be lost: the start, a removal, a reform, and a
-    /// change of the sets without a holder. Each is counted once the peers have reported their sets.
+    /// change of the sets without a holder. Each counts once the peers have reported their sets.
     pub fn losses(&self) -> watch::Receiver<u64> {
         self.losses.subscribe()
     }

@@ -38,7 +38,7 @@ async fn keep(earlier: &Identity, to: &Identity, set: PinSet) -> Result<(), ApiE
     let (mut blocks, mut size) = (Vec::new(), 0);
     for cid in &set.cids {
         let Some(bytes) = fetch_blocks(earlier, &[*cid]).await?.pop().flatten() else {
-            tracing::error!(%cid, "cannot migrate an attachment that is corrupt or not stored here");
+            tracing::error!(%cid, "cannot migrate a corrupt or unavailable attachment");
             return Ok(());
         };
         size += bytes.len();
