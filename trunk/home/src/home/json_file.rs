@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::watch;
 
@@ -20,6 +21,9 @@ pub trait Content: Clone + Default + DeserializeOwned + Serialize {
 
     /// The version that is written and read.
     const VERSION: u8;
+
+    /// The oldest version that is also read.
+    const VERSION_MIN: u8 = Self::VERSION;
 
     /// What helps where it cannot be read.
     const WAY_OUT: &'static str;
@@ -33,9 +37,9 @@ pub trait Content: Clone + Default + DeserializeOwned + Serialize {
         let damaged = |error: serde_json::Error| Unusable::Damaged(error.to_string());
         let Dated { version } = serde_json::from_slice(bytes).map_err(damaged)?;
         match version.cmp(&Self::VERSION) {
-            Ordering::Equal => serde_json::from_slice(bytes).map_err(damaged),
             Ordering::Greater => Err(Unusable::Newer(version)),
-            Ordering::Less => Err(Unusable::Damaged(format!("invalid version {version}"))),
+            _ if version >= Self::VERSION_MIN => serde_json::from_slice(bytes).map_err(damaged),
+            _ => Err(Unusable::Damaged(format!("invalid version {version}"))),
         }
     }
 }
@@ -58,6 +62,7 @@ pub struct JsonFile<T> {
     content: watch::Sender<Arc<T>>,
     /// Why the file is not used, if it is not.
     wrong: Option<Unusable>,
+    is_unsaved: AtomicBool,
 }
 
 impl<T: Content> JsonFile<T> {
@@ -74,7 +79,7 @@ impl<T: Content> JsonFile<T> {
         }
         let wrong = read.as_ref().err().cloned();
         let (content, _) = watch::channel(Arc::new(read.unwrap_or_default()));
-        Self { path, changing: Mutex::default(), content, wrong }
+        Self { path, changing: Mutex::default(), content, wrong, is_unsaved: false.into() }
     }
 
     /// What it holds now.
@@ -99,15 +104,46 @@ impl<T: Content> JsonFile<T> {
 
     /// Changes it, one change after the other.
     pub fn change<R>(&self, change: impl FnOnce(&mut T) -> R) -> Result<R, ApiError> {
+        self.apply(change, false)
+    }
+
+    /// Like [`Self::change`], but on a full disk the change stays in memory until a later write.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the file is unusable, or cannot be written for another reason.
+    pub fn change_or_defer<R>(&self, change: impl FnOnce(&mut T) -> R) -> Result<R, ApiError> {
+        self.apply(change, true)
+    }
+
+    /// Whether a deferred change is only in memory.
+    pub fn is_unsaved(&self) -> bool {
+        self.is_unsaved.load(Relaxed)
+    }
+
+    /// Tries again to write deferred changes.
+    pub fn save_deferred(&self) {
+        if self.is_unsaved()
+            && let Err(error) = self.change_or_defer(|_| ())
+        {
+            tracing::warn!(%error, "cannot save deferred changes");
+        }
+    }
+
+    fn apply<R>(&self, change: impl FnOnce(&mut T) -> R, may_defer: bool) -> Result<R, ApiError> {
         let _changing = self.changing.lock().unwrap_or_else(PoisonError::into_inner);
         self.check()?;
         let mut content = T::clone(&self.now());
         let changed = change(&mut content);
         let text = serde_json::to_vec_pretty(&content).expect("the content has a JSON form");
-        write_private(&self.path, &text).map_err(|error| {
+        let written = write_private(&self.path, &text).map_err(|error| {
             let message = format!("cannot write {}", self.path.display());
             ApiError::new(Problem::of_unwritten(&error), message).caused_by(&error)
-        })?;
+        });
+        match written {
+            Err(error) if !may_defer || error.id != Problem::DISK.id => return Err(error),
+            written => self.is_unsaved.store(written.is_err(), Relaxed),
+        }
         self.content.send_replace(Arc::new(content));
         Ok(changed)
     }
