@@ -7,6 +7,7 @@ use crate::staging;
 use rhizome_folder::StageId;
 use std::collections::BTreeSet;
 use std::io;
+use std::path::{Path, PathBuf};
 use std::thread;
 
 /// A larger batch syncs the whole file system, where that is possible. That is one call, but it
@@ -79,6 +80,21 @@ impl Unsynced {
         }
         in_parallel(&open, Dir::sync)
     }
+}
+
+/// Makes files and directories durable. `paths` are on the file system of the directory `top`.
+///
+/// # Errors
+///
+/// Fails if a path is missing, or the disk reports an error.
+pub fn sync_paths(top: &Path, paths: &[PathBuf]) -> io::Result<()> {
+    if paths.len() > SEPARATE_SYNCS_MAX && Dir::open(top)?.sync_file_system()? {
+        return Ok(());
+    }
+    in_parallel(paths, |path| match path.is_dir() {
+        true => Dir::open(path)?.sync(),
+        false => std::fs::File::options().write(true).open(path)?.sync_all(),
+    })
 }
 
 fn in_parallel<T: Sync>(items: &[T], sync: impl Fn(&T) -> io::Result<()> + Sync) -> io::Result<()> {

@@ -26,6 +26,7 @@ mod write;
 mod tests;
 
 pub use directory::Directory;
+pub use flush::sync_paths;
 pub use marker::{read_marker, remove_marker};
 pub use rules::{DEFAULT_RULES, IGNORE_FILE};
 pub use watch::Changes;
